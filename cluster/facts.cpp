@@ -230,6 +230,11 @@ Bytes Facts::note(const Wishes& it) const {
       {{"drained", fact_of(it.drained)}, {"replicas", fact_of(it.replicas)}, {"orders", std::move(orders)}});
 }
 
+bool Facts::concerns_loans(const CatalogChange& change) {
+  return change.is_whole || std::ranges::any_of(change.facts, [](const DefinitionChange& fact) {
+           return fact.key.view() == loans_key || fact.key.view() == data_node_key;
+         });
+}
 Loans Facts::loans() const {
   const auto data = data_node();
   const std::uint64_t generation = data ? data->generation : 0;
@@ -288,6 +293,7 @@ std::vector<Borrower> Facts::borrowers() const {
                    {},
                    guests_in(it),
                    number_in<bool>(it, "has copies")});
+    if (it.find("room")) all.back().room = std::min(number_in<DiskRoom>(it, "room"), DiskRoom::ample);
     if (it.find("voters")) all.back().followers = followers_in(it);
     for (const Json& row : it.items("claimed")) all.back().claimed.push_back(shard_in(row));
     for (const Json& row : it.items("remains"))
@@ -314,6 +320,7 @@ Bytes Facts::note(const std::vector<Borrower>& borrowers, std::uint16_t common_v
     Json::Array claimed;
     for (const ShardId shard : it.claimed) claimed.push_back(Json::Object{{"shard", std::int64_t{shard.value}}});
     if (!claimed.empty()) fact.emplace_back("claimed", std::move(claimed));
+    if (it.room != DiskRoom::ample) fact.emplace_back("room", static_cast<std::int32_t>(it.room));
     if (it.has_copies) fact.emplace_back("has copies", 1);
     all.push_back(with_guests(std::move(fact), it.guests_in_sync));
   }

@@ -70,6 +70,8 @@ struct NodeDeparture {
 class Facts {
  public:
   void follow(const CatalogChange& change);
+  /// Else `loans` are as before. They are long to parse, and most changes are a borrower's word.
+  static bool concerns_loans(const CatalogChange& change);
 
   std::optional<DataNode> data_node() const;
   /// Of the data node that served last.

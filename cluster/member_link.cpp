@@ -126,6 +126,15 @@ std::vector<std::string> MemberStatus::problems() const {
                                 in_sync, wanted, behind));
   }
   add_problems_apart(*this, all);
+  for (const NodeId node : stalled)
+    if (replica.roster.card_of(node))
+      all.push_back(
+          fmt::format("node {} stands still with the catalog: it reads its journals, or its disk hangs", node.value));
+  for (const NodeId node : low_on_disk)
+    if (with_copies.contains(node))
+      all.push_back(fmt::format(
+          "node {} has less left on its disk than limits.disk_free_bytes: it falls behind, or publishers wait for it",
+          node.value));
   // Seeds that are no nodes matter only to who looks for its cluster.
   for (const auto& each : replica.unreached) {
     const auto is_there = [&](const RosterRow& row) { return row.card.address == each.first; };
@@ -135,7 +144,7 @@ std::vector<std::string> MemberStatus::problems() const {
   }
   for (const RosterRow& row : replica.roster.rows) {
     const NodeId node = row.card.replica.node;
-    if (row.standing != Standing::enrolled || node == replica.replica.node || replica.peers.contains(node)) continue;
+    if (row.standing != Standing::enrolled || is_in_reach(node)) continue;
     const auto why = replica.unreached.find(row.card.address);
     all.push_back(fmt::format("node {} at {}{} is not reached{}", node.value, row.card.address,
                               node == data_node() ? ", which leads the shards," : "",

@@ -99,11 +99,13 @@ struct MemberStatus {
   Guests guests_in_sync{};
   std::set<NodeId> with_copies{};  ///< of any shard, as they have said themselves
   CertificateFigures certificates{};
-  bool spreads_replicas = false;  ///< the settings say so
-  bool lacks_apart = false;       ///< as its lanes say, before the catalog does
+  bool spreads_replicas = false;   ///< the settings say so
+  bool lacks_apart = false;        ///< as its lanes say, before the catalog does
+  std::set<NodeId> low_on_disk{};  ///< of those in reach
+  std::set<NodeId> stalled{};      ///< actors/member/stalls.hpp
 
   std::optional<NodeId> data_node() const { return data ? data->replica.node : replica.founder; }
-  bool is_in_reach(NodeId node) const { return node == replica.replica.node || replica.peers.contains(node); }
+  bool is_in_reach(NodeId node) const { return replica.is_in_reach(node); }
   /// Whether that other node is the data node, and in reach.
   bool leads_in_reach(NodeId node) const { return node == data_node() && replica.peers.contains(node); }
   /// How many shards the catalog wants that node to lead.

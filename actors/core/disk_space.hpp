@@ -16,18 +16,25 @@
 #include <atomic>
 #include <cstdint>
 
+#include "model/disk_room.hpp"
+
 namespace braid {
 
 class DiskSpace {
  public:
-  /// Less than limits.disk_free_bytes is left.
-  bool low() const { return low_.load(std::memory_order_relaxed); }
+  /// Less than limits.disk_free_bytes is left: here, or on a node that is needed (cluster/shards/disk_rooms.hpp).
+  bool low() const { return reasons_.load(std::memory_order_relaxed) > 0; }
+  /// One reason for that has come, or has gone again.
+  void count_low(bool has_come) { reasons_.fetch_add(has_come ? 1 : -1, std::memory_order_relaxed); }
+  /// On this node.
+  DiskRoom room() const { return room_.load(std::memory_order_relaxed); }
   /// At the last look.
   std::uint64_t free_bytes() const { return free_bytes_.load(std::memory_order_relaxed); }
 
  private:
   friend class DiskWatch;
-  std::atomic<bool> low_{false};
+  std::atomic<int> reasons_{0};
+  std::atomic<DiskRoom> room_{DiskRoom::ample};
   std::atomic<std::uint64_t> free_bytes_{0};
 };
 

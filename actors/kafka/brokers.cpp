@@ -44,7 +44,7 @@ Brokers::Brokers(const Session& session)
   const auto is_named = [&](NodeId node) {
     if (session.takes_old_news() && !status->reaches_majority()) return true;  // it may be this node that is gone
     const auto last = status->reached_at_ms.find(node);
-    return node == status->replica.replica.node || status->replica.peers.contains(node) ||
+    return status->is_in_reach(node) ||
            (last != status->reached_at_ms.end() &&
             session.services().loop.now_ms() < last->second + named_after_loss_ms(session));
   };

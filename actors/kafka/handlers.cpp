@@ -63,8 +63,7 @@ bool is_leader_changing(const Session& session) {
   if (led_last && led_last->node != status->data_node()) return true;
   return std::ranges::any_of(status->reached_at_ms, [&](const auto& reached) {
     const auto& [node, at_ms] = reached;
-    return node != status->replica.replica.node && !status->replica.peers.contains(node) &&
-           session.services().loop.now_ms() < at_ms + kChangeOfLeaderMs &&
+    return !status->is_in_reach(node) && session.services().loop.now_ms() < at_ms + kChangeOfLeaderMs &&
            ((led_last && led_last->node == node) || session.services().loans->count_of(node) > 0);
   });
 }
@@ -80,10 +79,12 @@ void await_leader(Session& session, std::int64_t until_ms, std::function<void()>
 }
 
 /// A node that reaches a majority and hears no leader of the catalog may be cut off from that one alone. Its shards are
-/// then with others, and it would go on naming itself to Java's clients, which go on asking it.
+/// then with others, and it would go on naming itself to Java's clients, which go on asking it. So would one that is
+/// stalled.
 bool may_be_out_of_date(const Session& session) {
   if (!session.services().data_elsewhere) return false;
   const auto status = session.access().member_status();
+  if (status->stalled.contains(status->replica.replica.node)) return true;
   if (status->replica.leader || !status->reaches_majority()) return false;
   // Not in an ordinary election: a connection that ends just then costs a consumer of kafkajs half a minute.
   return status->lacks_majority || std::ranges::any_of(status->reached_at_ms, [&](const auto& reached) {
@@ -100,7 +101,7 @@ bool may_be_out_of_date(const Session& session) {
 template <class Request, void (*Work)(Session&, const Call&, Request)>
 void when_led(Session& session, const Call& call, Request request) {
   const auto answer = [&session, call](Request asked) {
-    if (may_be_out_of_date(session)) return session.disconnect("this node hears no leader of the catalog");
+    if (may_be_out_of_date(session)) return session.disconnect("this node may be behind with the catalog");
     Work(session, call, std::move(asked));
   };
   if (!is_leader_changing(session)) return answer(std::move(request));

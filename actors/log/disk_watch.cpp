@@ -24,6 +24,13 @@ constexpr std::uint64_t kReserveParts = 4;
 /// Whoever filled the disk has stopped when there was as little for so long; else he would get the reserve too.
 constexpr std::int64_t kQuietMs = 1000;
 
+DiskRoom room_on(const VolumeSize& volume, std::uint64_t limit) {
+  if (volume.usable_bytes < limit) return volume.usable_bytes < limit / 2 ? DiskRoom::exhausted : DiskRoom::low;
+  // Like disks with the same messages differ by less: by files that one has removed sooner.
+  const std::uint64_t ample_bytes = std::min<std::uint64_t>(volume.total_bytes / 8, 4ull << 30);
+  return volume.usable_bytes - limit < ample_bytes ? DiskRoom::scarce : DiskRoom::ample;
+}
+
 std::string part_name(std::uint64_t part) {
   return "reserve-" + std::to_string(part);
 }
@@ -60,7 +67,7 @@ class DiskWatch : public Pinned<DiskWatchActor::base> {
       all_.front()->health->journals_are_gone(!volume && volume.error().code == IoErrc::not_found);
       std::int64_t wait_ms = kSeldomMs;
       if (volume)
-        wait_ms = measured(volume->usable_bytes);
+        wait_ms = measured(*volume);
       else
         BRAID_LOG_LIMITED(warning, "disk", {}, "the space that is left cannot be told: {}", volume.error().what);
       next_ = after(until_next_round(loop(), wait_ms), [this] { measure(); });
@@ -69,19 +76,23 @@ class DiskWatch : public Pinned<DiskWatchActor::base> {
   }
 
   /// How long the next look can wait.
-  std::int64_t measured(std::uint64_t left) {
+  std::int64_t measured(const VolumeSize& volume) {
+    const std::uint64_t left = volume.usable_bytes;
+    all_.front()->disk_space->room_.store(room_on(volume, limit_), std::memory_order_relaxed);
     all_.front()->disk_space->free_bytes_.store(left, std::memory_order_relaxed);
     const bool low = left < limit_;
     if (low != is_low_) tell(low, left);
-    if (low && loop().now_ms() >= make_room_ms_) make_room();
+    if (all_.front()->disk_space->low() && loop().now_ms() >= make_room_ms_) make_room();
     keep_reserve(left);
-    if (low) return kSeldomMs / 4;
-    return std::clamp(static_cast<std::int64_t>((left - limit_) / kFastestBytesPerMs), kOftenMs, kSeldomMs);
+    // Copies for a replica go on until it is exhausted.
+    if (left < (all_.front()->is_replicated() ? limit_ / 2 : limit_)) return kSeldomMs / 4;
+    const auto lasts_ms = static_cast<std::int64_t>((left - (low ? limit_ / 2 : limit_)) / kFastestBytesPerMs);
+    return std::clamp(lasts_ms, kOftenMs, low ? kSeldomMs / 4 : kSeldomMs);
   }
 
   void tell(bool low, std::uint64_t left) {
     is_low_ = low;
-    all_.front()->disk_space->low_.store(low, std::memory_order_relaxed);
+    all_.front()->disk_space->count_low(low);
     all_.front()->health->disk_is_low(low);
     if (low)
       log::warning("disk", "{} bytes are left, less than limits.disk_free_bytes ({}): publishers wait", left, limit_);

@@ -3,6 +3,7 @@
 // For how long a member has been without the data node, the catalog's leader, and each other node. Pure.
 #pragma once
 
+#include "actors/member/stalls.hpp"
 #include "cluster/facts.hpp"
 #include "cluster/replica/options.hpp"
 
@@ -12,11 +13,15 @@ class Absences {
  public:
   explicit Absences(std::int64_t now_ms) : data_node_missed_at_ms_(now_ms + kAwaitedAtStartMs), led_at_ms_(now_ms) {}
 
-  void note_new_data_node(std::int64_t now_ms) { data_node_missed_at_ms_ = now_ms + kMissedAfterMs; }
+  void note_deposed(NodeId former, std::int64_t now_ms) {
+    stalls_.note_deposed(former, now_ms);
+    data_node_missed_at_ms_ = now_ms + kMissedAfterMs;
+  }
   void watch(const cluster::ReplicaStatus& before, const cluster::ReplicaStatus& status,
              const std::optional<cluster::DataNode>& noted, std::int64_t now_ms) {
     for (const auto each : status.roster.enrolled()) reached_at_ms_.try_emplace(each.node, now_ms);
     for (const auto& [node, _] : before.peers) reached_at_ms_[node] = now_ms;
+    stalls_.watch(status, now_ms);
     if (status.leader) led_at_ms_ = now_ms;
     if (status.phase != cluster::Phase::member)
       data_node_missed_at_ms_ = now_ms + kAwaitedAtStartMs;
@@ -28,6 +33,7 @@ class Absences {
   bool misses_leader(std::int64_t now_ms) const { return now_ms - led_at_ms_ > kNoMajorityAfterMs; }
   /// As in `MemberStatus`.
   const std::map<NodeId, std::int64_t>& reached_at_ms() const { return reached_at_ms_; }
+  const std::set<NodeId>& stalled() const { return stalls_.nodes(); }
 
  private:
   /// Longer than an election takes.
@@ -37,6 +43,7 @@ class Absences {
 
   std::int64_t data_node_missed_at_ms_, led_at_ms_;
   std::map<NodeId, std::int64_t> reached_at_ms_;
+  Stalls stalls_;
 };
 
 }  // namespace braid::member

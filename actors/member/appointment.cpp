@@ -9,6 +9,9 @@ namespace {
 using cluster::DataNode;
 using cluster::ReplicaId;
 
+/// Room that a low disk makes at once, by snapshots and retention, ends nobody's connection.
+constexpr std::int64_t kMakesRoomForMs = 2000;
+
 /// Its place among the wished replicas, or one behind them.
 std::ptrdiff_t rank_in_wish(const Situation& now, NodeId node) {
   return std::ranges::find(now.wishes.replicas, node) - now.wishes.replicas.begin();
@@ -20,13 +23,20 @@ std::optional<ReplicaId> find_successor(const Situation& now, const std::ranges:
   std::vector<ReplicaId> able;
   for (const NodeId node : nodes)
     if (const auto* card = now.catalog.roster.card_of(node);
-        card && node != now.noted.replica.node && is_in_reach(now, node))
+        card && node != now.noted.replica.node && now.catalog.is_in_reach(node))
       able.push_back(card->replica);
   if (able.empty()) return std::nullopt;
   return std::ranges::min(able, {}, [&](ReplicaId it) {
-    return std::tuple(!is_welcome_to_lead(now, it.node), it.node != now.wished, rank_in_wish(now, it.node),
+    const bool may_never_catch_up = now.room_of(it.node) <= DiskRoom::low && !now.noted.in_sync.contains(it.node);
+    return std::tuple(may_never_catch_up, now.stalled.contains(it.node), !is_welcome_to_lead(now, it.node),
+                      it.node != now.wished, -static_cast<int>(now.room_of(it.node)), rank_in_wish(now, it.node),
                       it.node == now.catalog.replica.node);
   });
+}
+
+std::optional<ReplicaId> find_among_copies(const Situation& now) {
+  const auto in_sync = find_successor(now, now.noted.in_sync);
+  return in_sync ? in_sync : find_successor(now, now.noted.copies);
 }
 
 /// The most welcome first.
@@ -36,7 +46,7 @@ std::vector<NodeId> final_keepers(const Situation& now) {
   std::vector<NodeId> nodes = roster.with_role(&cluster::Traits::is_journal), chosen{noted.replica.node};
   std::ranges::sort(nodes, {}, [&](NodeId it) {
     return std::tuple(now.wishes.drained.contains(it), rank_in_wish(now, it), !noted.copies.contains(it),
-                      !is_in_reach(now, it), !noted.keeps_any(it),
+                      !now.catalog.is_in_reach(it), !noted.keeps_any(it),
                       !now.catalog.members.is_voter(roster.card_of(it)->replica), it);
   });
   const auto take_if = [&](const auto& is_fit) {
@@ -46,7 +56,7 @@ std::vector<NodeId> final_keepers(const Situation& now) {
   take_if([&](NodeId node) { return !now.wishes.replicas.empty() && is_welcome_to_lead(now, node); });
   std::vector<NodeId> ready = nodes;
   std::erase_if(ready, [&](NodeId node) {
-    return now.wishes.drained.contains(node) || !(noted.copies.contains(node) || is_in_reach(now, node));
+    return now.wishes.drained.contains(node) || !(noted.copies.contains(node) || now.catalog.is_in_reach(node));
   });
   chosen = cluster::spread_over_racks(roster, chosen, ready, now.replicas);
   take_if([](NodeId) { return true; });
@@ -54,6 +64,15 @@ std::vector<NodeId> final_keepers(const Situation& now) {
   for (const NodeId node : noted.copies)
     if (chosen.size() < 3 && roster.card_of(node) && std::ranges::count(chosen, node) == 0) chosen.push_back(node);
   return chosen;
+}
+
+/// A data node whose disk is low lets its clients go only if publishers can then go on for a while.
+bool gains_room(const Situation& now, const DataNode& next) {
+  const auto is_ample = [&](NodeId node) {
+    return node != next.replica.node && now.catalog.is_in_reach(node) && now.room_of(node) == DiskRoom::ample;
+  };
+  return now.low_for_ms >= kMakesRoomForMs &&
+         2 * std::ranges::count_if(next.in_sync, is_ample) > std::ssize(next.copies);
 }
 
 DataNode as_data_node(const Situation& now) {
@@ -72,39 +91,46 @@ DataNode as_data_node(const Situation& now) {
     std::erase_if(next.moving, [&](NodeId node) { return next.copies.contains(node); });
     next.is_second_behind = now.lanes->is_second_behind;
   }
+  // It may be waiting for copies that it has no room for.
+  if (!now.serves && now.low_for_ms >= kMakesRoomForMs && now.lanes && now.lanes->without_copy > 0)
+    if (const auto other = find_among_copies(now);
+        other && (now.room_of(other->node) > DiskRoom::low || next.in_sync.contains(other->node)))
+      return passed_to(*other, next);
   const auto successor = find_successor(now, next.in_sync);
-  if (!successor) return next;
+  if (!successor || (now.stalled.contains(successor->node) && !now.makes_way)) return next;
   // Behind its stop any other serves sooner than it could itself.
   const bool is_planned = successor->node == now.wished || !is_welcome_to_lead(now, next.replica.node) ||
-                          (now.has_stopped && now.wished != next.replica.node);
+                          gains_room(now, next) || (now.has_stopped && now.wished != next.replica.node);
   const bool is_relieved = is_planned && !now.stops_first && is_welcome_to_lead(now, successor->node);
   const bool has_damage = now.lanes && !now.lanes->damaged.empty();
   return now.makes_way || now.has_disk_failed || has_damage || is_relieved ? passed_to(*successor, next) : next;
 }
 
+/// The data node is in reach. Its lease may last, so the successor waits that out (succession.hpp).
+DataNode unless_stalled(const Situation& now) {
+  if (!now.stalled.contains(now.noted.replica.node)) return now.noted;
+  const auto successor = find_successor(now, now.noted.in_sync);
+  return successor && !now.stalled.contains(successor->node) ? passed_to(*successor, now.noted) : now.noted;
+}
+
 DataNode as_catalog_leader(const Situation& now) {
   const DataNode& noted = now.noted;
   if (noted.copies.size() > 1 && has_majority_of_copies(now.catalog.roster, noted)) {
-    if (!now.misses_data_node && now.catalog.roster.is_enrolled(noted.replica)) return noted;
+    if (!now.misses_data_node && now.catalog.roster.is_enrolled(noted.replica)) return unless_stalled(now);
     // Also with its own id: it has come back empty, and gets its copies from the others.
-    for (const auto* nodes : {&noted.in_sync, &noted.copies})
-      if (const auto successor = find_successor(now, *nodes)) return passed_to(*successor, noted);
-    return noted;
+    const auto successor = find_among_copies(now);
+    return successor ? passed_to(*successor, noted) : noted;
   }
   if (now.catalog.roster.card_of(noted.replica.node)) return noted;
   // An operator has given the majority up. What one copy has is better than nothing.
   const auto is_left = [&](NodeId node) { return now.catalog.roster.card_of(node) != nullptr; };
   const auto heir = std::ranges::any_of(noted.copies, is_left)
-                        ? find_successor(now, noted.copies)
+                        ? find_among_copies(now)
                         : find_successor(now, now.catalog.roster.with_role(&cluster::Traits::is_journal));
   return heir ? DataNode{*heir, true, now.chance} : noted;
 }
 
 }  // namespace
-
-bool is_in_reach(const Situation& now, NodeId node) {
-  return node == now.catalog.replica.node || now.catalog.peers.contains(node);
-}
 
 bool is_welcome_to_lead(const Situation& now, NodeId node) {
   const cluster::NodeCard* card = now.catalog.roster.card_of(node);
@@ -176,6 +202,11 @@ cluster::LaneOrder order_for(const Situation& now, const cluster::Loans& loans, 
                            choose_keepers(now)};
   if (leads || own.node != data_node.node) order.leader = data_node.node;
   for (const auto replica : now.catalog.roster.enrolled()) order.enrolled.insert(replica.node);
+  // Only a data node that leads all shards corrects who is in sync, and it may need a low disk to get there.
+  if (now.is_served) order.rooms.keepers = {now.noted.copies, now.noted.in_sync};
+  for (const NodeId node : order.enrolled)
+    if (now.catalog.is_in_reach(node) && !now.stalled.contains(node))
+      (now.room_of(node) <= DiskRoom::low ? order.rooms.low : order.rooms.roomy).insert(node);
   for (const auto& [shard, generation] : loans.generations) {
     const cluster::ReplicaSet* set = loans.set_of(shard);
     order.foundings[shard] = {generation, set && set->found.voters.empty() && loans.of(shard).borrower == own.node};

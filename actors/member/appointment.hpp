@@ -27,9 +27,14 @@ struct Situation {
   std::optional<NodeId> wished{};                ///< as its successor, by an operator (relief.hpp)
   bool stops_first = false;                      ///< before it makes way by plan: it has residents
   bool has_stopped = false;                      ///< for that. It makes way then though the plan has changed
+  std::int64_t low_for_ms = 0;                   ///< its disk, so that its publishers wait
+  std::map<NodeId, DiskRoom> rooms{};            ///< as the nodes have said
+  std::set<NodeId> stalled{};                    ///< stalls.hpp
+  bool is_served = false;                        ///< the catalog says that the data node serves
+
+  DiskRoom room_of(NodeId node) const { return rooms.contains(node) ? rooms.at(node) : DiskRoom::ample; }
 };
 
-bool is_in_reach(const Situation& now, NodeId node);
 bool is_welcome_to_lead(const Situation& now, NodeId node);
 
 bool does_port_refuse(const cluster::ReplicaStatus& catalog, NodeId node);

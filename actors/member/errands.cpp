@@ -105,9 +105,7 @@ bool Errands::may_lose_messages_with(NodeId node) const {
 bool Errands::would_halt_shards(NodeId node) const {
   const auto noted = facts_.data_node();
   if (!noted) return false;
-  const auto is_there = [&](NodeId each) {
-    return status_.roster.card_of(each) && (each == status_.replica.node || status_.peers.contains(each));
-  };
+  const auto is_there = [&](NodeId each) { return status_.roster.card_of(each) && status_.is_in_reach(each); };
   const auto counts_apart = [&](const cluster::ReplicaSet& set, NodeId each) {
     return set.found.in_sync.contains(each) && is_there(each);
   };

@@ -3,6 +3,7 @@
 
 #include "actors/door/follower.hpp"
 #include "actors/log/spill/partition_pool.hpp"
+#include "cluster/nodes/common_version.hpp"
 #include "config/check.hpp"
 #include "model/byte_io.hpp"
 #include "model/internal_topics.hpp"
@@ -31,6 +32,12 @@ Bytes create_own_topics(const Settings& settings, std::uint32_t state_shards, Lo
   add(kRetainedTopic, 1, forever);
   add(kSpillTopic, 1, spill_config());
   return encode(own);
+}
+
+Bytes create_own_topics(const Settings& settings, const CatalogState& state, const cluster::Roster& roster,
+                        Loop& loop) {
+  return create_own_topics(settings, state_shards_of(state.shards, roster.version() >= cluster::version_of_loans),
+                           loop);
 }
 
 Bytes share_settings(const Settings& own, const SharedSettings& shared, std::uint16_t version) {

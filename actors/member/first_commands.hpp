@@ -3,8 +3,10 @@
 // What a start puts into the catalog, alone or in a cluster.
 #pragma once
 
+#include "cluster/nodes/roster.hpp"
 #include "persistence/catalog/cluster_settings.hpp"
 #include "persistence/catalog/commands.hpp"
+#include "persistence/catalog/state.hpp"
 #include "runtime/loop.hpp"
 #include "security/accounts.hpp"
 
@@ -27,6 +29,8 @@ constexpr LeaderEpoch epoch_of_index(std::uint64_t index) {
 /// The broker's own topics. Those that are there are refused one by one, and the catalog's index moves all the same,
 /// which makes each start a new epoch.
 Bytes create_own_topics(const Settings& settings, std::uint32_t state_shards, Loop& loop);
+/// Of a cluster, before any of its nodes opens a port: a topic that comes sooner lies among them, and is never lent.
+Bytes create_own_topics(const Settings& settings, const CatalogState& state, const cluster::Roster& roster, Loop& loop);
 
 /// Gives the cluster this node's value of each shared setting that it has none for, and that its `version` knows.
 /// Empty if there is none.

@@ -42,8 +42,11 @@ void KafkaDues::follow_facts(NodeId data_node) {
   known_.of_loans = followers_of_loans(*known_.loans, known_.borrowers);
   known_.guests_in_sync = guests_in_sync(*known_.loans, known_.borrowers, data_node);
   known_.with_copies.clear();
-  for (const cluster::Borrower& each : known_.borrowers)
+  known_.rooms.clear();
+  for (const cluster::Borrower& each : known_.borrowers) {
     if (each.has_copies) known_.with_copies.insert(each.node);
+    if (each.room != DiskRoom::ample) known_.rooms[each.node] = each.room;
+  }
 }
 
 void KafkaDues::note_endpoints(std::optional<cluster::KafkaEndpoints> endpoints) {
@@ -64,9 +67,11 @@ void KafkaDues::look() {
     has_adopted_recalls_ = false;
   }
   const std::int64_t now_ms = member_.loop.now_ms();
-  const auto own = cluster::shards_of(known_.loans->guests, own_node()) > 0 ? member_.lanes() : std::nullopt;
-  if (!own || !own->is_disk_low) had_room_at_ms_ = now_ms;
-  if (now_ms - had_room_at_ms_ >= kGuestLacksRoomMs && !declines_to_be_guest()) {
+  const auto own = member_.lanes();
+  const bool is_low = own && own->room <= DiskRoom::low;
+  low_since_ms_ = is_low ? std::optional(low_since_ms_.value_or(now_ms)) : std::nullopt;
+  if (low_for_ms() >= kGuestLacksRoomMs && cluster::shards_of(known_.loans->guests, own_node()) > 0 &&
+      !declines_to_be_guest()) {
     log::warning("cluster", "the disk is low: this node gives up its share of the shards, and takes none for an hour");
     guest_again_from_ms_ = now_ms + GuestBook::kDismissedAfterMs;
   }
@@ -79,10 +84,21 @@ void KafkaDues::complete(cluster::MemberStatus& status) const {
   status.loans = known_.loans;
   status.guests_in_sync = known_.guests_in_sync;
   status.with_copies = known_.with_copies;
+  for (const auto& [node, room] : known_.rooms)
+    if (room <= DiskRoom::low && status.is_in_reach(node)) status.low_on_disk.insert(node);
   status.spreads_replicas = member_.in_force.cluster.spreads_replicas && takes_part_in_loans(member_.in_force);
   if (!status.has_any_apart(own_node())) return;
   const auto own = member_.lanes();
   status.lacks_apart = !own || own->lacks_apart;
+}
+
+void KafkaDues::complete(Situation& now) const {
+  now.of_loans = known_.of_loans;
+  now.low_for_ms = low_for_ms();
+  now.rooms = known_.rooms;
+  const auto row = std::ranges::find(known_.brokers, now.noted.replica.node, &cluster::KafkaEndpoints::node);
+  now.is_served = row != known_.brokers.end() && known_.served && known_.served->node == row->node &&
+                  row->epoch != known_.served->epoch;
 }
 
 Bytes KafkaDues::owed_endpoints() const {
@@ -169,7 +185,7 @@ bool KafkaDues::declines_to_be_guest() const {
 Bytes KafkaDues::owed_word_as_borrower() const {
   const cluster::Roster& roster = member_.status.roster;
   const auto own = member_.lanes();
-  const bool is_sound = own && own->ending.empty() && own->damaged.empty() && !own->is_disk_low &&
+  const bool is_sound = own && own->ending.empty() && own->damaged.empty() && own->room > DiskRoom::low &&
                         member_.loop.now_ms() >= disk_trusted_from_ms_;
   const bool listens = endpoints_ && !(endpoints_->plain.empty() && endpoints_->tls.empty());
   cluster::Borrower word{own_node(),
@@ -184,6 +200,7 @@ Bytes KafkaDues::owed_word_as_borrower() const {
     word.claimed = claimed_;
   }
   const auto said = std::ranges::find(known_.borrowers, word.node, &cluster::Borrower::node);
+  if (own || said != known_.borrowers.end()) word.room = own ? own->room : said->room;
   if (word == (said == known_.borrowers.end() ? cluster::Borrower{word.node} : *said)) return {};
   auto all = known_.borrowers;
   std::erase_if(all, [&](const auto& each) { return each.node == word.node || !roster.card_of(each.node); });

@@ -35,6 +35,7 @@ class KafkaDues {
     std::optional<cluster::Followers> of_loans;
     cluster::Guests guests_in_sync;
     std::set<NodeId> with_copies;
+    std::map<NodeId, DiskRoom> rooms;  ///< unless ample
   };
   const Known& known() const { return known_; }
   void follow_facts(NodeId data_node);
@@ -48,6 +49,8 @@ class KafkaDues {
 
   /// Adds where Kafka's clients find the nodes, and where the shards are.
   void complete(cluster::MemberStatus& status) const;
+  /// Adds what the nodes have said, and how its own disk is.
+  void complete(Situation& now) const;
   Bytes owed_endpoints() const;
   Bytes owed_for_loans();
 
@@ -55,6 +58,7 @@ class KafkaDues {
   NodeId own_node() const { return member_.options.place.node; }
   bool is_noted_for_data() const { return member_.noted && member_.noted->replica == member_.status.replica; }
   bool serves() const { return endpoints_ && endpoints_->epoch.value != 0; }
+  std::int64_t low_for_ms() const { return low_since_ms_ ? member_.loop.now_ms() - *low_since_ms_ : 0; }
   Bytes owed_loans();
   void adopt_claims(const std::set<NodeId>& reached);
   bool is_guest_cut_off() const;
@@ -69,7 +73,7 @@ class KafkaDues {
   std::vector<ShardId> claimed_;  ///< for its word
   bool is_stopping_ = false, has_adopted_recalls_ = false;
   std::int64_t disk_trusted_from_ms_ = INT64_MIN, guest_again_from_ms_ = INT64_MIN;
-  std::int64_t had_room_at_ms_ = member_.loop.now_ms();
+  std::optional<std::int64_t> low_since_ms_;
 };
 
 }  // namespace braid::member

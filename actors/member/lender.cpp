@@ -152,7 +152,7 @@ Fitness Lender::judge(const Situation& now, const std::set<NodeId>& willing, con
     next_due_ms_ = now_ms + kBehindForMs;
   }
   const auto is_there = [&](NodeId node) {
-    return lends && willing.contains(node) && is_in_reach(now, node) && is_welcome_to_lead(now, node);
+    return lends && willing.contains(node) && now.catalog.is_in_reach(node) && is_welcome_to_lead(now, node);
   };
   // One that is cut off from the catalog's leader alone hears of no loan, and can have none confirmed.
   const auto has_catalog = [&](NodeId node) {
@@ -160,7 +160,7 @@ Fitness Lender::judge(const Situation& now, const std::set<NodeId>& willing, con
     return peer == now.catalog.peers.end() || peer->second >= due_index_;
   };
   for (const auto each : now.catalog.roster.enrolled())
-    if (is_in_reach(now, each.node) && has_catalog(each.node)) fitness.reached.insert(each.node);
+    if (now.catalog.is_in_reach(each.node) && has_catalog(each.node)) fitness.reached.insert(each.node);
   for (const NodeId node : noted.copies) {
     // By the shards that the data node leads: a borrower that others cannot hear would else speak against all of them.
     const auto misses = [&](const std::optional<cluster::Followers>& led) {

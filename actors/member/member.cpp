@@ -18,7 +18,6 @@
 #include "actors/member/relief.hpp"
 #include "actors/member/succession.hpp"
 #include "actors/member/tenure_mark.hpp"
-#include "cluster/nodes/common_version.hpp"
 #include "cluster/nodes/steering.hpp"
 #include "cluster/replica/catalog_replica.hpp"
 #include "config/check.hpp"
@@ -95,7 +94,8 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
     dues_.follow_facts(data_node().value_or(NodeId{}));
     has_authority_ = facts_.authority().has_value();
     errands_.follow_facts();
-    if (before && noted_ && before->replica != noted_->replica) absences_.note_new_data_node(loop().now_ms());
+    if (before && noted_ && before->replica != noted_->replica)
+      absences_.note_deposed(before->replica.node, loop().now_ms());
     look_soon();
   }
 
@@ -120,6 +120,7 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
     own.lacks_data = noted_ && is_only_copy_gone(status_.roster, *noted_);
     own.lacks_majority = lacks_majority();
     own.reached_at_ms = absences_.reached_at_ms();
+    own.stalled = absences_.stalled();
     own.cannot_start = cannot_start();
     own.certificates = network_.certificate_figures();
     own.wishes = wishes_;
@@ -187,6 +188,7 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
     if (!has_authority_) return facts_.note(network_.drafted_authority());
     if (const auto command = accounts_.owed_command(options_, in_force_)) return *command;
     if (Bytes command = CommonLogin::owed_command(in_force_); !command.empty()) return command;
+    if (takes && state_.partitions == 0) return create_own_topics(own_, state_, status_.roster, loop());
     if (takes && !is_noted_for_data()) return facts_.note(cluster::DataNode{status_.replica, false, loop().random()});
     if (Bytes command = owed_appointment(); !command.empty()) return command;
     if (is_noted_for_data() && wishes_ != cluster::Wishes{})
@@ -205,10 +207,11 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
 
   Situation situation() {
     const bool misses = absences_.misses_data_node(loop().now_ms()) && is_lease_over(*data_node());
-    Situation now{status_,         *noted_,         lanes(), options_.duty == Duty::data, misses,
-                  makes_way_,      loop().random(), wishes_, in_force_.cluster.replicas,  dues_.known().of_loans,
-                  has_disk_failed_};
-    now.wished = relief_.wished();
+    Situation now{status_,          *noted_,         lanes(), options_.duty == Duty::data, misses,
+                  makes_way_,       loop().random(), wishes_, in_force_.cluster.replicas,  {},
+                  has_disk_failed_, relief_.wished()};
+    dues_.complete(now);
+    now.stalled = absences_.stalled();
     now.has_stopped = relief_.has_stopped();
     now.stops_first = now.serves && !now.has_stopped;
     return now;
@@ -292,6 +295,7 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
     order_lanes();
     if (!is_noted_for_data()) has_disk_failed_ = is_confirmed_ = has_new_epoch_ = false;
     dues_.look();
+    if (absences_.stalled().contains(options_.place.node)) replica_->make_way(absences_.stalled());
     // This must not wait behind a round.
     if (!ending().empty() && !is_stranded()) start_anew();
     const bool owes_nothing = !is_start_due() && !is_promotion_due() && is_confirmed_ == is_noted_for_data();
@@ -313,9 +317,7 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
     // Any command makes the index grow, and the index is the epoch.
     const bool begins_epoch = command.empty() && is_promotion_due() && !has_new_epoch_;
     if (begins_epoch) replica_->propose(tenure_.note_own(state_.applied_index), [](const ApplyResult&) {});
-    if (begins_epoch)
-      command = create_own_topics(
-          own_, state_shards_of(state_.shards, status_.roster.version() >= cluster::version_of_loans), loop());
+    if (begins_epoch) command = create_own_topics(own_, state_, status_.roster, loop());
     if (!command.empty())
       return replica_->propose(command, guard([this, round, begins_epoch](const ApplyResult& result) {
                                  if (result.error == Errc::invalid_setting) return end(result.reason);
@@ -448,7 +450,7 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
   /// A node that stops names its successors, for the shards and then for the catalog, so that nobody has to miss it
   /// first.
   void make_way(int rounds) {
-    if (rounds == 0 || (!propose_successor() && !replica_->make_way())) {
+    if (rounds == 0 || (!propose_successor() && !replica_->make_way(absences_.stalled()))) {
       next_round_.cancel();
       return replica_->close(guard([this] { quit(); }));
     }

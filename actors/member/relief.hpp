@@ -4,9 +4,10 @@
 // node_stop.cpp); then it names its successor, and starts anew. Nothing here lets a successor begin sooner: that is
 // succession.hpp, as behind a failure.
 //
-// That it is drained, or none of the wished replicas, the data node sees in the catalog. A transfer is a request there,
-// which holds only for the data node of that moment, and only for a while: so nobody has to clear it away. All nodes
-// note it, since the catalog's leader names the successor if that one fails first.
+// That it is drained, or none of the wished replicas, the data node sees in the catalog; so too that another has the
+// room that it lacks. A transfer is a request there, which holds only for the data node of that moment, and only for a
+// while: so nobody has to clear it away. All nodes note it, since the catalog's leader names the successor if that one
+// fails first.
 //
 // Pure.
 #pragma once

@@ -79,10 +79,11 @@ void Node::follow(std::size_t loop, const CatalogChange& change) {
   }
   if (change.facts.empty()) return;
   view.facts.follow(change);
-  if (cluster::Loans loans = view.facts.loans(); loans != *services.loans) {
-    services.loans = std::make_shared<const cluster::Loans>(std::move(loans));
-    if (services.lane) services.lane->follow(services.loans);
-  }
+  if (cluster::Facts::concerns_loans(change))
+    if (cluster::Loans loans = view.facts.loans(); loans != *services.loans) {
+      services.loans = std::make_shared<const cluster::Loans>(std::move(loans));
+      if (services.lane) services.lane->follow(services.loans);
+    }
   if (services.duty == cluster::Duty::catalog) {
     services.data_elsewhere = view.facts.kafka().value_or(cluster::KafkaEndpoints{});
     services.start_epoch = services.data_elsewhere->epoch;

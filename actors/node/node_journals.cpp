@@ -170,7 +170,8 @@ void Node::open_lanes() {
     if (shards.empty()) continue;
     cluster::LaneOptions options;
     options.send = [this](NodeId to, cluster::Parcel parcel) { start_.link->send(to, std::move(parcel)); };
-    options.report = [this, &own = *services](cluster::LaneStatus status) {
+    options.report = [this, &own = *services, waits = false](cluster::LaneStatus status) mutable {
+      if (std::exchange(waits, status.needs_low_disk) != status.needs_low_disk) own.disk_space->count_low(waits);
       if (!status.ending.empty() && !has_lost_term_.exchange(true)) {
         review_read_leases();
         await_new_start(own);
@@ -187,7 +188,7 @@ void Node::open_lanes() {
         std::clamp<std::uint64_t>(budget_.limit_bytes() / 4 / loops_.size(), 8u << 20, options.unsynced_bytes);
     options.most_producers = services->settings.kafka_protocol.max_producers_per_partition;
     options.version = common_version_at(start_.link);
-    options.is_disk_low = [space = services->disk_space] { return space->low(); };
+    options.room = [space = services->disk_space] { return space->room(); };
     options.has_node_ended = [this] { return has_lost_term_.load(); };
     options.confirm = [&own = *services](std::function<void(bool)> done) {
       own.read_barrier->wait([done](const cluster::MemberAnswer& read) { done(read.error == Errc::none); });
@@ -197,6 +198,8 @@ void Node::open_lanes() {
     options.hear_remote = std::ref(services->hear_remote);
     services->lane = lanes_.emplace_back(std::make_shared<cluster::Lane>(services->loop, shards, options)).get();
     services->lane->follow(services->loans);
+    // By the next tick the others might have written all that is left.
+    services->when_disk_is_low.push_back([lane = services->lane] { lane->status_changed(); });
     all.push_back(services->lane);
   }
   start_.link->open_lanes(std::move(all));

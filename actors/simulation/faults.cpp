@@ -17,29 +17,18 @@ constexpr std::int64_t kLookAgainMs = 300;
 }  // namespace
 
 const Faults::Kind Faults::kinds[] = {
-    {"crash", &Faults::crash},
-    {"kill", &Faults::kill},
-    {"stop", &Faults::stop},
-    {"blackout", &Faults::blackout},
-    {"pause", &Faults::pause},
-    {"jump_clock", &Faults::jump_clock},
-    {"isolate", &Faults::isolate},
-    {"cut", &Faults::cut},
-    {"split", &Faults::split},
-    {"mute", &Faults::mute},
-    {"deafen", &Faults::deafen},
-    {"drop_clients", &Faults::drop_clients},
-    {"hang_disk", &Faults::hang_disk},
-    {"fail_disk", &Faults::fail_disk},
-    {"fill_disk", &Faults::fill_disk},
-    {"damage", &Faults::damage, true},
-    {"put_back", &Faults::put_back, true},
-    {"wipe", &Faults::wipe, true},
-    {"replace", &Faults::replace, true},
-    {"join", &Faults::join},
-    {"transfer", &Faults::transfer},
-    {"move", &Faults::move},
-    {"drain", &Faults::drain},
+    {"crash", &Faults::crash},         {"kill", &Faults::kill},
+    {"stop", &Faults::stop},           {"blackout", &Faults::blackout},
+    {"pause", &Faults::pause},         {"jump_clock", &Faults::jump_clock},
+    {"isolate", &Faults::isolate},     {"cut", &Faults::cut},
+    {"split", &Faults::split},         {"mute", &Faults::mute},
+    {"deafen", &Faults::deafen},       {"drop_clients", &Faults::drop_clients},
+    {"hang_disk", &Faults::hang_disk}, {"fail_disk", &Faults::fail_disk},
+    {"fill_disk", &Faults::fill_disk}, {"crowd_disk", &Faults::crowd_disk},
+    {"damage", &Faults::damage, true}, {"put_back", &Faults::put_back, true},
+    {"wipe", &Faults::wipe, true},     {"replace", &Faults::replace, true},
+    {"join", &Faults::join},           {"transfer", &Faults::transfer},
+    {"move", &Faults::move},           {"drain", &Faults::drain},
 };
 
 std::vector<std::string_view> fault_names() {
@@ -226,6 +215,13 @@ Faults::Undo Faults::fail_disk(Machine& machine) {
 Faults::Undo Faults::fill_disk(Machine& machine) {
   SimDisk& disk = machine.node.disk();
   disk.limit_bytes(disk.used_bytes() + static_cast<std::uint64_t>(stage_.below(20'000)));
+  return count_among(machine.refusals, [&disk] { disk.heal(); });
+}
+
+/// Less than limits.disk_free_bytes is left, as that is by default, and mostly more than the scenario writes.
+Faults::Undo Faults::crowd_disk(Machine& machine) {
+  SimDisk& disk = machine.node.disk();
+  disk.limit_bytes(disk.used_bytes() + (30u << 20));
   return count_among(machine.refusals, [&disk] { disk.heal(); });
 }
 

@@ -95,7 +95,7 @@ class KafkaProducer final : public KafkaClient {
   }
 
   void end_transaction() {
-    if (!std::exchange(is_ending_, true)) commits_ = stage_.below(4) != 0;
+    if (!std::exchange(is_ending_, true)) commits_ = stage_.below(4) != 0 || stage_.is_healed;
     const kafka::EndTxnRequest request{plan.name, producer_.id.value, producer_.epoch.value, commits_};
     ask<kafka::EndTxnResponse>(request, 5, [this](const kafka::EndTxnResponse& answer) {
       if (gives_up_on(answer.error_code) || has_failed(answer.error_code)) return;

@@ -34,10 +34,11 @@ class CatalogReplica final : public CatalogBackend, public std::enable_shared_fr
   }
   /// They may be switched off at any time, so no vote is moved to them.
   void note_drained(const std::set<NodeId>& nodes) { context_.drained = nodes; }
-  /// Before it is closed, so that nobody has to miss a leader first. True while it is passing the lead on.
-  bool make_way() {
+  /// When it is stalled; and before it is closed, so that nobody has to miss a leader first. True while it is passing
+  /// the lead on.
+  bool make_way(const std::set<NodeId>& not_for) {
     wake();
-    return presence_ && presence_->make_way();
+    return presence_ && presence_->make_way(not_for);
   }
   /// Lets go of all that belongs to the loop, at once.
   void halt();

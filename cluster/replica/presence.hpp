@@ -29,7 +29,7 @@ class Presence final : Mesh::Handler {
   void tick();
   void end_turn();
   void send(NodeId to, Cargo cargo);
-  bool make_way() { return !ending_ && host_.make_way(); }
+  bool make_way(const std::set<NodeId>& not_for) { return !ending_ && host_.make_way(not_for); }
   /// From now on nothing is heard, said or written. The first reason counts.
   void end(Ending ending);
   const std::optional<Ending>& ending() const { return ending_; }

@@ -143,10 +143,10 @@ void RaftHost::enrol_peers() {
     if (peer->charter) enrol(peer->card);
 }
 
-bool RaftHost::make_way() {
+bool RaftHost::make_way(const std::set<NodeId>& not_for) {
   if (!replica_.leadership()) return false;
   return std::ranges::any_of(replica_.log().members().voters, [&](ReplicaId id) {
-    if (!mesh_.reaches(id)) return false;
+    if (!mesh_.reaches(id) || not_for.contains(id.node)) return false;
     const auto begun = replica_.transfer_leadership(id);
     return begun || begun.error() == raft::Refusal::handing_over;
   });

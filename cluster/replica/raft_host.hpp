@@ -23,7 +23,7 @@ class RaftHost {
   /// False when a committed entry cannot be read: to skip it would let replicas differ.
   bool end_turn();
   /// Whether it leads, and is passing that to another voter.
-  bool make_way();
+  bool make_way(const std::set<NodeId>& not_for);
 
  private:
   /// The frame of this node's proposals that is under way. One at a time: that is their flow control.

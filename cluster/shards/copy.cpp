@@ -147,12 +147,24 @@ std::int64_t CopyPace::delay_ms(std::size_t bytes, std::uint64_t budget_per_seco
   return (due_us - now_us) / 1000;
 }
 
+void trim_to(Journal& journal, ShardId shard, std::vector<LogRange> offered) {
+  std::ranges::sort(offered, {}, &LogRange::partition);
+  for (const PartitionId partition : journal.partitions_of(shard)) {
+    const auto log = std::ranges::lower_bound(offered, partition, {}, &LogRange::partition);
+    const LogState own = journal.state(partition);
+    const bool ends_in_memory = own.end > std::max(own.disk_end, own.log_start);  // others have other records there
+    if (log == offered.end() || log->partition != partition || ends_in_memory || own.end < log->start ||
+        own.end > log->end || own.log_start > log->start)
+      journal.drop(partition, nullptr);
+    else if (own.log_start < log->start)
+      journal.advance_start(shard, {partition, log->start});
+  }
+}
+
 ShardCopy::ShardCopy(Journal& journal, ShardId shard, CopyOffer offer, Write write)
     : journal_(journal), shard_(shard), offer_(std::move(offer)), write_(std::move(write)) {
   std::ranges::sort(offer_.logs, {}, &LogRange::partition);
-  for (const PartitionId partition : journal_.partitions_of(shard_))
-    if (!std::ranges::binary_search(offer_.logs, partition, {}, &LogRange::partition))
-      journal_.drop(partition, nullptr);
+  trim_to(journal_, shard_, offer_.logs);
   open_logs();
 }
 
@@ -164,12 +176,9 @@ std::optional<LogRange> ShardCopy::wanted() const {
 
 void ShardCopy::open_logs() {
   for (; current_ < offer_.logs.size(); finish_log()) {
-    const LogState own = journal_.state(log().partition);
-    next_ = resumed_at_ = own.end;
+    next_ = resumed_at_ = journal_.state(log().partition).end;
     has_taken_ = false;
-    const bool ends_in_memory = own.end > std::max(own.disk_end, own.log_start);  // others have other records there
-    if (ends_in_memory || own.end < log().start || own.end > log().end || own.log_start > log().start) begin_log_anew();
-    if (is_resumed()) journal_.advance_start(shard_, {log().partition, log().start});  // room first
+    if (next_ < log().start) begin_log_anew();
     if (next_ < log().end) return;
   }
 }

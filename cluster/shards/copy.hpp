@@ -36,11 +36,15 @@ class CopyPace {
   std::int64_t counted_since_us_ = 0, next_piece_us_ = 0;
 };
 
+/// The follower's side, before it fetches anything: gives up what the leader has no more, and logs that it cannot
+/// resume.
+void trim_to(Journal& journal, ShardId shard, std::vector<LogRange> offered);
+
 class ShardCopy {
  public:
   using Write = std::function<void(ShardBatch)>;
 
-  /// All that the journal has of the shard is committed. Logs that the offer lacks are dropped.
+  /// All that the journal has of the shard is committed. It is trimmed to the offer.
   ShardCopy(Journal& journal, ShardId shard, CopyOffer offer, Write write);
 
   const CopyOffer& offer() const { return offer_; }

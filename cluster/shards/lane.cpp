@@ -65,12 +65,13 @@ void LaneStatus::add(const LaneStatus& other) {
   has_copies |= other.has_copies;
   damaged.insert(damaged.end(), other.damaged.begin(), other.damaged.end());
   has_disk_failed |= other.has_disk_failed;
-  is_disk_low |= other.is_disk_low;
+  room = std::min(room, other.room);
   if (ending.empty()) ending = other.ending;
   is_second_behind |= other.is_second_behind;
   apart.insert(other.apart.begin(), other.apart.end());
   remains.insert(other.remains.begin(), other.remains.end());
   lacks_apart |= other.lacks_apart;
+  needs_low_disk |= other.needs_low_disk;
 }
 
 Lane::Lane(Loop& loop, const std::vector<Shard>& shards, LaneOptions options)
@@ -476,7 +477,7 @@ void Lane::make_offers() {
 
 void Lane::report() {
   if (!order_) return;
-  LaneStatus status{.generation = order_->generation, .leads_all = true, .is_disk_low = options_.is_disk_low()};
+  LaneStatus status{.generation = order_->generation, .leads_all = true, .room = options_.room()};
   for (const auto& replica : replicas_) replica->add_status_to(status);
   for (const Journal* journal : journals_)
     std::ranges::copy(journal->damaged_ranges(), std::back_inserter(status.damaged));

@@ -30,7 +30,7 @@ struct LaneOptions {
   std::size_t unsynced_bytes = 64 << 20;
   std::size_t most_producers = SIZE_MAX;  ///< of a partition
   CommonVersion version{};                ///< for residents: what they write, another node may have to read
-  std::function<bool()> is_disk_low = [] { return false; };
+  std::function<DiskRoom()> room = [] { return DiskRoom::ample; };
   /// Some lane of the node, on whatever thread, has reported an ending.
   std::function<bool()> has_node_ended = [] { return false; };
 

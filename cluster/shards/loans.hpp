@@ -16,6 +16,7 @@
 #include <vector>
 
 #include "cluster/shards/replica_set.hpp"
+#include "model/disk_room.hpp"
 #include "model/ids.hpp"
 
 namespace braid::cluster {
@@ -86,6 +87,7 @@ struct Borrower {
   SetReports apart{};
   Remains remains{};
   std::vector<ShardId> claimed{};  ///< of those apart: only the data node recalls these, for as long as anybody says so
+  DiskRoom room = DiskRoom::ample;  ///< an older node does not say
   friend bool operator==(const Borrower&, const Borrower&) = default;
 };
 

@@ -7,6 +7,7 @@
 #include <string>
 
 #include "cluster/raft/types.hpp"
+#include "cluster/shards/disk_rooms.hpp"
 #include "cluster/shards/loans.hpp"
 #include "persistence/journal/journal.hpp"
 
@@ -36,6 +37,7 @@ struct LaneOrder {
   std::uint64_t copy_bytes_per_second = UINT32_MAX;  ///< for all lanes of the node
   std::set<NodeId> enrolled{};  ///< all nodes of the cluster: who is among them and silent may come back
   std::map<ShardId, Founding> foundings{};
+  DiskRooms rooms{};
 
   Founding founding_of(ShardId shard) const {
     return foundings.contains(shard) ? foundings.at(shard) : Founding{generation, founds};
@@ -59,7 +61,8 @@ struct LaneStatus {
   std::size_t without_copy = 0;  ///< shards that have no whole replica here, but for those apart
   bool has_copies = false;       ///< whole or not
   std::vector<DamagedRange> damaged{};
-  bool has_disk_failed = false, is_disk_low = false;
+  bool has_disk_failed = false;
+  DiskRoom room = DiskRoom::ample;
   /// Why the node has to start anew: its residents have lost their term, or its journal has halted. Else empty.
   std::string ending{};
   /// Of two keepers, that which does not vote has not caught up in some shard that this node leads.
@@ -67,6 +70,7 @@ struct LaneStatus {
   SetReports apart{};        ///< these are in neither `own` nor `borrowed`
   bool lacks_apart = false;  ///< the catalog counts on a replica of a shard apart that is not whole here
   Remains remains{};
+  bool needs_low_disk = false;  ///< of some voter, in a shard that it serves
 
   /// Two lanes as one.
   void add(const LaneStatus& other);

@@ -148,7 +148,7 @@ void ShardReplica::hear(NodeId node, const ShardMessage& message) {
   } else if (const auto* piece = std::get_if<CopyPiece>(&message.body)) {
     if (!copy_ || from != source_ || piece->wanted != copy_->wanted()) return;
     stalled_ticks_ = 0;
-    copy_->take(*piece) ? go_on_copying() : end_copy(false);
+    !lacks_room_for_copy() && copy_->take(*piece) ? go_on_copying() : end_copy(false);
   } else if (const auto* granted = std::get_if<LeaveGranted>(&message.body)) {
     leave(granted->as_of);
   } else if (raft_->leadership()) {
@@ -165,6 +165,7 @@ void ShardReplica::step(raft::ReplicaId from, const RaftFrame& frame) {
       BRAID_LOG_LIMITED(error, "cluster", {{"node", from.node.value}}, "a shard's entry cannot be read");
       return;
     }
+    if (declines_for_room(from, frame.term, *append)) return;
   }
   const bool was_of_older_term = raft_->term() < frame.term;
   if (raft_->step({from, id(), frame.term, frame.payload}) != raft::Receipt::taken)

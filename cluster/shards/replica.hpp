@@ -101,6 +101,8 @@ class ShardReplica final : public Quorum {
   void add_status_to(LaneStatus& all) const;
   /// Of copies that are on their way from here.
   std::size_t open_offers() const;
+  /// From one of these something was fetched. A follower without room only looks at an offer, every few seconds.
+  bool is_being_copied() const;
   /// To a follower that waits for one; false if there is none. Who is to take a voter's place in a replica set counts
   /// as a guest.
   bool make_offer(bool also_to_guest);
@@ -136,7 +138,7 @@ class ShardReplica final : public Quorum {
     AppendDone done;
   };
   struct Offer {
-    bool is_made = false;
+    bool is_made = false, is_taken_up = false;
     std::uint32_t silent_ticks = 0, failed_reads = 0;
     LogRange failed{};             ///< what the last read that failed was for
     LogRange sent{};               ///< what the last piece was for
@@ -199,11 +201,21 @@ class ShardReplica final : public Quorum {
   void look_for_forgotten(raft::ReplicaId from, const RaftFrame& frame);
   void hear_offer(raft::ReplicaId from, const CopyOffer& offer);
   void begin_copying(std::vector<LogCut> cuts, std::function<void()> then);
+  void fetch_copy(raft::ReplicaId from, const CopyOffer& offer);
   void go_on_copying();
   void end_copy(bool is_whole);
   void tick_copying();
   /// Of all that the journal has of the shard.
   std::vector<LogCut> cuts_of_everything() const;
+
+  // replica_room.cpp
+  bool can_spare(NodeId node) const;
+  bool is_spared() const;
+  /// It serves, and cannot do without a voter whose disk is low.
+  bool needs_low_disk() const;
+  bool lacks_room_for_copy() const;
+  /// Its entries can be read.
+  bool declines_for_room(raft::ReplicaId from, Term term, const raft::Append& append);
 
   bool has_copy() const { return mark_.is_copying || !mark_.members.voters.empty(); }
   bool is_kept_here() const;

@@ -10,7 +10,7 @@
 namespace braid::cluster {
 namespace {
 
-constexpr std::uint32_t fetch_again_ticks = 2, ask_anew_ticks = 8;
+constexpr std::uint32_t fetch_again_ticks = 2, ask_anew_ticks = 8, ask_without_room_ticks = 12;
 
 }  // namespace
 
@@ -41,18 +41,24 @@ void ShardReplica::hear_offer(raft::ReplicaId from, const CopyOffer& offer) {
     (void)raft_->step({from, id(), offer.term, offer.as_of});
     return send(from, CopyEnded{});
   }
-  const auto fetch = [this, from, offer] {
-    source_ = from;
-    stalled_ticks_ = 0;
-    copy_ = std::make_unique<ShardCopy>(journal_, shard(), offer, [this](ShardBatch batch) {
-      lane_.count_copied(batch.batch.size());
-      write_batch({}, std::move(batch));
-    });
-    go_on_copying();
-  };
-  if (mark_.is_copying) return fetch();
+  if (mark_.is_copying) return fetch_copy(from, offer);
   // What a new replica finds is of another time, and may be anything.
-  begin_copying(has_copy() ? std::vector<LogCut>() : cuts_of_everything(), fetch);
+  begin_copying(has_copy() ? std::vector<LogCut>() : cuts_of_everything(), [=, this] { fetch_copy(from, offer); });
+}
+
+void ShardReplica::fetch_copy(raft::ReplicaId from, const CopyOffer& offer) {
+  source_ = from;
+  stalled_ticks_ = 0;
+  // Not even if it lacks no batch: the marks of one copy after the other would fill the disk too.
+  if (is_spared() && !offer.logs.empty()) {
+    trim_to(journal_, shard(), offer.logs);
+    return end_copy(false);
+  }
+  copy_ = std::make_unique<ShardCopy>(journal_, shard(), offer, [this](ShardBatch batch) {
+    lane_.count_copied(batch.batch.size());
+    write_batch({}, std::move(batch));
+  });
+  go_on_copying();
 }
 
 std::vector<LogCut> ShardReplica::cuts_of_everything() const {
@@ -92,8 +98,9 @@ void ShardReplica::begin_copying(std::vector<LogCut> cuts, std::function<void()>
 void ShardReplica::go_on_copying() {
   const auto wanted = copy_->wanted();
   if (!wanted) return end_copy(true);
-  const bool is_newcomer = set_ ? !set_->found.voters.contains(id().node) : guest() == id().node;
-  is_copy_held_back_ = !lane_.may_copy() || (is_newcomer && lane_.options().is_disk_low());
+  // An offer that stayed open would tell of no deletion, and be in the way of those of other shards, which may.
+  if (lacks_room_for_copy()) return end_copy(false);
+  is_copy_held_back_ = !lane_.may_copy();
   // To ask for nothing keeps the offer open: with a new one a compacted log would begin anew, and never end.
   send(source_, CopyFetch{is_copy_held_back_ ? LogRange{wanted->partition, wanted->start, wanted->start} : *wanted});
 }
@@ -118,6 +125,7 @@ void ShardReplica::end_copy(bool is_whole) {
 
 void ShardReplica::tick_copying() {
   if (copy_ && (is_copy_held_back_ || ++stalled_ticks_ % fetch_again_ticks == 0)) go_on_copying();
+  if (!copy_ && lacks_room_for_copy() && ++stalled_ticks_ < ask_without_room_ticks) return;
   if (raft_ && raft_->leader() && (!copy_ || stalled_ticks_ >= ask_anew_ticks || raft_->leader() != source_))
     send(*raft_->leader(), CopyWanted{});
 }

@@ -106,6 +106,7 @@ void ShardReplica::hear_follower(raft::ReplicaId from, const ShardMessage::Body&
   if (offer == offers_.end() || !offer->second.is_made) return;
   const auto* fetch = std::get_if<CopyFetch>(&body);
   if (!fetch) return end_offer(from);
+  offer->second.is_taken_up = true;
   offer->second.silent_ticks = 0;
   if (fetch->wanted.start == fetch->wanted.end) return;
   // A piece that is asked for again may only be slow, and each double of it would hold up the next one.
@@ -163,6 +164,10 @@ void ShardReplica::note_arrival(raft::ReplicaId follower, std::uint64_t number) 
 
 std::size_t ShardReplica::open_offers() const {
   return static_cast<std::size_t>(std::ranges::count_if(offers_, [](const auto& it) { return it.second.is_made; }));
+}
+
+bool ShardReplica::is_being_copied() const {
+  return std::ranges::any_of(offers_, [](const auto& it) { return it.second.is_taken_up; });
 }
 
 bool ShardReplica::make_offer(bool also_to_guest) {
@@ -276,6 +281,7 @@ void ShardReplica::add_status_of_set_to(LaneStatus& all) const {
 
 void ShardReplica::add_status_to(LaneStatus& all) const {
   all.has_copies |= has_copy();
+  all.needs_low_disk |= needs_low_disk();
   if (set_) return add_status_of_set_to(all);
   all.without_copy += lacks_copy();
   all.leads_all &= is_lent() || is_able();

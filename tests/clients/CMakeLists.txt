@@ -149,7 +149,7 @@ set_tests_properties("clients: python idle" PROPERTIES LABELS "clients;long")
 foreach(part nodes_test.Forming nodes_test.GoingOn nodes_test.Refusing settings_test access_test
     shards_test.Failover shards_test.Copies outliving_test any_node_test stranded_test places_test
     spread_test.Lending spread_test.ComingHome guests_test.Guests faults_test.Faults faults_test.Upgrades cuts_test
-    transactions_test deposed_test put_back_test apart_test.Sharing apart_test.Gathering apart_test.Losing)
+    transactions_test deposed_test put_back_test apart_test.Sharing apart_test.Gathering apart_test.Losing disks_test)
   string(REGEX REPLACE "^[a-z]*_test\\.|_test" "" name ${part})
   braid_python_suite("cluster ${name}" PACKAGES ${CMAKE_CURRENT_SOURCE_DIR}:${BRAID_CLIENTS_CACHE}/python/packages
     MODULES cluster_${part} ENVIRONMENT BRAID_CLIENTS_CACHE=${BRAID_CLIENTS_CACHE})
@@ -164,6 +164,7 @@ foreach(name Faults Upgrades cuts transactions)
 endforeach()
 # Whole nodes in virtual time; `./dev test long simulation` takes 10,000 seeds, or BRAID_SEEDS.
 add_test(NAME "simulation of whole clusters" COMMAND ${python} -B -m unittest -v simulation_test simulation_apart_test
+  simulation_lasting_test
   WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR}/python)
 # No run depends on the allocator, and none is asked for its memory: with these it takes about a tenth less.
 set(allocator glibc.malloc.hugetlb=1:glibc.malloc.tcache_count=4000:glibc.malloc.top_pad=67108864)
@@ -291,7 +292,7 @@ braid_python_suite(matrix PACKAGES ${BRAID_CLIENTS_CACHE}/python/packages MODULE
 file(GLOB unnamed RELATIVE ${CMAKE_CURRENT_SOURCE_DIR}/python CONFIGURE_DEPENDS python/*_test.py)
 list(TRANSFORM unnamed REPLACE "\\.py$" "")
 get_directory_property(named BRAID_PYTHON_MODULES)
-list(REMOVE_ITEM unnamed simulation_test simulation_apart_test ${named})
+list(REMOVE_ITEM unnamed simulation_test simulation_apart_test simulation_lasting_test ${named})
 if(unnamed)
   message(SEND_ERROR "no suite of tests/clients/CMakeLists.txt runs: ${unnamed}")
 endif()

@@ -26,7 +26,7 @@ constexpr std::int64_t kRetryAfterMs = 60'000;
 
 /// A follower that has fetched a transaction's batch has to find its marker, too.
 bool is_being_copied(const LogServices& services, ShardId shard) {
-  return services.lane && services.lane->replica_of(shard).open_offers() > 0;
+  return services.lane && services.lane->replica_of(shard).is_being_copied();
 }
 
 }  // namespace

@@ -319,8 +319,7 @@ class DeadLetterRouter : public Pinned<QueueListener::base> {
   /// Letters go on longer than publishers, since a queue is emptied by them. But they may be many of one message, and
   /// must not take the room, and then the reserve, that deletes and restarts need.
   bool has_room_on_disk() const {
-    const DiskSpace& space = *services_.disk_space;
-    if (!space.low() || space.free_bytes() >= services_.settings.limits.disk_free_bytes / 2) return true;
+    if (services_.disk_space->room() != DiskRoom::exhausted) return true;
     BRAID_LOG_LIMITED(warning, "amqp", {}, "dead letters are put off, those of refused messages lost: low on disk");
     return false;
   }

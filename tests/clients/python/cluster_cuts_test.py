@@ -2,13 +2,11 @@
 #
 # Each node in a network namespace and on a small volume of its own, with this process as the router between them and as
 # their clients: the network is really cut, one way too, and disks are really full.
-import ctypes
 import errno
 import functools
 import itertools
 import json
 import os
-import pathlib
 import random
 import re
 import socket
@@ -22,15 +20,11 @@ from cluster_clients import PERSISTENT, amqp_channel
 from cluster_load import LoadCase
 from cluster_witnesses import LONG, Witnesses, programs
 from kafka_requests import ask
+from namespaces import enter_namespaces, shell
 from secured import Mqtt
 from tls_case import PATIENCE_S
 
-NEW_MOUNTS, NEW_USERS, NEW_NETWORK = 0x20000, 0x10000000, 0x40000000
 NOT_COORDINATOR = 16
-
-
-def shell(lines):
-    subprocess.run(["sh", "-ec", lines], check=True, env={"PATH": "/usr/sbin:/usr/bin:/sbin:/bin"})
 
 
 def refuses_kafka(node):
@@ -39,15 +33,8 @@ def refuses_kafka(node):
 
 
 def setUpModule():
-    """Nothing of what follows is seen outside this process and its children."""
     programs()  # while their libraries can still be fetched
-    user, group, unshare = os.getuid(), os.getgid(), ctypes.CDLL(None).unshare
-    if unshare(NEW_MOUNTS | NEW_NETWORK) != 0:
-        if unshare(NEW_USERS | NEW_MOUNTS | NEW_NETWORK) != 0:
-            raise unittest.SkipTest("this machine gives no namespaces")
-        for name, text in [("setgroups", "deny"), ("uid_map", f"0 {user} 1"), ("gid_map", f"0 {group} 1")]:
-            pathlib.Path("/proc/self", name).write_text(text)
-    shell("mount --make-rprivate /; mount -t tmpfs run /run; ip link set lo up; echo 1 > /proc/sys/net/ipv4/ip_forward")
+    enter_namespaces()
 
 
 class CutsCase(LoadCase):

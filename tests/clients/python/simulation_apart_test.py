@@ -25,9 +25,7 @@ class Apart(unittest.TestCase):
         return max(b - a for name in topics for a, b in itertools.pairwise(times_of(name)))
 
     def test_partitions_are_served_while_a_fault_lasts(self):
-        kinds = ("crash", "stop", "pause", "hang_disk", "fail_disk", "fill_disk", "drain", "cut", "isolate", "mute", "deafen", "wipe", "replace")
+        kinds = ("crash", "stop", "pause", "hang_disk", "fail_disk", "fill_disk", "crowd_disk", "drain", "cut", "isolate", "mute", "deafen", "wipe", "replace")
         for kind, node, seed in itertools.product(kinds, ("leader", 5), range(1, SEEDS // 1000 + 2)):
-            if (kind, node) == ("fill_disk", "leader"):
-                continue  # in some seeds producers are refused until it has room, also without shards apart
             with self.subTest(kind, node=node, seed=seed):
                 self.assertLess(self.longest_pause_ms({"do": kind, "node": node, "for": "12s"}, seed), 10_000)

@@ -15,10 +15,10 @@ import unittest
 BINARY = os.environ["BRAID_BINARY"]
 ROOT = pathlib.Path(__file__).parents[3]
 CHAOS = ROOT / "tests/simulation/chaos.yaml"
-# And their shares of the seeds; the last five come on top.
+# And their shares of the seeds; the last six come on top.
 MIXTURES = {CHAOS.with_stem(name): share for name, share in
             {"chaos": 0.25, "dense": 0.39, "spread": 0.15, "seldom": 0.1, "guests": 0.1, "crowd": 0.01, "fleet": 0.05, "torn": 0.05,
-             "leftovers": 0.05, "groups": 0.15, "apart": 0.1}.items()}
+             "leftovers": 0.05, "groups": 0.15, "apart": 0.1, "low_disks": 0.1}.items()}
 # These have tests of their own, with more seeds.
 IN_TURN, AT_PROMOTION = CHAOS.with_stem("cut_off_in_turn"), CHAOS.with_stem("cut_off_at_promotion")
 PAGE = (ROOT / "docs/simulation.md").read_text()
@@ -447,6 +447,11 @@ faults: [{at: 3s, every: 200ms, do: transfer}, {at: 3s, every: 2s, do: stop, for
             for path in paths:
                 self.assertIn((said[f"PUT {path}"], said[f"DELETE {path}"], said[f"GET {path}"]),
                               [({201}, {404}, {200}), ({201}, {204, 404}, {404}), ({201}, {204}, {404})], (seed, path))
+
+    def test_no_node_takes_a_topic_before_the_brokers_own_are_made(self):
+        """It would lie in their shards, which are never lent."""
+        said = self.log(CLIENTS, "--set=log.level=debug")
+        self.assertLess(said.index(": 5 topics created"), said.index("kafka on"))
 
     def test_twice_the_nodes_say_no_more_than_four_times_as_much(self):
         """The catalog's leader tells each node what each has noted. It was five times when they raced for one list, and ten at 32."""

@@ -6,7 +6,7 @@ import re
 import confluent_kafka
 
 from broker import eventually
-from cluster_cuts_test import setUpModule, shell  # noqa: F401
+from namespaces import enter_namespaces as setUpModule, shell  # noqa: F401
 from tier_case import HASTY, TierCase, bytes_below, values
 from tls_case import PATIENCE_S
 

@@ -54,6 +54,48 @@ TEST_CASE("a data node that is missed is followed by a copy in reach, one in syn
   CHECK(next_appointment({.catalog = follower, .noted = noted, .misses_data_node = true}) == noted);
 }
 
+TEST_CASE("a data node whose disk is low makes way only for a majority with ample room", "[member]") {
+  const auto catalog = catalog_of(1, nodes_of({1, 2, 3}), nodes_of({2, 3}));
+  auto noted = first_of_three;
+  Situation now{.catalog = catalog, .noted = noted, .serves = true, .low_for_ms = 2000};
+  CHECK(next_appointment(now).replica == replica_of(2));
+  SECTION("not at once") {
+    now.low_for_ms = 500;
+  }
+  SECTION("not where another is nearly as full") {
+    now.rooms[NodeId{3}] = DiskRoom::scarce;
+  }
+  SECTION("not where another is behind") {
+    noted.in_sync = nodes_of({1, 2});
+  }
+  CHECK(next_appointment(now) == noted);
+}
+
+TEST_CASE("a node that has fallen behind for room is appointed last, and does not stay so", "[member]") {
+  const auto catalog = catalog_of(2, nodes_of({1, 2, 3}), nodes_of({3}));
+  auto noted = first_of_three;
+  noted.in_sync = nodes_of({1});
+  Situation now{.catalog = catalog,
+                .noted = noted,
+                .lanes = cluster::LaneStatus{.without_copy = 1},
+                .misses_data_node = true,
+                .low_for_ms = 2000,
+                .rooms = {{NodeId{2}, DiskRoom::low}},
+                .stalled = nodes_of({3})};
+  CHECK(next_appointment(now).replica == replica_of(3));
+  noted = passed_to(replica_of(2), noted);
+  CHECK(next_appointment(now).replica == replica_of(3));
+}
+
+TEST_CASE("a stalled data node is replaced by one that is in sync and not stalled", "[member]") {
+  const auto catalog = catalog_of(3, nodes_of({1, 2, 3}), nodes_of({1, 2}));
+  auto noted = first_of_three;
+  const Situation now{.catalog = catalog, .noted = noted, .stalled = nodes_of({1, 2})};
+  CHECK(next_appointment(now).replica == replica_of(3));
+  noted.in_sync = nodes_of({1, 2});
+  CHECK(next_appointment(now) == noted);
+}
+
 TEST_CASE("lanes are told who may come back, and which shards they found", "[member]") {
   const auto catalog = catalog_of(1, nodes_of({1, 2, 4}), nodes_of({2}));
   const cluster::DataNode heir{replica_of(1), true, 8};

@@ -1,0 +1,111 @@
+# Braid, Apache-2.0.
+#
+# Small volumes, which the nodes fill themselves (docs/cluster.md, "Disks that run low").
+import shutil
+import time
+
+import confluent_kafka
+
+from broker import eventually
+from cluster_apart_test import APART, ApartCase
+from cluster_clients import PERSISTENT, amqp_channel, kafka_settings
+from namespaces import enter_namespaces, shell
+
+LIMIT_MIB = 24
+SETTINGS = (f"limits.disk_free_bytes={LIMIT_MIB}MiB", "storage.retention_check_interval=500ms", "storage.file_bytes=4MiB",
+            "topic_defaults.max_message_bytes=1MiB")
+SMALL, LARGE = 80, 600
+
+
+def setUpModule():
+    enter_namespaces()
+
+
+def free_mib(node):
+    return shutil.disk_usage(node.data).free >> 20
+
+
+class SmallDisks(ApartCase):
+    def on_disk(self, node, mib):
+        node.data.mkdir()
+        shell(f"mount -t tmpfs -o size={mib}m,mode=700 data {node.data}")
+        self.addCleanup(shell, f"umount --lazy {node.data}")
+        return node
+
+    def on_disks(self, *sizes, settings=()):
+        """The first is the data node."""
+        nodes = self.whole(*self.start(*map(self.on_disk, self.seeds(*SETTINGS, *settings), sizes)))
+        self.spread(*nodes)
+        return self.whole(*nodes)
+
+    def pour(self, nodes, topic, mb, partitions=6, patience_s=30):
+        """Some 20 MB a second. How many are left unacknowledged."""
+        producer = confluent_kafka.Producer(kafka_settings(nodes, enable_idempotence=True))
+        for number in range(10 * mb):
+            producer.produce(topic, "x" * 100_000, partition=number % partitions)
+            time.sleep(0.005)
+        left = producer.flush(patience_s)
+        producer.purge()
+        return left / 10
+
+    def recover(self, nodes):
+        """With no disk ever full."""
+        eventually(lambda: min(map(free_mib, nodes)) > LIMIT_MIB, lambda: list(map(free_mib, nodes)), pause_s=0.2)
+        for node in self.whole(*nodes):
+            self.assertNotRegex(node.text(), "the disk refused|storage has failed|reserve is given up")
+
+    def offsets(self, node, topic):
+        return sorted(self.kcat(node, "-C", "-e", "-q", "-t", topic, "-f", "%p:%o ").split())
+
+    def test_a_follower_falls_behind_keeps_its_vote_and_follows_a_deletion(self):
+        one, two, small = nodes = self.on_disks(LARGE, LARGE, SMALL)
+        self.assertEqual(self.pour(nodes, self.created(nodes, "bulk"), 100), 0)
+        self.assertIn(f"node {small.id} has less left on its disk", str(one.status()["problems"]))
+        one.kill()
+        eventually(lambda: two.tries("topic", "delete", "bulk", "-y").returncode == 0)
+        self.start(one)
+        self.recover(nodes)
+
+    def test_a_data_node_makes_way_for_one_with_room_and_has_all_when_its_disk_has_grown(self):
+        small, two, three = nodes = self.on_disks(SMALL, LARGE, LARGE)
+        self.assertEqual(self.pour(nodes, self.created(nodes, "bulk"), 100), 0)
+        channel = amqp_channel(self.serving(two, three))
+        channel.basic_publish("", channel.queue_declare("jobs", durable=True).method.queue, "goes on", PERSISTENT)
+        shell(f"mount -o remount,size={LARGE}m {small.data}")
+        self.recover(nodes)
+        two.braid("settings", "set", "cluster.spread_leaders", "false")
+        two.braid("partition", "transfer", small.id)
+        eventually(lambda: set(self.leaders(small, "bulk")) == {small.id})
+        self.assertEqual(len(self.offsets(small, "bulk")), 1000)
+
+    def test_publishers_wait_for_low_disks_that_are_needed_until_retention_makes_room(self):
+        for sizes in [(LARGE, SMALL, SMALL), (SMALL, SMALL, LARGE), (SMALL, SMALL, SMALL)]:
+            with self.subTest(sizes):
+                one, *_ = nodes = self.on_disks(*sizes)
+                self.assertGreater(self.pour(nodes, self.created(nodes, "bulk"), 100, patience_s=2), 25)
+                one.braid("topic", "alter", "bulk", "--config", "retention.ms=500")
+                self.recover(nodes)
+                self.assertEqual(self.pour(nodes, "bulk", 1), 0)
+                self.assertNotIn("leads the shards now", one.text())
+            self.doCleanups()
+
+    def test_a_node_that_was_away_drops_what_is_deleted_to_make_room_for_what_is_new(self):
+        one, two, away = nodes = self.on_disks(130, 130, 130)
+        for topic in ("new", "old"):  # in this order their shards are copied
+            one.braid("topic", "create", topic, "--partitions", 60)
+        self.assertEqual(self.pour(nodes, "old", 75, 60), 0)
+        away.stop()
+        one.braid("topic", "delete", "old", "-y")
+        self.assertEqual(self.pour([one, two], "new", 75, 60), 0)
+        self.start(away)
+        self.recover(self.whole(*nodes))
+
+    def test_a_move_that_waits_for_room_ends_behind_a_deletion(self):
+        one, two, three = self.on_disks(LARGE, LARGE, LARGE, settings=APART)
+        small, = self.start(self.on_disk(self.node(4, self.seed_list, *SETTINGS), SMALL))
+        self.is_shared_out(one, two, three, small)
+        self.assertEqual(self.pour([one], self.placed(one, "big", [two, one, three]), 70, 1), 0)
+        self.assertEqual(self.reassign(one, "big", [two, one, small]), {0})
+        small.says("publishers wait")
+        one.braid("topic", "delete", "big", "-y")
+        self.recover([one, two, three, small])

@@ -1,0 +1,45 @@
+# Braid, Apache-2.0.
+#
+# A verdict asks for service only behind the healing. Here one node's fault does not heal, and comes at a bad moment.
+import itertools
+import json
+import subprocess
+import unittest
+
+from simulation_test import BINARY, SEEDS
+
+TOPICS = ["t0", "t1", "t2", "t3"]
+KAFKA = [{"name": name, "protocol": "kafka", "publish": name, "every": "500ms"} for name in TOPICS]
+OTHERS = [{"name": "pump", "protocol": "mqtt", "publish": "t0/pump", "every": "500ms"},
+          {"name": "boss", "protocol": "amqp", "publish": "jobs", "every": "500ms"}]
+FROM_MS, UNTIL_MS = 8000, 21_000
+# What has just happened, and whom the fault strikes then.
+MOMENTS = {
+    "none": ([], 1),
+    "none, at a follower": ([], 2),
+    "the catalog changes": ([{"at": "8200ms", "do": "request", "node": 2, "line": "PATCH /api/v1/settings",
+                              "body": '{"settings": {"topic_defaults.retention": "3d"}}'}], 1),
+    "another has come back": ([{"at": "5s", "do": "crash", "node": 2, "for": "2900ms"}], 1),
+    "it is to be the data node": ([{"at": "8s", "do": "transfer", "node": 2}], 2),
+    "the data node stops": ([{"at": "8s", "do": "stop", "node": 1, "for": "2s"}], 2),
+}
+
+
+class Lasting(unittest.TestCase):
+    def events(self, seed, **scenario):
+        scenario = {"shards": 8, "duration": f"{UNTIL_MS}ms", "disk_delay": ["3ms", "30ms"], "delay": ["2ms", "20ms"],
+                    "topics": dict.fromkeys(TOPICS, 1), **scenario}
+        done = subprocess.run([BINARY, "simulate", f"--seed={seed}", "/dev/stdin"], input=json.dumps(scenario), capture_output=True, text=True)
+        self.assertEqual(done.returncode, 0, done.stdout[-2000:] + done.stderr)
+        return list(map(json.loads, done.stdout.splitlines()))
+
+    def test_no_publisher_pauses_for_ten_seconds(self):
+        kinds = ("crash", "hang_disk", "fill_disk", "crowd_disk")
+        for kind, (moment, (faults, node)), seed in itertools.product(kinds, MOMENTS.items(), range(1, min(SEEDS // 100 + 2, 20))):
+            with self.subTest(kind, moment=moment, seed=seed):
+                clients = KAFKA + OTHERS * (seed % 2)
+                events = self.events(seed, clients=clients, faults=[*faults, {"at": "8100ms", "do": kind, "node": node, "for": "1m"}])
+                for name in (client["name"] for client in clients):
+                    times = [event["ms"] for event in events if (event["event"], event.get("client")) == ("acknowledged", name)]
+                    times = [FROM_MS, *(ms for ms in times if FROM_MS < ms < UNTIL_MS), UNTIL_MS]
+                    self.assertLess(max(b - a for a, b in itertools.pairwise(times)), 10_000, name)
