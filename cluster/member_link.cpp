@@ -128,8 +128,9 @@ std::vector<std::string> MemberStatus::problems() const {
   add_problems_apart(*this, all);
   for (const NodeId node : stalled)
     if (replica.roster.card_of(node))
-      all.push_back(
-          fmt::format("node {} stands still with the catalog: it reads its journals, or its disk hangs", node.value));
+      all.push_back(fmt::format(
+          "node {} stands still with the catalog: it reads its journals, hangs, or is cut off from its leader",
+          node.value));
   for (const NodeId node : low_on_disk)
     if (with_copies.contains(node))
       all.push_back(fmt::format(
@@ -179,6 +180,13 @@ void MemberLink::deliver(NodeId from, Bundle bundle) {
   const std::size_t shift = bundle.is_from_entrance ? static_cast<std::size_t>(from.value) : 0;
   const Relay& relay = relays_[(bundle.loop + shift) % relays_.size()];
   relay.loop.post([hear = relay.hear, from, bundle = std::move(bundle)]() mutable { hear(from, std::move(bundle)); });
+}
+
+std::weak_ptr<void> MemberLink::ask_loops() {
+  const auto question = std::make_shared<char>();
+  const std::lock_guard lock(mutex_);
+  for (Lane* lane : lanes_) lane->loop().post([question] {});
+  return question;
 }
 
 void MemberLink::open_lanes(std::vector<Lane*> lanes) {

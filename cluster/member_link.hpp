@@ -189,6 +189,8 @@ class MemberLink final : public CatalogBackend, public std::enable_shared_from_t
   void order_lanes(const LaneOrder& order);
   void deliver(NodeId from, Parcel parcel);
   void deliver(NodeId from, Bundle bundle);
+  /// It expires when the loops of all lanes have turned.
+  std::weak_ptr<void> ask_loops();
   /// Nothing until each has said something.
   std::optional<LaneStatus> lanes() const;
   /// The node at this link ends, and is not waited for any more. Nor does it wait: what it has asked has an unknown

@@ -9,8 +9,9 @@
 //   < the limit      wait, or are told to try again      goes on with what is left; all make room
 //   nearly nothing   wait                                gets a part of the reserve
 //
-// The limit is limits.disk_free_bytes. Whoever takes messages from clients looks here, on any loop, for an atomic load.
-// The reserve is half as much again, in files that hold nothing; another program that fills the disk does not get it.
+// The limit is limits.disk_free_bytes. Whoever takes messages from clients looks here, on any loop, for a few atomic
+// loads. The reserve is half as much again, in files that hold nothing; another program that fills the disk does not
+// get it.
 #pragma once
 
 #include <atomic>
@@ -23,8 +24,15 @@ namespace braid {
 class DiskSpace {
  public:
   /// Less than limits.disk_free_bytes is left: here, or on a node that is needed (cluster/shards/disk_rooms.hpp).
-  bool low() const { return reasons_.load(std::memory_order_relaxed) > 0; }
-  /// One reason for that has come, or has gone again.
+  /// Or so much is on its way to the other nodes that they may have no room for it.
+  bool low() const {
+    return reasons_.load(std::memory_order_relaxed) > 0 ||
+           uncommitted_bytes_.load(std::memory_order_relaxed) > most_uncommitted_bytes_.load(std::memory_order_relaxed);
+  }
+  void count_uncommitted(std::int64_t more_bytes) {
+    uncommitted_bytes_.fetch_add(more_bytes, std::memory_order_relaxed);
+  }
+  /// A low disk has come, or has gone again.
   void count_low(bool has_come) { reasons_.fetch_add(has_come ? 1 : -1, std::memory_order_relaxed); }
   /// On this node.
   DiskRoom room() const { return room_.load(std::memory_order_relaxed); }
@@ -34,6 +42,7 @@ class DiskSpace {
  private:
   friend class DiskWatch;
   std::atomic<int> reasons_{0};
+  std::atomic<std::int64_t> uncommitted_bytes_{0}, most_uncommitted_bytes_{INT64_MAX};
   std::atomic<DiskRoom> room_{DiskRoom::ample};
   std::atomic<std::uint64_t> free_bytes_{0};
 };

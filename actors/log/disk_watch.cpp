@@ -5,6 +5,7 @@
 
 #include "actors/log/health/node_health.hpp"
 #include "actors/log/services.hpp"
+#include "cluster/shards/lane.hpp"
 #include "persistence/disk.hpp"
 #include "runtime/log.hpp"
 #include "runtime/pinned.hpp"
@@ -24,11 +25,14 @@ constexpr std::uint64_t kReserveParts = 4;
 /// Whoever filled the disk has stopped when there was as little for so long; else he would get the reserve too.
 constexpr std::int64_t kQuietMs = 1000;
 
+/// Beyond the limit. Like disks with the same messages differ by less: by files that one has removed sooner.
+std::uint64_t least_ample_bytes(const VolumeSize& volume) {
+  return std::min<std::uint64_t>(volume.total_bytes / 8, 4ull << 30);
+}
+
 DiskRoom room_on(const VolumeSize& volume, std::uint64_t limit) {
   if (volume.usable_bytes < limit) return volume.usable_bytes < limit / 2 ? DiskRoom::exhausted : DiskRoom::low;
-  // Like disks with the same messages differ by less: by files that one has removed sooner.
-  const std::uint64_t ample_bytes = std::min<std::uint64_t>(volume.total_bytes / 8, 4ull << 30);
-  return volume.usable_bytes - limit < ample_bytes ? DiskRoom::scarce : DiskRoom::ample;
+  return volume.usable_bytes - limit < least_ample_bytes(volume) ? DiskRoom::scarce : DiskRoom::ample;
 }
 
 std::string part_name(std::uint64_t part) {
@@ -80,6 +84,7 @@ class DiskWatch : public Pinned<DiskWatchActor::base> {
     const std::uint64_t left = volume.usable_bytes;
     all_.front()->disk_space->room_.store(room_on(volume, limit_), std::memory_order_relaxed);
     all_.front()->disk_space->free_bytes_.store(left, std::memory_order_relaxed);
+    all_.front()->disk_space->most_uncommitted_bytes_.store(most_uncommitted(volume), std::memory_order_relaxed);
     const bool low = left < limit_;
     if (low != is_low_) tell(low, left);
     if (all_.front()->disk_space->low() && loop().now_ms() >= make_room_ms_) make_room();
@@ -88,6 +93,16 @@ class DiskWatch : public Pinned<DiskWatchActor::base> {
     if (left < (all_.front()->is_replicated() ? limit_ / 2 : limit_)) return kSeldomMs / 4;
     const auto lasts_ms = static_cast<std::int64_t>((left - (low ? limit_ / 2 : limit_)) / kFastestBytesPerMs);
     return std::clamp(lasts_ms, kOftenMs, low ? kSeldomMs / 4 : kSeldomMs);
+  }
+
+  /// What a leader has taken its followers have to store, whatever is left by then, and each has several leaders. Their
+  /// disks are taken to be like this one, unless they are known to be much fuller.
+  std::int64_t most_uncommitted(const VolumeSize& volume) const {
+    constexpr std::uint64_t leaders = 3;
+    const std::uint64_t left = std::max(volume.usable_bytes, limit_);
+    const cluster::Lane* lane = all_.front()->lane;
+    const bool are_fuller = left - limit_ > 2 * least_ample_bytes(volume) && lane && lane->are_most_keepers_short();
+    return static_cast<std::int64_t>(((are_fuller ? limit_ : left) - limit_ / 2) / leaders);
   }
 
   void tell(bool low, std::uint64_t left) {

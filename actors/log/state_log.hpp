@@ -126,6 +126,12 @@ class StateLog {
     return !snapshot_ && bytes_since_snapshot_ > portion(limits_.snapshot_at_least_bytes, 512) &&
            bytes_since_snapshot_ > limits_.snapshot_factor * snapshot_bytes_ && bytes_since_snapshot_ >= try_at_bytes_;
   }
+  /// For a table that knows its size: deletions are small, and would not make a snapshot due.
+  bool has_outgrown(std::uint64_t live_bytes) const {
+    const std::uint64_t bytes = snapshot_bytes_ + bytes_since_snapshot_;
+    return !snapshot_ && bytes_since_snapshot_ >= try_at_bytes_ && bytes > limits_.snapshot_at_least_bytes &&
+           bytes > (limits_.snapshot_factor + 2) * live_bytes;
+  }
   /// While the disk is low. A few old records keep whole files of the journal, whatever else was in them; so a small
   /// log is written anew as soon as it has doubled.
   bool snapshot_makes_room() const {

@@ -1,8 +1,10 @@
 // Braid, Apache-2.0.
 //
-// For how long a member has been without the data node, the catalog's leader, and each other node. Pure.
+// For how long a member has been without the data node, the catalog's leader, and each other node; and who is only half
+// there. Pure.
 #pragma once
 
+#include "actors/member/outsiders.hpp"
 #include "actors/member/stalls.hpp"
 #include "cluster/facts.hpp"
 #include "cluster/replica/options.hpp"
@@ -18,10 +20,11 @@ class Absences {
     data_node_missed_at_ms_ = now_ms + kMissedAfterMs;
   }
   void watch(const cluster::ReplicaStatus& before, const cluster::ReplicaStatus& status,
-             const std::optional<cluster::DataNode>& noted, std::int64_t now_ms) {
+             const cluster::LastPulses& pulses, const std::optional<cluster::DataNode>& noted, std::int64_t now_ms) {
     for (const auto each : status.roster.enrolled()) reached_at_ms_.try_emplace(each.node, now_ms);
     for (const auto& [node, _] : before.peers) reached_at_ms_[node] = now_ms;
     stalls_.watch(status, now_ms);
+    outsiders_.watch(status, pulses, now_ms);
     if (status.leader) led_at_ms_ = now_ms;
     if (status.phase != cluster::Phase::member)
       data_node_missed_at_ms_ = now_ms + kAwaitedAtStartMs;
@@ -34,6 +37,12 @@ class Absences {
   /// As in `MemberStatus`.
   const std::map<NodeId, std::int64_t>& reached_at_ms() const { return reached_at_ms_; }
   const std::set<NodeId>& stalled() const { return stalls_.nodes(); }
+  /// To be the data node, or to lead the catalog, which appoints that.
+  std::set<NodeId> unfit() const {
+    std::set<NodeId> all = outsiders_.nodes();
+    all.insert(stalled().begin(), stalled().end());
+    return all;
+  }
 
  private:
   /// Longer than an election takes.
@@ -44,6 +53,7 @@ class Absences {
   std::int64_t data_node_missed_at_ms_, led_at_ms_;
   std::map<NodeId, std::int64_t> reached_at_ms_;
   Stalls stalls_;
+  Outsiders outsiders_;
 };
 
 }  // namespace braid::member

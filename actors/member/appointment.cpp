@@ -17,6 +17,10 @@ std::ptrdiff_t rank_in_wish(const Situation& now, NodeId node) {
   return std::ranges::find(now.wishes.replicas, node) - now.wishes.replicas.begin();
 }
 
+bool may_never_catch_up(const Situation& now, NodeId node) {
+  return now.room_of(node) <= DiskRoom::low && !now.noted.in_sync.contains(node);
+}
+
 /// One of these that is in reach and not the data node. The catalog's leader takes itself last: when a node dies that
 /// leads both, an election has to come first.
 std::optional<ReplicaId> find_successor(const Situation& now, const std::ranges::range auto& nodes) {
@@ -27,10 +31,9 @@ std::optional<ReplicaId> find_successor(const Situation& now, const std::ranges:
       able.push_back(card->replica);
   if (able.empty()) return std::nullopt;
   return std::ranges::min(able, {}, [&](ReplicaId it) {
-    const bool may_never_catch_up = now.room_of(it.node) <= DiskRoom::low && !now.noted.in_sync.contains(it.node);
-    return std::tuple(may_never_catch_up, now.stalled.contains(it.node), !is_welcome_to_lead(now, it.node),
-                      it.node != now.wished, -static_cast<int>(now.room_of(it.node)), rank_in_wish(now, it.node),
-                      it.node == now.catalog.replica.node);
+    return std::tuple(may_never_catch_up(now, it.node), now.stalled.contains(it.node), now.unfit.contains(it.node),
+                      !is_welcome_to_lead(now, it.node), it.node != now.wished, -static_cast<int>(now.room_of(it.node)),
+                      rank_in_wish(now, it.node), it.node == now.catalog.replica.node);
   });
 }
 
@@ -93,30 +96,36 @@ DataNode as_data_node(const Situation& now) {
   }
   // It may be waiting for copies that it has no room for.
   if (!now.serves && now.low_for_ms >= kMakesRoomForMs && now.lanes && now.lanes->without_copy > 0)
-    if (const auto other = find_among_copies(now);
-        other && (now.room_of(other->node) > DiskRoom::low || next.in_sync.contains(other->node)))
+    if (const auto other = find_among_copies(now); other && !may_never_catch_up(now, other->node))
       return passed_to(*other, next);
   const auto successor = find_successor(now, next.in_sync);
-  if (!successor || (now.stalled.contains(successor->node) && !now.makes_way)) return next;
+  if (!successor) return next;
   // Behind its stop any other serves sooner than it could itself.
   const bool is_planned = successor->node == now.wished || !is_welcome_to_lead(now, next.replica.node) ||
                           gains_room(now, next) || (now.has_stopped && now.wished != next.replica.node);
-  const bool is_relieved = is_planned && !now.stops_first && is_welcome_to_lead(now, successor->node);
+  const bool is_worse = now.unfit.contains(successor->node) && !now.unfit.contains(next.replica.node);
+  const bool is_relieved = is_planned && !now.stops_first && is_welcome_to_lead(now, successor->node) && !is_worse;
   const bool has_damage = now.lanes && !now.lanes->damaged.empty();
   return now.makes_way || now.has_disk_failed || has_damage || is_relieved ? passed_to(*successor, next) : next;
 }
 
 /// The data node is in reach. Its lease may last, so the successor waits that out (succession.hpp).
-DataNode unless_stalled(const Situation& now) {
-  if (!now.stalled.contains(now.noted.replica.node)) return now.noted;
-  const auto successor = find_successor(now, now.noted.in_sync);
-  return successor && !now.stalled.contains(successor->node) ? passed_to(*successor, now.noted) : now.noted;
+DataNode unless_unfit(const Situation& now) {
+  const NodeId present = now.noted.replica.node;
+  if (!now.unfit.contains(present)) return now.noted;
+  const bool is_outsider = !now.stalled.contains(present);
+  // One that does not serve may have called those keepers behind that it has lost.
+  const auto successor =
+      is_outsider && !now.is_served ? find_among_copies(now) : find_successor(now, now.noted.in_sync);
+  if (!successor || now.unfit.contains(successor->node) || may_never_catch_up(now, successor->node)) return now.noted;
+  if (is_outsider && now.is_served && !is_welcome_to_lead(now, successor->node)) return now.noted;
+  return passed_to(*successor, now.noted);
 }
 
 DataNode as_catalog_leader(const Situation& now) {
   const DataNode& noted = now.noted;
   if (noted.copies.size() > 1 && has_majority_of_copies(now.catalog.roster, noted)) {
-    if (!now.misses_data_node && now.catalog.roster.is_enrolled(noted.replica)) return unless_stalled(now);
+    if (!now.misses_data_node && now.catalog.roster.is_enrolled(noted.replica)) return unless_unfit(now);
     // Also with its own id: it has come back empty, and gets its copies from the others.
     const auto successor = find_among_copies(now);
     return successor ? passed_to(*successor, noted) : noted;
@@ -204,6 +213,9 @@ cluster::LaneOrder order_for(const Situation& now, const cluster::Loans& loans, 
   for (const auto replica : now.catalog.roster.enrolled()) order.enrolled.insert(replica.node);
   // Only a data node that leads all shards corrects who is in sync, and it may need a low disk to get there.
   if (now.is_served) order.rooms.keepers = {now.noted.copies, now.noted.in_sync};
+  const auto is_short = [&](NodeId node) { return now.room_of(node) != DiskRoom::ample; };
+  order.rooms.are_most_keepers_short =
+      2 * std::ranges::count_if(now.noted.copies, is_short) > std::ssize(now.noted.copies);
   for (const NodeId node : order.enrolled)
     if (now.catalog.is_in_reach(node) && !now.stalled.contains(node))
       (now.room_of(node) <= DiskRoom::low ? order.rooms.low : order.rooms.roomy).insert(node);

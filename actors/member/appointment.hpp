@@ -29,7 +29,7 @@ struct Situation {
   bool has_stopped = false;                      ///< for that. It makes way then though the plan has changed
   std::int64_t low_for_ms = 0;                   ///< its disk, so that its publishers wait
   std::map<NodeId, DiskRoom> rooms{};            ///< as the nodes have said
-  std::set<NodeId> stalled{};                    ///< stalls.hpp
+  std::set<NodeId> stalled{}, unfit{};           ///< as `Absences` has them
   bool is_served = false;                        ///< the catalog says that the data node serves
 
   DiskRoom room_of(NodeId node) const { return rooms.contains(node) ? rooms.at(node) : DiskRoom::ample; }

@@ -14,6 +14,9 @@ constexpr std::int64_t kDistrustDiskMs = 30'000;
 /// A guest whose disk has been low for so long gives up its copies, which nobody needs, before they fill it.
 constexpr std::int64_t kGuestLacksRoomMs = 5000;
 
+/// What makes room does so on all nodes, but not at once: the first to have it must not take the data node's clients.
+constexpr std::int64_t kAmpleAfterMs = 15'000;
+
 void log_sets(const cluster::Loans& before, const cluster::Loans& loans) {
   std::size_t recalled = 0, founded = 0;
   for (const auto& [shard, set] : loans.apart) {
@@ -68,6 +71,8 @@ void KafkaDues::look() {
   }
   const std::int64_t now_ms = member_.loop.now_ms();
   const auto own = member_.lanes();
+  for (const auto& [node, _] : known_.rooms) short_at_ms_[node] = now_ms;
+  std::erase_if(short_at_ms_, [now_ms](const auto& it) { return now_ms >= it.second + kAmpleAfterMs; });
   const bool is_low = own && own->room <= DiskRoom::low;
   low_since_ms_ = is_low ? std::optional(low_since_ms_.value_or(now_ms)) : std::nullopt;
   if (low_for_ms() >= kGuestLacksRoomMs && cluster::shards_of(known_.loans->guests, own_node()) > 0 &&
@@ -96,6 +101,8 @@ void KafkaDues::complete(Situation& now) const {
   now.of_loans = known_.of_loans;
   now.low_for_ms = low_for_ms();
   now.rooms = known_.rooms;
+  if (low_since_ms_)
+    for (const auto& [node, _] : short_at_ms_) now.rooms.try_emplace(node, DiskRoom::scarce);
   const auto row = std::ranges::find(known_.brokers, now.noted.replica.node, &cluster::KafkaEndpoints::node);
   now.is_served = row != known_.brokers.end() && known_.served && known_.served->node == row->node &&
                   row->epoch != known_.served->epoch;

@@ -74,6 +74,7 @@ class KafkaDues {
   bool is_stopping_ = false, has_adopted_recalls_ = false;
   std::int64_t disk_trusted_from_ms_ = INT64_MIN, guest_again_from_ms_ = INT64_MIN;
   std::optional<std::int64_t> low_since_ms_;
+  std::map<NodeId, std::int64_t> short_at_ms_;  ///< those that have lately been short of room
 };
 
 }  // namespace braid::member

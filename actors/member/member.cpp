@@ -14,6 +14,7 @@
 #include "actors/member/errands.hpp"
 #include "actors/member/first_accounts.hpp"
 #include "actors/member/kafka_dues.hpp"
+#include "actors/member/loop_watch.hpp"
 #include "actors/member/problem_log.hpp"
 #include "actors/member/relief.hpp"
 #include "actors/member/succession.hpp"
@@ -101,7 +102,7 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
 
   void watch(const cluster::ReplicaStatus& status) {
     look_soon();
-    absences_.watch(status_, status, noted_, loop().now_ms());
+    if (replica_) absences_.watch(status_, status, replica_->pulses(), noted_, loop().now_ms());
     status_ = status;
     if (replica_) replica_->note_drained(wishes_.drained);
     show_and_order();
@@ -212,6 +213,7 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
                   has_disk_failed_, relief_.wished()};
     dues_.complete(now);
     now.stalled = absences_.stalled();
+    now.unfit = absences_.unfit();
     now.has_stopped = relief_.has_stopped();
     now.stops_first = now.serves && !now.has_stopped;
     return now;
@@ -295,7 +297,8 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
     order_lanes();
     if (!is_noted_for_data()) has_disk_failed_ = is_confirmed_ = has_new_epoch_ = false;
     dues_.look();
-    if (absences_.stalled().contains(options_.place.node)) replica_->make_way(absences_.stalled());
+    if (const auto unfit = absences_.unfit(); unfit.contains(options_.place.node)) replica_->make_way(unfit);
+    if (is_noted_for_data()) loop_watch_.look(*options_.link, *replica_, loop().now_ms());
     // This must not wait behind a round.
     if (!ending().empty() && !is_stranded()) start_anew();
     const bool owes_nothing = !is_start_due() && !is_promotion_due() && is_confirmed_ == is_noted_for_data();
@@ -483,6 +486,7 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
   std::int64_t started_node_at_ms_ = 0, starting_since_ms_ = 0;
   Absences absences_{loop().now_ms()};
   std::weak_ptr<void> round_, starting_;
+  LoopWatch loop_watch_;
   ProblemLog problems_;
   std::function<void()> left_;
   Timer next_round_, next_refresh_, next_telling_;

@@ -189,6 +189,13 @@ void Node::open_lanes() {
     options.most_producers = services->settings.kafka_protocol.max_producers_per_partition;
     options.version = common_version_at(start_.link);
     options.room = [space = services->disk_space] { return space->room(); };
+    options.tails_changed = [space = services->disk_space](std::int64_t more_bytes) {
+      const bool was_low = space->low();
+      space->count_uncommitted(more_bytes);
+      if (!was_low && space->low())
+        BRAID_LOG_LIMITED(warning, "disk", {},
+                          "the other nodes may have no room for more than is on its way to them: publishers wait");
+    };
     options.has_node_ended = [this] { return has_lost_term_.load(); };
     options.confirm = [&own = *services](std::function<void(bool)> done) {
       own.read_barrier->wait([done](const cluster::MemberAnswer& read) { done(read.error == Errc::none); });

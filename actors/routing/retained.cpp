@@ -65,7 +65,7 @@ void add_error(Errc& outcome, Errc error) {
 RetainedKeeper::behavior_type RetainedKeeper::make_behavior() {
   recover();
   services_.when_disk_is_low.push_back(guard([this] {
-    if (gate_.is_open() && log_->snapshot_makes_room()) snapshot();
+    if (gate_.is_open() && (log_->snapshot_makes_room() || log_->has_outgrown(index_.bytes()))) snapshot();
   }));
   return {
       [this](const Retain& request) { return gate_.when_open(this, request, &RetainedKeeper::retain); },
@@ -282,7 +282,7 @@ void RetainedKeeper::store(Unstored unstored, const std::shared_ptr<Receipt>& re
     });
     // From the keeper `overloaded` means a limit, which some take for the end of the matter. A log's backlog passes.
     one_stored(*receipt, error == Errc::overloaded ? Errc::storage_failed : error);
-    if (log_->snapshot_due()) snapshot();
+    if (log_->snapshot_due() || log_->has_outgrown(index_.bytes())) snapshot();
   });
 }
 

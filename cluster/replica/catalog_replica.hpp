@@ -34,7 +34,7 @@ class CatalogReplica final : public CatalogBackend, public std::enable_shared_fr
   }
   /// They may be switched off at any time, so no vote is moved to them.
   void note_drained(const std::set<NodeId>& nodes) { context_.drained = nodes; }
-  /// When it is stalled; and before it is closed, so that nobody has to miss a leader first. True while it is passing
+  /// When it is unfit; and before it is closed, so that nobody has to miss a leader first. True while it is passing
   /// the lead on.
   bool make_way(const std::set<NodeId>& not_for) {
     wake();

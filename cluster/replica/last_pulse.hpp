@@ -1,6 +1,7 @@
 // Braid, Apache-2.0.
 //
-// What a node keeps of each peer's last pulse, for the data node's lease (actors/member/succession.hpp).
+// What a node keeps of each peer's last pulse, for the data node's lease (actors/member/succession.hpp) and to find
+// outsiders (outsiders.hpp there).
 #pragma once
 
 #include <cstdint>
@@ -13,7 +14,8 @@ namespace braid::cluster {
 
 struct LastPulse {
   std::int64_t at_ms = 0;
-  std::optional<NodeId> ended_lease{};  ///< as `Pulse` has it
+  std::optional<NodeId> ended_lease{};  ///< these as `Pulse` has them
+  std::uint32_t reached = 0;
 };
 
 /// Only those count that came while their node was in reach.

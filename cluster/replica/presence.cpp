@@ -99,8 +99,9 @@ Hello Presence::own_hello() const {
 
 Pulse Presence::own_pulse() const {
   const RosterRow* leading = leader() ? host_.roster().find(*leader()) : nullptr;
+  const auto is_enrolled = [this](const Hello* peer) { return host_.roster().is_enrolled(peer->card.replica); };
   return {leading ? leading->card.address : "", context_.published.applied_index, loop_.wall_clock().value,
-          context_.ended_lease};
+          context_.ended_lease, static_cast<std::uint32_t>(std::ranges::count_if(mesh_.reached_peers(), is_enrolled))};
 }
 
 PeerIndexes Presence::peers() const {
@@ -163,7 +164,8 @@ void Presence::hear_peer(const NodeCard& peer, Frame frame) {
   if (auto* pulse = std::get_if<Pulse>(&frame.body)) {
     if (!leader() && !pulse->leader.empty()) leader_by_hearsay_[peer.replica.node] = std::move(pulse->leader);
     if (std::exchange(in_force_[peer.replica.node], pulse->in_force) != pulse->in_force) wake_();
-    if (mesh_.reaches(peer.replica)) context_.pulses[peer.replica.node] = {loop_.now_ms(), pulse->ended_lease};
+    if (mesh_.reaches(peer.replica))
+      context_.pulses[peer.replica.node] = {loop_.now_ms(), pulse->ended_lease, pulse->reached};
     compare_clocks(peer.replica.node, pulse->wall_ms);
     return;
   }

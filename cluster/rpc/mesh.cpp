@@ -38,12 +38,13 @@ void Mesh::tick(const std::set<std::string>& wanted) {
   std::erase_if(links_, [](const auto& link) { return !link->is_open(); });
   if (ticks_++ % pulse_ticks != 0) return;
 
+  const Pulse pulse = handler_.own_pulse();
   for (const auto& link : links_) {
     if (!link->is_up()) continue;
     if (const auto refusal = handler_.judge_peer(*link->peer()))
       refuse(*link, *refusal);
     else
-      send_on(*link, handler_.own_pulse());
+      send_on(*link, pulse);
   }
   std::erase_if(problems_, [&](const auto& problem) { return !wanted.contains(problem.first); });
   for (const auto* peer : reached_peers()) problems_.erase(peer->card.address);

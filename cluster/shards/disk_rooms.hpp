@@ -15,8 +15,9 @@
 namespace braid::cluster {
 
 struct DiskRooms {
-  std::set<NodeId> low{}, roomy{};  ///< the nodes that are in reach and not stalled, by their word in the catalog
-  Followers keepers{};              ///< as the data node has noted them
+  std::set<NodeId> low{}, roomy{};      ///< the nodes that are in reach and not stalled, by their word in the catalog
+  Followers keepers{};                  ///< as the data node has noted them
+  bool are_most_keepers_short = false;  ///< their disks are scarce, or worse
 
   /// Whether the others are a majority that is in sync and has room.
   bool can_do_without(NodeId node, const Followers& replicas) const {

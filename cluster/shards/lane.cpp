@@ -447,6 +447,7 @@ void Lane::end_turn() {
       replica->is_awake = false;
       replica->end_turn();
     }
+  tell_of_tails();
   while (history_bytes_ > portion(options_.history_bytes, 16384)) forget_oldest();
   for (std::size_t left = portion(forgotten_at_once); left > 0 && has_outdated_history(); --left) {
     ShardReplica& replica = *history_.front().replica;
@@ -464,6 +465,16 @@ void Lane::end_turn() {
   is_scheduled_ = false;
   if (!awake_.empty() || is_status_due_ || are_offers_due_ || !answers_.empty() || has_outdated_history())
     loop_.post([this] { schedule(); });
+}
+
+/// Not those of shards that have lost their leader: they may stay for long, and would hold up all others.
+void Lane::tell_of_tails() {
+  constexpr std::size_t unit = 1 << 20;
+  std::size_t bytes = 0;
+  if (tail_bytes >= unit)
+    for (const auto& replica : replicas_) bytes += replica->led_tail_bytes();
+  if (const auto whole = static_cast<std::int64_t>(bytes - bytes % unit); whole != told_tail_bytes_)
+    options_.tails_changed(whole - std::exchange(told_tail_bytes_, whole));
 }
 
 void Lane::make_offers() {

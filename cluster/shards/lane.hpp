@@ -31,6 +31,8 @@ struct LaneOptions {
   std::size_t most_producers = SIZE_MAX;  ///< of a partition
   CommonVersion version{};                ///< for residents: what they write, another node may have to read
   std::function<DiskRoom()> room = [] { return DiskRoom::ample; };
+  /// The tails of the shards that it leads have grown by so many bytes, or shrunk; in whole MiB.
+  std::function<void(std::int64_t)> tails_changed = [](std::int64_t) {};
   /// Some lane of the node, on whatever thread, has reported an ending.
   std::function<bool()> has_node_ended = [] { return false; };
 
@@ -81,6 +83,7 @@ class Lane {
     const std::optional<Followers>& led = reported_->own ? reported_->own : reported_->borrowed;
     return led && led->in_sync.size() < std::min(least, led->voters.size());
   }
+  bool are_most_keepers_short() const { return order_ && order_->rooms.are_most_keepers_short; }
   const ShardReplica& replica_of(ShardId shard) const { return *by_shard_[shard.value]; }
   /// It leads a shard that is lent, to this node or to one that has not got it yet.
   bool leads_any_loan() const;
@@ -160,6 +163,7 @@ class Lane {
   void schedule();
   void end_turn();
   void send_parcel(NodeId to, Outbox& outbox);
+  void tell_of_tails();
   void make_offers();
   void pass_on_loans();
   void pursue_loans();
@@ -192,6 +196,7 @@ class Lane {
   std::deque<SharedAppend> shared_;
   std::deque<Remembered> history_;
   std::size_t history_bytes_ = 0;
+  std::int64_t told_tail_bytes_ = 0;
   std::int64_t history_needed_at_ms_ = 0, outdated_before_ms_ = INT64_MIN;
   std::size_t unsynced_bytes_ = 0, unsynced_writes_ = 0;
   std::uint32_t ticks_without_sync_ = 0, quiet_ticks_ = 0;

@@ -92,6 +92,7 @@ class ShardReplica final : public Quorum {
   bool leads() const { return led_term_ && raft_ && raft_->leadership(); }
   /// Its residents wait for nothing but this node's disk: a majority of others has what they have written.
   bool is_outrun() const { return serves() && leads() && raft_->log().commit() > raft_->log().synced(); }
+  std::size_t led_tail_bytes() const { return leads() ? raft_->log().tail_bytes() : 0; }
   bool lacks_copy() const;
   /// A follower is behind; or no leader is known, so that this one may soon have such a follower.
   bool needs_history() const;
@@ -209,11 +210,13 @@ class ShardReplica final : public Quorum {
   std::vector<LogCut> cuts_of_everything() const;
 
   // replica_room.cpp
+  bool may_fall_behind(NodeId node) const;
   bool can_spare(NodeId node) const;
   bool is_spared() const;
   /// It serves, and cannot do without a voter whose disk is low.
   bool needs_low_disk() const;
   bool lacks_room_for_copy() const;
+  bool would_fill_disk(const raft::Append& append) const;
   /// Its entries can be read.
   bool declines_for_room(raft::ReplicaId from, Term term, const raft::Append& append);
 

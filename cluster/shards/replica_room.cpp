@@ -8,10 +8,13 @@
 namespace braid::cluster {
 
 /// Never the data node in a shard that may come home: nobody else would lead it then, not even to delete.
+bool ShardReplica::may_fall_behind(NodeId node) const {
+  return node != wanted_leader() && (set_ || node != lane_.order().leader.value_or(node));
+}
+
 bool ShardReplica::can_spare(NodeId node) const {
-  const LaneOrder& order = lane_.order();
-  if (node == wanted_leader() || (!set_ && node == order.leader.value_or(node))) return false;
-  return order.rooms.can_do_without(node, set_ ? set_->found : order.rooms.keepers);
+  const DiskRooms& rooms = lane_.order().rooms;
+  return may_fall_behind(node) && rooms.can_do_without(node, set_ ? set_->found : rooms.keepers);
 }
 
 bool ShardReplica::is_spared() const {
@@ -26,8 +29,19 @@ bool ShardReplica::needs_low_disk() const {
 }
 
 bool ShardReplica::lacks_room_for_copy() const {
+  if (lane_.serves() && !is_lent()) return false;  // it has come home; publishers have waited, so it lacks little
   const bool is_newcomer = set_ ? !set_->found.voters.contains(id().node) : guest() == id().node;
   return lane_.options().room() <= (is_newcomer ? DiskRoom::low : DiskRoom::exhausted) || is_spared();
+}
+
+/// As the rest of a burst does that the others have taken before they were low. For less it rather stays in sync.
+bool ShardReplica::would_fill_disk(const raft::Append& append) const {
+  constexpr std::size_t much_bytes = 256 << 10;
+  if (lane_.options().room() != DiskRoom::exhausted || !may_fall_behind(id().node)) return false;
+  std::size_t bytes = 0;
+  for (const raft::Entry& entry : append.entries) bytes += entry.size_bytes();
+  return bytes >= much_bytes &&
+         mark_.members.has_majority([this](raft::ReplicaId voter) { return lane_.options().is_in_reach(voter.node); });
 }
 
 /// A drop or a log start would wait behind the batches that it does not take; the offer of a copy tells of both. It
@@ -36,10 +50,11 @@ bool ShardReplica::declines_for_room(raft::ReplicaId from, Term term, const raft
   const auto is_batch = [](const raft::Entry& it) {
     return std::holds_alternative<ShardBatch>(to_journal(it)->content);
   };
-  if (!is_spared() || std::ranges::none_of(append.entries, is_batch)) return false;
+  const bool is_passed = append.commit > raft_->log().last().index;
+  if (!(is_spared() || (is_passed && would_fill_disk(append))) || std::ranges::none_of(append.entries, is_batch))
+    return false;
   end_turn();
-  if (raft_ && has_copy() && raft_->leader() == from && raft_->term() == term &&
-      append.commit > raft_->log().last().index) {
+  if (raft_ && has_copy() && raft_->leader() == from && raft_->term() == term && is_passed) {
     BRAID_LOG_LIMITED(warning, "cluster", {}, "the disk is low: this node falls behind the others until it has room");
     begin_copying({}, [] {});
   }

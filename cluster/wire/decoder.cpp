@@ -234,7 +234,7 @@ class Unpacker {
     if (const auto* it = frame.body_as_Raft()) return RaftFrame{Term{it->term()}, unpack(*it)};
     if (const auto* it = frame.body_as_Pulse())
       return Pulse{text(it->leader()), it->in_force(), it->wall_ms(),
-                   it->ended_lease() < 0 ? std::nullopt : std::optional(NodeId{it->ended_lease()})};
+                   it->ended_lease() < 0 ? std::nullopt : std::optional(NodeId{it->ended_lease()}), it->reached()};
     if (const auto* it = frame.body_as_Forward()) return Forward{list(it->proposals(), SIZE_MAX)};
     if (const auto* it = frame.body_as_SnapshotPiece())
       return SnapshotPiece{Term{it->term()}, it->offset(), it->is_last(), bytes(it->bytes())};

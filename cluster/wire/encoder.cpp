@@ -192,7 +192,8 @@ class Packer {
     return wire::CreateRefusal(out_, pack(it.sentence), static_cast<std::uint8_t>(it.standing));
   }
   Offset<wire::Pulse> pack(const Pulse& it) {
-    return wire::CreatePulse(out_, pack(it.leader), it.in_force, it.wall_ms, it.ended_lease.value_or(NodeId{-1}).value);
+    return wire::CreatePulse(out_, pack(it.leader), it.in_force, it.wall_ms, it.ended_lease.value_or(NodeId{-1}).value,
+                             it.reached);
   }
   Offset<wire::Raft> pack(const RaftFrame& frame) {
     const RaftFields it = std::visit(FieldsOf{}, frame.payload);

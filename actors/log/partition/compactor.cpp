@@ -153,7 +153,7 @@ bool Compactor::start(const Topic& topic, const PartitionPlacement& partition, b
   const auto wanted = [this, id = partition.id, shard = partition.shard, by_key] {
     const auto place = services_.directory.find_partition(id);
     return place && (!by_key || place->topic->settings.compacts()) && !has_copied() &&
-           !is_being_copied(services_, shard);
+           !is_being_copied(services_, shard) && services_.disk_space->room() != DiskRoom::exhausted;
   };
   const auto done = [this, &journal, id = partition.id, shard = partition.shard, by_key,
                      limit = options.limit](const LogCompaction::Result& result) {

@@ -25,6 +25,13 @@ constexpr std::int64_t kCountMemoryEveryMs = 1000;
 constexpr std::int64_t kAwaitShardMs = 3000;
 constexpr std::int64_t kWakeReadersAfterMs = 30000, kWakeReadersEveryMs = 100;
 
+/// For each journal. What has moved is there twice until the next sweep, and all together take half of what is left.
+std::uint64_t movable_bytes(const LogServices& services) {
+  const DiskSpace& space = *services.disk_space;
+  if (space.free_bytes() == 0 && space.room() == DiskRoom::ample) return kMoveBytes;  // it is not measured
+  return std::min(kMoveBytes, space.free_bytes() / 2 / services.loops / services.journals.size());
+}
+
 void drop_logs(ShardLog& shard, PartitionId partition) {
   shard.drop(partition, [](Errc) {});
   if (shard.knows(reservations_of(partition))) shard.drop(reservations_of(partition), [](Errc) {});
@@ -269,7 +276,7 @@ void PartitionHostActor::sweep_some() {
   transactions_memory_.set(std::exchange(swept_transaction_bytes_, 0));
   producers_.end_sweep();
   compactor_.begin();
-  for (auto* journal : services_.journals) journal->reclaim(kMoveBytes);
+  for (auto* journal : services_.journals) journal->reclaim(movable_bytes(services_));
   sweep_later();
 }
 

@@ -6,9 +6,11 @@ import concurrent.futures
 import contextlib
 import http.client
 import json
+import os
 import signal
 import socket
 import struct
+import subprocess
 import threading
 import types
 
@@ -282,3 +284,24 @@ class Deposed(ShardsCase):
         eventually(lambda: answers(next(node for node in nodes if node is not leader)), pause_s=0)
         self.assertNotIn(404, statuses)
         self.assertEqual(call(self.serving(*nodes), "GET", "/ext/rules/v1/rules?shard=1")[0], 404)
+
+
+class Stuck(ShardsCase):
+    def test_a_data_node_with_a_loop_that_stands_still_is_replaced_though_nothing_changes(self):
+        """On a line for its log, which nobody reads."""
+        data, *others = nodes = self.seeds("cluster.spread_leaders=false")
+        pipe = data.directory / "pipe"
+        os.mkfifo(pipe)
+        data.before_command = ["sh", "-c", f'exec "$@" >{pipe} 2>&1', "-"]
+        reader = subprocess.Popen(["cat", pipe], stdout=self.enterContext(open(data.log, "ab")))  # it ends with the node
+        self.addCleanup(reader.send_signal, signal.SIGCONT)
+        self.whole(*self.start(*nodes))
+        reader.send_signal(signal.SIGSTOP)
+        os.waitid(os.P_PID, reader.pid, os.WSTOPPED)
+        with open(os.open(pipe, os.O_WRONLY | os.O_NONBLOCK), "wb", buffering=0) as filler:
+            while filler.write(b" "):
+                pass
+        self.enterContext(socket.create_connection((HOST, data.ports["kafka"]))).sendall(b"GET / HTTP/1.0\r\n\r\n")
+        self.serving(*others)
+        reader.send_signal(signal.SIGCONT)
+        self.whole(*nodes)

@@ -5,6 +5,7 @@ import shutil
 import time
 
 import confluent_kafka
+import paho.mqtt.publish
 
 from broker import eventually
 from cluster_apart_test import APART, ApartCase
@@ -35,7 +36,8 @@ class SmallDisks(ApartCase):
     def on_disks(self, *sizes, settings=()):
         """The first is the data node."""
         nodes = self.whole(*self.start(*map(self.on_disk, self.seeds(*SETTINGS, *settings), sizes)))
-        self.spread(*nodes)
+        if "cluster.spread_leaders=false" not in settings:
+            self.spread(*nodes)
         return self.whole(*nodes)
 
     def pour(self, nodes, topic, mb, partitions=6, patience_s=30):
@@ -88,6 +90,40 @@ class SmallDisks(ApartCase):
                 self.assertEqual(self.pour(nodes, "bulk", 1), 0)
                 self.assertNotIn("leads the shards now", one.text())
             self.doCleanups()
+
+    def test_a_leader_takes_no_more_than_followers_that_are_slow_have_room_for(self):
+        one, *followers = nodes = self.on_disks(SMALL, SMALL, SMALL, settings=["cluster.spread_leaders=false"])
+        one.braid("topic", "create", "bulk", "--partitions", 1)
+        producer = confluent_kafka.Producer(kafka_settings([one]))
+        producer.produce("bulk", "it is connected")
+        self.assertEqual(producer.flush(30), 0)
+        before_mib = free_mib(one)
+        for node in followers:
+            node.freeze()
+        for _ in range(400):
+            producer.produce("bulk", "x" * 100_000)
+        time.sleep(1)
+        self.assertLess(before_mib - free_mib(one), before_mib / 2)  # a third, and what it had read by then; of 38
+
+    def test_what_is_moved_to_make_room_does_not_fill_the_disks(self):
+        one, *_ = nodes = self.on_disks(150, 150, 150)
+        for topic in ("kept", "dropped"):
+            one.braid("topic", "create", topic, "--partitions", 2)
+        producer = confluent_kafka.Producer(kafka_settings(nodes))
+        for number in range(1080):  # two fifths of each file stay
+            producer.produce("kept" if number % 5 < 2 else "dropped", "x" * 100_000, partition=number % 2)
+            self.assertEqual(producer.flush(30), 0)
+        one.braid("topic", "delete", "dropped", "-y")
+        eventually(lambda: min(map(free_mib, nodes)) > 70, lambda: list(map(free_mib, nodes)), pause_s=0.2)
+        self.recover(nodes)
+
+    def test_a_follower_gets_the_room_of_retained_messages_that_are_cleared(self):
+        one, _, small = nodes = self.on_disks(LARGE, LARGE, SMALL)
+        for payload in ("x" * 200_000, ""):
+            messages = [(f"lamp/{number}", payload, 1, True) for number in range(250)]
+            paho.mqtt.publish.multiple(messages, one.host, one.ports["mqtt"])
+            small.says("publishers wait")
+        self.recover(nodes)
 
     def test_a_node_that_was_away_drops_what_is_deleted_to_make_room_for_what_is_new(self):
         one, two, away = nodes = self.on_disks(130, 130, 130)

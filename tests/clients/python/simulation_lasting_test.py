@@ -33,13 +33,22 @@ class Lasting(unittest.TestCase):
         self.assertEqual(done.returncode, 0, done.stdout[-2000:] + done.stderr)
         return list(map(json.loads, done.stdout.splitlines()))
 
+    def check_pauses(self, seed, clients, beside=(), **scenario):
+        events = self.events(seed, clients=[*clients, *beside], **scenario)
+        for name in (client["name"] for client in clients):
+            times = [event["ms"] for event in events if (event["event"], event.get("client")) == ("acknowledged", name)]
+            times = [FROM_MS, *(ms for ms in times if FROM_MS < ms < UNTIL_MS), UNTIL_MS]
+            self.assertLess(max(b - a for a, b in itertools.pairwise(times)), 10_000, name)
+
     def test_no_publisher_pauses_for_ten_seconds(self):
         kinds = ("crash", "hang_disk", "fill_disk", "crowd_disk")
         for kind, (moment, (faults, node)), seed in itertools.product(kinds, MOMENTS.items(), range(1, min(SEEDS // 100 + 2, 20))):
             with self.subTest(kind, moment=moment, seed=seed):
-                clients = KAFKA + OTHERS * (seed % 2)
-                events = self.events(seed, clients=clients, faults=[*faults, {"at": "8100ms", "do": kind, "node": node, "for": "1m"}])
-                for name in (client["name"] for client in clients):
-                    times = [event["ms"] for event in events if (event["event"], event.get("client")) == ("acknowledged", name)]
-                    times = [FROM_MS, *(ms for ms in times if FROM_MS < ms < UNTIL_MS), UNTIL_MS]
-                    self.assertLess(max(b - a for a, b in itertools.pairwise(times)), 10_000, name)
+                self.check_pauses(seed, KAFKA + OTHERS * (seed % 2), faults=[*faults, {"at": "8100ms", "do": kind, "node": node, "for": "1m"}])
+
+    def test_a_data_node_that_is_cut_off_from_two_of_five_makes_way(self):
+        """The seed says from which: they may be both other keepers, and it may lead the catalog.
+        The others keep a shard at home; they dial by chance, also a node that is not ready."""
+        for seed in range(1, min(SEEDS // 8 + 2, 200)):
+            with self.subTest(seed=seed):
+                self.check_pauses(seed, KAFKA, beside=OTHERS, nodes=5, faults=[{"at": "8s", "do": "cut", "node": 1, "for": "1m"}] * 2)

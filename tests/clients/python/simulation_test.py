@@ -289,7 +289,7 @@ clients:
         cuts = itertools.product(["cut"], range(SEEDS // 200 + 2, SEEDS // 16))
         for kind, seed in itertools.chain(itertools.product(kinds, range(1, SEEDS // 200 + 2)), cuts):
             with self.subTest(kind, seed=seed):
-                events = self.events(scenario + f"faults: [{{at: 7s, do: {kind}, node: 4, for: 14s}}]", f"--seed={seed}")
+                events = self.events(scenario + f"faults: [{{at: 8s, do: {kind}, node: 4, for: 13s}}]", f"--seed={seed}")
                 self.assertEqual(events[-1]["led_by_guests"], 1)
                 for client in topics:
                     self.assertLess(first_served(events, 19000, client), 21000, client)

@@ -90,7 +90,7 @@ TEST_CASE("a node that has fallen behind for room is appointed last, and does no
 TEST_CASE("a stalled data node is replaced by one that is in sync and not stalled", "[member]") {
   const auto catalog = catalog_of(3, nodes_of({1, 2, 3}), nodes_of({1, 2}));
   auto noted = first_of_three;
-  const Situation now{.catalog = catalog, .noted = noted, .stalled = nodes_of({1, 2})};
+  const Situation now{.catalog = catalog, .noted = noted, .stalled = nodes_of({1, 2}), .unfit = nodes_of({1, 2})};
   CHECK(next_appointment(now).replica == replica_of(3));
   noted.in_sync = nodes_of({1, 2});
   CHECK(next_appointment(now) == noted);

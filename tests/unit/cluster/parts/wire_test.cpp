@@ -107,6 +107,11 @@ TEST_CASE("frames and records are read as they were written, by this version and
   }
 }
 
+TEST_CASE("a pulse says how many nodes its sender reaches", "[nodes]") {
+  const Frame frame = decode_frame(encode_frame({1, Pulse{.reached = 3}})).value();
+  CHECK(std::get<Pulse>(frame.body).reached == 3);
+}
+
 TEST_CASE("a bundle says whether its trunk winds up", "[nodes]") {
   for (const bool winds_up : {false, true}) {
     const Frame frame = decode_frame(encode_frame({1, Bundle{.winds_up = winds_up}})).value();
