@@ -193,6 +193,7 @@ void Mover::write_anew(const RewriteRequest& request, AppendDone done) {
 void Mover::write(EntryHeader header, std::vector<SharedTarget> targets, Bytes batch,
                   std::function<Errc(FileInfo&, std::uint32_t)> adopt, AppendDone done) {
   assert(!paused_);
+  if (writer_.is_halted()) return writer_.answer(std::move(done), Errc::storage_failed);
   header.partition = targets.front().partition;
   header.base_offset = targets.front().base_offset;
   if (header.kind != EntryKind::erase)

@@ -200,6 +200,7 @@ void Writer::sync_barrier(AppendDone done) {
 
 Writer::Position Writer::write_aside(EntryHeader header, std::span<const std::uint8_t> prefix, const Bytes& batch,
                                      AppendDone done) {
+  assert(!halted_ && "it would never be answered");
   header.body_length = static_cast<std::uint32_t>(prefix.size() + batch.size());
   FileInfo& file = file_with_room(entry_bytes(header.body_length));
   header.synced = file.synced;
