@@ -13,11 +13,9 @@
 namespace braid {
 
 bool MemoryBudget::keeps_too_much() const {
-  // What is on its way has a quarter, and overshoots it by what has been read already. A largest request always fits.
-  const std::uint64_t others = cached_bytes() + std::min(defined_bytes(), limit_bytes_ / 4);
-  const std::uint64_t most = limit_bytes_ - std::clamp(2 * others, limit_bytes_ / 2, limit_bytes_ / 16 * 13);
   const std::uint64_t promised = promised_bytes_.load(std::memory_order_relaxed);
-  return kept_bytes() > most + promised || (MemoryReserve::used() && promised == 0);
+  return kept_bytes() + charged_inherited_bytes() > room_to_keep() + promised ||
+         (MemoryReserve::used() && promised == 0);
 }
 
 void MemoryBudget::take_out(const HolderRef& holder) {
@@ -77,6 +75,7 @@ void MemoryBudget::ask_the_largest() {
 KeptMemory::~KeptMemory() {
   if (!budget_) return;
   budget_->kept_bytes_.fetch_sub(bytes_, std::memory_order_relaxed);
+  beyond_inherited(0);
   if (holder_) budget_->forget(holder_);
 }
 

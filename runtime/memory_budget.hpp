@@ -14,6 +14,10 @@
 //   messages, committed offsets. The broker has promised to keep it, so all that can be done is to refuse more of it,
 //   once it takes a quarter.
 //
+// What a start finds of the second kind, stored sessions, is *inherited*: it was granted under another budget, perhaps
+// another node's and a larger one, so nobody is asked for it. It takes from the room of all that is kept, down to three
+// sixteenths of the budget; and while it is over a half by itself, none of its kind may grow large.
+//
 // How to count what a client makes you keep: one KeptMemory for each thing that can be given up alone (a connection, a
 // session that is away, a group), told the total where it changes, once per message or read:
 //
@@ -51,10 +55,9 @@ class MemoryBudget {
   MemoryBudget(const MemoryBudget&) = delete;
   MemoryBudget& operator=(const MemoryBudget&) = delete;
 
-  /// Definitions of a time with a larger budget don't stop the node.
-  bool exceeded() const {
-    return moving_bytes() + cached_bytes() + std::min(defined_bytes(), limit_bytes_ / 4) > limit_bytes_;
-  }
+  /// Definitions and sessions of a time with a larger budget don't stop the node.
+  bool exceeded() const { return moving_bytes() + standing_bytes() + charged_inherited_bytes() > limit_bytes_; }
+  bool has_inherited_too_much() const { return inherited_bytes() > limit_bytes_ / 2; }
   /// Whether one more request may begin that takes `bytes`. All that are on their way have a quarter together; a large
   /// one waits for others, and when there are hardly any it begins, however large it is.
   bool has_room_for(std::uint64_t bytes) const {
@@ -64,7 +67,8 @@ class MemoryBudget {
   /// Whether a connection that has nothing on its way, as each new one, is to wait with the `bytes` that it has sent:
   /// past the budget it waits for what others have, and nobody wakes it. Pings, log-ins and their like go on.
   bool holds_back(std::uint64_t bytes) const { return bytes > kSmallBytes && !has_room_for(0) && exceeded(); }
-  std::uint64_t used_bytes() const { return moving_bytes() + cached_bytes() + defined_bytes(); }
+  std::uint64_t used_bytes() const { return moving_bytes() + cached_bytes() + defined_bytes() + inherited_bytes(); }
+  std::uint64_t inherited_bytes() const { return inherited_bytes_.load(std::memory_order_relaxed); }
   std::uint64_t kept_bytes() const { return kept_bytes_.load(std::memory_order_relaxed); }
   std::uint64_t limit_bytes() const { return limit_bytes_; }
   /// What one of `count` that keep messages in memory to be quick (journals, queues) may take: a sixteenth together.
@@ -95,6 +99,16 @@ class MemoryBudget {
     for (const auto& kind : defined_bytes_) bytes += kind.load(std::memory_order_relaxed);
     return bytes;
   }
+  std::uint64_t standing_bytes() const { return cached_bytes() + std::min(defined_bytes(), limit_bytes_ / 4); }
+  /// A largest request always fits.
+  std::uint64_t least_room_to_keep() const { return limit_bytes_ / 16 * 3; }
+  /// What is on its way has a quarter, and overshoots it by what has been read already.
+  std::uint64_t room_to_keep() const {
+    return limit_bytes_ - std::clamp(2 * standing_bytes(), limit_bytes_ / 2, limit_bytes_ - least_room_to_keep());
+  }
+  std::uint64_t charged_inherited_bytes() const {
+    return std::min(inherited_bytes(), room_to_keep() - least_room_to_keep());
+  }
   /// Not counting what holders that were asked have yet to free. With the reserve gone the limit was too high: then a
   /// holder after the other goes until there is room for it.
   bool keeps_too_much() const;
@@ -105,6 +119,7 @@ class MemoryBudget {
 
   const std::uint64_t limit_bytes_;
   std::atomic<std::uint64_t> in_flight_bytes_{0}, cached_bytes_{0}, kept_bytes_{0}, promised_bytes_{0};
+  std::atomic<std::uint64_t> inherited_bytes_{0};
   std::array<std::atomic<std::uint64_t>, kKindsOfDefined> defined_bytes_{};
   std::mutex mutex_;  ///< taken when a holder has grown to twice its size, when memory is short, and at its end
   std::set<std::pair<std::uint64_t, HolderRef>> by_size_;  ///< none of them was asked
@@ -173,6 +188,7 @@ class KeptMemory {
   /// `self` is the actor (Pinned) in whose context `give_up` runs.
   template <class Self, class GiveUp>
   void set(Self* self, std::uint64_t bytes, GiveUp give_up) {
+    bytes = beyond_inherited(bytes);
     if (bytes == bytes_ || !budget_) return;
     if (!holder_ && bytes >= kLeastAskedBytes) hold(self->loop(), self->guard(std::move(give_up)));
     tell(bytes);
@@ -180,10 +196,18 @@ class KeptMemory {
   /// For what belongs to a loop and is no actor; destroyed on that loop.
   template <class GiveUp>
   void set(Loop& loop, std::uint64_t bytes, GiveUp give_up) {
+    bytes = beyond_inherited(bytes);
     if (bytes == bytes_ || !budget_) return;
     if (!holder_ && bytes >= kLeastAskedBytes) hold(loop, std::move(give_up));
     tell(bytes);
   }
+  /// In place of the first `set`, with a budget. From then on it is judged only by what it keeps beyond so much.
+  void inherit(std::uint64_t bytes) { beyond_inherited(found_ = bytes); }
+  /// For what the next start would inherit, or each start would make room for more.
+  bool may_grow_to(std::uint64_t bytes) const {
+    return bytes < found_ + kLeastAskedBytes || !budget_->has_inherited_too_much();
+  }
+  /// Beyond what is inherited.
   std::uint64_t bytes() const { return bytes_; }
   MemoryBudget* budget() const { return budget_; }
 
@@ -191,11 +215,19 @@ class KeptMemory {
   static constexpr std::uint64_t kLeastAskedBytes = 4 << 10;
 
  private:
+  /// Counts the rest as inherited.
+  std::uint64_t beyond_inherited(std::uint64_t bytes) {
+    if (found_ == 0) return bytes;
+    // Tables grow in steps, and the little that `may_grow_to` grants must not be the end of it.
+    const std::uint64_t now = std::min(bytes, budget_->has_inherited_too_much() ? 2 * found_ : found_);
+    budget_->inherited_bytes_.fetch_add(now - std::exchange(inherited_, now), std::memory_order_relaxed);
+    return bytes - inherited_;
+  }
   void hold(Loop& loop, std::function<void()> give_up);
   void tell(std::uint64_t bytes);
 
   MemoryBudget* budget_;
-  std::uint64_t bytes_ = 0;
+  std::uint64_t bytes_ = 0, found_ = 0, inherited_ = 0;
   MemoryBudget::HolderRef holder_;  ///< once there was enough to be asked for
 };
 

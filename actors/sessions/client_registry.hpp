@@ -218,6 +218,8 @@ class Registry : public Pinned<ClientRegistry::base> {
   void keep_until_drained(const std::string& client_id, const Lasting& session);
   /// Its record, and when that has gone its queue.
   void drop(std::uint64_t session);
+  static std::uint64_t session_bytes(const Entry& entry);
+  static bool may_keep(const Entry& entry, std::uint64_t bytes);
   void count_kept(Entry& entry);
   void end_for_memory(Entry& entry);
 

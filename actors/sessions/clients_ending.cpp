@@ -172,15 +172,28 @@ void Registry::drop(std::uint64_t session) {
   });
 }
 
-void Registry::count_kept(Entry& entry) {
-  Lasting& session = *entry.second.session;
+std::uint64_t Registry::session_bytes(const Entry& entry) {
+  const Lasting& session = *entry.second.session;
   std::uint64_t bytes = sizeof(Entry) + sizeof(Lasting) + 128 + entry.first.size() +
                         2 * session.filters.memory_bytes() + session.filters.size() * indexed_filter_bytes +
                         session.unreleased.memory_bytes();
   if (session.will) bytes += session.will->memory_bytes();
+  if (session.retained) bytes += session.retained->size() * sizeof(RetainedCursor);
+  return bytes;
+}
+
+bool Registry::may_keep(const Entry& entry, std::uint64_t bytes) {
+  if (entry.second.session->kept.may_grow_to(bytes)) return true;
+  BRAID_LOG_LIMITED(warning, "mqtt", {{"client", entry.first}},
+                    "a subscription or a will is refused: stored sessions take over half of the memory budget");
+  return false;
+}
+
+void Registry::count_kept(Entry& entry) {
+  Lasting& session = *entry.second.session;
+  std::uint64_t bytes = session_bytes(entry);
   if (const Presence* presence = entry.second.presence.get(); presence && presence->before && presence->before->will)
     bytes += presence->before->will->memory_bytes();
-  if (session.retained) bytes += session.retained->size() * sizeof(RetainedCursor);
   session.kept.set(this, bytes, [this, &entry, number = session.number] {
     // No session ends while the start is putting them in force, and its will would pass others by.
     services_.clients_may_come.when_open(guard([this, client_id = entry.first, number] {

@@ -56,6 +56,9 @@ void Registry::open(Entry& entry, Claim claim) {
     opening.failed = opening.failed || !fine;
     if (--opening.missing == 0) opened(entry);
   };
+  // By the will alone: a device has to get in with its usual one, whatever it has subscribed to since.
+  if (session.will && !may_keep(entry, session.will->memory_bytes()))
+    return loop().post(guard([one_done] { one_done(false); }));
   // Only a commit shows that this node still leads. A deposed one would send again what the client has had of the next.
   if (services_.is_replicated()) session.written = 0;
   ++presence.opening->missing;
@@ -195,7 +198,8 @@ void Registry::change(const ChangeSubscriptions& request, Promise<SubscriptionsC
       continue;
     }
     if (!line.existed) {
-      line.refused = session.filters.size() >= limit || !session.filters.has_room_for(filter.view());
+      line.refused = session.filters.size() >= limit || !session.filters.has_room_for(filter.view()) ||
+                     !may_keep(*entry, session_bytes(*entry) + 2 * filter.size());
       if (line.refused) continue;
       session.filters.insert(filter.view(), session.filters.empty() ? loop().random() : 0, subscription_note_bytes);
     }

@@ -338,7 +338,7 @@ void Registry::adopt(Shard& shard, Loading loading) {
     session.retained->push_back({Bytes::copy(filter), {}, note.options.qos, note.options.subscription_identifier, 0});
     return true;
   });
-  count_kept(*at);
+  session.kept.inherit(session_bytes(*at));
   schedule(*at);
   if (!session.filters.empty()) restoring_.push_back(&*at);
 }
@@ -395,6 +395,11 @@ void Registry::restored(const SessionsRestored& told) {
   services_.publish_names.know(told.names, services_.expiry_clock.now());
   if (++registries_restored_ <= services_.clients.size()) return;  // and the node, for AMQP's bindings
   services_.health->has_read("MQTT sessions");
+  if (loop().index().value == 0 && services_.budget.has_inherited_too_much())
+    log::warning(
+        "mqtt",
+        "stored sessions take {} bytes, over half of limits.memory_budget_bytes: all stay, and none may grow large",
+        services_.budget.inherited_bytes());
   services_.clients_may_come.open(loop());
   arm();
 }

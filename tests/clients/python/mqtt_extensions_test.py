@@ -220,7 +220,7 @@ class Subscriptions(MqttCase):
 
 
 class Memory(MqttCase):
-    def test_a_start_with_too_little_for_all_sessions_ends_some_and_keeps_the_others(self):
+    def test_a_start_with_too_little_for_all_sessions_ends_none_and_lets_none_grow_large(self):
         self.start({"node.loops": 2})
         self.subscriber("small", "small", lasting=True).close()
         for number in range(12):
@@ -230,9 +230,20 @@ class Memory(MqttCase):
             large.close()
         self.broker.settings = [*self.broker.settings, "limits.memory_budget_bytes=16MiB"]
         self.broker.restart(by_force=True)
-        eventually(lambda: "memory is short" in self.broker.text())
+        eventually(lambda: "all stay, and none may grow large" in self.broker.text())
         self.assertEqual(self.paho().publish("small", "kept"), 0)
-        self.assertEqual(self.paho("small", lasting=True).next(), ("small", "kept"))
+        small = self.paho("small", lasting=True)
+        self.assertEqual(small.next(), ("small", "kept"))
+        self.assertEqual([small.subscribe(names) for names in ("more", "x" * 30_000)], [1, 0x97])
+        self.assertEqual(self.paho("large-0", lasting=True, will={"topic": "will", "payload": "x" * 30_000}).code, 0x88)
+        for number in range(12):
+            large = self.paho(f"large-{number}", lasting=True, will={"topic": "will"})
+            self.assertTrue(large.resumed)
+            self.assertEqual(large.subscribe("a/0/" + "x" * 30_000), 1)
+            large.close()
+        for number in range(12):
+            self.paho(f"large-{number}").close()
+        self.assertEqual(small.subscribe("x" * 30_000), 1)
 
 
 class Watching(MqttCase):

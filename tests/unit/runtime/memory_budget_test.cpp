@@ -71,6 +71,30 @@ TEST_CASE("Clients keep less while definitions and caches take much, but a large
   CHECK(holders.asked.size() == 1);
 }
 
+TEST_CASE("Nobody is asked for what was inherited, and others have room beside it") {
+  const std::uint64_t inherited = GENERATE(9 * mib, 100 * mib);
+  Holders holders(2);
+  holders.kept[0].inherit(inherited);
+  holders.set(0, inherited + 100 * kib);
+  holders.set(1, holders.budget.largest_request_bytes());
+  CHECK(holders.asked.empty());
+  CHECK_FALSE(holders.budget.exceeded());
+  CHECK(holders.budget.used_bytes() > inherited);
+  holders.set(1, 4 * mib);
+  CHECK(holders.asked == std::vector<std::size_t>{1});
+  CHECK(holders.kept[1].may_grow_to(kib));
+  CHECK(holders.kept[1].may_grow_to(mib) == (inherited < 10 * mib));
+
+  holders.set(0, mib);
+  CHECK(holders.kept[0].may_grow_to(inherited));
+  holders.set(0, inherited);
+  holders.set(0, inherited + inherited / 4);  // a step of its table
+  CHECK(holders.asked.size() == 1);
+  holders.set(0, 3 * inherited);
+  CHECK(holders.asked == std::vector<std::size_t>{1, 0});
+  CHECK(holders.budget.used_bytes() == 0);
+}
+
 TEST_CASE("One that has shrunk since it was the largest is left alone") {
   Holders holders(3);
   holders.set(0, 9 * mib);
