@@ -87,6 +87,10 @@ class Disk {
   /// Makes a file that holds so much room and nothing else, or none.
   virtual void allocate(const std::string& path, std::uint64_t bytes, IoDone done) = 0;
 
+  /// A number of the oldest `File::read` that the system is at, which is not one that waits for its turn; else 0. Who
+  /// sees the same for long knows that it hangs.
+  virtual std::uint64_t oldest_read() const { return 0; }
+
   /// Runs `work` once, on the loop, at the end of the turn that is under way (Loop::at_turn_end): the journal gathers
   /// what a turn appends into one write, and answers what needs no disk.
   virtual void at_turn_end(std::function<void()> work) = 0;

@@ -17,18 +17,31 @@ constexpr std::int64_t kLookAgainMs = 300;
 }  // namespace
 
 const Faults::Kind Faults::kinds[] = {
-    {"crash", &Faults::crash},         {"kill", &Faults::kill},
-    {"stop", &Faults::stop},           {"blackout", &Faults::blackout},
-    {"pause", &Faults::pause},         {"jump_clock", &Faults::jump_clock},
-    {"isolate", &Faults::isolate},     {"cut", &Faults::cut},
-    {"split", &Faults::split},         {"mute", &Faults::mute},
-    {"deafen", &Faults::deafen},       {"drop_clients", &Faults::drop_clients},
-    {"hang_disk", &Faults::hang_disk}, {"fail_disk", &Faults::fail_disk},
-    {"fill_disk", &Faults::fill_disk}, {"crowd_disk", &Faults::crowd_disk},
-    {"damage", &Faults::damage, true}, {"put_back", &Faults::put_back, true},
-    {"wipe", &Faults::wipe, true},     {"replace", &Faults::replace, true},
-    {"join", &Faults::join},           {"transfer", &Faults::transfer},
-    {"move", &Faults::move},           {"drain", &Faults::drain},
+    {"crash", &Faults::crash},
+    {"kill", &Faults::kill},
+    {"stop", &Faults::stop},
+    {"blackout", &Faults::blackout},
+    {"pause", &Faults::pause},
+    {"jump_clock", &Faults::jump_clock},
+    {"isolate", &Faults::isolate},
+    {"cut", &Faults::cut},
+    {"split", &Faults::split},
+    {"mute", &Faults::mute},
+    {"deafen", &Faults::deafen},
+    {"drop_clients", &Faults::drop_clients},
+    {"hang_disk", &Faults::hang_disk},
+    {"hang_reads", &Faults::hang_reads},
+    {"fail_disk", &Faults::fail_disk},
+    {"fill_disk", &Faults::fill_disk},
+    {"crowd_disk", &Faults::crowd_disk},
+    {"damage", &Faults::damage, true},
+    {"put_back", &Faults::put_back, true},
+    {"wipe", &Faults::wipe, true},
+    {"replace", &Faults::replace, true},
+    {"join", &Faults::join},
+    {"transfer", &Faults::transfer},
+    {"move", &Faults::move},
+    {"drain", &Faults::drain},
 };
 
 std::vector<std::string_view> fault_names() {
@@ -203,6 +216,11 @@ Faults::Undo Faults::drop_clients(Machine& machine) {
 Faults::Undo Faults::hang_disk(Machine& machine) {
   braid::hang_disk(machine.node, true);
   return count_among(machine.standstills, [&machine] { braid::hang_disk(machine.node, false); });
+}
+
+Faults::Undo Faults::hang_reads(Machine& machine) {
+  braid::hang_reads(machine.node, true);
+  return count_among(machine.standstills, [&machine] { braid::hang_reads(machine.node, false); });
 }
 
 Faults::Undo Faults::fail_disk(Machine& machine) {

@@ -36,6 +36,13 @@ void SimView::complete(std::function<void()> task) {
   });
 }
 
+void SimView::hang_reads(bool hang) {
+  if (hang == hung_->has_value()) return;
+  hangs_ += hang;
+  if (HungReads before = std::exchange(*hung_, hang ? HungReads(std::in_place) : std::nullopt))
+    for (auto& read : *before) complete(std::move(read));
+}
+
 IoResult<std::shared_ptr<File>> SimView::open(const std::string& path, Open mode) {
   if (is_stale() || disk_.fails(SimDisk::Operation::name)) return Unexpected{io_error("open " + path)};
   const auto found = disk_.names_.find(path);
@@ -50,7 +57,7 @@ IoResult<std::shared_ptr<File>> SimView::open(const std::string& path, Open mode
     node = std::make_shared<SimDisk::Node>();
     disk_.change_name(path, node);
   }
-  return std::shared_ptr<File>(std::make_shared<SimFile>(disk_, std::move(node), path, complete_));
+  return std::shared_ptr<File>(std::make_shared<SimFile>(disk_, std::move(node), path, complete_, hung_));
 }
 
 IoResult<std::vector<std::string>> SimView::list(const std::string& directory) {
@@ -150,12 +157,14 @@ void SimView::in_next_turn(std::function<void()> work) {
   if (!is_stale()) complete(std::move(work));
 }
 
-SimFile::SimFile(SimDisk& disk, SimDisk::NodeRef node, std::string path, SimDisk::Scheduler complete)
+SimFile::SimFile(SimDisk& disk, SimDisk::NodeRef node, std::string path, SimDisk::Scheduler complete,
+                 std::weak_ptr<HungReads> hung)
     : disk_(disk),
       epoch_(disk.epoch_),
       node_(std::move(node)),
       path_(std::move(path)),
-      complete_(std::move(complete)) {}
+      complete_(std::move(complete)),
+      hung_(std::move(hung)) {}
 
 void SimFile::complete(std::function<void()> task) {
   complete_([&disk = disk_, epoch = epoch_, task = std::move(task)] {
@@ -211,7 +220,9 @@ void SimFile::read(std::uint64_t position, std::size_t length, std::function<voi
   if (is_stale()) return;
   IoResult<Bytes> result = read_now(position, length);
   if (result && result->size() < length) result = Unexpected{IoError{IoErrc::too_short, 0, "read " + path_}};
-  complete([result = std::move(result), done = std::move(done)] { done(result); });
+  auto answer = [result = std::move(result), done = std::move(done)] { done(result); };
+  if (const auto hung = hung_.lock(); hung && *hung) return (*hung)->push_back(std::move(answer));
+  complete(std::move(answer));
 }
 
 IoResult<std::uint64_t> SimFile::size_now() {

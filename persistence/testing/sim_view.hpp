@@ -11,6 +11,9 @@
 
 namespace braid {
 
+/// Nothing while a view's reads go through.
+using HungReads = std::optional<std::vector<std::function<void()>>>;
+
 class SimView final : public Disk {
  public:
   SimView(SimDisk& disk, SimDisk::Scheduler complete, SimDisk::Scheduler at_turn_end);
@@ -29,6 +32,10 @@ class SimView final : public Disk {
   void allocate(const std::string& path, std::uint64_t bytes, IoDone done) override;
   void at_turn_end(std::function<void()> work) override;
   void in_next_turn(std::function<void()> work) override;
+  std::uint64_t oldest_read() const override { return *hung_ && !(*hung_)->empty() ? hangs_ : 0; }
+
+  /// No `File::read` completes until this is taken back.
+  void hang_reads(bool hang);
 
  private:
   bool is_stale() const { return epoch_ != disk_.epoch_; }
@@ -38,11 +45,14 @@ class SimView final : public Disk {
   std::uint64_t epoch_;
   SimDisk::Scheduler complete_;
   SimDisk::Scheduler at_turn_end_;
+  const std::shared_ptr<HungReads> hung_ = std::make_shared<HungReads>();
+  std::uint64_t hangs_ = 0;
 };
 
 class SimFile final : public File {
  public:
-  SimFile(SimDisk& disk, SimDisk::NodeRef node, std::string path, SimDisk::Scheduler complete);
+  SimFile(SimDisk& disk, SimDisk::NodeRef node, std::string path, SimDisk::Scheduler complete,
+          std::weak_ptr<HungReads> hung);
 
   void write(std::uint64_t position, std::vector<Bytes> chunks, IoDone done) override;
   void sync(IoDone done) override;
@@ -65,6 +75,7 @@ class SimFile final : public File {
   SimDisk::NodeRef node_;
   std::string path_;
   SimDisk::Scheduler complete_;
+  std::weak_ptr<HungReads> hung_;
 };
 
 }  // namespace braid

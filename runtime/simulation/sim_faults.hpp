@@ -19,4 +19,9 @@ inline void hang_disk(SimNode& node, bool hangs) {
   static_cast<SimLoop&>(node.loop()).hang_disk(hangs);
 }
 
+/// The same for `File::read` alone, as a bad sector does it.
+inline void hang_reads(SimNode& node, bool hang) {
+  static_cast<SimLoop&>(node.loop()).hang_reads(hang);
+}
+
 }  // namespace braid

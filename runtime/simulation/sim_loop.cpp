@@ -10,7 +10,7 @@
 #include <exception>
 #include <iterator>
 
-#include "persistence/testing/sim_disk.hpp"
+#include "persistence/testing/sim_view.hpp"
 #include "runtime/log.hpp"
 
 namespace braid {
@@ -57,6 +57,7 @@ SimLoop::SimLoop(caf::actor_system& system, SimCore& core, SimSwitch& network, H
         if (alive_) complete_later(SimEvent::completion, std::move(task));
       },
       [this](std::function<void()> task) { at_turn_end(std::move(task)); });
+  follow_reads();
 }
 
 SimLoop::~SimLoop() {
@@ -112,6 +113,17 @@ void SimLoop::hang_disk(bool hangs) {
   for (SimLoop* loop : core_.loops)
     if (&loop->host_ == &host_)
       for (auto& task : std::exchange(loop->hung_, {})) loop->complete_later(SimEvent::completion, std::move(task));
+}
+
+void SimLoop::hang_reads(bool hang) {
+  host_.reads_hang = hang;
+  for (SimLoop* loop : core_.loops)
+    if (&loop->host_ == &host_) loop->follow_reads();
+}
+
+/// What completes at a loop that has ended is dropped.
+void SimLoop::follow_reads() {
+  static_cast<SimView&>(*disk_).hang_reads(alive_ && host_.reads_hang);
 }
 
 void SimLoop::at_turn_end(std::function<void()> work) {
@@ -199,6 +211,7 @@ void SimLoop::kill() {
   for (caf::resumable* const job : std::exchange(jobs_, {})) discard_job(job);
   core_.purge(*this);
   hung_.clear();
+  follow_reads();
   posted_.clear();
   posted_later_.clear();
   turn_end_.clear();

@@ -23,7 +23,7 @@ class SimLoop final : public Loop {
   struct Host {  ///< what the loops of a node share
     std::size_t node = 0;
     std::string name;
-    bool paused = false, disk_hangs = false;
+    bool paused = false, disk_hangs = false, reads_hang = false;
     std::int64_t clock_offset_ms = 0;
     bool measures = false;
     SimHandler longest;
@@ -67,12 +67,14 @@ class SimLoop final : public Loop {
   void kill();
   /// See sim_faults.hpp. For all loops of its machine.
   void hang_disk(bool hangs);
+  void hang_reads(bool hang);
   SimSwitch& network_switch() { return network_.network_switch(); }
 
  private:
   class Turn;
   void call(const std::function<void()>& work);
   void find_next_timer();
+  void follow_reads();
   void complete_later(SimEvent kind, std::function<void()> task);
   /// Runs what is one handler.
   template <class Work>

@@ -50,7 +50,7 @@ class Node final : public SimNode {
   }
   void restart() override {
     if (std::exchange(running_, true)) return;
-    host_.paused = host_.disk_hangs = false;
+    host_.paused = host_.disk_hangs = host_.reads_hang = false;
     present_ = add_loops(count_);
     start_loops(present_);
     core_.fold(SimEvent::fault, host_.node, 1);

@@ -379,16 +379,29 @@ void UvDisk::offload_read(std::function<void()> work, std::function<void()> done
 }
 
 void UvDisk::begin_reads() {
-  while (reads_in_pool_ < kReadsInPool && !waiting_reads_.empty()) {
+  while (reads_in_pool_.size() < kReadsInPool && !waiting_reads_.empty()) {
     Read next = std::move(waiting_reads_.front());
     waiting_reads_.pop_front();
-    loop_.offload(std::move(next.work), [this, done = std::move(next.done)] {
-      --reads_in_pool_;
-      begin_reads();
-      done();
-    });
-    ++reads_in_pool_;
+    const auto is_at_work = std::make_shared<std::atomic<bool>>(false);
+    loop_.offload(
+        [is_at_work, work = std::move(next.work)] {
+          *is_at_work = true;
+          work();
+          *is_at_work = false;
+        },
+        [this, number = ++reads_, done = std::move(next.done)] {
+          reads_in_pool_.erase(number);
+          begin_reads();
+          done();
+        });
+    reads_in_pool_.emplace(reads_, is_at_work);
   }
+}
+
+std::uint64_t UvDisk::oldest_read() const {
+  for (const auto& [number, is_at_work] : reads_in_pool_)
+    if (*is_at_work) return number;
+  return 0;
 }
 
 void UvDisk::drop_waiting_reads() {

@@ -4,8 +4,10 @@
 // back to the loop that asked.
 #pragma once
 
+#include <atomic>
 #include <deque>
 #include <functional>
+#include <map>
 
 #include "persistence/disk.hpp"
 #include "runtime/uv/cache_allowance.hpp"
@@ -31,6 +33,7 @@ class UvDisk final : public Disk {
   void measure_volume(const std::string& path, std::function<void(IoResult<VolumeSize>)> done) override;
   IoResult<VolumeSize> measure_volume_now(const std::string& path) override;
   void allocate(const std::string& path, std::uint64_t bytes, IoDone done) override;
+  std::uint64_t oldest_read() const override;
   void at_turn_end(std::function<void()> work) override;
   void in_next_turn(std::function<void()> work) override;
 
@@ -50,7 +53,8 @@ class UvDisk final : public Disk {
   UvLoop& loop_;
   CacheAllowance cache_allowance_;
   std::deque<Read> waiting_reads_;
-  std::size_t reads_in_pool_ = 0;
+  std::map<std::uint64_t, std::shared_ptr<std::atomic<bool>>> reads_in_pool_;  ///< by number: whether a thread is at it
+  std::uint64_t reads_ = 0;
 };
 
 }  // namespace braid

@@ -16,6 +16,7 @@
 #include <future>
 #include <set>
 
+#include "runtime/uv/uv_disk.hpp"
 #include "unit/runtime/support.hpp"
 
 using namespace braid;
@@ -316,4 +317,26 @@ TEST_CASE_METHOD(DiskTest, "More writes at once than a loop has threads for are 
   });
   for (int i = 0; i < 50; ++i) REQUIRE(answers.take() == true);
   CHECK((*file)->read_now(0, 100)->str() == std::string(50, 'x'));
+}
+
+TEST_CASE_METHOD(DiskTest, "A read passes for one that hangs only while a thread is at it") {
+  const auto oldest = [&] {
+    std::uint64_t number = 0;
+    runtime.run_on(0, [&] { number = disk().oldest_read(); });
+    return number;
+  };
+  std::promise<void> may_begin, may_end;
+  Inbox<bool> steps;
+  runtime.run_on(0, [&, until = may_begin.get_future().share()] {
+    for (int i = 0; i < 2000; ++i) runtime.loop(0).offload([until] { until.wait(); }, nullptr);
+    static_cast<UvDisk&>(disk()).offload_read([&] { steps.put(true), may_end.get_future().wait(); },
+                                              [&] { steps.put(true); });
+  });
+  CHECK(oldest() == 0);  // clients can keep the pool busy
+  may_begin.set_value();
+  CHECK(steps.take() == true);
+  CHECK(oldest() != 0);
+  may_end.set_value();
+  CHECK(steps.take() == true);
+  CHECK(oldest() == 0);
 }
