@@ -8,6 +8,7 @@
 #include "actors/kafka/fetch_work.hpp"
 #include "actors/kafka/hooked_records.hpp"
 #include "actors/kafka/large_requests.hpp"
+#include "actors/kafka/old_news.hpp"
 #include "actors/kafka/record_count.hpp"
 #include "actors/kafka/session.hpp"
 
@@ -143,6 +144,7 @@ void FetchWork::keep_new_session() {
 
 void FetchWork::respond() {
   const auto self = shared_from_this();
+  if (ends_for_old_news(session_, response_.responses, &FetchResponse::Topic::partitions)) return;
   session_.give_way(has_cold_);
   if (given_up_) session_.keep_quiet_fetch(nullptr);
   session_.respond(call_, response_);

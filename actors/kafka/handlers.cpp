@@ -16,9 +16,6 @@ constexpr std::size_t max_decoded_on_loop = 128u << 10;
 template <MayRepeat Request>
 constexpr std::size_t max_decoded_on_loop<Request> = 16u << 10;
 
-/// Longer than it takes, and with a read index less than the five seconds that tools give a request.
-constexpr std::int64_t kChangeOfLeaderMs = 2500;
-
 /// Makes a Handler of a function that takes the decoded request. All handlers go the same way: decode (here), work,
 /// respond.
 template <class Request, void (*Work)(Session&, const Call&, Request)>
@@ -76,24 +73,6 @@ void await_leader(Session& session, std::int64_t until_ms, std::function<void()>
   }
   session.loop().after(look_again_ms,
                        session.guard([&session, until_ms, then] { await_leader(session, until_ms, then); }));
-}
-
-/// A node that reaches a majority and hears no leader of the catalog may be cut off from that one alone. Its shards are
-/// then with others, and it would go on naming itself to Java's clients, which go on asking it. So would one that is
-/// stalled.
-bool may_be_out_of_date(const Session& session) {
-  if (!session.services().data_elsewhere) return false;
-  const auto status = session.access().member_status();
-  if (status->stalled.contains(status->replica.replica.node)) return true;
-  if (status->replica.leader || !status->reaches_majority()) return false;
-  // Not in an ordinary election: a connection that ends just then costs a consumer of kafkajs half a minute.
-  return status->lacks_majority || std::ranges::any_of(status->reached_at_ms, [&](const auto& reached) {
-           const auto& [node, at_ms] = reached;
-           const std::int64_t missed_ms = session.services().loop.now_ms() - at_ms;
-           // One that has long been gone was not the last leader.
-           return node != status->replica.replica.node && status->replica.roster.card_of(node) &&
-                  missed_ms >= kChangeOfLeaderMs && missed_ms < 4 * kChangeOfLeaderMs;
-         });
 }
 
 /// For a request whose answer names the leader. Told one that is gone, librdkafka asks again only after a second, and

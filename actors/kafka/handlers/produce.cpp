@@ -13,6 +13,7 @@
 #include "actors/kafka/hooked_records.hpp"
 #include "actors/kafka/large_requests.hpp"
 #include "actors/kafka/leader_hint.hpp"
+#include "actors/kafka/old_news.hpp"
 #include "actors/kafka/produce_batch.hpp"
 #include "actors/kafka/record_count.hpp"
 #include "actors/kafka/session.hpp"
@@ -128,6 +129,8 @@ struct ProduceWork : std::enable_shared_from_this<ProduceWork> {
   void one_done() {
     if (--left > 0) return;
     free_elsewhere(numbered);
+    if (!is_vast && ends_for_old_news(session, response.responses, &ProduceResponse::Topic::partition_responses))
+      return;
     if (session.is_open(call)) return is_vast ? answer_elsewhere() : session.respond(call, response);
     free_elsewhere(response);
     session.release_held(held);

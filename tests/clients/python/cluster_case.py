@@ -18,6 +18,7 @@ import warnings
 
 import launch
 from broker import HOST, eventually
+from namespaces import shell
 from tls_case import PATIENCE_S, run
 
 SECRET = "cluster.secret=long enough not to be guessed"
@@ -146,6 +147,8 @@ class ClusterCase(unittest.TestCase):
                 self.assertEqual(node.stop(), 0, node.text())
             self.assertNotRegex(node.text(), "Sanitizer|runtime error|Assertion `|has failed(?!, and is tried again)")
         finally:
+            if node.data.is_mount():  # not sooner: a node ends when its directory is gone
+                shell(f"umount --lazy {node.data}")
             shutil.rmtree(node.directory)
 
     def seeds(self, *settings):

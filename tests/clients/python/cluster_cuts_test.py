@@ -50,7 +50,7 @@ class CutsCase(LoadCase):
                   ip -n n{number} address add {node.host}/24 dev out; ip -n n{number} link set out up; ip -n n{number} link set lo up
                   ip -n n{number} route add default via 10.77.{number}.1
                   mount -t tmpfs -o size=200m,mode=700 data {node.data}""")
-        self.addCleanup(shell, f"ip link delete to{number}; ip netns delete n{number}; umount --lazy {node.data}")
+        self.addCleanup(shell, f"ip link delete to{number}; ip netns delete n{number}")
         return node
 
     def cut(self, ways):
@@ -200,6 +200,16 @@ class Healing(CutsCase):
         self.assertEqual(member.recv(1), b"")
         heal()
         eventually(lambda: not refuses_kafka(lonely), "it listens again")
+
+    def test_a_borrower_that_is_cut_off_hangs_up_on_what_it_cannot_finish(self):
+        """Told that it does not lead, kafkajs would ask it who does, and keep to it when that fails."""
+        data, lonely, _ = nodes = self.formed()
+        data.braid("topic", "create", "orders", "--partitions", 24)
+        connection = self.enterContext(socket.create_connection((lonely.host, lonely.ports["kafka"]), PATIENCE_S))
+        index = kafka_requests.found(ask(connection, "Metadata", 9, name="orders"), "leader_id").index(lonely.id)
+        heal = self.cut([way for way in itertools.permutations(nodes, 2) if lonely in way])
+        self.assertIsNone(ask(connection, "Fetch", 4, replica_id=-1, topic="orders", partition=index, max_wait_ms=20_000, min_bytes=1))
+        heal()
 
     def test_clients_begin_though_the_first_node_that_they_know_is_cut_off(self):
         nodes, heals = self.formed(*self.SETTINGS), []

@@ -30,7 +30,6 @@ class SmallDisks(ApartCase):
     def on_disk(self, node, mib):
         node.data.mkdir()
         shell(f"mount -t tmpfs -o size={mib}m,mode=700 data {node.data}")
-        self.addCleanup(shell, f"umount --lazy {node.data}")
         return node
 
     def on_disks(self, *sizes, settings=()):

@@ -16,7 +16,6 @@ class FullDisk(TierCase):
         node = self.node(1, self.stores, *HASTY, "limits.disk_free_bytes=32MiB", "tier.cache_bytes=0")
         node.data.mkdir()
         shell(f"mount -t tmpfs -o size=96m,mode=700 data {node.data}")
-        self.addCleanup(shell, f"umount --lazy {node.data}")
         self.nodes = self.start(node)
         self.create("t")
         records, failures = values(0, 8000, 10000), []

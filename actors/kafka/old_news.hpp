@@ -1,0 +1,46 @@
+// Braid, Apache-2.0.
+//
+// A node that may not know who leads ends the connection rather than say so: only that sends clients to other nodes.
+#pragma once
+
+#include "actors/kafka/session.hpp"
+
+namespace braid::kafka {
+
+/// Longer than it takes, and with a read index less than the five seconds that tools give a request.
+inline constexpr std::int64_t kChangeOfLeaderMs = 2500;
+
+/// A node that reaches a majority and hears no leader of the catalog may be cut off from that one alone. Its shards are
+/// then with others, and it would go on naming itself to Java's clients, which go on asking it. So would one that is
+/// stalled.
+inline bool may_be_out_of_date(const Session& session) {
+  if (!session.services().data_elsewhere) return false;
+  const auto status = session.access().member_status();
+  if (status->stalled.contains(status->replica.replica.node)) return true;
+  if (status->replica.leader || !status->reaches_majority()) return false;
+  // Not in an ordinary election: a connection that ends just then costs a consumer of kafkajs half a minute.
+  return status->lacks_majority || std::ranges::any_of(status->reached_at_ms, [&](const auto& reached) {
+           const auto& [node, at_ms] = reached;
+           const std::int64_t missed_ms = session.services().loop.now_ms() - at_ms;
+           // One that has long been gone was not the last leader.
+           return node != status->replica.replica.node && status->replica.roster.card_of(node) &&
+                  missed_ms >= kChangeOfLeaderMs && missed_ms < 4 * kChangeOfLeaderMs;
+         });
+}
+
+/// Ends it in place of an answer to Produce or Fetch whose `topics` say nothing but "not the leader", if the Metadata
+/// that follows would get none. kafkajs forgets a leader that hangs up at these, but not one that does so at Metadata.
+template <class Topic, class Partitions>
+bool ends_for_old_news(Session& session, const std::vector<Topic>& topics, Partitions Topic::*partitions) {
+  const auto& data = session.services().data_elsewhere;
+  if (!data || topics.empty()) return false;
+  for (const Topic& topic : topics)
+    for (const auto& partition : topic.*partitions)
+      if (partition.error_code != ErrorCode::not_leader_or_follower) return false;
+  const auto status = session.access().member_status();
+  if (!may_be_out_of_date(session) && (status->reaches_majority() || status->leads_in_reach(data->node))) return false;
+  session.disconnect("this node does not lead, and may not know who does");
+  return true;
+}
+
+}  // namespace braid::kafka
