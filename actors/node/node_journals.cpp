@@ -186,7 +186,7 @@ void Node::open_lanes() {
     // A quarter of the budget together, but enough to go on while the disk syncs.
     options.unsynced_bytes =
         std::clamp<std::uint64_t>(budget_.limit_bytes() / 4 / loops_.size(), 8u << 20, options.unsynced_bytes);
-    options.most_producers = services->settings.kafka_protocol.max_producers_per_partition;
+    options.most_producers = [&kafka = services->settings.kafka_protocol] { return kafka.max_producers_per_partition; };
     options.version = common_version_at(start_.link);
     options.room = [space = services->disk_space] { return space->room(); };
     options.tails_changed = [space = services->disk_space](std::int64_t more_bytes) {
@@ -201,6 +201,7 @@ void Node::open_lanes() {
       own.read_barrier->wait([done](const cluster::MemberAnswer& read) { done(read.error == Errc::none); });
     };
     options.is_in_reach = [this](NodeId node) { return start_.link->status()->replica.peers.contains(node); };
+    options.follows_catalog = [this] { return start_.link->status()->replica.leader.has_value(); };
     options.tenure_changed = [&own = *services](ShardId shard) { own.tenure_changed(shard); };
     options.hear_remote = std::ref(services->hear_remote);
     services->lane = lanes_.emplace_back(std::make_shared<cluster::Lane>(services->loop, shards, options)).get();

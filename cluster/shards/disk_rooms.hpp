@@ -2,8 +2,7 @@
 //
 // All replicas of a shard store the same, on disks that need not be alike. A node whose disk is low is either *spared*:
 // it takes no more batches, falls behind, and gets copies when it has room. Or it is needed, and publishers wait for
-// it. A full disk would take the node from the catalog too, and keep it from hearing of
-// deletions.
+// it. A full disk would take the node from the catalog too, and keep it from hearing of deletions.
 //
 // This is only about room. Whatever it says, a commit takes a majority.
 #pragma once

@@ -25,9 +25,11 @@ constexpr std::int64_t lane_tick_ms = 250;
 constexpr std::uint32_t ticks_until_rest = 8;
 /// Without a sync. Where all disks are as slow, or nobody waits for this one, nothing is won by giving up soon.
 constexpr std::uint32_t outrun_journal_ticks = 5, hung_journal_ticks = 40;
+/// For one read. A disk that is busy writing back may keep it for a second or two.
+constexpr std::uint32_t hung_read_ticks = 16;
 /// A parcel is sent before it grows past this.
 constexpr std::size_t parcel_bytes = 1 << 20;
-/// Each has a megabyte on its way at most.
+/// Each has a megabyte on its way at most. Those of empty shards are not counted, but a turn makes no more.
 constexpr std::size_t most_open_offers = 8;
 /// At a tick. To clear a shard takes a look at all of its partitions, as an offer does.
 constexpr std::size_t most_leaving = 16;
@@ -281,6 +283,11 @@ void Lane::make_way(std::string why) {
   end(std::move(why));
 }
 
+void Lane::distrust_disk(std::string why) {
+  if (order_ && !is_stopped_ && !has_ending() && order_->rooms.can_do_without(order_->own.node, order_->rooms.keepers))
+    make_way(std::move(why));
+}
+
 void Lane::fail_disk(std::string why) {
   make_way(std::move(why));
   stop();
@@ -371,7 +378,9 @@ void Lane::tick() {
     return fail_disk("the disk has not answered for ten seconds");
   if (ticks_without_sync_ >= outrun_journal_ticks && std::ranges::any_of(replicas_, &ShardReplica::is_outrun))
     make_way("the disk has not answered for a second, and those of other nodes have");
-  const bool is_quiet = unsynced_writes_ == 0 && std::ranges::all_of(replicas_, &ShardReplica::is_in_touch);
+  watch_reads();
+  const bool is_quiet =
+      unsynced_writes_ == 0 && oldest_read_ == 0 && std::ranges::all_of(replicas_, &ShardReplica::is_in_touch);
   quiet_ticks_ = is_quiet ? std::min(quiet_ticks_ + 1, ticks_until_rest) : 0;
   tick_after(quiet_ticks_ == ticks_until_rest ? rest_tick_ms : lane_tick_ms);
   for (const auto& replica : replicas_) replica->tick();
@@ -382,6 +391,14 @@ void Lane::tick() {
   ask_to_leave();
   loans_changed();
   status_changed();
+}
+
+/// A mere follower goes on: nobody waits for its reads.
+void Lane::watch_reads() {
+  const std::uint64_t before = std::exchange(oldest_read_, loop_.disk().oldest_read());
+  ticks_at_read_ = before != 0 && before == oldest_read_ ? ticks_at_read_ + 1 : 0;
+  if (ticks_at_read_ >= hung_read_ticks && std::ranges::any_of(replicas_, &ShardReplica::leads))
+    distrust_disk("the disk has not answered a read for four seconds");
 }
 
 void Lane::tick_after(std::int64_t delay_ms) {
@@ -478,12 +495,17 @@ void Lane::tell_of_tails() {
 }
 
 void Lane::make_offers() {
-  std::size_t open = 0;
+  std::size_t open = 0, made = 0;
   for (const auto& replica : replicas_) open += replica->open_offers();
   // The copy for a guest or a move may take hours, and must not keep a keeper from being repaired.
   for (const bool also_to_guests : {false, true})
     for (const auto& replica : replicas_)
-      while (open < most_open_offers / (also_to_guests ? 2 : 1) && replica->make_offer(also_to_guests)) ++open;
+      while (open < most_open_offers / (also_to_guests ? 2 : 1)) {
+        const std::size_t before = replica->open_offers();
+        if (!replica->make_offer(also_to_guests)) break;
+        open += replica->open_offers() - before;
+        if (++made == most_open_offers) return loop_.post([this] { offers_changed(); });
+      }
 }
 
 void Lane::report() {

@@ -28,8 +28,8 @@ struct LaneOptions {
   std::size_t tail_bytes = 256 << 20;
   /// Past it, or a quarter of `tail_bytes`, a follower takes no entries until its disk has caught up.
   std::size_t unsynced_bytes = 64 << 20;
-  std::size_t most_producers = SIZE_MAX;  ///< of a partition
-  CommonVersion version{};                ///< for residents: what they write, another node may have to read
+  std::function<std::size_t()> most_producers = [] { return SIZE_MAX; };  ///< of a partition
+  CommonVersion version{};  ///< for residents: what they write, another node may have to read
   std::function<DiskRoom()> room = [] { return DiskRoom::ample; };
   /// The tails of the shards that it leads have grown by so many bytes, or shrunk; in whole MiB.
   std::function<void(std::int64_t)> tails_changed = [](std::int64_t) {};
@@ -48,6 +48,7 @@ struct LaneOptions {
   /// Read index: answers later, with true when the lane has followed all loans that were made before the call.
   std::function<void(std::function<void(bool)>)> confirm{};
   std::function<bool(NodeId)> is_in_reach{};
+  std::function<bool()> follows_catalog = [] { return true; };  ///< the node knows its leader
   /// See ShardReplica::tenure. Perhaps within a resident's call.
   std::function<void(ShardId)> tenure_changed = [](ShardId) {};
   /// A RemoteCall or a RemoteReply. They only travel with the replicas' messages.
@@ -99,6 +100,8 @@ class Lane {
   Errc append_shared(const SharedAppendRequest& request, AppendDone done);
   /// To that node's `hear_remote`; it may be lost.
   void send_remote(NodeId to, ShardMessage message);
+  /// The disk takes writes, but is of little use. The node makes way if the other keepers can do without it.
+  void distrust_disk(std::string why);
   /// Before the journals are closed.
   void stop();
 
@@ -155,6 +158,7 @@ class Lane {
   void tick_after(std::int64_t delay_ms);
   /// Something happens that ticks may have to see through: the lane does not rest, or no longer.
   void stir();
+  void watch_reads();
   void count_followers();
   void age_history();
   bool has_outdated_history() const { return !history_.empty() && history_.front().at_ms < outdated_before_ms_; }
@@ -199,7 +203,8 @@ class Lane {
   std::int64_t told_tail_bytes_ = 0;
   std::int64_t history_needed_at_ms_ = 0, outdated_before_ms_ = INT64_MIN;
   std::size_t unsynced_bytes_ = 0, unsynced_writes_ = 0;
-  std::uint32_t ticks_without_sync_ = 0, quiet_ticks_ = 0;
+  std::uint32_t ticks_without_sync_ = 0, ticks_at_read_ = 0, quiet_ticks_ = 0;
+  std::uint64_t oldest_read_ = 0;
   /// Of the oldest heartbeats that no majority has answered: an answer does not say to which it is.
   std::optional<std::int64_t> asked_at_ms_;
   std::size_t next_to_leave_ = 0;

@@ -77,6 +77,9 @@ struct Loans {
   friend bool operator==(const Loans&, const Loans&) = default;
 };
 
+/// Checksums of settings that a node has for itself, and should have as the others do, by their names.
+using Setup = std::map<std::string, std::uint32_t>;
+
 /// What a node tells the data node through the catalog.
 struct Borrower {
   NodeId node;
@@ -88,6 +91,7 @@ struct Borrower {
   Remains remains{};
   std::vector<ShardId> claimed{};  ///< of those apart: only the data node recalls these, for as long as anybody says so
   DiskRoom room = DiskRoom::ample;  ///< an older node does not say
+  Setup setup{};                    ///< nor this
   friend bool operator==(const Borrower&, const Borrower&) = default;
 };
 

@@ -172,6 +172,7 @@ void ShardReplica::step(raft::ReplicaId from, const RaftFrame& frame) {
     BRAID_LOG_LIMITED(error, "cluster", {{"node", from.node.value}, {"shard", shard().value}},
                       "a message contradicts the shard's log here");
   if (raft_->leader() == from) heard_leader_at_ms_ = lane_.loop().now_ms();
+  if (was_of_older_term && raft_->term() == frame.term) ballot_at_ms_ = lane_.loop().now_ms();
   look_for_forgotten(from, frame);
   if (const auto* confirmed = std::get_if<raft::LeaderConfirmed>(&frame.payload)) note_arrival(from, confirmed->round);
   // Who is to lead lacks entries, and only a leader can give them to it. If it lacks this one's promotion it asks for
@@ -194,11 +195,26 @@ void ShardReplica::tick() {
   ++ticks_of_loan_;
   const bool hurries = is_wanted() && (!is_lent() || ticks_of_loan_ < fresh_loan_ticks);
   if (hurries && !raft_->leader() && ticks_as_candidate_ % ballot_ticks == 0) raft_->campaign();
+  stand_in();
   if (raft_->leadership()) {
     count_silence();
     count_lags();
   }
   if (mark_.is_copying) tick_copying();
+}
+
+/// The data node may lack a copy, which only a leader can give it, and serves nobody meanwhile. Raft's own time-outs
+/// are for a leader that is wanted.
+void ShardReplica::stand_in() {
+  const std::int64_t now_ms = lane_.loop().now_ms();
+  const auto leader = raft_->leader();
+  if (is_lent() || is_wanted() || !wanted_leader() || (leader && leader->node == wanted_leader())) return;
+  if (raft_->leadership() || raft_->role() == raft::Role::candidate || ballot_at_ms_ == 0) ballot_at_ms_ = now_ms;
+  if (now_ms < std::max(heard_leader_at_ms_, ballot_at_ms_) + 2 * rest_tick_ms || lane_.loop().random() % 2 == 0)
+    return;
+  ballot_at_ms_ = now_ms;
+  raft_->campaign();
+  lane_.wake(*this);
 }
 
 bool ShardReplica::is_in_touch() const {
@@ -294,7 +310,7 @@ void ShardReplica::write_batch(raft::Position position, ShardBatch batch) {
   if (serves() || !header || !header->has_producer()) return;
   ProducerStates& producers = journal_.producers(first.partition);
   producers.appended(*header, bytes, first.base_offset, now);
-  producers.keep_at_most(lane_.options().most_producers);
+  producers.keep_at_most(lane_.options().most_producers());
   if (position.index.value == 0) producers.transactions().settle(journal_.state(first.partition).end);
 }
 

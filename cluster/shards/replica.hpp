@@ -100,7 +100,7 @@ class ShardReplica final : public Quorum {
   std::set<NodeId> in_sync() const;
   /// Mostly without making a set: it is done for every shard at every tick.
   void add_status_to(LaneStatus& all) const;
-  /// Of copies that are on their way from here.
+  /// Of copies that are on their way from here, unless the shard is empty.
   std::size_t open_offers() const;
   /// From one of these something was fetched. A follower without room only looks at an offer, every few seconds.
   bool is_being_copied() const;
@@ -139,7 +139,7 @@ class ShardReplica final : public Quorum {
     AppendDone done;
   };
   struct Offer {
-    bool is_made = false, is_taken_up = false;
+    bool is_made = false, is_taken_up = false, has_logs = false;
     std::uint32_t silent_ticks = 0, failed_reads = 0;
     LogRange failed{};             ///< what the last read that failed was for
     LogRange sent{};               ///< what the last piece was for
@@ -149,6 +149,7 @@ class ShardReplica final : public Quorum {
   raft::ReplicaId id() const;
   void send(raft::ReplicaId to, ShardMessage::Body body);
   void start();
+  void stand_in();
   /// With a new identity, and no entry.
   void begin_empty(std::span<const LogCut> cuts);
   bool recover(const ShardPosition& stored, const std::vector<ReplicatedEntry>& tail);
@@ -241,6 +242,7 @@ class ShardReplica final : public Quorum {
   std::uint64_t writes_begun_ = 0, writes_ended_ = 0;
   Fifo<std::pair<std::uint64_t, std::function<void()>>> when_written_;
   std::uint32_t ticks_as_candidate_ = 0;
+  std::int64_t ballot_at_ms_ = 0;  ///< the last that it has opened for want of a leader, or has heard of
 
   Loan loan_;
   std::optional<NodeId> guest_;

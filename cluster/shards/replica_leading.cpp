@@ -25,6 +25,8 @@ void ShardReplica::lead() {
   if (!keepers().empty() && !are_members_as_wanted()) steer_members();
   // What it has taken is answered first, so that a move leaves no outcome unknown.
   if (is_wanted() || !answers_.empty()) return;
+  // Its loans may be old, and the former borrower would hand it back. The present one takes it.
+  if (is_lent() && !lane_.options().follows_catalog()) return;
   bool is_cut_off = false;
   for (const auto& [follower, progress] : raft_->leadership()->followers()) {
     if (follower.node != wanted_leader()) continue;
@@ -163,7 +165,7 @@ void ShardReplica::note_arrival(raft::ReplicaId follower, std::uint64_t number) 
 }
 
 std::size_t ShardReplica::open_offers() const {
-  return static_cast<std::size_t>(std::ranges::count_if(offers_, [](const auto& it) { return it.second.is_made; }));
+  return static_cast<std::size_t>(std::ranges::count_if(offers_, [](const auto& it) { return it.second.has_logs; }));
 }
 
 bool ShardReplica::is_being_copied() const {
@@ -191,6 +193,7 @@ bool ShardReplica::make_offer(bool also_to_guest) {
       if (const auto end = ends.find(log.partition); end != ends.end()) log.end = std::min(log.end, end->second);
       log.start = std::min(log.start, log.end);
     }
+    offer.has_logs = !logs.empty();
     send_for_copy(follower, CopyOffer{raft_->term(), raft_->log().applied(), std::move(logs)});
     return offer.is_made = true;
   }
@@ -209,10 +212,12 @@ void ShardReplica::count_silence() {
   std::vector<raft::ReplicaId> over;
   const auto& followers = raft_->leadership()->followers();
   for (auto& [follower, offer] : offers_) {
-    const bool is_on_its_way = offer.on_its_way != 0, is_member = followers.contains(follower);
+    const bool is_on_its_way = offer.on_its_way != 0;
     if (is_on_its_way) send(follower, RaftFrame{raft_->term(), raft::ConfirmLeader{offer.on_its_way}});
-    const bool is_only_slow = is_on_its_way && is_member && followers.at(follower).is_alive(answers_at_all);
-    if (offer.is_made ? ++offer.silent_ticks > offer_ticks && !is_only_slow : !is_member) over.push_back(follower);
+    // Each offer to one that has gone would keep its place from the others for seconds.
+    const bool answers = followers.contains(follower) && followers.at(follower).is_alive(answers_at_all);
+    if (offer.is_made ? ++offer.silent_ticks > offer_ticks && !(is_on_its_way && answers) : !answers)
+      over.push_back(follower);
   }
   for (const auto follower : over) end_offer(follower);
   if (!offers_.empty()) lane_.offers_changed();

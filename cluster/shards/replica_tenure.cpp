@@ -13,7 +13,7 @@ namespace {
 /// For a leader that is in reach to hand over, which costs its clients nothing.
 constexpr std::uint32_t patience_ticks = 3;
 /// A borrower that has not heard of its loan's end may win the shard back, with the vote of a third that reaches both.
-/// Who is cut off from it then knows no leader, and no ordinary election helps. Long enough for one that would.
+/// Or such a third leads, and has not heard either. No ordinary election helps then. Long enough for one that would.
 constexpr std::uint32_t stand_again_ticks = 8;
 
 }  // namespace
@@ -78,7 +78,8 @@ std::optional<ShardReplica::Pursuit> ShardReplica::pursuit() const {
     return is_able() && (is_lent() || lane_.serves()) ? std::optional(Pursuit{loan_, led_term_}) : std::nullopt;
   const auto leader = raft_->leader();
   const bool is_gone = leader && !lane_.options().is_in_reach(leader->node);
-  const bool has_waited = has_stood_for_loan_ ? !leader && ticks_of_loan_ >= stand_again_ticks
+  const bool is_catching_up = leader && raft_->log().last().term < raft_->term();
+  const bool has_waited = has_stood_for_loan_ ? !is_catching_up && ticks_of_loan_ >= stand_again_ticks
                                               : !leader || ticks_of_loan_ >= patience_ticks;
   if (raft_->role() == raft::Role::candidate || !is_standing() || !may_lead(id()) || !(is_gone || has_waited))
     return std::nullopt;

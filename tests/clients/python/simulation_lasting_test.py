@@ -33,10 +33,10 @@ class Lasting(unittest.TestCase):
         self.assertEqual(done.returncode, 0, done.stdout[-2000:] + done.stderr)
         return list(map(json.loads, done.stdout.splitlines()))
 
-    def check_pauses(self, seed, clients, beside=(), **scenario):
+    def check_pauses(self, seed, clients, beside=(), of="acknowledged", **scenario):
         events = self.events(seed, clients=[*clients, *beside], **scenario)
         for name in (client["name"] for client in clients):
-            times = [event["ms"] for event in events if (event["event"], event.get("client")) == ("acknowledged", name)]
+            times = [event["ms"] for event in events if (event["event"], event.get("client")) == (of, name)]
             times = [FROM_MS, *(ms for ms in times if FROM_MS < ms < UNTIL_MS), UNTIL_MS]
             self.assertLess(max(b - a for a, b in itertools.pairwise(times)), 10_000, name)
 
@@ -45,6 +45,17 @@ class Lasting(unittest.TestCase):
         for kind, (moment, (faults, node)), seed in itertools.product(kinds, MOMENTS.items(), range(1, min(SEEDS // 100 + 2, 20))):
             with self.subTest(kind, moment=moment, seed=seed):
                 self.check_pauses(seed, KAFKA + OTHERS * (seed % 2), faults=[*faults, {"at": "8100ms", "do": kind, "node": node, "for": "1m"}])
+
+    def test_a_new_cluster_of_256_shards_does_not_copy_them_eight_at_a_time(self):
+        events = self.events(1, shards=256, duration="1s", clients=KAFKA[:1], settings={"node.loops": 1})
+        self.assertLess(next(event["ms"] for event in events if event["event"] == "acknowledged"), 4000)
+
+    def test_a_leader_whose_reads_hang_makes_way(self):
+        readers = [{"name": "reader-" + name, "protocol": "kafka", "subscribe": name} for name in TOPICS]
+        for node in 1, 2:
+            with self.subTest(node=node):
+                self.check_pauses(node, readers, beside=KAFKA, of="received", settings={"storage.tail_cache_bytes": 0},
+                                  faults=[{"at": "8s", "do": "hang_reads", "node": node, "for": "1m"}])
 
     def test_a_data_node_that_is_cut_off_from_two_of_five_makes_way(self):
         """The seed says from which: they may be both other keepers, and it may lead the catalog.

@@ -8,7 +8,8 @@
 
 namespace braid::cluster::test {
 
-TEST_CASE("a borrower gets its shards from one that has not heard of its loan's end", "[shards]") {
+TEST_CASE("a borrower gets its shards though the former, or the third, has not heard of the loan", "[shards]") {
+  const std::size_t unaware = GENERATE(2u, 0u);
   const std::uint64_t first_seed = test_seed();
   for (std::uint64_t seed = first_seed; seed != first_seed + 40; ++seed) {
     INFO("BRAID_TEST_SEED=" << seed);
@@ -34,7 +35,7 @@ TEST_CASE("a borrower gets its shards from one that has not heard of its loan's 
     lend_to(former, LeaderEpoch(1));
     REQUIRE(gets_all(former));
 
-    former.hears_catalog = false;
+    shards.keepers[unaware].hears_catalog = false;
     former.deaf_to = {next.id};
     next.deaf_to = {former.id};
     for (std::uint32_t shard = 0; shard < world_shards; ++shard)  // the next one's log is too short to win

@@ -126,6 +126,24 @@ TEST_CASE_METHOD(Resting, "a leader that falls silent during the rest is replace
   CHECK(shards.run_until([&] { return terms_won() > before; }, 9000));
 }
 
+TEST_CASE("others mostly stand before Raft's three seconds for an appointed node that has no copy", "[shards]") {
+  int soon = 0;
+  for (std::uint64_t run = 0, seed = test_seed(); run < 10; ++run) {
+    ShardWorld shards({.seed = seed + run}, 3, 1 << 20);
+    REQUIRE(shards.form());
+    Keeper &former = shards.keepers[0], &next = shards.keepers[1], &third = shards.keepers[2];
+    shards.run_for(1000);
+    shards.wipe(next);
+    shards.crash(former);
+    shards.appoint(next);
+    shards.start(former);
+    shards.start(next);
+    soon += shards.run_until([&] { return former.lane->figures().led + third.lane->figures().led > 0; }, 2700);
+    CHECK(shards.run_until([&] { return next.serves(); }));
+  }
+  CHECK(soon >= 4);
+}
+
 TEST_CASE_METHOD(Resting, "a leader takes no batch once its journal has halted over a write of its own", "[shards]") {
   Keeper& leader = shards.appointed();
   append();
@@ -145,6 +163,26 @@ TEST_CASE_METHOD(Resting, "a leader takes no batch once its journal has halted o
   shards.world.on(leader.node.loop(), [&] { taken = leader.lane->append_shared(request, [](Errc) {}); });
   CHECK(taken == Errc::not_leader);
   CHECK(leader.status.has_disk_failed);
+}
+
+TEST_CASE_METHOD(Resting, "a journal that has halted answers a rewrite, for which its closing would wait", "[shards]") {
+  Keeper& leader = shards.appointed();
+  Journal& journal = *leader.journal;
+  append();
+  shards.run_for(100);
+  const PartitionId log = journal.partitions_of(ShardId(0)).front();
+  const Offset end = journal.state(log).end;
+  shards.on(leader, [&] { journal.rewritable_end(log, true); });
+  shards.run_for(1000);
+  leader.node.disk().fail_by_chance(SimDisk::Operation::write, 1'000'000);
+  append();
+  REQUIRE(shards.run_until([&] { return journal.is_halted(); }));
+  Errc answer = Errc::none;
+  shards.world.on(leader.node.loop(), [&] {
+    CHECK(journal.rewrite({log, Offset(0), Offset(end.value - 1), {}}, [&](Errc error) { answer = error; }) ==
+          Errc::none);
+  });
+  CHECK(shards.run_until([&] { return answer == Errc::storage_failed; }, 100));
 }
 
 TEST_CASE_METHOD(Resting, "what a deposed leader does not find is not called gone", "[shards]") {

@@ -50,7 +50,8 @@ void ShardWorld::open(Keeper& keeper, bool is_alone) {
           .has_node_ended = [&keeper] { return keeper.has_other_lane_ended; },
           .followed = [&keeper](std::int64_t at_ms) { keeper.followed_at_ms = at_ms; },
           .confirm = [&keeper](auto done) { keeper.node.loop().after(1, std::bind_front(done, keeper.hears_catalog)); },
-          .is_in_reach = [&keeper](NodeId other) { return !keeper.deaf_to.contains(other); }});
+          .is_in_reach = [&keeper](NodeId other) { return !keeper.deaf_to.contains(other); },
+          .follows_catalog = [&keeper] { return keeper.hears_catalog; }});
 }
 
 void ShardWorld::carry(Keeper& from, NodeId to, Parcel parcel) {
