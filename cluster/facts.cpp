@@ -294,6 +294,7 @@ std::vector<Borrower> Facts::borrowers() const {
                    guests_in(it),
                    number_in<bool>(it, "has copies")});
     if (it.find("room")) all.back().room = std::min(number_in<DiskRoom>(it, "room"), DiskRoom::ample);
+    for (const Json& row : it.items("setup")) all.back().setup[row.text("of")] = number_in<std::uint32_t>(row, "is");
     if (it.find("voters")) all.back().followers = followers_in(it);
     for (const Json& row : it.items("claimed")) all.back().claimed.push_back(shard_in(row));
     for (const Json& row : it.items("remains"))
@@ -321,6 +322,9 @@ Bytes Facts::note(const std::vector<Borrower>& borrowers, std::uint16_t common_v
     for (const ShardId shard : it.claimed) claimed.push_back(Json::Object{{"shard", std::int64_t{shard.value}}});
     if (!claimed.empty()) fact.emplace_back("claimed", std::move(claimed));
     if (it.room != DiskRoom::ample) fact.emplace_back("room", static_cast<std::int32_t>(it.room));
+    Json::Array setup;
+    for (const auto& [name, sum] : it.setup) setup.push_back(Json::Object{{"of", name}, {"is", std::int64_t{sum}}});
+    if (!setup.empty()) fact.emplace_back("setup", std::move(setup));
     if (it.has_copies) fact.emplace_back("has copies", 1);
     all.push_back(with_guests(std::move(fact), it.guests_in_sync));
   }

@@ -46,6 +46,7 @@ struct KafkaEndpoints {
   NodeId node;
   LeaderEpoch epoch{0};        ///< of the data node's partitions
   std::string plain{}, tls{};  ///< "host:port"; empty: it has no such port
+  bool listens() const { return !plain.empty() || !tls.empty(); }
   friend bool operator==(const KafkaEndpoints&, const KafkaEndpoints&) = default;
 };
 

@@ -90,6 +90,12 @@ bool MemberStatus::is_drained_empty(NodeId node) const {
          std::ranges::all_of(others, [&](NodeId other) { return data->in_sync.contains(other); });
 }
 
+bool MemberStatus::lacks_kafka(NodeId node) const {
+  const auto own = std::ranges::find(brokers, node, &KafkaEndpoints::node);
+  const auto has_port = [&](const KafkaEndpoints& it) { return it.listens() && data->copies.contains(it.node); };
+  return data && own != brokers.end() && !own->listens() && std::ranges::any_of(brokers, has_port);
+}
+
 bool MemberStatus::is_reassigning() const {
   const std::set<NodeId> wished(wishes.replicas.begin(), wishes.replicas.end());
   return data && !wished.empty() && (wished != data->copies || !data->moving.empty() || !loans->apart.empty());
@@ -126,6 +132,9 @@ std::vector<std::string> MemberStatus::problems() const {
                                 in_sync, wanted, behind));
   }
   add_problems_apart(*this, all);
+  if (data && lacks_kafka(data->replica.node))
+    all.push_back(fmt::format("node {} leads the shards and has no port for Kafka, so no node serves those clients",
+                              data->replica.node.value));
   for (const NodeId node : stalled)
     if (replica.roster.card_of(node))
       all.push_back(fmt::format(

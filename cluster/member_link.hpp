@@ -99,10 +99,11 @@ struct MemberStatus {
   Guests guests_in_sync{};
   std::set<NodeId> with_copies{};  ///< of any shard, as they have said themselves
   CertificateFigures certificates{};
-  bool spreads_replicas = false;   ///< the settings say so
-  bool lacks_apart = false;        ///< as its lanes say, before the catalog does
-  std::set<NodeId> low_on_disk{};  ///< of those in reach
-  std::set<NodeId> stalled{};      ///< actors/member/stalls.hpp
+  bool spreads_replicas = false;           ///< the settings say so
+  bool lacks_apart = false;                ///< as its lanes say, before the catalog does
+  std::set<NodeId> low_on_disk{};          ///< of those in reach
+  std::set<NodeId> stalled{};              ///< actors/member/stalls.hpp
+  std::vector<std::string> differences{};  ///< actors/member/setup.hpp
 
   std::optional<NodeId> data_node() const { return data ? data->replica.node : replica.founder; }
   bool is_in_reach(NodeId node) const { return replica.is_in_reach(node); }
@@ -116,6 +117,8 @@ struct MemberStatus {
   std::size_t wanted_copies() const { return std::min(replicas, replica.roster.with_role(&Traits::is_journal).size()); }
   /// A voter of the shards that is in sync; or the second of two keepers, which does not vote, while it has as much.
   bool is_in_sync(NodeId node) const;
+  /// That node has no port for Kafka, and another keeper has. As the data node it would leave those clients out.
+  bool lacks_kafka(NodeId node) const;
   /// Those with the role that are not drained.
   std::vector<NodeId> possible_keepers() const;
   /// Shards may be apart now; else those that are go back to the keepers.

@@ -298,6 +298,11 @@ bool must_not_differ_since_4(std::string_view name) {
   return std::any_of(std::begin(beginnings), std::end(beginnings), [&](auto each) { return name.starts_with(each); });
 }
 
+bool must_not_differ_since_13(std::string_view name) {
+  return name == "mqtt.retained_expiry" || name == "kafka.producer_id_expiration" ||
+         name == "kafka.max_producers_per_partition";
+}
+
 std::vector<Setting> make_table() {
   std::vector<Setting> table;
   for (auto add : {add_node, add_listeners, add_cluster, add_security, add_tls, add_storage, add_tier,
@@ -305,7 +310,8 @@ std::vector<Setting> make_table() {
     add(table);
   for (Setting& setting : table) {
     if (must_not_differ_since_4(setting.name)) setting.since_version = 4;
-    setting.is_shared = must_not_differ(setting.name) || must_not_differ_since_4(setting.name);
+    if (must_not_differ_since_13(setting.name)) setting.since_version = 13;
+    setting.is_shared = must_not_differ(setting.name) || setting.since_version != 0;
   }
   return table;
 }

@@ -132,7 +132,8 @@ Json NodeAdmin::describe_cluster() {
   });
   const auto leader = status ? status->replica.leader : cluster::ReplicaId{own};
   const cluster::Traits traits = cluster::traits_of(services_.settings);
-  Json::Array wished;
+  Json::Array wished, differences;
+  if (status) differences.assign(status->differences.begin(), status->differences.end());
   for (const NodeId node : status ? status->wishes.replicas : std::vector<NodeId>()) wished.emplace_back(node.value);
   return Json::Object{{"cluster_id", status ? status->replica.catalog.cluster_id : services_.cluster_id},
                       {"state", !status                    ? "alone"
@@ -149,7 +150,8 @@ Json NodeAdmin::describe_cluster() {
                       {"to_upgrade", status ? nodes_to_upgrade(status->replica.roster) : Json::Array()},
                       {"wished", std::move(wished)},
                       {"problems", problems},
-                      {"own_problems", std::move(own_problems)}};
+                      {"own_problems", std::move(own_problems)},
+                      {"differences", std::move(differences)}};
 }
 
 void NodeAdmin::remove_node(NodeId node, bool by_force, AdminReply<Json> reply) {

@@ -68,7 +68,9 @@ class DiskWatch : public Pinned<DiskWatchActor::base> {
   /// At the journals' folder, and so it is seen when that is removed: writes to files that are open go on succeeding.
   void measure() {
     const auto answered = [this](IoResult<VolumeSize> volume) {
-      all_.front()->health->journals_are_gone(!volume && volume.error().code == IoErrc::not_found);
+      const bool is_gone = !volume && volume.error().code == IoErrc::not_found;
+      all_.front()->health->journals_are_gone(is_gone);
+      if (is_gone && all_.front()->lane) all_.front()->lane->distrust_disk("the journals' folder is gone");
       std::int64_t wait_ms = kSeldomMs;
       if (volume)
         wait_ms = measured(*volume);

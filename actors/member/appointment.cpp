@@ -32,8 +32,9 @@ std::optional<ReplicaId> find_successor(const Situation& now, const std::ranges:
   if (able.empty()) return std::nullopt;
   return std::ranges::min(able, {}, [&](ReplicaId it) {
     return std::tuple(may_never_catch_up(now, it.node), now.stalled.contains(it.node), now.unfit.contains(it.node),
-                      !is_welcome_to_lead(now, it.node), it.node != now.wished, -static_cast<int>(now.room_of(it.node)),
-                      rank_in_wish(now, it.node), it.node == now.catalog.replica.node);
+                      !is_welcome_to_lead(now, it.node), now.without_kafka.contains(it.node), it.node != now.wished,
+                      -static_cast<int>(now.room_of(it.node)), rank_in_wish(now, it.node),
+                      it.node == now.catalog.replica.node);
   });
 }
 
@@ -78,6 +79,12 @@ bool gains_room(const Situation& now, const DataNode& next) {
          2 * std::ranges::count_if(next.in_sync, is_ample) > std::ssize(next.copies);
 }
 
+/// Kafka's clients need a port at the data node itself; others are passed on to it.
+bool gains_kafka(const Situation& now, NodeId successor) {
+  return now.without_kafka.contains(now.noted.replica.node) && !now.without_kafka.contains(successor) &&
+         now.room_of(successor) > DiskRoom::low;
+}
+
 DataNode as_data_node(const Situation& now) {
   DataNode next = now.noted;
   // Another node's copy may be the better one, though it does not vote, and would be cleared: an operator has to
@@ -102,7 +109,8 @@ DataNode as_data_node(const Situation& now) {
   if (!successor) return next;
   // Behind its stop any other serves sooner than it could itself.
   const bool is_planned = successor->node == now.wished || !is_welcome_to_lead(now, next.replica.node) ||
-                          gains_room(now, next) || (now.has_stopped && now.wished != next.replica.node);
+                          gains_room(now, next) || gains_kafka(now, successor->node) ||
+                          (now.has_stopped && now.wished != next.replica.node);
   const bool is_worse = now.unfit.contains(successor->node) && !now.unfit.contains(next.replica.node);
   const bool is_relieved = is_planned && !now.stops_first && is_welcome_to_lead(now, successor->node) && !is_worse;
   const bool has_damage = now.lanes && !now.lanes->damaged.empty();

@@ -31,6 +31,7 @@ struct Situation {
   std::map<NodeId, DiskRoom> rooms{};            ///< as the nodes have said
   std::set<NodeId> stalled{}, unfit{};           ///< as `Absences` has them
   bool is_served = false;                        ///< the catalog says that the data node serves
+  std::set<NodeId> without_kafka{};              ///< those that have said that they have no such port
 
   DiskRoom room_of(NodeId node) const { return rooms.contains(node) ? rooms.at(node) : DiskRoom::ample; }
 };

@@ -14,9 +14,6 @@ constexpr std::int64_t kDistrustDiskMs = 30'000;
 /// A guest whose disk has been low for so long gives up its copies, which nobody needs, before they fill it.
 constexpr std::int64_t kGuestLacksRoomMs = 5000;
 
-/// What makes room does so on all nodes, but not at once: the first to have it must not take the data node's clients.
-constexpr std::int64_t kAmpleAfterMs = 15'000;
-
 void log_sets(const cluster::Loans& before, const cluster::Loans& loans) {
   std::size_t recalled = 0, founded = 0;
   for (const auto& [shard, set] : loans.apart) {
@@ -45,11 +42,8 @@ void KafkaDues::follow_facts(NodeId data_node) {
   known_.of_loans = followers_of_loans(*known_.loans, known_.borrowers);
   known_.guests_in_sync = guests_in_sync(*known_.loans, known_.borrowers, data_node);
   known_.with_copies.clear();
-  known_.rooms.clear();
-  for (const cluster::Borrower& each : known_.borrowers) {
+  for (const cluster::Borrower& each : known_.borrowers)
     if (each.has_copies) known_.with_copies.insert(each.node);
-    if (each.room != DiskRoom::ample) known_.rooms[each.node] = each.room;
-  }
 }
 
 void KafkaDues::note_endpoints(std::optional<cluster::KafkaEndpoints> endpoints) {
@@ -70,13 +64,8 @@ void KafkaDues::look() {
     has_adopted_recalls_ = false;
   }
   const std::int64_t now_ms = member_.loop.now_ms();
-  const auto own = member_.lanes();
-  for (const auto& [node, _] : known_.rooms) short_at_ms_[node] = now_ms;
-  std::erase_if(short_at_ms_, [now_ms](const auto& it) { return now_ms >= it.second + kAmpleAfterMs; });
-  const bool is_low = own && own->room <= DiskRoom::low;
-  low_since_ms_ = is_low ? std::optional(low_since_ms_.value_or(now_ms)) : std::nullopt;
-  if (low_for_ms() >= kGuestLacksRoomMs && cluster::shards_of(known_.loans->guests, own_node()) > 0 &&
-      !declines_to_be_guest()) {
+  if (member_.rooms.low_for_ms(now_ms) >= kGuestLacksRoomMs &&
+      cluster::shards_of(known_.loans->guests, own_node()) > 0 && !declines_to_be_guest()) {
     log::warning("cluster", "the disk is low: this node gives up its share of the shards, and takes none for an hour");
     guest_again_from_ms_ = now_ms + GuestBook::kDismissedAfterMs;
   }
@@ -89,8 +78,6 @@ void KafkaDues::complete(cluster::MemberStatus& status) const {
   status.loans = known_.loans;
   status.guests_in_sync = known_.guests_in_sync;
   status.with_copies = known_.with_copies;
-  for (const auto& [node, room] : known_.rooms)
-    if (room <= DiskRoom::low && status.is_in_reach(node)) status.low_on_disk.insert(node);
   status.spreads_replicas = member_.in_force.cluster.spreads_replicas && takes_part_in_loans(member_.in_force);
   if (!status.has_any_apart(own_node())) return;
   const auto own = member_.lanes();
@@ -99,10 +86,8 @@ void KafkaDues::complete(cluster::MemberStatus& status) const {
 
 void KafkaDues::complete(Situation& now) const {
   now.of_loans = known_.of_loans;
-  now.low_for_ms = low_for_ms();
-  now.rooms = known_.rooms;
-  if (low_since_ms_)
-    for (const auto& [node, _] : short_at_ms_) now.rooms.try_emplace(node, DiskRoom::scarce);
+  for (const cluster::KafkaEndpoints& each : known_.brokers)
+    if (!each.listens()) now.without_kafka.insert(each.node);
   const auto row = std::ranges::find(known_.brokers, now.noted.replica.node, &cluster::KafkaEndpoints::node);
   now.is_served = row != known_.brokers.end() && known_.served && known_.served->node == row->node &&
                   row->epoch != known_.served->epoch;
@@ -194,7 +179,7 @@ Bytes KafkaDues::owed_word_as_borrower() const {
   const auto own = member_.lanes();
   const bool is_sound = own && own->ending.empty() && own->damaged.empty() && own->room > DiskRoom::low &&
                         member_.loop.now_ms() >= disk_trusted_from_ms_;
-  const bool listens = endpoints_ && !(endpoints_->plain.empty() && endpoints_->tls.empty());
+  const bool listens = endpoints_ && endpoints_->listens();
   cluster::Borrower word{own_node(),
                          is_sound && listens && !is_stopping_ && member_.options.place.traits.is_journal &&
                              takes_part_in_loans(member_.in_force) && !is_guest_cut_off() && !declines_to_be_guest(),
@@ -206,6 +191,7 @@ Bytes KafkaDues::owed_word_as_borrower() const {
     word.remains = own->remains;
     word.claimed = claimed_;
   }
+  word.setup = member_.options.setup;
   const auto said = std::ranges::find(known_.borrowers, word.node, &cluster::Borrower::node);
   if (own || said != known_.borrowers.end()) word.room = own ? own->room : said->room;
   if (word == (said == known_.borrowers.end() ? cluster::Borrower{word.node} : *said)) return {};

@@ -6,6 +6,7 @@
 
 #include "actors/member/lender.hpp"
 #include "actors/member/member.hpp"
+#include "actors/member/room_watch.hpp"
 #include "actors/member/set_watch.hpp"
 
 namespace braid::member {
@@ -21,6 +22,7 @@ class KafkaDues {
     const CatalogState& state;
     const cluster::Facts& facts;
     const std::optional<cluster::DataNode>& noted;
+    const RoomWatch& rooms;
     std::function<std::optional<cluster::LaneStatus>()> lanes;
     std::function<Situation()> situation;
   };
@@ -35,7 +37,6 @@ class KafkaDues {
     std::optional<cluster::Followers> of_loans;
     cluster::Guests guests_in_sync;
     std::set<NodeId> with_copies;
-    std::map<NodeId, DiskRoom> rooms;  ///< unless ample
   };
   const Known& known() const { return known_; }
   void follow_facts(NodeId data_node);
@@ -49,7 +50,7 @@ class KafkaDues {
 
   /// Adds where Kafka's clients find the nodes, and where the shards are.
   void complete(cluster::MemberStatus& status) const;
-  /// Adds what the nodes have said, and how its own disk is.
+  /// Adds what the nodes have said.
   void complete(Situation& now) const;
   Bytes owed_endpoints() const;
   Bytes owed_for_loans();
@@ -58,7 +59,6 @@ class KafkaDues {
   NodeId own_node() const { return member_.options.place.node; }
   bool is_noted_for_data() const { return member_.noted && member_.noted->replica == member_.status.replica; }
   bool serves() const { return endpoints_ && endpoints_->epoch.value != 0; }
-  std::int64_t low_for_ms() const { return low_since_ms_ ? member_.loop.now_ms() - *low_since_ms_ : 0; }
   Bytes owed_loans();
   void adopt_claims(const std::set<NodeId>& reached);
   bool is_guest_cut_off() const;
@@ -73,8 +73,6 @@ class KafkaDues {
   std::vector<ShardId> claimed_;  ///< for its word
   bool is_stopping_ = false, has_adopted_recalls_ = false;
   std::int64_t disk_trusted_from_ms_ = INT64_MIN, guest_again_from_ms_ = INT64_MIN;
-  std::optional<std::int64_t> low_since_ms_;
-  std::map<NodeId, std::int64_t> short_at_ms_;  ///< those that have lately been short of room
 };
 
 }  // namespace braid::member

@@ -15,8 +15,10 @@
 #include "actors/member/first_accounts.hpp"
 #include "actors/member/kafka_dues.hpp"
 #include "actors/member/loop_watch.hpp"
+#include "actors/member/new_start.hpp"
 #include "actors/member/problem_log.hpp"
 #include "actors/member/relief.hpp"
+#include "actors/member/setup.hpp"
 #include "actors/member/succession.hpp"
 #include "actors/member/tenure_mark.hpp"
 #include "cluster/nodes/steering.hpp"
@@ -31,7 +33,6 @@ namespace {
 using cluster::Duty;
 
 constexpr std::int64_t kRoundMs = 100, kRefreshTrustMs = 1000, kTellProblemsMs = 1000;
-constexpr std::int64_t kStartAnewAfterMs = 1000, kDiskHangsAfterMs = 300;
 constexpr int kRoundsToMakeWay = 10;
 
 class Member final : public Pinned<caf::event_based_actor>, cluster::MemberRequests {
@@ -93,6 +94,7 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
     const auto before = std::exchange(noted_, facts_.data_node());
     wishes_ = facts_.wishes();
     dues_.follow_facts(data_node().value_or(NodeId{}));
+    rooms_.follow(dues_.known().borrowers);
     has_authority_ = facts_.authority().has_value();
     errands_.follow_facts();
     if (before && noted_ && before->replica != noted_->replica)
@@ -125,14 +127,14 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
     own.cannot_start = cannot_start();
     own.certificates = network_.certificate_figures();
     own.wishes = wishes_;
+    own.differences = problems_.differences();
     dues_.complete(own);
+    rooms_.complete(own);
     return own;
   }
   bool lacks_majority() const { return !status_.leader && absences_.misses_leader(loop().now_ms()); }
 
-  bool waits_for_disk() const {
-    return !starting_.expired() && loop().now_ms() >= starting_since_ms_ + kDiskHangsAfterMs;
-  }
+  bool waits_for_disk() const { return new_start_.waits_for_disk(loop().now_ms()); }
   /// It has to start anew, and its disk hangs; or it is no member, which may last for hours, and only a member starts.
   bool cannot_start() const {
     if (status_.phase == cluster::Phase::member || status_.phase == cluster::Phase::stopped) return waits_for_disk();
@@ -159,6 +161,7 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
   void tell_problems() {
     if (!options_.ended) return;  // to stop is no problem
     problems_.look_at(options_.link->status()->problems());
+    problems_.look_at_differences(differences(dues_.known().borrowers, status_.roster));
     next_telling_ = after(kTellProblemsMs, [this] { tell_problems(); });
   }
 
@@ -212,6 +215,7 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
                   makes_way_,       loop().random(), wishes_, in_force_.cluster.replicas,  {},
                   has_disk_failed_, relief_.wished()};
     dues_.complete(now);
+    rooms_.complete(now, loop().now_ms());
     now.stalled = absences_.stalled();
     now.unfit = absences_.unfit();
     now.has_stopped = relief_.has_stopped();
@@ -296,6 +300,7 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
     if (!is_at_work()) return;
     order_lanes();
     if (!is_noted_for_data()) has_disk_failed_ = is_confirmed_ = has_new_epoch_ = false;
+    rooms_.look(lanes(), loop().now_ms());
     dues_.look();
     if (const auto unfit = absences_.unfit(); unfit.contains(options_.place.node)) replica_->make_way(unfit);
     if (is_noted_for_data()) loop_watch_.look(*options_.link, *replica_, loop().now_ms());
@@ -340,10 +345,8 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
   }
 
   void start_anew() {
-    if (!starting_.expired() || loop().now_ms() < started_node_at_ms_ + kStartAnewAfterMs) return;
-    const Round starting = std::make_shared<char>();
-    starting_ = starting;
-    starting_since_ms_ = loop().now_ms();
+    const Round starting = new_start_.begin(loop().now_ms());
+    if (!starting) return;
     replica_->load_published(guard([this, starting](CatalogContents contents) {
       if (!is_at_work() || ending().empty()) return;
       log::warning("cluster", "{}: clients are let go, and the node starts again from its journals", ending());
@@ -354,13 +357,12 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
   void hand_over(CatalogContents contents) {
     options_.duty = Duty::catalog;
     is_confirmed_ = has_new_epoch_ = has_stand_in_ = false;
-    starting_.reset();
+    new_start_.note_started(loop().now_ms());
     relief_.note_new_start();
     order_lanes();  // so that residents do not wait for answers
     suspects_ = options_.link->lanes().value_or(cluster::LaneStatus{}).damaged;
     accounts_ = {};
     dues_.note_endpoints(std::nullopt);
-    started_node_at_ms_ = loop().now_ms();
     replace_node(Duty::catalog, std::move(contents));
   }
   void replace_node(Duty duty, CatalogContents contents) {
@@ -483,15 +485,16 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
   Relief relief_;
   bool is_confirmed_ = false;  ///< as the data node, by a majority, since the node that runs now was started
   bool has_new_epoch_ = false, makes_way_ = false, has_disk_failed_ = false, looks_soon_ = false, has_stand_in_ = false;
-  std::int64_t started_node_at_ms_ = 0, starting_since_ms_ = 0;
+  NewStart new_start_;
+  RoomWatch rooms_;
   Absences absences_{loop().now_ms()};
-  std::weak_ptr<void> round_, starting_;
+  std::weak_ptr<void> round_;
   LoopWatch loop_watch_;
   ProblemLog problems_;
   std::function<void()> left_;
   Timer next_round_, next_refresh_, next_telling_;
   Errands errands_{*this, options_, replica_, status_, state_, facts_, relief_, [this] { return own_status(); }};
-  KafkaDues dues_{KafkaDues::Sources{loop(), options_, in_force_, status_, state_, facts_, noted_,
+  KafkaDues dues_{KafkaDues::Sources{loop(), options_, in_force_, status_, state_, facts_, noted_, rooms_,
                                      [this] { return lanes(); }, [this] { return situation(); }}};
 };
 

@@ -24,7 +24,16 @@ class ProblemLog {
     seen_ = std::move(now);
   }
 
+  /// The same for what leaves the cluster healthy.
+  void look_at_differences(std::vector<std::string> all) {
+    for (const std::string& each : all)
+      if (std::ranges::count(differences_, each) == 0) log::warning("cluster", "{}", each);
+    differences_ = std::move(all);
+  }
+  const std::vector<std::string>& differences() const { return differences_; }
+
  private:
+  std::vector<std::string> differences_;
   std::map<std::string, int> seen_;  ///< how often in a row
 };
 

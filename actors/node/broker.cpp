@@ -10,6 +10,7 @@
 
 #include "actors/log/disk_watch.hpp"
 #include "actors/member/place.hpp"
+#include "actors/member/setup.hpp"
 #include "actors/node/data_directory.hpp"
 #include "actors/node/node.hpp"
 #include "actors/node/process.hpp"
@@ -150,7 +151,16 @@ class Broker {
       run_on()(0, [&] { threads.node->stop([&in_time, stopped](bool well) { in_time = well, stopped(); }); });
     });
     certificates_ = threads.node->certificates_in_use();
+    if (!is_stopping_ && threads.node->services(0).lane) check_directory(threads.loops->first().disk());
     return in_time;
+  }
+
+  /// The next node would make the folders again, while the member votes in files that no start will find.
+  void check_directory(Disk& disk) {
+    const std::string journals = settings_.storage.path + "/journal";
+    if (const auto volume = disk.measure_volume_now(journals); !volume && volume.error().code == IoErrc::not_found)
+      fail("go on",
+           journals + " was removed while the node ran; start it again, and it gets its copies from the others");
   }
 
   bool fail(std::string_view what, const std::string& why) {
@@ -302,6 +312,7 @@ class Broker {
     const auto reset = directory_->noted_reset(loop.disk());
     if (!reset) log::error("access", "{}", reset.error());
     member::MemberOptions options{place, duty, link_, reset.value_or(std::nullopt), {}, {}, {}, {}, {}};
+    options.setup = member::setup_of(settings_, memory_budget_bytes(settings_));
     options.make_way = [this] {
       log::info("broker", "another node is to lead the shards: this one stops in order, and starts anew");
       chores_.add([this] { makes_way_ = true; });

@@ -118,7 +118,7 @@ void RetainedKeeper::replay(const Bytes& topic, const std::optional<Bytes>& valu
 RetainedKeeper::Message RetainedKeeper::put(Message message, std::uint64_t sequence) {
   message = compacted(message);
   const std::size_t bytes = cost(*message);
-  may_expire_ = may_expire_ || message->expiry_interval_s || services_.settings.mqtt_protocol.retained_expiry_ms != 0;
+  may_expire_ = may_expire_ || message->expiry_interval_s;
   const std::string_view topic = message->topic.view();
   if (!index_.put(topic, Kept{message, sequence}, bytes) && mqtt::is_broker_topic(topic)) ++own_;
   return message;
@@ -261,7 +261,8 @@ void RetainedKeeper::sweep(routing::RetainedIndex<Kept>::Place at) {
 }
 
 void RetainedKeeper::count() {
-  if (may_expire_ && !sweep_.running()) sweep_ = after(kSweepAgainMs, [this] { sweep(0); });
+  const bool has_limit = services_.settings.mqtt_protocol.retained_expiry_ms != 0;
+  if ((may_expire_ || has_limit) && !sweep_.running()) sweep_ = after(kSweepAgainMs, [this] { sweep(0); });
   services_.metrics.mqtt_retained = index_.size();
   services_.metrics.mqtt_retained_bytes = index_.bytes();
   memory_.set(index_.bytes() + index_.size() * kIndexedBytes + index_.inner_levels() * kInnerLevelBytes);

@@ -216,7 +216,7 @@ constexpr CallText kQueuesCalls[] = {
 constexpr CallText kClusterCalls[] = {
     {"GET /api/v1/cluster", "How the cluster is",
      "{cluster_id:text state:text version:int to_upgrade:[int] wished:[int] asked:int leader:int|null term:int|null "
-     "nodes:[Node] problems:[text] own_problems:[text]}"},
+     "nodes:[Node] problems:[text] own_problems:[text] differences:[text]}"},
     {"GET /api/v1/nodes", "Its nodes", "{nodes:[Node]}"},
     {"GET /api/v1/nodes/{node}", "One of them, by its number or as self", "Node"},
     {"DELETE /api/v1/nodes/{node}", "Takes a node out of it", "{removed:int}", "{force?:bool}"},

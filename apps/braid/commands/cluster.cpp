@@ -90,6 +90,7 @@ void cluster_status(Call& call) {
     for (const Json& problem : answer.items("problems")) rows.push_back({"problem", text_of(problem)});
     for (const Json& problem : answer.items("own_problems"))
       rows.push_back({"problem of node " + text_of(answer, "asked"), text_of(problem)});
+    for (const Json& each : answer.items("differences")) rows.push_back({"warning", text_of(each)});
     print_table(call.out, rows);
     print_section(call.out, answer.items("nodes"), node_columns);
   });

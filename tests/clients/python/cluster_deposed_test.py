@@ -7,6 +7,7 @@ import contextlib
 import http.client
 import json
 import os
+import shutil
 import signal
 import socket
 import struct
@@ -305,3 +306,16 @@ class Stuck(ShardsCase):
         self.serving(*others)
         reader.send_signal(signal.SIGCONT)
         self.whole(*nodes)
+
+    def test_a_node_whose_directory_is_removed_ends_and_comes_back_empty(self):
+        """Writes to its open files go on succeeding, and it would count as a replica."""
+        nodes = self.formed()
+        self.fill(nodes[0], "orders", ["kept"])
+        for node in nodes[1], nodes[0]:
+            node.freeze()
+            shutil.rmtree(node.data)
+            node.process.send_signal(signal.SIGCONT)
+            node.ends_with("was removed while the node ran")
+            self.start(node)
+            self.whole(*nodes)
+        self.assertEqual(self.records(nodes[0], "orders"), ["kept"])

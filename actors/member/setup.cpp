@@ -1,0 +1,46 @@
+// Braid, Apache-2.0.
+#include "actors/member/setup.hpp"
+
+#include <fmt/format.h>
+
+#include <cmath>
+
+#include "config/shared_settings.hpp"
+#include "model/crc32c.hpp"
+
+namespace braid::member {
+
+cluster::Setup setup_of(const Settings& settings, std::uint64_t memory_budget_bytes) {
+  if (!cluster::traits_of(settings).is_journal) return {};
+  // Like machines differ a little, so it is the nearest power of two.
+  cluster::Setup setup{{"limits.memory_budget_bytes", std::lround(std::log2(memory_budget_bytes))}};
+  const auto add = [&sums = setup](const char* name, const std::string& text) {
+    sums[name] = crc32c(text, sums[name]);
+  };
+  for (const char* name : {"mqtt.session_durability", "mqtt.queue_qos0", "mqtt.bridge_topics"})
+    if (const Setting& it = *find_setting(name); it.get(settings) != it.get(Settings()))
+      add(name, shared_setting_text(it, it.get(settings)));
+  for (const std::string& file : settings.extensions.load) add("extensions", file.substr(file.rfind('/') + 1));
+  for (const StoreSetting& it : settings.tier.stores) setup["tier.stores"] += crc32c(it.name + it.url + it.prefix);
+  return setup;
+}
+
+std::vector<std::string> differences(const std::vector<cluster::Borrower>& words, const cluster::Roster& roster) {
+  std::set<std::string> names;
+  for (const cluster::Borrower& word : words)
+    for (const auto& [name, _] : word.setup) names.insert(name);
+  std::vector<std::string> all;
+  for (const std::string& name : names) {
+    std::map<std::uint32_t, std::set<std::int32_t>> alike;
+    for (const cluster::Borrower& word : words)
+      if (!word.setup.empty() && roster.card_of(word.node))
+        alike[word.setup.contains(name) ? word.setup.at(name) : 0].insert(word.node.value);
+    if (alike.size() < 2) continue;
+    std::set<std::string> sides;
+    for (const auto& [_, nodes] : alike) sides.insert(fmt::format("{}", fmt::join(nodes, ", ")));
+    all.push_back(fmt::format("nodes differ in {}: {}", name, fmt::join(sides, " against ")));
+  }
+  return all;
+}
+
+}  // namespace braid::member

@@ -1,0 +1,19 @@
+// Braid, Apache-2.0.
+//
+// Some settings cannot be the cluster's, since they hold from a start on or go by the machine, and yet decide what
+// becomes of messages while a node leads. Nodes tell each other of these, so that a difference shows before a failover.
+// It is no problem that makes a cluster unhealthy: each change of such a setting passes through it. Pure.
+#pragma once
+
+#include "cluster/facts.hpp"
+#include "cluster/nodes/roster.hpp"
+
+namespace braid::member {
+
+/// No secret goes into it. Empty without the role journal.
+cluster::Setup setup_of(const Settings& settings, std::uint64_t memory_budget_bytes);
+
+/// A sentence for each setting.
+std::vector<std::string> differences(const std::vector<cluster::Borrower>& words, const cluster::Roster& roster);
+
+}  // namespace braid::member
