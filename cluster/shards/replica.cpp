@@ -178,8 +178,9 @@ void ShardReplica::step(raft::ReplicaId from, const RaftFrame& frame) {
   // Who is to lead lacks entries, and only a leader can give them to it. If it lacks this one's promotion it asks for
   // no vote here, and only answers with its term, which it would have raised again before the next time-out.
   const bool may_lack_entries = request ? request->last < raft_->log().last() : was_of_older_term;
-  if (may_lack_entries && from.node == wanted_leader() && !raft_->leader() && raft_->role() != raft::Role::candidate)
-    raft_->campaign();
+  // A borrower takes over on the catalog's word, which this node may not have heard.
+  const bool is_to_lead = from.node == wanted_leader() || (request && request->ballot == raft::Ballot::transfer);
+  if (may_lack_entries && is_to_lead && !raft_->leader() && raft_->role() != raft::Role::candidate) raft_->campaign();
   is_steering_due_ |= raft_->leadership() && from.node == wanted_leader();
   if (raft_->leadership() && raft_->log().members().learners.size() > guest_.has_value())
     is_steering_due_ |= wanted_voters() > 1;
