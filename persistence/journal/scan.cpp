@@ -139,8 +139,10 @@ bool FileScan::has_flipped_bit(std::uint32_t position, std::uint32_t limit) {
   const auto header = intact ? intact : decode_with_a_bit_flipped(head, seed_, position);
   if (!header || std::uint64_t{position} + entry_bytes(header->body_length) > std::min(limit, size_)) return false;
   const auto bytes = view(position, entry_bytes(header->body_length));
-  return !may_lack_sector(bytes, position) &&
-         (!intact || is_one_bit_off(bytes.subspan(kEntryHeaderBytes, header->body_length), header->body_checksum));
+  if (may_lack_sector(bytes, position)) return false;
+  // A write that failed within a header may lack only one bit of that, but it lacks the body too.
+  const auto body = bytes.subspan(kEntryHeaderBytes, header->body_length);
+  return intact ? is_one_bit_off(body, header->body_checksum) : crc32c(body) == header->body_checksum;
 }
 
 bool FileScan::has_unreadable(std::uint32_t begin, std::uint32_t end) const {

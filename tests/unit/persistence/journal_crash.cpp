@@ -181,3 +181,8 @@ TEST_CASE("Nothing acknowledged is lost when failed syncs lose pages at once") {
 TEST_CASE("Nothing acknowledged is lost when everything fails now and then") {
   live_often({.write_faults = true, .sync_faults = true, .evict = true, .replace = true, .memory = true}, 200);
 }
+
+TEST_CASE("A write that failed one bit before the end of a header is no damage") {
+  live(14550172575847681157u,
+       {.write_faults = true, .sync_faults = true, .evict = true, .replace = true, .memory = true});
+}
