@@ -232,10 +232,10 @@ class Memory(MqttCase):
         self.broker.restart(by_force=True)
         eventually(lambda: "all stay, and none may grow large" in self.broker.text())
         self.assertEqual(self.paho().publish("small", "kept"), 0)
+        self.assertEqual(self.paho("small", lasting=True, will={"topic": "will", "payload": "x" * 30_000}).code, 0x88)
         small = self.paho("small", lasting=True)
         self.assertEqual(small.next(), ("small", "kept"))
         self.assertEqual([small.subscribe(names) for names in ("more", "x" * 30_000)], [1, 0x97])
-        self.assertEqual(self.paho("large-0", lasting=True, will={"topic": "will", "payload": "x" * 30_000}).code, 0x88)
         for number in range(12):
             large = self.paho(f"large-{number}", lasting=True, will={"topic": "will"})
             self.assertTrue(large.resumed)
