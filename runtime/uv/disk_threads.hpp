@@ -1,6 +1,6 @@
 // Braid, Apache-2.0.
 //
-// Every acknowledgement waits for a write or a sync. In libuv's pool those stand in one line with what clients make the
+// Every acknowledgement waits for a write or a sync. In libuv's pool those share threads with what clients make the
 // broker compute (batches to inflate, handshakes, long JSON), so one client could hold up the answers of all. A loop
 // has a few threads for nothing else. It hands the work out itself, so there is no lock, and no system calls for one.
 #pragma once

@@ -3,6 +3,8 @@
 // How the real loop turns, sleeps, is woken and ends.
 #include "runtime/uv/uv_loop.hpp"
 
+#include <pthread.h>
+
 #include <algorithm>
 #include <caf/resumable.hpp>
 #include <cassert>
@@ -142,29 +144,8 @@ void UvLoop::push_remote(std::unique_ptr<RemoteQueue::Item> item) {
 }
 
 void UvLoop::offload(std::function<void()> work, std::function<void()> done) {
-  struct Request {
-    uv_work_t uv{};
-    UvLoop* loop;
-    std::function<void()> work, done;
-  };
   assert(may_touch());
-  if (stopped()) return;
-  auto request = std::make_unique<Request>();
-  request->loop = this;
-  request->work = std::move(work);
-  request->done = std::move(done);
-  request->uv.data = request.get();
-  const int error = uv_queue_work(
-      &uv_, &request->uv,
-      [](uv_work_t* uv) {
-        watch_heap_of_this_thread();
-        static_cast<Request*>(uv->data)->work();
-      },
-      [](uv_work_t* uv, int) {
-        const std::unique_ptr<Request> finished(static_cast<Request*>(uv->data));
-        if (finished->done && !finished->loop->stopped()) finished->loop->call(finished->done, "completion");
-      });
-  if (error == 0) request.release();
+  if (!stopped()) pool_lines_.offload(std::move(work), std::move(done));
 }
 
 void UvLoop::at_turn_end(std::function<void()> work) {
@@ -200,6 +181,7 @@ std::int64_t catching_up_ms(Loop& loop) {
 
 void UvLoop::run() {
   current_loop = this;
+  ::pthread_setname_np(::pthread_self(), ("braid-loop-" + std::to_string(index_.value)).c_str());  // for top -H
   watch_heap_of_this_thread();
   clock_.start();
   while (!stopping_) turn();

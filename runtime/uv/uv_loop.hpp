@@ -20,6 +20,7 @@
 #include "runtime/uv/disk_threads.hpp"
 #include "runtime/uv/file_closer.hpp"
 #include "runtime/uv/listen_table.hpp"
+#include "runtime/uv/pool_lines.hpp"
 #include "runtime/uv/side_writer.hpp"
 #include "runtime/uv/standstills.hpp"
 #include "runtime/uv/turn_clock.hpp"
@@ -113,6 +114,7 @@ class UvLoop final : public Loop {
   bool stopping_ = false;             ///< the loop's
   std::atomic<bool> stopped_{false};  ///< callbacks of the outside are dropped from now on
   std::unique_ptr<char[]> scratch_;
+  PoolLines pool_lines_{*this};
   std::unique_ptr<UvNetwork> network_;
   std::unique_ptr<UvDisk> disk_;
   DiskThreads disk_threads_{*this};

@@ -102,6 +102,21 @@ TEST_CASE("Offloaded work runs elsewhere and is answered on the loop") {
   CHECK(answers.take() == true);
 }
 
+TEST_CASE("Much offloaded work of one kind does not stand before that of another, and all of it is done") {
+  std::atomic<int> done = 0;
+  Inbox<int> done_before;
+  {
+    NodeRuntime runtime(options(1));
+    runtime.start();
+    runtime.run_on(0, [&] {
+      for (int i = 0; i < 1000; ++i) runtime.loop(0).offload([&] { ++done; }, nullptr);
+      runtime.loop(0).offload([&] { done_before.put(done); }, nullptr);
+      CHECK(done_before.take() <= 16);
+    });
+  }
+  CHECK(done == 1000);
+}
+
 TEST_CASE("A turn's end comes after what was posted for the turn, and may ask for another") {
   NodeRuntime runtime(options(1));
   Inbox<std::string> result;
