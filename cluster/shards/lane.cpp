@@ -58,24 +58,6 @@ bool is_heartbeat(const ShardMessage& message) {
 
 }  // namespace
 
-void LaneStatus::add(const LaneStatus& other) {
-  leads_all &= other.leads_all;
-  for (const auto part : {&LaneStatus::own, &LaneStatus::borrowed})
-    if (other.*part) this->*part ? (this->*part)->add(*(other.*part)) : void(this->*part = other.*part);
-  guests_in_sync.insert(other.guests_in_sync.begin(), other.guests_in_sync.end());
-  without_copy += other.without_copy;
-  has_copies |= other.has_copies;
-  damaged.insert(damaged.end(), other.damaged.begin(), other.damaged.end());
-  has_disk_failed |= other.has_disk_failed;
-  room = std::min(room, other.room);
-  if (ending.empty()) ending = other.ending;
-  is_second_behind |= other.is_second_behind;
-  apart.insert(other.apart.begin(), other.apart.end());
-  remains.insert(other.remains.begin(), other.remains.end());
-  lacks_apart |= other.lacks_apart;
-  needs_low_disk |= other.needs_low_disk;
-}
-
 Lane::Lane(Loop& loop, const std::vector<Shard>& shards, LaneOptions options)
     : loop_(loop), options_(std::move(options)), serves_(options_.serves) {
   assert(!shards.empty());
@@ -158,24 +140,6 @@ void Lane::read_suspects() {
       if (journal->knows(partition))
         journal->read({partition, std::max(first, journal->state(partition).log_start), Offset(last.value + 1), 1},
                       [](const ReadResult&) {});
-}
-
-std::optional<NodeId> Lane::contradicted_by() const {
-  for (const auto& replica : replicas_)
-    if (const auto other = replica->contradicted_by()) return other->node;
-  return std::nullopt;
-}
-
-LaneFigures Lane::figures() const {
-  LaneFigures figures{.terms_won = terms_won, .tail_bytes = tail_bytes, .copied_bytes = copied_bytes_};
-  for (const auto& replica : replicas_) {
-    if (replica->is_kept_elsewhere()) continue;
-    ++(replica->leads() || !is_replicated() ? figures.led
-       : replica->lacks_copy()              ? figures.without_copy
-                                            : figures.followed);
-    figures.under_replicated += replica->leads() && replica->in_sync().size() < replica->wanted_voters();
-  }
-  return figures;
 }
 
 void Lane::hear(NodeId from, const Parcel& parcel) {
@@ -506,17 +470,6 @@ void Lane::make_offers() {
         open += replica->open_offers() - before;
         if (++made == most_open_offers) return loop_.post([this] { offers_changed(); });
       }
-}
-
-void Lane::report() {
-  if (!order_) return;
-  LaneStatus status{.generation = order_->generation, .leads_all = true, .room = options_.room()};
-  for (const auto& replica : replicas_) replica->add_status_to(status);
-  for (const Journal* journal : journals_)
-    std::ranges::copy(journal->damaged_ranges(), std::back_inserter(status.damaged));
-  status.has_disk_failed = has_disk_failed_;
-  status.ending = ending_;
-  if (reported_ != status) options_.report(*(reported_ = std::move(status)));
 }
 
 }  // namespace braid::cluster

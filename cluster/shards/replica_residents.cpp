@@ -34,7 +34,8 @@ void ShardReplica::read(ReadRequest request, std::function<void(ReadResult)> don
   journal_.read(request, [this, wants_any = request.from < request.limit, done = std::move(done)](ReadResult result) {
     if (result.error == Errc::damaged || result.error == Errc::storage_failed) {
       if (in_sync().size() > 1) lane_.make_way(fmt::format("records of shard {} cannot be read here", shard().value));
-      if (!serves()) result.error = Errc::storage_failed;
+      // Residents pass over damage for good, and a voter that is away or behind may have those records.
+      if (!serves() || mark_.members.voters.size() > 1) result.error = Errc::storage_failed;
     }
     // The journal follows a successor by now, who drops logs and cuts tails that the residents here still count on.
     if (lane_.has_ending() && wants_any && result.batches.empty()) result.error = Errc::storage_failed;

@@ -165,6 +165,21 @@ TEST_CASE_METHOD(Copying, "the copy of a compacted log begins where that does, b
   CHECK(shards.read(away, partition) == shards.read(leader, partition));
 }
 
+TEST_CASE_METHOD(Copying, "a reader is not sent past damage while the other voters are away", "[shards]") {
+  Keeper& leader = shards.appointed();
+  append(120);  // out of the cache
+  damage_stored_batch(leader, records_as_one(Offset(5), 1));
+  shards.isolate(leader);
+  REQUIRE(shards.run_until([&] { return leader.status.own && leader.status.own->in_sync.size() == 1; }));
+  std::optional<Errc> error;
+  shards.on(leader, [&] {
+    leader.logs.at(0).read({partition, Offset(5), Offset(6)}, [&](const ReadResult& read) { error = read.error; });
+  });
+  REQUIRE(shards.run_until([&] { return error.has_value(); }));
+  REQUIRE(leader.serves());
+  CHECK(error == Errc::storage_failed);
+}
+
 TEST_CASE_METHOD(Copying, "a repair fetches all of a merged batch, wherever in it the damage was met", "[shards]") {
   Keeper& follower = shards.keepers[2];
   const Bytes merged = records_as_one(Offset(2), 8);

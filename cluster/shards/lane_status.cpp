@@ -1,0 +1,55 @@
+// Braid, Apache-2.0.
+//
+// What a lane tells of itself: to its member, and to people.
+#include "cluster/shards/lane.hpp"
+
+namespace braid::cluster {
+
+void LaneStatus::add(const LaneStatus& other) {
+  leads_all &= other.leads_all;
+  for (const auto part : {&LaneStatus::own, &LaneStatus::borrowed})
+    if (other.*part) this->*part ? (this->*part)->add(*(other.*part)) : void(this->*part = other.*part);
+  guests_in_sync.insert(other.guests_in_sync.begin(), other.guests_in_sync.end());
+  without_copy += other.without_copy;
+  has_copies |= other.has_copies;
+  damaged.insert(damaged.end(), other.damaged.begin(), other.damaged.end());
+  has_disk_failed |= other.has_disk_failed;
+  room = std::min(room, other.room);
+  if (ending.empty()) ending = other.ending;
+  is_second_behind |= other.is_second_behind;
+  apart.insert(other.apart.begin(), other.apart.end());
+  remains.insert(other.remains.begin(), other.remains.end());
+  lacks_apart |= other.lacks_apart;
+  needs_low_disk |= other.needs_low_disk;
+}
+
+std::optional<NodeId> Lane::contradicted_by() const {
+  for (const auto& replica : replicas_)
+    if (const auto other = replica->contradicted_by()) return other->node;
+  return std::nullopt;
+}
+
+LaneFigures Lane::figures() const {
+  LaneFigures figures{.terms_won = terms_won, .tail_bytes = tail_bytes, .copied_bytes = copied_bytes_};
+  for (const auto& replica : replicas_) {
+    if (replica->is_kept_elsewhere()) continue;
+    ++(replica->leads() || !is_replicated() ? figures.led
+       : replica->lacks_copy()              ? figures.without_copy
+                                            : figures.followed);
+    figures.under_replicated += replica->leads() && replica->in_sync().size() < replica->wanted_voters();
+  }
+  return figures;
+}
+
+void Lane::report() {
+  if (!order_) return;
+  LaneStatus status{.generation = order_->generation, .leads_all = true, .room = options_.room()};
+  for (const auto& replica : replicas_) replica->add_status_to(status);
+  for (const Journal* journal : journals_)
+    std::ranges::copy(journal->damaged_ranges(), std::back_inserter(status.damaged));
+  status.has_disk_failed = has_disk_failed_;
+  status.ending = ending_;
+  if (reported_ != status) options_.report(*(reported_ = std::move(status)));
+}
+
+}  // namespace braid::cluster
