@@ -23,7 +23,7 @@ braid_inner_room(topic_bridge HEADERS log DEPENDS vhosts registry)
 
 braid_inner_room(mqtt_bridge HEADERS log DEPENDS sessions)
 braid_inner_room(door HEADERS log DEPENDS log security)
-braid_inner_room(member HEADERS log DEPENDS door tls)
+braid_inner_room(member HEADERS log DEPENDS door tls objects)
 braid_headers(access "actors/access/services.hpp" "runtime/connection_actor.hpp" "runtime/log.hpp")
 braid_inner_room(access HEADERS access DEPENDS door transactions sessions vhosts)
 

@@ -7,8 +7,15 @@
 
 #include "config/shared_settings.hpp"
 #include "model/crc32c.hpp"
+#include "objects/directory_mark.hpp"
 
 namespace braid::member {
+namespace {
+
+/// Who does not name a setting has its default. Who does not name a directory could not look, or is too old to.
+constexpr std::string_view kDirectoryAt = "which directory they have at ";
+
+}  // namespace
 
 cluster::Setup setup_of(const Settings& settings, std::uint64_t memory_budget_bytes) {
   if (!cluster::traits_of(settings).is_journal) return {};
@@ -21,7 +28,11 @@ cluster::Setup setup_of(const Settings& settings, std::uint64_t memory_budget_by
     if (const Setting& it = *find_setting(name); it.get(settings) != it.get(Settings()))
       add(name, shared_setting_text(it, it.get(settings)));
   for (const std::string& file : settings.extensions.load) add("extensions", file.substr(file.rfind('/') + 1));
-  for (const StoreSetting& it : settings.tier.stores) setup["tier.stores"] += crc32c(it.name + it.url + it.prefix);
+  for (const StoreSetting& it : settings.tier.stores) {
+    setup["tier.stores"] += crc32c(it.name + it.url + it.prefix);
+    if (it.kind != StoreKind::directory) continue;
+    if (const auto mark = objects::mark_of_directory(it.url)) setup[std::string(kDirectoryAt) + it.url] = *mark;
+  }
   return setup;
 }
 
@@ -33,7 +44,8 @@ std::vector<std::string> differences(const std::vector<cluster::Borrower>& words
   for (const std::string& name : names) {
     std::map<std::uint32_t, std::set<std::int32_t>> alike;
     for (const cluster::Borrower& word : words)
-      if (!word.setup.empty() && roster.card_of(word.node))
+      if (roster.card_of(word.node) &&
+          (name.starts_with(kDirectoryAt) ? word.setup.contains(name) : !word.setup.empty()))
         alike[word.setup.contains(name) ? word.setup.at(name) : 0].insert(word.node.value);
     if (alike.size() < 2) continue;
     std::set<std::string> sides;

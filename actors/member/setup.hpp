@@ -2,7 +2,7 @@
 //
 // Some settings cannot be the cluster's, since they hold from a start on or go by the machine, and yet decide what
 // becomes of messages while a node leads. Nodes tell each other of these, so that a difference shows before a failover.
-// It is no problem that makes a cluster unhealthy: each change of such a setting passes through it. Pure.
+// It is no problem that makes a cluster unhealthy: each change of such a setting passes through it.
 #pragma once
 
 #include "cluster/facts.hpp"
@@ -10,7 +10,7 @@
 
 namespace braid::member {
 
-/// No secret goes into it. Empty without the role journal.
+/// No secret goes into it. Empty without the role journal. Blocks: it looks into stores that are directories.
 cluster::Setup setup_of(const Settings& settings, std::uint64_t memory_budget_bytes);
 
 /// A sentence for each setting.

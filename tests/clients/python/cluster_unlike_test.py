@@ -67,6 +67,19 @@ class Unlike(ShardsCase):
         self.whole(*nodes)
         eventually(lambda: not any(node.status()["differences"] for node in nodes))
 
+    def test_a_store_that_is_each_machines_own_directory_is_found_out(self):
+        nodes = self.seeds("tier.stores=[{name: old, kind: directory, url: /proc/self/cwd/old}]")
+        first, _, third = nodes = sorted(nodes, key=lambda node: node.id)
+        for node, machine in zip(nodes, (first, first, third)):
+            (machine.directory / "old").mkdir(exist_ok=True)
+            node.before_command = ["env", "-C", str(machine.directory)]
+        self.whole(*self.start(*nodes))
+        first.says("which directory they have at /proc/self/cwd/old: 1, 2 against 3")
+        self.assertEqual(third.stop(), 0)
+        third.before_command = first.before_command
+        self.start(third)
+        eventually(lambda: not first.status()["differences"])
+
     def test_a_node_without_a_port_for_kafka_leads_only_for_want_of_others(self):
         first, second, _ = nodes = self.with_others("listeners.kafka.enabled=false")
         self.fill(first, "orders", ["kept"])
