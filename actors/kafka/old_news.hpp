@@ -10,6 +10,10 @@ namespace braid::kafka {
 /// Longer than it takes, and with a read index less than the five seconds that tools give a request.
 inline constexpr std::int64_t kChangeOfLeaderMs = 2500;
 
+inline bool knows_no_leader(const cluster::MemberStatus& status, NodeId data_node) {
+  return !status.reaches_majority() && !status.leads_in_reach(data_node);
+}
+
 /// A node that reaches a majority and hears no leader of the catalog may be cut off from that one alone. Its shards are
 /// then with others, and it would go on naming itself to Java's clients, which go on asking it. So would one that is
 /// stalled.
@@ -38,7 +42,7 @@ bool ends_for_old_news(Session& session, const std::vector<Topic>& topics, Parti
     for (const auto& partition : topic.*partitions)
       if (partition.error_code != ErrorCode::not_leader_or_follower) return false;
   const auto status = session.access().member_status();
-  if (!may_be_out_of_date(session) && (status->reaches_majority() || status->leads_in_reach(data->node))) return false;
+  if (!may_be_out_of_date(session) && !knows_no_leader(*status, data->node)) return false;
   session.disconnect("this node does not lead, and may not know who does");
   return true;
 }

@@ -6,6 +6,7 @@
 
 #include "actors/kafka/fetch_work.hpp"
 #include "actors/kafka/handlers.hpp"
+#include "actors/kafka/old_news.hpp"
 #include "actors/kafka/request_kinds.hpp"
 #include "codecs/kafka/frame.hpp"
 #include "codecs/kafka/messages/api_versions.hpp"
@@ -234,7 +235,7 @@ bool Session::has_gap_lasted(const NumberedBatch& behind) {
 /// This node coordinates nothing, and leads only what it has borrowed. Who asks for another partition is told the
 /// leader, if the data node is in reach. Else the connection is closed: that makes a client ask other nodes too, which
 /// may know more.
-bool Session::points_to_data(ApiKey key) {
+bool Session::points_to_data(ApiKey key, std::int16_t version) {
   const cluster::KafkaEndpoints& data = *services_.data_elsewhere;
   const auto status = access_.member_status();
   if (status->cannot_start) {
@@ -242,7 +243,7 @@ bool Session::points_to_data(ApiKey key) {
     return false;
   }
   const bool asks_who_leads = key == ApiKey::find_coordinator || (key == ApiKey::metadata && !takes_old_news());
-  if (asks_who_leads && !status->reaches_majority() && !status->leads_in_reach(data.node)) {
+  if (asks_who_leads && knows_no_leader(*status, data.node)) {
     disconnect("this node reaches no majority, and does not know who leads");
     return false;
   }
@@ -252,8 +253,8 @@ bool Session::points_to_data(ApiKey key) {
       !status->lacks_majority)
     return true;
   const bool there = !endpoint().host.empty();
-  if (there &&
-      (needs_only_catalog(key) || is_for_coordinator(key) || (is_for_leader(key) && status->leads_in_reach(data.node))))
+  if (there && (needs_only_catalog(key) || is_for_coordinator(key, version) ||
+                (is_for_leader(key) && status->leads_in_reach(data.node))))
     return true;
   end_after_protocol_error(fmt::format("{} is for node {}, which leads the shards{}", to_string(key), data.node.value,
                                        there ? "" : " and has no such port as this"));
@@ -272,7 +273,7 @@ void Session::start(Bytes frame) {
     return end_after_protocol_error(
         fmt::format("request {} ({}) is not served", header.request_api_key, to_string(call.key)));
   if (call.key == ApiKey::metadata) has_early_metadata_ = call.version < kFirstMetadataWithEpochs;
-  if (!admits(call.key) || (services_.data_elsewhere && !points_to_data(call.key))) return;
+  if (!admits(call.key) || (services_.data_elsewhere && !points_to_data(call.key, call.version))) return;
   is_of_member_ |= call.key == ApiKey::heartbeat || call.key == ApiKey::offset_commit;
   last_active_ms_ = loop().now_ms();
   ++services_.metrics.kafka_requests;

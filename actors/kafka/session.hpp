@@ -283,7 +283,7 @@ class Session : public ConnectionActor<SessionActor::base>, public ConnectedClie
 
   bool take_frames(ReceiveBuffer& buffer);
   /// On a node without data; false when the connection has ended.
-  bool points_to_data(ApiKey key);
+  bool points_to_data(ApiKey key, std::int16_t version);
   /// False, and nothing is read for a moment, when others take the memory that the request needs.
   bool has_room_for(std::string_view frame);
   void start(Bytes frame);
