@@ -5,7 +5,6 @@
 
 #include <spdlog/pattern_formatter.h>
 #include <spdlog/sinks/base_sink.h>
-#include <spdlog/sinks/stdout_sinks.h>
 #include <spdlog/spdlog.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -18,6 +17,7 @@
 #include <utility>
 
 #include "model/utf8_character.hpp"
+#include "runtime/line_output.hpp"
 #include "runtime/log_control.hpp"
 
 namespace braid::log {
@@ -63,6 +63,29 @@ class JournalPriority final : public spdlog::custom_flag_formatter {
   std::unique_ptr<custom_flag_formatter> clone() const override { return std::make_unique<JournalPriority>(); }
 };
 
+std::string line_in(Format format, std::string_view component, Fields fields, std::string_view text);
+
+class ErrorOutput final : public spdlog::sinks::base_sink<std::mutex> {
+  void sink_it_(const spdlog::details::log_msg& message) override {
+    if (left_out_ > 0) {
+      const std::string gap =
+          line_in(output_format, "runtime", {},
+                  fmt::format("{} lines are missing here: standard error did not take them", left_out_));
+      if (put({message.logger_name, spdlog::level::warn, gap})) left_out_ = 0;
+    }
+    if (left_out_ > 0 || !put(message)) ++left_out_;
+  }
+  void flush_() override {}
+  bool put(const spdlog::details::log_msg& message) {
+    spdlog::memory_buf_t line;
+    formatter_->format(message, line);
+    return output_.write({line.data(), line.size()});
+  }
+
+  LineOutput output_{STDERR_FILENO};
+  std::uint64_t left_out_ = 0;
+};
+
 class RecentLines final : public spdlog::sinks::base_sink<std::mutex> {
  public:
   std::string text() {
@@ -86,14 +109,13 @@ class RecentLines final : public spdlog::sinks::base_sink<std::mutex> {
 /// A line of JSON gets its braces from the pattern, because time and level come first.
 struct Logger {
   Logger(const std::string& pattern, const std::string& in_journal) {
-    const auto error_output = std::make_shared<spdlog::sinks::stderr_sink_mt>();
+    const auto error_output = std::make_shared<ErrorOutput>();
     auto formatter = std::make_unique<spdlog::pattern_formatter>();
     formatter->add_flag<JournalPriority>('*').set_pattern(is_read_by_journal() ? "%*" + in_journal : pattern);
     error_output->set_formatter(std::move(formatter));
     recent->set_pattern(pattern);
     lines.sinks() = {error_output, recent};
     lines.set_level(spdlog::level::trace);
-    lines.flush_on(spdlog::level::trace);
   }
   std::shared_ptr<RecentLines> recent = std::make_shared<RecentLines>();
   spdlog::logger lines{"braid"};
@@ -192,6 +214,10 @@ std::string json_line(std::string_view component, Fields fields, std::string_vie
   return line;
 }
 
+std::string line_in(Format format, std::string_view component, Fields fields, std::string_view text) {
+  return (format == Format::json ? json_line : text_line)(component, fields, text);
+}
+
 }  // namespace
 
 void configure(Level level, Format format) {
@@ -236,8 +262,7 @@ void write(Level level, std::string_view component, Fields fields, std::string_v
   if (line_stamp)
     return fmt::print(stderr, "{} {:7} {}\n", line_stamp(), name_of(level), text_line(component, fields, text));
   const Format format = output_format.load(std::memory_order_relaxed);
-  logger_of(format).lines.log(spdlog_level(level),
-                              (format == Format::json ? json_line : text_line)(component, fields, text));
+  logger_of(format).lines.log(spdlog_level(level), line_in(format, component, fields, text));
 }
 
 void write_formatted(Level level, std::string_view component, Fields fields, fmt::string_view format,

@@ -1,8 +1,8 @@
 // Braid, Apache-2.0.
 //
-// The member has its own thread, and goes on pulsing while a loop of its node stands still: in an extension, or on a
-// log that nobody reads. Others see that only by an entry of the catalog that the node does not put in force
-// (stalls.hpp), and in a quiet cluster there is none. So a data node's member asks its loops, and provides one.
+// The member has its own thread, and goes on pulsing while a loop of its node stands still, as in an extension. Others
+// see that only by an entry of the catalog that the node does not put in force (stalls.hpp), and in a quiet cluster
+// there is none. So a data node's member asks its loops, and provides one.
 #pragma once
 
 #include "cluster/member_link.hpp"

@@ -4,9 +4,11 @@
 # for the last word (docs/cluster.md).
 import concurrent.futures
 import contextlib
+import ctypes
 import http.client
 import json
 import os
+import pathlib
 import shutil
 import signal
 import socket
@@ -114,6 +116,15 @@ class Deposed(ShardsCase):
         channel.queue_declare("new", durable=True)
         channel.queue_bind("new", "amq.direct", "new")
         self.assertEqual(self.asked_asleep(one, questions), dict.fromkeys(questions))
+
+    def test_as_a_follower_it_sends_who_asks_for_offsets_as_kafkajs_does_to_the_coordinator(self):
+        _, follower, _ = self.formed()
+        follower.braid("topic", "create", "log")
+        connection = self.enterContext(socket.create_connection((HOST, follower.ports["kafka"]), PATIENCE_S))
+        not_coordinator = 16
+        for version in range(1, 5):
+            answer = ask(connection, "OffsetFetch", version, group_id="g", name="log", partition_indexes=[0])
+            self.assertIn(not_coordinator, found(answer, "error_code"))
 
     def test_it_tells_a_consumer_of_kafka_no_offset_of_before(self):
         one, *others = self.formed("cluster.spread_leaders=false")
@@ -289,8 +300,23 @@ class Deposed(ShardsCase):
 
 class Stuck(ShardsCase):
     def test_a_data_node_with_a_loop_that_stands_still_is_replaced_though_nothing_changes(self):
-        """On a line for its log, which nobody reads."""
-        data, *others = nodes = self.seeds("cluster.spread_leaders=false")
+        data, *others = nodes = self.seeds("cluster.spread_leaders=false", "node.loops=2")
+        self.whole(*self.start(*nodes))
+        self.serving(data)
+        threads = pathlib.Path(f"/proc/{data.process.pid}/task").iterdir()
+        loop = min(int(it.name) for it in threads if (it / "comm").read_text() == "braid-loop-1\n")
+        seize, interrupt, detach = 0x4206, 0x4207, 17  # no signal stops one thread alone
+        trace = lambda request: self.assertEqual(ctypes.CDLL(None).ptrace(request, loop, None, None), 0)
+        trace(seize)
+        try:
+            trace(interrupt)
+            self.serving(*others)
+        finally:
+            trace(detach)
+        self.whole(*nodes)
+
+    def test_a_data_node_whose_log_nobody_reads_serves_on(self):
+        data, *_ = nodes = self.seeds("cluster.spread_leaders=false")
         pipe = data.directory / "pipe"
         os.mkfifo(pipe)
         data.before_command = ["sh", "-c", f'exec "$@" >{pipe} 2>&1', "-"]
@@ -302,10 +328,16 @@ class Stuck(ShardsCase):
         with open(os.open(pipe, os.O_WRONLY | os.O_NONBLOCK), "wb", buffering=0) as filler:
             while filler.write(b" "):
                 pass
-        self.enterContext(socket.create_connection((HOST, data.ports["kafka"]))).sendall(b"GET / HTTP/1.0\r\n\r\n")
-        self.serving(*others)
+
+        def cause_a_line():
+            with socket.create_connection((HOST, data.ports["kafka"]), PATIENCE_S) as stranger:
+                stranger.sendall(b"GET / HTTP/1.0\r\n\r\n")
+                self.assertEqual(stranger.recv(1), b"")
+
+        cause_a_line()
+        self.fill(data, "orders", ["kept"])
         reader.send_signal(signal.SIGCONT)
-        self.whole(*nodes)
+        eventually(lambda: cause_a_line() or "lines are missing here" in data.log.read_text())
 
     def test_a_node_whose_directory_is_removed_ends_and_comes_back_empty(self):
         """Writes to its open files go on succeeding, and it would count as a replica."""
