@@ -36,6 +36,7 @@ Next HookedProduce::open() {
     if (!records) return void(it->refusal = {to_error_code(to_errc(records.error())), to_string(records.error())});
     BatchHeader header = checked.header;
     header.max_timestamp = checked.max_timestamp.value_or(header.max_timestamp);
+    if (header.compression() != Compression::none) it->inflated_bytes = records->size();
     it->opened.emplace(it->batch, header, std::move(*records));
   };
   const auto header = read_batch_header(opening_->batch);
@@ -52,6 +53,10 @@ Next HookedProduce::close() {
     if (std::ssize(it->batch) > topic->settings.max_message_bytes)
       it->refusal = {ErrorCode::message_too_large, "an extension has made the batch larger than max.message.bytes"};
   });
+}
+
+std::size_t HookedProduce::grown_bytes() const {
+  return held || is_changed() ? opening_->inflated_bytes : 0;
 }
 
 Next HookedProduce::step() {

@@ -36,6 +36,8 @@ class HookedProduce {
   bool is_changed() const { return batch_->is_changed(); }
   bool is_empty() const { return batch_->header().record_count == 0; }
   const Bytes& batch() const { return opening_->batch; }
+  /// About what stays in memory until it is answered, beyond what came.
+  std::size_t grown_bytes() const;
   struct Routed {
     OpenPartition partition;
     BatchBuilder records;
@@ -48,6 +50,7 @@ class HookedProduce {
     Bytes batch;
     std::optional<HookedBatch> opened = {};
     BatchRefusal refusal = {};
+    std::size_t inflated_bytes = 0;
   };
   Next open();
   /// Compresses what has changed, as the topic says, or else as it came.

@@ -7,13 +7,14 @@
 
 #include "actors/core/inflation.hpp"
 #include "actors/core/spans.hpp"
-#include "actors/kafka/delayed_records.hpp"
+#include "actors/kafka/handlers/delaying.hpp"
 #include "actors/kafka/handlers/handlers.hpp"
 #include "actors/kafka/handlers/transaction_errors.hpp"
 #include "actors/kafka/hooked_records.hpp"
 #include "actors/kafka/large_requests.hpp"
 #include "actors/kafka/leader_hint.hpp"
 #include "actors/kafka/old_news.hpp"
+#include "actors/kafka/prepared_batch.hpp"
 #include "actors/kafka/produce_batch.hpp"
 #include "actors/kafka/record_count.hpp"
 #include "actors/kafka/session.hpp"
@@ -32,6 +33,11 @@ constexpr std::size_t kMostPutOff = 256;
 constexpr std::size_t kAppendBytes = 1024;
 /// Topics and partitions of a request whose answer is written, and whose memory is freed, in a millisecond or two.
 constexpr std::size_t kMostPlacesOnLoop = 10'000;
+/// Of records, before a request's next batch is looked into on another thread.
+constexpr std::size_t kMostLookedAtBytes = 4 * inflated_here_bytes, kUsualInflation = 16;
+/// A request whose batches have grown by so much waits for their appends before it goes on.
+constexpr std::size_t kMostGrowthBytes = 8u << 20;
+constexpr std::int32_t kLookAtAppendsMs = 10;
 
 /// Refusals behind which a producer sends the same batch again.
 bool is_for_now(ErrorCode error) {
@@ -54,8 +60,9 @@ struct ProduceWork : std::enable_shared_from_this<ProduceWork> {
   Call call;
   std::int16_t acks;
   ProduceResponse response;
-  std::size_t left = 1;      ///< appends under way, and the handler itself
-  ResponseQueue::Held held;  ///< when it is answered before they are done
+  std::size_t left = 1;        ///< appends under way, and the handler itself
+  ResponseQueue::Held held;    ///< when it is answered before they are done
+  ResponseQueue::Held growth;  ///< by another codec, or by hooks
   bool failed = false;
   bool is_vast = false;                                                 ///< beyond kMostPlacesOnLoop
   bool may_not_be_late = false;                                         ///< see `have_sent_again`
@@ -126,8 +133,13 @@ struct ProduceWork : std::enable_shared_from_this<ProduceWork> {
   /// For an idempotent producer, in the place of an error of which its partition knows nothing. The next batch could
   /// succeed, which librdkafka takes for an acknowledgement of all before it.
   void have_sent_again(std::string_view why) { session.disconnect("a batch has to come again: " + std::string(why)); }
+  void count_growth(std::size_t bytes) { growth.bytes += session.hold_bytes(bytes).bytes; }
+  void release_growth() {
+    if (growth.bytes > 0) session.release_held(std::exchange(growth, {}));
+  }
   void one_done() {
     if (--left > 0) return;
+    release_growth();
     free_elsewhere(numbered);
     if (!is_vast && ends_for_old_news(session, response.responses, &ProduceResponse::Topic::partition_responses))
       return;
@@ -147,50 +159,16 @@ struct ProduceWork : std::enable_shared_from_this<ProduceWork> {
   }
 };
 
-/// Gives the delayed records of a batch to their queues. Each record may have a delay of its own, so some at a time.
-struct Delaying : std::enable_shared_from_this<Delaying> {
-  static constexpr std::size_t kAtOnce = 32;
-
-  Session& session;
-  const DelayActor delays;
-  const std::vector<DelayedRecords> parts;
-  const std::function<void(const Appended&)> done;
-  Appended appended;
-  std::size_t asked = 0, answered = 0;
-
-  Delaying(Session& its_session, DelayActor actor, std::vector<DelayedRecords> all,
-           std::function<void(const Appended&)> then)
-      : session(its_session), delays(std::move(actor)), parts(std::move(all)), done(std::move(then)) {}
-
-  void go_on() {
-    for (; appended.error == Errc::none && asked < std::min(parts.size(), answered + kAtOnce); ++asked) {
-      const auto note = [self = shared_from_this(), count = parts[asked].count](const Published& reply) {
-        self->note(reply, count);
-      };
-      ask(&session, delays, parts[asked].request, note, [note](const caf::error&) {
-        note({QueueErrc::shutting_down, {}, {}});
-      });
-    }
-    if (answered == asked) done(appended);
-  }
-
-  void note(const Published& reply, std::uint64_t count) {
-    const bool is_taken = reply.error == QueueErrc::none && reply.refused.empty();
-    (is_taken ? session.services().metrics.delayed_taken : session.services().metrics.delayed_refused) += count;
-    if (!is_taken) {
-      appended.error = Errc::storage_failed;  // which every client tries again
-      appended.reason = "delayed records cannot be stored now, or as many wait as limits.max_delayed_bytes allows";
-    }
-    ++answered;
-    go_on();
-  }
-};
-
 /// Why nothing of the request can be taken.
 ErrorCode check_request(const ProduceRequest& request) {
   if (request.acks != kNoAcks && request.acks != kLeaderAck && request.acks != kAllAcks)
     return ErrorCode::invalid_required_acks;
   return ErrorCode::none;
+}
+
+bool is_compressed(const Bytes& batch) {
+  const auto header = peek_batch_header(batch.span());
+  return header && header->compression() != Compression::none;
 }
 
 bool is_idempotent(const Bytes& batch) {
@@ -224,13 +202,17 @@ class Appender {
     work_->session.hold_back_producer();
   }
 
-  Next step() {
+  Next operator()() {
     if (prepared_) return append_prepared();
     if (hooked_) return pass_hooks();
     if (t_ == request_.topic_data.size()) {
       work_->free_elsewhere(request_.topic_data);
       work_->asked_all(request_.timeout_ms);
       return {.more = false};
+    }
+    if (work_->growth.bytes > kMostGrowthBytes && refused_ == ErrorCode::none) {
+      if (work_->left > 1) return pause();
+      work_->release_growth();
     }
     ProduceRequest::Topic& given = request_.topic_data[t_];
     if (p_ == 0) begin(given);
@@ -243,14 +225,6 @@ class Appender {
   }
 
  private:
-  /// A batch that its topic does not take as it is, or not without a look, and what came of it.
-  struct Preparation {
-    TopicRef topic;
-    Bytes batch;
-    BatchRefusal refusal;
-    std::vector<DelayedRecords> delayed = {};
-  };
-
   bool by_id() const { return work_->call.version >= kFirstProduceWithIds; }
   ProduceResponse::Partition& place() { return work_->response.responses[t_].partition_responses[p_]; }
 
@@ -277,6 +251,14 @@ class Appender {
     return {};
   }
 
+  /// As its partition would.
+  Next refuse(Errc error, const std::string& reason = {}, const std::vector<RecordFault>& faults = {}) {
+    work_->refused(place(), *known_.partition(place().index),
+                   {error, Offset{-1}, Timestamp{-1}, Offset{-1}, reason, faults});
+    ++p_;
+    return {};
+  }
+
   /// By what the request calls the topic, since this node may not know it yet.
   const NumberedBatch* note_numbers(const Bytes& batch) {
     const auto header = peek_batch_header(batch.span());
@@ -297,11 +279,8 @@ class Appender {
     if (!known_.partition(data.index)) return fail(known_.error());
     if (known_->internal) return fail(ErrorCode::invalid_topic_exception, "the topic belongs to the broker");
     if (lacks_residents_ &&
-        (transaction_ || !work_->session.access().has_borrowed(*known_, *known_.partition(data.index)))) {
-      work_->refused(place(), *known_.partition(data.index),
-                     {Errc::not_leader, Offset{-1}, Timestamp{-1}, Offset{-1}, {}, {}});
-      return ++p_, Next{};
-    }
+        (transaction_ || !work_->session.access().has_borrowed(*known_, *known_.partition(data.index))))
+      return refuse(Errc::not_leader);
     if (known_->settings.min_in_sync_replicas > 1 && known_->settings.durability != Durability::memory &&
         request_.acks == kAllAcks &&
         work_->session.access().has_fewer_in_sync(*known_, known_.partition(data.index)->shard))
@@ -325,37 +304,64 @@ class Appender {
     if (hooked.is_put_off() && is_idempotent(hooked.batch()))
       return work_->have_sent_again(hooked.refusal().reason), Next{.more = false};
     if (hooked.refusal().error != ErrorCode::none) return fail(hooked.refusal());
+    work_->count_growth(hooked.grown_bytes());
     return hooked.is_empty() ? send(hooked.batch()) : prepare(hooked.batch());
   }
 
   Next prepare(Bytes batch) {
     const Settings& settings = work_->session.services().settings;
-    const bool delays = takes_delays(settings.kafka_protocol, known_->name);
-    if (!delays && !wants_other_codec(known_->settings, batch) && supply_max_timestamp(batch, inflated_here_bytes)) {
+    const bool delays = takes_delays(settings.kafka_protocol, known_->name),
+               is_checked = judged_ && judged_->is_changed();
+    const bool checks = (settings.kafka_protocol.check_compressed_batches || limits_early_records(known_->settings)) &&
+                        !is_checked && (is_compressed(batch) || wants_other_codec(known_->settings, batch));
+    const std::size_t here_bytes = take_look(batch);
+    if (!delays && !checks && !wants_other_codec(known_->settings, batch) && supply_max_timestamp(batch, here_bytes)) {
       if (!known_->settings.compacts()) return send(std::move(batch));
-      if (const auto keys = check_keys(batch, inflated_here_bytes))
+      if (const auto keys = check_keys(batch, here_bytes))
         return keys->error == ErrorCode::none ? send(std::move(batch)) : fail(*keys);
     }
-    // Inflating and compressing take milliseconds where a batch is large.
-    prepared_ = std::make_shared<Preparation>(Preparation{known_.ref(), std::move(batch), {}});
-    const std::size_t most = max_inflated_bytes(known_->settings, work_->session.services().budget);
+    looked_at_bytes_ = 0;
     const DelayTerms terms{*known_,
                            place().index,
                            work_->session.loop().wall_clock(),
-                           most,
+                           max_inflated_bytes(known_->settings, work_->session.services().budget),
                            settings.limits.max_delay_ms,
-                           judged_ && judged_->is_changed()};
-    return {.elsewhere = [one = prepared_, most, delays, terms] {
-      one->refusal = prepare_for(one->topic->settings, most, one->batch);
-      if (delays && one->refusal.error == ErrorCode::none)
-        one->refusal = take_out_delayed(terms, one->batch, one->delayed);
-    }};
+                           is_checked};
+    prepared_ = std::make_shared<PreparedBatch>(PreparedBatch{known_.ref(), terms, checks, delays, std::move(batch)});
+    return {.elsewhere = [one = prepared_] { one->prepare(); }};
+  }
+
+  /// How much of it may be looked at on the loop. By its size, since a read may bring many requests.
+  std::size_t take_look(const Bytes& batch) {
+    const std::size_t wanted = batch.size() * (is_compressed(batch) ? kUsualInflation : 1);
+    const std::size_t bytes = std::min({wanted, inflated_here_bytes, kMostLookedAtBytes - looked_at_bytes_});
+    looked_at_bytes_ += bytes;
+    return bytes;
   }
 
   Next append_prepared() {
-    const std::shared_ptr<Preparation> done = std::move(prepared_);
+    const std::shared_ptr<PreparedBatch> done = std::move(prepared_);
     if (done->refusal.error != ErrorCode::none) return fail(done->refusal);
+    if (const CheckedBatch& checked = done->checked; checked.error != Errc::none)
+      return refuse(checked.error, checked.reason, checked.faults);
+    work_->count_growth(done->grown_bytes());
     return send(std::move(done->batch), std::move(done->delayed));
+  }
+
+  /// This one ends, and a successor goes on. The time is the request's.
+  Next pause() {
+    if (request_.acks != kNoAcks && request_.timeout_ms > 0) {
+      if (request_.timeout_ms <= kLookAtAppendsMs) return refused_ = ErrorCode::request_timed_out, Next{};
+      request_.timeout_ms -= kLookAtAppendsMs;
+    }
+    Session& session = work_->session;
+    session.hold_requests();
+    session.loop().after(kLookAtAppendsMs, session.guard([&session, successor = std::move(*this)]() mutable {
+      if (session.is_ended()) return;
+      in_slices(session, std::move(successor));
+      session.release_requests();
+    }));
+    return {.more = false};
   }
 
   Next send(Bytes batch, std::vector<DelayedRecords> delayed = {}) {
@@ -447,7 +453,8 @@ class Appender {
   std::size_t t_ = 0, p_ = 0;  ///< topic and partition that are next
   OpenTopic known_;
   bool follows_put_off_ = false;  ///< the batch at hand
-  std::shared_ptr<Preparation> prepared_;
+  std::size_t looked_at_bytes_ = 0;
+  std::shared_ptr<PreparedBatch> prepared_;
   std::shared_ptr<HookedProduce> hooked_, judged_;      ///< the batch while hooks look at it, and behind that
   std::shared_ptr<const OpenTransaction> transaction_;  ///< null without a transactional id
 };
@@ -464,7 +471,7 @@ void produce(Session& session, const Call& call, ProduceRequest request) {
     work->held = session.hold_beyond_answer(call);
     session.respond_nothing(call);
   }
-  in_slices(session, [appender = Appender(work, std::move(request))]() mutable { return appender.step(); });
+  in_slices(session, Appender(work, std::move(request)));
 }
 
 }  // namespace braid::kafka

@@ -71,6 +71,10 @@ Timestamp time_for_topic(const TopicSettings& topic, Timestamp said, Timestamp n
   return said.value >= 0 && TimeWindow(topic, now).holds(said) ? said : now;
 }
 
+bool limits_early_records(const TopicSettings& topic) {
+  return topic.timestamp_before_max_ms != kForever && topic.timestamp_type == TimestampType::create_time;
+}
+
 CheckedBatch check_batch(const AppendBatch& request, const BatchRules& rules) {
   CheckedBatch checked;
   if (request.trusted) {
@@ -86,9 +90,7 @@ CheckedBatch check_batch(const AppendBatch& request, const BatchRules& rules) {
   BatchLimits limits;
   limits.from_client = !request.internal;
   limits.max_uncompressed_bytes = rules.max_inflated_bytes;
-  // Nothing in the header bounds how early a record may be.
-  limits.check_compressed = rules.check_compressed || (rules.topic.timestamp_before_max_ms != kForever &&
-                                                       rules.topic.timestamp_type == TimestampType::create_time);
+  limits.check_compressed = rules.check_compressed;
   RecordTimes times;
   const auto valid = validate_batch(request.batch, limits, &times);
   if (!valid) return refused(to_errc(valid.error()), std::string(to_string(valid.error())));

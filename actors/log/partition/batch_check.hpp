@@ -19,7 +19,7 @@ struct BatchRules {
   const TopicSettings& topic;
   Timestamp now;
   std::size_t max_inflated_bytes;
-  bool check_compressed = false;  ///< inflate every compressed batch and check its records
+  bool check_compressed = false;  ///< inflate every compressed batch and check its records: not on a loop
 };
 
 struct CheckedBatch {
@@ -30,6 +30,9 @@ struct CheckedBatch {
   /// The records' own maximum, where the header says something else.
   std::optional<Timestamp> max_timestamp;
 };
+
+/// No header tells how early a record is, so who gives a compressed batch to such a topic checks its records first.
+bool limits_early_records(const TopicSettings& topic);
 
 CheckedBatch check_batch(const AppendBatch& request, const BatchRules& rules);
 

@@ -102,10 +102,7 @@ caf::result<Appended> Partition::append(const AppendBatch& request) {
   if (has_lost_lead()) return refuse(promise, Errc::not_leader, {}), later;
   const Timestamp now = loop().wall_clock();
   CheckedBatch checked =
-      check_batch(request, {.topic = topic_->settings,
-                            .now = now,
-                            .max_inflated_bytes = max_inflated_bytes(topic_->settings, services_.budget),
-                            .check_compressed = services_.settings.kafka_protocol.check_compressed_batches});
+      check_batch(request, {topic_->settings, now, max_inflated_bytes(topic_->settings, services_.budget)});
   if (checked.error != Errc::none) {
     promise.deliver(
         {checked.error, Offset{-1}, Timestamp{-1}, log_start(), std::move(checked.reason), std::move(checked.faults)});
@@ -434,10 +431,13 @@ void Partition::removed() {
   refuse_staged(gone.error, {});
   for (const auto& [_, retaining] : retaining_)
     send(retaining.receipt.waiter, MessagesStored{retaining.receipt.token, Errc::unknown_outcome});
-  // Woken readers ask again and learn that the topic is gone.
-  for (auto& [id, parked] : parked_) send(parked.target, Wake{parked.token});
-  parked_.clear();
   quit();
+}
+
+/// Woken readers ask again: they learn that the topic is gone, or have a partition started that has failed.
+void Partition::on_exit() {
+  for (auto& [id, parked] : std::exchange(parked_, {})) send(parked.target, Wake{parked.token});
+  Pinned::on_exit();
 }
 
 void Partition::rest() {

@@ -37,6 +37,7 @@ class Partition : public Pinned<PartitionActor::base> {
 
  protected:
   behavior_type make_behavior() override;
+  void on_exit() override;
 
  private:
   /// An append that the journal has not finished. Completions come in the order of the appends.

@@ -239,20 +239,17 @@ void Partition::find_in_batch(std::shared_ptr<ReadPromise<OffsetFound>> promise,
                           .limit = high_watermark_,
                           .max_bytes = 1,
                           .asker = promise.get()};
-  read_anywhere(first, guard([this, promise, at](ReadResult result) {
-                  if (result.error != Errc::none || result.batches.empty()) {
-                    --reading_;
-                    OffsetFound none;
-                    none.error = result.error;
-                    return promise->deliver(none);
-                  }
-                  const auto answer = [this, promise, at](const TimeFound& searched) {
-                    --reading_;
-                    if (searched.go_on_from) return find_by_time(promise, *searched.go_on_from, Timestamp{at});
-                    OffsetFound found = searched.found;
-                    found.last_stable = last_stable();
-                    promise->deliver(found);
-                  };
+  const auto answer = [this, promise, at, from = first.from](const TimeFound& searched) {
+    --reading_;
+    if (searched.go_on_from) return find_by_time(promise, *searched.go_on_from, Timestamp{at});
+    OffsetFound found = searched.found;
+    // No later try would get nearer. What becomes of a batch that cannot be opened is for its reader to say.
+    if (found.error == Errc::damaged && at != kMaxTimestamp) found = {.offset = from, .timestamp = Timestamp{at}};
+    found.last_stable = last_stable();
+    promise->deliver(found);
+  };
+  read_anywhere(first, guard([this, answer, at](ReadResult result) {
+                  if (result.error != Errc::none || result.batches.empty()) return answer({{result.error}, {}});
                   const TimeSearch search{at, log_start(), max_inflated_bytes(topic_->settings, services_.budget)};
                   Bytes batch = std::move(result.batches.front());
                   const auto header = read_batch_header(batch);

@@ -1,0 +1,49 @@
+// Braid, Apache-2.0.
+//
+// Gives the delayed records of a batch to their queues. Each record may have a delay of its own, so some at a time.
+#pragma once
+
+#include "actors/kafka/delayed_records.hpp"
+#include "actors/kafka/session.hpp"
+
+namespace braid::kafka {
+
+struct Delaying : std::enable_shared_from_this<Delaying> {
+  static constexpr std::size_t kAtOnce = 32;
+
+  Session& session;
+  const DelayActor delays;
+  const std::vector<DelayedRecords> parts;
+  const std::function<void(const Appended&)> done;
+  Appended appended;
+  std::size_t asked = 0, answered = 0;
+
+  Delaying(Session& its_session, DelayActor actor, std::vector<DelayedRecords> all,
+           std::function<void(const Appended&)> then)
+      : session(its_session), delays(std::move(actor)), parts(std::move(all)), done(std::move(then)) {}
+
+  void go_on() {
+    for (; appended.error == Errc::none && asked < std::min(parts.size(), answered + kAtOnce); ++asked) {
+      const auto note = [self = shared_from_this(), count = parts[asked].count](const Published& reply) {
+        self->note(reply, count);
+      };
+      ask(&session, delays, parts[asked].request, note, [note](const caf::error&) {
+        note({QueueErrc::shutting_down, {}, {}});
+      });
+    }
+    if (answered == asked) done(appended);
+  }
+
+  void note(const Published& reply, std::uint64_t count) {
+    const bool is_taken = reply.error == QueueErrc::none && reply.refused.empty();
+    (is_taken ? session.services().metrics.delayed_taken : session.services().metrics.delayed_refused) += count;
+    if (!is_taken) {
+      appended.error = Errc::storage_failed;  // which every client tries again
+      appended.reason = "delayed records cannot be stored now, or as many wait as limits.max_delayed_bytes allows";
+    }
+    ++answered;
+    go_on();
+  }
+};
+
+}  // namespace braid::kafka
