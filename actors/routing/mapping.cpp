@@ -71,7 +71,9 @@ std::shared_ptr<const Publication> to_publication(Bytes topic, const BatchWalker
     const std::uint64_t bit = 1ull << static_cast<int>(id);
     return (std::exchange(seen, seen | bit) & bit) == 0;
   };
-  while (headers.next(one)) {
+  // More than any client of MQTT may send. Half a kilobyte of zstd can be seven million.
+  constexpr int most_headers = 66'000;
+  for (int left = most_headers; left > 0 && headers.next(one); --left) {
     const std::string_view value = one.value.value_or(std::string_view{});
     if (!one.key.starts_with(header::reserved_prefix)) {
       writer.user(one.key, value);

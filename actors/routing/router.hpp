@@ -113,9 +113,10 @@ class Router : public Pinned<RouterActor::base> {
     std::uint64_t number = 0;
     Bytes topic;
     std::uint8_t flags = 0;
-    bool matching = false;           ///< not everybody who wants it is known yet
-    std::uint64_t memory_bytes = 0;  ///< as counted while it waits
-    std::uint64_t name = 0;          ///< of a message that may come only once
+    bool matching = false;             ///< not everybody who wants it is known yet
+    std::uint64_t memory_bytes = 0;    ///< as counted while it waits
+    std::uint64_t inflated_bytes = 0;  ///< on another thread
+    std::uint64_t name = 0;            ///< of a message that may come only once
     std::shared_ptr<const Publication> publication;
     StoringRef storing;
   };
@@ -123,7 +124,6 @@ class Router : public Pinned<RouterActor::base> {
   /// True when all subscribers have it.
   bool route(Routing& routing);
   void open(Routing& routing);
-  void inflate_next();
   void have_records(Routing& routing, const BatchHeader& header, Result<Bytes, BatchError> records);
   bool next_record(Routing& routing);
   /// False when the turn is over. True when the record is done, or goes on behind a flush that is due.
@@ -148,6 +148,13 @@ class Router : public Pinned<RouterActor::base> {
   /// Sends them; false when there was more than is done in a turn.
   bool flush();
 
+  // router_inflation.cpp
+  bool has_room_to_inflate() const;
+  void inflate_if_room();
+  void inflate_next();
+  /// Of `grown_bytes_`.
+  void give_back(std::uint64_t bytes);
+
   // router_sessions.cpp
   /// The same messages for the queues of sessions on one loop.
   struct Gathered {
@@ -159,6 +166,7 @@ class Router : public Pinned<RouterActor::base> {
   struct Storage {
     std::size_t left = 1;  ///< answers, and the end of the flush
     Errc error = Errc::none;
+    std::uint64_t grown_bytes = 0;
     std::vector<StoringRef> waiting = {};
     StoredNames whole = {}, parts = {};  ///< what is stored without an error, and with one
   };
@@ -232,12 +240,13 @@ class Router : public Pinned<RouterActor::base> {
   routing::SharedGroups groups_;
   std::vector<std::uint32_t> matched_groups_;  ///< of the record that is being matched
   routing::SlotPool<Subscriber> subscribers_;
-  routing::EdgeTable slots_{0};         ///< by session: the halves of its number are a pair like any other
-  std::vector<std::uint32_t> touched_;  ///< subscribers with pending deliveries
-  std::size_t pending_ = 0;             ///< these, all together
-  std::size_t pending_bytes_ = 0;       ///< of their messages, each once
-  bool is_flush_due_ = false;           ///< they are many or large, or those of one subscriber are many
-  std::vector<StoringRef> storing_;     ///< of batches with some of these
+  routing::EdgeTable slots_{0};          ///< by session: the halves of its number are a pair like any other
+  std::vector<std::uint32_t> touched_;   ///< subscribers with pending deliveries
+  std::size_t pending_ = 0;              ///< these, all together
+  std::size_t pending_bytes_ = 0;        ///< of their messages, each once
+  std::size_t pending_grown_bytes_ = 0;  ///< of those that came compressed
+  bool is_flush_due_ = false;            ///< they are many or large, or those of one subscriber are many
+  std::vector<StoringRef> storing_;      ///< of batches with some of these
   std::vector<Gathered> gathered_;
   std::shared_ptr<Storage> storage_;  ///< of the flush that is under way, once it has a request
   StoredNames names_;                 ///< to be noted behind what is pending and gathered
@@ -255,6 +264,9 @@ class Router : public Pinned<RouterActor::base> {
   bool stalls_ = false;                     ///< what was just tried waits for another thread
   std::deque<std::shared_ptr<Routing>> inflations_;  ///< one at a time, the first
   std::uint64_t waiting_bytes_ = 0;                  ///< of batches in the queue, inflated too, and for sessions
+  std::uint64_t grown_bytes_ = 0;                    ///< of compressed batches: not yet routed, or not yet stored
+  bool is_inflating_ = false, has_routed_inflated_ = false;  ///< the second: since `next_look_` was set
+  Timer next_look_;                                          ///< while inflations wait for room
   BudgetShare budget_;
   std::shared_ptr<Changes> changing_;  ///< null: what comes is in force at once
   std::shared_ptr<Changes> waiting_;   ///< behind those

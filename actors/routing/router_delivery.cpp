@@ -24,7 +24,7 @@ constexpr std::size_t kMostPendingBytes = 1u << 20;
 /// Of a record without publish flags: it came from another protocol.
 constexpr std::uint8_t kForeignFlags = 1;
 /// What a record and a message to a subscriber cost beside the deliveries.
-constexpr std::size_t kStepsPerRecord = 4, kStepsPerSubscriber = 4;
+constexpr std::size_t kStepsPerRecord = 4, kStepsPerSubscriber = 4, kHeadersPerStep = 8;
 /// As many small batches as are inflated in a turn take a few milliseconds, even with gzip.
 constexpr std::size_t kStepsPerInflation = Router::steps_per_turn / 8;
 }  // namespace
@@ -48,14 +48,16 @@ void Router::keep_for_later(Routing routing) {
   const Work work = [this, later, delay] {
     const bool is_done = route(*later);
     in_record_ = later->matching;
+    has_routed_inflated_ |= later->inflated_bytes > 0;
     if (later->state == Routing::Records::too_large) {
       later->state = Routing::Records::elsewhere;
       inflations_.push_back(later);
-      if (inflations_.size() == 1) inflate_next();
+      inflate_if_room();
     }
     stalls_ = later->state == Routing::Records::elsewhere;
     if (!is_done) return false;
     count_memory(*later, 0);
+    give_back(later->inflated_bytes);
     delay(true);
     finish_one(later->storing);
     return true;
@@ -101,28 +103,15 @@ void Router::open(Routing& routing) {
     routing.state = Routing::Records::none;
     return;
   }
-  if (header->compression() != Compression::none) spend(kStepsPerInflation);
+  if (header->compression() != Compression::none) {
+    if (!has_room_to_inflate()) return void(routing.state = Routing::Records::too_large);
+    spend(kStepsPerInflation);
+  }
   auto records = batch_records(batch.batch, *header, inflated_here_bytes);
   if (!records && records.error() == BatchError::inflates_too_large)
     routing.state = Routing::Records::too_large;
   else
     have_records(routing, *header, std::move(records));
-}
-
-void Router::inflate_next() {
-  const std::shared_ptr<Routing> routing = inflations_.front();
-  const PublishBatch& batch = *routing->batch;
-  const auto header = read_batch_header(batch.batch.span());
-  const std::size_t most = max_inflated_bytes(batch.topic ? batch.topic->settings : TopicSettings(), services_.budget);
-  count_memory(*routing, batch.batch.size() + most);
-  inflate_elsewhere(this, batch.batch, *header, most,
-                    [this, routing, header = *header](Result<Bytes, BatchError> records) {
-                      count_memory(*routing, routing->batch->batch.size() + (records ? records->size() : 0));
-                      have_records(*routing, header, std::move(records));
-                      inflations_.pop_front();
-                      if (!inflations_.empty()) inflate_next();
-                      go_on();
-                    });
 }
 
 void Router::have_records(Routing& routing, const BatchHeader& header, Result<Bytes, BatchError> records) {
@@ -169,7 +158,7 @@ bool Router::next_record(Routing& routing) {
     routing.matching = true;
     routing.publication.reset();
     routing.number = ++record_number_;
-    spend(kStepsPerRecord);
+    spend(kStepsPerRecord + static_cast<std::size_t>(record.headers.left()) / kHeadersPerStep);
     return true;
   }
   return false;
@@ -198,7 +187,10 @@ bool Router::match(Routing& routing) {
     if (!publication) {
       publication =
           mqtt::to_publication(routing.topic, *routing.walker, routing.record, routing.flags, publisher, routing.name);
-      pending_bytes_ += publication->payload.size() + publication->properties.size();
+      const std::size_t bytes = publication->payload.size() + publication->properties.size();
+      pending_bytes_ += bytes;
+      if (routing.walker->header().compression() != Compression::none)
+        pending_grown_bytes_ += bytes + publication->topic.size() + sizeof(Publication);
       if (pending_bytes_ > kMostPendingBytes) is_flush_due_ = true;
     }
     if (shared) {

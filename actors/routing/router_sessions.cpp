@@ -93,6 +93,7 @@ void Router::store_in_bound_queues(Subscriber& subscriber) {
 }
 
 void Router::store_gathered(bool all) {
+  const std::size_t grown_bytes = all ? std::exchange(pending_grown_bytes_, 0) : 0;
   if (!storage_ && gathered_.empty()) {
     // Every session had it already, or gets nothing of it that is stored.
     if (all && !names_.empty()) remember(std::exchange(names_, {}));
@@ -133,6 +134,8 @@ void Router::store_gathered(bool all) {
   }
   if (!all) return;
   const auto storage = std::exchange(storage_, nullptr);
+  storage->grown_bytes = grown_bytes;
+  grown_bytes_ += grown_bytes;
   storage->whole = std::exchange(names_, {});
   storage->waiting = std::exchange(storing_, {});
   for (const auto& storing : storage->waiting) ++storing->left;
@@ -153,6 +156,7 @@ void Router::count_refused(std::uint64_t messages, bool tells) {
 
 void Router::finish_one(Storage& storage) {
   if (--storage.left != 0) return;
+  give_back(storage.grown_bytes);
   remember(storage.error == Errc::none ? storage.whole : storage.parts);
   for (const auto& storing : storage.waiting) finish_one(storing, storage.error);
 }
