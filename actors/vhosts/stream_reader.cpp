@@ -19,6 +19,8 @@ namespace braid::amqp {
 namespace {
 
 constexpr std::uint32_t kReadBytes = 256u << 10;
+/// One read may inflate to gigabytes. Its batches behind so much are read again when it is their turn.
+constexpr std::size_t kEnoughOpenedBytes = 2u << 20;
 constexpr std::int64_t kStreamRetryMs = 1000, kStreamRoomMs = 100, kStreamLookMs = 2000;
 
 class StreamReaderActor : public Pinned<StreamReader::base> {
@@ -74,6 +76,7 @@ class StreamReaderActor : public Pinned<StreamReader::base> {
     StreamOffset::From from{};  ///< where it begins
     bool reading = false, parked = false, failed = false;
     std::deque<std::pair<BatchHeader, Bytes>> unopened = {};  ///< no bytes: it was aborted
+    std::size_t opened_bytes = 0;                             ///< of the same read
     std::deque<MessageRun> ready = {};
   };
 
@@ -274,7 +277,12 @@ class StreamReaderActor : public Pinned<StreamReader::base> {
       source.next = source.next < read.log_start ? read.log_start : read.last_stable;
       return pump_source(index);
     }
+    if (read.error == Errc::damaged && read.readable_from > source.next) {  // which the node's health reports
+      source.next = read.readable_from;
+      return pump_source(index);
+    }
     if (read.error != Errc::none) return take_error(index, read.error);
+    source.opened_bytes = 0;
     for (const Bytes& bytes : read.batches)
       for (BatchSequence batches(bytes); batches.next();)
         source.unopened.emplace_back(batches.header(),
@@ -286,7 +294,7 @@ class StreamReaderActor : public Pinned<StreamReader::base> {
   void open(std::size_t index) {
     Source& source = sources_[index];
     std::size_t here_bytes = inflated_here_bytes;
-    while (!source.unopened.empty()) {
+    while (!source.unopened.empty() && source.opened_bytes < kEnoughOpenedBytes) {
       const auto [header, batch] = std::move(source.unopened.front());
       source.unopened.pop_front();
       const Offset from = std::exchange(source.next, header.next_offset());
@@ -305,6 +313,7 @@ class StreamReaderActor : public Pinned<StreamReader::base> {
       if (records && header.compression() != Compression::none) here_bytes -= records->size();
       add(source, from, header, std::move(records));
     }
+    source.unopened.clear();
     if (!source.parked || is_draining_) pump();
   }
 
@@ -313,6 +322,7 @@ class StreamReaderActor : public Pinned<StreamReader::base> {
       report_damaged_batch(consumer_.topic->name, header.base_offset, "consumers", to_string(records.error()));
       return;
     }
+    source.opened_bytes += records->size();
     MessageRun run;
     run.records = std::move(*records);
     run.batch_offset = header.base_offset;
