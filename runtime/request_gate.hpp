@@ -50,6 +50,12 @@ class RequestGate {
     steps_ = 0;
     resume_later(self);
   }
+  /// Before such work returns false, or is given to `go_on`: it need not be called before `release`.
+  void hold() { is_held_ = true; }
+  template <class Self>
+  void release(Self* self) {
+    if (std::exchange(is_held_, false)) resume_later(self);
+  }
   bool is_busy() const { return unfinished_ != nullptr; }
 
   /// In a handler: `return gate_.when_open(this, request, &Keeper::declare);`
@@ -85,7 +91,7 @@ class RequestGate {
   }
   template <class Self>
   void resume_later(Self* self) {
-    if (std::exchange(resumes_, true)) return;
+    if (is_held_ || std::exchange(resumes_, true)) return;
     self->loop().post(self->guard([this, self] {
       resumes_ = false;
       steps_ = portion(steps_per_turn);
@@ -104,7 +110,7 @@ class RequestGate {
     if (!waiting_.empty()) resume_later(self);
   }
 
-  bool open_ = false;
+  bool open_ = false, is_held_ = false;
   bool resumes_ = false;  ///< in the next turn
   std::size_t steps_ = portion(steps_per_turn);
   std::function<bool()> unfinished_;

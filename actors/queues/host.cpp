@@ -370,10 +370,13 @@ void QueueHostActor::watch_expiry(Row& row) {
     return;
   }
   const std::int64_t left = *row.queue.settings.expires_ms - (loop().now_ms() - row.used_ms);
-  row.expiry = after(std::clamp<std::int64_t>(left, 1, kLongestTimerMs), [this, id = row.id] { delete_if_unused(id); });
+  row.expiry = after(std::clamp<std::int64_t>(left, 1, kLongestTimerMs), [this, id = row.id] {
+    // Behind the requests that wait, which may use it.
+    gate_.when_open(this, id, &QueueHostActor::delete_if_unused);
+  });
 }
 
-void QueueHostActor::delete_if_unused(QueueId queue) {
+void QueueHostActor::delete_if_unused(const QueueId& queue) {
   Row* row = find(queue);
   if (!row || !row->queue.settings.expires_ms) return;
   if (row->active && row->active->queue.consumers() > 0) used(*row);

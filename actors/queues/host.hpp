@@ -12,6 +12,7 @@
 //   host_end.cpp       their end
 //   host_publish.cpp   messages in
 //   host_sessions.cpp  the same for queues of sessions, which nobody declares
+//   host_fan_out.cpp   the pace of both, where each shard gets a copy
 //   host_consume.cpp   messages out
 //   host_peek.cpp      messages that an operator looks at, and takes out of the middle
 //   host_state.cpp     what survives
@@ -172,7 +173,7 @@ class QueueHostActor : public Pinned<QueueHost::base> {
   void rest(Row& row);
   void used(Row& row);
   void watch_expiry(Row& row);
-  void delete_if_unused(QueueId queue);
+  void delete_if_unused(const QueueId& queue);
   Session& session(const QueueConsumer& handle);
   /// The queue has nothing to do with this consumer any more.
   void forget(QueueId queue, const ConsumerKey& key);
@@ -206,6 +207,17 @@ class QueueHostActor : public Pinned<QueueHost::base> {
   void appended(const std::shared_ptr<PublishJob>& job, const std::vector<PublishPart>& parts, Errc error);
   Durability durability_of(const Row& row, const PublishToQueues& request) const;
   void refuse(const std::shared_ptr<PublishJob>& job, Row& row, const PublishToQueues& request, std::uint32_t from);
+
+  // host_fan_out.cpp
+  bool fans_out(const std::vector<QueueId>& queues) const { return queues.size() > 1 && services_.is_replicated(); }
+  /// As `RequestGate::go_on`, for a message that has further queues to go to.
+  void go_on_appending(std::function<bool()> work);
+  /// One at least.
+  static std::size_t shards_at_once(const Bytes& batch);
+  /// If so, the gate is held until enough of them are committed.
+  bool waits_for_copies();
+  /// As `LogServices::append_shared`. With `is_paced` the targets of a shard are side by side.
+  Errc append_copies(Journal& journal, const SharedAppendRequest& request, bool is_paced, AppendDone done);
 
   // host_sessions.cpp
   void store(const StoreForSessions& request, Promise<StoredForSessions> promise);
@@ -340,6 +352,8 @@ class QueueHostActor : public Pinned<QueueHost::base> {
   std::uint64_t unstored_bytes_ = 0;  ///< of all rows
   std::uint64_t amended_bytes_ = 0;   ///< likewise
   DefinedMemory defined_;             ///< the rows themselves, and their amendments
+  bool is_fanning_out_ = false;       ///< that is what the gate is busy with
+  std::uint64_t copied_bytes_ = 0;    ///< paced, and not yet committed
   std::vector<std::uint32_t> sizes_;  ///< of the messages that are being published
   std::list<Arriving> arriving_;
 };

@@ -261,7 +261,7 @@ void QueueHostActor::schedule_pump(Row& row) {
 /// A message may be for a hundred thousand queues: so many a turn. And none while something large is half done: of what
 /// comes back to a queue the first has to be delivered first.
 void QueueHostActor::pump_all() {
-  if (gate_.is_busy()) return loop().post(guard([this] { pump_all(); }));
+  if (gate_.is_busy() && !is_fanning_out_) return loop().post(guard([this] { pump_all(); }));
   pump_scheduled_ = false;
   const std::size_t count = std::min(pumping_.size(), portion(kPumpsPerTurn));
   pumping_now_.assign(pumping_.begin(), pumping_.begin() + static_cast<std::ptrdiff_t>(count));

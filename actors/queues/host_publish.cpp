@@ -18,8 +18,10 @@ struct QueueHostActor::PublishJob {
   Promise<Published> promise;
   Published reply;
   std::size_t left = 1;
-  std::size_t next = 0;  ///< of its queues
+  std::size_t next = 0;           ///< of its queues
+  std::vector<QueueId> by_shard;  ///< the same, if it fans out
 
+  bool is_paced() const { return !by_shard.empty(); }
   void finish_one() {
     if (--left == 0) promise.deliver(std::move(reply));
   }
@@ -60,8 +62,12 @@ void QueueHostActor::publish(const PublishToQueues& request, Promise<Published> 
     job->reply.error = QueueErrc::invalid_batch;
     return job->finish_one();
   }
+  if (fans_out(request.queues)) {
+    job->by_shard = request.queues;
+    if (!std::ranges::is_sorted(job->by_shard)) std::ranges::sort(job->by_shard);
+  }
   if (publish_some(job, request)) return job->finish_one();
-  gate_.go_on(this, [this, job, rest = std::make_shared<const PublishToQueues>(request)] {
+  go_on_appending([this, job, rest = std::make_shared<const PublishToQueues>(request)] {
     if (!publish_some(job, *rest)) return false;
     job->finish_one();
     return true;
@@ -77,9 +83,15 @@ bool QueueHostActor::publish_some(const std::shared_ptr<PublishJob>& job, const 
     std::vector<Row*> rows;
   };
   std::vector<Group> groups;
-  const std::size_t behind = std::min(request.queues.size(), job->next + portion(kQueuesAtOnce));
+  const std::vector<QueueId>& queues = job->is_paced() ? job->by_shard : request.queues;
+  std::size_t behind = std::min(queues.size(), job->next + portion(kQueuesAtOnce));
+  if (job->is_paced()) {
+    if (waits_for_copies()) return false;
+    for (std::size_t at = job->next + 1, shards = shards_at_once(request.batch); at < behind; ++at)
+      if (shard_of(queues[at]) != shard_of(queues[at - 1]) && --shards == 0) behind = at;
+  }
   for (; job->next < behind; ++job->next) {
-    const QueueId id = request.queues[job->next];
+    const QueueId id = queues[job->next];
     Row* row = find(id);
     if (!row) {
       job->reply.unknown.push_back(id);
@@ -136,7 +148,7 @@ void QueueHostActor::append(const std::shared_ptr<PublishJob>& job, Journal& jou
       parts.push_back({rows[i]->id, rows[i]->active->serial, level});
       targets.push_back({queue_partition(rows[i]->id, level)});
     }
-    const Errc taken = services_.append_shared(
+    const Errc taken = append_copies(
         journal,
         {.shard = rows[from]->shard->id,
          .batch = batch,
@@ -146,7 +158,7 @@ void QueueHostActor::append(const std::shared_ptr<PublishJob>& job, Journal& jou
          .arrived = services_.expiry_clock.now(),
          .durability = durability,
          .visible_at_once = true},
-        guard([this, job, parts = std::move(parts)](Errc error) { appended(job, parts, error); }));
+        job->is_paced(), guard([this, job, parts = std::move(parts)](Errc error) { appended(job, parts, error); }));
     if (taken != Errc::none) {
       job->reply.error = to_queue_error(taken);
       continue;

@@ -62,8 +62,8 @@ void QueueHostActor::store(const StoreForSessions& request, Promise<StoredForSes
   job->promise = std::move(promise);
   if (request.durability == Durability::sync) flush_along();
   if (store_some(job, request)) return;
-  gate_.go_on(this,
-              [this, job, rest = std::make_shared<const StoreForSessions>(request)] { return store_some(job, *rest); });
+  go_on_appending(
+      [this, job, rest = std::make_shared<const StoreForSessions>(request)] { return store_some(job, *rest); });
 }
 
 bool QueueHostActor::store_some(const std::shared_ptr<StoreJob>& job, const StoreForSessions& request) {
@@ -92,8 +92,10 @@ bool QueueHostActor::store_some(const std::shared_ptr<StoreJob>& job, const Stor
     std::sort(job->queues.begin(), job->queues.end());
   }
   const auto count = static_cast<std::uint32_t>(sizes_.size());
+  const bool is_paced = fans_out(job->queues);
   // Replicated shards commit each by itself: a note in one says nothing of the message in another.
-  const bool is_by_shard = services_.is_replicated() && !part.names.empty();
+  const std::size_t most_shards = !is_paced ? SIZE_MAX : part.names.empty() ? shards_at_once(part.batch) : 1;
+  std::size_t shards = 0;  // of `together`
   std::vector<QueueId> together;
   Shard* shard = nullptr;
   const auto append_to = [&](std::vector<QueueId> queues, const Bytes& batch, std::uint32_t messages) {
@@ -109,10 +111,12 @@ bool QueueHostActor::store_some(const std::shared_ptr<StoreJob>& job, const Stor
     const QueueId queue = job->queues[job->queue];
     Shard* const its = shard && shard->id == shard_of(queue) ? shard : find_shard(shard_of(queue));
     if (!its) continue;  // not of this loop: nobody would ever find it there
-    if (!shard || (is_by_shard ? its != shard : its->journal != shard->journal) ||
+    shards += its != shard;
+    if (!shard || shards > most_shards || its->journal != shard->journal ||
         together.size() == portion(SharedAppendRequest::max_targets)) {
       append();
-      if (gate_.steps_left() == 0) return false;
+      shards = 1;
+      if ((is_paced && waits_for_copies()) || gate_.steps_left() == 0) return false;
     }
     shard = its;
     gate_.spend(1);
@@ -161,7 +165,7 @@ void QueueHostActor::append_for_sessions(const std::shared_ptr<StoreJob>& job, S
     if (error == Errc::none) return job->tell_stored(log.shard(), names, queues);
     services_.publish_names.revoke(log, names, services_.expiry_clock.now(), queues);
   };
-  const Errc taken = services_.append_shared(
+  const Errc taken = append_copies(
       *entry.journal,
       {.shard = log.shard(),
        .batch = entry.batch,
@@ -170,6 +174,7 @@ void QueueHostActor::append_for_sessions(const std::shared_ptr<StoreJob>& job, S
        .max_timestamp = read_batch_header(entry.batch)->max_timestamp,
        .arrived = services_.expiry_clock.now(),
        .durability = durability},
+      fans_out(job->queues),
       guard([this, job, arriving, ended, batch = entry.batch, count = entry.count, bytes = entry.bytes](Errc error) {
         const Arriving arrived = std::move(*arriving);
         arriving_.erase(arriving);
