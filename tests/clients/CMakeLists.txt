@@ -146,19 +146,23 @@ set_tests_properties("clients: python idle" PROPERTIES LABELS "clients;long")
 # Three and more processes. `./dev test long goingon` kills them more often, and so does `faults`, under load;
 # `./dev test long cuts` is ten runs of 300 s with kills, pauses, cuts and full disks, of three nodes and of five;
 # or BRAID_RUNS.
-foreach(part nodes_test.Forming nodes_test.GoingOn refusing_test settings_test access_test unlike_test
+foreach(part nodes_test.Forming nodes_test.GoingOn refusing_test settings_test access_test unlike_test inflating_test
     shards_test.Failover shards_test.Copies outliving_test any_node_test stranded_test places_test
     spread_test.Lending spread_test.ComingHome guests_test.Guests faults_test.Faults faults_test.Upgrades cuts_test
     transactions_test deposed_test put_back_test apart_test.Sharing apart_test.Gathering apart_test.Losing disks_test)
   string(REGEX REPLACE "^[a-z]*_test\\.|_test" "" name ${part})
   braid_python_suite("cluster ${name}" PACKAGES ${CMAKE_CURRENT_SOURCE_DIR}:${BRAID_CLIENTS_CACHE}/python/packages
-    MODULES cluster_${part} ENVIRONMENT BRAID_CLIENTS_CACHE=${BRAID_CLIENTS_CACHE})
+    MODULES cluster_${part} ENVIRONMENT BRAID_CLIENTS_CACHE=${BRAID_CLIENTS_CACHE} BRAID_OPTIMIZED=$<CONFIG:Release>)
 endforeach()
 set_tests_properties("clients: python cluster Forming" "clients: python cluster GoingOn" PROPERTIES LABELS "clients;long"
   TIMEOUT 900)
 set_tests_properties("clients: python cluster Faults" PROPERTIES LABELS "clients;long;long_only" TIMEOUT 1800)
 set_tests_properties("clients: python cluster cuts" "clients: python cluster transactions" PROPERTIES LABELS "clients;long"
   TIMEOUT 9000)
+if(BRAID_SANITIZE)  # five such nodes need both cores
+  set_tests_properties("clients: python cluster Sharing" "clients: python cluster Gathering"
+    "clients: python cluster Losing" PROPERTIES RUN_SERIAL ON)
+endif()
 foreach(name Faults Upgrades cuts transactions)
   set_tests_properties("clients: python cluster ${name}" PROPERTIES FIXTURES_REQUIRED "clients_python;clients_java;clients_node")
 endforeach()
