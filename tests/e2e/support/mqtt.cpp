@@ -267,3 +267,8 @@ void MqttClient::on_unsubscribe(mosquitto*, void* object, int id, const mosquitt
 }
 
 }  // namespace braid::e2e
+
+/// Its thread is cancelled, and keeps an address if it was just connecting again to a broker that was killed.
+extern "C" const char* __lsan_default_suppressions() {
+  return "leak:libmosquitto.so\n";
+}

@@ -295,6 +295,7 @@ TEST_CASE("a node that begins keeps its clients waiting only for a leader of the
   SimWorld world({.seed = 1});
   Loop& loop = world.add_node("one").loop();
   const auto link = std::make_shared<cluster::MemberLink>();
+  link->connect([](auto) {});  // a question that waited for a member would keep it for ever
   cluster::ReadBarrier barrier(loop, *link);
   ReadLease lease(loop, network, *link, barrier, [] { return false; });
   cluster::MemberStatus status{};
@@ -310,6 +311,7 @@ TEST_CASE("a data node whose term is over reads nothing until it has given up it
   SimWorld world({.seed = 1});
   Loop& loop = world.add_node("one").loop();
   const auto link = std::make_shared<cluster::MemberLink>();
+  link->connect([](auto) {});
   cluster::ReadBarrier barrier(loop, *link);
   bool has_residents = true;
   ReadLease lease(loop, network, *link, barrier, [&] { return has_residents; });
