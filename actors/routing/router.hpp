@@ -152,8 +152,6 @@ class Router : public Pinned<RouterActor::base> {
   bool has_room_to_inflate() const;
   void inflate_if_room();
   void inflate_next();
-  /// Of `grown_bytes_`.
-  void give_back(std::uint64_t bytes);
 
   // router_sessions.cpp
   /// The same messages for the queues of sessions on one loop.
@@ -262,9 +260,9 @@ class Router : public Pinned<RouterActor::base> {
   bool in_record_ = false;                  ///< what is in front stopped inside of a record: nothing may come between
   bool working_ = false, resumes_ = false;  ///< on the queue now; in the next turn
   bool stalls_ = false;                     ///< what was just tried waits for another thread
-  std::deque<std::shared_ptr<Routing>> inflations_;  ///< one at a time, the first
-  std::uint64_t waiting_bytes_ = 0;                  ///< of batches in the queue, inflated too, and for sessions
-  std::uint64_t grown_bytes_ = 0;                    ///< of compressed batches: not yet routed, or not yet stored
+  std::deque<std::shared_ptr<Routing>> inflations_;        ///< one at a time, the first
+  std::uint64_t waiting_bytes_ = 0;                        ///< of batches in the queue, inflated too, and for sessions
+  std::uint64_t unrouted_bytes_ = 0, unstored_bytes_ = 0;  ///< of what came compressed
   bool is_inflating_ = false, has_routed_inflated_ = false;  ///< the second: since `next_look_` was set
   Timer next_look_;                                          ///< while inflations wait for room
   BudgetShare budget_;

@@ -57,7 +57,8 @@ void Router::keep_for_later(Routing routing) {
     stalls_ = later->state == Routing::Records::elsewhere;
     if (!is_done) return false;
     count_memory(*later, 0);
-    give_back(later->inflated_bytes);
+    unrouted_bytes_ -= later->inflated_bytes;
+    inflate_if_room();
     delay(true);
     finish_one(later->storing);
     return true;

@@ -14,7 +14,7 @@ constexpr std::int64_t kInflatesAnywayAfterMs = 2000;
 }  // namespace
 
 bool Router::has_room_to_inflate() const {
-  return grown_bytes_ < std::min(kMostGrownBytes, services_.budget.cache_bytes(services_.loops));
+  return unrouted_bytes_ + unstored_bytes_ < std::min(kMostGrownBytes, services_.budget.cache_bytes(services_.loops));
 }
 
 void Router::inflate_if_room() {
@@ -23,7 +23,8 @@ void Router::inflate_if_room() {
   if (next_look_.running()) return;
   // What has the room may stand behind a change of subscriptions that waits for one of these.
   has_routed_inflated_ = false;
-  next_look_ = after(kInflatesAnywayAfterMs, [this] { has_routed_inflated_ ? inflate_if_room() : inflate_next(); });
+  next_look_ = after(kInflatesAnywayAfterMs,
+                     [this] { has_routed_inflated_ || unstored_bytes_ > 0 ? inflate_if_room() : inflate_next(); });
 }
 
 void Router::inflate_next() {
@@ -37,7 +38,7 @@ void Router::inflate_next() {
   inflate_elsewhere(this, batch.batch, *header, most,
                     [this, routing, header = *header](Result<Bytes, BatchError> records) {
                       routing->inflated_bytes = records ? records->size() : 0;
-                      grown_bytes_ += routing->inflated_bytes;
+                      unrouted_bytes_ += routing->inflated_bytes;
                       count_memory(*routing, routing->batch->batch.size() + routing->inflated_bytes);
                       have_records(*routing, header, std::move(records));
                       inflations_.pop_front();
@@ -45,11 +46,6 @@ void Router::inflate_next() {
                       inflate_if_room();
                       go_on();
                     });
-}
-
-void Router::give_back(std::uint64_t bytes) {
-  grown_bytes_ -= bytes;
-  inflate_if_room();
 }
 
 }  // namespace braid

@@ -135,7 +135,7 @@ void Router::store_gathered(bool all) {
   if (!all) return;
   const auto storage = std::exchange(storage_, nullptr);
   storage->grown_bytes = grown_bytes;
-  grown_bytes_ += grown_bytes;
+  unstored_bytes_ += grown_bytes;
   storage->whole = std::exchange(names_, {});
   storage->waiting = std::exchange(storing_, {});
   for (const auto& storing : storage->waiting) ++storing->left;
@@ -156,7 +156,8 @@ void Router::count_refused(std::uint64_t messages, bool tells) {
 
 void Router::finish_one(Storage& storage) {
   if (--storage.left != 0) return;
-  give_back(storage.grown_bytes);
+  unstored_bytes_ -= storage.grown_bytes;
+  inflate_if_room();
   remember(storage.error == Errc::none ? storage.whole : storage.parts);
   for (const auto& storing : storage.waiting) finish_one(storing, storage.error);
 }
