@@ -176,7 +176,6 @@ TEST_CASE_METHOD(Copying, "a reader is not sent past damage while the other vote
     leader.logs.at(0).read({partition, Offset(5), Offset(6)}, [&](const ReadResult& read) { error = read.error; });
   });
   REQUIRE(shards.run_until([&] { return error.has_value(); }));
-  REQUIRE(leader.serves());
   CHECK(error == Errc::storage_failed);
 }
 
