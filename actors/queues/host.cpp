@@ -372,11 +372,12 @@ void QueueHostActor::watch_expiry(Row& row) {
   const std::int64_t left = *row.queue.settings.expires_ms - (loop().now_ms() - row.used_ms);
   row.expiry = after(std::clamp<std::int64_t>(left, 1, kLongestTimerMs), [this, id = row.id] {
     // Behind the requests that wait, which may use it.
-    gate_.when_open(this, id, &QueueHostActor::delete_if_unused);
+    gate_.when_open(this, ExpiryDue{id, loop().now_ms()}, &QueueHostActor::delete_if_unused);
   });
 }
 
-void QueueHostActor::delete_if_unused(const QueueId& queue) {
+void QueueHostActor::delete_if_unused(const ExpiryDue& due) {
+  const QueueId queue = due.queue;
   Row* row = find(queue);
   if (!row || !row->queue.settings.expires_ms) return;
   if (row->active && row->active->queue.consumers() > 0) used(*row);
@@ -385,7 +386,7 @@ void QueueHostActor::delete_if_unused(const QueueId& queue) {
       (describe(*row).ready > 0 || (row->active && !row->active->queue.idle())))
     used(*row);
   row->used_ms = std::max(row->used_ms, clients_came_ms_.value_or(loop().now_ms()));
-  if (loop().now_ms() - row->used_ms < *row->queue.settings.expires_ms) return watch_expiry(*row);
+  if (due.at_ms - row->used_ms < *row->queue.settings.expires_ms) return watch_expiry(*row);
   behind_letters(queue, [this, queue, used_ms = row->used_ms] {
     if (Row* unused = find(queue)) unused->used_ms == used_ms ? erase(*unused, [](Errc) {}) : watch_expiry(*unused);
   });

@@ -173,7 +173,11 @@ class QueueHostActor : public Pinned<QueueHost::base> {
   void rest(Row& row);
   void used(Row& row);
   void watch_expiry(Row& row);
-  void delete_if_unused(const QueueId& queue);
+  struct ExpiryDue {
+    QueueId queue;
+    std::int64_t at_ms;  ///< it is judged as of then: later uses may still wait at the gate
+  };
+  void delete_if_unused(const ExpiryDue& due);
   Session& session(const QueueConsumer& handle);
   /// The queue has nothing to do with this consumer any more.
   void forget(QueueId queue, const ConsumerKey& key);

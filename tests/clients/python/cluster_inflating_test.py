@@ -3,6 +3,7 @@
 # Each batch has a bound for what it inflates to, and a request of some kilobytes has hundreds of batches. Whoever looks
 # into them, the data node stays within its memory and keeps the lead. So it does when a message grows by the number of
 # shards that get it.
+import concurrent.futures
 import contextlib
 import itertools
 import os
@@ -36,10 +37,10 @@ class InflatingCase(ShardsCase):
     def create(self, *options, partitions=1):
         self.data.braid("topic", "create", "t", "--partitions", partitions, *options)
 
-    def produce(self, partitions, batch):
-        answer = greedy.kafka_answer(self.kafka, 0, 7, struct.pack(">hhii", -1, 1, 60000, 1), text("t"), struct.pack(">i", len(partitions)),
+    def produce(self, partitions, batch, timeout_ms=60000, errors=()):
+        answer = greedy.kafka_answer(self.kafka, 0, 7, struct.pack(">hhii", -1, 1, timeout_ms, 1), text("t"), struct.pack(">i", len(partitions)),
                                      *(struct.pack(">ii", partition, len(batch)) + batch for partition in partitions))
-        self.assertEqual({error for _, error, *_ in struct.iter_unpack(">ihqqq", answer[11:-4])}, {0})
+        self.assertEqual({error for _, error, *_ in struct.iter_unpack(">ihqqq", answer[11:-4])} - {0}, set(errors))
 
     def stream(self, begin, count):
         """The offsets of so many messages."""
@@ -89,6 +90,13 @@ class Inflating(BoundedCase):
         self.create("--config", "compression.type=uncompressed")
         self.produce([0] * 500, zeros(2))
 
+    def test_what_waits_for_that_beyond_its_time_out_is_not_appended(self):
+        self.create("--config", "compression.type=uncompressed")
+        request_timed_out = 7
+        self.produce([0] * 100, zeros(2), timeout_ms=1, errors=[request_timed_out])
+        self.produce([0], zeros(1, 1))
+        self.assertLess(next(self.stream("last", 1)), 200)
+
     def test_for_the_times_of_their_records(self):
         self.create("--config", "message.timestamp.before.max.ms=86400000")
         self.produce([0] * 490, zeros())
@@ -110,8 +118,18 @@ class FanningOut(BoundedCase):
         for queue in queues:
             channel.queue_declare(queue, durable=True)
             channel.queue_bind(queue, "amq.fanout")
-        for body in self.BODIES:
-            channel.basic_publish("amq.fanout", "", body, PERSISTENT)
+        poller = amqp_channel(self.data)
+        poller.queue_declare("in use", arguments={"x-expires": 1500})
+        time.sleep(0.5)
+        poller.basic_get("in use")
+        time.sleep(0.8)
+        poller.basic_get("in use")
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            publishing = pool.submit(lambda: [channel.basic_publish("amq.fanout", "", body, PERSISTENT) for body in self.BODIES])
+            while not publishing.done():
+                time.sleep(0.4)  # its timer comes first
+                poller.basic_get("in use")  # it does not expire while this waits
+            publishing.result()
         self.assertEqual({channel.queue_declare(queue, passive=True).method.message_count for queue in queues}, {3})
 
     def test_to_stored_sessions(self):
