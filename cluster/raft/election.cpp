@@ -8,7 +8,7 @@ namespace braid::raft {
 
 bool Replica::may_stand() const {
   if (!disk_works_ || term() == max_term) return false;
-  if (log_.members().is_voter(self_)) return true;
+  if (log_.members().is_voter(self_) || is_needed_as_caretaker_) return true;
   // §4.2.2: until its removal is committed, its log may be the only one that can win.
   return log_.is_changing_members() && log_.members_before_changes(1).is_voter(self_);
 }
@@ -40,6 +40,7 @@ void Replica::lead_alone() {
 
 void Replica::open_ballot(Ballot ballot) {
   const bool binding = ballot != Ballot::pre_vote;
+  if (ballot == Ballot::transfer) is_needed_as_caretaker_ = false;
   if (binding) enter_term({Term{term().value + 1}, self_});
   role_ = binding ? Role::candidate : Role::pre_candidate;
   waited_ticks_ = 0;
@@ -51,8 +52,8 @@ void Replica::open_ballot(Ballot ballot) {
 
 // §4.1: the members are not consulted. Either of the two may be a voter by an entry that has not come here yet.
 void Replica::consider_candidate(ReplicaId candidate, const VoteRequest& request) {
-  if (log_.last() == Position{}) return;   // before its first snapshot nobody can have made it one
-  if (request.last < log_.last()) return;  // §3.6.1
+  if (log_.last() == Position{}) return;  // before its first snapshot nobody can have made it one
+  if (request.last < log_.last()) return note_candidate_behind();  // §3.6.1
   if (request.ballot != Ballot::pre_vote) {
     if (vote_.candidate && vote_.candidate != candidate) return;  // §3.4: one vote in a term
     if (!vote_.candidate) output_.vote = vote_ = Vote{term(), candidate};
@@ -60,6 +61,14 @@ void Replica::consider_candidate(ReplicaId candidate, const VoteRequest& request
     waited_ticks_ = 0;
   }
   send_to(candidate, VoteGranted{request.ballot});
+}
+
+// Raft is live because who refuses a candidate for its log can stand instead. A learner may be asked by one that goes
+// by a promotion which was never committed: that one needs its vote then, and refuses its own to all who do not.
+void Replica::note_candidate_behind() {
+  const Membership& members = log_.members();
+  const bool may_belong = members.is_learner(self_) || log_.is_changing_members();
+  if (role_ == Role::follower && !members.is_voter(self_) && may_belong) is_needed_as_caretaker_ = true;
 }
 
 void Replica::count_vote(ReplicaId voter, Ballot ballot) {
@@ -75,6 +84,7 @@ void Replica::count_vote(ReplicaId voter, Ballot ballot) {
   leader_ = self_;
   waited_ticks_ = 0;
   leadership_ = std::make_unique<Leadership>(self_, term(), limits_, log_, output_);
+  if (std::exchange(is_needed_as_caretaker_, false)) leadership_->be_caretaker();
 }
 
 }  // namespace braid::raft

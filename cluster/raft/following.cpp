@@ -12,6 +12,7 @@ Receipt Replica::hear_leader(const Message& message) {
   role_ = Role::follower;
   leader_ = message.from;
   waited_ticks_ = 0;
+  is_needed_as_caretaker_ = false;
 
   if (const auto* append = std::get_if<Append>(&message.payload)) return accept_append(*append);
   if (const auto* snapshot = std::get_if<Snapshot>(&message.payload)) {

@@ -24,11 +24,15 @@ class Leadership {
   RaftIndex first_index() const { return first_index_; }
   /// Check-quorum (§6.2): a majority was heard within an election timeout.
   bool has_quorum() const;
-  /// §4.2.2: a leader that removes itself leads until that is committed.
-  bool is_removed() const { return !log_.members().is_member(self_) && !log_.is_changing_members(); }
+  /// It only brings its log to the voters. For its host the term never begins.
+  void be_caretaker() { is_caretaker_ = true; }
+  /// A caretaker leads until its first commit, and one that removes itself until that is committed (§4.2.2).
+  bool has_served() const {
+    return is_caretaker_ ? has_committed_in_term() : !log_.members().is_member(self_) && !log_.is_changing_members();
+  }
 
   /// It takes no proposal then.
-  bool is_handing_over() const { return transfer_ || !log_.members().is_member(self_); }
+  bool is_handing_over() const { return transfer_ || is_caretaker_ || !log_.members().is_member(self_); }
 
   Result<Position, Refusal> propose(Bytes body);
   Result<Position, Refusal> change_members(MemberChange change, ReplicaId id);
@@ -77,6 +81,7 @@ class Leadership {
   std::uint64_t ticks_ = 0;
   std::map<ReplicaId, Progress> followers_;
   std::optional<Transfer> transfer_;
+  bool is_caretaker_ = false;
   ReadRounds read_rounds_;
 };
 

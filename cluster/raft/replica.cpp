@@ -82,7 +82,7 @@ Output Replica::take_output() {
   }
   if (leadership_) {
     leadership_->end_turn(own_reads_);
-    if (leadership_->is_removed()) resign();
+    if (leadership_->has_served()) resign();
   } else if (leader_) {
     report_to_leader();
   }

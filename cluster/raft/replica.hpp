@@ -48,7 +48,7 @@ class Replica {
   /// A leader ends its term, and names the follower that has most.
   void resign();
   /// Stands at once, and is heard though the others have a leader: for one that the host knows to be wanted. A learner
-  /// leads only by this or by a transfer, and then counts in no majority.
+  /// leads for long only by this or by a transfer, and then counts in no majority.
   void take_over();
   /// For the only voter of a group that has just been founded on what it wrote alone: it goes on in its term.
   void lead_alone();
@@ -86,6 +86,7 @@ class Replica {
   bool has_living_leader() const;
   void open_ballot(Ballot ballot);
   void consider_candidate(ReplicaId candidate, const VoteRequest& request);
+  void note_candidate_behind();
   void count_vote(ReplicaId voter, Ballot ballot);
 
   // following.cpp
@@ -109,6 +110,7 @@ class Replica {
   std::optional<ReplicaId> leader_;
   std::uint64_t waited_ticks_ = 0;  ///< since a leader was heard, a vote given or a ballot opened
   std::uint64_t timeout_ticks_ = 0;
+  bool is_needed_as_caretaker_ = false;  ///< no voter, yet it has refused a candidate since it last had a leader
 
   RaftIndex agreed_;  ///< a follower's: so far its log is known to be that of this term's leader
   bool owes_acceptance_ = false;

@@ -162,3 +162,31 @@ TEST_CASE("a read waits for the first commit of the term and for a round that be
     a hears b      | readable 3
   )");
 }
+
+TEST_CASE("a learner that has the best log and is taken for a voter leads until the voters have it", "[raft]") {
+  play("abc", R"(
+    a wins bc
+    a settles bc
+    a adds d
+    a settles bcd
+    a ticks 3
+    a settles bcd
+    a promotes d
+    b wins c
+    b settles d
+    a restarts
+    a shows        | follower t2, last 2.4, commit 1, abcd
+    c shows        | follower t3, last 2.3, commit 3, abc+d
+    d shows        | follower t3, last 3.4, commit 3, abc+d
+    d ticks 20     |
+    c campaigns
+    c settles ad
+    a campaigns
+    a settles cd
+    a shows        | pre-candidate t3, last 2.4, commit 1, abcd
+    d ticks 1      | abc: t3 pre-vote? 3.4
+    d settles ac
+    a shows        | leader t5, last 5.6, commit 6, abc+d
+    d ticks 20     |
+  )");
+}
