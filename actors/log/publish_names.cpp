@@ -141,8 +141,9 @@ void PublishNames::trim(Timestamp now) {
     for (auto& [shard, noted] : logs->shards) {
       if (logs == &partial_ && owed_.contains(shard)) continue;  // they stand for what is owed
       Offset start{0};
-      while (!noted.marks.empty() && (now.value - noted.marks.front().at.value > logs->kept_ms ||
-                                      noted.names - noted.marks.front().names > logs->most_names)) {
+      while (!noted.marks.empty() &&
+             (now.value - std::max(noted.marks.front().at, logs->renewed).value > logs->kept_ms ||
+              noted.names - noted.marks.front().names > logs->most_names)) {
         start = noted.marks.front().end;
         noted.marks.pop_front();
       }

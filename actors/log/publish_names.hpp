@@ -12,8 +12,8 @@
 //
 // Sessions may get a message in many entries, of which any may fail or be the last of its log. So each has a *partial*
 // note, for its own queues, which counts for those of them that go that far. These notes are many: they have a log of
-// their own, which is kept for seconds. What is to be known for longer is noted *later*, when all entries are
-// answered: the places' names if none has failed.
+// their own, which is kept for seconds, or while a router says that it waits. What is to be known for longer is noted
+// *later*, when all entries are answered: the places' names if none has failed.
 //
 // Notes are never taken back, whatever the disk does: a start trims those that it has written anew, and a place that
 // was revoked is given to the next message, without waiting for either. So they stay in memory while the disk does not
@@ -65,6 +65,8 @@ class PublishNames {
   void revoke(ShardLog& log, std::span<const std::uint64_t> names, Timestamp now, std::span<const QueueId> queues = {});
   /// Forgets what is too old.
   void trim(Timestamp now);
+  /// Some message takes long to be stored: partial notes are as good as written now.
+  void renew_partial(Timestamp now) { partial_.renewed = now; }
   /// By this loop, and not too old yet.
   bool are_noted_in(ShardId shard) const {
     const auto at = whole_.shards.find(shard);
@@ -98,6 +100,7 @@ class PublishNames {
     std::int64_t kept_ms;
     std::uint64_t most_names;  ///< of a shard
     std::unordered_map<ShardId, Noted> shards = {};
+    Timestamp renewed{0};
 
     PartitionId of(const ShardLog& log) const { return queue_partition(session_queue(log.shard(), 0), priority); }
   };

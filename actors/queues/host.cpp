@@ -64,7 +64,9 @@ QueueHostActor::behavior_type QueueHostActor::make_behavior() {
       },
       [this](const PublishToQueues& request) { return gate_.when_open(this, request, &QueueHostActor::publish); },
       [this](const StoreForSessions& request) { return gate_.when_open(this, request, &QueueHostActor::store); },
-      [this](const NoteStored& message) { gate_.when_open(this, message, &QueueHostActor::note_stored); },
+      [this](const NoteStored& message) {  // not behind other messages: partial notes age meanwhile
+        gate_.is_open() ? note_stored(message) : gate_.when_open(this, message, &QueueHostActor::note_stored);
+      },
       [this](const KeepSessionQueues& request) {
         return gate_.when_open(this, request, &QueueHostActor::keep_sessions);
       },

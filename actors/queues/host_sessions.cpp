@@ -76,6 +76,7 @@ bool QueueHostActor::store_some(const std::shared_ptr<StoreJob>& job, const Stor
 void QueueHostActor::note_stored(const NoteStored& message) {
   for (const auto& [id, name] : message.names)
     if (Shard* shard = find_shard(id)) services_.publish_names.note_later(*shard->logs, name);
+  if (message.are_others_late) services_.publish_names.renew_partial(services_.expiry_clock.now());
   // Not with the next round: a second brings more partial notes than a start reads.
   services_.publish_names.trim(services_.expiry_clock.now());
 }

@@ -188,6 +188,7 @@ struct StoredForSessions {
 /// These are to be known for longer than partial notes.
 struct NoteStored {
   StoredNames names;
+  bool are_others_late = false;  ///< partial notes have to stand for those a while yet
 };
 /// At the start, from who knows the sessions of a shard, in as many parts as it likes: with the last of them the queues
 /// of all others go.

@@ -21,6 +21,7 @@
 #include <deque>
 #include <functional>
 #include <list>
+#include <map>
 #include <memory>
 #include <optional>
 #include <span>
@@ -96,6 +97,8 @@ class Router : public Pinned<RouterActor::base> {
     Promise<Redispatched> given_on = {};
     std::size_t left = 1;  ///< parts, and the routing itself
     Errc error = Errc::none;
+    OnceNames once = {};      ///< those that are in `being_stored_` for it
+    std::uint64_t round = 0;  ///< of `watch_storing`, in which they came there
   };
   using StoringRef = std::shared_ptr<Storing>;
 
@@ -185,6 +188,14 @@ class Router : public Pinned<RouterActor::base> {
   bool has_already(const Routing& routing, std::uint64_t session) const;
   bool was_stored(std::uint64_t name) const;
 
+  // router_once.cpp
+  /// All of the batch is routed, and perhaps not stored yet.
+  void note_being_stored(const Routing& routing);
+  void end_being_stored(const Storing& storing);
+  /// It has come again, and nobody knows yet who has got it the first time.
+  bool waits_for_original(const Routing& routing) const;
+  void watch_storing();
+
   // router_subscriptions.cpp
   /// Subscriptions on their way into force, and what came behind them: changes take effect in the order in which they
   /// came.
@@ -251,6 +262,11 @@ class Router : public Pinned<RouterActor::base> {
   std::vector<std::uint64_t> named_;  ///< by shard: the record that was named there last
   /// The newest of those that are stored, in two generations: a publish comes again when another part of it has failed.
   std::unordered_set<std::uint64_t> stored_names_, older_stored_names_;
+  std::unordered_multiset<std::uint64_t> being_stored_;    ///< names of messages, for no place
+  std::map<std::uint64_t, std::size_t> storing_by_round_;  ///< how many batches have them
+  std::uint64_t storing_round_ = 0;
+  Timer storing_watch_;
+  bool is_original_awaited_ = false;
   std::uint64_t record_number_ = 0;
   Bytes whole_name_;                                ///< of the last record whose key was within a tenant
   routing::SubscriptionIndex::Match match_;         ///< of that record
@@ -259,7 +275,7 @@ class Router : public Pinned<RouterActor::base> {
   bool yields_ = false;                     ///< it is to let others go first when that record is done
   bool in_record_ = false;                  ///< what is in front stopped inside of a record: nothing may come between
   bool working_ = false, resumes_ = false;  ///< on the queue now; in the next turn
-  bool stalls_ = false;                     ///< what was just tried waits for another thread
+  bool stalls_ = false;                     ///< what was just tried waits for something else
   std::deque<std::shared_ptr<Routing>> inflations_;        ///< one at a time, the first
   std::uint64_t waiting_bytes_ = 0;                        ///< of batches in the queue, inflated too, and for sessions
   std::uint64_t unrouted_bytes_ = 0, unstored_bytes_ = 0;  ///< of what came compressed

@@ -54,7 +54,7 @@ void Router::keep_for_later(Routing routing) {
       inflations_.push_back(later);
       inflate_if_room();
     }
-    stalls_ = later->state == Routing::Records::elsewhere;
+    stalls_ = later->state == Routing::Records::elsewhere || waits_for_original(*later);
     if (!is_done) return false;
     count_memory(*later, 0);
     unrouted_bytes_ -= later->inflated_bytes;
@@ -80,6 +80,10 @@ void Router::count_memory(Routing& routing, std::uint64_t bytes) {
 
 bool Router::route(Routing& routing) {
   using State = Routing::Records;
+  if (waits_for_original(routing)) {
+    is_original_awaited_ = true;
+    return false;
+  }
   if (routing.state == State::unopened) open(routing);
   if (routing.state == State::none) return true;
   if (routing.state != State::open) return false;
@@ -93,6 +97,7 @@ bool Router::route(Routing& routing) {
     if (is_flush_due_ && !flush()) return false;
   }
   if (!flush()) return false;
+  note_being_stored(routing);
   if (routing.batch->arrived_us != 0) services_.metrics.delivery.add_us(turn_began_us - routing.batch->arrived_us);
   return true;
 }

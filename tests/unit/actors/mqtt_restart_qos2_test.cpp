@@ -3,6 +3,7 @@
 // A QoS 2 publish comes once to each session, wherever a write fails or the broker ends.
 #include "mqtt_restart_support.hpp"
 #include "persistence/testing/sim_disk.hpp"
+#include "runtime/simulation/sim_loop.hpp"
 #include "support/seed.hpp"
 
 using namespace braid;
@@ -41,6 +42,42 @@ TEST_CASE("a QoS 2 publish that is sent again after a restart comes once, whatev
     CHECK(seen.size() == 20);
     // The same again is the same message, under its identifier.
     for (const auto& [payload, ids] : seen) CHECK(ids.size() == 1);
+  }
+}
+
+TEST_CASE("a QoS 2 publish comes once though one loop takes long to store it") {
+  const bool is_topic_deleted = GENERATE(false, true);
+  const std::size_t slow = GENERATE(1u, 2u, 3u);  // one of them has neither the sender nor the topic
+  MqttWorld world(test_seed(), [](Settings& settings) { settings.loops = 4; });
+  world.create_topic("kept", 1);
+  const auto names = count_up(0, 20);
+  for (const std::string& name : names) {
+    auto& subscriber = world.client(kept(name));
+    subscriber.subscribe("kept/#", 2);
+    subscriber.drop();
+  }
+  auto& publisher = world.client();
+  publisher.acknowledges = false;
+  const SimConnect sender{.client_id = "p", .version = 4, .clean = false};
+  publisher.connect(sender);
+  world.run_for(3000);
+  auto& loop = static_cast<SimLoop&>(world.node().services(slow).loop);
+  loop.hang_disk(true);
+  publisher.publish("kept/x", "once", 2, false, {}, 1);
+  world.run_for(is_topic_deleted ? 200 : 15'000);
+  is_topic_deleted ? world.delete_topic("kept") : world.restart();
+  world.run_for(200);
+  publisher.drop();
+  publisher.dial(sender);
+  world.run_for(1000);
+  publisher.publish("kept/x", "once", 2, false, {}, 1, true);
+  world.run_for(1000);
+  if (is_topic_deleted) loop.hang_disk(false);
+  REQUIRE(publisher.wait([&] { return publisher.count(PacketType::pubrec) > 0; }));
+  for (const std::string& name : names) {
+    auto& subscriber = world.client(kept(name));
+    world.run_for(200);
+    CHECK(subscriber.received.size() == 1);
   }
 }
 

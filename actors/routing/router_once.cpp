@@ -1,0 +1,53 @@
+// Braid, Apache-2.0.
+//
+// A message that may come only once (actors/log/publish_names.hpp), between its routing and the last answer of those
+// who store it for sessions. With slow commits that is long enough for its sender to come again, and for its first
+// notes to grow old.
+#include "actors/routing/router.hpp"
+
+namespace braid {
+
+namespace {
+/// Two of these are well within the life of a partial note.
+constexpr std::int64_t kStoringRoundMs = 2000;
+
+template <class Visit>
+void each_name(const OnceNames& once, Visit visit) {
+  for (std::size_t i = 0; i < once.names.size() / sizeof(std::uint64_t); ++i)
+    if (const std::uint64_t name = once.of(i)) visit(name);
+}
+}  // namespace
+
+void Router::note_being_stored(const Routing& routing) {
+  if (routing.batch->once.names.empty() || !routing.storing || routing.storing->left == 1) return;
+  routing.storing->once = routing.batch->once;
+  routing.storing->round = storing_round_;
+  each_name(routing.batch->once, [this](std::uint64_t name) { being_stored_.insert(name); });
+  ++storing_by_round_[storing_round_];
+  if (!storing_watch_.running()) watch_storing();
+}
+
+void Router::end_being_stored(const Storing& storing) {
+  if (storing.once.names.empty()) return;
+  each_name(storing.once, [this](std::uint64_t name) { being_stored_.erase(being_stored_.find(name)); });
+  if (--storing_by_round_[storing.round] == 0) storing_by_round_.erase(storing.round);
+  if (std::exchange(is_original_awaited_, false)) loop().post(guard([this] { go_on(); }));
+}
+
+bool Router::waits_for_original(const Routing& routing) const {
+  bool waits = false;
+  if (routing.batch->once.again && routing.state == Routing::Records::unopened)
+    each_name(routing.batch->once, [&](std::uint64_t name) { waits |= being_stored_.contains(name); });
+  return waits;
+}
+
+void Router::watch_storing() {
+  storing_watch_ = after(kStoringRoundMs, [this] {
+    if (storing_by_round_.empty()) return;
+    if (storing_by_round_.begin()->first < storing_round_++)
+      for (const auto& host : services_.queues) send(host, NoteStored{{}, true});
+    watch_storing();
+  });
+}
+
+}  // namespace braid
