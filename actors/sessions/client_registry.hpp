@@ -276,6 +276,8 @@ class Registry : public Pinned<ClientRegistry::base> {
   Publisher publisher_;
   BudgetShare publishing_;  ///< wills on their way, whose connections are gone
   BudgetShare storing_;     ///< what the logs have yet to take, and wills that are held until they are stored
+  BudgetShare refused_{
+      services_.budget};  ///< what sessions have given back to shared subscriptions, until the next try
   struct WillUnderWay {
     Entry* entry = nullptr;  ///< null while it is being published
     int parts = 0;

@@ -20,6 +20,7 @@ namespace {
 constexpr std::size_t kMostOpening = 50;
 /// Of the messages that wait for a session that is over. Several may end in one handler.
 constexpr std::size_t kDisposedAtOnce = 500;
+constexpr std::int64_t kRedispatchAgainMs = 1000;
 constexpr std::int64_t kWillAgainLeastS = 2, kWillAgainMostS = 300;
 }  // namespace
 
@@ -340,7 +341,21 @@ void Registry::redispatch(std::uint64_t session, const Delivery& delivery) {
   if (delivery.share == 0 || delivery.qos != 1) return;
   ask(
       this, services_.routers[routing::SharedGroups::loop_of(delivery.share, services_.loops)],
-      Redispatch{delivery.share, session, false, {delivery}}, [](const Redispatched&) {}, [](caf::error) {});
+      Redispatch{delivery.share, session, false, {delivery}},
+      [this, session, delivery](const Redispatched& reply) {
+        if (reply.taken) return;
+        // The member that was chosen could not store it, and nothing else has it.
+        const std::uint64_t bytes = sizeof(Publication) + delivery.publication->topic.size() +
+                                    delivery.publication->payload.size() + delivery.publication->properties.size();
+        if (refused_.bytes() > services_.budget.cache_bytes(services_.loops))
+          return void(++services_.metrics.mqtt_dropped);
+        refused_.set(refused_.bytes() + bytes);
+        loop().after(kRedispatchAgainMs, guard([this, session, delivery, bytes] {
+                       refused_.set(refused_.bytes() - bytes);
+                       redispatch(session, delivery);
+                     }));
+      },
+      [](caf::error) {});
 }
 
 void Registry::dispose(std::uint64_t session) {

@@ -170,9 +170,8 @@ void DeliveryQueue::work(Self* self, LogServices& services, std::function<void()
           failures_ = error == Errc::none || error == Errc::storage_failed ? 0 : failures_ + 1;
           if (failures_ > kReadTries || error == Errc::damaged || error == Errc::offset_out_of_range) {
             // What cannot be read is lost, not the session.
-            const std::uint64_t gone = std::min(messages_, log_->stored());
+            const std::uint64_t gone = std::min(messages_, log_->skip_unreadable());
             lose(gone, messages_ == 0 ? 0 : bytes_ * gone / messages_);
-            log_->skip_to_end();
             failures_ = 0;
           } else if (error == Errc::storage_failed) {
             pausing_ = true;

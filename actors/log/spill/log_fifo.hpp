@@ -56,16 +56,21 @@ class LogFifo {
                        [this, each = std::move(each), done = std::move(done)](const BatchesRead& got) {
                          reading_ = false;
                          end_ = std::max(end_, got.high_watermark);
+                         readable_from_ = got.error == Errc::damaged ? got.readable_from : Offset{-1};
                          done(got.error != Errc::none ? got.error : walk(got, each));
                        });
   }
 
   /// Where reading goes on.
   Offset next() const { return next_; }
-  /// What cannot be read is given up.
-  void skip_to_end() {
-    next_ = std::max(next_, end_);
-    readable_ = 0;
+  /// Gives up what the last read has failed at, or all where its end is not known. Returns how many records that is.
+  std::uint64_t skip_unreadable() {
+    const bool is_part = readable_from_ > next_;
+    const std::uint64_t gone =
+        is_part ? std::min(readable_, static_cast<std::uint64_t>(readable_from_.value - next_.value)) : readable_;
+    next_ = is_part ? readable_from_ : std::max(next_, end_);
+    readable_ -= gone;
+    return gone;
   }
   /// Space comes back in large steps, or when all was read.
   bool trim_due() const { return kept_ < next_ && (unread() == 0 || read_bytes_ >= kTrimBytes); }
@@ -107,9 +112,10 @@ class LogFifo {
   }
 
   PartitionId partition_;
-  Offset next_;    ///< to be read
-  Offset kept_;    ///< trimmed up to here
-  Offset end_{0};  ///< high watermark at the last read
+  Offset next_;               ///< to be read
+  Offset kept_;               ///< trimmed up to here
+  Offset end_{0};             ///< high watermark at the last read
+  Offset readable_from_{-1};  ///< behind the damage that it met
   std::uint64_t readable_ = 0;
   std::uint64_t appending_ = 0;
   std::uint64_t read_bytes_ = 0;  ///< since the last trim

@@ -159,6 +159,52 @@ TEST_CASE("what waits on the log for a slow client outlasts a minute in which th
   CHECK(slow.wait([&] { return slow.received.size() == 200; }));
 }
 
+TEST_CASE("a damaged batch on the log costs a slow client nothing that lies behind it") {
+  MqttWorld world(test_seed(), [](Settings& settings) {
+    settings.mqtt_protocol.queue_memory_bytes = 4096;
+    settings.storage.tail_cache_bytes = 0;
+  });
+  auto& slow = world.client();
+  slow.acknowledges = false;
+  slow.connect({.client_id = "slow", .receive_maximum = 1});
+  slow.subscribe("jobs", 1);
+  auto& publisher = world.client({.client_id = "p"});
+  for (int i = 0; i < 200; ++i) {
+    publisher.publish_and_wait("jobs", std::string(4000, i == 100 ? 'd' : 'x'));
+    world.run_for(100);
+  }
+  world.run_for(3000);
+  SimDisk& disk = world.machine().disk();
+  for (const std::string& path : disk.paths())
+    if (const std::size_t at = disk.content(path).find(std::string(4000, 'd')); at != std::string::npos)
+      disk.flip_bit(path, at, 1);
+  slow.acknowledges = true;
+  slow.acknowledge(PacketType::puback, slow.received.front().id);
+  world.run_for(10'000);
+  CHECK(slow.received.size() == 199);
+}
+
+TEST_CASE("what a member leaves behind goes to one that is away, though the disk refuses it at first") {
+  MqttWorld world(test_seed());
+  auto& away = world.client(lasting_member("away"));
+  away.subscribe("$share/g/jobs", 1);
+  away.drop();
+  auto& here = world.client({.client_id = "here"});
+  here.subscribe("$share/g/jobs", 1);
+  here.acknowledges = false;
+  world.run_for(3000);
+  world.client({.client_id = "p"}).publish_and_wait("jobs", "left");
+  REQUIRE(here.wait_received(1));
+  world.machine().disk().fail(SimDisk::Operation::write, 1, 1'000'000);
+  here.drop();
+  world.run_for(3000);
+  world.machine().disk().heal();
+  world.run_for(3000);
+  away.connect(lasting_member("away"));
+  world.run_for(1000);
+  CHECK(away.received.size() == 1);
+}
+
 TEST_CASE("share names and No Local on shared subscriptions are refused as the specification says") {
   MqttWorld world(test_seed());
   auto& client = world.client({.client_id = "c"});
