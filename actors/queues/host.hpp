@@ -217,11 +217,13 @@ class QueueHostActor : public Pinned<QueueHost::base> {
   /// As `RequestGate::go_on`, for a message that has further queues to go to.
   void go_on_appending(std::function<bool()> work);
   /// One at least.
-  static std::size_t shards_at_once(const Bytes& batch);
+  std::size_t shards_at_once(const Bytes& batch) const;
   /// If so, the gate is held until enough of them are committed.
   bool waits_for_copies();
-  /// As `LogServices::append_shared`. With `is_paced` the targets of a shard are side by side.
-  Errc append_copies(Journal& journal, const SharedAppendRequest& request, bool is_paced, AppendDone done);
+  /// As `LogServices::append_shared`. With `is_paced` the targets of a shard are side by side. Each shard has got a
+  /// note of so many `names`.
+  Errc append_copies(Journal& journal, const SharedAppendRequest& request, bool is_paced, std::size_t names,
+                     AppendDone done);
 
   // host_sessions.cpp
   void store(const StoreForSessions& request, Promise<StoredForSessions> promise);

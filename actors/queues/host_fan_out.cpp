@@ -1,18 +1,21 @@
 // Braid, Apache-2.0.
 //
-// In a cluster a message for many queues is an entry in each of their shards: two megabytes may be all that a lane
-// takes. Refused in the middle, it would come again to the first queues and never reach the last. So it goes to a few
-// shards at a time, at the pace of their commits. Other requests wait behind it, which keeps the order; deliveries go
+// A message for many queues is written once for each 256 of them; while a cluster has older nodes, once for each shard.
+// That may be more than a lane takes. Refused in the middle, it would come again to the first queues and never reach
+// the last. So it goes at the pace of the commits. Other requests wait behind it, which keeps the order; deliveries go
 // on.
 #include <algorithm>
 
 #include "actors/queues/host.hpp"
+#include "cluster/shards/lane.hpp"
 #include "model/portion.hpp"
 
 namespace braid {
 
 namespace {
 constexpr std::uint64_t kCopiedAtOnceBytes = 2u << 20;
+/// What an entry counts for beside its batch, by the time that it takes.
+constexpr std::uint64_t kEntryBytes = 512;
 /// Of all loops. A link drops what is beyond twice as much.
 constexpr std::uint64_t kMostCopiedBytes = 16u << 20;
 
@@ -31,8 +34,8 @@ void QueueHostActor::go_on_appending(std::function<bool()> work) {
   });
 }
 
-std::size_t QueueHostActor::shards_at_once(const Bytes& batch) {
-  return std::max<std::size_t>(kCopiedAtOnceBytes / batch.size(), 1);
+std::size_t QueueHostActor::shards_at_once(const Bytes& batch) const {
+  return services_.lane->shares_bodies() ? SIZE_MAX : std::max<std::size_t>(kCopiedAtOnceBytes / batch.size(), 1);
 }
 
 bool QueueHostActor::waits_for_copies() {
@@ -42,14 +45,16 @@ bool QueueHostActor::waits_for_copies() {
 }
 
 Errc QueueHostActor::append_copies(Journal& journal, const SharedAppendRequest& request, bool is_paced,
-                                   AppendDone done) {
+                                   std::size_t names, AppendDone done) {
   if (!is_paced || request.durability == Durability::memory)
     return services_.append_shared(journal, request, std::move(done));
-  std::uint64_t bytes = 0;
+  std::uint64_t shards = 0;
   std::optional<ShardId> last;
   for (const auto& target : request.targets)
-    if (const ShardId shard = shard_of(queue_of(target.partition)); std::exchange(last, shard) != shard)
-      bytes += request.batch.size();
+    if (const ShardId shard = shard_of(queue_of(target.partition)); std::exchange(last, shard) != shard) ++shards;
+  const std::uint64_t note_bytes = names == 0 ? 0 : kEntryBytes + names * sizeof(std::uint64_t);
+  const std::uint64_t bytes =
+      shards * (kEntryBytes + note_bytes) + (services_.lane->shares_bodies() ? 1 : shards) * request.batch.size();
   auto committed = guard([this, bytes] {
     copied_bytes_ -= bytes;
     if (copied_bytes_ < most_copied_bytes(services_)) gate_.release(this);

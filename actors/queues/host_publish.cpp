@@ -87,6 +87,7 @@ bool QueueHostActor::publish_some(const std::shared_ptr<PublishJob>& job, const 
   std::size_t behind = std::min(queues.size(), job->next + portion(kQueuesAtOnce));
   if (job->is_paced()) {
     if (waits_for_copies()) return false;
+    behind = std::min(behind, job->next + SharedAppendRequest::max_targets);
     for (std::size_t at = job->next + 1, shards = shards_at_once(request.batch); at < behind; ++at)
       if (shard_of(queues[at]) != shard_of(queues[at - 1]) && --shards == 0) behind = at;
   }
@@ -158,7 +159,7 @@ void QueueHostActor::append(const std::shared_ptr<PublishJob>& job, Journal& jou
          .arrived = services_.expiry_clock.now(),
          .durability = durability,
          .visible_at_once = true},
-        job->is_paced(), guard([this, job, parts = std::move(parts)](Errc error) { appended(job, parts, error); }));
+        job->is_paced(), 0, guard([this, job, parts = std::move(parts)](Errc error) { appended(job, parts, error); }));
     if (taken != Errc::none) {
       job->reply.error = to_queue_error(taken);
       continue;

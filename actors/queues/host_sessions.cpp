@@ -19,6 +19,14 @@ namespace {
 /// To drop the log of a session (RequestGate).
 constexpr std::size_t kStepsPerDrop = 10;
 constexpr std::size_t kMostNamesTold = 4096;
+
+/// Takes those from the front that one note stands for. Replicated shards commit each by itself: there a note in one
+/// says nothing of the message in another.
+std::span<const QueueId> take_noted_together(std::span<const QueueId>& queues, bool is_replicated) {
+  const auto behind = std::ranges::find_if(
+      queues, [&](QueueId queue) { return is_replicated && shard_of(queue) != shard_of(queues.front()); });
+  return {std::exchange(queues, {behind, queues.end()}).begin(), behind};
+}
 }  // namespace
 
 /// An entry of the journal: a batch for up to 256 sessions, whatever their shards.
@@ -94,8 +102,7 @@ bool QueueHostActor::store_some(const std::shared_ptr<StoreJob>& job, const Stor
   }
   const auto count = static_cast<std::uint32_t>(sizes_.size());
   const bool is_paced = fans_out(job->queues);
-  // Replicated shards commit each by itself: a note in one says nothing of the message in another.
-  const std::size_t most_shards = !is_paced ? SIZE_MAX : part.names.empty() ? shards_at_once(part.batch) : 1;
+  const std::size_t most_shards = is_paced ? shards_at_once(part.batch) : SIZE_MAX;
   std::size_t shards = 0;  // of `together`
   std::vector<QueueId> together;
   Shard* shard = nullptr;
@@ -152,30 +159,46 @@ void QueueHostActor::append_for_sessions(const std::shared_ptr<StoreJob>& job, S
                                          Durability durability) {
   std::vector<SharedAppendRequest::Target> targets;
   for (const QueueId queue : entry.queues) targets.push_back({queue_partition(queue, 0)});
-  const PartitionId first = targets.front().partition;
-  ShardLog& log = services_.log_of(shard_of(entry.queues.front()));
+  const bool is_replicated = services_.is_replicated();
   ++job->left;
-  if (const Errc refused = services_.publish_names.note(log, entry.names, services_.expiry_clock.now(),
-                                                        {first, log.state(first).end}, entry.queues);
-      refused != Errc::none) {
-    if (services_.waits_for_sessions()) return job->finish_one(refused);
-    entry.names.clear();  // its sender is not told, and would not send it again: rather without a note than lost
+  std::span<const QueueId> unnoted = entry.queues;
+  std::size_t noted = 0;
+  Errc refused = Errc::none;
+  while (!entry.names.empty() && !unnoted.empty() && refused == Errc::none) {
+    const auto some = take_noted_together(unnoted, is_replicated);
+    const PartitionId first = queue_partition(some.front(), 0);
+    ShardLog& log = services_.log_of(shard_of(some.front()));
+    refused = services_.publish_names.note(log, entry.names, services_.expiry_clock.now(),
+                                           {first, log.state(first).end}, some);
+    if (refused == Errc::none) noted += some.size();
+  }
+  const auto ended = [this, job, is_replicated, noted, names = entry.names](Errc error,
+                                                                            std::span<const QueueId> queues) {
+    for (queues = queues.first(noted); !queues.empty();) {
+      const auto some = take_noted_together(queues, is_replicated);
+      const ShardId shard = shard_of(some.front());
+      if (error == Errc::none)
+        job->tell_stored(shard, names, some);
+      else
+        services_.publish_names.revoke(services_.log_of(shard), names, services_.expiry_clock.now(), some);
+    }
+  };
+  // Else its sender is not told, and would not send it again: rather without a note than lost.
+  if (refused != Errc::none && services_.waits_for_sessions()) {
+    ended(refused, entry.queues);
+    return job->finish_one(refused);
   }
   const auto arriving = arriving_.emplace(arriving_.end());
-  const auto ended = [this, job, &log, names = std::move(entry.names)](Errc error, std::span<const QueueId> queues) {
-    if (error == Errc::none) return job->tell_stored(log.shard(), names, queues);
-    services_.publish_names.revoke(log, names, services_.expiry_clock.now(), queues);
-  };
   const Errc taken = append_copies(
       *entry.journal,
-      {.shard = log.shard(),
+      {.shard = shard_of(entry.queues.front()),
        .batch = entry.batch,
        .targets = targets,
        .last_offset_delta = static_cast<std::int32_t>(entry.count) - 1,
        .max_timestamp = read_batch_header(entry.batch)->max_timestamp,
        .arrived = services_.expiry_clock.now(),
        .durability = durability},
-      fans_out(job->queues),
+      fans_out(job->queues), entry.names.size(),
       guard([this, job, arriving, ended, batch = entry.batch, count = entry.count, bytes = entry.bytes](Errc error) {
         const Arriving arrived = std::move(*arriving);
         arriving_.erase(arriving);

@@ -222,11 +222,11 @@ def apart(options):
         row("replicas spread" if is_apart else "guests", f"{rate:,.0f}", f"{cpu_us:.2f}", f"{busiest_us:.2f}", f"{on_disk:.0%}")
 
 
-def confirm(cluster, options, payload):
+def confirm(cluster, options, payload, **more):
     port = cluster.ports_of("amqp")[0]
     events = measure.generate(brokers.BUILD / "bench/peers/bench_amqp_load",
                               {"port": port, "persistent": 1, "quorum": 1, "payload": payload, "window": 1000, "warmup": 2,
-                               "seconds": options.seconds}, clusters.LOAD_CORE, cluster.pids())
+                               "seconds": options.seconds, **more}, clusters.LOAD_CORE, cluster.pids())
     # What is left in it would be counted as the next run's.
     subprocess.run(["amqp-delete-queue", "--server=127.0.0.1", f"--port={port}", "-q", "bench-0"], check=True, stdout=subprocess.DEVNULL)
     result, cpu_s = events["result"], events["end"]["broker_cpu_s"] - events["begin"]["broker_cpu_s"]
@@ -243,6 +243,20 @@ def beside_rabbitmq(options):
     table("a quorum queue, confirms and acks", *SIDE_BY_SIDE)
     for payload, ours, theirs in zip(PAYLOADS, *sides):
         row(f"{payload} B", *side_by_side(ours, theirs))
+
+
+def fan_out(options):
+    """New nodes for each window, since the queues stay bound. With --before the two programs take turns."""
+    kinds = [BraidNode] + [type("Before", (BraidNode,), {"binary": options.before})] * bool(options.before)
+    table("through a fanout exchange, confirms and acks", "program", "deliveries a second", "CPU for each, us")
+    for queues, payload, window in (10, 100, 1000), (10, 10_000, 100), (200, 1024, 100), (200, 100_000, 4):
+        windows = {kind: [] for kind in kinds}
+        for kind in kinds * options.runs:
+            with three(kind) as cluster:
+                windows[kind].append(confirm(cluster, options, payload, fan=queues, subscribers=queues, window=window))
+        for kind, name in zip(kinds, ("this", "before")):
+            middle = median(name, windows[kind])
+            row(f"{payload} B to {queues} queues", name, f"{middle.rate:,.0f}", f"{middle.cpu_us:.2f}")
 
 
 def kills(options):
@@ -326,7 +340,7 @@ def many_wills(options):
 
 
 PARTS = {"kafka": beside_kafka, "cache": page_cache, "freeing": freeing, "spread": spread, "guests": guests, "apart": apart,
-         "amqp": beside_rabbitmq, "kills": kills, "wills": many_wills, "idle": idle, "away": catch_up}
+         "amqp": beside_rabbitmq, "fan": fan_out, "kills": kills, "wills": many_wills, "idle": idle, "away": catch_up}
 
 
 def main():
@@ -336,6 +350,7 @@ def main():
     parser.add_argument("--runs", type=int, default=3, help="kafka, amqp: windows for each median (default 3)")
     parser.add_argument("--warm-up", type=int, default=450, metavar="SECONDS", help="kafka (default 450)")
     parser.add_argument("--tls", action="store_true", help="kafka: its nodes encrypt what they replicate, as Braid's always do")
+    parser.add_argument("--before", metavar="PROGRAM", help="fan: another build of Braid, to put beside this one")
     parser.add_argument("--kills", type=int, default=20)
     parser.add_argument("--rest", type=int, default=15, metavar="SECONDS", help="kills: a cluster is whole so long before each (default 15)")
     parser.add_argument("--broker", choices=["braid", "kafka", "rabbitmq"], help="kills: only this one")

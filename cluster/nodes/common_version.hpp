@@ -29,11 +29,15 @@ inline constexpr std::uint16_t version_of_rows = 10;
 inline constexpr std::uint16_t version_of_fenced_deletions = 11;
 /// Shards with replica sets of their own (cluster/shards/replica_set.hpp), and remote calls to their leaders.
 inline constexpr std::uint16_t version_of_replica_sets = 12;
+/// One batch for the entries of several shards, on the wire and in a journal's tail (cluster/shards/lane_sharing.cpp).
+inline constexpr std::uint16_t version_of_shared_bodies = 14;
 
 struct CommonVersion {
   /// The newest that all nodes speak; 0 on a node alone. From any thread.
   std::function<std::uint16_t()> now{};
 
+  /// Not the opposite of `is_before`: false too while it is not known.
+  bool has_reached(std::uint16_t version) const { return now && now() >= version; }
   bool is_before(std::uint16_t version) const {
     const std::uint16_t common = now ? now() : 0;
     return common != 0 && common < version;

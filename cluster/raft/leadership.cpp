@@ -26,9 +26,9 @@ bool Leadership::has_quorum() const {
   return log_.members().has_majority([&](ReplicaId id) { return id == self_ || followers_.at(id).is_alive(limits_); });
 }
 
-Result<Position, Refusal> Leadership::propose(Bytes body) {
+Result<Position, Refusal> Leadership::propose(Bytes body, std::shared_ptr<const SharedBody> shared) {
   if (is_handing_over()) return Unexpected{Refusal::handing_over};  // §3.10: the successor has to catch up
-  Entry entry{next_position(), std::move(body)};
+  Entry entry{next_position(), std::move(body), nullptr, std::move(shared)};
   if (log_.tail_bytes() > 0 && log_.tail_bytes() + entry.size_bytes() > limits_.tail_bytes)
     return Unexpected{Refusal::tail_full};
   log_.append_entry(std::move(entry));

@@ -34,7 +34,7 @@ class Leadership {
   /// It takes no proposal then.
   bool is_handing_over() const { return transfer_ || is_caretaker_ || !log_.members().is_member(self_); }
 
-  Result<Position, Refusal> propose(Bytes body);
+  Result<Position, Refusal> propose(Bytes body, std::shared_ptr<const SharedBody> shared);
   Result<Position, Refusal> change_members(MemberChange change, ReplicaId id);
   Outcome<Refusal> transfer_to(ReplicaId id);
   /// For a leader that is about to resign: spares the group an election timeout, if it can.

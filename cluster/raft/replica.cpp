@@ -127,9 +127,9 @@ void Replica::resign() {
   become_follower();
 }
 
-Result<Position, Refusal> Replica::propose(Term resident_term, Bytes body) {
+Result<Position, Refusal> Replica::propose(Term resident_term, Bytes body, std::shared_ptr<const SharedBody> shared) {
   if (!leads_in(resident_term)) return Unexpected{Refusal::not_leader};
-  return leadership_->propose(std::move(body));
+  return leadership_->propose(std::move(body), std::move(shared));
 }
 
 Result<Position, Refusal> Replica::change_members(MemberChange change, ReplicaId id) {

@@ -37,7 +37,7 @@ class Replica {
   [[nodiscard]] Output take_output();
 
   /// A resident names the term that it lives in, so one that has slept through an election writes nothing.
-  Result<Position, Refusal> propose(Term resident_term, Bytes body);
+  Result<Position, Refusal> propose(Term resident_term, Bytes body, std::shared_ptr<const SharedBody> shared = {});
   Result<Position, Refusal> change_members(MemberChange change, ReplicaId id);
   /// To any other member. Given up after an election timeout.
   Outcome<Refusal> transfer_leadership(ReplicaId successor);

@@ -2,17 +2,11 @@
 #include "cluster/shards/lane.hpp"
 
 #include "model/portion.hpp"
-#include "persistence/queue/types.hpp"
 #include "runtime/freed_memory.hpp"
 #include "runtime/log.hpp"
 
 namespace braid::cluster {
 namespace {
-
-const raft::Append* append_in(const ShardMessage& message) {
-  const auto* frame = std::get_if<RaftFrame>(&message.body);
-  return frame ? std::get_if<raft::Append>(&frame->payload) : nullptr;
-}
 
 ShardMessage with_own_entries(ShardMessage message) {
   for (raft::Entry& entry : std::get<raft::Append>(std::get<RaftFrame>(message.body).payload).entries)
@@ -27,28 +21,13 @@ constexpr std::uint32_t ticks_until_rest = 8;
 constexpr std::uint32_t outrun_journal_ticks = 5, hung_journal_ticks = 40;
 /// For one read. A disk that is busy writing back may keep it for a second or two.
 constexpr std::uint32_t hung_read_ticks = 16;
-/// A parcel is sent before it grows past this.
-constexpr std::size_t parcel_bytes = 1 << 20;
 /// Each has a megabyte on its way at most. Those of empty shards are not counted, but a turn makes no more.
 constexpr std::size_t most_open_offers = 8;
 /// At a tick. To clear a shard takes a look at all of its partitions, as an offer does.
 constexpr std::size_t most_leaving = 16;
 /// History is for followers that are behind. When none has been for so long, what is as old goes.
 constexpr std::int64_t history_ms = 60'000;
-constexpr std::size_t answers_at_once = 2000, forgotten_at_once = 2000, few_messages = 8;
-
-std::size_t weight_of(const ShardMessage& message) {
-  std::size_t bytes = 100;
-  if (const auto* frame = std::get_if<RaftFrame>(&message.body)) {
-    if (const auto* append = std::get_if<raft::Append>(&frame->payload))
-      for (const raft::Entry& entry : append->entries) bytes += entry.size_bytes();
-  } else if (const auto* piece = std::get_if<CopyPiece>(&message.body)) {
-    for (const CopiedBatch& batch : piece->batches) bytes += batch.bytes.size();
-  } else if (const auto* offer = std::get_if<CopyOffer>(&message.body)) {
-    bytes += offer->logs.size() * sizeof(LogRange);
-  }
-  return bytes;
-}
+constexpr std::size_t answers_at_once = 2000, forgotten_at_once = 2000;
 
 bool is_heartbeat(const ShardMessage& message) {
   const auto* frame = std::get_if<RaftFrame>(&message.body);
@@ -147,9 +126,9 @@ void Lane::hear(NodeId from, const Parcel& parcel) {
   // Entries are counted by their sizes, and keep what they came in. That may be mostly for other lanes, or of a copy.
   std::size_t own_bytes = 0, pinned_bytes = 0;
   for (const ShardMessage& message : parcel.messages)
-    if (const auto* append = has(message.shard) ? append_in(message) : nullptr)
-      for (const raft::Entry& entry : append->entries) {
-        own_bytes += entry.size_bytes();
+    if (has(message.shard))
+      for (const raft::Entry& entry : message.entries()) {
+        own_bytes += entry.own_bytes();
         pinned_bytes = std::max(pinned_bytes, entry.body.pinned());
       }
   const bool is_wasteful = pinned_bytes > 2 * own_bytes;
@@ -158,11 +137,12 @@ void Lane::hear(NodeId from, const Parcel& parcel) {
     ShardReplica& replica = *by_shard_[message.shard.value];
     if (std::holds_alternative<RemoteCall>(message.body) || std::holds_alternative<RemoteReply>(message.body))
       options_.hear_remote(from, message);
-    else if (is_wasteful && append_in(message))
+    else if (is_wasteful && !message.entries().empty())
       replica.hear(from, with_own_entries(message));
     else
       replica.hear(from, message);
   }
+  write_shared_of(parcel);
   count_followers();
 }
 
@@ -188,40 +168,6 @@ Errc Lane::refusal_of(const Bytes& batch) {
   if (has_halted()) return Errc::not_leader;
   if (batch.empty() || batch.size() > max_batch_bytes) return Errc::batch_too_large;
   return tail_bytes > 0 && tail_bytes + batch.size() > options_.tail_bytes ? Errc::overloaded : Errc::none;
-}
-
-Errc Lane::append_shared(const SharedAppendRequest& request, AppendDone done) {
-  if (!serves_ || options_.has_node_ended()) return Errc::not_leader;
-  if (request.durability == Durability::memory) {
-    Journal& journal = by_shard_[request.shard.value]->log().journal();
-    if (shared_.empty()) return journal.append_shared(request, std::move(done));
-    const Errc taken = journal.append_shared(request, nullptr);
-    if (taken == Errc::none) shared_.push_back({0, Errc::none, std::move(done)});
-    return taken;
-  }
-  if (const Errc refused = refusal_of(request.batch); refused != Errc::none) return refused;
-  std::map<ShardId, std::vector<ShardBatch::Target>> targets;
-  for (auto& [partition, base_offset] : request.targets) {
-    const ShardId shard = is_queue_partition(partition) ? shard_of(queue_of(partition)) : request.shard;
-    base_offset = by_shard_[shard.value]->state(partition).end;
-    targets[shard].push_back({partition, base_offset});
-  }
-  SharedAppend& append = shared_.emplace_back(SharedAppend{targets.size(), Errc::none, std::move(done)});
-  for (auto& [shard, of_shard] : targets)
-    by_shard_[shard.value]->append_batch(
-        {std::move(of_shard), request.batch, request.last_offset_delta, request.max_timestamp, request.arrived},
-        [this, &append](Errc error) { finish_shared(append, error); });
-  return Errc::none;
-}
-
-void Lane::finish_shared(SharedAppend& append, Errc error) {
-  if (error != Errc::none) append.error = error;
-  --append.missing;
-  while (!shared_.empty() && shared_.front().missing == 0) {
-    const SharedAppend finished = std::move(shared_.front());
-    shared_.pop_front();
-    if (finished.done) finished.done(finished.error);
-  }
 }
 
 void Lane::send_remote(NodeId to, ShardMessage message) {
@@ -266,18 +212,8 @@ void Lane::wake(ShardReplica& replica) {
 
 void Lane::send(NodeId to, ShardMessage message) {
   if (!is_heartbeat(message)) stir();
-  Outbox& outbox = outboxes_[to];
-  const std::size_t bytes = weight_of(message);
-  if (outbox.bytes + bytes > portion(parcel_bytes, 256)) send_parcel(to, outbox);
-  // Mostly a few shards have something to say, or all.
-  if (outbox.messages.size() == few_messages) outbox.messages.reserve(replicas_.size());
-  outbox.messages.push_back(std::move(message));
-  outbox.bytes += bytes;
+  outboxes_[to].add(std::move(message));
   schedule();
-}
-
-void Lane::send_parcel(NodeId to, Outbox& outbox) {
-  if (!outbox.messages.empty()) options_.send(to, {all_generations_, std::exchange(outbox, {}).messages});
 }
 
 void Lane::answer(AppendDone done, Errc error) {
@@ -343,6 +279,7 @@ void Lane::tick() {
   if (ticks_without_sync_ >= outrun_journal_ticks && std::ranges::any_of(replicas_, &ShardReplica::is_outrun))
     make_way("the disk has not answered for a second, and those of other nodes have");
   watch_reads();
+  shares_bodies_ = options_.version.has_reached(version_of_shared_bodies);
   const bool is_quiet =
       unsynced_writes_ == 0 && oldest_read_ == 0 && std::ranges::all_of(replicas_, &ShardReplica::is_in_touch);
   quiet_ticks_ = is_quiet ? std::min(quiet_ticks_ + 1, ticks_until_rest) : 0;
@@ -437,7 +374,8 @@ void Lane::end_turn() {
   }
   if (std::exchange(are_offers_due_, false)) make_offers();
   if (are_loans_due_) pursue_loans();
-  for (auto& [node, outbox] : outboxes_) send_parcel(node, outbox);
+  for (auto& [node, outbox] : outboxes_)
+    outbox.empty_into([this, to = node](auto messages) { options_.send(to, {all_generations_, std::move(messages)}); });
   if (std::exchange(is_status_due_, false)) report();
   for (std::size_t left = std::min(answers_.size(), portion(answers_at_once)); left > 0; --left) {
     const auto [done, error] = answers_.pop_front();

@@ -10,6 +10,7 @@
 #include <deque>
 
 #include "cluster/nodes/common_version.hpp"
+#include "cluster/shards/outbox.hpp"
 #include "cluster/shards/replica.hpp"
 #include "runtime/loop.hpp"
 
@@ -98,6 +99,8 @@ class Lane {
   bool serve();
   /// As Journal::append_shared, but the batch is an entry in each of the shards. Answers keep the order of the calls.
   Errc append_shared(const SharedAppendRequest& request, AppendDone done);
+  /// Else that keeps, sends and writes the batch for each shard.
+  bool shares_bodies() const { return shares_bodies_; }
   /// To that node's `hear_remote`; it may be lost.
   void send_remote(NodeId to, ShardMessage message);
   /// The disk takes writes, but is of little use. The node makes way if the other keepers can do without it.
@@ -147,9 +150,9 @@ class Lane {
     Errc error;
     AppendDone done;
   };
-  struct Outbox {
-    std::vector<ShardMessage> messages;
-    std::size_t bytes = 0;
+  struct Sharer {
+    ShardReplica* replica;
+    raft::Entry entry;
   };
 
   /// Finds out, and stops if a journal has.
@@ -166,7 +169,6 @@ class Lane {
   std::size_t forget_oldest();
   void schedule();
   void end_turn();
-  void send_parcel(NodeId to, Outbox& outbox);
   void tell_of_tails();
   void make_offers();
   void pass_on_loans();
@@ -176,6 +178,10 @@ class Lane {
   void ask_to_leave();
   void report();
   void finish_shared(SharedAppend& append, Errc error);
+  /// Behind its replicas' steps, and before they would write each their own.
+  void write_shared_of(const Parcel& parcel);
+  /// Entries with one shared body.
+  void write_once(std::span<const Sharer> sharers);
   /// The residents' time is over. The replicas go on, so that they can hand over what they have.
   void end(std::string why);
   void fail_disk(std::string why);
@@ -189,6 +195,7 @@ class Lane {
   std::uint64_t all_generations_ = 0;  ///< its
   std::shared_ptr<const Loans> loans_ = std::make_shared<const Loans>();
   bool serves_;
+  bool shares_bodies_ = false;  ///< as of the last tick: to ask for the version takes a lock
   bool is_stopped_ = false, is_scheduled_ = false, has_disk_failed_ = false;
   bool are_offers_due_ = false, is_status_due_ = false, are_loans_due_ = false, is_confirming_ = false;
   std::string ending_;
@@ -198,6 +205,8 @@ class Lane {
   std::map<NodeId, Outbox> outboxes_;
   Fifo<std::pair<AppendDone, Errc>> answers_;
   std::deque<SharedAppend> shared_;
+  /// Numbers them, behind the places of those that a start has read.
+  std::uint64_t bodies_shared_ = std::uint64_t{1} << 63;
   std::deque<Remembered> history_;
   std::size_t history_bytes_ = 0;
   std::int64_t told_tail_bytes_ = 0;

@@ -49,12 +49,38 @@ std::vector<Place> take_places(ByteReader& in) {
 
 bool is_possible(const ShardBatch& batch) {
   if (batch.batch.empty() || batch.last_offset_delta < 0 || batch.last_offset_delta == INT32_MAX) return false;
-  if (batch.batch.size() > journal::kMaxBodyBytes - journal::Sharing{256, 1}.prefix_bytes()) return false;
+  if (batch.batch.size() > journal::kMaxBodyBytes - journal::Sharing{256, 256}.prefix_bytes()) return false;
   if (batch.targets.size() == 1) return true;
   std::set<PartitionId> different;
   for (const auto& target : batch.targets) different.insert(target.partition);
   return !different.empty() && different.size() == batch.targets.size() &&
          different.size() <= SharedAppendRequest::max_targets;
+}
+
+std::optional<ShardChange> take_change(const Bytes& body, const raft::SharedBody* shared) {
+  ByteReader in(body);
+  std::optional<ShardChange> change;
+  const std::uint8_t tag = in.u8();
+  if (shared && tag != tag_batch) return std::nullopt;
+  switch (tag) {
+    case tag_batch: {
+      ShardBatch batch{
+          take_places<ShardBatch::Target>(in), {}, in.zigzag32(), Timestamp(in.zigzag64()), Timestamp(in.zigzag64())};
+      batch.batch = shared ? shared->bytes : in.take(in.remaining());
+      if (is_possible(batch)) change = std::move(batch);
+      break;
+    }
+    case tag_log_starts:
+      change = take_places<LogStart>(in);
+      break;
+    case tag_drop:
+      change = DropLog{PartitionId(in.varint())};
+      break;
+    default:
+      break;
+  }
+  if (in.failed() || in.remaining() > 0) return std::nullopt;
+  return change;
 }
 
 }  // namespace
@@ -81,40 +107,25 @@ Bytes encode_change(const ShardChange& change) {
   return out.finish();
 }
 
+Bytes encode_without_bytes(ShardBatch batch) {
+  batch.batch = {};
+  return encode_change(std::move(batch));
+}
+
 std::optional<ShardChange> decode_change(const Bytes& body) {
-  ByteReader in(body);
-  std::optional<ShardChange> change;
-  switch (in.u8()) {
-    case tag_batch: {
-      ShardBatch batch{
-          take_places<ShardBatch::Target>(in), {}, in.zigzag32(), Timestamp(in.zigzag64()), Timestamp(in.zigzag64())};
-      batch.batch = in.take(in.remaining());
-      if (is_possible(batch)) change = std::move(batch);
-      break;
-    }
-    case tag_log_starts:
-      change = take_places<LogStart>(in);
-      break;
-    case tag_drop:
-      change = DropLog{PartitionId(in.varint())};
-      break;
-    default:
-      break;
-  }
-  if (in.failed() || in.remaining() > 0) return std::nullopt;
-  return change;
+  return take_change(body, nullptr);
 }
 
 std::optional<ReplicatedEntry> to_journal(const raft::Entry& entry) {
   ReplicatedEntry stored{entry.position.term, entry.position.index, entry.body};
-  if (entry.body.empty()) {
+  if (entry.body.empty() && !entry.shared) {
     ByteWriter out(64);
     out.u8(entry.members ? tag_members : tag_empty);
     if (entry.members) put_members(out, *entry.members);
     stored.content = out.finish();
     return stored;
   }
-  auto change = entry.members ? std::nullopt : decode_change(entry.body);
+  auto change = entry.members ? std::nullopt : take_change(entry.body, entry.shared.get());
   if (!change) return std::nullopt;
   if (auto* batch = std::get_if<ShardBatch>(&*change)) stored.content = std::move(*batch);
   return stored;
@@ -123,14 +134,19 @@ std::optional<ReplicatedEntry> to_journal(const raft::Entry& entry) {
 std::optional<raft::Entry> from_journal(const ReplicatedEntry& stored) {
   raft::Entry entry{{stored.term, stored.index}};
   const auto* batch = std::get_if<ShardBatch>(&stored.content);
-  const Bytes body = batch ? encode_change(*batch) : std::get<Bytes>(stored.content);
+  if (batch && stored.sharers > 1)
+    entry.shared =
+        std::make_shared<const raft::SharedBody>(raft::SharedBody{batch->batch, stored.place, stored.sharers});
+  const Bytes body = !batch         ? std::get<Bytes>(stored.content)
+                     : entry.shared ? encode_without_bytes(*batch)
+                                    : encode_change(*batch);
   ByteReader in(body);
   const std::uint8_t tag = in.u8();
   if (tag == tag_members) {
     entry.members = std::make_shared<const raft::Membership>(take_members(in));
     if (!entry.members->is_valid()) return std::nullopt;
   } else if (tag != tag_empty) {
-    if (!decode_change(body)) return std::nullopt;
+    if (!take_change(body, entry.shared.get())) return std::nullopt;
     entry.body = body;
   }
   if (in.failed()) return std::nullopt;

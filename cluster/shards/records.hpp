@@ -16,6 +16,8 @@ using ShardChange = std::variant<ShardBatch, std::vector<LogStart>, DropLog>;
 
 Bytes encode_change(const ShardChange& change);
 std::optional<ShardChange> decode_change(const Bytes& body);
+/// The body of an entry that shares the bytes of its batch: all that lies before them.
+Bytes encode_without_bytes(ShardBatch batch);
 
 /// Between Raft's entry and the journal's. Nothing if it is impossible.
 std::optional<ReplicatedEntry> to_journal(const raft::Entry& entry);

@@ -20,6 +20,8 @@ constexpr std::uint32_t ballot_ticks = 4;
 constexpr std::uint32_t fresh_loan_ticks = 8;
 /// Entries whose room is not worth giving back.
 constexpr std::size_t short_history = 64;
+/// What an entry with next to no body of its own takes in the history, beyond what Raft counts.
+constexpr std::size_t sharer_bytes = 128;
 
 }  // namespace
 
@@ -248,8 +250,7 @@ void ShardReplica::end_turn() {
     }
     if (output.vote) {
       mark_.vote = *output.vote;
-      save(tail_.empty() ? applied_ : tail_.back().position, applied_, {},
-           [this, vote = *output.vote] { raft_->vote_synced(vote); });
+      save(last_written(), applied_, {}, [this, vote = *output.vote] { raft_->vote_synced(vote); });
     }
     if (output.write) {
       write_entries(output.write->entries);
@@ -282,30 +283,55 @@ void ShardReplica::write_entries(const std::vector<raft::Entry>& entries) {
     if (const std::uint64_t before = index.value - applied_.index.value - 1; before < tail_.size()) {
       if (tail_[before].position == entry.position) continue;
       const std::vector<LogCut> cuts = take_back(raft::index_before(index));
-      save(tail_.empty() ? applied_ : tail_.back().position, applied_, cuts, nullptr);
+      save(last_written(), applied_, cuts, nullptr);
     }
     ReplicatedEntry stored = *to_journal(entry);
-    tail_.push_back(Written::of(stored, entry.size_bytes()));
-    lane_.tail_bytes += entry.size_bytes();
-    for (const auto& [partition, base_offset] : tail_.back().targets)
-      if (const Offset end = journal_.state(partition).disk_end; end < base_offset)
-        tail_.back().gaps.push_back({partition, end});
+    AppendDone done = begin_write(entry, stored, entry.size_bytes());
     if (auto* batch = std::get_if<ShardBatch>(&stored.content))
-      write_batch(entry.position, std::move(*batch));
+      write_batch(entry.position, std::move(*batch), std::move(done));
     else
-      journal_.append_entry(shard(), stored, count_write(entry.size_bytes()));
+      journal_.append_entry(shard(), stored, std::move(done));
   }
 }
 
-void ShardReplica::write_batch(raft::Position position, ShardBatch batch) {
-  // What this node had in memory only, when it led, has moved a start where the others have none.
+bool ShardReplica::write_up_to(raft::Position position) {
+  if (!raft_ || mark_.vote.term != raft_->term() || position.index <= last_written().index) return false;
+  const raft::Log& log = raft_->log();
+  if (!log.contains(position) || !log.contains(last_written())) return false;
+  for (auto next = raft::index_after(last_written().index); next < position.index; next = raft::index_after(next))
+    write_entries(log.tail_from(next, 0));
+  return true;
+}
+
+AppendDone ShardReplica::begin_write(const raft::Entry& entry, const ReplicatedEntry& stored, std::size_t disk_bytes) {
+  const std::size_t bytes = entry.share_bytes();
+  tail_.push_back(Written::of(stored, bytes));
+  tail_bytes_ += bytes;
+  lane_.tail_bytes += bytes;
+  for (const auto& [partition, base_offset] : tail_.back().targets)
+    if (const Offset end = journal_.state(partition).disk_end; end < base_offset)
+      tail_.back().gaps.push_back({partition, end});
+  if (const auto* batch = std::get_if<ShardBatch>(&stored.content)) drop_starts_past(*batch);
+  return count_write(disk_bytes);
+}
+
+void ShardReplica::uncount(const Written& gone) {
+  tail_bytes_ -= gone.bytes;
+  lane_.tail_bytes -= gone.bytes;
+}
+
+/// What this node had in memory only, when it led, has moved a start where the others have none.
+void ShardReplica::drop_starts_past(const ShardBatch& batch) {
   for (const auto& [partition, base_offset] : batch.targets)
     if (base_offset < journal_.state(partition).log_start) journal_.drop(partition, nullptr);
+}
+
+void ShardReplica::write_batch(raft::Position position, ShardBatch batch, AppendDone done) {
   const Timestamp now = lane_.loop().wall_clock();
   if (batch.arrived.value < 0) batch.arrived = now;
   const ShardBatch::Target first = batch.targets.front();
   const Bytes bytes = batch.batch;
-  journal_.append_entry(shard(), {position.term, position.index, std::move(batch)}, count_write(bytes.size()));
+  journal_.append_entry(shard(), {position.term, position.index, std::move(batch)}, std::move(done));
   // Where residents are, it is the partition that does this.
   const auto header = read_batch_header(bytes);
   if (serves() || !header || !header->has_producer()) return;
@@ -346,7 +372,7 @@ std::vector<LogCut> ShardReplica::take_back(RaftIndex kept) {
   std::map<PartitionId, Offset> ends;
   while (!tail_.empty() && tail_.back().position.index > kept) {
     const Written gone = tail_.pop_back();
-    lane_.tail_bytes -= gone.bytes;
+    uncount(gone);
     for (const auto& [partition, base_offset] : gone.targets) ends[partition] = base_offset;
     // Offsets before it that were in memory go with it: a journal cannot tell their gap from one of compaction.
     for (const auto& [partition, end] : gone.gaps)
@@ -368,7 +394,7 @@ void ShardReplica::apply(const std::vector<raft::Entry>& entries) {
   for (const raft::Entry& entry : entries) {
     const Written written = tail_.pop_front();
     assert(written.position == entry.position);
-    lane_.tail_bytes -= written.bytes;
+    uncount(written);
     if (entry.members) {
       mark_.members = *entry.members;
       has_new_members = is_steering_due_ = true;
@@ -385,7 +411,7 @@ void ShardReplica::apply(const std::vector<raft::Entry>& entries) {
       forget_applied(change);
     }
     history_.push_back(entry);
-    lane_.remember(*this, entry.position.index, entry.size_bytes());
+    lane_.remember(*this, entry.position.index, entry.share_bytes() + (entry.shared ? sharer_bytes : 0));
   }
   applied_ = entries.back().position;
   journal_.note_commit(shard(), applied_.term, applied_.index, has_new_members ? encode_mark(mark_) : Bytes());

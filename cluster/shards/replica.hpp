@@ -47,6 +47,11 @@ class ShardReplica final : public Quorum {
   void shrink_if_idle();
   /// For good. What waits has an unknown outcome.
   void stop();
+  /// For an entry that the lane writes together with those of other shards: writes all before it. False if that one is
+  /// not to be written now: it is there already, or not in Raft's log, or a term or a cut has to go ahead.
+  bool write_up_to(raft::Position position);
+  /// That one is about to be given to the journal, whose answer is for the result.
+  AppendDone begin_write(const raft::Entry& entry, const ReplicatedEntry& stored, std::size_t disk_bytes);
 
   // replica_residents.cpp
   bool knows(PartitionId) const override;
@@ -58,7 +63,11 @@ class ShardReplica final : public Quorum {
   Errc set_log_starts(std::span<const LogStart>, AppendDone done) override;
   Errc drop(PartitionId, AppendDone done) override;
   /// The lane serves, and has room.
-  void append_batch(ShardBatch batch, AppendDone done);
+  /// Nothing if no entry has come of it; else that is to be written before anything else is asked.
+  std::optional<raft::Entry> propose_batch(ShardBatch batch, std::shared_ptr<const raft::SharedBody> shared,
+                                           AppendDone done);
+  /// As far as that is not done.
+  void write_proposed();
 
   // replica_tenure.cpp
   /// A *tenure* is a time in which the shard's partitions are on this node, in one term and by one loan. The number
@@ -92,7 +101,7 @@ class ShardReplica final : public Quorum {
   bool leads() const { return led_term_ && raft_ && raft_->leadership(); }
   /// Its residents wait for nothing but this node's disk: a majority of others has what they have written.
   bool is_outrun() const { return serves() && leads() && raft_->log().commit() > raft_->log().synced(); }
-  std::size_t led_tail_bytes() const { return leads() ? raft_->log().tail_bytes() : 0; }
+  std::size_t led_tail_bytes() const { return leads() ? tail_bytes_ : 0; }
   bool lacks_copy() const;
   /// A follower is behind; or no leader is known, so that this one may soon have such a follower.
   bool needs_history() const;
@@ -158,7 +167,10 @@ class ShardReplica final : public Quorum {
   void step(raft::ReplicaId from, const RaftFrame& frame);
   bool is_standing() const;
   void write_entries(const std::vector<raft::Entry>& entries);
-  void write_batch(raft::Position position, ShardBatch batch);
+  raft::Position last_written() const { return tail_.empty() ? applied_ : tail_[tail_.size() - 1].position; }
+  void drop_starts_past(const ShardBatch& batch);
+  void write_batch(raft::Position position, ShardBatch batch, AppendDone done);
+  void uncount(const Written& gone);
   /// The mark as it is now, with where the log ends and what is applied. `synced` is dropped if Raft has begun anew.
   void save(raft::Position last, raft::Position applied, std::span<const LogCut> cuts, std::function<void()> synced);
   AppendDone count_write(std::size_t bytes);
@@ -171,6 +183,8 @@ class ShardReplica final : public Quorum {
   void load(const raft::LoadRequest& request);
 
   void propose(const ShardChange& change, AppendDone done);
+  /// Without writing it. Nothing if the term has ended.
+  std::optional<raft::Entry> propose_entry(Bytes body, std::shared_ptr<const raft::SharedBody> shared, AppendDone done);
   /// Behind all that was asked before.
   void answer_in_turn(AppendDone done);
   void forget_applied(const ShardChange& change);
@@ -237,6 +251,7 @@ class ShardReplica final : public Quorum {
   std::unique_ptr<raft::Replica> raft_;
   raft::Position applied_;
   Fifo<Written> tail_;
+  std::size_t tail_bytes_ = 0;
   Fifo<raft::Entry> history_;
   std::size_t longest_history_ = 0;  ///< in the room that it has now
   std::uint64_t writes_begun_ = 0, writes_ended_ = 0;

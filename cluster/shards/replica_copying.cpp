@@ -56,7 +56,9 @@ void ShardReplica::fetch_copy(raft::ReplicaId from, const CopyOffer& offer) {
   }
   copy_ = std::make_unique<ShardCopy>(journal_, shard(), offer, [this](ShardBatch batch) {
     lane_.count_copied(batch.batch.size());
-    write_batch({}, std::move(batch));
+    drop_starts_past(batch);
+    AppendDone done = count_write(batch.batch.size());
+    write_batch({}, std::move(batch), std::move(done));
   });
   go_on_copying();
 }
@@ -81,7 +83,7 @@ void ShardReplica::repair(const std::vector<DamagedRange>& ranges) {
 }
 
 void ShardReplica::begin_copying(std::vector<LogCut> cuts, std::function<void()> then) {
-  const raft::Position last = tail_.empty() ? applied_ : tail_.back().position;
+  const raft::Position last = last_written();
   for (const LogCut& cut : take_back(applied_.index)) cuts.push_back(cut);
   if (raft_->term() > mark_.vote.term) mark_.vote = {raft_->term()};
   mark_.is_copying = true;

@@ -59,12 +59,12 @@ Errc ShardReplica::append(AppendRequest request, AppendDone done) {
   if (refused != Errc::none && !(refused == Errc::overloaded && request.insists)) return refused;
   // Not as an unknown outcome: the partition would note a batch of its producer that is in no log.
   if (!raft_->leadership()) return lane_.term_ended(shard()), Errc::not_leader;
-  append_batch({{{request.partition, request.base_offset}},
-                std::move(request.batch),
-                static_cast<std::int32_t>(delta),
-                request.max_timestamp,
-                request.arrived},
-               std::move(done));
+  ShardBatch batch{{{request.partition, request.base_offset}},
+                   std::move(request.batch),
+                   static_cast<std::int32_t>(delta),
+                   request.max_timestamp,
+                   request.arrived};
+  if (propose_batch(std::move(batch), nullptr, std::move(done))) write_proposed();
   return Errc::none;
 }
 
@@ -73,11 +73,15 @@ Errc ShardReplica::refusal_to_insist() const {
   return lane_.tail_bytes > lane_.options().tail_bytes ? Errc::overloaded : Errc::none;
 }
 
-void ShardReplica::append_batch(ShardBatch batch, AppendDone done) {
+std::optional<raft::Entry> ShardReplica::propose_batch(ShardBatch batch, std::shared_ptr<const raft::SharedBody> shared,
+                                                       AppendDone done) {
   // What was on its way to a queue that has ended. Behind the drop it would be there on some nodes only.
   std::erase_if(batch.targets, [this](const ShardBatch::Target& it) { return dropping_.contains(it.partition); });
+  // In full also if it is shared: a copy has it for each log.
   lane_.copy_pace.count_written(batch.batch.size());
-  batch.targets.empty() ? answer_in_turn(std::move(done)) : propose(std::move(batch), std::move(done));
+  if (batch.targets.empty()) return answer_in_turn(std::move(done)), std::nullopt;
+  Bytes body = shared ? encode_without_bytes(std::move(batch)) : encode_change(std::move(batch));
+  return propose_entry(std::move(body), std::move(shared), std::move(done));
 }
 
 Errc ShardReplica::set_log_starts(std::span<const LogStart> starts, AppendDone done) {
@@ -107,13 +111,25 @@ Errc ShardReplica::drop(PartitionId partition, AppendDone done) {
 }
 
 void ShardReplica::propose(const ShardChange& change, AppendDone done) {
-  const auto position = raft_->propose(raft_->term(), encode_change(change));
-  // The term has ended in this turn, and the lane hears of it at its end.
-  if (!position) return lane_.term_ended(shard()), lane_.answer(std::move(done), Errc::unknown_outcome);
-  const RaftIndex written = tail_.empty() ? applied_.index : tail_.back().position.index;
-  write_entries(raft_->log().tail_from(raft::index_after(written), SIZE_MAX));
+  if (propose_entry(encode_change(change), nullptr, std::move(done))) write_proposed();
+}
+
+std::optional<raft::Entry> ShardReplica::propose_entry(Bytes body, std::shared_ptr<const raft::SharedBody> shared,
+                                                       AppendDone done) {
+  const auto position = raft_->propose(raft_->term(), body, shared);
+  if (!position) {  // the term has ended in this turn, and the lane hears of it at its end
+    lane_.term_ended(shard());
+    lane_.answer(std::move(done), Errc::unknown_outcome);
+    return std::nullopt;
+  }
   answers_.push_back({position->index, std::move(done)});
   lane_.wake(*this);
+  return raft::Entry{*position, std::move(body), nullptr, std::move(shared)};
+}
+
+void ShardReplica::write_proposed() {
+  if (const RaftIndex written = last_written().index; written < raft_->log().last().index)
+    write_entries(raft_->log().tail_from(raft::index_after(written), SIZE_MAX));
 }
 
 void ShardReplica::answer_in_turn(AppendDone done) {

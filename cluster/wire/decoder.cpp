@@ -11,6 +11,8 @@ namespace braid::cluster {
 namespace {
 
 constexpr std::size_t max_sentence_bytes = 2000;
+/// A batch is for 256 shards at most, and a parcel may have an entry once more.
+constexpr std::uint32_t max_sharers = 1024;
 
 class Unpacker {
  public:
@@ -89,10 +91,21 @@ class Unpacker {
     require(members.is_valid());
     return members;
   }
+  std::shared_ptr<raft::SharedBody> unpack(const wire::SharedBody& it) {
+    spend(sizeof(flatbuffers::uoffset_t));
+    require(it.bytes() && it.bytes()->size() > 0);
+    return std::make_shared<raft::SharedBody>(raft::SharedBody{bytes(it.bytes()).compact(), it.number(), 0});
+  }
+  std::shared_ptr<const raft::SharedBody> share(std::uint32_t place) {
+    if (place == 0 || !require(place <= shared_.size())) return nullptr;
+    require(++shared_[place - 1]->sharers <= max_sharers);
+    return shared_[place - 1];
+  }
   raft::Entry unpack(const wire::Entry& it) {
     spend(sizeof(wire::Position));
     return {needed(it.position()), bytes(it.body()),
-            it.members() ? std::make_shared<const raft::Membership>(unpack(*it.members())) : nullptr};
+            it.members() ? std::make_shared<const raft::Membership>(unpack(*it.members())) : nullptr,
+            share(it.shared())};
   }
   RosterRow unpack(const wire::RosterRow& it) {
     return {needed(it.card()), up_to(Standing::removed, it.standing()), needed(it.proposed())};
@@ -214,6 +227,10 @@ class Unpacker {
     spend(sizeof(flatbuffers::uoffset_t));
     return {ShardId(it.shard()), it.from(), it.to(), body_of(it)};
   }
+  Parcel unpack(const wire::Parcel& it) {
+    shared_ = list(it.shared(), SIZE_MAX);
+    return {it.generation(), list(it.messages(), SIZE_MAX)};
+  }
   Address unpack(const wire::Address& it) { return {text(it.ip()), it.port()}; }
   /// A certificate's names are as long as its authority likes, and one client must not end a link.
   TlsFacts unpack(const wire::TlsFacts& it) { return {text(it.server_name(), SIZE_MAX), text(it.user(), SIZE_MAX)}; }
@@ -230,7 +247,7 @@ class Unpacker {
     if (const auto* it = frame.body_as_Bundle())
       return Bundle{it->trunk(), it->loop(),    it->is_from_entrance(), it->number(),
                     it->heard(), it->is_over(), it->winds_up(),         list(it->steps(), SIZE_MAX)};
-    if (const auto* it = frame.body_as_Parcel()) return Parcel{it->generation(), list(it->messages(), SIZE_MAX)};
+    if (const auto* it = frame.body_as_Parcel()) return unpack(*it);
     if (const auto* it = frame.body_as_Raft()) return RaftFrame{Term{it->term()}, unpack(*it)};
     if (const auto* it = frame.body_as_Pulse())
       return Pulse{text(it->leader()), it->in_force(), it->wall_ms(),
@@ -259,6 +276,7 @@ class Unpacker {
 
   Bytes buffer_;
   std::size_t unspent_bytes_;
+  std::vector<std::shared_ptr<raft::SharedBody>> shared_;  ///< of the parcel
   bool failed_ = false;
 };
 

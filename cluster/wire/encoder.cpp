@@ -6,6 +6,7 @@
 #include "cluster/wire/cluster_generated.h"
 #include "cluster/wire/frames.hpp"
 #include "cluster/wire/records.hpp"
+#include "cluster/wire/shared_bodies.hpp"
 
 namespace braid::cluster {
 namespace {
@@ -105,16 +106,18 @@ class BlockAllocator final : public flatbuffers::Allocator {
 std::size_t expected_bytes(const Frame& frame) {
   constexpr std::size_t around = 128;
   std::size_t bytes = 4 * around;
+  SharedBodies shared;
   if (const auto* parcel = std::get_if<Parcel>(&frame.body))
     for (const ShardMessage& message : parcel->messages) {
       bytes += around;
       if (const auto* piece = std::get_if<CopyPiece>(&message.body))
         for (const CopiedBatch& batch : piece->batches) bytes += around + batch.bytes.size();
-      if (const auto* raft = std::get_if<RaftFrame>(&message.body))
-        if (const auto* append = std::get_if<raft::Append>(&raft->payload))
-          for (const raft::Entry& entry : append->entries) bytes += around + entry.body.size();
+      for (const raft::Entry& entry : message.entries()) {
+        bytes += around + entry.body.size();
+        shared.add(entry);
+      }
     }
-  return bytes;
+  return bytes + shared.bytes();
 }
 
 class Packer {
@@ -168,7 +171,8 @@ class Packer {
     return wire::CreateMembers(out_, structs(it.voters), structs(it.learners));
   }
   Offset<wire::Entry> pack(const raft::Entry& it) {
-    return wire::CreateEntry(out_, address_of(flat(it.position)), pack(it.body), it.members ? pack(*it.members) : 0);
+    return wire::CreateEntry(out_, address_of(flat(it.position)), pack(it.body), it.members ? pack(*it.members) : 0,
+                             shared_.add(it));
   }
   Offset<wire::RosterRow> pack(const RosterRow& it) {
     return wire::CreateRosterRow(out_, pack(it.card), static_cast<std::uint8_t>(it.standing),
@@ -249,7 +253,13 @@ class Packer {
     };
     return std::visit([&](const auto& body) { return with(pack(body)); }, it.body);
   }
-  Offset<wire::Parcel> pack(const Parcel& it) { return wire::CreateParcel(out_, it.generation, tables(it.messages)); }
+  Offset<wire::SharedBody> pack(const raft::SharedBody* it) {
+    return wire::CreateSharedBody(out_, it->number, pack(it->bytes));
+  }
+  Offset<wire::Parcel> pack(const Parcel& it) {
+    const auto messages = tables(it.messages);
+    return wire::CreateParcel(out_, it.generation, messages, shared_.all().empty() ? 0 : tables(shared_.all()));
+  }
   Offset<wire::Address> pack(const Address& it) { return wire::CreateAddress(out_, pack(it.ip), it.port); }
   Offset<wire::Origin> pack(const Origin& it) {
     return wire::CreateOrigin(out_, pack(it.listener), pack(it.peer), pack(it.local),
@@ -287,6 +297,7 @@ class Packer {
 
   BlockAllocator allocator_;
   flatbuffers::FlatBufferBuilder out_;
+  SharedBodies shared_;  ///< of the entries so far
 };
 
 }  // namespace

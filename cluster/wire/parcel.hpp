@@ -59,8 +59,16 @@ struct ShardMessage {
   ShardId shard;
   std::uint64_t from = 0, to = 0;  ///< incarnations of the shard's replicas on the two nodes
   Body body;
+
+  /// None, unless it is an append.
+  std::span<const raft::Entry> entries() const {
+    const auto* frame = std::get_if<RaftFrame>(&body);
+    const auto* append = frame ? std::get_if<raft::Append>(&frame->payload) : nullptr;
+    return append ? append->entries : std::span<const raft::Entry>();
+  }
 };
 
+/// What its entries share is in its frame once.
 struct Parcel {
   std::uint64_t generation = 0;  ///< shards that were founded anew have nothing to say to those before
   std::vector<ShardMessage> messages;

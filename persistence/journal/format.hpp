@@ -102,8 +102,6 @@ constexpr std::uint32_t align_up(std::uint32_t position) {
 }
 /// Targets of one shared batch.
 inline constexpr std::uint32_t kMaxTargets = 256;
-/// As many as a catalog may have.
-inline constexpr std::uint32_t kMaxShards = 4096;
 /// Among how many a batch is shared; zeros when it is one partition's.
 struct Sharing {
   std::uint16_t targets = 0;
@@ -131,15 +129,6 @@ enum class EntryKind : std::uint8_t {
   log_starts = 9,       ///< new log starts of several partitions of a shard: partition u64, offset i64 of each
   replica_entry = 10,   ///< of a replicated shard, and no batch: its body is the replica's to read
   shard_position = 11,  ///< a table of one replicated shard; behind it partition u64, end i64 of each log that is cut
-};
-
-/// An entry's place in the log of a shard.
-struct ShardEntry {
-  ShardId shard;
-  Term term{0};  ///< below 2^32
-  RaftIndex index{0};
-
-  bool is_possible() const { return shard.value < kMaxShards && index.value != 0 && index.value < INT64_MAX; }
 };
 
 struct EntryHeader {

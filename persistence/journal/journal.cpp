@@ -173,6 +173,9 @@ class FileJournal final : public Journal {
   void append_entry(ShardId shard, const ReplicatedEntry& entry, AppendDone done) override {
     writer_.append_entry(shard, entry, std::move(done));
   }
+  void append_entries(std::span<const ShardEntry> entries, const ShardBatch& batch, AppendDone done) override {
+    writer_.append_entries(entries, batch, std::move(done));
+  }
   void write_position(ShardPosition position, std::span<const LogCut> cuts, AppendDone done) override {
     writer_.write_position(std::move(position), cuts, std::move(done));
   }

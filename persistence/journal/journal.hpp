@@ -82,6 +82,20 @@ struct LogCut {
   Offset end;
 };
 
+namespace journal {
+/// As many as a catalog may have.
+inline constexpr std::uint32_t kMaxShards = 4096;
+
+/// An entry's place in the log of a shard.
+struct ShardEntry {
+  ShardId shard;
+  Term term{0};  ///< below 2^32
+  RaftIndex index{0};
+
+  bool is_possible() const { return shard.value < kMaxShards && index.value != 0 && index.value < INT64_MAX; }
+};
+}  // namespace journal
+
 /// A record batch for logs of one shard, each of which says where it goes.
 struct ShardBatch {
   struct Target {
@@ -101,6 +115,8 @@ struct ReplicatedEntry {
   RaftIndex index;
   std::variant<Bytes, ShardBatch> content;
   std::vector<LogCut> gaps{};  ///< from `take_tail`: where its logs ended on the disk, if that was before it
+  std::uint32_t sharers = 1;   ///< from `take_tail`: shards whose entries have the very bytes of its batch
+  std::uint64_t place = 0;     ///< from `take_tail`: of its batch; grows along the journal
 };
 
 struct AppendRequest {
@@ -299,6 +315,8 @@ class Journal {
   /// The shard's next entry; with index 0 a batch that was copied from another replica. A batch may leave a gap or
   /// replace a suffix, but not begin before a log's start. `done` when it is on the disk, in the order of the calls.
   virtual void append_entry(ShardId, const ReplicatedEntry&, AppendDone done) = 0;
+  /// The next entries of several shards, written as one. All targets are queues of these, and each shard has some.
+  virtual void append_entries(std::span<const journal::ShardEntry>, const ShardBatch&, AppendDone done) = 0;
   /// Where the shard's log stands from now on, and what is taken out of its partitions for that: all or nothing.
   virtual void write_position(ShardPosition, std::span<const LogCut>, AppendDone done) = 0;
   /// With the mark as of that entry, or an empty one if that is as it was. It gets to the disk some time.

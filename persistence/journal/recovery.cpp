@@ -291,12 +291,13 @@ class Recovery {
         return cut(file, source, position);
       damaged_.insert(source.id);
       replay.pass_damage();
-      report_.is_whole &=
-          entry && entry->header.kind == EntryKind::record_batch && !replay.may_be_marker(entry->header);
+      report_.is_whole &= entry && replay.costs_only_records(*entry);
       std::string text = range_text(source.id, position, behind) + " are damaged";
       if (entry) {
         replay.entry(file, position, *entry);
         text += damaged_text(*entry, damaged_ranges_);
+        // A few shared batches are more than a repair is told of.
+        report_.is_whole &= entry->header.sharing.targets == 0 || damaged_ranges_.size() <= Journal::max_damaged_ranges;
       } else {
         text += "; batches of any partition may have been there";
       }

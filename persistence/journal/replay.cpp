@@ -5,6 +5,7 @@
 
 #include "model/record_batch.hpp"
 #include "persistence/journal/producer_codec.hpp"
+#include "persistence/queue/types.hpp"
 
 namespace braid::journal {
 namespace {
@@ -63,22 +64,27 @@ void Replay::shard_position(FileInfo& file, const FileScan::Entry& entry) {
   }
 }
 
-void Replay::keep_batch(const ShardEntry& at, const FileScan::Entry& entry, std::span<const SharedTarget> targets) {
-  if (at.index.value == 0 || !entry.body_intact || !store_.shards.is_replicated(at.shard)) return;
+void Replay::keep_batch(const FileInfo& file, std::uint32_t position, const FileScan::Entry& entry,
+                        std::span<const ShardEntry> groups, std::span<const SharedTarget> targets) {
   const EntryHeader& header = entry.header;
-  ShardBatch batch{{},
-                   entry.body.slice(header.sharing.prefix_bytes()).compact(),
-                   static_cast<std::int32_t>(header.last_offset_delta),
-                   header.max_timestamp,
-                   header.arrived};
-  std::vector<LogCut> gaps;
-  for (const SharedTarget& target : targets) {
-    batch.targets.push_back({target.partition, target.base_offset});
-    if (!target.gap_before) continue;
-    const std::uint32_t row = store_.partitions.find(target.partition);
-    gaps.push_back({target.partition, row == PartitionTable::kNone ? Offset(0) : store_.partitions[row].disk_end});
+  Bytes bytes;
+  for (const ShardEntry& at : groups) {
+    if (at.index.value == 0 || !entry.body_intact || !store_.shards.is_replicated(at.shard)) continue;
+    if (bytes.empty()) bytes = entry.body.slice(header.sharing.prefix_bytes()).compact();
+    ShardBatch batch{
+        {}, bytes, static_cast<std::int32_t>(header.last_offset_delta), header.max_timestamp, header.arrived};
+    std::vector<LogCut> gaps;
+    for (const SharedTarget& target : targets) {
+      if (groups.size() > 1 && shard_of(queue_of(target.partition)) != at.shard) continue;
+      batch.targets.push_back({target.partition, target.base_offset});
+      if (!target.gap_before) continue;
+      const std::uint32_t row = store_.partitions.find(target.partition);
+      gaps.push_back({target.partition, row == PartitionTable::kNone ? Offset(0) : store_.partitions[row].disk_end});
+    }
+    store_.shards.restore_tail(
+        at.shard, {at.term, at.index, std::move(batch), std::move(gaps), static_cast<std::uint32_t>(groups.size()),
+                   std::uint64_t{file.id} << 32 | position});
   }
-  store_.shards.restore_tail(at.shard, {at.term, at.index, std::move(batch), std::move(gaps)});
 }
 
 void Replay::log_start(FileInfo& file, ShardId shard, const LogStart& start) {
@@ -138,7 +144,8 @@ void Replay::batch(FileInfo& file, std::uint32_t position, const FileScan::Entry
   const EntryHeader& header = entry.header;
   const bool gap_before = header.flags & EntryHeader::kGapBefore;
   const SharedTarget target{header.partition, header.base_offset, gap_before};
-  keep_batch(header.shard_entry(), entry, {&target, 1});
+  const ShardEntry at = header.shard_entry();
+  keep_batch(file, position, entry, {&at, 1}, {&target, 1});
   Row& row = add(file, header, target, position);
   if (entry.body_intact) note_producer(row, header, entry.body);
 }
@@ -146,13 +153,19 @@ void Replay::batch(FileInfo& file, std::uint32_t position, const FileScan::Entry
 void Replay::shared_batch(FileInfo& file, std::uint32_t position, const FileScan::Entry& entry) {
   if (const auto prefix = decode_prefix(entry.header, entry.body.span())) {
     for (const ShardEntry& group : prefix->groups) count_entry(group);
-    if (prefix->groups.size() == 1) keep_batch(prefix->groups.front(), entry, prefix->targets);
+    keep_batch(file, position, entry, prefix->groups, prefix->targets);
     for (const SharedTarget& target : prefix->targets) add(file, entry.header, target, position);
     return;
   }
   // The list is damaged as well: only the first target is known, from the header. Whether something was before it does
   // not matter to the fence that reads will find.
   add(file, entry.header, {entry.header.partition, entry.header.base_offset, true}, position);
+}
+
+bool Replay::costs_only_records(const FileScan::Entry& damaged) const {
+  const EntryHeader& header = damaged.header;
+  if (header.kind == EntryKind::shared_batch) return decode_prefix(header, damaged.body.span()).has_value();
+  return header.kind == EntryKind::record_batch && !may_be_marker(header);
 }
 
 bool Replay::may_be_marker(const EntryHeader& header) const {

@@ -25,20 +25,23 @@ class Replay {
   bool footer(FileInfo&, const FooterTrailer&, const Bytes& directory);
   /// Entries are missing here; what follows tells whose they were.
   void pass_damage() { behind_damage_ = true; }
-  /// Whether a damaged batch may have ended a transaction. If that was aborted, the next commit of its producer is
-  /// taken for its end, and no repair from this offset on would undo that.
-  bool may_be_marker(const EntryHeader&) const;
+  /// Of an entry with a damaged body: whether its place is known, so that a repair can bring all that it was.
+  bool costs_only_records(const FileScan::Entry&) const;
   /// When everything is applied.
   void finish();
 
  private:
+  /// Whether a damaged batch may have ended a transaction. If that was aborted, the next commit of its producer is
+  /// taken for its end, and no repair from this offset on would undo that.
+  bool may_be_marker(const EntryHeader&) const;
   /// The shard's log is known to reach so far.
   void expect_index(ShardId, RaftIndex last);
   void count_entry(const ShardEntry&);
   void shard_table(const FileScan::Entry&);
   void shard_position(FileInfo&, const FileScan::Entry&);
   /// Of a replicated shard the entry may be in the tail. Before it is added to its logs.
-  void keep_batch(const ShardEntry&, const FileScan::Entry&, std::span<const SharedTarget>);
+  void keep_batch(const FileInfo&, std::uint32_t position, const FileScan::Entry&, std::span<const ShardEntry> groups,
+                  std::span<const SharedTarget>);
   void log_start(FileInfo&, ShardId, const LogStart&);
   /// Fences the offsets between a log's end and where its next batch begins.
   void expect(Row&, FileInfo&, Offset base_offset, bool gap_before);

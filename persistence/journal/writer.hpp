@@ -50,6 +50,7 @@ class Writer {
 
   // Replicated shards, as in journal.hpp: writer_replica.cpp.
   void append_entry(ShardId, const ReplicatedEntry&, AppendDone);
+  void append_entries(std::span<const ShardEntry>, const ShardBatch&, AppendDone);
   void write_position(ShardPosition, std::span<const LogCut>, AppendDone);
   void note_commit(ShardId, Term, RaftIndex, Bytes mark);
   void halt() {
@@ -131,7 +132,7 @@ class Writer {
   void sync_barrier(AppendDone);
   void pass_commit_barriers(ShardId);
   void pass_commit_barrier(AppendDone);
-  void lay_out_batch(const ShardEntry&, const ShardBatch&, AppendDone);
+  void lay_out_batch(std::span<const ShardEntry>, const ShardBatch&, AppendDone);
 
   Row* row_of(const Pending&) const;
   /// Gives an append of this row its number.

@@ -18,7 +18,7 @@ void Writer::append_entry(ShardId shard, const ReplicatedEntry& entry, AppendDon
   assert(entry.index.value == 0 || entry.index.value == store_.shards.position(shard).last.value + 1);
   const ShardEntry at{shard, entry.term, entry.index};
   if (const auto* batch = std::get_if<ShardBatch>(&entry.content)) {
-    lay_out_batch(at, *batch, std::move(done));
+    lay_out_batch({&at, 1}, *batch, std::move(done));
   } else {
     const Bytes& body = std::get<Bytes>(entry.content);
     EntryHeader header;
@@ -33,8 +33,21 @@ void Writer::append_entry(ShardId shard, const ReplicatedEntry& entry, AppendDon
   if (at.index.value != 0) store_.shards.restore(at);
 }
 
-void Writer::lay_out_batch(const ShardEntry& at, const ShardBatch& given, AppendDone done) {
-  assert(!given.targets.empty() && given.targets.size() <= kMaxTargets);
+void Writer::append_entries(std::span<const ShardEntry> entries, const ShardBatch& batch, AppendDone done) {
+  if (halted_) return answer(std::move(done), Errc::storage_failed);
+  lay_out_batch(entries, batch, std::move(done));
+  for (const ShardEntry& at : entries) {
+    assert(store_.shards.is_replicated(at.shard) && at.index.value == store_.shards.position(at.shard).last.value + 1);
+    store_.shards.restore(at);
+    // A start has all entries behind the last table in memory, however little room they take here.
+    constexpr std::uint32_t counted_bytes = 2 * kEntryHeaderBytes;
+    shard_table_due_ -= std::min(shard_table_due_, counted_bytes);
+  }
+}
+
+void Writer::lay_out_batch(std::span<const ShardEntry> groups, const ShardBatch& given, AppendDone done) {
+  assert(!groups.empty() && groups.size() <= given.targets.size() && given.targets.size() <= kMaxTargets);
+  const ShardEntry& at = groups.front();
   shared_.targets.clear();
   for (const auto& [partition, base_offset] : given.targets) {
     Row& row = store_.partitions[store_.partitions.find_or_insert(partition, at.shard)];
@@ -55,9 +68,9 @@ void Writer::lay_out_batch(const ShardEntry& at, const ShardBatch& given, Append
     header.flags = shared_.targets.front().gap_before ? EntryHeader::kGapBefore : 0;
   } else {
     header.kind = EntryKind::shared_batch;
-    header.sharing = {static_cast<std::uint16_t>(given.targets.size()), 1};
+    header.sharing = {static_cast<std::uint16_t>(given.targets.size()), static_cast<std::uint16_t>(groups.size())};
     prefix.resize(header.sharing.prefix_bytes());
-    encode_prefix(shared_.targets, {&at, 1}, prefix.data());
+    encode_prefix(shared_.targets, groups, prefix.data());
   }
   header.body_checksum = crc32c(given.batch.span(), crc32c(std::span<const std::uint8_t>(prefix)));
   const Position place = write_aside(header, prefix, given.batch, std::move(done));

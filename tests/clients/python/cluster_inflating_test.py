@@ -112,6 +112,12 @@ class Inflating(BoundedCase):
 
 class FanningOut(BoundedCase):
     BODIES = ["first", "x" * 3_000_000, "last"]
+    COPIES = range(1, 9)  # one for each loop and 256 queues
+
+    def tearDown(self):
+        written = sum(path.read_bytes().count(self.BODIES[1].encode()) for path in self.data.data.glob("journal/*/*.journal"))
+        self.assertIn(written, self.COPIES)
+        super().tearDown()
 
     def test_to_queues(self):
         channel, queues = amqp_channel(self.data), [f"q{number}" for number in range(300)]
@@ -147,6 +153,15 @@ class FanningOut(BoundedCase):
         for name in names[::60]:
             with connect(name, lasting=True) as device:
                 self.assertTrue([device.next()[1] for _ in self.BODIES] == self.BODIES, name)
+
+
+class FanningOutBesideAnOlderNode(FanningOut):
+    COPIES = range(64, 301)
+
+    def seeds(self, *settings):
+        nodes = super().seeds(*settings)
+        nodes[-1].binary = nodes[-1].binary_of("02 to 13")
+        return nodes
 
 
 class Unreadable(InflatingCase):

@@ -65,6 +65,9 @@ std::map<std::string, Bytes> wire_samples() {
                           55,
                           {Errc::none, Errc::not_leader}};
   bodies.push_back(Parcel{44, {{ShardId{45}, 0, 0, call}, {ShardId{45}, 0, 0, reply}}});
+  const auto shared = std::make_shared<raft::SharedBody>(raft::SharedBody{body, 56});
+  const RaftFrame sharing{at.term, raft::Append{at, index, {{at, body, nullptr, shared}}}};
+  bodies.push_back(Parcel{44, {{ShardId{45}, 46, 47, sharing}, {ShardId{57}, 58, 59, sharing}}});
 
   std::map<std::string, Bytes> samples{
       {"proposal", encode_proposal({one, ticket, body})},

@@ -47,6 +47,7 @@ void ShardWorld::open(Keeper& keeper, bool is_alone) {
           .serves = is_alone,
           .history_bytes = history_bytes_,
           .tail_bytes = 256 << 10,
+          .version = {[this] { return version; }},
           .has_node_ended = [&keeper] { return keeper.has_other_lane_ended; },
           .followed = [&keeper](std::int64_t at_ms) { keeper.followed_at_ms = at_ms; },
           .confirm = [&keeper](auto done) { keeper.node.loop().after(1, std::bind_front(done, keeper.hears_catalog)); },
@@ -70,6 +71,7 @@ void ShardWorld::carry(Keeper& from, NodeId to, Parcel parcel) {
 void ShardWorld::carry_in_order(Keeper& from, Keeper& receiver, Channel channel, const Parcel& parcel) {
   auto& in_order = on_their_way_[{from.id, receiver.id, channel}];
   in_order.push_back(encode_frame({0, parcel}));
+  tally["bytes sent"] += in_order.back().size();
   const auto arrive = [&in_order, &receiver, sender = from.id] {
     const auto frame = std::make_shared<Frame>(decode_frame(in_order.pop_front()).value());
     if (!receiver.node.running() || receiver.deaf_to.contains(sender)) return;
