@@ -29,7 +29,8 @@ inline constexpr std::uint16_t version_of_rows = 10;
 inline constexpr std::uint16_t version_of_fenced_deletions = 11;
 /// Shards with replica sets of their own (cluster/shards/replica_set.hpp), and remote calls to their leaders.
 inline constexpr std::uint16_t version_of_replica_sets = 12;
-/// One batch for the entries of several shards, on the wire and in a journal's tail (cluster/shards/lane_sharing.cpp).
+/// One batch for the entries of several shards, on the wire and in a journal's tail (cluster/shards/lane_sharing.cpp);
+/// joint copies.
 inline constexpr std::uint16_t version_of_shared_bodies = 14;
 
 struct CommonVersion {

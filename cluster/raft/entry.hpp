@@ -13,7 +13,7 @@ namespace braid::raft {
 /// The end of the bodies of entries in several groups, which their host keeps, sends and writes once.
 struct SharedBody {
   Bytes bytes;
-  std::uint64_t number = 0;   ///< grows in the order in which they were proposed
+  std::uint64_t number = 0;   ///< grows from each to the next, by about its bytes
   std::uint32_t sharers = 1;  ///< entries that have come with it
 };
 

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <memory>
 
+#include "cluster/shards/records.hpp"
 #include "model/empty_batch.hpp"
 #include "model/portion.hpp"
 #include "persistence/journal/format.hpp"
@@ -165,7 +166,53 @@ ShardCopy::ShardCopy(Journal& journal, ShardId shard, CopyOffer offer, Write wri
     : journal_(journal), shard_(shard), offer_(std::move(offer)), write_(std::move(write)) {
   std::ranges::sort(offer_.logs, {}, &LogRange::partition);
   trim_to(journal_, shard_, offer_.logs);
-  open_logs();
+  const auto lacks = [this](const LogRange& it) { return lacking_of(it).start < it.end; };
+  if (offer_.joint != 0 && std::ranges::any_of(offer_.logs, lacks))
+    next_joint_ = 1;
+  else
+    open_logs();
+}
+
+LogRange ShardCopy::lacking_of(const LogRange& offered) const {
+  return {offered.partition, std::max(journal_.state(offered.partition).end, offered.start), offered.end};
+}
+
+JointFetch ShardCopy::joint_fetch() const {
+  JointFetch fetch{offer_.joint, next_joint_};
+  if (next_joint_ > 1) return fetch;
+  for (const LogRange& offered : offer_.logs)
+    if (const LogRange it = lacking_of(offered); is_queue_partition(it.partition) && it.start < it.end)
+      fetch.logs.push_back(it);
+  return fetch;
+}
+
+bool ShardCopy::accepts(const JointPiece& piece) const {
+  if (!is_joint() || piece.offer != offer_.joint || piece.number != next_joint_) return false;
+  std::uint64_t last_number = 0;
+  return std::ranges::all_of(piece.entries, [&](const raft::Entry& entry) {
+    const auto stored = entry.shared ? to_journal(entry) : std::nullopt;
+    if (!stored || std::exchange(last_number, entry.shared->number) >= entry.shared->number) return false;
+    const auto& batch = std::get<ShardBatch>(stored->content);
+    return std::ranges::all_of(batch.targets, [&](const ShardBatch::Target& it) {
+      const auto log = std::ranges::lower_bound(offer_.logs, it.partition, {}, &LogRange::partition);
+      return is_queue_of(shard_, it.partition) && log != offer_.logs.end() && log->partition == it.partition &&
+             it.base_offset.value + batch.last_offset_delta < log->end.value;
+    });
+  });
+}
+
+void ShardCopy::make_way_for(const ShardBatch& batch) {
+  for (const auto& [partition, base_offset] : batch.targets) {
+    if (journal_.state(partition).end == base_offset) continue;
+    if (journal_.knows(partition)) journal_.drop(partition, nullptr);
+    Offset& start = std::ranges::lower_bound(offer_.logs, partition, {}, &LogRange::partition)->start;
+    start = std::max(start, base_offset);
+  }
+}
+
+void ShardCopy::go_on_behind(const JointPiece& piece) {
+  next_joint_ = piece.is_last ? 0 : next_joint_ + 1;
+  if (piece.is_last) open_logs();
 }
 
 std::optional<LogRange> ShardCopy::wanted() const {

@@ -53,9 +53,21 @@ class ShardCopy {
   /// False if the leader's log has changed so that only a newer offer helps.
   [[nodiscard]] bool take(const CopyPiece& piece);
 
+  /// Before all that: queues come together with those of other shards (convoy.hpp), and the lane writes them.
+  bool is_joint() const { return next_joint_ != 0; }
+  JointFetch joint_fetch() const;
+  /// Its answer has no batches.
+  bool is_at_first_fetch() const { return next_joint_ == 1; }
+  /// It is the next one, and has only batches of the offer's queues, with their bodies in order.
+  bool accepts(const JointPiece& piece) const;
+  /// One of these is about to be written.
+  void make_way_for(const ShardBatch& batch);
+  void go_on_behind(const JointPiece& piece);
+
  private:
   LogRange& log() { return offer_.logs[current_]; }
   bool is_resumed() const { return resumed_at_.value > 0; }
+  LogRange lacking_of(const LogRange& offered) const;
   /// Up to the first log that lacks something.
   void open_logs();
   void finish_log();
@@ -68,6 +80,7 @@ class ShardCopy {
   const ShardId shard_;
   CopyOffer offer_;
   const Write write_;
+  std::uint64_t next_joint_ = 0;  ///< the piece
   std::size_t current_ = 0;
   Offset next_;
   Offset resumed_at_;              ///< the log had the batches before it before this offer

@@ -63,6 +63,7 @@ void Lane::follow(const LaneOrder& order) {
   const bool is_first = !order_, was_wanted = order_ && is_wanted_as_leader();
   order_ = order;
   all_generations_ = order.all_generations();
+  shares_bodies_ = options_.version.has_reached(version_of_shared_bodies);
   stir();
   if (has_halted()) return;
   if (serves_ && !is_wanted_as_leader()) end("another node is to lead the shards");
@@ -123,6 +124,7 @@ void Lane::read_suspects() {
 
 void Lane::hear(NodeId from, const Parcel& parcel) {
   if (!order_ || parcel.generation != all_generations_) return;
+  take_joint_pieces(from, parcel);
   // Entries are counted by their sizes, and keep what they came in. That may be mostly for other lanes, or of a copy.
   std::size_t own_bytes = 0, pinned_bytes = 0;
   for (const ShardMessage& message : parcel.messages)
@@ -133,7 +135,7 @@ void Lane::hear(NodeId from, const Parcel& parcel) {
       }
   const bool is_wasteful = pinned_bytes > 2 * own_bytes;
   for (const ShardMessage& message : parcel.messages) {
-    if (!has(message.shard)) continue;
+    if (!has(message.shard) || std::holds_alternative<JointPiece>(message.body)) continue;
     ShardReplica& replica = *by_shard_[message.shard.value];
     if (std::holds_alternative<RemoteCall>(message.body) || std::holds_alternative<RemoteReply>(message.body))
       options_.hear_remote(from, message);
@@ -285,6 +287,7 @@ void Lane::tick() {
   quiet_ticks_ = is_quiet ? std::min(quiet_ticks_ + 1, ticks_until_rest) : 0;
   tick_after(quiet_ticks_ == ticks_until_rest ? rest_tick_ms : lane_tick_ms);
   for (const auto& replica : replicas_) replica->tick();
+  for (auto& [node, convoy] : convoys_) convoy.tick();
   if (serves_ && !asked_at_ms_) asked_at_ms_ = loop_.now_ms();
   count_followers();  // a sole voter has none to wait for
   age_history();
@@ -359,12 +362,19 @@ void Lane::schedule() {
   if (!std::exchange(is_scheduled_, true)) loop_.at_turn_end([this] { end_turn(); });
 }
 
-void Lane::end_turn() {
+void Lane::end_turns_of_replicas() {
   while (!awake_.empty())
     for (ShardReplica* replica : std::exchange(awake_, {})) {
       replica->is_awake = false;
       replica->end_turn();
     }
+}
+
+void Lane::end_turn() {
+  end_turns_of_replicas();
+  if (!is_stopped_)
+    for (auto& [node, convoy] : convoys_) convoy.end_turn();
+  end_turns_of_replicas();
   tell_of_tails();
   while (history_bytes_ > portion(options_.history_bytes, 16384)) forget_oldest();
   for (std::size_t left = portion(forgotten_at_once); left > 0 && has_outdated_history(); --left) {
@@ -402,9 +412,9 @@ void Lane::make_offers() {
   // The copy for a guest or a move may take hours, and must not keep a keeper from being repaired.
   for (const bool also_to_guests : {false, true})
     for (const auto& replica : replicas_)
-      while (open < most_open_offers / (also_to_guests ? 2 : 1)) {
+      while (true) {
         const std::size_t before = replica->open_offers();
-        if (!replica->make_offer(also_to_guests)) break;
+        if (!replica->make_offer(also_to_guests, open < most_open_offers / (also_to_guests ? 2 : 1))) break;
         open += replica->open_offers() - before;
         if (++made == most_open_offers) return loop_.post([this] { offers_changed(); });
       }

@@ -120,6 +120,12 @@ class Lane {
   void count_copied(std::size_t bytes);
   Errc refusal_of(const Bytes& batch);
   void wake(ShardReplica& replica);
+  /// An end of the turn.
+  void schedule();
+  Convoy& convoy_to(NodeId node) { return convoys_.try_emplace(node, *this, node).first->second; }
+  bool is_any_about_to_join(NodeId node) const {
+    return std::ranges::any_of(replicas_, [node](const auto& it) { return it->is_about_to_join(node); });
+  }
   void send(NodeId to, ShardMessage message);
   /// At the end of the turn, or of a later one, in the order of the calls.
   void answer(AppendDone done, Errc error);
@@ -167,8 +173,8 @@ class Lane {
   bool has_outdated_history() const { return !history_.empty() && history_.front().at_ms < outdated_before_ms_; }
   /// Returns its bytes.
   std::size_t forget_oldest();
-  void schedule();
   void end_turn();
+  void end_turns_of_replicas();
   void tell_of_tails();
   void make_offers();
   void pass_on_loans();
@@ -180,6 +186,10 @@ class Lane {
   void finish_shared(SharedAppend& append, Errc error);
   /// Behind its replicas' steps, and before they would write each their own.
   void write_shared_of(const Parcel& parcel);
+  /// Before all else in it, on which they cannot depend.
+  void take_joint_pieces(NodeId from, const Parcel& parcel);
+  /// The entries of these that share a body, in the order in which the bodies were made.
+  std::vector<std::vector<Sharer>> by_body(std::span<const ShardMessage* const> messages) const;
   /// Entries with one shared body.
   void write_once(std::span<const Sharer> sharers);
   /// The residents' time is over. The replicas go on, so that they can hand over what they have.
@@ -195,7 +205,7 @@ class Lane {
   std::uint64_t all_generations_ = 0;  ///< its
   std::shared_ptr<const Loans> loans_ = std::make_shared<const Loans>();
   bool serves_;
-  bool shares_bodies_ = false;  ///< as of the last tick: to ask for the version takes a lock
+  bool shares_bodies_ = false;  ///< as of the last tick or order: to ask for the version takes a lock
   bool is_stopped_ = false, is_scheduled_ = false, has_disk_failed_ = false;
   bool are_offers_due_ = false, is_status_due_ = false, are_loans_due_ = false, is_confirming_ = false;
   std::string ending_;
@@ -203,10 +213,11 @@ class Lane {
 
   std::vector<ShardReplica*> awake_;
   std::map<NodeId, Outbox> outboxes_;
+  std::map<NodeId, Convoy> convoys_;
   Fifo<std::pair<AppendDone, Errc>> answers_;
   std::deque<SharedAppend> shared_;
-  /// Numbers them, behind the places of those that a start has read.
-  std::uint64_t bodies_shared_ = std::uint64_t{1} << 63;
+  /// Behind the places of the bodies that a start has read.
+  std::uint64_t next_body_number_ = std::uint64_t{1} << 63;
   std::deque<Remembered> history_;
   std::size_t history_bytes_ = 0;
   std::int64_t told_tail_bytes_ = 0;

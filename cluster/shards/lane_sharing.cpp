@@ -11,6 +11,19 @@
 namespace braid::cluster {
 namespace {
 
+/// As bytes, so that a step through the history has some thousand entries at most.
+constexpr std::size_t weight_of_sharer = 512;
+
+/// Adds the targets of one with the same bytes. False if they cannot be in one entry of a journal, as no leader has it.
+bool join(ShardBatch& joint, const ShardBatch& more) {
+  if (joint.targets.empty()) return joint = more, true;
+  const auto facts = [](const ShardBatch& it) { return std::tie(it.last_offset_delta, it.max_timestamp, it.arrived); };
+  if (facts(joint) != facts(more) || joint.targets.size() + more.targets.size() > SharedAppendRequest::max_targets)
+    return false;
+  joint.targets.insert(joint.targets.end(), more.targets.begin(), more.targets.end());
+  return true;
+}
+
 /// Entries that become one of a journal.
 class JointEntry {
  public:
@@ -18,13 +31,11 @@ class JointEntry {
   void add(ShardReplica& replica, const raft::Entry& entry) {
     if (has(replica.shard()) || !replica.write_up_to(entry.position)) return;
     const auto stored = to_journal(entry);
-    if (!stored || !fits(replica.shard(), std::get<ShardBatch>(stored->content))) return;
-    const auto& own = std::get<ShardBatch>(stored->content);
+    const ShardBatch* own = stored ? &std::get<ShardBatch>(stored->content) : nullptr;
+    // A journal tells by a queue's id whose target it is.
+    const auto is_its_queue = [&](const ShardBatch::Target& it) { return is_queue_of(replica.shard(), it.partition); };
+    if (!own || !std::ranges::all_of(own->targets, is_its_queue) || !join(batch_, *own)) return;
     answers_.push_back(replica.begin_write(entry, *stored, places_.empty() ? entry.size_bytes() : entry.own_bytes()));
-    if (places_.empty())
-      batch_ = own;
-    else
-      batch_.targets.insert(batch_.targets.end(), own.targets.begin(), own.targets.end());
     places_.push_back({replica.shard(), entry.position.term, entry.position.index});
   }
 
@@ -39,18 +50,6 @@ class JointEntry {
  private:
   bool has(ShardId shard) const {
     return std::ranges::find(places_, shard, &journal::ShardEntry::shard) != places_.end();
-  }
-
-  /// Always, of what `append_shared` has made of queues. A journal tells by a queue's id whose target it is.
-  bool fits(ShardId shard, const ShardBatch& own) const {
-    const auto is_its_queue = [shard](const ShardBatch::Target& it) {
-      return is_queue_partition(it.partition) && shard_of(queue_of(it.partition)) == shard;
-    };
-    const auto facts = [](const ShardBatch& it) {
-      return std::tie(it.last_offset_delta, it.max_timestamp, it.arrived);
-    };
-    return std::ranges::all_of(own.targets, is_its_queue) && (places_.empty() || facts(own) == facts(batch_)) &&
-           batch_.targets.size() + own.targets.size() <= SharedAppendRequest::max_targets;
   }
 
   std::vector<journal::ShardEntry> places_;
@@ -80,7 +79,8 @@ Errc Lane::append_shared(const SharedAppendRequest& request, AppendDone done) {
   std::shared_ptr<const raft::SharedBody> body;
   if (targets.size() > 1 && shares_bodies())
     body = std::make_shared<const raft::SharedBody>(
-        raft::SharedBody{request.batch.compact(), ++bodies_shared_, static_cast<std::uint32_t>(targets.size())});
+        raft::SharedBody{request.batch.compact(), next_body_number_, static_cast<std::uint32_t>(targets.size())});
+  if (body) next_body_number_ += request.batch.size() + targets.size() * weight_of_sharer;
   std::vector<Sharer> proposed;
   for (auto& [shard, of_shard] : targets)
     if (auto entry = by_shard_[shard.value]->propose_batch(
@@ -102,20 +102,52 @@ void Lane::finish_shared(SharedAppend& append, Errc error) {
   }
 }
 
-void Lane::write_shared_of(const Parcel& parcel) {
+std::vector<std::vector<Lane::Sharer>> Lane::by_body(std::span<const ShardMessage* const> messages) const {
   SharedBodies bodies;
-  std::vector<std::vector<Sharer>> by_body;
-  for (const ShardMessage& message : parcel.messages) {
-    if (!has(message.shard)) continue;
-    for (const raft::Entry& entry : message.entries())
+  std::vector<std::vector<Sharer>> all;
+  for (const ShardMessage* message : messages)
+    for (const raft::Entry& entry : message->entries())
       if (const std::uint32_t place = bodies.add(entry)) {
-        by_body.resize(bodies.all().size());
-        by_body[place - 1].push_back({by_shard_[message.shard.value], entry});
+        all.resize(bodies.all().size());
+        all[place - 1].push_back({by_shard_[message->shard.value], entry});
       }
+  // So no shard has one before another that is yet to come.
+  std::ranges::stable_sort(all, {}, [](const auto& sharers) { return sharers.front().entry.shared->number; });
+  return all;
+}
+
+void Lane::write_shared_of(const Parcel& parcel) {
+  std::vector<const ShardMessage*> appends;
+  for (const ShardMessage& message : parcel.messages)
+    if (has(message.shard) && std::holds_alternative<RaftFrame>(message.body) && !message.entries().empty())
+      appends.push_back(&message);
+  for (const auto& sharers : by_body(appends)) {
+    write_once(sharers);
+    next_body_number_ = std::max(next_body_number_, sharers.front().entry.shared->number + 1);  // for when it leads
   }
-  // In their leader's order no shard has one before another that is yet to come.
-  std::ranges::stable_sort(by_body, {}, [](const auto& sharers) { return sharers.front().entry.shared->number; });
-  for (const auto& sharers : by_body) write_once(sharers);
+}
+
+void Lane::take_joint_pieces(NodeId from, const Parcel& parcel) {
+  std::vector<const ShardMessage*> taken;
+  for (const ShardMessage& message : parcel.messages)
+    if (has(message.shard) && std::holds_alternative<JointPiece>(message.body) &&
+        std::ranges::count(taken, message.shard, &ShardMessage::shard) == 0 &&
+        by_shard_[message.shard.value]->accepts(from, message))
+      taken.push_back(&message);
+  for (const auto& sharers : by_body(taken)) {
+    std::vector<std::pair<ShardReplica*, ShardBatch>> writes;
+    for (const Sharer& each : sharers) {
+      ShardBatch own = std::get<ShardBatch>(to_journal(each.entry)->content);
+      each.replica->make_way_for(own);
+      const auto joins = [&](auto& it) {
+        return &it.first->log().journal() == &each.replica->log().journal() && join(it.second, own);
+      };
+      if (std::ranges::none_of(writes, joins)) writes.emplace_back(each.replica, std::move(own));
+    }
+    for (auto& [replica, batch] : writes) replica->write_copied(std::move(batch));
+  }
+  for (const ShardMessage* message : taken)
+    by_shard_[message->shard.value]->go_on_behind(std::get<JointPiece>(message->body));
 }
 
 void Lane::write_once(std::span<const Sharer> sharers) {

@@ -148,7 +148,7 @@ void ShardReplica::hear(NodeId node, const ShardMessage& message) {
   } else if (const auto* offer = std::get_if<CopyOffer>(&message.body)) {
     hear_offer(from, *offer);
   } else if (const auto* piece = std::get_if<CopyPiece>(&message.body)) {
-    if (!copy_ || from != source_ || piece->wanted != copy_->wanted()) return;
+    if (!copy_ || copy_->is_joint() || from != source_ || piece->wanted != copy_->wanted()) return;
     stalled_ticks_ = 0;
     !lacks_room_for_copy() && copy_->take(*piece) ? go_on_copying() : end_copy(false);
   } else if (const auto* granted = std::get_if<LeaveGranted>(&message.body)) {
@@ -262,7 +262,7 @@ void ShardReplica::end_turn() {
       else if (offers_.try_emplace(message.to).second)
         lane_.offers_changed();
     }
-    for (const raft::LoadRequest& request : output.loads) load(request);
+    for (const raft::LoadRequest& request : output.loads) load(request, [](const raft::SharedBody&) { return false; });
     if (!output.committed.empty()) apply(output.committed);
     if (output.term_began) {
       led_term_ = output.term_began;
@@ -426,18 +426,6 @@ void ShardReplica::drop_for_good(PartitionId partition) {
     journal_.advance_start(shard(), {spent_numbers_partition(shard(), is_session_queue(queue)),
                                      Offset(static_cast<std::int64_t>(session_queue_number(queue) + 1))});
   journal_.drop(partition, nullptr);
-}
-
-void ShardReplica::load(const raft::LoadRequest& request) {
-  std::vector<raft::Entry> entries;
-  std::size_t bytes = 0;
-  if (!history_.empty() && history_.front().position.index <= request.first)
-    for (std::size_t i = request.first.value - history_.front().position.index.value; i < history_.size(); ++i) {
-      bytes += history_[i].size_bytes();
-      if (history_[i].position.index > request.last || (bytes > request.max_bytes && !entries.empty())) break;
-      entries.push_back(history_[i]);
-    }
-  raft_->entries_loaded(request, std::move(entries));
 }
 
 void ShardReplica::forget_through(RaftIndex index) {

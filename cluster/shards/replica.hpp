@@ -10,6 +10,7 @@
 #include <map>
 
 #include "cluster/raft/replica.hpp"
+#include "cluster/shards/convoy.hpp"
 #include "cluster/shards/copy.hpp"
 #include "cluster/shards/lag.hpp"
 #include "cluster/shards/order.hpp"
@@ -114,8 +115,23 @@ class ShardReplica final : public Quorum {
   /// From one of these something was fetched. A follower without room only looks at an offer, every few seconds.
   bool is_being_copied() const;
   /// To a follower that waits for one; false if there is none. Who is to take a voter's place in a replica set counts
-  /// as a guest.
-  bool make_offer(bool also_to_guest);
+  /// as a guest. Without `has_room` only a joint one, which is not counted as open; to look for one is as much work.
+  bool make_offer(bool also_to_guest, bool has_room);
+
+  // replica_convoy.cpp
+  /// From the history, as far as shared bodies are in this step. If not even the first is, the convoy gets the request.
+  void load(raft::LoadRequest request, const std::function<bool(const raft::SharedBody&)>& is_in_step);
+  bool has_history_for(NodeId node) const;
+  /// A copy for that node begins or ends, so that it will soon lack what others do.
+  bool is_about_to_join(NodeId node) const;
+  /// With what its part has; without a part the last.
+  void send_joint_piece(JointOffer& offer);
+  /// A follower's, of a JointPiece. If so each of its batches gets `make_way_for`, and `write_copied` by any replica of
+  /// the journal.
+  bool accepts(NodeId from, const ShardMessage& message) const;
+  void make_way_for(const ShardBatch& batch) { copy_->make_way_for(batch); }
+  void write_copied(ShardBatch batch);
+  void go_on_behind(const JointPiece& piece);
 
   // replica_copying.cpp
   /// A follower fetches these logs again from where they are damaged.
@@ -153,6 +169,9 @@ class ShardReplica final : public Quorum {
     LogRange failed{};             ///< what the last read that failed was for
     LogRange sent{};               ///< what the last piece was for
     std::uint64_t on_its_way = 0;  ///< the number of the offer or the last piece, until it has arrived or is lost
+    std::shared_ptr<JointOffer> joint{};
+    bool is_alone = false;            ///< it is known to be no joint one
+    std::uint32_t ticks_outside = 0;  ///< since it has had a part in a convoy
   };
 
   raft::ReplicaId id() const;
@@ -180,7 +199,6 @@ class ShardReplica final : public Quorum {
   LogCut cut_at(PartitionId partition, Offset end) const;
   void apply(const std::vector<raft::Entry>& entries);
   void drop_for_good(PartitionId partition);
-  void load(const raft::LoadRequest& request);
 
   void propose(const ShardChange& change, AppendDone done);
   /// Without writing it. Nothing if the term has ended.
@@ -205,6 +223,7 @@ class ShardReplica final : public Quorum {
   bool is_in_sync(raft::ReplicaId voter) const;
   bool has_caught_up(raft::ReplicaId member) const;
   void hear_follower(raft::ReplicaId from, const ShardMessage::Body& body);
+  void hear_joint_fetch(Offer& offer, const JointFetch& fetch);
   void send_piece(raft::ReplicaId follower, CopyPiece piece);
   /// An offer or a piece.
   void send_for_copy(raft::ReplicaId follower, ShardMessage::Body body);

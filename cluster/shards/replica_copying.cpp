@@ -54,12 +54,7 @@ void ShardReplica::fetch_copy(raft::ReplicaId from, const CopyOffer& offer) {
     trim_to(journal_, shard(), offer.logs);
     return end_copy(false);
   }
-  copy_ = std::make_unique<ShardCopy>(journal_, shard(), offer, [this](ShardBatch batch) {
-    lane_.count_copied(batch.batch.size());
-    drop_starts_past(batch);
-    AppendDone done = count_write(batch.batch.size());
-    write_batch({}, std::move(batch), std::move(done));
-  });
+  copy_ = std::make_unique<ShardCopy>(journal_, shard(), offer, std::bind_front(&ShardReplica::write_copied, this));
   go_on_copying();
 }
 
@@ -102,7 +97,8 @@ void ShardReplica::go_on_copying() {
   if (!wanted) return end_copy(true);
   // An offer that stayed open would tell of no deletion, and be in the way of those of other shards, which may.
   if (lacks_room_for_copy()) return end_copy(false);
-  is_copy_held_back_ = !lane_.may_copy();
+  is_copy_held_back_ = !lane_.may_copy() && !copy_->is_at_first_fetch();
+  if (copy_->is_joint() && !is_copy_held_back_) return send(source_, copy_->joint_fetch());
   // To ask for nothing keeps the offer open: with a new one a compacted log would begin anew, and never end.
   send(source_, CopyFetch{is_copy_held_back_ ? LogRange{wanted->partition, wanted->start, wanted->start} : *wanted});
 }

@@ -5,6 +5,7 @@
 #include "cluster/nodes/steering.hpp"
 #include "cluster/shards/lane.hpp"
 #include "cluster/shards/replica.hpp"
+#include "persistence/queue/types.hpp"
 #include "runtime/log.hpp"
 
 namespace braid::cluster {
@@ -106,6 +107,7 @@ void ShardReplica::hear_follower(raft::ReplicaId from, const ShardMessage::Body&
   }
   const auto offer = offers_.find(from);
   if (offer == offers_.end() || !offer->second.is_made) return;
+  if (const auto* joint = std::get_if<JointFetch>(&body)) return hear_joint_fetch(offer->second, *joint);
   const auto* fetch = std::get_if<CopyFetch>(&body);
   if (!fetch) return end_offer(from);
   offer->second.is_taken_up = true;
@@ -172,13 +174,14 @@ bool ShardReplica::is_being_copied() const {
   return std::ranges::any_of(offers_, [](const auto& it) { return it.second.is_taken_up; });
 }
 
-bool ShardReplica::make_offer(bool also_to_guest) {
+bool ShardReplica::make_offer(bool also_to_guest, bool has_room) {
   if (!raft_ || !raft_->leadership()) return false;
   const auto& followers = raft_->leadership()->followers();
   for (auto& [follower, offer] : offers_) {
     const bool is_further = set_ ? !mark_.members.is_voter(follower) && mark_.members.voters.size() >= wanted_voters()
                                  : follower.node == guest();
-    if (is_further && !also_to_guest) continue;
+    offer.is_alone |= is_further || !lane_.shares_bodies();
+    if ((is_further && !also_to_guest) || (offer.is_alone && !has_room)) continue;
     // A follower gives up its tail for a copy, and Raft counts on what that has acknowledged.
     if (offer.is_made || !followers.contains(follower) || followers.at(follower).match() > applied_.index) continue;
     std::map<PartitionId, Offset> ends;
@@ -193,8 +196,13 @@ bool ShardReplica::make_offer(bool also_to_guest) {
       if (const auto end = ends.find(log.partition); end != ends.end()) log.end = std::min(log.end, end->second);
       log.start = std::min(log.start, log.end);
     }
-    offer.has_logs = !logs.empty();
-    send_for_copy(follower, CopyOffer{raft_->term(), raft_->log().applied(), std::move(logs)});
+    offer.is_alone |= std::ranges::none_of(
+        logs, [](const LogRange& it) { return is_queue_partition(it.partition) && it.start < it.end; });
+    if (offer.is_alone && !has_room) return true;
+    offer.has_logs = offer.is_alone && !logs.empty();
+    const std::uint64_t name = offer.is_alone ? 0 : lane_.loop().random() | 1;
+    if (!offer.is_alone) offer.joint = std::make_shared<JointOffer>(JointOffer{follower, {name}});
+    send_for_copy(follower, CopyOffer{raft_->term(), raft_->log().applied(), std::move(logs), name});
     return offer.is_made = true;
   }
   return false;
@@ -212,6 +220,7 @@ void ShardReplica::count_silence() {
   std::vector<raft::ReplicaId> over;
   const auto& followers = raft_->leadership()->followers();
   for (auto& [follower, offer] : offers_) {
+    offer.ticks_outside = offer.joint && offer.joint->part ? 0 : offer.ticks_outside + 1;
     const bool is_on_its_way = offer.on_its_way != 0;
     if (is_on_its_way) send(follower, RaftFrame{raft_->term(), raft::ConfirmLeader{offer.on_its_way}});
     // Each offer to one that has gone would keep its place from the others for seconds.

@@ -209,7 +209,12 @@ class Unpacker {
   ShardMessage::Body body_of(const wire::ShardMessage& message) {
     if (const auto* it = message.body_as_Raft()) return RaftFrame{Term{it->term()}, unpack(*it)};
     if (const auto* it = message.body_as_CopyOffer())
-      return CopyOffer{Term{it->term()}, {needed(it->last()), needed(it->members())}, list(it->logs(), SIZE_MAX)};
+      return CopyOffer{
+          Term{it->term()}, {needed(it->last()), needed(it->members())}, list(it->logs(), SIZE_MAX), it->joint()};
+    if (const auto* it = message.body_as_JointFetch())
+      return JointFetch{it->offer(), it->number(), list(it->logs(), SIZE_MAX)};
+    if (const auto* it = message.body_as_JointPiece())
+      return JointPiece{it->offer(), it->number(), it->is_last(), list(it->entries(), SIZE_MAX)};
     if (const auto* it = message.body_as_CopyFetch()) return CopyFetch{needed(it->wanted())};
     if (const auto* it = message.body_as_CopyPiece())
       return CopyPiece{needed(it->wanted()), offset(it->log_start()), offset(it->lost_until()),

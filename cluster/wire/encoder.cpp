@@ -215,7 +215,13 @@ class Packer {
   Offset<wire::CopyWanted> pack(const CopyWanted&) { return wire::CreateCopyWanted(out_); }
   Offset<wire::CopyOffer> pack(const CopyOffer& it) {
     return wire::CreateCopyOffer(out_, it.term.value, address_of(flat(it.as_of.last)), pack(it.as_of.members),
-                                 structs(it.logs));
+                                 structs(it.logs), it.joint);
+  }
+  Offset<wire::JointFetch> pack(const JointFetch& it) {
+    return wire::CreateJointFetch(out_, it.offer, it.number, structs(it.logs));
+  }
+  Offset<wire::JointPiece> pack(const JointPiece& it) {
+    return wire::CreateJointPiece(out_, it.offer, it.number, it.is_last, tables(it.entries));
   }
   Offset<wire::CopyFetch> pack(const CopyFetch& it) { return wire::CreateCopyFetch(out_, address_of(flat(it.wanted))); }
   Offset<wire::CopiedBatch> pack(const CopiedBatch& it) {

@@ -30,6 +30,18 @@ struct CopyOffer {
   Term term;
   raft::Snapshot as_of;
   std::vector<LogRange> logs;
+  std::uint64_t joint = 0;  ///< not 0: its queues come first, with those of other shards, and this names the offer
+};
+/// For the piece of that number, from 1. With the first: what the follower lacks of the queues.
+struct JointFetch {
+  std::uint64_t offer = 0, number = 0;
+  std::vector<LogRange> logs{};
+};
+struct JointPiece {
+  std::uint64_t offer = 0, number = 0;
+  bool is_last = false;  ///< what still lacks is to be fetched log by log
+  /// Batches with shared bodies, and without positions. One that is not at a log's end has all before it deleted.
+  std::vector<raft::Entry> entries{};
 };
 struct CopyFetch {
   LogRange wanted;
@@ -55,13 +67,14 @@ struct LeaveGranted {
 
 struct ShardMessage {
   using Body = std::variant<RaftFrame, Here, CopyWanted, CopyOffer, CopyFetch, CopyPiece, CopyEnded, LeaveWanted,
-                            LeaveGranted, RemoteCall, RemoteReply>;
+                            LeaveGranted, RemoteCall, RemoteReply, JointFetch, JointPiece>;
   ShardId shard;
   std::uint64_t from = 0, to = 0;  ///< incarnations of the shard's replicas on the two nodes
   Body body;
 
-  /// None, unless it is an append.
+  /// None, unless it is an append or a joint piece.
   std::span<const raft::Entry> entries() const {
+    if (const auto* piece = std::get_if<JointPiece>(&body)) return piece->entries;
     const auto* frame = std::get_if<RaftFrame>(&body);
     const auto* append = frame ? std::get_if<raft::Append>(&frame->payload) : nullptr;
     return append ? append->entries : std::span<const raft::Entry>();

@@ -87,6 +87,10 @@ class FileJournal final : public Journal {
   void read(ReadRequest request, std::function<void(ReadResult)> done) override {
     read_batches(store_, request, std::move(done));
   }
+  void list_batches(PartitionId partition, Offset from, std::size_t most,
+                    std::function<void(std::vector<BatchPlace>)> done) override {
+    journal::list_batches(store_, partition, from, most, std::move(done));
+  }
   void batch_for_timestamp(PartitionId partition, Offset from, Timestamp at,
                            std::function<void(Errc, std::optional<Offset>)> done) override {
     find_timestamp(store_, partition, from, at, std::move(done));

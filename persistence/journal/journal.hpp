@@ -194,6 +194,14 @@ struct ReadResult {
   std::vector<Offset> base_offsets;  ///< of the batches, if asked for
 };
 
+/// A batch as the index of its log has it.
+struct BatchPlace {
+  Offset base_offset, last_offset;
+  std::uint32_t bytes = 0;
+  /// Grows along the journal, and is the same in all logs that share the batch. 0: it is in memory only.
+  std::uint64_t place = 0;
+};
+
 /// Offsets whose records were acknowledged and cannot be read any more.
 struct DamagedRange {
   PartitionId partition;
@@ -324,6 +332,10 @@ class Journal {
   /// As `set_log_start`, but past the end too, which then moves along.
   virtual void advance_start(ShardId, LogStart) = 0;
   virtual std::vector<PartitionId> partitions_of(ShardId) const = 0;
+  /// Up to `most` batches, from the one that has `from` on, without reading them; perhaps within this call. None at the
+  /// log's end, and where only a read can tell what is wrong.
+  virtual void list_batches(PartitionId, Offset from, std::size_t most,
+                            std::function<void(std::vector<BatchPlace>)> done) = 0;
   /// The disk has refused an entry, and only Raft may take one back: the journal writes nothing until it is opened
   /// anew.
   virtual bool is_halted() const = 0;

@@ -412,6 +412,45 @@ void find_timestamp(Store& store, PartitionId partition, Offset from, Timestamp 
   std::make_shared<TimestampSearch>(store, partition, from, at, std::move(done))->step();
 }
 
+void list_batches(Store& store, PartitionId partition, Offset from, std::size_t most,
+                  std::function<void(std::vector<BatchPlace>)> done) {
+  const std::uint32_t number = store.partitions.find(partition);
+  if (number == PartitionTable::kNone) return done({});
+  const Row& row = store.partitions[number];
+  const std::size_t at = row.segment_at(from);
+  if (at == row.segments.size()) return done({});
+  const Segment& segment = row.segments[at];
+  if (segment.is_memory()) {
+    const MemoryLog::List& all = store.memory.list(segment.place);
+    std::vector<BatchPlace> found;
+    for (auto it = std::partition_point(all.begin(), all.end(),
+                                        [from](const MemoryBatch& one) { return one.last_offset < from; });
+         it != all.end() && found.size() < most; ++it)
+      found.push_back({it->base_offset, it->last_offset, static_cast<std::uint32_t>(it->bytes.size())});
+    return done(std::move(found));
+  }
+  // What has moved lies behind younger batches. It comes first, or each log would wait there while the others go on.
+  bool has_moved = false;
+  for (std::size_t later = at + 1; later < row.segments.size() && !has_moved; ++later)
+    has_moved = !row.segments[later].is_memory() && row.segments[later].file < segment.file + (later == at + 1);
+  const std::uint64_t file = std::uint64_t{!has_moved} << 31 | segment.file;
+  const auto list = [first = std::max(from, segment.first_offset), end = row.segment_end(at), file,
+                     most](const BatchIndex& index) {
+    std::vector<BatchPlace> found;
+    for (std::size_t i = find_batch(index, first); i < index.size() && found.size() < most; ++i) {
+      const IndexEntry& entry = index[i];
+      if (entry.last_offset() >= end || entry.is_lost()) break;
+      found.push_back({entry.base_offset, entry.last_offset(), entry.length, file << 32 | entry.position});
+    }
+    return found;
+  };
+  if (!segment.is_sealed()) return done(list(batches_of(store, segment)));
+  if (const SectionCache::Section known = store.sections.find(segment.file, segment.place)) return done(list(*known));
+  load_section(store, segment, [list, done = std::move(done)](Errc, const SectionCache::Section& loaded) {
+    done(loaded ? list(*loaded) : std::vector<BatchPlace>());
+  });
+}
+
 void load_section(Store& store, const Segment& segment, std::function<void(Errc, SectionCache::Section)> done) {
   const FileInfo* file = store.files.find(segment.file);
   if (!file || !file->handle) return done(Errc::damaged, nullptr);

@@ -18,4 +18,8 @@ void find_timestamp(Store&, PartitionId, Offset from, Timestamp at,
 /// The index of a sealed segment, from the cache or the file's footer.
 void load_section(Store&, const Segment&, std::function<void(Errc, SectionCache::Section)> done);
 
+/// As Journal::list_batches: those of one segment.
+void list_batches(Store&, PartitionId, Offset from, std::size_t most,
+                  std::function<void(std::vector<BatchPlace>)> done);
+
 }  // namespace braid::journal

@@ -38,6 +38,9 @@ inline constexpr bool is_queue_partition(PartitionId partition) {
 inline constexpr QueueId queue_of(PartitionId partition) {
   return QueueId((partition.value & ~kQueuePartitionBit) >> kPriorityBits);
 }
+inline constexpr bool is_queue_of(ShardId shard, PartitionId partition) {
+  return is_queue_partition(partition) && shard_of(queue_of(partition)) == shard;
+}
 inline constexpr std::uint8_t priority_of(PartitionId partition) {
   return static_cast<std::uint8_t>(partition.value);
 }

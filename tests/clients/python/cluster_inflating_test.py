@@ -164,6 +164,28 @@ class FanningOutBesideAnOlderNode(FanningOut):
         return nodes
 
 
+class CopyingWhatIsShared(ShardsCase):
+    def test_an_emptied_node_needs_little_more_disk_than_the_others(self):
+        nodes = data, _, emptied = self.formed("cluster.spread_leaders=false")
+        channel, bodies = amqp_channel(data), [os.urandom(100_000) for _ in range(80)]
+        for number in range(1, 256):
+            channel.queue_declare(f"q{number}", durable=True)
+            for bit in range(8):
+                if number >> bit & 1:
+                    channel.queue_bind(f"q{number}", "amq.direct", str(bit))
+        for number, body in enumerate(bodies):
+            channel.basic_publish("amq.direct", str(number % 8), body, PERSISTENT)
+        emptied.empty()
+        self.start(emptied)
+        self.whole(*nodes)
+        written = b"".join(path.read_bytes() for path in emptied.data.glob("journal/*/*.journal"))
+        self.assertIn(written.count(bodies[-1]), range(1, 32))  # 2 if all shards begin together; each queue by itself: 128
+        self.only_with_what_it_has(emptied, nodes)
+        channel = amqp_channel(emptied)
+        for queue, expected in ("q255", bodies), ("q4", bodies[2::8]):
+            self.assertTrue([channel.basic_get(queue, auto_ack=True)[2] for _ in expected] == expected, queue)
+
+
 class Unreadable(InflatingCase):
     def test_a_stream_goes_on_behind_what_cannot_be_opened_wherever_it_begins(self):
         node, = self.start(self.node(1, f"limits.memory_budget_bytes={BUDGET_MIB}MiB"))

@@ -68,6 +68,10 @@ std::map<std::string, Bytes> wire_samples() {
   const auto shared = std::make_shared<raft::SharedBody>(raft::SharedBody{body, 56});
   const RaftFrame sharing{at.term, raft::Append{at, index, {{at, body, nullptr, shared}}}};
   bodies.push_back(Parcel{44, {{ShardId{45}, 46, 47, sharing}, {ShardId{57}, 58, 59, sharing}}});
+  bodies.push_back(Parcel{44,
+                          {{ShardId{45}, 46, 47, CopyOffer{at.term, {at, members}, {range}, 60}},
+                           {ShardId{45}, 46, 47, JointFetch{60, 61, {range}}},
+                           {ShardId{45}, 46, 47, JointPiece{60, 61, true, {{{}, body, nullptr, shared}}}}}});
 
   std::map<std::string, Bytes> samples{
       {"proposal", encode_proposal({one, ticket, body})},

@@ -194,9 +194,9 @@ TEST_CASE("replicated shards lose nothing that was acknowledged, and end up the 
     CHECK(wrong.empty());
   }
   if (seeds < 100) return;
-  for (const char* what :
-       {"acknowledged", "promotions", "lost terms", "failed disks", "emptied", "bits flipped",
-        "journals with lost entries", "moved", "leaves granted", "offers", "batches copied", "virtual seconds"}) {
+  for (const char* what : {"acknowledged", "promotions", "lost terms", "failed disks", "emptied", "bits flipped",
+                           "journals with lost entries", "moved", "leaves granted", "offers", "batches copied",
+                           "batches copied jointly", "virtual seconds"}) {
     std::printf("%s: %zu\n", what, tally[what]);
     CHECK(tally[what] > 0);
   }

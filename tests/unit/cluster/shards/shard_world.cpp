@@ -61,6 +61,8 @@ void ShardWorld::carry(Keeper& from, NodeId to, Parcel parcel) {
   if (world.random() % 1'000'000 < loss_per_million) return;
   for (const ShardMessage& message : parcel.messages) {
     tally["offers"] += std::holds_alternative<CopyOffer>(message.body);
+    if (const auto* piece = std::get_if<JointPiece>(&message.body))
+      tally["batches copied jointly"] += piece->entries.size();
     tally["leaves granted"] += std::holds_alternative<LeaveGranted>(message.body);
     if (const auto* piece = std::get_if<CopyPiece>(&message.body)) tally["batches copied"] += piece->batches.size();
   }

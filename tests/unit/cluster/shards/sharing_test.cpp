@@ -15,7 +15,7 @@ struct SharingWorld : ShardWorld {
   static constexpr std::size_t bytes = 20'000;
   std::vector<Errc> answers;
 
-  SharingWorld() : ShardWorld({.seed = test_seed()}, 3, 1 << 20) {
+  SharingWorld() : ShardWorld({.seed = test_seed()}, 3, 8 << 20) {
     REQUIRE(form());
     run_for(1500);
   }
@@ -73,15 +73,49 @@ TEST_CASE_METHOD(SharingWorld, "a batch for many shards is sent and written once
   }
 }
 
-TEST_CASE_METHOD(SharingWorld, "a follower that has missed shared batches gets them once too", "[shards]") {
+TEST_CASE_METHOD(SharingWorld, "a follower gets shared batches once, from the history or in a copy", "[shards]") {
+  const auto [rounds, is_emptied] = GENERATE(table<std::size_t, bool>({{90, false}, {120, false}, {90, true}}));
   Keeper& away = keepers.back();
-  crash(away);
-  publish("AB");
-  run_for(1000);
+  is_emptied ? wipe(away) : crash(away);
+  for (std::size_t i = 0; i < rounds; ++i) {
+    publish("aBcD");
+    REQUIRE(run_until([&] { return answers.size() == 4 * (i + 1); }));
+  }
+  run_for(2000);
+  tally.clear();
   start(away);
-  run_for(5000);
-  CHECK(bodies_written(away) == 2);
-  CHECK(letters_at(away, 1) == "AB");
+  REQUIRE(run_until([&] { return is_whole(); }));
+  run_for(3000);
+  CHECK((tally["offers"] > 0) == (is_emptied || rounds == 120));
+  CHECK(bodies_written(away) < 6 * rounds);  // four, but for a shard that joins late; each by itself: ten
+  for (std::uint32_t shard = 0; shard < world_shards; ++shard)
+    CHECK(letters_at(away, shard) == letters_at(appointed(), shard));
+}
+
+TEST_CASE_METHOD(SharingWorld, "queues are copied together while their starts move and parcels are lost", "[shards]") {
+  Keeper& away = keepers.back();
+  wipe(away);
+  for (std::size_t i = 0; i < 60; ++i) {
+    publish("aBcD");
+    REQUIRE(run_until([&] { return answers.size() == 4 * (i + 1); }));
+  }
+  order.copy_bytes_per_second = 1 << 20;
+  start(away);
+  REQUIRE(run_until([&] { return bodies_written(away) > 0; }));
+  tally.clear();
+  on(appointed(), [&] {
+    appointed().logs[2].set_log_start(queue_in(2), Offset(200), nullptr);
+    appointed().logs[0].drop(queue_in(0), nullptr);
+  });
+  away.deaf_to.insert(appointed().id);
+  run_for(1200);
+  heal();
+  REQUIRE(run_until([&] { return is_whole(); }));
+  run_for(3000);
+  CHECK(tally["batches copied"] == 0);
+  CHECK(letters_at(away, 2).size() == 40);
+  for (std::uint32_t shard = 0; shard < world_shards; ++shard)
+    CHECK(read(away, queue_in(shard)) == read(appointed(), queue_in(shard)));
 }
 
 TEST_CASE_METHOD(SharingWorld, "each shard finds its entry of a shared batch in its tail after a crash", "[shards]") {
@@ -120,8 +154,25 @@ TEST_CASE_METHOD(SharingWorld, "a damaged shared batch is fetched again, and cos
   start(follower);
   run_for(10'000);
   CHECK(tally["journals with lost entries"] == 0);
-  CHECK(tally["batches copied"] > 0);
+  CHECK(tally["batches copied jointly"] > 0);
   for (std::uint32_t shard = 0; shard < world_shards; ++shard) CHECK(letters_at(follower, shard) == "A");
+}
+
+TEST_CASE_METHOD(SharingWorld, "each part of a merge has one entry for a body, also beside another of its shard",
+                 "[shards]") {
+  Keeper& leader = appointed();
+  const PartitionId other = queue_partition(session_queue(ShardId(0), 2), 0);
+  std::vector<SharedAppendRequest::Target> targets{{queue_in(0)}, {other}};
+  BatchBuilder builder;
+  builder.add(Timestamp(1), std::nullopt, "x");
+  on(leader, [&] { leader.lane->append_shared({ShardId(0), builder.finish(), targets, 0}, nullptr); });
+  run_for(500);
+  QueueMerge merge(leader.node.loop());
+  const auto logs = list_logs(*leader.journal, ShardId(0));
+  const std::array parts{merge.add(*leader.journal, logs), merge.add(*leader.journal, logs)};
+  on(leader, [&] { merge.step(1000, [](std::size_t) {}); });
+  run_for(500);
+  for (const auto& part : parts) CHECK(part->entries.size() == 1);
 }
 
 TEST_CASE("messages go into the parcel that has their body, and never before another of their shard", "[shards]") {
