@@ -101,7 +101,7 @@ void SimLoop::offload(std::function<void()> work, std::function<void()> done) {
 }
 
 void SimLoop::complete_later(SimEvent kind, std::function<void()> task) {
-  if (host_.disk_hangs)
+  if (host_.disk_hangs || own_disk_hangs_)
     hung_.push_back(std::move(task));
   else
     core_.in(core_.io_delay_us(), *this, kind, 0, std::move(task));
@@ -109,6 +109,7 @@ void SimLoop::complete_later(SimEvent kind, std::function<void()> task) {
 
 void SimLoop::hang_disk(bool hangs) {
   host_.disk_hangs = hangs;
+  own_disk_hangs_ = false;
   core_.fold(SimEvent::fault, number_, hangs);
   for (SimLoop* loop : core_.loops)
     if (&loop->host_ == &host_)

@@ -68,6 +68,8 @@ class SimLoop final : public Loop {
   /// See sim_faults.hpp. For all loops of its machine.
   void hang_disk(bool hangs);
   void hang_reads(bool hang);
+  /// For this loop alone, until `hang_disk` is called.
+  void hang_own_disk() { own_disk_hangs_ = true; }
   SimSwitch& network_switch() { return network_.network_switch(); }
 
  private:
@@ -92,7 +94,7 @@ class SimLoop final : public Loop {
   SimNetwork network_;
   std::unique_ptr<Disk> disk_;
   std::vector<std::function<void()>> hung_;
-  bool alive_ = true, is_held_ = false;
+  bool alive_ = true, is_held_ = false, own_disk_hangs_ = false;
 };
 
 }  // namespace braid

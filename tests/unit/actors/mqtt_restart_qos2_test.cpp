@@ -45,8 +45,7 @@ TEST_CASE("a QoS 2 publish that is sent again after a restart comes once, whatev
   }
 }
 
-TEST_CASE("a QoS 2 publish comes once though one loop takes long to store it") {
-  const bool is_topic_deleted = GENERATE(false, true);
+TEST_CASE("a QoS 2 publish comes once though its topic is deleted while one loop still stores it") {
   const std::size_t slow = GENERATE(1u, 2u, 3u);  // one of them has neither the sender nor the topic
   MqttWorld world(test_seed(), [](Settings& settings) { settings.loops = 4; });
   world.create_topic("kept", 1);
@@ -62,17 +61,17 @@ TEST_CASE("a QoS 2 publish comes once though one loop takes long to store it") {
   publisher.connect(sender);
   world.run_for(3000);
   auto& loop = static_cast<SimLoop&>(world.node().services(slow).loop);
-  loop.hang_disk(true);
+  loop.hang_own_disk();
   publisher.publish("kept/x", "once", 2, false, {}, 1);
-  world.run_for(is_topic_deleted ? 200 : 15'000);
-  is_topic_deleted ? world.delete_topic("kept") : world.restart();
+  world.run_for(200);
+  world.delete_topic("kept");
   world.run_for(200);
   publisher.drop();
   publisher.dial(sender);
   world.run_for(1000);
   publisher.publish("kept/x", "once", 2, false, {}, 1, true);
   world.run_for(1000);
-  if (is_topic_deleted) loop.hang_disk(false);
+  loop.hang_disk(false);
   REQUIRE(publisher.wait([&] { return publisher.count(PacketType::pubrec) > 0; }));
   for (const std::string& name : names) {
     auto& subscriber = world.client(kept(name));
