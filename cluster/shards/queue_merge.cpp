@@ -17,6 +17,7 @@ constexpr std::size_t most_step_targets = 2000;
 constexpr std::size_t listed_in_a_turn = 256, most_unanswered = 64;
 /// Batches, of all logs and of one.
 constexpr std::size_t most_listed = 1 << 17, most_listed_each = 256;
+constexpr std::int64_t moment_ms = 4;
 
 }  // namespace
 
@@ -37,8 +38,13 @@ void QueueMerge::step(std::size_t most_bytes, std::function<void(std::size_t)> d
   loop_.post([this] { go_on(); });
 }
 
+/// A queue's batches bear their time of arrival, which stays when the rewriter shuffles their places. Within a moment
+/// the place knows better: publishers on several loops overtake each other.
 bool QueueMerge::is_later(const LogRef& one, const LogRef& other) {
-  const auto key = [](const Log& it) { return std::tie(it.journal, it.ahead.back().place, it.rest.partition); };
+  const auto key = [](const Log& it) {
+    const BatchPlace& next = it.ahead.back();
+    return std::tuple(it.journal, next.max_timestamp.value / moment_ms, next.place, it.rest.partition);
+  };
   return key(*one) > key(*other);
 }
 

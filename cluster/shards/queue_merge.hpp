@@ -1,6 +1,6 @@
 // Braid, Apache-2.0.
 //
-// Reads the logs of many queues, of any shards, in the order of their journal: so a batch that they share is met once.
+// Reads the logs of many queues, of any shards, in the order of arrival: so a batch that they share is met once.
 // It takes a log only as far as all is plain. What has a gap, or cannot be read, is left to its shard's copy.
 #pragma once
 

@@ -197,6 +197,7 @@ struct ReadResult {
 /// A batch as the index of its log has it.
 struct BatchPlace {
   Offset base_offset, last_offset;
+  Timestamp max_timestamp;
   std::uint32_t bytes = 0;
   /// Grows along the journal, and is the same in all logs that share the batch. 0: it is in memory only.
   std::uint64_t place = 0;

@@ -426,21 +426,19 @@ void list_batches(Store& store, PartitionId partition, Offset from, std::size_t 
     for (auto it = std::partition_point(all.begin(), all.end(),
                                         [from](const MemoryBatch& one) { return one.last_offset < from; });
          it != all.end() && found.size() < most; ++it)
-      found.push_back({it->base_offset, it->last_offset, static_cast<std::uint32_t>(it->bytes.size())});
+      found.push_back(
+          {it->base_offset, it->last_offset, it->max_timestamp, static_cast<std::uint32_t>(it->bytes.size())});
     return done(std::move(found));
   }
-  // What has moved lies behind younger batches. It comes first, or each log would wait there while the others go on.
-  bool has_moved = false;
-  for (std::size_t later = at + 1; later < row.segments.size() && !has_moved; ++later)
-    has_moved = !row.segments[later].is_memory() && row.segments[later].file < segment.file + (later == at + 1);
-  const std::uint64_t file = std::uint64_t{!has_moved} << 31 | segment.file;
+  const std::uint64_t file = segment.file;
   const auto list = [first = std::max(from, segment.first_offset), end = row.segment_end(at), file,
                      most](const BatchIndex& index) {
     std::vector<BatchPlace> found;
     for (std::size_t i = find_batch(index, first); i < index.size() && found.size() < most; ++i) {
       const IndexEntry& entry = index[i];
       if (entry.last_offset() >= end || entry.is_lost()) break;
-      found.push_back({entry.base_offset, entry.last_offset(), entry.length, file << 32 | entry.position});
+      found.push_back(
+          {entry.base_offset, entry.last_offset(), entry.max_timestamp, entry.length, file << 32 | entry.position});
     }
     return found;
   };

@@ -28,8 +28,9 @@ struct SharingWorld : ShardWorld {
         std::vector<SharedAppendRequest::Target> targets;
         for (std::uint32_t shard = letter >= 'a'; shard < world_shards; ++shard) targets.push_back({queue_in(shard)});
         BatchBuilder builder;
-        builder.add(Timestamp(1), std::nullopt, std::string(bytes, letter));
-        REQUIRE(appointed().lane->append_shared({ShardId(1), builder.finish(), targets, 0},
+        const Timestamp now = appointed().node.loop().wall_clock();
+        builder.add(now, std::nullopt, std::string(bytes, letter));
+        REQUIRE(appointed().lane->append_shared({ShardId(1), builder.finish(), targets, 0, now},
                                                 [this](Errc error) { answers.push_back(error); }) == Errc::none);
       }
     });
