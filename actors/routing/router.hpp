@@ -25,6 +25,7 @@
 #include <memory>
 #include <optional>
 #include <span>
+#include <unordered_map>
 #include <unordered_set>
 #include <vector>
 
@@ -99,6 +100,7 @@ class Router : public Pinned<RouterActor::base> {
     Errc error = Errc::none;
     OnceNames once = {};      ///< those that are in `being_stored_` for it
     std::uint64_t round = 0;  ///< of `watch_storing`, in which they came there
+    std::vector<std::shared_ptr<Storing>> resent = {};
   };
   using StoringRef = std::shared_ptr<Storing>;
 
@@ -192,8 +194,8 @@ class Router : public Pinned<RouterActor::base> {
   /// All of the batch is routed, and perhaps not stored yet.
   void note_being_stored(const Routing& routing);
   void end_being_stored(const Storing& storing);
-  /// It has come again, and nobody knows yet who has got it the first time.
-  bool waits_for_original(const Routing& routing) const;
+  /// True if it has come again meanwhile: it is not to be routed, and has the outcome of the first time.
+  bool joins_original(const Routing& routing);
   void watch_storing();
 
   // router_subscriptions.cpp
@@ -262,11 +264,10 @@ class Router : public Pinned<RouterActor::base> {
   std::vector<std::uint64_t> named_;  ///< by shard: the record that was named there last
   /// The newest of those that are stored, in two generations: a publish comes again when another part of it has failed.
   std::unordered_set<std::uint64_t> stored_names_, older_stored_names_;
-  std::unordered_multiset<std::uint64_t> being_stored_;    ///< names of messages, for no place
-  std::map<std::uint64_t, std::size_t> storing_by_round_;  ///< how many batches have them
+  std::unordered_map<std::uint64_t, Storing*> being_stored_;  ///< by the names of its messages, for no place
+  std::map<std::uint64_t, std::size_t> storing_by_round_;     ///< how many batches have them
   std::uint64_t storing_round_ = 0;
   Timer storing_watch_;
-  bool is_original_awaited_ = false;
   std::uint64_t record_number_ = 0;
   Bytes whole_name_;                                ///< of the last record whose key was within a tenant
   routing::SubscriptionIndex::Match match_;         ///< of that record
@@ -275,7 +276,7 @@ class Router : public Pinned<RouterActor::base> {
   bool yields_ = false;                     ///< it is to let others go first when that record is done
   bool in_record_ = false;                  ///< what is in front stopped inside of a record: nothing may come between
   bool working_ = false, resumes_ = false;  ///< on the queue now; in the next turn
-  bool stalls_ = false;                     ///< what was just tried waits for something else
+  bool stalls_ = false;                     ///< what was just tried waits for another thread
   std::deque<std::shared_ptr<Routing>> inflations_;        ///< one at a time, the first
   std::uint64_t waiting_bytes_ = 0;                        ///< of batches in the queue, inflated too, and for sessions
   std::uint64_t unrouted_bytes_ = 0, unstored_bytes_ = 0;  ///< of what came compressed

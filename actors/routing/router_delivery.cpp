@@ -54,7 +54,7 @@ void Router::keep_for_later(Routing routing) {
       inflations_.push_back(later);
       inflate_if_room();
     }
-    stalls_ = later->state == Routing::Records::elsewhere || waits_for_original(*later);
+    stalls_ = later->state == Routing::Records::elsewhere;
     if (!is_done) return false;
     count_memory(*later, 0);
     unrouted_bytes_ -= later->inflated_bytes;
@@ -80,10 +80,7 @@ void Router::count_memory(Routing& routing, std::uint64_t bytes) {
 
 bool Router::route(Routing& routing) {
   using State = Routing::Records;
-  if (waits_for_original(routing)) {
-    is_original_awaited_ = true;
-    return false;
-  }
+  if (routing.state == State::unopened && joins_original(routing)) return true;
   if (routing.state == State::unopened) open(routing);
   if (routing.state == State::none) return true;
   if (routing.state != State::open) return false;

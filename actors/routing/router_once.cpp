@@ -22,23 +22,25 @@ void Router::note_being_stored(const Routing& routing) {
   if (routing.batch->once.names.empty() || !routing.storing || routing.storing->left == 1) return;
   routing.storing->once = routing.batch->once;
   routing.storing->round = storing_round_;
-  each_name(routing.batch->once, [this](std::uint64_t name) { being_stored_.insert(name); });
+  each_name(routing.batch->once, [&](std::uint64_t name) { being_stored_[name] = routing.storing.get(); });
   ++storing_by_round_[storing_round_];
   if (!storing_watch_.running()) watch_storing();
 }
 
 void Router::end_being_stored(const Storing& storing) {
   if (storing.once.names.empty()) return;
-  each_name(storing.once, [this](std::uint64_t name) { being_stored_.erase(being_stored_.find(name)); });
+  each_name(storing.once, [this](std::uint64_t name) { being_stored_.erase(name); });
   if (--storing_by_round_[storing.round] == 0) storing_by_round_.erase(storing.round);
-  if (std::exchange(is_original_awaited_, false)) loop().post(guard([this] { go_on(); }));
+  for (const StoringRef& each : storing.resent) finish_one(each, storing.error);
 }
 
-bool Router::waits_for_original(const Routing& routing) const {
-  bool waits = false;
-  if (routing.batch->once.again && routing.state == Routing::Records::unopened)
-    each_name(routing.batch->once, [&](std::uint64_t name) { waits |= being_stored_.contains(name); });
-  return waits;
+bool Router::joins_original(const Routing& routing) {
+  const OnceNames& once = routing.batch->once;
+  const auto original = once.again && routing.storing ? being_stored_.find(once.of(0)) : being_stored_.end();
+  if (original == being_stored_.end()) return false;
+  ++routing.storing->left;
+  original->second->resent.push_back(routing.storing);
+  return true;
 }
 
 void Router::watch_storing() {

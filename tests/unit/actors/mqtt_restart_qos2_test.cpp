@@ -71,6 +71,7 @@ TEST_CASE("a QoS 2 publish comes once though its topic is deleted while one loop
   world.run_for(1000);
   publisher.publish("kept/x", "once", 2, false, {}, 1, true);
   world.run_for(1000);
+  CHECK(publisher.count(PacketType::pubrec) == 0);
   loop.hang_disk(false);
   REQUIRE(publisher.wait([&] { return publisher.count(PacketType::pubrec) > 0; }));
   for (const std::string& name : names) {
