@@ -129,8 +129,10 @@ TEST_CASE_METHOD(WithGuest, "logs of an earlier generation go from a node that i
 
   shards.start(one);
   CHECK(shards.run_until([&] { return four.journal->partitions().empty(); }, 3000));
+  shards.run_for(1000);  // it has asked again if the answer was slow
+  CHECK(std::exchange(shards.tally["leaves granted"], 0) > 0);
   shards.run_for(10'000);
-  CHECK(shards.tally["leaves granted"] == 1);
+  CHECK(shards.tally["leaves granted"] == 0);
 }
 
 TEST_CASE_METHOD(WithGuest, "a guest that becomes a keeper gets its vote", "[shards]") {
