@@ -4,7 +4,8 @@
 // at their limits would still be more than the machine has. Three kinds are counted, because three things can be done:
 //
 // - What is on its way (BudgetShare): the broker finishes it without the client's help. Past the budget a connection
-//   with some of it is not read until that is done, so the node as a whole takes no more than it finishes.
+//   with some of it is not read until that is done, so the node as a whole takes no more than it finishes. One with
+//   much of it waits sooner, past the node's *window*: journals take less at once than a large budget holds.
 // - What is kept (KeptMemory) until a client does something, or for ever: bytes that it does not read, requests that it
 //   has begun, deliveries that it does not acknowledge, subscriptions, wills, what members of groups say of themselves.
 //   All of it may take half of the budget, and less while definitions and caches take more than a quarter. Past that
@@ -75,6 +76,8 @@ class MemoryBudget {
   std::uint64_t cache_bytes(std::size_t count = 1) const { return limit_bytes_ / 16 / count; }
   /// The largest single request or answer: whatever is counted, it is there at once, and often twice.
   std::uint64_t largest_request_bytes() const { return limit_bytes_ / 8; }
+  /// See BudgetShare::is_past_window. There is none at first.
+  void set_window(std::uint64_t bytes) { window_bytes_.store(bytes, std::memory_order_relaxed); }
 
  private:
   friend class BudgetShare;
@@ -119,7 +122,7 @@ class MemoryBudget {
 
   const std::uint64_t limit_bytes_;
   std::atomic<std::uint64_t> in_flight_bytes_{0}, cached_bytes_{0}, kept_bytes_{0}, promised_bytes_{0};
-  std::atomic<std::uint64_t> inherited_bytes_{0};
+  std::atomic<std::uint64_t> inherited_bytes_{0}, window_bytes_{UINT64_MAX};
   std::array<std::atomic<std::uint64_t>, kKindsOfDefined> defined_bytes_{};
   std::mutex mutex_;  ///< taken when a holder has grown to twice its size, when memory is short, and at its end
   std::set<std::pair<std::uint64_t, HolderRef>> by_size_;  ///< none of them was asked
@@ -142,9 +145,18 @@ class BudgetShare {
   }
   std::uint64_t bytes() const { return bytes_; }
   /// Whether this connection should wait: it can, since what it has in flight will wake it.
-  bool should_wait() const { return bytes_ != 0 && budget_.exceeded(); }
+  bool should_wait() const { return bytes_ != 0 && (budget_.exceeded() || is_past_window()); }
+  /// All together have more on their way than the node's window, and this one has much. It counts from the read on: a
+  /// loop that is slow to take its messages knows nothing of those in its mailboxes.
+  bool is_past_window() const {
+    return bytes_ > kOwnWindowBytes &&
+           total_.load(std::memory_order_relaxed) > budget_.window_bytes_.load(std::memory_order_relaxed);
+  }
 
  private:
+  /// Each has so much whatever others have, so that those who wait for a slow store hold up nobody else.
+  static constexpr std::uint64_t kOwnWindowBytes = 256 << 10;
+
   const MemoryBudget& budget_;
   std::atomic<std::uint64_t>& total_;
   std::uint64_t bytes_ = 0;

@@ -204,13 +204,15 @@ void Session::put_back_pressure() {
   // socket.
   const std::uint64_t backlog_limit =
       blocked_ ? std::min(kBlockedBacklogBytes, limits.max_inflight_bytes) : limits.max_inflight_bytes;
-  const bool full = in_flight_bytes_ > limits.max_inflight_bytes || backlog_bytes_ > backlog_limit ||
-                    access_.is_over_quota(Direction::produce) || access_.is_over_quota(Direction::consume) ||
+  const bool full = in_flight_bytes_ > limits.max_inflight_bytes || budget_.is_past_window() ||
+                    backlog_bytes_ > backlog_limit || access_.is_over_quota(Direction::produce) ||
+                    access_.is_over_quota(Direction::consume) ||
                     stream().unsent_bytes() > limits.max_send_buffer_bytes || draining_ || is_between_portions();
   if (full == paused_) return;
   // With hysteresis, so that a socket is not stopped and started for every batch.
   if (!full && (in_flight_bytes_ > limits.max_inflight_bytes / 2 || backlog_bytes_ > backlog_limit / 2)) return;
   paused_ = full;
+  last_received_ms_ = loop().now_ms();  // who is not listened to is not silent
   if (full)
     stream().pause_reading();
   else

@@ -165,6 +165,7 @@ void Connection::take_frame(const Frame& frame) {
     if (Open open; kind == Descriptor::open && decode(frame.performative, open)) return take_open(open);
     return fail({condition::decode_error, "a connection begins with open"});
   }
+  if (vhost_->deleted()) return end_with_vhost();
   if (kind == Descriptor::begin) {
     if (Begin begin; decode(frame.performative, begin)) return take_begin(frame.channel, begin);
     return fail({condition::decode_error, "a malformed begin"});
@@ -174,6 +175,10 @@ void Connection::take_frame(const Frame& frame) {
   if (kind == Descriptor::end) return take_end(*found->second);
   if (!found->second->is_ending) take_session_frame(*found->second, kind, frame);
   if (is_open() && found->second->is_ending) doom_transaction_of(frame);
+}
+
+void Connection::end_with_vhost() {
+  fail({condition::connection_forced, fmt::format("vhost '{}' is deleted", vhost_->name())});
 }
 
 void Connection::take_session_frame(Session& session, Descriptor kind, const Frame& frame) {
@@ -331,6 +336,7 @@ void Connection::put_back_pressure() {
     postponed_timer_ = after(kPostponedMs, [this] { touch_postponed(); });
   // With hysteresis, so that a socket is not stopped and started for every batch.
   const bool is_full = in_flight_bytes_ > limits.max_inflight_bytes / (is_paused_ ? 2 : 1) ||
+                       budget_.is_past_window() ||
                        overdrawn_bytes_ > limits.max_inflight_bytes ||  // more than can have been on its way
                        confirmations_ >= kMostConfirmations || abandoned_readers_ >= amqp::kMostAbandonedReaders ||
                        access_.is_over_quota(Direction::produce) || access_.is_over_quota(Direction::consume) ||

@@ -138,6 +138,7 @@ class Connection : public ConnectionActor<ConnectionHandle::base>, public Connec
   void touch_postponed();
   void count_kept(Link& link);
   void put_back_pressure();
+  void end_with_vhost();
   void charge(Direction direction, std::size_t bytes);
   const AmqpSettings& settings() const { return services_.settings.amqp_protocol; }
   bool is_open() const { return phase_ == Phase::running; }

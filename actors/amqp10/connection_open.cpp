@@ -233,8 +233,7 @@ void Connection::tick() {
   const std::int64_t patience_ms = settings().heartbeat_s * std::int64_t{2000};
   if (patience_ms > 0 && !is_paused_ && now_ms - last_received_ms_ > patience_ms && catching_up_ms(loop()) == 0)
     return fail({condition::resource_limit_exceeded, "no frame within the idle time-out"});
-  if (vhost_->deleted())
-    return fail({condition::connection_forced, fmt::format("vhost '{}' is deleted", vhost_->name())});
+  if (vhost_->deleted()) return end_with_vhost();
   if (peer_idle_ms_ != 0 && now_ms - last_sent_ms_ >= peer_idle_ms_ / 3)
     end_frame(out().bytes(), begin_frame(out().bytes(), FrameType::amqp, 0));
   if (has_timeouts_ && catching_up_ms(loop()) == 0)

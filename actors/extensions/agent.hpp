@@ -102,6 +102,7 @@ class ExtensionAgent : public ConnectionActor<AgentActor::base> {
   std::optional<mqtt::Access> mqtt_;
   std::optional<kafka::Access> kafka_;
   std::size_t sending_ = 0, sending_bytes_ = 0;  ///< messages that are not answered
+  BudgetShare memory_;
   std::size_t routing_delayed_ = 0, filter_bytes_ = 0;
   bool awaits_hook_ = false;
   /// Of a connection: in its stream, and at its gate.
@@ -149,7 +150,6 @@ class ExtensionAgent : public ConnectionActor<AgentActor::base> {
   std::map<PartitionId, Gathered> gathered_;  ///< what this turn appends
   mqtt::Acknowledger acknowledger_;
   std::deque<ext::Done> unacknowledged_;  ///< in its order
-  BudgetShare memory_;
 
   struct Subscription {
     std::string filter;

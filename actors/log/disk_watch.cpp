@@ -35,6 +35,11 @@ DiskRoom room_on(const VolumeSize& volume, std::uint64_t limit) {
   return volume.usable_bytes - limit < least_ample_bytes(volume) ? DiskRoom::scarce : DiskRoom::ample;
 }
 
+/// Half of what a journal or a lane takes before it refuses; the rest is for what the broker passes on by itself.
+std::uint64_t widest_window(const LimitSettings& limits) {
+  return std::max(JournalOptions{}.max_pending_bytes / 2, limits.max_inflight_bytes);
+}
+
 std::string part_name(std::uint64_t part) {
   return "reserve-" + std::to_string(part);
 }
@@ -86,7 +91,9 @@ class DiskWatch : public Pinned<DiskWatchActor::base> {
     const std::uint64_t left = volume.usable_bytes;
     all_.front()->disk_space->room_.store(room_on(volume, limit_), std::memory_order_relaxed);
     all_.front()->disk_space->free_bytes_.store(left, std::memory_order_relaxed);
-    all_.front()->disk_space->most_uncommitted_bytes_.store(most_uncommitted(volume), std::memory_order_relaxed);
+    const std::uint64_t most = most_uncommitted(volume);
+    all_.front()->disk_space->most_uncommitted_bytes_.store(static_cast<std::int64_t>(most), std::memory_order_relaxed);
+    all_.front()->budget.set_window(std::min(most, widest_window(all_.front()->settings.limits)));
     const bool low = left < limit_;
     if (low != is_low_) tell(low, left);
     if (all_.front()->disk_space->low() && loop().now_ms() >= make_room_ms_) make_room();
@@ -99,12 +106,12 @@ class DiskWatch : public Pinned<DiskWatchActor::base> {
 
   /// What a leader has taken its followers have to store, whatever is left by then, and each has several leaders. Their
   /// disks are taken to be like this one, unless they are known to be much fuller.
-  std::int64_t most_uncommitted(const VolumeSize& volume) const {
+  std::uint64_t most_uncommitted(const VolumeSize& volume) const {
     constexpr std::uint64_t leaders = 3;
     const std::uint64_t left = std::max(volume.usable_bytes, limit_);
     const cluster::Lane* lane = all_.front()->lane;
     const bool are_fuller = left - limit_ > 2 * least_ample_bytes(volume) && lane && lane->are_most_keepers_short();
-    return static_cast<std::int64_t>(((are_fuller ? limit_ : left) - limit_ / 2) / leaders);
+    return ((are_fuller ? limit_ : left) - limit_ / 2) / leaders;
   }
 
   void tell(bool low, std::uint64_t left) {

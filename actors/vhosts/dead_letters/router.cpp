@@ -86,7 +86,7 @@ class DeadLetterRouter : public Pinned<QueueListener::base> {
   caf::result<DeadLettersRouted> route(const DeadLetters& letters) {
     // Each queue's letter is a copy of its own. They are turned away as by a journal that has too much to write, and do
     // not wait here: what is on its way may be refused, and then waits for its own dead letter.
-    if (on_their_way_.bytes() > services_.budget.cache_bytes(services_.loops) && on_their_way_.should_wait()) {
+    if (on_their_way_.bytes() > services_.budget.cache_bytes(services_.loops) && services_.budget.exceeded()) {
       BRAID_LOG_LIMITED(warning, "amqp", {}, "dead letters are put off, those of refused messages lost: low on memory");
       return DeadLettersRouted{false, {}};
     }

@@ -3,150 +3,18 @@
 // What consumers of streams make a node keep, and what they leave behind when their client ends them: a cancel is
 // answered at once, and their reads take as long as the disk does. And the end of very many consumers,
 // deliveries or exclusive queues at once, and commits that take a while.
-#include <map>
 #include <optional>
 
 #include "actors/node/node.hpp"
-#include "codecs/amqp/codec.hpp"
-#include "codecs/amqp/decoder.hpp"
-#include "codecs/amqp/encoder.hpp"
-#include "model/receive_buffer.hpp"
 #include "runtime/simulation/sim_faults.hpp"
 #include "support/seed.hpp"
 #include "support/tiny_portions.hpp"
-#include "unit/actors/kafka_world.hpp"
+#include "unit/actors/amqp_sim.hpp"
 #include "unit/actors/turns.hpp"
 
 namespace braid::test {
 
 namespace {
-
-/// A connection with a channel; it counts the methods that it is sent.
-class CancellingClient final : public StreamHandler {
- public:
-  static constexpr std::uint16_t kChannels = 128;
-
-  CancellingClient(SimWorld& world, Loop& loop, std::uint16_t heartbeat_s = 0, std::string_view vhost = "/")
-      : world_(world), loop_(loop) {
-    world_.on(loop_, [this] {
-      loop_.network().connect("broker", 5672, 10000, [this](Result<std::unique_ptr<Stream>, std::string> made) {
-        REQUIRE(made);
-        stream_ = std::move(*made);
-        stream_->start(*this);
-        ByteWriter out;
-        out.raw(amqp::protocol_header);
-        stream_->write(out.finish());
-      });
-    });
-    REQUIRE(hears("connection.start", 1));
-    amqp::ConnectionStartOk start;
-    start.response.text = std::string_view("\0guest\0guest", 12);
-    say(start, 0);
-    REQUIRE(hears("connection.tune", 1));
-    say(amqp::ConnectionTuneOk{kChannels, 131072, heartbeat_s}, 0);
-    say(amqp::ConnectionOpen{vhost, {}}, 0);
-    open_channel();
-    REQUIRE(hears("basic.qos-ok", 1));
-  }
-  ~CancellingClient() {
-    world_.on(loop_, [this] { stream_.reset(); });
-  }
-
-  template <class M>
-  void say(const M& method, amqp::ChannelNumber channel = 1) {
-    ByteWriter out;
-    amqp::encode_method(out, channel, method);
-    world_.on(loop_, [&] { stream_->write(out.finish()); });
-  }
-  /// To the queues "q", "qq" and so on in turn.
-  void publish(std::size_t messages, std::size_t queues = 1) {
-    amqp::BasicPublish method;
-    method.mandatory = true;
-    FrameWriter out(1024);
-    for (std::size_t i = 0; i < messages; ++i) {
-      const std::string queue(1 + i % queues, 'q');
-      method.routing_key = queue;
-      amqp::encode_content(out, 1, 131072, method, std::string_view("\0\0", 2), Bytes::literal("x"));
-    }
-    world_.on(loop_, [&] { stream_->write(out.finish()); });
-    world_.run_for(10);
-  }
-  void acknowledge_every_other(std::uint64_t from_tag, std::uint64_t behind_tag) {
-    ByteWriter out;
-    for (std::uint64_t tag = from_tag; tag < behind_tag; tag += 2) amqp::encode_method(out, 1, amqp::BasicAck{{tag}});
-    world_.on(loop_, [&] { stream_->write(out.finish()); });
-    world_.run_for(10);
-  }
-  /// How many of its messages are ready.
-  std::size_t declare(const std::string& queue = "q") {
-    amqp::QueueDeclare method;
-    method.queue = queue;
-    method.durable = true;
-    const std::size_t answers = heard_["queue.declare-ok"];
-    say(method);
-    REQUIRE(hears("queue.declare-ok", answers + 1));
-    return ready_;
-  }
-  void open_channel() {
-    say(amqp::ChannelOpen{});
-    say(amqp::BasicQos{.prefetch_count = 1});
-  }
-  /// The stream "s" from its beginning, with the tag "t".
-  void consume() {
-    amqp::TableWriter arguments;
-    arguments.put("x-stream-offset", std::int64_t{0});
-    amqp::BasicConsume request;
-    request.queue = "s";
-    request.consumer_tag = "t";
-    request.arguments = arguments.table();
-    say(request);
-  }
-  void cancel() {
-    amqp::BasicCancel request;
-    request.consumer_tag = "t";
-    say(request);
-  }
-  /// So many deliveries of "q" of which no two are neighbours, and no consumer.
-  void hold_separate(std::size_t deliveries) {
-    declare();
-    say(amqp::BasicQos{});
-    amqp::BasicConsume request;
-    request.queue = "q";
-    request.consumer_tag = "t";
-    say(request);
-    publish(2 * deliveries);
-    REQUIRE(hears("basic.deliver", 2 * deliveries));
-    acknowledge_every_other(1, 2 * deliveries);
-    cancel();
-    REQUIRE(hears("basic.cancel-ok", 1));
-  }
-  bool hears(const std::string& method, std::size_t times) {
-    return world_.run_until([&] { return heard_[method] >= times; }, 10000);
-  }
-
- private:
-  void on_read(ReceiveBuffer& buffer) override {
-    for (amqp::Frame frame;;) {
-      const auto step = decoder_.next(buffer.readable(), frame);
-      if (step.status != amqp::Decoder::Status::frame) return;
-      if (amqp::Method method;
-          frame.type == amqp::FrameType::method && !amqp::decode_method(frame.payload, {}, method)) {
-        ++heard_[std::string(amqp::info_of(method).name)];
-        if (const auto* declared = std::get_if<amqp::QueueDeclareOk>(&method)) ready_ = declared->message_count;
-      }
-      buffer.skip(step.bytes);
-    }
-  }
-  void on_drained() override {}
-  void on_closed(CloseReason) override {}
-
-  SimWorld& world_;
-  Loop& loop_;
-  amqp::Decoder decoder_{1 << 20, amqp::Decoder::Peer::server};
-  std::unique_ptr<Stream> stream_;
-  std::map<std::string, std::size_t> heard_;
-  std::size_t ready_ = 0;
-};
 
 /// The first partition of the topic "s" has a record that is on the disk only.
 struct CancelWorld : KafkaWorld {
@@ -173,7 +41,7 @@ TEST_CASE("a connection gets no further consumers of streams while those that it
   constexpr std::size_t kRounds = 50;
   const bool closes_channel = GENERATE(false, true);
   CancelWorld it;
-  CancellingClient restless(it.world(), it.clients), other(it.world(), it.clients);
+  AmqpSim restless(it.world(), it.clients), other(it.world(), it.clients);
   hang_disk(it.machine(), true);
   for (std::size_t i = 0; i < kRounds; ++i) {
     restless.consume();
@@ -201,7 +69,7 @@ TEST_CASE("a connection gets no further consumers of streams while those that it
 TEST_CASE("a consumer of a stream is counted by its partitions, until it is cancelled") {
   constexpr std::uint64_t kLeastBytes = CancelWorld::kPartitions * 1000;
   CancelWorld it;
-  CancellingClient consumer(it.world(), it.clients);
+  AmqpSim consumer(it.world(), it.clients);
   hang_disk(it.machine(), true);  // so that it keeps no record
   it.world().run_for(1000);
   const std::uint64_t before = it.budget().kept_bytes();
@@ -217,7 +85,7 @@ TEST_CASE("a consumer of a stream is counted by its partitions, until it is canc
 
 TEST_CASE("a consumer of a stream does not begin while what is on its way has used up the memory") {
   CancelWorld it;
-  CancellingClient consumer(it.world(), it.clients);
+  AmqpSim consumer(it.world(), it.clients);
   BudgetShare others(it.budget());
   others.set(it.budget().limit_bytes() + 1);
   consumer.consume();
@@ -231,7 +99,7 @@ TEST_CASE("the end of a channel with very many consumers holds up nobody, and is
   const Ending ending = GENERATE(Ending::closed, Ending::failed, Ending::connection_closed, Ending::connection_lost);
   CAPTURE(ending);
   CancelWorld it;
-  std::optional<CancellingClient> client(std::in_place, it.world(), it.clients);
+  std::optional<AmqpSim> client(std::in_place, it.world(), it.clients);
   client->declare();
   amqp::BasicConsume request;
   request.queue = "q";
@@ -262,7 +130,7 @@ TEST_CASE("the end of a channel with very many consumers holds up nobody, and is
   it.world().run_for(1000);
   check_turns(it.machine());
 
-  CancellingClient next(it.world(), it.clients);
+  AmqpSim next(it.world(), it.clients);
   request.exclusive = true;
   next.say(request);
   CHECK(next.hears("basic.consume-ok", 1));
@@ -274,7 +142,7 @@ TEST_CASE("very many separate deliveries are settled or given back at once witho
   const Fate fate = GENERATE(Fate::acknowledged, Fate::committed, Fate::closed, Fate::connection_lost);
   CAPTURE(fate);
   CancelWorld it;
-  std::optional<CancellingClient> client(std::in_place, it.world(), it.clients);
+  std::optional<AmqpSim> client(std::in_place, it.world(), it.clients);
   client->declare();
   client->say(amqp::BasicQos{});
   amqp::BasicConsume request;
@@ -308,14 +176,14 @@ TEST_CASE("very many separate deliveries are settled or given back at once witho
   it.world().run_for(1000);
   check_turns(it.machine());
 
-  CancellingClient next(it.world(), it.clients);
+  AmqpSim next(it.world(), it.clients);
   CHECK(next.declare() == (fate == Fate::acknowledged || fate == Fate::committed ? 0 : kSeparate));
 }
 
 TEST_CASE("an ordered stop waits for the rest of an acknowledgement that is done in portions") {
   constexpr std::size_t kSeparate = 1000;
   CancelWorld it;
-  CancellingClient client(it.world(), it.clients);
+  AmqpSim client(it.world(), it.clients);
   client.hold_separate(kSeparate);
   const TinyPortions tiny;
   client.declare();  // a turn has the portion that was set when the one before it ended
@@ -334,7 +202,7 @@ TEST_CASE("an ordered stop waits for the rest of an acknowledgement that is done
     it.world().on(services.loop, [&] { services.sessions.end_all(); });
   }
   REQUIRE(client.hears("connection.close", 1));
-  CHECK(CancellingClient(it.world(), it.clients).declare() == 0);
+  CHECK(AmqpSim(it.world(), it.clients).declare() == 0);
 }
 
 TEST_CASE("a commit that has begun is finished, though its client goes or the node stops") {
@@ -342,7 +210,7 @@ TEST_CASE("a commit that has begun is finished, though its client goes or the no
   CAPTURE(is_lost);
   CancelWorld it;
   constexpr std::uint16_t kHeartbeatS = 3;  // it sends none, and the disk hangs for longer than two
-  std::optional<CancellingClient> client(std::in_place, it.world(), it.clients, kHeartbeatS);
+  std::optional<AmqpSim> client(std::in_place, it.world(), it.clients, kHeartbeatS);
   client->hold_separate(1);
   client->say(amqp::TxSelect{});
   client->say(amqp::BasicAck{{2}});
@@ -360,13 +228,13 @@ TEST_CASE("a commit that has begun is finished, though its client goes or the no
   if (!is_lost) CHECK((client->hears("tx.commit-ok", 1) && client->hears("connection.close", 1)));
   it.world().run_for(3000);
   CHECK(it.node().services(0).metrics.amqp_connections + it.node().services(1).metrics.amqp_connections == 0);
-  CHECK(CancellingClient(it.world(), it.clients).declare() == 1);
+  CHECK(AmqpSim(it.world(), it.clients).declare() == 1);
 }
 
 TEST_CASE("a commit of very many messages for many queues in turn holds up nobody") {
   constexpr std::size_t kQueues = 20, kEach = 500;
   CancelWorld it;
-  CancellingClient client(it.world(), it.clients);
+  AmqpSim client(it.world(), it.clients);
   for (std::size_t i = 1; i <= kQueues; ++i) client.declare(std::string(i, 'q'));
   client.say(amqp::TxSelect{});
   client.publish(kQueues * kEach, kQueues);
@@ -380,7 +248,7 @@ TEST_CASE("a commit of very many messages for many queues in turn holds up nobod
 
 TEST_CASE("a transaction has its limit also for what goes to no queue") {
   KafkaWorld it([](Settings& with) { with.limits.max_inflight_bytes = 64 << 10; }, test_seed());
-  CancellingClient client(it.world(), it.world().add_node("clients").loop());
+  AmqpSim client(it.world(), it.world().add_node("clients").loop());
   client.say(amqp::TxSelect{});
   client.publish(3000);
   CHECK(client.hears("connection.close", 1));
@@ -395,7 +263,7 @@ TEST_CASE("a client that says nothing is told that its virtual host is deleted, 
     it.world().run_for(1000);
   };
   define(amqp::DefineVhost{"other"});
-  CancellingClient client(it.world(), it.world().add_node("clients").loop(), heartbeat_s, "other");
+  AmqpSim client(it.world(), it.world().add_node("clients").loop(), heartbeat_s, "other");
   define(amqp::DropVhost{"other"});
   it.world().run_for(30'000);
   CHECK(client.hears("connection.close", 1));
@@ -404,7 +272,7 @@ TEST_CASE("a client that says nothing is told that its virtual host is deleted, 
 TEST_CASE("recover-ok is sent when the last portion of deliveries has gone back") {
   constexpr std::size_t kSeparate = 1000;
   CancelWorld it;
-  CancellingClient client(it.world(), it.clients);
+  AmqpSim client(it.world(), it.clients);
   client.hold_separate(kSeparate);
   const TinyPortions tiny;
   client.declare();
@@ -426,7 +294,7 @@ TEST_CASE("recover-ok is sent when the last portion of deliveries has gone back"
 
 TEST_CASE("the deliveries of a channel that has ended are counted until they have gone back") {
   CancelWorld it;
-  CancellingClient client(it.world(), it.clients);
+  AmqpSim client(it.world(), it.clients);
   client.hold_separate(1000);
   const TinyPortions tiny;
   client.declare();
@@ -441,14 +309,13 @@ TEST_CASE("the deliveries of a channel that has ended are counted until they hav
 TEST_CASE("a connection declares very many exclusive queues, and closes, without holding up anybody") {
   constexpr std::size_t kRounds = 280, kWatchedRounds = 5;
   CancelWorld it;
-  CancellingClient client(it.world(), it.clients);
-  for (std::uint16_t channel = 2; channel <= CancellingClient::kChannels; ++channel)
-    client.say(amqp::ChannelOpen{}, channel);
+  AmqpSim client(it.world(), it.clients);
+  for (std::uint16_t channel = 2; channel <= AmqpSim::kChannels; ++channel) client.say(amqp::ChannelOpen{}, channel);
   const auto name_of_queue = [](std::size_t number) { return std::string(200, 'q') + std::to_string(number); };
   std::size_t queues = 0;
   for (std::size_t round = 0; round < kRounds; ++round) {
     if (round + kWatchedRounds == kRounds) watch_turns(it.machine());
-    for (std::uint16_t channel = 1; channel <= CancellingClient::kChannels; ++channel) {
+    for (std::uint16_t channel = 1; channel <= AmqpSim::kChannels; ++channel) {
       const std::string name = name_of_queue(queues++);
       amqp::QueueDeclare declare;
       declare.queue = name;
