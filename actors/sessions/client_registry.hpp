@@ -97,6 +97,7 @@ class Registry : public Pinned<ClientRegistry::base> {
     std::size_t ending = 0;          ///< sessions that are over, which the log does not know yet
     /// Published, and not stored yet. Until it is the session's record keeps it, and the next connection waits.
     std::shared_ptr<const WillMessage> will_under_way;
+    LastingRef ended;              ///< meanwhile: its end is noted behind the will, which may go to another log
     bool will_has_failed = false;  ///< before its connection has left: the session goes away with it
     bool is_in_line = false;       ///< in waiting_
   };
@@ -134,7 +135,7 @@ class Registry : public Pinned<ClientRegistry::base> {
     std::uint64_t next_number = 1;
     Clients clients;
     std::unordered_map<std::uint64_t, Loading> loading;  ///< by number
-    /// What a snapshot says of sessions that are over, until others have what waited for them. By number.
+    /// What a snapshot says of sessions that are over, until others have their wills and what waited. By number.
     std::map<std::uint64_t, std::vector<StateChange>> draining;
     std::uint64_t strange_records = 0;
     bool damaged = false;
@@ -156,7 +157,7 @@ class Registry : public Pinned<ClientRegistry::base> {
   void grant(Entry& entry, Claim claim);
   void refuse(Claim& claim);
   /// With `kept_in`, of a session in the log: a crash may bring it twice, and does not lose it.
-  void publish(const std::shared_ptr<const WillMessage>& will, std::string_view client_id, Entry* kept_in = nullptr);
+  void publish(const std::shared_ptr<const WillMessage>& will, std::string_view client_id, Entry* kept_in);
   void will_stored(const std::vector<Acknowledger::Receipt>& receipts, ReasonCode reason);
   /// One that was not stored is due again later, as a delayed one is.
   void end_will(Entry& entry, bool is_stored);
@@ -241,7 +242,7 @@ class Registry : public Pinned<ClientRegistry::base> {
     return *shards_.at(shard_of(queue_of_session(session.number)).value);
   }
   StoredSession record_of(const Entry& entry) const;
-  static StateChange record_of_lone_will(const Entry& entry);
+  static StateChange record_of(const std::string& client_id, const LoneWill& lone);
   void adopt_shards();
   void load(Shard& shard);
   void apply(Shard& shard, const Bytes& key, const std::optional<Bytes>& value);

@@ -144,6 +144,7 @@ void Registry::go_on(Entry& entry) {
     return;
   }
   if (client.session && (request.clean_start || client.session->is_over(loop().now_us()))) end(entry);
+  if (client.has_will_under_way()) return;  // of the session that has just ended
   // That there is no session must hold whatever becomes of the broker. A new one's record says so as well.
   if (!client.session && request.expiry_s == 0 && client.is_ending()) return;
   Claim claim = std::move(*std::exchange(client.presence->next, nullptr));
@@ -159,7 +160,7 @@ void Registry::open_with_lone_will(Entry& entry, Claim claim) {
       LoneWill{lasting_session(session_queue(shard.id, shard.next_number++)), claim.request.will});
   ++opening_;
   presence.opening = std::make_unique<Opening>(Opening{std::move(claim)});
-  put(shard, {record_of_lone_will(entry)}, [this, &entry](bool stored) {
+  put(shard, {record_of(entry.first, *presence.lone)}, [this, &entry](bool stored) {
     entry.second.presence->opening->failed = !stored;
     opened(entry);
   });
@@ -283,7 +284,8 @@ void Registry::publish(const std::shared_ptr<const WillMessage>& held, std::stri
     will_receipts_.close(receipt);
     ++wills_[receipt].parts;
   }
-  publisher_.flush(this, std::bind_front(&Registry::will_stored, this));
+  publisher_.flush(this,
+                   [this](const auto& receipts, ReasonCode reason) { will_stored(receipts, busy_as_failed(reason)); });
   publishing_.set(publisher_.in_flight_bytes());
   if (!waits) return;
   if (--wills_[receipt].parts == 0) return void(wills_.erase(receipt));
@@ -319,6 +321,10 @@ void Registry::end_will(Entry& entry, bool is_stored) {
     }
     schedule(entry);
     if (!session->is_over(loop().now_us())) store(entry, [](bool) {});  // else its end is written next
+  }
+  if (const LastingRef ended = std::move(entry.second.presence->ended)) {
+    shard_of_session(*ended).draining.erase(ended->number);
+    note_end(entry, ended);
   }
   go_on(entry);
 }

@@ -36,10 +36,16 @@ void Registry::end(Entry& entry) {
   --services_.lasting_sessions->all;
   --services_.metrics.mqtt_sessions;
   tell_of_session(session->is_over(loop().now_us()) ? "session/expired" : "session/ended", entry);
-  if (session->will) publish(session->will, entry.first);
+  if (session->will) publish(session->will, entry.first, &entry);
   session->kept.set(this, 0, [] {});
   if (!session->is_away) rebind(*session, SubscriberActor(), [] {});
-  note_end(entry, session);
+  if (!entry.second.has_will_under_way()) return note_end(entry, session);
+  Presence& presence = *entry.second.presence;
+  presence.ended = session;
+  keep_until_drained(entry.first, *session);
+  const StateChange only_will = record_of(entry.first, {session->number, presence.will_under_way});
+  shard_of_session(*session).draining[session->number].push_back(only_will);
+  put_record(*session, only_will, [](bool) {});
 }
 
 void Registry::note_end(Entry& entry, const LastingRef& session) {

@@ -382,7 +382,7 @@ void Registry::fire() {
     publish_due_will(entry);
     if (!entry.second.session->is_over(now_us)) continue;
     if (entry.second.has_will_under_way()) {
-      unschedule(entry);  // its record has to keep the will: `end_will` comes back to it
+      unschedule(entry);  // `end_will` comes back to it
       continue;
     }
     ++services_.metrics.mqtt_sessions_expired;

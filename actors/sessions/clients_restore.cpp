@@ -80,10 +80,9 @@ StoredSession Registry::record_of(const Entry& entry) const {
   return record;
 }
 
-StateChange Registry::record_of_lone_will(const Entry& entry) {
+StateChange Registry::record_of(const std::string& client_id, const LoneWill& lone) {
   constexpr std::int64_t long_ago_ms = 1;  // by any clock, and for any delay: a session that ends has none
-  const LoneWill& lone = *entry.second.presence->lone;
-  return {encode_session_key({'S', lone.number}), encode_session({entry.first, 0, long_ago_ms, lone.will})};
+  return {encode_session_key({'S', lone.number}), encode_session({client_id, 0, long_ago_ms, lone.will})};
 }
 
 bool Registry::store(Entry& entry, std::function<void(bool)> stored) {
@@ -128,7 +127,7 @@ bool Registry::add_live(Shard& shard, SnapshotPlace& place, StateSlice& slice) {
     if (slice.is_full() || ++looked_at > portion(kSnapshotBuckets)) return true;
     for (auto at = shard.clients.begin(place.bucket); at != shard.clients.end(place.bucket); ++at) {
       if (!place.client_id.empty() && at->first != place.client_id) continue;
-      if (at->second.has_lone_will()) slice.add(record_of_lone_will(*at));
+      if (at->second.has_lone_will()) slice.add(record_of(at->first, *at->second.presence->lone));
       if (at->second.session && !add_live(*at, place, slice)) return true;
       place.client_id.clear();
     }

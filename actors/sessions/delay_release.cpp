@@ -56,8 +56,7 @@ class DelayRelease : public Pinned<ReleaseActor::base> {
         queue.destination.empty() ? publish(record, lot) : append(queue.destination, record, lot);
     }
     publisher_.flush(this, [this](const auto& receipts, mqtt::ReasonCode reason) {
-      const bool is_busy = reason == mqtt::ReasonCode::quota_exceeded;  // the topic's journal
-      published(receipts, is_busy ? mqtt::ReasonCode::unspecified_error : reason);
+      published(receipts, mqtt::busy_as_failed(reason));
     });
     published({}, mqtt::ReasonCode::success);
     finish_part(*lot, false);

@@ -26,8 +26,14 @@ namespace braid::mqtt {
 /// Of a message that may come only once (actors/log/publish_names.hpp).
 struct PublishOnce {
   std::uint64_t name = 0;  ///< 0: it may come more often
-  bool again = false;      ///< it may have come before the last start
+  bool again = false;      ///< it may have come before, on another connection
 };
+
+/// Of a reason that `Publisher::flush` gives, for who has no client to tell: a journal that is busy is no limit that
+/// lasts, so the message is tried again as after a failed write.
+inline ReasonCode busy_as_failed(ReasonCode reason) {
+  return reason == ReasonCode::quota_exceeded ? ReasonCode::unspecified_error : reason;
+}
 
 class Publisher {
  public:

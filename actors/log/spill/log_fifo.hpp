@@ -25,8 +25,6 @@ class LogFifo {
 
   /// Records that are appended, or on their way, and not read.
   std::uint64_t unread() const { return readable_ + appending_; }
-  /// Records that a read would find now.
-  std::uint64_t stored() const { return readable_; }
   bool readable() const { return readable_ != 0 && !reading_; }
   bool reading() const { return reading_; }
   bool idle() const { return appending_ == 0 && !reading_; }

@@ -224,6 +224,66 @@ TEST_CASE("a session's will that its topic refuses is tried again, unless its cl
   CHECK(watcher.received.size() == (comes_back ? 0 : 1));
 }
 
+TEST_CASE("a session's will that finds its journal busy is tried again") {
+  const bool is_for_topic = GENERATE(true, false);  // or only for a stored session
+  MqttWorld world(test_seed(), [](Settings& settings) { settings.loops = 1; });
+  world.create_topic("bulk", 1);
+  if (is_for_topic) world.create_topic("will", 1);
+  auto options = kept("s");
+  options.will = SimWill{"will/s", "gone", 1, false, 0};
+  auto& client = world.client(options);
+  auto& watcher = world.client(kept("watcher"));
+  watcher.subscribe("will/#", 1);
+  world.run_for(5000);
+  hang_disk(world.machine(), true);
+  auto& services = world.node().services(0);
+  services.loop.post([&] {
+    const PartitionPlacement& place = services.directory.find("bulk")->partitions.front();
+    ShardLog& log = services.log_of(place.shard);
+    const Bytes junk = Bytes::copy(std::string(1u << 20, 'x'));
+    for (std::size_t bytes = junk.size(); bytes > 0;) {
+      const Offset at = log.state(place.id).end;
+      if (log.append({place.id, place.shard, junk.slice(0, bytes), at, at}, [](Errc) {}) != Errc::none) bytes /= 2;
+    }
+  });
+  world.run_for(100);
+  client.drop();
+  world.run_for(1000);
+  REQUIRE(watcher.received.empty());
+  hang_disk(world.machine(), false);
+  world.run_for(100'000);
+  CHECK(watcher.received.size() == 1);
+}
+
+TEST_CASE("the end of a session is not stored before the will that comes with it") {
+  const std::string end = GENERATE("expiry", "clean start", "take-over");
+  const auto slow = GENERATE(0u, 1u);
+  CAPTURE(end, slow);
+  MqttWorld world(test_seed());
+  auto& watcher = world.client(kept("watcher"));
+  watcher.subscribe("will/#", 1);
+  const auto names = count_up(0, 8);  // of both loops
+  std::vector<MqttSim*> clients;
+  for (const auto& name : names) {
+    auto options = kept(name, 20);
+    options.will = SimWill{"will/" + name, name, 1, false, 500};
+    clients.push_back(&world.client(options));
+  }
+  watcher.drop();
+  if (end != "take-over") std::ranges::for_each(clients, &MqttSim::drop);
+  world.run_for(end == "expiry" ? 19'000 : 1000);
+  static_cast<SimLoop&>(world.node().services(slow).loop).hang_own_disk();
+  if (end != "expiry")
+    for (const auto& name : names) world.client().dial({.client_id = name});
+  world.run_for(3000);
+  world.restart(true);
+  world.run_for(30'000);
+  watcher.connect(kept("watcher"));
+  world.run_for(3000);
+  const auto wills = watcher.payloads();
+  CHECK(std::set(wills.begin(), wills.end()).size() == names.size());
+}
+
 TEST_CASE("what aliases stand for is taken in portions also when it has waited for room") {
   MqttWorld world(test_seed(), [](Settings& settings) {
     settings.loops = 1;
