@@ -321,9 +321,11 @@ std::vector<Offset> Queue::received(std::uint8_t priority) {
 // -- dead letters -----------------------------------------------------------------------------------------------------
 
 Queue::Holder Queue::dead_holder(DeadReason reason) const {
-  // What has expired or was too much dies again by itself after a restart. What a consumer has done has to be known.
-  const bool lasts =
-      settings_.keep_dead_letters || reason == DeadReason::rejected || reason == DeadReason::delivery_limit;
+  // What has expired dies again by itself after a restart. What was too much may fit by then; but a limit that is
+  // lowered drops millions, and the durable form is made and read in one handler.
+  constexpr std::uint64_t most_dropped = 1 << 16;
+  const bool lasts = settings_.keep_dead_letters ||
+                     (reason == DeadReason::maxlen ? kept_dead_ < most_dropped : reason != DeadReason::expired);
   return lasts ? static_cast<Holder>(QueueCursor::kFirstLasting + static_cast<Holder>(reason)) : kDead;
 }
 

@@ -262,6 +262,24 @@ TEST_CASE("dead letters and expired messages reach the listener, before and afte
   CHECK(dead->letters == std::vector<std::pair<std::string, DeadReason>>{{"old", DeadReason::expired}});
 }
 
+TEST_CASE("what a limit has dropped is a dead letter after a restart, though a purge has made room for it") {
+  QueueWorld world;
+  const auto name = world.neighbours(1)[0];
+  QueueSettings settings;
+  settings.dead_letter = true;
+  settings.max_length = 1;
+  const auto queue = world.declare(name, settings).queue;
+  world.publish(0, {queue}, {"dropped", "purged"});
+  world.world.run_for(100);
+  REQUIRE(world.call<QueueEmptied>(world.own(), 0, PurgeQueue{queue}).messages == 1);
+  world.restart();
+  const auto dead = std::make_shared<Dead>();
+  world.listen(dead);
+  world.world.run_for(5000);
+  CHECK(dead->letters == std::vector<std::pair<std::string, DeadReason>>{{"dropped", DeadReason::maxlen}});
+  CHECK(world.describe(0, world.find(name).queue).ready == 0);
+}
+
 TEST_CASE("a queue that rests keeps its counts, and goes on where it was") {
   QueueWorld world;
   const auto name = world.neighbours(1)[0];
