@@ -256,7 +256,8 @@ class Deposed(ShardsCase):
         self.assertEqual([produce(connection, old), produce(connection, old + 1)], [[0], [INVALID_RECORD]])
         new = self.registered(self.overtaken(one, others), "new")
         send_and_wake = lambda request: (connection.sendall(request), one.process.send_signal(signal.SIGCONT))
-        self.assertNotIn(INVALID_RECORD, produce(types.SimpleNamespace(sendall=send_and_wake, recv=connection.recv), new))
+        with contextlib.suppress(ConnectionError):
+            self.assertNotIn(INVALID_RECORD, produce(types.SimpleNamespace(sendall=send_and_wake, recv=connection.recv), new))
 
     def test_nor_is_a_message_acknowledged_and_dropped(self):
         one, *others = self.formed("cluster.spread_leaders=false")

@@ -126,10 +126,9 @@ class FanningOut(BoundedCase):
             channel.queue_bind(queue, "amq.fanout")
         poller = amqp_channel(self.data)
         poller.queue_declare("in use", arguments={"x-expires": 1500})
-        time.sleep(0.5)
-        poller.basic_get("in use")
-        time.sleep(0.8)
-        poller.basic_get("in use")
+        for _ in range(5):
+            time.sleep(0.26)
+            poller.basic_get("in use")
         with concurrent.futures.ThreadPoolExecutor() as pool:
             publishing = pool.submit(lambda: [channel.basic_publish("amq.fanout", "", body, PERSISTENT) for body in self.BODIES])
             while not publishing.done():
