@@ -173,6 +173,7 @@ class Session : public ConnectionActor<SessionActor::base>, public ConnectedClie
   void watch();
   void tick();
   void check_consumer_timeouts();
+  void end_with_vhost();
   void note_timeout(std::int64_t timeout_ms);
   std::string_view shortage() const;
   void watch_shortage();

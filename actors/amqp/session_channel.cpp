@@ -113,6 +113,7 @@ void Session::go_on(Channel& channel) {
 }
 
 void Session::take(Channel& channel, const Frame& frame, const Bytes& read) {
+  if (vhost_->deleted()) return end_with_vhost();
   if (channel.content.active()) {
     if (const auto error = channel.content.take(frame, content_limits_)) {
       if (error->code == ReplyCode::precondition_failed)

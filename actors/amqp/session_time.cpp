@@ -48,10 +48,14 @@ void Session::tick() {
     }
     if (now_ms - last_sent_ms_ >= interval_ms / 2) encode_heartbeat(out().bytes());
   }
-  if (vhost_->deleted())
-    return fail_connection(ReplyCode::connection_forced, fmt::format("vhost '{}' is deleted", vhost_->name()));
+  if (vhost_->deleted()) return end_with_vhost();
   check_consumer_timeouts();
   watch();
+}
+
+/// Before it does anything more: what it routes would go to queues that are gone, and what it names to a successor.
+void Session::end_with_vhost() {
+  fail_connection(ReplyCode::connection_forced, fmt::format("vhost '{}' is deleted", vhost_->name()));
 }
 
 Idling Session::idling() const {

@@ -93,9 +93,13 @@ std::int64_t rounded_delay_ms(std::int64_t delay_ms) {
   return std::min((delay_ms + step - 1) / step * step, longest_delay_ms);
 }
 
+std::string delay_queue_prefix(QueueOwner owner, std::string_view space) {
+  return std::string(owner == QueueOwner::amqp ? kAmqpDelayPrefix : kTopicDelayPrefix).append(space) + '\0';
+}
+
 std::string delay_queue_name(const DelayMessages& messages) {
-  return std::string(messages.owner == QueueOwner::amqp ? kAmqpDelayPrefix : kTopicDelayPrefix) + messages.space +
-         '\0' + messages.destination + '\0' + std::to_string(rounded_delay_ms(messages.delay_ms));
+  return delay_queue_prefix(messages.owner, messages.space) + messages.destination + '\0' +
+         std::to_string(rounded_delay_ms(messages.delay_ms));
 }
 
 std::optional<DelayQueue> parse_delay_queue_name(std::string_view name) {

@@ -41,6 +41,8 @@ std::int64_t rounded_delay_ms(std::int64_t delay_ms);
 
 /// How the queue of a delay is named at its host.
 std::string delay_queue_name(const DelayMessages& messages);
+/// How those of a space begin.
+std::string delay_queue_prefix(QueueOwner owner, std::string_view space);
 struct DelayQueue {
   std::string_view space, destination;
 };

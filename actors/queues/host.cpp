@@ -58,6 +58,7 @@ QueueHostActor::behavior_type QueueHostActor::make_behavior() {
       [this](const DeclareQueue& request) { return gate_.when_open(this, request, &QueueHostActor::declare); },
       [this](const ChangeQueue& request) { return gate_.when_open(this, request, &QueueHostActor::change); },
       [this](const DeleteQueue& request) { return gate_.when_open(this, request, &QueueHostActor::remove); },
+      [this](const DeleteQueuesNamed& request) { gate_.when_open(this, request, &QueueHostActor::remove_named); },
       [this](const PurgeQueue& request) { return gate_.when_open(this, request, &QueueHostActor::purge); },
       [this](const DescribeQueues& request) {
         return gate_.when_open<DescribeQueues, QueuesDescribed>(this, request, &QueueHostActor::describe);
@@ -221,9 +222,13 @@ void QueueHostActor::change(const ChangeQueue& request, Promise<QueueChanged> pr
 void QueueHostActor::remove(const DeleteQueue& request, Promise<QueueEmptied> promise) {
   // Who waits for no answer counts on the next SyncSettlements: its virtual host has gone, and all its exchanges.
   if (!promise.pending()) return remove_now(request, std::move(promise));
-  behind_letters(request.queue, [this, request, held = std::make_shared<Promise<QueueEmptied>>(std::move(promise))] {
-    remove_now(request, std::move(*held));
-  });
+  const Row* row = request.once_consumed ? find(request.queue) : nullptr;
+  const Offset end = row ? row->shard->logs->state(queue_partition(row->id, 0)).end : Offset(0);
+  const auto then = [this, request, end, held = std::make_shared<Promise<QueueEmptied>>(std::move(promise))] {
+    const Row* now = find(request.queue);
+    now && now->has_any_before(end) ? held->deliver({QueueErrc::not_empty}) : remove_now(request, std::move(*held));
+  };
+  behind_letters(request.queue, then, end);
 }
 
 void QueueHostActor::remove_now(const DeleteQueue& request, Promise<QueueEmptied> promise) {

@@ -114,6 +114,11 @@ class QueueHostActor : public Pinned<QueueHost::base> {
 
     bool is_stored() const { return queue.settings.durable && exclusive_to == 0; }
     bool has_letters_leaving() const { return active && active->queue.has_letters_leaving(); }
+    /// That is not acknowledged; of priority 0.
+    bool has_any_before(Offset offset) const {
+      if (!active) return offset.value > 0 && ready > 0;
+      return active->queue.ready() + active->queue.held() > 0 && active->queue.first(0).value_or(offset) < offset;
+    }
     std::uint64_t defined_bytes() const { return sizeof(Row) + queue.name.size() + queue.definition.size(); }
   };
   struct Session {
@@ -141,10 +146,12 @@ class QueueHostActor : public Pinned<QueueHost::base> {
     std::uint8_t max_priority = 0;
     std::shared_ptr<std::set<ConsumerKey>> consumers = {};  ///< null: it was at rest
   };
-  /// A queue whose end waits for its dead letters. It goes on as before meanwhile.
+  /// A queue whose end waits for its dead letters, or for its consumer. It goes on as before meanwhile.
   struct Ending {
     std::vector<std::function<void()>> waiting;
     Timer patience;
+    Offset consumed_to{0};
+    bool waits_for(const Row& row) const { return row.has_letters_leaving() || row.has_any_before(consumed_to); }
   };
   struct PublishJob;
   struct SessionBatch;
@@ -188,8 +195,9 @@ class QueueHostActor : public Pinned<QueueHost::base> {
 
   // host_end.cpp
   /// `then` when its dead letters have left, mostly at once, and behind who waits for that already. The queue may have
-  /// gone by then, or be in use again.
-  void behind_letters(QueueId queue, std::function<void()> then);
+  /// gone by then, or be in use again. What lies before `consumed_to` is waited for likewise.
+  void behind_letters(QueueId queue, std::function<void()> then, Offset consumed_to = Offset(0));
+  void remove_named(const DeleteQueuesNamed& request);
   void go_on_ending(const QueueId& queue);
   /// The queue is gone at once; `done` when its definition is, too.
   void erase(Row& row, std::function<void(Errc)> done);

@@ -275,7 +275,8 @@ void QueueHostActor::pump_all() {
     if (!row || !row->active) continue;
     row->active->pumping = false;
     pump(*row);
-    if (endings_.contains(id) && !row->has_letters_leaving()) gate_.when_open(this, id, &QueueHostActor::go_on_ending);
+    if (endings_.contains(id) && !endings_.at(id).waits_for(*row))
+      gate_.when_open(this, id, &QueueHostActor::go_on_ending);
   }
   pumping_now_.clear();
 }

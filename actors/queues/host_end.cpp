@@ -16,28 +16,43 @@ constexpr std::int64_t kEndWaitsMs = 5000;
 
 }  // namespace
 
-void QueueHostActor::behind_letters(QueueId queue, std::function<void()> then) {
+void QueueHostActor::behind_letters(QueueId queue, std::function<void()> then, Offset consumed_to) {
   Row* row = find(queue);
   if (!endings_.contains(queue)) {
-    if (!row || !row->has_letters_leaving()) return then();
+    if (!row || (!row->has_letters_leaving() && !row->has_any_before(consumed_to))) return then();
     endings_[queue].patience =
         after(kEndWaitsMs, [this, queue] { gate_.when_open(this, queue, &QueueHostActor::go_on_ending); });
-    schedule_pump(*row);
+    if (row->active) schedule_pump(*row);
   }
-  endings_.at(queue).waiting.push_back(std::move(then));
+  Ending& ending = endings_.at(queue);
+  ending.consumed_to = std::max(ending.consumed_to, consumed_to);
+  ending.waiting.push_back(std::move(then));
 }
 
 void QueueHostActor::go_on_ending(const QueueId& queue) {
   const auto ending = endings_.find(queue);
   if (ending == endings_.end()) return;
-  if (const Row* row = find(queue); row && row->has_letters_leaving()) {
-    if (ending->second.patience.running()) return;
+  const Row* row = find(queue);
+  if (row && ending->second.waits_for(*row) && ending->second.patience.running()) return;
+  if (row && row->has_letters_leaving()) {
     BRAID_LOG_LIMITED(warning, "queues", {{"queue", row->queue.name}},
                       "the end of a queue waits no longer for its dead letters: those that have not left go with it");
   }
   const auto waiting = std::move(ending->second.waiting);
   endings_.erase(ending);
   for (const auto& then : waiting) then();
+}
+
+void QueueHostActor::remove_named(const DeleteQueuesNamed& request) {
+  const auto remove_some = [this, request] {
+    while (gate_.steps_left() > 0) {
+      const auto next = by_name_.lower_bound(request.prefix);
+      if (next == by_name_.end() || !next->first.starts_with(request.prefix)) return true;
+      erase(*next->second, [](Errc) {});
+    }
+    return false;
+  };
+  if (!remove_some()) gate_.go_on(this, remove_some);
 }
 
 void QueueHostActor::erase(Row& row, std::function<void(Errc)> erased) {

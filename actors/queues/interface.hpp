@@ -108,6 +108,12 @@ struct DeleteQueue {
   QueueId queue;
   bool if_unused = false;
   bool if_empty = false;
+  /// Waits until what it has now is acknowledged; not_empty after five seconds. For a queue without priorities.
+  bool once_consumed = false;
+};
+/// All whose names begin so, with their dead letters. They are gone for good behind the next SyncSettlements.
+struct DeleteQueuesNamed {
+  std::string prefix;
 };
 /// Answer to DeleteQueue, PurgeQueue and RemoveMessages.
 struct QueueEmptied {
@@ -340,14 +346,15 @@ struct ListenToQueues {
   QueueListener listener;
 };
 /// The answer comes when what is stored has been read: queues of the owner that survived.
-using QueueHost = Interface<
-    Answers<DeclareQueue, QueueDeclared>, Answers<ChangeQueue, QueueChanged>, Answers<DeleteQueue, QueueEmptied>,
-    Answers<PurgeQueue, QueueEmptied>, Answers<DescribeQueues, QueuesDescribed>, Answers<PublishToQueues, Published>,
-    Answers<StartConsuming, ConsumeStarted>, Answers<StopConsuming, ConsumeStopped>,
-    Answers<StoreForSessions, StoredForSessions>, Answers<KeepSessionQueues, SessionQueuesKept>,
-    Takes<DropSessionQueue>, Takes<GrantCredit>, Answers<GetMessage, MessageGot>, Takes<Settle>,
-    Answers<SyncSettlements, SettlementsSynced>, Answers<ListenToQueues, QueuesDescribed>,
-    Answers<PeekQueue, QueuePeeked>, Answers<RemoveMessages, QueueEmptied>, Takes<ClaimMessages>, Takes<NoteStored>>;
+using QueueHost = Interface<Answers<DeclareQueue, QueueDeclared>, Answers<ChangeQueue, QueueChanged>,
+                            Answers<DeleteQueue, QueueEmptied>, Answers<PurgeQueue, QueueEmptied>,
+                            Answers<DescribeQueues, QueuesDescribed>, Answers<PublishToQueues, Published>,
+                            Answers<StartConsuming, ConsumeStarted>, Answers<StopConsuming, ConsumeStopped>,
+                            Answers<StoreForSessions, StoredForSessions>, Answers<KeepSessionQueues, SessionQueuesKept>,
+                            Takes<DropSessionQueue>, Takes<GrantCredit>, Answers<GetMessage, MessageGot>, Takes<Settle>,
+                            Answers<SyncSettlements, SettlementsSynced>, Answers<ListenToQueues, QueuesDescribed>,
+                            Answers<PeekQueue, QueuePeeked>, Answers<RemoveMessages, QueueEmptied>,
+                            Takes<ClaimMessages>, Takes<NoteStored>, Takes<DeleteQueuesNamed>>;
 
 }  // namespace braid
 
@@ -358,6 +365,7 @@ BRAID_MESSAGE(braid::QueueDeclared)
 BRAID_MESSAGE(braid::ChangeQueue)
 BRAID_MESSAGE(braid::QueueChanged)
 BRAID_MESSAGE(braid::DeleteQueue)
+BRAID_MESSAGE(braid::DeleteQueuesNamed)
 BRAID_MESSAGE(braid::QueueEmptied)
 BRAID_MESSAGE(braid::PurgeQueue)
 BRAID_MESSAGE(braid::DescribeQueues)

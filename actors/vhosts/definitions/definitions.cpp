@@ -338,6 +338,7 @@ void DefinitionsKeeper::define(const DefineVhost& request, Promise<Defined> prom
     return await_stored_ends({request, std::make_shared<Promise<Defined>>(std::move(promise))});
   if (!there)
     if (auto full = check_memory("add", "vhost", request.name)) return promise.deliver({std::move(full)});
+  if (!there) drop_delayed(request.name);  // what was on its way when an earlier one went
   if (!there || there->definition() != request) {
     apply({request});
     if (!there) watch(*services_.amqp.find(request.name));
@@ -399,6 +400,11 @@ void DefinitionsKeeper::drop(const DropVhost& request, Promise<Defined> promise)
   });
 }
 
+void DefinitionsKeeper::drop_delayed(std::string_view vhost) {
+  for (const QueueHost& host : services_.queues)
+    send(host, DeleteQueuesNamed{delay_queue_prefix(QueueOwner::amqp, vhost)});
+}
+
 bool DefinitionsKeeper::drop_some(VhostEnd& end) {
   const VhostView& view = *end.view;
   Vhost& topology = end.view->topology();
@@ -426,6 +432,7 @@ bool DefinitionsKeeper::drop_some(VhostEnd& end) {
     if (!name.empty() && !name.starts_with("amq.")) topology.watcher().exchange_goes(number);
   }
   topology.watch({});
+  drop_delayed(view.name());
   ++told_ends_;
   next_.edits.push_back(forget(amqp::store(DefineVhost{view.name()})));
   finish_vhost_streams(view.name(), std::move(end.streams), std::move(end.promise));

@@ -124,6 +124,7 @@ class DefinitionsKeeper : public Pinned<DefinitionsActor::base> {
   struct VhostEnd;
   /// Of what was in it; true when that was all.
   bool drop_some(VhostEnd& end);
+  void drop_delayed(std::string_view vhost);
 
   // definitions_bindings.cpp
   /// Keeps the bridge's filters what the bindings of amq.topic are.

@@ -265,21 +265,21 @@ void DefinitionsKeeper::remove(const DropQueue& request, Promise<QueueDropped> p
     if (type == QueueType::stream) finish_stream_end(topic);
     held->deliver({std::move(refusal), 0});
   };
-  const auto ask_host = [this, request, queue = place->queue, host = place->loop, type, held, fail] {
+  const auto ask_host = [this, request, queue = place->queue, host = place->loop, type, held, fail](bool topic_stays) {
     ask(
-        this, services_.queues[host], DeleteQueue{queue, request.if_unused, request.if_empty},
+        this, services_.queues[host], DeleteQueue{queue, request.if_unused, request.if_empty, topic_stays},
         [this, request, queue, type, held](const QueueEmptied& answer) {
           removed(request, queue, type, answer, std::move(*held));
         },
         [fail](const caf::error&) { fail(host_is_gone()); });
   };
-  if (type != QueueType::stream) return ask_host();
+  if (type != QueueType::stream) return ask_host(false);
   begin_stream_end(topic);
   const bool is_first_try = !topic_ends_.contains(topic);
   note_topic_end(topic);
-  if (!topic_ends_.contains(topic)) return ask_host();
+  if (!topic_ends_.contains(topic)) return ask_host(true);
   when_everywhere([this, topic, is_first_try, ask_host, fail](bool stored) {
-    if (stored) return ask_host();
+    if (stored) return ask_host(false);
     // The stream stays, and with the note its topic would go if the queue were ever lost.
     if (is_first_try && services_.amqp.stream_owner(topic) && topic_ends_.erase(topic) > 0)
       next_.edits.push_back(forget(store_topic_end({topic, {}})));
@@ -295,6 +295,8 @@ void DefinitionsKeeper::removed(const DropQueue& request, QueueId queue, QueueTy
   };
   const std::string text = named(request.name, request.vhost);
   if (answer.error == QueueErrc::in_use) return refuse({ReplyCode::precondition_failed, text + " in use"});
+  if (answer.error == QueueErrc::not_empty && type == QueueType::stream)
+    return refuse({ReplyCode::precondition_failed, text + " has messages that are not in its topic yet; try again"});
   if (answer.error == QueueErrc::not_empty) return refuse({ReplyCode::precondition_failed, text + " not empty"});
   if (answer.error != QueueErrc::none && answer.error != QueueErrc::unknown_queue)
     return refuse(storage_problem(answer.error));

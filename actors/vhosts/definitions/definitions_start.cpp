@@ -31,7 +31,7 @@ void DefinitionsKeeper::find_queues() {
 
 void DefinitionsKeeper::found(const QueuesDescribed& described) {
   for (const auto& queue : described.queues)
-    if (queue.owner == QueueOwner::amqp && !parse_delay_queue_name(queue.name)) found_.push_back(queue);
+    if (queue.owner == QueueOwner::amqp) found_.push_back(queue);
   if (--answers_missing_ == 0) restore();
 }
 
@@ -77,6 +77,7 @@ void DefinitionsKeeper::restore_stored(std::size_t index) {
 void DefinitionsKeeper::restore_queue(std::size_t index) {
   const QueueDescription& queue = found_[index];
   if (queue.name == host_name(default_vhost, bridge_queue)) return;
+  if (const auto delay = parse_delay_queue_name(queue.name); delay && services_.amqp.find(delay->space)) return;
   const auto name = parse_host_name(queue.name);
   const auto definition = QueueDefinition::decode(queue.definition);
   const auto view = name ? services_.amqp.find(name->vhost) : nullptr;

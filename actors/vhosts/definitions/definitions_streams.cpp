@@ -190,16 +190,25 @@ void DefinitionsKeeper::finish_vhost_streams(const std::string& vhost, std::vect
     if (refusal) ends->refusal = refusal;
     if (--ends->missing == 0) ends->answer();
   };
-  const auto finish_one = [this, ends, one_less](std::size_t index) {
-    const VhostStream& stream = ends->streams[index];
-    tell_from_outside(services_.queues[stream.loop], DeleteQueue{stream.queue});
-    ++told_ends_;
-    ++ends->missing;
-    drop_own_topic(stream.topic, one_less);
-    finish_stream_end(stream.topic);
-  };
   const std::string all = stream_topic(vhost, "");
   begin_stream_end(all);
+  const auto finish_one = [this, ends, one_less, all](std::size_t index) {
+    const VhostStream& stream = ends->streams[index];
+    ++ends->missing;
+    begin_stream_end(all);
+    const auto remove = [this, stream, one_less, all] {
+      tell_from_outside(services_.queues[stream.loop], DeleteQueue{stream.queue});
+      ++told_ends_;
+      drop_own_topic(stream.topic, one_less);
+      finish_stream_end(stream.topic);
+      finish_stream_end(all);
+    };
+    if (topic_ends_.contains(stream.topic)) return remove();
+    // A topic that stays is given some time to get what was confirmed.
+    ask(
+        this, services_.queues[stream.loop], DeleteQueue{.queue = stream.queue, .once_consumed = true},
+        [remove](const QueueEmptied&) { remove(); }, [remove](const caf::error&) { remove(); });
+  };
   const auto finish = [this, ends, one_less, finish_one, all] {
     in_parts(0, ends->streams.size(), finish_one, [this, one_less, all] {
       finish_stream_end(all);

@@ -132,6 +132,45 @@ class Definitions(AmqpTest):
         self.assertEqual(len(http("GET", "/api/definitions/dev")[1]["bindings"]), count)
 
 
+class Deleting(AmqpTest):
+    def in_new_dev(self):
+        http("DELETE", "/api/vhosts/dev")
+        self.addCleanup(http, "DELETE", "/api/vhosts/dev")
+        self.assertEqual(http("PUT", "/api/vhosts/dev")[0], 201)
+        return self.connect(virtual_host="dev")
+
+    def test_a_connection_does_nothing_in_the_successor_of_its_virtual_host(self):
+        old = self.channel(self.in_new_dev())
+        new = self.channel(self.in_new_dev())
+        new.queue_declare("jobs", durable=True)
+        self.connection_refuses(320, "is deleted", lambda channel: channel.queue_delete("jobs"), old)
+        new.queue_declare("jobs", passive=True)
+
+    def test_delayed_messages_go_with_their_virtual_host(self):
+        for body in (b"of the first", b"of the second"):
+            with self.in_new_dev() as connection:
+                channel = self.publisher(connection)
+                channel.exchange_declare("later", "x-delayed-message", arguments={"x-delayed-type": "fanout"})
+                channel.queue_bind(channel.queue_declare("due", durable=True).method.queue, "later")
+                channel.basic_publish("later", "", body, BasicProperties(headers={"x-delay": 2000}))
+        self.assertEqual(Consumer(self.channel(self.connect(virtual_host="dev")), "due").wait(1)[0].body, body)
+
+    def test_a_topic_that_outlives_its_stream_has_all_that_was_committed(self):
+        for deleted in ("/api/queues/dev/{}", "/api/vhosts/dev"):
+            stream, count = unique("meters"), 15_000
+            with self.subTest(deleted):
+                channel = self.channel(self.in_new_dev())
+                self.assertEqual(http("POST", "/api/v1/topics", {"name": f"dev.{stream}", "partitions": 1})[0], 201)
+                self.addCleanup(http, "DELETE", f"/api/v1/topics/dev.{stream}")
+                channel.queue_declare(stream, durable=True, arguments={"x-queue-type": "stream"})
+                channel.tx_select()
+                for _ in range(count):
+                    channel.basic_publish("", stream, b"x")
+                channel.tx_commit()
+                self.assertEqual(http("DELETE", deleted.format(stream))[0], 204)
+                self.assertEqual(http("GET", f"/api/v1/topics/dev.{stream}")[1]["partitions"][0]["end"], count)
+
+
 class Streams(AmqpTest):
     def test_a_stream_of_a_virtual_host_is_a_topic_of_its_name_in_that(self):
         vhost, stream = unique("dev"), unique("orders")

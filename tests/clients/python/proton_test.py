@@ -5,7 +5,7 @@ import time
 import uuid
 
 import pika
-from proton import UNDESCRIBED, Array, Data, Delivery, Link, Message, byte, int32, symbol, ulong
+from proton import UNDESCRIBED, Array, ConnectionException, Data, Delivery, Link, Message, byte, int32, symbol, ulong
 from proton.handlers import MessagingHandler, TransactionHandler
 from proton.reactor import AtMostOnce, Container, Copy
 from proton.utils import ConnectionClosed, LinkDetached
@@ -258,6 +258,14 @@ class Addresses(ProtonCase):
         self.assertEqual((reply.body, reply.correlation_id), (b"question?", "7"))
         replies.close()
         self.assert_refused("amqp:not-found", self.connection.create_sender, address)
+
+    def test_a_connection_does_nothing_more_once_its_virtual_host_is_deleted(self):
+        vhost = unique("v")
+        self.assertLess(http("PUT", f"/api/vhosts/{vhost}", {})[0], 300)
+        there = self.proton(virtual_host=f"vhost:{vhost}")
+        self.assertEqual(http("DELETE", f"/api/vhosts/{vhost}")[0], 204)
+        with self.assertRaisesRegex(ConnectionException, "is deleted"):
+            there.create_sender(None)
 
     def test_the_host_name_chooses_the_virtual_host(self):
         vhost = unique("v")

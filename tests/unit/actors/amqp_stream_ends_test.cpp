@@ -5,6 +5,7 @@
 #include "amqp_world.hpp"
 #include "cluster/catalog_door.hpp"
 #include "runtime/simulation/sim_disk.hpp"
+#include "runtime/simulation/sim_faults.hpp"
 
 using namespace braid;
 using namespace braid::test;
@@ -241,4 +242,38 @@ TEST_CASE_METHOD(StreamEndWorld, "a crash at any moment of a deletion leaves a s
     REQUIRE(has_stream("other") == has_topic("other.meters"));
     REQUIRE(steps < 200);
   }
+}
+
+TEST_CASE_METHOD(StreamEndWorld, "a stream is not deleted before a topic that stays has what was confirmed") {
+  constexpr int kMessages = 20'000;  // several times what the bridge takes at once
+  const bool is_slow = GENERATE(false, true);
+  CreateTopics create;
+  create.topics.push_back({.name = "meters", .id = {}, .partitions = 1, .config = {}, .placement = {}});
+  REQUIRE(call<TopicsApplied>(own(), services(0).catalog, create).error == Errc::none);
+  declare_stream();
+  publish("", "meters", {.body = "x", .copies = kMessages});
+  const auto drop = [this] { return said(define<amqp::QueueDropped>(amqp::DropQueue{"/", "meters"}).refusal); };
+  if (is_slow) {
+    hang_disk(machine, true);
+    CHECK_THAT(drop(), Catch::StartsWith("406") && Catch::Contains("not in its topic yet"));
+    hang_disk(machine, false);
+  }
+  CHECK(drop() == "ok");
+  CHECK(services(0).metrics.records_appended + services(1).metrics.records_appended == kMessages);
+}
+
+TEST_CASE_METHOD(StreamEndWorld, "a start drops the delayed messages of a virtual host that has gone, and no others") {
+  REQUIRE(said(define<amqp::Defined>(amqp::DefineVhost{"there"}).refusal) == "ok");
+  for (const char* space : {"/", "there", "gone"}) {
+    BatchBuilder batch;
+    batch.add(machine.loop(0).wall_clock(), "key", "body", {});
+    const DelayMessages delay{space, "later", 3600'000, batch.finish()};
+    REQUIRE(call<Published>(own(), services(0).delays, delay).error == QueueErrc::none);
+  }
+  restart();
+  std::set<std::string> spaces;
+  for (const QueueHost& host : services(0).queues)
+    for (const auto& each : call<QueuesDescribed>(own(), host, DescribeQueues{}).queues)
+      if (const auto delay = parse_delay_queue_name(each.name)) spaces.emplace(delay->space);
+  CHECK(spaces == std::set<std::string>{"/", "there"});
 }
