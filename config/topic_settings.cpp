@@ -370,6 +370,9 @@ Result<TopicSettings, std::string> parse_topic_config(const TopicConfig& config,
   auto settings = settings_of(defaults);
   if (auto problem = apply_all(settings, cluster_defaults); !problem.empty()) return Unexpected{std::move(problem)};
   if (auto problem = apply_all(settings, config); !problem.empty()) return Unexpected{std::move(problem)};
+  // By a default that came later. A tombstone would go, and leave its key's older values in an object.
+  if (settings.is_tiered() && settings.compacts())
+    settings.cleanup_policy = settings.deletes_old() ? CleanupPolicy::remove : CleanupPolicy::keep;
   return settings;
 }
 

@@ -36,9 +36,8 @@ TopicRef Tier::topic_to_upload(PartitionId partition) const {
   if (!place || !folder_) return nullptr;
   // The cluster's defaults may combine what a topic's own settings may not. What references stand for goes in any case.
   const TopicSettings& settings = place->topic->settings;
-  const bool uploads =
-      logs_.at(partition).has_references || (settings.is_tiered() && !settings.remote_copy_disabled &&
-                                             !settings.compacts() && settings.durability != Durability::memory);
+  const bool uploads = logs_.at(partition).has_references || (settings.is_tiered() && !settings.remote_copy_disabled &&
+                                                              settings.durability != Durability::memory);
   return uploads && archive_.keeper->has_described(store_of(*place->topic), place->topic->id, place->index)
              ? place->topic
              : nullptr;

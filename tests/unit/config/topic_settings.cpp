@@ -224,3 +224,11 @@ TEST_CASE("the description holds every name with the value in force, and whether
   for (const auto& entry : entries) all[std::string(entry.info->name)] = entry.value;
   CHECK(error_of(all) == "none");
 }
+
+TEST_CASE("a tiered topic is not compacted by the cluster's default, and deletes only if that says so") {
+  for (const std::string policy : {"compact", "compact,delete"}) {
+    const auto settings = parse_topic_config({{"remote.storage.enable", "true"}}, {}, {{"cleanup.policy", policy}});
+    CHECK_FALSE(settings->compacts());
+    CHECK(settings->deletes_old() == (policy != "compact"));
+  }
+}
