@@ -1,8 +1,11 @@
 // Braid, Apache-2.0.
 //
-// An export, RabbitMQ's or our own, is defined again: virtual hosts first, then policies, queues, exchanges, and what
-// binds them. As in RabbitMQ what is there already stays as it is, and the first definition that is refused ends it.
+// An export, RabbitMQ's or our own, is defined again: virtual hosts first, then queues, exchanges, and what binds them.
+// Policies come last, the strongest first, and operators' behind the others: a limit drops messages at once, so their
+// way out and the exceptions to it have to be there.
+// As in RabbitMQ what is there already stays as it is, and the first definition that is refused ends it.
 // What there is nothing for here (parameters of plugins) is left out, and named in the answer.
+#include <algorithm>
 #include <memory>
 #include <span>
 #include <utility>
@@ -33,7 +36,8 @@ class Import : public std::enable_shared_from_this<Import> {
   void begin() {
     if (!definitions_->get<Json::Object>())
       failed_ = AdminError{Errc::invalid_setting, "expected an object, not " + std::string(definitions_->type_name())};
-    later();
+    self_->loop().offload([lists = lists_, tree = definitions_] { *lists = in_order(*tree); },
+                          self_->guard([self = shared_from_this()] { self->go_on(); }));
   }
 
  private:
@@ -41,17 +45,31 @@ class Import : public std::enable_shared_from_this<Import> {
   struct Kind {
     std::string_view list;
     Take take;
+    bool has_priorities = false;
   };
   static std::span<const Kind> kinds() {
-    static constexpr Kind all[] = {{"vhosts", &Import::take_vhost},       {"parameters", &Import::take_parameter},
-                                   {"policies", &Import::take_policy},    {"queues", &Import::take_queue},
-                                   {"exchanges", &Import::take_exchange}, {"bindings", &Import::take_binding}};
+    static constexpr Kind all[] = {
+        {"vhosts", &Import::take_vhost},          {"queues", &Import::take_queue},
+        {"exchanges", &Import::take_exchange},    {"bindings", &Import::take_binding},
+        {"policies", &Import::take_policy, true}, {"parameters", &Import::take_parameter, true}};
     return all;
   }
 
-  const Json::Array* list_of(std::string_view name) const {
-    const Json* list = definitions_->find(name);
-    return list ? list->get<Json::Array>() : nullptr;
+  using Lists = std::vector<std::vector<const Json*>>;  ///< by kind
+  static Lists in_order(const Json& definitions) {
+    const auto rank = [](const Json* each) {
+      const Json* value = each->find("value");
+      const Json* priority = (value ? value : each)->find("priority");
+      const auto* number = priority ? priority->get<std::int64_t>() : nullptr;
+      return std::pair(number ? -static_cast<double>(*number) : 0, each->text("name"));
+    };
+    Lists lists;
+    for (const Kind& kind : kinds()) {
+      auto& list = lists.emplace_back();
+      for (const Json& each : definitions.items(kind.list)) list.push_back(&each);
+      if (kind.has_priorities) std::ranges::stable_sort(list, {}, rank);
+    }
+    return lists;
   }
   void leave_out(std::string what) {
     if (left_out_.size() < kMaxLeftOut) left_out_.push_back(std::move(what));
@@ -60,15 +78,15 @@ class Import : public std::enable_shared_from_this<Import> {
   /// Kinds one after the other, since each needs those before; in parts, each when the one before is answered.
   void go_on() {
     while (missing_ == 0 && !failed_ && kind_ < kinds().size()) {
-      const auto* list = list_of(kinds()[kind_].list);
-      if (!list || next_ == list->size()) {
+      const auto& list = (*lists_)[kind_];
+      if (next_ == list.size()) {
         ++kind_;
         next_ = 0;
         continue;
       }
       ++missing_;
-      for (std::size_t i = 0; i < kAtOnce && next_ < list->size() && !failed_; ++i)
-        (this->*kinds()[kind_].take)((*list)[next_++]);
+      for (std::size_t i = 0; i < kAtOnce && next_ < list.size() && !failed_; ++i)
+        (this->*kinds()[kind_].take)(*list[next_++]);
       if (--missing_ == 0) return later();
     }
     if (missing_ > 0 || done_) return;
@@ -215,6 +233,7 @@ class Import : public std::enable_shared_from_this<Import> {
   AdminAgent* const self_;
   Services& services_;
   std::shared_ptr<const Json> definitions_;
+  const std::shared_ptr<Lists> lists_ = std::make_shared<Lists>();  ///< into that
   const std::optional<std::string> only_;
   const AdminReply<std::vector<std::string>> reply_;
   std::size_t kind_ = 0, next_ = 0;
