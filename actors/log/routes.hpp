@@ -23,7 +23,10 @@ inline Bytes whole_name_of_key(std::string_view key, const Topic& topic) {
 class RouteTable {
  public:
   explicit RouteTable(const std::vector<RouteSetting>& routes);
-  bool empty() const { return routes_.empty(); }
+  /// Remembers the routes that go, for what is on its way by them.
+  void replace(const std::vector<RouteSetting>& routes);
+  /// Of former ones too.
+  bool empty() const { return routes_.empty() && former_.empty(); }
 
   /// The name of the topic that stores `name` whenever it is there.
   std::string_view home_of(std::string_view name) const;
@@ -35,11 +38,11 @@ class RouteTable {
   /// The same of a name as the topic's tenant says it: `orders/7` in `dev.orders` (model/tenant.hpp).
   bool belongs_within(std::string_view said, const Topic& topic) const;
   /// First levels that names stored in `topic` may begin with. `wildcard` is set when a route's filter begins with a
-  /// wildcard, so that any level may.
-  void first_levels(const Topic& topic, std::vector<std::string_view>& levels, bool& wildcard) const;
+  /// wildcard, so that any level may. `with_former`: by routes that have gone lately, too.
+  void first_levels(const Topic& topic, bool with_former, std::vector<std::string_view>& levels, bool& wildcard) const;
 
  private:
-  std::vector<RouteSetting> routes_;
+  std::vector<RouteSetting> routes_, former_;
 };
 
 }  // namespace braid

@@ -58,13 +58,13 @@ std::optional<ShardId> LogServices::find_shard(PartitionId partition) const {
   return place->topic->partition(place->index)->shard;
 }
 
-LoopSet LogServices::interested_loops(const Topic& topic) const {
+LoopSet LogServices::interested_loops(const Topic& topic, bool has_names) const {
   if (topic.internal) return {};
   LoopSet result = interest.loops(topic.name);
   if (!routes.empty()) {
     std::vector<std::string_view> levels;
     bool wildcard = false;
-    routes.first_levels(topic, levels, wildcard);
+    routes.first_levels(topic, has_names, levels, wildcard);
     if (wildcard) return interest.any();
     for (const auto level : levels) result |= interest.loops(level);
   }

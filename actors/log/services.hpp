@@ -132,8 +132,9 @@ struct LogServices : LoopServices {
            settings.mqtt_protocol.session_durability != Durability::memory;
   }
 
-  /// Loops with subscribers that a record in this topic may concern.
-  LoopSet interested_loops(const Topic& topic) const;
+  /// Loops with subscribers that a record in this topic may concern. `has_names`: it was published under a name,
+  /// perhaps by a route that has gone since.
+  LoopSet interested_loops(const Topic& topic, bool has_names = false) const;
 };
 
 }  // namespace braid

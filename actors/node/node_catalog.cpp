@@ -71,7 +71,7 @@ void Node::follow(std::size_t loop, const CatalogChange& change) {
   Services& services = *services_[loop];
   if (change.settings) {
     put_in_force(change.settings->shared, settings_, view.settings);
-    view.routes = RouteTable(view.settings.routes);
+    view.routes.replace(view.settings.routes);
     mqtt_extensions_[loop]->follow_settings();
     services.lending.follow_settings();
     if (loop == 0) gatehouse_.follow(view.settings.security);

@@ -143,7 +143,7 @@ bool RetainedKeeper::keep_some(Keeping& keeping) {
       return true;
     }
     walker = std::move(*opened);
-    if (published.topic) keeping.loops = services_.interested_loops(*published.topic);
+    if (published.topic) keeping.loops = services_.interested_loops(*published.topic, true);
   }
   for (RecordView record; walker->next(record);) {
     const std::size_t i = keeping.records++;

@@ -28,11 +28,11 @@ constexpr std::size_t kBridgeBatchBytes = 1u << 20;
 /// by their publishers' windows and the memory budget, as those for stored sessions are.
 constexpr std::size_t kMaxInFlightBytes = 64u << 20;
 
-/// Trying again may succeed.
+/// Trying again may succeed. Without its topic a name is live traffic, and may still have subscribers.
 bool passing(Errc error) {
   using enum Errc;
   return error == storage_failed || error == unknown_outcome || error == overloaded || error == not_leader ||
-         error == shutting_down || error == timed_out;
+         error == shutting_down || error == timed_out || error == unknown_partition;
 }
 
 /// Only an exchange behind this one looks at headers. To find out is not worth it for fewer messages than bindings.

@@ -310,7 +310,7 @@ void Partition::publish(Pending& pending, const Appended& answer) {
 void Partition::route(const AppendBatch& stored, std::int64_t arrived_us, Promise<Appended>& promise,
                       const Appended& answer) {
   const bool through_keeper = stored.retained.waiter || at_keeper_ != 0;
-  const LoopSet loops = through_keeper ? LoopSet() : services_.interested_loops(*topic_);
+  const LoopSet loops = through_keeper ? LoopSet() : services_.interested_loops(*topic_, !stored.publish_flags.empty());
   if (!through_keeper && loops.empty()) return promise.deliver(answer);
   PublishBatch message{topic_,     stored.batch, stored.publish_flags, stored.publisher, stored.source,
                        arrived_us, {},           stored.once};
