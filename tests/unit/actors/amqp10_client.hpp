@@ -3,7 +3,7 @@
 // A client of AMQP 1.0 in the simulated world, frame by frame.
 #pragma once
 
-#include <set>
+#include <map>
 
 #include "codecs/amqp10/frames.hpp"
 #include "model/receive_buffer.hpp"
@@ -81,7 +81,7 @@ class ResumingClient final : public StreamHandler {
     heard_.clear();
     ask_coordinator(1, requests);
   }
-  std::size_t times_heard(amqp10::Descriptor kind) const { return heard_.count(kind); }
+  std::size_t times_heard(amqp10::Descriptor kind) const { return heard_.contains(kind) ? heard_.at(kind) : 0; }
   bool hears(amqp10::Descriptor kind) {
     return world_.run_until([&] { return heard_.contains(kind); }, 5000);
   }
@@ -117,7 +117,7 @@ class ResumingClient final : public StreamHandler {
     for (amqp10::Frame frame;;) {
       const amqp10::FrameStep step = amqp10::decode_frame(buffer.readable(), 1u << 20, frame);
       if (step.status != amqp10::FrameStep::Status::frame) return;
-      heard_.insert(frame.performative.descriptor());
+      ++heard_[frame.performative.descriptor()];
       last_heard_ = frame.performative.encoded();
       buffer.skip(step.bytes);
     }
@@ -128,7 +128,7 @@ class ResumingClient final : public StreamHandler {
   SimWorld& world_;
   Loop& loop_;
   std::unique_ptr<Stream> stream_;
-  std::multiset<amqp10::Descriptor> heard_;
+  std::map<amqp10::Descriptor, std::size_t> heard_;  ///< counts: a handler would pay for freeing a node of each
   std::string last_heard_;
   bool has_header_ = false;
 };
