@@ -32,6 +32,8 @@ inline constexpr std::uint16_t version_of_replica_sets = 12;
 /// One batch for the entries of several shards, on the wire and in a journal's tail (cluster/shards/lane_sharing.cpp);
 /// joint copies.
 inline constexpr std::uint16_t version_of_shared_bodies = 14;
+/// Exchanges that are not durable are in the catalog. An older data node would not take them out again.
+inline constexpr std::uint16_t version_of_kept_exchanges = 14;
 
 struct CommonVersion {
   /// The newest that all nodes speak; 0 on a node alone. From any thread.

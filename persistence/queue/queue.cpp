@@ -107,20 +107,30 @@ bool Queue::restore(std::uint8_t priority, const Stored& stored) {
 std::uint32_t Queue::room(std::span<const std::uint32_t> sizes, bool may_drop) const {
   const auto count = static_cast<std::uint32_t>(sizes.size());
   if (may_drop && settings_.overflow == Overflow::drop_head) return count;
-  std::uint32_t room = count;
-  if (settings_.max_length) {
-    const std::uint64_t length = ready() + (settings_.keep_dead_letters ? kept_dead_ : 0);
-    room = static_cast<std::uint32_t>(
-        std::min<std::uint64_t>(room, *settings_.max_length > length ? *settings_.max_length - length : 0));
-  }
-  if (settings_.max_length_bytes) {
-    // A message is let in while the queue is below its limit before it.
-    std::uint64_t bytes = ready_bytes_ + (settings_.keep_dead_letters ? kept_dead_bytes_ : 0);
-    for (std::uint32_t i = 0; i < room; ++i) {
-      if (bytes >= *settings_.max_length_bytes) return i;
-      bytes += sizes[i];
+  if (!settings_.max_length && !settings_.max_length_bytes) return count;
+  // The next pump gives consumers what they have credit for, so a burst is no more than its messages one by one. Not
+  // where the limit would drop it if they left.
+  std::uint64_t credit = 0, window = 0;
+  for (const auto& [priority, line] : waiting_)
+    for (const Holder number : line) {
+      if (settings_.overflow == Overflow::drop_head || credit >= ready() + count) break;
+      const Consumer& it = holders_[number];
+      credit += it.settings.granted || it.settings.on_demand ? std::min<std::uint64_t>(it.credit, UINT32_MAX)
+                : it.settings.no_ack || it.settings.prefetch == 0
+                    ? UINT32_MAX
+                    : it.settings.prefetch - std::min<std::uint64_t>(it.held, it.settings.prefetch);
+      window += static_cast<std::uint64_t>(std::max<std::int64_t>(it.window, 0));
     }
-  }
+  std::uint32_t room = 0;
+  std::uint64_t length = ready(), bytes = ready_bytes_;
+  const bool counts_dead = settings_.keep_dead_letters && kept_dead_ > 0;
+  while (!counts_dead && room < count && length < credit && bytes < window) ++length, bytes += sizes[room++];
+  if (room > 0) length = bytes = 0;
+  if (counts_dead) length += kept_dead_, bytes += kept_dead_bytes_;
+  // A message is let in while the queue is below its limit before it.
+  while (room < count && length < settings_.max_length.value_or(UINT64_MAX) &&
+         bytes < settings_.max_length_bytes.value_or(UINT64_MAX))
+    ++length, bytes += sizes[room++];
   return room;
 }
 
@@ -253,6 +263,10 @@ void Queue::requeue(Consumer& consumer, Level& level, Offset offset, bool counte
     add_dead(level, offset, DeadReason::delivery_limit);
     return;
   }
+  give_back(level, offset, counted);
+}
+
+void Queue::give_back(Level& level, Offset offset, bool counted) {
   const std::uint32_t bytes = level.cursor.bytes(offset);
   level.cursor.give_back(offset, counted);
   ++returns_;

@@ -309,6 +309,9 @@ class Queue {
   QueueCursor::Settled acknowledge(Level& level, Offset first, std::uint32_t count, Holder holder);
   void route_dead(QueueOutput& out);
   void send_dead(QueueOutput& out);
+  /// Of a queue that has lost its dead-letter output. What it has dropped itself is ready again, for its new rules to
+  /// judge. False: there is more.
+  bool recall_dead();
   void serve_gets(QueueOutput& out);
   void serve_consumers(QueueOutput& out);
   void tell_on_demand(QueueOutput& out);
@@ -326,6 +329,7 @@ class Queue {
   void try_dead_again(std::uint64_t messages);
   bool has_dead_to_try_again() const { return !dead_refused_.empty() || !dead_put_off_.empty(); }
   void requeue(Consumer& consumer, Level& level, Offset offset, bool counted);
+  void give_back(Level& level, Offset offset, bool counted);
 
   Consumer& consumer_for(const ConsumerKey& key);
   Consumer* find_consumer(const ConsumerKey& key);

@@ -31,6 +31,10 @@ void Queue::pump(Timestamp now, QueueOutput& out) {
   head_expires_ = false;
   for (auto& each : levels_)
     if (each && !count_bytes(*each, out)) return;
+  if (!settings_.dead_letter && !recall_dead()) {
+    out.again = out.changed = true;
+    return;
+  }
   const bool asked = !gets_.empty();
   serve_gets(out);
   serve_consumers(out);
@@ -382,6 +386,25 @@ QueueOutput::Delivery& Queue::delivery_to(Consumer& consumer, QueueOutput& out) 
     out.deliveries.emplace_back().to = consumer.key;
   }
   return out.deliveries[consumer.delivery];
+}
+
+bool Queue::recall_dead() {
+  dead_.splice(dead_.end(), dead_put_off_);
+  dead_.splice(dead_.end(), dead_refused_);
+  for (; !dead_.empty() && work_ < portion(kPumpMessages); ++work_) {
+    const DeadRange one = dead_.front().part(0, 1);
+    dead_.front() = dead_.front().part(1, dead_.front().count - 1);
+    if (dead_.front().count == 0) dead_.pop_front();
+    if (one.reason == DeadReason::rejected || one.reason == DeadReason::delivery_limit) {
+      bury(one);
+      continue;
+    }
+    Level& level = this->level(one.priority);
+    if (level.cursor.holder(one.first) != one.holder) continue;
+    if (one.holder != kDead) --kept_dead_, kept_dead_bytes_ -= level.cursor.bytes(one.first);
+    give_back(level, one.first, false);
+  }
+  return dead_.empty();
 }
 
 void Queue::route_dead(QueueOutput& out) {

@@ -158,7 +158,7 @@ class DeadLetterRouter : public Pinned<QueueListener::base> {
     }
   }
 
-  /// Without a dead-letter exchange a dead letter is just gone, as in RabbitMQ, unless it has to arrive.
+  /// If its exchange is not there a dead letter is just gone, as in RabbitMQ, unless it has to arrive.
   void bury(const DeadLetters& letters, const std::shared_ptr<Routing>& routing) {
     const auto name = parse_host_name(letters.name);
     const auto definition = QueueDefinition::decode(letters.definition);
@@ -170,7 +170,9 @@ class DeadLetterRouter : public Pinned<QueueListener::base> {
     const auto target = dead_letter_target(*definition, rules ? *rules : none);
     const auto exchange = target ? vhost->topology().find_exchange(target->exchange) : std::nullopt;
     if (!exchange) {
-      for (Routing::Letter& letter : routing->letters) letter.kept = target.has_value();
+      for (Routing::Letter& letter : routing->letters) letter.kept = true;
+      // A policy has changed, and only one of queue and loop knows yet. The queue tries again, or takes them back.
+      if (!target) routing->done = false;
       return;
     }
     const Death death{name->queue, letters.reason, target->routing_key};

@@ -119,12 +119,12 @@ void DefinitionsKeeper::watch(VhostView& view) {
                                                  Bytes::copy(binding.arguments),
                                                  ConnectionNumber::none};
                         count_binding(gone, false);
-                        if (topology.is_durable(binding)) next_.edits.push_back(forget(amqp::store(gone)));
+                        if (is_kept(topology, binding.source, to)) next_.edits.push_back(forget(amqp::store(gone)));
                       },
                   .exchange_goes =
                       [this, &topology](ExchangeNumber number) {
                         const auto info = topology.info(number);
-                        if (!info.durable) return;
+                        if (!is_kept(info.durable, info.auto_delete)) return;
                         DefineExchange exchange;
                         exchange.vhost = topology.name();
                         exchange.name = info.name;
@@ -282,7 +282,7 @@ void DefinitionsKeeper::define(const DefineExchange& request, Promise<Defined> p
         return held->deliver({std::move(full)});
     if (auto refused = apply({exchange})) return held->deliver({std::move(refused)});
     if (!is_new) return answer_later(std::move(*held), Defined{}, amqp::store(exchange).key);
-    if (exchange.durable) next_.edits.push_back(amqp::store(exchange));
+    if (is_kept(exchange.durable, exchange.auto_delete)) next_.edits.push_back(amqp::store(exchange));
     find_policies(exchange.vhost, exchange.name, std::nullopt, [this, exchange, held](const PolicySearch& search) {
       if (const std::string alternate = alternate_of(search); !alternate.empty())
         apply({SetAlternateExchange{exchange.vhost, exchange.name, alternate}});

@@ -125,6 +125,10 @@ class DefinitionsKeeper : public Pinned<DefinitionsActor::base> {
   /// Of what was in it; true when that was all.
   bool drop_some(VhostEnd& end);
   void drop_delayed(std::string_view vhost);
+  /// Whether the catalog has such an exchange, or that binding. A cluster has those that are not durable too: to its
+  /// clients the broker has not ended when a node has.
+  bool is_kept(bool durable, bool auto_delete) const;
+  bool is_kept(const Vhost& topology, ExchangeNumber source, Destination to) const;
 
   // definitions_bindings.cpp
   /// Keeps the bridge's filters what the bindings of amq.topic are.

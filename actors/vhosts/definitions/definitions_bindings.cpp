@@ -3,6 +3,7 @@
 // Bindings, and the MQTT filters that those of amq.topic stand for.
 #include "actors/vhosts/definitions/definitions.hpp"
 #include "actors/vhosts/topic_names.hpp"
+#include "cluster/shards/lane.hpp"
 
 namespace braid::amqp {
 namespace {
@@ -52,6 +53,20 @@ void DefinitionsKeeper::bind(const DefineBinding& request, Promise<Defined> prom
   services_.lending.await_gathered(*filter, guard(go_on));
 }
 
+/// One that deletes itself would stay for ever when its queues have gone with a node.
+bool DefinitionsKeeper::is_kept(bool durable, bool auto_delete) const {
+  return durable || (!auto_delete && services_.is_replicated() &&
+                     services_.lane->options().version.has_reached(cluster::version_of_kept_exchanges));
+}
+
+bool DefinitionsKeeper::is_kept(const Vhost& topology, ExchangeNumber source, Destination to) const {
+  const auto has = [&](ExchangeNumber number) {
+    const auto info = topology.info(number);
+    return is_kept(info.durable, info.auto_delete);
+  };
+  return has(source) && (to.is_exchange() ? has(to.exchange()) : topology.is_durable(to.queue()));
+}
+
 void DefinitionsKeeper::bind_at_once(const DefineBinding& request, Promise<Defined> promise) {
   const DefineBinding binding = clean(request);
   const auto view = services_.amqp.find(binding.vhost);
@@ -64,12 +79,9 @@ void DefinitionsKeeper::bind_at_once(const DefineBinding& request, Promise<Defin
   if (auto refused = apply({binding})) return promise.deliver({std::move(refused)});
   const Vhost& topology = view->topology();
   if (topology.bindings() > before) count_binding(binding, true);
-  const auto durable_exchange = [&](const std::string& name) {
-    return topology.info(*topology.find_exchange(name)).durable;
-  };
-  const bool durable = durable_exchange(binding.source) &&
-                       (binding.to_exchange ? durable_exchange(binding.destination)
-                                            : topology.is_durable(*topology.find_queue(binding.destination)));
+  const bool durable = is_kept(topology, *topology.find_exchange(binding.source),
+                               binding.to_exchange ? Destination(*topology.find_exchange(binding.destination))
+                                                   : Destination(*topology.find_queue(binding.destination)));
   const DefinitionEdit edit = durable ? amqp::store(binding) : DefinitionEdit{};
   if (durable && topology.bindings() > before) next_.edits.push_back(edit);
   answer_later(std::move(promise), Defined{}, edit.key);

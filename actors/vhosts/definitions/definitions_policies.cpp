@@ -54,7 +54,10 @@ void DefinitionsKeeper::drop(const DropPolicy& request, Promise<Defined> promise
 void DefinitionsKeeper::policies_changed(const std::string& vhost, Promise<Defined> promise) {
   merged_rules_.clear();
   refresh_names(vhost, [this, held = std::make_shared<Promise<Defined>>(std::move(promise))](const Refresh& refresh) {
-    change_queues(refresh.changed, [this, held] { answer_later(std::move(*held), Defined{}); });
+    // A queue may drop its backlog at once: by then all loops, and a successor, have to know where that goes.
+    when_everywhere([this, held, changed = refresh.changed](bool) {
+      change_queues(changed, [this, held] { answer_later(std::move(*held), Defined{}); });
+    });
   });
 }
 
@@ -144,8 +147,7 @@ void DefinitionsKeeper::set_rules_anew(const std::string& vhost, const std::stri
     if (!place) return;
     const std::map<std::uint32_t, std::vector<QueueId>> queues{{place->loop, {place->queue}}};
     apply({SetQueueRules{vhost, name, rules_of(search)}});
-    schedule();
-    change_queues(queues, [] {});
+    when_everywhere([this, queues](bool) { change_queues(queues, [] {}); });
   });
 }
 

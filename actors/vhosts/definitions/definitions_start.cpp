@@ -63,6 +63,10 @@ void DefinitionsKeeper::restore_stored(std::size_t index) {
   }
   auto change = load(each);
   const DefinitionChange copy = change.value_or(DefinitionChange{});
+  // Of a cluster, whose backup this node has.
+  if (const auto* exchange = std::get_if<DefineExchange>(&copy.what);
+      change && exchange && !exchange->durable && !services_.is_replicated())
+    return next_.edits.push_back({each.kind, each.key, std::nullopt});
   const Refusal refused = change ? apply(std::move(*change)) : TopologyError{};
   if (!refused) {
     if (const auto* binding = std::get_if<DefineBinding>(&copy.what)) count_binding(*binding, true);

@@ -41,7 +41,8 @@ class Outliving(ShardsCase):
         for node in nodes:
             eventually(lambda: ask(self.kafka(node), "Metadata", 9, topics=[]), "it has heard where the leader listens")
         stories = [story(nodes) for story in (self.metadata_waits_for_the_next_leader, self.each_listener_has_its_addresses,
-                                              self.others_name_the_leader, self.amqp, self.mqtt, self.policies_and_quotas, self.durabilities)]
+                                              self.others_name_the_leader, self.amqp, self.exchanges_that_are_not_durable, self.mqtt,
+                                              self.policies_and_quotas, self.durabilities)]
         for story in stories:
             next(story)
         self.killed_at = time.monotonic()
@@ -147,6 +148,24 @@ class Outliving(ShardsCase):
         channel.basic_publish("jobs", "", "d", PERSISTENT)
         self.assertEqual((drained(channel, "work"), drained(amqp_channel(*nodes), "copy")), (list("bcd"), list("abcd")))
         self.assertRaisesRegex(pika.exceptions.ChannelClosedByBroker, "NOT_FOUND", drained, amqp_channel(*nodes), "gone")
+
+    def exchanges_that_are_not_durable(self, nodes):
+        channel = amqp_channel(*nodes)
+        channel.queue_declare("orders", durable=True)
+        for name in ("plain", "deleted", "automatic"):
+            channel.exchange_declare(name, auto_delete=name == "automatic")
+            for key in ("bound", "unbound"):
+                channel.queue_bind("orders", name, key)
+        channel.queue_unbind("orders", "plain", "unbound")
+        channel.exchange_delete("deleted")
+        yield
+        channel = amqp_channel(*nodes)
+        channel.exchange_declare("plain")  # as a publisher does that is back before the consumer who binds
+        for key in ("bound", "unbound"):
+            channel.basic_publish("plain", key, key, PERSISTENT)
+        self.assertEqual(drained(channel, "orders"), ["bound"])
+        for name in ("deleted", "automatic"):
+            self.assertRaisesRegex(pika.exceptions.ChannelClosedByBroker, "NOT_FOUND", amqp_channel(*nodes).exchange_declare, name, passive=True)
 
     def mqtt(self, nodes):
         """Sessions and retained messages."""

@@ -172,6 +172,23 @@ class Limits(ArgumentTest):
         self.publish(queue, b"x" * 1001)
         self.assertEqual(self.counts(self.using, queue)[0], 0)
 
+    def test_what_a_consumer_waits_for_is_not_refused_though_it_comes_at_once(self):
+        channel = self.channel()
+        queue = self.queue(channel, exclusive=True, arguments={"x-max-length": 5, "x-overflow": "reject-publish"})
+        waiting = self.queue(channel, exclusive=True, arguments={"x-dead-letter-exchange": "", "x-dead-letter-routing-key": queue})
+        channel.tx_select()
+        for _ in range(50):
+            channel.basic_publish("", waiting, b"x")
+        channel.tx_commit()
+        last = Consumer(channel, waiting).wait(50)[-1]
+        working = self.channel(channel.connection)
+        working.basic_qos(prefetch_count=30)
+        worker = Consumer(working, queue)
+        channel.basic_nack(last.method.delivery_tag, multiple=True, requeue=False)
+        channel.tx_commit()
+        worker.wait(30)
+        self.until_counts(channel, queue, 5, 1)
+
     def test_a_full_queue_may_refuse_instead(self):
         queue = self.own(x_max_length=2, x_overflow="reject-publish")
         self.publish(queue, b"1", b"2")

@@ -9,7 +9,7 @@ import urllib.parse
 import pika
 from pika import BasicProperties
 
-from broker import http, order, unique
+from broker import eventually, http, order, unique
 from pika_client import AmqpTest, Consumer
 
 EXPORT = json.loads((pathlib.Path(__file__).parent / "rabbitmq_definitions.json").read_text())
@@ -115,6 +115,24 @@ class Definitions(AmqpTest):
             "'stream-max-segment-size-bytes' of policy 'events'"])
         policies = http("GET", "/api/policies")[1]
         self.assertEqual([(each["name"], each["definition"]) for each in policies], [("jobs", {"max-length": 5})])
+
+    def test_limits_come_behind_their_exceptions_and_the_way_of_their_dead_letters(self):
+        channel, queues = self.publisher(), ["work.limited", "work.of-operator", "work.spared"]
+        for queue in queues:
+            channel.queue_declare(queue, durable=True)
+            for _ in range(10):
+                channel.basic_publish("", queue, b"x")
+        policy = lambda name, pattern, priority, rules: {"vhost": "/", "name": name, "pattern": pattern, "priority": priority, "definition": rules}
+        self.assertEqual(http("POST", "/api/definitions", {
+            "parameters": [{"vhost": "/", "name": "o", "component": "operator_policy", "value": policy("o", "operator", 0, {"max-length": 1})}],
+            "policies": [policy("all", "^work", 0, {"max-length": 2, "dead-letter-exchange": "out"}),
+                         *(policy(f"other {i}", "^other", 1, {"max-length": 5}) for i in range(70)),
+                         policy("spare", "spared", 9, {"max-length": 99})],
+            "queues": [{"vhost": "/", "name": "dead", "durable": True}],
+            "exchanges": [{"vhost": "/", "name": "out", "type": "fanout", "durable": True}],
+            "bindings": [{"vhost": "/", "source": "out", "destination": "dead", "destination_type": "queue"}]}), (204, None))
+        lengths = lambda: [channel.queue_declare(queue, passive=True).method.message_count for queue in [*queues, "dead"]]
+        eventually(lambda: lengths() == [2, 1, 10, 17], lengths)
 
     def test_a_large_export_is_taken(self):
         count = 2000

@@ -281,6 +281,36 @@ TEST_CASE("an alternate exchange by policy takes what an exchange does not route
   CHECK(world.route("orders", "nobody").empty());
 }
 
+TEST_CASE("a backlog that a policy moves by dead letters is in one queue or the other, whatever comes between") {
+  constexpr std::uint64_t kBacklog = 3000;
+  const std::string limit = GENERATE("max-length", "message-ttl");
+  const std::string between = GENERATE("nothing", "its end", "a crash", "its end and a crash");
+  const int after_ms = GENERATE(0, 2, 5, 15);
+  CAPTURE(limit, between, after_ms);
+  PolicyWorld world(test_seed());
+  const std::vector<std::string> queues{"work 1", "work 2", "work 3", "work 4"};  // of both loops
+  REQUIRE(world.queue("dead") == "ok");
+  for (const auto& queue : queues) {
+    REQUIRE(world.queue(queue) == "ok");
+    world.publish("", queue, {.body = "x", .copies = kBacklog});
+  }
+  world.world.run_for(100);
+  const auto tell = [&](auto request) {
+    tell_from_outside(world.services(0).amqp_definitions, std::move(request));
+    world.world.run_for(after_ms);
+  };
+  tell(policy_request("p", "^work", [&](auto& table) {
+    table.put("dead-letter-exchange", "").put("dead-letter-routing-key", "dead").put(limit, 1);
+  }));
+  if (between.starts_with("its end")) tell(amqp::DropPolicy{"/", "p"});
+  if (between.ends_with("crash")) world.restart();
+  world.world.run_for(10'000);
+  std::uint64_t messages = world.passive("dead").messages;
+  for (const auto& queue : queues) messages += world.passive(queue).messages;
+  CHECK(messages >= queues.size() * kBacklog);
+  if (!between.ends_with("crash")) CHECK(messages == queues.size() * kBacklog);
+}
+
 TEST_CASE("dead letters go where a policy says, from the moment it says so") {
   PolicyWorld world(test_seed());
   CHECK(world.queue("work") == "ok");

@@ -59,10 +59,13 @@ struct StreamEndWorld : AmqpWorld {
   /// The same for its first deletion of a topic, which comes when the queue has gone.
   template <class Request>
   void hold_topic_end_of(Request request) {
-    // When the other loop has this, the command of that batch is with the real catalog.
+    // When the other loop has either change, the command of that batch is with the real catalog.
     tell_keeper(std::move(request));
     tell_keeper(amqp::DefineExchange{"/", "behind", "fanout", false});
-    REQUIRE(wait([&] { return vhost(1).topology().find_exchange("behind").has_value(); }));
+    REQUIRE(wait([&] {
+      return vhost(1).topology().find_exchange("behind") ||
+             (std::is_same_v<Request, amqp::DropVhost> && !services(1).amqp.find("other"));
+    }));
     const CatalogActor real = std::exchange(services(0).catalog, door);
     REQUIRE(wait([&] { return !held->commands.empty(); }));
     services(0).catalog = real;
