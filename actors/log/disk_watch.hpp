@@ -1,7 +1,7 @@
 // Braid, Apache-2.0.
 //
 // One actor of the node measures the volume, the more often the sooner it could be full, and keeps the reserve
-// (actors/core/disk_space.hpp).
+// (actors/core/disk_space.hpp). By what is left it sets the node's window (runtime/memory_budget.hpp).
 #pragma once
 
 #include <cstdint>

@@ -121,10 +121,12 @@ std::uint32_t Queue::room(std::span<const std::uint32_t> sizes, bool may_drop) c
                     : it.settings.prefetch - std::min<std::uint64_t>(it.held, it.settings.prefetch);
       window += static_cast<std::uint64_t>(std::max<std::int64_t>(it.window, 0));
     }
+  constexpr std::uint64_t record_bytes = 256;  // beside a body, generously: windows count it, and sizes do not
   std::uint32_t room = 0;
   std::uint64_t length = ready(), bytes = ready_bytes_;
   const bool counts_dead = settings_.keep_dead_letters && kept_dead_ > 0;
-  while (!counts_dead && room < count && length < credit && bytes < window) ++length, bytes += sizes[room++];
+  while (!counts_dead && room < count && length < credit && bytes + length * record_bytes < window)
+    ++length, bytes += sizes[room++];
   if (room > 0) length = bytes = 0;
   if (counts_dead) length += kept_dead_, bytes += kept_dead_bytes_;
   // A message is let in while the queue is below its limit before it.

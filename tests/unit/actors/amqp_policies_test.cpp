@@ -5,6 +5,7 @@
 #include "actors/vhosts/definitions/policy.hpp"
 #include "amqp_world.hpp"
 #include "support/seed.hpp"
+#include "support/tiny_portions.hpp"
 
 using namespace braid;
 using namespace braid::test;
@@ -282,10 +283,10 @@ TEST_CASE("an alternate exchange by policy takes what an exchange does not route
 }
 
 TEST_CASE("a backlog that a policy moves by dead letters is in one queue or the other, whatever comes between") {
-  constexpr std::uint64_t kBacklog = 3000;
+  constexpr std::uint64_t kBacklog = 1000;
   const std::string limit = GENERATE("max-length", "message-ttl");
   const std::string between = GENERATE("nothing", "its end", "a crash", "its end and a crash");
-  const int after_ms = GENERATE(0, 2, 5, 15);
+  const int after_ms = GENERATE(0, 3, 10, 30);
   CAPTURE(limit, between, after_ms);
   PolicyWorld world(test_seed());
   const std::vector<std::string> queues{"work 1", "work 2", "work 3", "work 4"};  // of both loops
@@ -295,6 +296,7 @@ TEST_CASE("a backlog that a policy moves by dead letters is in one queue or the 
     world.publish("", queue, {.body = "x", .copies = kBacklog});
   }
   world.world.run_for(100);
+  const TinyPortions tiny;  // so that letters wait for their turn, as those of a long backlog do
   const auto tell = [&](auto request) {
     tell_from_outside(world.services(0).amqp_definitions, std::move(request));
     world.world.run_for(after_ms);
@@ -304,7 +306,7 @@ TEST_CASE("a backlog that a policy moves by dead letters is in one queue or the 
   }));
   if (between.starts_with("its end")) tell(amqp::DropPolicy{"/", "p"});
   if (between.ends_with("crash")) world.restart();
-  world.world.run_for(10'000);
+  world.world.run_for(60'000);
   std::uint64_t messages = world.passive("dead").messages;
   for (const auto& queue : queues) messages += world.passive(queue).messages;
   CHECK(messages >= queues.size() * kBacklog);
