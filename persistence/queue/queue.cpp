@@ -108,6 +108,7 @@ std::uint32_t Queue::room(std::span<const std::uint32_t> sizes, bool may_drop) c
   const auto count = static_cast<std::uint32_t>(sizes.size());
   if (may_drop && settings_.overflow == Overflow::drop_head) return count;
   if (!settings_.max_length && !settings_.max_length_bytes) return count;
+  if (settings_.max_length == 0u || settings_.max_length_bytes == 0u) return 0;  // closed, whoever waits
   // The next pump gives consumers what they have credit for, so a burst is no more than its messages one by one. Not
   // where the limit would drop it if they left.
   std::uint64_t credit = 0, window = 0;
