@@ -172,10 +172,13 @@ class SetPlanner {
         return std::tuple(!is_in_sync, is_in_sync && !set.wanted.contains(it), it < present);
       });
 
-    // A leader neither removes nor promotes itself.
+    // A leader neither removes nor promotes itself. But the only voter that stays may have damage: as the leader it can
+    // neither give copies to those who come, nor be repaired.
+    const auto votes = [&](NodeId it) { return set.found.voters.contains(it); };
+    const bool one_stays = set.wanted.size() > 1 && std::ranges::count_if(set.wanted, votes) == 1;
     const auto flaws_of = [&](NodeId it) {
-      return std::tuple(!node(it).is_reached, !set.found.in_sync.contains(it), !set.wanted.contains(it),
-                        !node(it).is_fit);
+      return std::tuple(!node(it).is_reached, !set.found.in_sync.contains(it), one_stays && node(it).declines,
+                        !set.wanted.contains(it), !node(it).is_fit);
     };
     const auto* order = order_of(shard);
     const auto is_preferred = [&](NodeId it) { return order && order->front() == it; };

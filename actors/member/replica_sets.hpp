@@ -22,6 +22,7 @@ struct SetOutlook {
     bool is_awaited = false;  ///< fit a while ago at least: a copy to it is not given up
     bool is_trusted = false;  ///< steady, and has lately led what it borrowed: it may be given loans for balance
     cluster::Remains remains{};
+    bool declines = false;  ///< to borrow, whether it may stay or not
   };
   std::map<NodeId, Node> nodes{};  ///< all of the cluster
   std::size_t replicas = 3;

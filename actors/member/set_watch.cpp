@@ -63,7 +63,8 @@ void SetWatch::judge_nodes(const Seen& seen, SetOutlook& outlook, std::int64_t n
     const NodeId id = replica.node;
     SetOutlook::Node& node = outlook.nodes[id] = {roster.card_of(id)->traits.rack, seen.reached.contains(id),
                                                   is_welcome_to_lead(seen.situation, id)};
-    node.is_fit = node.is_reached && node.may_stay && seen.willing.contains(id);
+    node.declines = !seen.willing.contains(id);
+    node.is_fit = node.is_reached && node.may_stay && !node.declines;
     NodeTimes& times = nodes_.try_emplace(id, NodeTimes{now_ms, now_ms}).first->second;
     (node.is_fit ? times.fit_at_ms : times.unfit_at_ms) = now_ms;
     node.is_steady = now_ms - times.unfit_at_ms >= kSteadyAfterMs;

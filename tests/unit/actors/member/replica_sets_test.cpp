@@ -183,6 +183,20 @@ TEST_CASE("the loan of a stalled shard goes round its voters", "[member]") {
   }
 }
 
+TEST_CASE("the only voter that stays leads a move, unless it declines as one with damage does", "[member]") {
+  const bool declines = GENERATE(false, true);
+  ShardsApart it("aaaaa");
+  const ShardId shard{0};
+  const NodeId stays = *it.loans.of(shard).borrower;
+  cluster::ReplicaSet& set = it.loans.apart.at(shard);
+  set.wanted = {stays};
+  for (auto& [id, node] : it.now.nodes)
+    set.found.voters.contains(id) ? void(node.is_fit = false) : void(set.wanted.insert(id));
+  it.now.nodes.at(stays).declines = declines;
+  it.step();
+  CHECK((it.loans.of(shard).borrower == stays) == !declines);
+}
+
 TEST_CASE("only shards whose majority was removed are founded anew, by the replica that is left", "[member]") {
   ShardsApart it("aaaaaa");
   const cluster::Loans before = it.loans;
