@@ -181,7 +181,8 @@ std::optional<DataNode> Facts::data_node() const {
                   nodes_in(*it, "copies"),
                   nodes_in(*it, "in sync"),
                   nodes_in(*it, "moving"),
-                  number_in<bool>(*it, "second behind")};
+                  number_in<bool>(*it, "second behind"),
+                  ProducerId{number_in<std::int64_t>(*it, "first producer")}};
 }
 Bytes Facts::note(const DataNode& it) const {
   Json::Object fact{
@@ -190,6 +191,7 @@ Bytes Facts::note(const DataNode& it) const {
       {"copies", fact_of(it.copies)},     {"in sync", fact_of(it.in_sync)},
       {"moving", fact_of(it.moving)}};
   if (it.is_second_behind) fact.emplace_back("second behind", 1);
+  if (it.first_producer.value != 0) fact.emplace_back("first producer", it.first_producer.value);
   return replace_fact(texts_, data_node_key, std::move(fact));
 }
 

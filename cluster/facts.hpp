@@ -23,6 +23,9 @@ struct DataNode {
   std::set<NodeId> moving{};   ///< others that are members of some shard: they come, go, or do not vote
   /// The one of two keepers that does not vote. An older data node does not say it, and older nodes pass it over.
   bool is_second_behind = false;
+  /// Lower ids were given out before the last heir began: a part of their transactions may be lost. Older nodes drop
+  /// it.
+  ProducerId first_producer{0};
   bool keeps_any(NodeId node) const { return copies.contains(node) || moving.contains(node); }
   friend bool operator==(const DataNode&, const DataNode&) = default;
 };

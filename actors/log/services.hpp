@@ -79,7 +79,7 @@ struct LogServices : LoopServices {
   /// Every start of the node is a new leadership of its partitions (KIP-320): what was not durable may be gone, and
   /// clients find out by the change.
   LeaderEpoch start_epoch{0};
-  ProducerId first_producer_of_era{0};  ///< lower ids are from before the last restore (model/eras.hpp)
+  ProducerId first_producer_of_era{0};  ///< lower ids are from before the last restore (model/eras.hpp) or heir
   std::shared_ptr<LastingSessions> lasting_sessions = std::make_shared<LastingSessions>();
   PublishNames publish_names;
   ProducerIds producer_ids;

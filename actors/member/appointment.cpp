@@ -85,13 +85,19 @@ bool gains_kafka(const Situation& now, NodeId successor) {
          now.room_of(successor) > DiskRoom::low;
 }
 
+DataNode founded_anew(const Situation& now, ReplicaId by, bool is_heir) {
+  DataNode next{by, is_heir, now.chance};
+  next.first_producer = is_heir ? now.next_producer : now.noted.first_producer;
+  return next;
+}
+
 DataNode as_data_node(const Situation& now) {
   DataNode next = now.noted;
   // Another node's copy may be the better one, though it does not vote, and would be cleared: an operator has to
   // choose.
   const bool is_alone_and_broken = now.catalog.roster.enrolled().size() == 1 && is_only_voter_broken(next, now.lanes);
   if (!next.copies.empty() && (is_alone_and_broken || !has_majority_of_copies(now.catalog.roster, next)))
-    return {next.replica, !now.serves, now.chance};
+    return founded_anew(now, next.replica, !now.serves);
   if (now.lanes && now.lanes->leads_all && now.lanes->own) {
     cluster::Followers all = *now.lanes->own;
     if (now.of_loans) all.add(*now.of_loans);
@@ -144,7 +150,7 @@ DataNode as_catalog_leader(const Situation& now) {
   const auto heir = std::ranges::any_of(noted.copies, is_left)
                         ? find_among_copies(now)
                         : find_successor(now, now.catalog.roster.with_role(&cluster::Traits::is_journal));
-  return heir ? DataNode{*heir, true, now.chance} : noted;
+  return heir ? founded_anew(now, *heir, true) : noted;
 }
 
 }  // namespace

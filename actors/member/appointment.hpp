@@ -32,6 +32,7 @@ struct Situation {
   std::set<NodeId> stalled{}, unfit{};           ///< as `Absences` has them
   bool is_served = false;                        ///< the catalog says that the data node serves
   std::set<NodeId> without_kafka{};              ///< those that have said that they have no such port
+  ProducerId next_producer{0};                   ///< the catalog has given out all below
 
   DiskRoom room_of(NodeId node) const { return rooms.contains(node) ? rooms.at(node) : DiskRoom::ample; }
 };

@@ -218,6 +218,7 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
     rooms_.complete(now, loop().now_ms());
     now.stalled = absences_.stalled();
     now.unfit = absences_.unfit();
+    now.next_producer = ProducerId{state_.next_producer_id};
     now.has_stopped = relief_.has_stopped();
     now.stops_first = now.serves && !now.has_stopped;
     return now;

@@ -3,6 +3,7 @@
 # The leader is lost in the middle of each step of a transaction, in both generations of the protocol. The followers
 # stand still while the step is sent, so it is appended and not answered; then they either get it, or lose it too.
 import concurrent.futures
+import shutil
 import signal
 import subprocess
 import time
@@ -99,3 +100,36 @@ class EveryStep(ShardsCase):
 
     def test_the_second_with_java(self):
         self.walk(Java)
+
+
+class GivenUp(ShardsCase):
+    def test_a_producer_commits_no_part_of_what_an_heir_lacks(self):
+        one, = self.start(self.node(1))
+        two, = self.start(self.node(2, "cluster.join_token=" + one.braid("cluster", "join-token")["token"]))
+        eventually(lambda: two.figure_of_shards("followed") == 256)
+        one.braid("topic", "create", "orders", "-p", 1)
+        before = Librdkafka([one, two])
+        for step in [("init",), ("begin",), ("send", "orders", "first-half")]:
+            before.do(*step)
+        two.has_written("first-half")
+        self.assertEqual(two.stop(), 0)
+        before.do("send", "orders", "second-half")
+        one.kill()
+        shutil.rmtree(one.data / "journal")
+        one.launch()
+        self.start(two)
+        eventually(lambda: two.tries("node", "remove", 1, "--force").returncode == 0)
+        one.ends_with("was removed from the cluster")
+        self.serving(two)
+        with self.assertRaises(confluent_kafka.KafkaException) as caught:
+            before.do("commit", PATIENCE_S)
+        self.assertFalse(caught.exception.args[0].retriable())
+
+        behind = Librdkafka([two])
+        for step in [("init",), ("begin",), ("send", "orders", "whole")]:
+            behind.do(*step)
+        two.settings = [each for each in two.settings if "join_token" not in each]
+        two.kill()
+        self.serving(*self.start(two))
+        behind.do("commit", PATIENCE_S)
+        self.assertEqual(eventually(lambda: self.records(two, "orders")), ["whole"])
