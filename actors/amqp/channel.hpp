@@ -74,7 +74,7 @@ struct Returning {
 
 /// What a transaction has gathered (1.9).
 struct Transaction {
-  PublishBatches batches;
+  PublishBatches batches = PublishBatches::for_transaction();
   Outcomes settlements;
   std::uint64_t settled = 0;   ///< of these, deliveries to consumers: until the commit they take up the prefetch
   std::vector<Bytes> returns;  ///< encoded, for the commit

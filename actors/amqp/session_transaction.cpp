@@ -39,7 +39,7 @@ bool Session::is_committing() const {
 
 /// Times to live and delays begin now.
 void Session::commit_publishes(Channel& channel) {
-  for (SealedBatch& sealed : channel.transaction->batches.take_portion(loop().wall_clock()))
+  for (SealedBatch& sealed : channel.transaction->batches.take_portion(*vhost_, loop().wall_clock()))
     send_batch(std::move(sealed));
   after_publishes(channel, [this](Channel& there) {
     if (!there.transaction->batches.empty()) return commit_publishes(there);

@@ -212,7 +212,7 @@ void Connection::coordinate(Link& link, const Arrival& arrival, const Message& r
 }
 
 void Connection::commit_publishes() {
-  for (amqp::SealedBatch& sealed : commit_->transaction.batches.take_portion(loop().wall_clock()))
+  for (amqp::SealedBatch& sealed : commit_->transaction.batches.take_portion(*vhost_, loop().wall_clock()))
     send_batch(std::move(sealed));
   after_publishes([this] {
     if (!commit_->transaction.batches.empty()) return commit_publishes();

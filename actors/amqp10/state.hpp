@@ -187,7 +187,7 @@ struct Transaction {
     Bytes amendment = {};     ///< in a transaction
   };
   LinkNumber coordinator = 0;
-  amqp::PublishBatches batches;
+  amqp::PublishBatches batches = amqp::PublishBatches::for_transaction();
   std::deque<Retirement> retirements;  ///< not vectors: there may be a million, which these would move at once
   std::deque<amqp::Held> acquired;     ///< that were sent unsettled
   std::uint64_t retired = 0;           ///< messages

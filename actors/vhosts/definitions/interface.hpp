@@ -87,6 +87,7 @@ class VhostView {
   /// For routing and passive checks. Routing is not const only because it uses scratch memory; definitions are changed
   /// by nobody but the directory.
   Vhost& topology() { return topology_; }
+  const Vhost& topology() const { return topology_; }
   /// Grows with every change: results of a route and numbers of exchanges are good as long as it stands.
   std::uint64_t version() const { return version_; }
   /// It is no more: connections that use it close with 320.

@@ -12,7 +12,13 @@ namespace braid::amqp {
 namespace {
 
 /// CAF looks through all open requests for each new one and each answer; and a new time needs a new checksum.
-constexpr std::size_t kRequestsInPortion = 256, kBytesInPortion = 4u << 20;
+constexpr std::size_t kRequestsInPortion = 256, kBytesInPortion = 4u << 20, kLookUpsInPortion = 4096;
+
+void add_target(std::vector<SealedBatch::Target>& targets, std::uint32_t loop, QueueId queue) {
+  auto target = std::ranges::find(targets, loop, &SealedBatch::Target::loop);
+  if (target == targets.end()) target = targets.insert(targets.end(), {loop, {}});
+  target->queues.push_back(queue);
+}
 
 bool overlap(const std::vector<std::uint32_t>& a, const std::vector<std::uint32_t>& b) {
   for (auto x = a.begin(), y = b.begin(); x != a.end() && y != b.end();) {
@@ -30,6 +36,12 @@ void set_arrival(Bytes& batch, Timestamp now) {
 }
 
 }  // namespace
+
+PublishBatches PublishBatches::for_transaction() {
+  PublishBatches batches;
+  batches.successors_ = std::make_unique<QueueSuccessors>();
+  return batches;
+}
 
 bool PublishBatches::add(const VhostView& vhost, std::span<const QueueNumber> queues, const Message& message,
                          Timestamp arrived, const Receipt* receipt) {
@@ -109,10 +121,8 @@ PublishBatches::Open& PublishBatches::make(const VhostView& vhost, std::span<con
     made.by_number.push_back(static_cast<std::uint32_t>(number));
     const QueuePlace& place = vhost.place(number);
     made.has_priorities = made.has_priorities || place.max_priority > 0;
-    auto target = std::find_if(made.targets.begin(), made.targets.end(),
-                               [&](const SealedBatch::Target& each) { return each.loop == place.loop; });
-    if (target == made.targets.end()) target = made.targets.insert(made.targets.end(), {place.loop, {}});
-    target->queues.push_back(place.queue);
+    add_target(made.targets, place.loop, place.queue);
+    if (successors_) successors_->note(vhost, number);
   }
   std::sort(made.by_number.begin(), made.by_number.end());
   made.priority = made.has_priorities ? priority : 0;
@@ -144,14 +154,29 @@ std::vector<SealedBatch> PublishBatches::take() {
   return std::exchange(sealed_, {});
 }
 
-std::vector<SealedBatch> PublishBatches::take_portion(Timestamp now) {
+std::size_t PublishBatches::readdress(const VhostView& vhost, SealedBatch& sealed) const {
+  if (sealed.delay_ms > 0 || !successors_->may_have_any(vhost)) return 0;
+  std::size_t queues = 0;
+  for (const SealedBatch::Target& target : std::exchange(sealed.targets, {})) {
+    queues += target.queues.size();
+    for (const QueueId queue : target.queues) {
+      const QueuePlace* now = successors_->find(vhost, queue);
+      add_target(sealed.targets, now ? now->loop : target.loop, now ? now->queue : queue);
+    }
+  }
+  return queues;
+}
+
+std::vector<SealedBatch> PublishBatches::take_portion(const VhostView& vhost, Timestamp now) {
   for (Open& open : open_) seal(open);
   open_.clear();
   std::vector<SealedBatch> some;
-  std::size_t requests = 0, bytes = 0;
-  while (taken_ < sealed_.size() && requests < portion(kRequestsInPortion) && bytes < kBytesInPortion) {
+  std::size_t requests = 0, bytes = 0, look_ups = 0;
+  while (taken_ < sealed_.size() && requests < portion(kRequestsInPortion) && bytes < kBytesInPortion &&
+         look_ups < kLookUpsInPortion) {
     SealedBatch& sealed = some.emplace_back(std::move(sealed_[taken_++]));
     set_arrival(sealed.batch, now);
+    look_ups += readdress(vhost, sealed);
     requests += sealed.targets.size();
     bytes += sealed.batch.size();
   }
@@ -161,7 +186,7 @@ std::vector<SealedBatch> PublishBatches::take_portion(Timestamp now) {
 }
 
 std::uint64_t PublishBatches::bytes() const {
-  std::uint64_t bytes = sealed_bytes_;
+  std::uint64_t bytes = sealed_bytes_ + (successors_ ? successors_->bytes() : 0);
   for (const Open& open : open_) bytes += open.builder.bytes();
   return bytes;
 }
@@ -169,6 +194,7 @@ std::uint64_t PublishBatches::bytes() const {
 void PublishBatches::clear() {
   open_.clear();
   sealed_ = std::vector<SealedBatch>();
+  if (successors_) *successors_ = {};
   taken_ = 0;
   sealed_bytes_ = 0;
 }

@@ -8,6 +8,7 @@
 #pragma once
 
 #include <cstdint>
+#include <memory>
 #include <span>
 #include <string>
 #include <string_view>
@@ -16,6 +17,7 @@
 
 #include "actors/vhosts/definitions/interface.hpp"
 #include "actors/vhosts/message_record.hpp"
+#include "actors/vhosts/traffic/queue_successors.hpp"
 #include "codecs/amqp/types.hpp"
 #include "model/batch_builder.hpp"
 
@@ -53,6 +55,9 @@ class PublishBatches {
     std::uint8_t priority = 0;
   };
 
+  /// One that is emptied by `take_portion`.
+  static PublishBatches for_transaction();
+
   /// For `queues`, which are not empty and each there once. `receipt` (first, channel and serial) when the publisher
   /// wants to know what becomes of it. False: the message is too large for a batch.
   bool add(const VhostView& vhost, std::span<const QueueNumber> queues, const Message& message, Timestamp arrived,
@@ -63,8 +68,9 @@ class PublishBatches {
   /// Closes all and gives them away.
   std::vector<SealedBatch> take();
   /// For the commit of a transaction, which may have a batch for each message: the first of them, as many as a turn
-  /// can send and an actor can wait for. They arrive `now`. Nothing is added until all are taken.
-  std::vector<SealedBatch> take_portion(Timestamp now);
+  /// can send and an actor can wait for. They arrive `now`, at the queues that have their names by then. Nothing is
+  /// added until all are taken.
+  std::vector<SealedBatch> take_portion(const VhostView& vhost, Timestamp now);
   bool empty() const { return open_.empty() && sealed_.empty(); }
   /// Encoded so far.
   std::uint64_t bytes() const;
@@ -90,6 +96,8 @@ class PublishBatches {
   Open& open_for(const VhostView& vhost, std::span<const QueueNumber> queues, std::uint8_t priority);
   Open& make(const VhostView& vhost, std::span<const QueueNumber> queues, std::uint8_t priority);
   void seal(Open& open);
+  /// Returns how many queues it has looked up.
+  std::size_t readdress(const VhostView& vhost, SealedBatch& sealed) const;
   static void note(Open& open, const Receipt& receipt);
 
   MessageRecordEncoder encoder_;
@@ -97,6 +105,7 @@ class PublishBatches {
   std::vector<SealedBatch> sealed_;
   std::size_t taken_ = 0;  ///< of these, in portions
   std::uint64_t sealed_bytes_ = 0;
+  std::unique_ptr<QueueSuccessors> successors_;  ///< of a transaction
 };
 
 }  // namespace braid::amqp

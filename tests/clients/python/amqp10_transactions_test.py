@@ -128,3 +128,16 @@ class Transactions(WireCase):
             self.assertEqual(NAMES[outcome.descriptor], "rejected", lack)
             self.assertEqual(outcome.value[0].value[0], "amqp:transaction:rollback")
         self.assertEqual(drained(self.receiver(queue)), [])
+
+    def test_a_queue_that_is_declared_anew_before_the_commit_gets_its_messages(self):
+        queue, wire = self.queue(), self.wire()
+        wire.send(sender(0, "coordinator"), sender(1, f"/queues/{queue}"))
+        wire.expect("flow"), wire.expect("flow")
+        name = self.declared(wire, 0)
+        wire.send(transfer(1, 1, message("kept"), state=in_transaction(name)))
+        wire.expect("disposition")
+        self.channel.queue_delete(queue)
+        self.channel.queue_declare(queue, durable=True)
+        wire.send(transfer(0, 2, message(composite("discharge", name, False))))
+        self.assertEqual(self.outcome(wire), "accepted")
+        self.assertEqual(bodies(drained(self.receiver(queue))), ["kept"])

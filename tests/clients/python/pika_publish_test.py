@@ -218,6 +218,22 @@ class Transactions(PublishTest):
         channel.tx_commit()
         self.assertEqual(self.drain(self.using, self.own), [])
 
+    def test_messages_are_for_the_names_that_they_were_routed_to(self):
+        channel = self.channel(self.connection)
+        exchange = self.exchange(channel, "fanout")
+        anew, gone, late = (self.queue(channel, exclusive=True) for _ in range(3))
+        for queue in (anew, gone, self.own):
+            channel.queue_bind(queue, exchange)
+        channel.tx_select()
+        channel.basic_publish(exchange, "", b"1")
+        for queue in (anew, gone):
+            channel.queue_delete(queue)
+        self.queue(channel, anew, exclusive=True, arguments={"x-max-priority": 3})
+        channel.queue_bind(late, exchange)
+        channel.basic_publish("", anew, b"2")
+        channel.tx_commit()
+        self.assertEqual([self.drain(self.using, queue) for queue in (anew, self.own, late)], [[b"1", b"2"], [b"1"], []])
+
     def test_messages_live_from_the_commit_on(self):
         channel = self.channel(self.connection)
         short = self.queue(channel, exclusive=True, arguments={"x-message-ttl": 1500})
