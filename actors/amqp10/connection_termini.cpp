@@ -169,8 +169,11 @@ void Connection::find_subscription() {
   const std::string queue = subscription_name(attaching_->attach.desired_capabilities.has_text("global"), true);
   if (!access_.consume(queue)) return refuse_attach(error_of(access_.refusal()));
   const std::vector<Node> bindings = bindings_of(queue);
-  if (bindings.empty()) return refuse_attach({condition::not_found, "there is no durable subscription of this name"});
-  attaching_->terminus.address = attaching_->address = address_of(bindings.front());
+  if (!vhost_->find_queue(queue))
+    return refuse_attach({condition::not_found, "there is no durable subscription of this name"});
+  // One whose exchange has been deleted still has its messages.
+  attaching_->terminus.address = attaching_->address =
+      address_of(bindings.empty() ? Node{{}, queue} : bindings.front());
   attaching_->terminus.is_durable = attaching_->link.own_queue_lasts = true;
   attaching_->link.own_queue = queue;
   consume(queue);

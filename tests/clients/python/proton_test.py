@@ -5,7 +5,7 @@ import time
 import uuid
 
 import pika
-from proton import UNDESCRIBED, Array, ConnectionException, Data, Delivery, Link, Message, byte, int32, symbol, ulong
+from proton import UNDESCRIBED, Array, ConnectionException, Data, Delivery, Link, Message, Terminus, byte, int32, symbol, ulong
 from proton.handlers import MessagingHandler, TransactionHandler
 from proton.reactor import AtMostOnce, Container, Copy
 from proton.utils import ConnectionClosed, LinkDetached
@@ -258,6 +258,18 @@ class Addresses(ProtonCase):
         self.assertEqual((reply.body, reply.correlation_id), (b"question?", "7"))
         replies.close()
         self.assert_refused("amqp:not-found", self.connection.create_sender, address)
+
+    def test_a_durable_subscription_whose_exchange_has_gone_is_found_by_its_name(self):
+        exchange, name = unique("e"), unique("subscription")
+        self.channel.exchange_declare(exchange, "fanout")
+        first = self.connection.create_receiver(f"/exchanges/{exchange}/key", 0, name=name, options=Option(source__durability=Terminus.DELIVERIES))
+        container = Container()
+        container.container_id = first.connection.container.container_id
+        first.connection.close()
+        self.channel.basic_publish(exchange, "", b"kept")
+        self.channel.exchange_delete(exchange)
+        by_name = self.proton(container=container).create_receiver(None, 0, name=name, options=Option(source__type=Terminus.UNSPECIFIED))
+        self.assertEqual(bodies(drained(by_name)), [b"kept"])
 
     def test_a_connection_does_nothing_more_once_its_virtual_host_is_deleted(self):
         vhost = unique("v")
