@@ -176,7 +176,8 @@ class Import : public std::enable_shared_from_this<Import> {
       leave_out("'" + key.first + "' of " + what + ": there is no such policy setting");
       return true;
     });
-    if (policy->definition.empty()) return;
+    // It still keeps weaker ones off its queues, whose limits would drop messages. None may be empty.
+    if (policy->definition.empty()) policy->definition.emplace("queue-mode", "default");
     const auto request = policy_request(*policy);
     if (!request) return leave_out(what + ": " + request.error());
     define<amqp::Defined>(what, *request);

@@ -114,7 +114,18 @@ class Definitions(AmqpTest):
             "'federation-upstream-set' of policy 'jobs'", "'max-age' of policy 'events'", "'max-age' of policy 'jobs'",
             "'stream-max-segment-size-bytes' of policy 'events'"])
         policies = http("GET", "/api/policies")[1]
-        self.assertEqual([(each["name"], each["definition"]) for each in policies], [("jobs", {"max-length": 5})])
+        self.assertEqual([(each["name"], each["definition"]) for each in policies],
+                         [("events", {"queue-mode": "default"}), ("jobs", {"max-length": 5})])
+
+    def test_a_policy_of_which_nothing_is_left_keeps_weaker_ones_off(self):
+        channel = self.publisher()
+        channel.queue_declare("federated", durable=True)
+        channel.basic_publish("", "federated", b"x")
+        status, answer = http("POST", "/api/definitions", {"policies": [
+            {"vhost": "/", "name": "all", "pattern": "", "priority": 0, "definition": {"max-length": 0}},
+            {"vhost": "/", "name": "far", "pattern": "^federated", "priority": 1, "definition": {"federation-upstream-set": "all"}}]})
+        self.assertEqual(status, 200, answer)
+        self.assertEqual(self.drain(channel, "federated"), [b"x"])
 
     def test_limits_come_behind_their_exceptions_and_the_way_of_their_dead_letters(self):
         channel, queues = self.publisher(), ["work.limited", "work.of-operator", "work.spared"]
