@@ -93,26 +93,29 @@ class FileSink final : public Sink {
   }
 
   /// One that is torn is no JSON, and nothing was appended behind it.
-  static void write_note(const File& note, const std::string& batch, std::span<const Append> appends) {
+  void write_note(const File& note, const std::string& batch, std::span<const Append> appends) const {
     std::string files;
     for (const Append& each : appends)
       files.append(!files.empty(), ',') += R"({"folder":)" + to_json(each.folder) + R"(,"name":)" + to_json(each.name) +
                                            R"(,"from":)" + std::to_string(each.at) + R"(,"to":)" +
                                            std::to_string(each.at + each.content.size()) + '}';
     note.truncate(0);
-    note.write_at(0, R"({"batch":")" + batch + R"(","files":[)" + files + "]}\n");
+    note.write_at(0, R"({"batch":")" + batch + R"(","place":)" + to_json(place()) + R"(,"files":[)" + files + "]}\n");
     note.sync();
   }
 
-  /// Of another batch only what was left in half.
-  static void undo(const File& directory, const File& note, const std::string& batch) {
+  std::string place() const { return task_.options.text("path") + layout_.extension(); }
+
+  /// Of another batch only what was left in half. One that goes elsewhere now is read again on purpose.
+  void undo(const File& directory, const File& note, const std::string& batch) const {
     const Json said = parse_json(note.read_at(0, note.size())).value_or({});
+    const bool comes_again = said.text("batch") == batch && (!said.find("place") || said.text("place") == place());
     for (const Json& each : said.items("files")) {
       const std::string name = each.text("name");
       const File folder = directory.folder(each.text("folder"));
       if (!folder || name.find('/') != name.npos) continue;
       const std::int64_t size = folder.facts_of(name).st_size, from = formats::number_in(each, "from");
-      if (from < 0 || size < from || (said.text("batch") != batch && size >= formats::number_in(each, "to"))) continue;
+      if (from < 0 || size < from || (!comes_again && size >= formats::number_in(each, "to"))) continue;
       if (from == 0) {
         folder.remove(name);
         folder.sync();

@@ -57,6 +57,14 @@ class Sinks(FilesCase):
             self.drained(each)
             self.assertEqual(sorted(self.numbers(each)), list(range(count)), each)
 
+    def test_what_is_read_again_into_another_folder_stays_in_the_first(self):
+        self.begin()
+        self.produce("sensors", map(reading, range(50)))
+        self.drained(self.example("file", path="first"))
+        self.http("POST", f"/ext/connect/v1/connectors/{self.example('file', path='second')}/reset", {"to": "earliest"})
+        self.drained("file")
+        self.assertEqual(self.numbers("file"), 2 * list(range(50)))
+
     def test_a_batch_that_was_written_in_half_is_taken_back(self):
         """A limit on the size of files stands for the full disk. The file begins far beyond the broker's own."""
         self.begin()
