@@ -353,6 +353,7 @@ class Session : public ConnectionActor<SessionActor::base>, public ConnectedClie
   std::string client_id_;
   bool client_id_assigned_ = false;
   bool bridge_ = false;
+  bool only_subscribes_ = false;  ///< what is stored or retained waits for the next connection (`kOnlySubscribes`)
   bool asked_for_response_information_ = false;
   bool accepted_ = false;
   bool clean_start_ = true;

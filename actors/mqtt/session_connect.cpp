@@ -5,6 +5,7 @@
 
 #include "actors/mqtt/session.hpp"
 #include "actors/routing/broker_names.hpp"
+#include "actors/sessions/only_subscribes.hpp"
 #include "codecs/protocol_guess.hpp"
 #include "runtime/catching_up.hpp"
 #include "runtime/log.hpp"
@@ -63,6 +64,7 @@ PropertyWriter Session::explain(ReasonCode reason, std::string_view sentence, st
 void Session::handle(const Connect& connect) {
   level_ = connect.level;
   bridge_ = connect.bridge;
+  only_subscribes_ = !listener_ && connect.user_name == kOnlySubscribes;
   client_id_ = std::string(connect.client_id);
   client_max_packet_bytes_ = connect.properties.maximum_packet_size;
   wants_reasons_ = connect.properties.request_problem_information == 1;

@@ -17,6 +17,8 @@ constexpr std::size_t kPumpedAtOnce = 2500;
 }  // namespace
 
 bool Session::may_send() const {
+  // It is about to end, and others are to get what waits for it as a member of shared subscriptions.
+  if (!access_.is_unlimited() && access_.rights().is_revoked()) return false;
   const std::uint64_t most_bytes = services_.settings.limits.max_send_buffer_bytes;
   return const_cast<Session*>(this)->stream().unsent_bytes() <= most_bytes &&
          !(delivery_waits_ && gates_->out->bytes() > most_bytes) && !access_.is_over_quota(Direction::consume);
@@ -68,7 +70,10 @@ void Session::enqueue(const Delivery& delivery) {
 
 void Session::work_on_queue() {
   if (!state_.queue || phase_ != Phase::connected || is_stranded_) return;
-  if (state_.queue->spilled() != busy_) tell_busy(!busy_);
+  const MqttSettings& limits = services_.settings.mqtt_protocol;
+  const bool is_half_full =
+      2 * state_.queue->messages() > limits.max_queued_messages || 2 * state_.queue->bytes() > limits.max_queued_bytes;
+  if ((is_half_full || state_.queue->spilled()) != busy_) tell_busy(!busy_);
   access_.work_on(*state_.queue, this, [this] {
     const auto lost = state_.queue ? state_.queue->take_lost() : 0;
     state_.dropped += lost;
@@ -227,7 +232,7 @@ void Session::handle(const Pubcomp& pubcomp) {
 void Session::advance_retained() {
   // The next lot is asked for only when the last has gone, so that what the client does not take stays in the keeper.
   if (asking_retained_ || state_.retained.empty() || (state_.queue && !state_.queue->empty()) ||
-      (lasting_ && lasting_->retained_waiting != 0) || !may_send() || delivery_waits_)
+      (lasting_ && lasting_->retained_waiting != 0) || !may_send() || delivery_waits_ || only_subscribes_)
     return;
   asking_retained_ = true;
   const auto& cursor = state_.retained.front();

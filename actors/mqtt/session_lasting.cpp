@@ -45,7 +45,8 @@ void Session::note_shared(std::string_view filter) {
 // -- messages to the client -------------------------------------------------------------------------------------------
 
 void Session::consume() {
-  lasting_->consuming = true;
+  lasting_->consuming = !only_subscribes_;
+  if (only_subscribes_) return;
   StartConsuming request;
   request.queue = lasting_->queue;
   request.session = QueueConsumer(SessionActor(this));
@@ -281,10 +282,8 @@ void Session::store_retained(const RetainedFound& found) {
   if (puts_off_retained(found)) return;
   RetainedCursor& current = state_.retained.front();
   const RetainedCursor before = current;
-  StoreForSessions request;
-  request.durability = std::max(services_.settings.mqtt_protocol.session_durability, Durability::os);
-  BatchBuilder builder;
-  std::size_t stored = 0;
+  QueueRetained request{lasting_->queue, {}, current.as_of};
+  std::size_t bytes = 0;
   for (const auto& publication : found.messages) {
     if (std::string_view name = publication->topic.view(); !access_.receive(name)) continue;
     Delivery delivery{publication, std::min(current.qos, publication->qos), true, {}, 0};
@@ -294,13 +293,10 @@ void Session::store_retained(const RetainedFound& found) {
       write_publish(delivery);
       continue;
     }
-    ++stored;
-    if (add_delivery(builder, loop().wall_clock(), delivery)) continue;
-    request.parts.push_back({builder.finish(), {lasting_->queue}});
-    add_delivery(builder, loop().wall_clock(), delivery);
+    bytes += queue_cost(delivery);
+    request.deliveries.push_back(std::move(delivery));
   }
-  if (!builder.empty()) request.parts.push_back({builder.finish(), {lasting_->queue}});
-  lasting_->retained_waiting = stored;
+  lasting_->retained_waiting = request.deliveries.size();
   // They are on their way, whatever becomes of the connection.
   if (found.more)
     current.position = found.position;
@@ -309,14 +305,13 @@ void Session::store_retained(const RetainedFound& found) {
   const auto sent = [this, filter = before.filter, more = found.more] {
     if (!more) send(access_.registry(), RetainedSent{access_.whole_id(), state_.number, filter});
   };
-  if (stored == 0) {
+  if (request.deliveries.empty()) {
     sent();
     flush();  // first, or this lot would not count as unsent
     advance_retained();
   } else {
-    const auto answered = [this, sent, before, more = found.more,
-                           next = found.position](const StoredForSessions& reply) {
-      if (reply.error != QueueErrc::none) {
+    const auto answered = [this, sent, before, more = found.more, next = found.position](const RetainedQueued& reply) {
+      if (reply.stored.error != QueueErrc::none) {
         if (is_stranded_) return;
         // The next connection begins with this lot.
         state_.retained.erase_if([&](const RetainedCursor& cursor) {
@@ -326,13 +321,12 @@ void Session::store_retained(const RetainedFound& found) {
         return end(ReasonCode::unspecified_error, "retained messages could not be stored for the session");
       }
       sent();
-      if (reply.refused == 0) return;
-      services_.metrics.mqtt_dropped += reply.refused;
-      lasting_->retained_waiting -= std::min(lasting_->retained_waiting, reply.refused);
+      const std::uint64_t missing = reply.stored.refused + reply.left_out;
+      if (missing == 0) return;
+      services_.metrics.mqtt_dropped += reply.stored.refused;
+      lasting_->retained_waiting -= std::min(lasting_->retained_waiting, missing);
       if (phase_ == Phase::connected) advance_retained();
     };
-    std::size_t bytes = 0;
-    for (const auto& part : request.parts) bytes += part.batch.size();
     // The actor stays until then, or nobody would count them.
     lasting_->retained_bytes += bytes;
     const auto arrived = [this, bytes] {
@@ -340,8 +334,8 @@ void Session::store_retained(const RetainedFound& found) {
       phase_ == Phase::connected ? put_back_pressure() : go_on_leaving();
     };
     ask(
-        this, access_.host_of(lasting_->queue), std::move(request),
-        [answered, arrived](const StoredForSessions& reply) {
+        this, access_.retained(), std::move(request),
+        [answered, arrived](const RetainedQueued& reply) {
           answered(reply);
           arrived();
         },

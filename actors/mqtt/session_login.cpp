@@ -118,6 +118,8 @@ void Session::leave_forbidden_shares() {
     return true;
   });
   for (const Bytes& filter : forbidden) {
+    BRAID_LOG_LIMITED(warning, "mqtt", {{"client", access_.whole_id()}, {"topic", filter.view()}},
+                      "a shared subscription ends: the rules allow it no more");
     filters.erase(filter.view());
     brief_filter(filter.view(), nullptr);
     if (lasting_)

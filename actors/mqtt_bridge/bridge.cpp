@@ -3,6 +3,7 @@
 
 #include "actors/mqtt_bridge/side.hpp"
 #include "actors/routing/broker_names.hpp"
+#include "actors/sessions/only_subscribes.hpp"
 #include "config/config_list.hpp"
 #include "runtime/backoff.hpp"
 #include "runtime/log.hpp"
@@ -12,6 +13,7 @@ namespace braid::mqtt {
 namespace {
 
 constexpr std::uint16_t kLocalKeepAliveS = 600, kRemoteWindow = 256;
+constexpr int kMostPutOffS = 60;
 constexpr ProtocolLevel kLevels[] = {ProtocolLevel::v5, ProtocolLevel::v3_1_1,
                                      ProtocolLevel::v3_1};  // by BridgeVersion
 
@@ -135,6 +137,7 @@ class Bridge : public Pinned<caf::event_based_actor> {
     connect.clean_start = false;
     connect.keep_alive_s = kLocalKeepAliveS;
     connect.client_id = client_id;
+    if (phase_ == Phase::subscribing) connect.user_name = kOnlySubscribes;
     connect.will = Will{state_topic_, "0", QoS::at_least_once, true, {}};
     connect.properties.block = properties.view();
     open(local_, std::move(*stream), connect);
@@ -157,11 +160,13 @@ class Bridge : public Pinned<caf::event_based_actor> {
 
   Side& opposite(const Side& side) { return &side == &local_ ? remote_ : local_; }
 
-  void accepted(Side& side) {
+  void accepted(Side& side, bool has_session) {
     const BridgedNames& names = &side == &local_ ? out_ : in_;
     if (&side == &remote_) connect_local(remote_->window());
     if (&side == &local_ && remote_) remote_->read_on();
-    if (!names.lines().empty()) side->subscribe(names);
+    if (&side == &remote_) plan_subscribing(has_session);
+    const bool subscribes_now = !names.lines().empty() && !(&side == &remote_ && put_off_);
+    if (subscribes_now) side->subscribe(names);
     // Behind that, so that nothing falls between a filter and the one that replaces it.
     if (phase_ == Phase::subscribing) {
       for (const std::string& note : changes_->new_notes) side->subscribe_to_note(note);
@@ -169,7 +174,23 @@ class Bridge : public Pinned<caf::event_based_actor> {
     } else if (&side == &remote_ && tidied_.insert(address()).second) {
       for (const std::string& filter : changes_->gone_there) side->unsubscribe(filter);
     }
-    if (names.lines().empty()) subscribed();
+    if (!subscribes_now) subscribed();
+  }
+
+  /// Before MQTT 5 each SUBSCRIBE brings all retained messages. They would replace newer ones that still wait here.
+  void plan_subscribing(bool has_session) {
+    if (!has_session || (!tidied_.contains(address()) && !changes_->new_notes.empty())) lack_filters_.insert(address());
+    const bool is_5 = kLevels[static_cast<std::size_t>(settings_.version)] == ProtocolLevel::v5;
+    if (!is_5 && !out_.lines().empty() && !in_.lines().empty() && !lack_filters_.contains(address()))
+      put_off_ = PutOff{};
+  }
+
+  /// Each second. The backlog has gone when a whole one has not filled the window.
+  void subscribe_behind_backlog() {
+    const bool is_quiet = std::exchange(put_off_->sent, 0) < remote_->window() && remote_->has_room(QoS::at_least_once);
+    if (++put_off_->ticks < (is_quiet ? 2 : kMostPutOffS)) return;
+    put_off_.reset();
+    remote_->subscribe(in_);
   }
 
   void subscribed() {
@@ -195,6 +216,7 @@ class Bridge : public Pinned<caf::event_based_actor> {
       if ((local_ && !local_->keep_alive(remote_.get())) || (remote_ && !remote_->keep_alive(local_.get())))
         fail("no answer in time");
       if (refused_here_.is_any_open() || refused_there_.is_any_open()) fail("a message is beyond a quota");
+      if (put_off_ && phase_ == Phase::carrying) subscribe_behind_backlog();
     });
   }
 
@@ -220,6 +242,7 @@ class Bridge : public Pinned<caf::event_based_actor> {
     local_.reset();
     remote_.reset();
     answers_ = 0;
+    put_off_.reset();
     refused_here_.note_hung_up();
     refused_there_.note_hung_up();
   }
@@ -237,7 +260,8 @@ class Bridge : public Pinned<caf::event_based_actor> {
     else if (phase_ == Phase::subscribing && (suback || std::holds_alternative<Unsuback>(packet)))
       subscribed();
     if (const auto* connack = std::get_if<Connack>(&packet))
-      side->is_accepted() ? accepted(side) : fail("refused: " + std::string(to_string(connack->reason)));
+      side->is_accepted() ? accepted(side, connack->session_present)
+                          : fail("refused: " + std::string(to_string(connack->reason)));
     if (const auto* disconnect = std::get_if<Disconnect>(&packet)) fail(std::string(to_string(disconnect->reason)));
     return true;
   }
@@ -248,6 +272,7 @@ class Bridge : public Pinned<caf::event_based_actor> {
       if (is_failure(suback.reasons[i]))
         BRAID_LOG_LIMITED(warning, "mqtt", {{"bridge", settings_.name}, {"topic", lines[i].filter}},
                           "the subscription is refused: {}", to_string(suback.reasons[i]));
+    if (&side == remote_.get()) lack_filters_.erase(address());
     if (side.note_subscribed(suback)) subscribed();
   }
 
@@ -262,6 +287,7 @@ class Bridge : public Pinned<caf::event_based_actor> {
     const auto name = (is_out ? out_ : in_).name_there(message.topic, most_levels);
     if (name && (is_out || is_taken_here(*name, message)) && to->publish(*name, message, message.packet_id)) {
       ++(is_out ? services_.metrics.bridge_out : services_.metrics.bridge_in);
+      if (is_out && put_off_) ++put_off_->sent;
     } else {
       drop(name ? "it is too large" : "mqtt.bridge_topics has no name for it");
       to->pass_over(message.packet_id);
@@ -315,6 +341,12 @@ class Bridge : public Pinned<caf::event_based_actor> {
   std::size_t answers_ = 0;     ///< to what is asked before the next phase
   std::optional<FilterChanges> changes_;
   std::set<std::string> tidied_;  ///< addresses; once, since a broker may hang up at the very filter that was taken out
+  std::set<std::string> lack_filters_;  ///< addresses, as far as is known since the start
+  struct PutOff {
+    int ticks;
+    std::size_t sent;  ///< since the last
+  };
+  std::optional<PutOff> put_off_;  ///< the subscription at the other broker, whose session has it from before
   QuotaRefusals refused_here_, refused_there_;
   std::size_t next_address_ = 0;
   std::string last_failure_;  ///< is not logged again

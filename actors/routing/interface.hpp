@@ -28,6 +28,7 @@ struct Publication {
   bool retain = false;                             ///< the publisher's flag (for Retain As Published)
   std::uint64_t publisher = 0;                     ///< client that published (client_number), for No Local
   std::uint64_t name = 0;                          ///< if it may come only once (actors/log/publish_names.hpp)
+  TopicId stored_in = {};  ///< none for live traffic, and for what a queue or the keeper of retained messages gives
 };
 /// What a session gets of one published batch.
 struct Delivery {

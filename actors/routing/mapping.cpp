@@ -51,7 +51,7 @@ std::optional<std::uint32_t> expiry_of(std::string_view text) {
 
 std::shared_ptr<const Publication> to_publication(Bytes topic, const BatchWalker& walker, const RecordView& record,
                                                   std::uint8_t publish_flags, std::uint64_t publisher,
-                                                  std::uint64_t name) {
+                                                  std::uint64_t name, const Topic* stored_in) {
   auto publication = std::make_shared<Publication>();
   publication->topic = std::move(topic);
   if (record.value) publication->payload = walker.share(*record.value);
@@ -60,6 +60,7 @@ std::shared_ptr<const Publication> to_publication(Bytes topic, const BatchWalker
   publication->retain = (publish_flags & PublishFlags::retain) != 0;
   publication->publisher = publisher;
   publication->name = name;
+  if (stored_in) publication->stored_in = stored_in->id;
   if (record.headers.left() == 0) return publication;
 
   PropertyWriter writer;

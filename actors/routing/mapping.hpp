@@ -35,7 +35,7 @@ class RecordEncoder {
 /// What subscribers get of a record. Headers that MQTT cannot carry (names or values that are not UTF-8) are left out.
 std::shared_ptr<const Publication> to_publication(Bytes topic, const BatchWalker& walker, const RecordView& record,
                                                   std::uint8_t publish_flags, std::uint64_t publisher,
-                                                  std::uint64_t name = 0);
+                                                  std::uint64_t name = 0, const Topic* stored_in = nullptr);
 
 /// Seconds that are left of a publication's expiry interval; nothing when it has none; 0 when it has expired.
 std::optional<std::uint32_t> remaining_expiry_s(const Publication& publication, Timestamp now);

@@ -3,6 +3,7 @@
 
 #include "actors/log/health/health_watch.hpp"
 #include "actors/routing/broker_names.hpp"
+#include "actors/routing/delivery_record.hpp"
 #include "actors/routing/mapping.hpp"
 #include "codecs/mqtt/topic.hpp"
 #include "model/internal_topics.hpp"
@@ -75,6 +76,7 @@ RetainedKeeper::behavior_type RetainedKeeper::make_behavior() {
         return gate_.when_open(this, request, &RetainedKeeper::mark);
       },
       [this](const FindRetained& request) { return gate_.when_open(this, request, &RetainedKeeper::find); },
+      [this](const QueueRetained& request) { return gate_.when_open(this, request, &RetainedKeeper::queue); },
   };
 }
 
@@ -313,6 +315,32 @@ void RetainedKeeper::find(const FindRetained& request, Promise<RetainedFound> pr
   found.position = Bytes::copy(page.position);
   expire(expired);
   promise.deliver(std::move(found));
+}
+
+void RetainedKeeper::queue(const QueueRetained& request, Promise<RetainedQueued> promise) {
+  StoreForSessions store{{}, std::max(services_.settings.mqtt_protocol.session_durability, Durability::os)};
+  const Timestamp now = loop().wall_clock();
+  BatchBuilder builder;
+  std::uint64_t left_out = 0;
+  for (const Delivery& delivery : request.deliveries) {
+    const Kept* const kept = index_.find(delivery.publication->topic.view());
+    if (!kept || kept->sequence > request.as_of) {
+      ++left_out;
+    } else if (!mqtt::add_delivery(builder, now, delivery)) {
+      store.parts.push_back({builder.finish(), {request.queue}});
+      mqtt::add_delivery(builder, now, delivery);
+    }
+    gate_.spend(1 + delivery.publication->payload.size() / kCopiedBytesPerStep);
+  }
+  if (!builder.empty()) store.parts.push_back({builder.finish(), {request.queue}});
+  if (store.parts.empty()) return promise.deliver({{}, left_out});
+  const auto held = std::make_shared<Promise<RetainedQueued>>(std::move(promise));
+  ask(
+      this, services_.queues[services_.loop_of(shard_of(request.queue))], std::move(store),
+      [held, left_out](const StoredForSessions& stored) {
+        held->deliver({stored, left_out});
+      },
+      [held](const caf::error&) { held->deliver({{QueueErrc::shutting_down}}); });
 }
 
 void RetainedKeeper::snapshot() {

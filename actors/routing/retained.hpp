@@ -21,6 +21,7 @@
 #include "actors/log/health/node_health.hpp"
 #include "actors/log/state_log.hpp"
 #include "actors/routing/interface.hpp"
+#include "actors/routing/retained_for_session.hpp"
 #include "actors/routing/retained_index.hpp"
 #include "actors/routing/services.hpp"
 #include "actors/routing/unsettled_messages.hpp"
@@ -30,7 +31,7 @@
 
 namespace braid {
 
-class RetainedKeeper : public Pinned<RetainedActor::base> {
+class RetainedKeeper : public Pinned<RetainedActor::extend<Answers<QueueRetained, RetainedQueued>>::base> {
  public:
   RetainedKeeper(caf::actor_config& config, Loop& loop, RoutingServices& services)
       : Pinned(config, loop),
@@ -94,6 +95,7 @@ class RetainedKeeper : public Pinned<RetainedActor::base> {
   void sweep(routing::RetainedIndex<Kept>::Place at);
   void mark(const MarkRetained& request, Promise<RetainedMarked> promise);
   void find(const FindRetained& request, Promise<RetainedFound> promise);
+  void queue(const QueueRetained& request, Promise<RetainedQueued> promise);
   /// Returns what is kept.
   Message put(Message message, std::uint64_t sequence);
   void store(Unstored unstored, const std::shared_ptr<Receipt>& receipt);

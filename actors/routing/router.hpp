@@ -67,6 +67,8 @@ class Router : public Pinned<RouterActor::base> {
     std::vector<Delivery> pending;  ///< of the batch that is being walked
     std::uint64_t last_record = 0;  ///< record whose delivery is the last of `pending`
 
+    /// What it has no room for it drops without a word.
+    bool may_drop() const { return busy && !is_lasting(session); }
     bool is_foreign(const Bytes& name) const {
       return tenant != 0 && tenant != tenant_number_of_mqtt_name(name.view());
     }
@@ -96,7 +98,8 @@ class Router : public Pinned<RouterActor::base> {
   struct Storing {
     StoreReceipt receipt = {};
     Promise<Redispatched> given_on = {};
-    std::size_t left = 1;  ///< parts, and the routing itself
+    bool can_wait = false;  ///< given on out of a stored session: a full queue is an error, and drops nothing
+    std::size_t left = 1;   ///< parts, and the routing itself
     Errc error = Errc::none;
     OnceNames once = {};      ///< those that are in `being_stored_` for it
     std::uint64_t round = 0;  ///< of `watch_storing`, in which they came there
@@ -138,7 +141,7 @@ class Router : public Pinned<RouterActor::base> {
   void count_memory(Routing& routing, std::uint64_t bytes);
   /// Hands a message to the member of a group whose turn it is, `besides` one; false when there is none for it.
   bool to_member(std::uint32_t group, const std::shared_ptr<const Publication>& publication, std::uint32_t besides,
-                 const Routing* routing = nullptr);
+                 const Routing* routing, bool only_who_keeps = false);
   SharedStrategy strategy_of(std::uint32_t group) const;
   /// The place of the member that an extension wants, if one does.
   std::optional<std::uint64_t> ask_extensions(std::uint32_t group, const Publication& publication);

@@ -188,8 +188,8 @@ bool Router::match(Routing& routing) {
     if (!shared && posting.no_local() && publisher != 0 && subscribers_[posting.subscriber()].client == publisher)
       continue;
     if (!publication) {
-      publication =
-          mqtt::to_publication(routing.topic, *routing.walker, routing.record, routing.flags, publisher, routing.name);
+      publication = mqtt::to_publication(routing.topic, *routing.walker, routing.record, routing.flags, publisher,
+                                         routing.name, routing.batch->topic.get());
       const std::size_t bytes = publication->payload.size() + publication->properties.size();
       pending_bytes_ += bytes;
       if (routing.walker->header().compression() != Compression::none)
@@ -276,7 +276,7 @@ routing::Turn Router::turn_for(SharedStrategy strategy, const Publication& publi
 }
 
 bool Router::to_member(std::uint32_t group, const std::shared_ptr<const Publication>& publication,
-                       std::uint32_t besides, const Routing* routing) {
+                       std::uint32_t besides, const Routing* routing, bool only_who_keeps) {
   if (routing && routing->batch->once.again && was_stored(PublishNames::by(routing->name, groups_.number(group))))
     return true;
   const MqttSettings& settings = services_.settings.mqtt_protocol;
@@ -289,6 +289,7 @@ bool Router::to_member(std::uint32_t group, const std::shared_ptr<const Publicat
     }
   const auto standing = [&](const routing::Posting& member) {
     spend(1);
+    if (only_who_keeps && subscribers_[member.subscriber()].may_drop()) return routing::Standing::unfit;
     return member.subscriber() == besides ? routing::Standing::unfit : standing_of(member, *publication, strategy);
   };
   const routing::Posting* chosen = groups_.choose(group, standing, turn);
@@ -351,17 +352,22 @@ void Router::redispatch(const Redispatch& request, Promise<Redispatched> promise
   // What a session that is over has had ends with the subscription.
   if (!group) return promise.deliver({!request.to_connected});
   const std::uint32_t besides = slot_of(request.session);
-  if (request.to_connected) {
-    const bool somebody = groups_.any(*group, [&](const routing::Posting& member) {
+  const bool can_wait = is_lasting(request.session);
+  if (request.to_connected || can_wait) {
+    bool is_any_connected = false;
+    const bool may_take = groups_.any(*group, [&](const routing::Posting& posting) {
       spend(1);
-      return member.subscriber() != besides && subscribers_[member.subscriber()].connected;
+      const Subscriber& member = subscribers_[posting.subscriber()];
+      if (posting.subscriber() == besides || !member.connected) return false;
+      is_any_connected = true;
+      return !member.may_drop();
     });
-    if (!somebody) return promise.deliver({false});
+    if (!may_take && (request.to_connected || is_any_connected)) return promise.deliver({false});
   }
   // Who had them forgets them with the answer.
-  const auto storing = std::make_shared<Storing>(Storing{.given_on = std::move(promise)});
+  const auto storing = std::make_shared<Storing>(Storing{.given_on = std::move(promise), .can_wait = can_wait});
   storing_.push_back(storing);
-  for (const auto& delivery : request.deliveries) to_member(*group, delivery.publication, besides);
+  for (const auto& delivery : request.deliveries) to_member(*group, delivery.publication, besides, nullptr, can_wait);
   // At once: what comes next may end one of the subscriptions.
   while (!flush()) steps_ = 1;
   finish_one(storing);

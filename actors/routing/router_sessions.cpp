@@ -120,7 +120,9 @@ void Router::store_gathered(bool all) {
         this, services_.queues[loop], std::move(request),
         [this, storage = storage_, tells, bytes](const StoredForSessions& reply) {
           budget_.set(waiting_bytes_ -= bytes);
-          count_refused(reply.refused, tells);
+          for (const StoringRef& each : storage->waiting)
+            if (reply.refused != 0 && each->can_wait) each->error = Errc::overloaded;
+          if (storage->waiting.size() != 1 || !storage->waiting.front()->can_wait) count_refused(reply.refused, tells);
           if (reply.error != QueueErrc::none) storage->error = Errc::storage_failed;
           if (storage->parts.size() < kMostPartNames)
             storage->parts.insert(storage->parts.end(), reply.names.begin(), reply.names.end());

@@ -49,6 +49,7 @@ class Registry : public Pinned<ClientRegistry::base> {
     std::uint64_t number = 0;
     std::uint32_t expiry_s = 0;
     bool is_away = false;
+    bool has_left_share = false;
     std::uint32_t storing = 0;                          ///< records on their way into the log
     std::uint32_t due_place = not_due;                  ///< in due_
     std::int64_t away_since_ms = 0, away_since_us = 0;  ///< wall clock, for the log; monotonic, for what is due
@@ -58,6 +59,8 @@ class Registry : public Pinned<ClientRegistry::base> {
     std::shared_ptr<const WillMessage> will;  ///< of its connection, or waiting for its delay
     std::unique_ptr<Fifo<RetainedCursor>> retained;
     KeptMemory kept;
+    /// Messages of shared subscriptions may wait for it, which others are to get when it ends.
+    bool was_member() const { return has_left_share || has_shared_filters(filters); }
     /// False behind a start, for a client that went when the broker did: its time begins when it can be back.
     bool has_time_begun() const { return away_since_ms != 0; }
     bool is_over(std::int64_t now_us) const {
@@ -177,6 +180,7 @@ class Registry : public Pinned<ClientRegistry::base> {
   void undo(Entry& entry);
   /// Says how many sessions of the whole node are without their client now.
   std::uint64_t count_away(int more);
+  std::uint64_t most_away() const;
   void go_away(Entry& entry);
   void rebind(const Lasting& session, const SubscriberActor& subscriber, const std::function<void()>& rebound);
   void change(const ChangeSubscriptions& request, Promise<SubscriptionsChanged> promise);
@@ -214,6 +218,7 @@ class Registry : public Pinned<ClientRegistry::base> {
   /// Messages that wait for a member of shared subscriptions, on their way to others.
   struct Draining;
   void drain(const std::shared_ptr<Draining>& draining);
+  void drain_later(const std::shared_ptr<Draining>& draining);
   void give_on(const std::shared_ptr<Draining>& draining, const MessageRun& run);
   /// Of a session that has left the table. Only one with shared subscriptions needs it.
   void keep_until_drained(const std::string& client_id, const Lasting& session);
@@ -306,6 +311,8 @@ class Registry : public Pinned<ClientRegistry::base> {
   std::size_t missing_ = 0;               ///< answers
   std::vector<std::uint64_t> names_;
   std::size_t registries_restored_ = 0, registries_with_wills_out_ = 0;
+  std::uint64_t away_at_start_ = 0;  ///< sessions, of all loops
+  std::int64_t started_at_ms_ = 0;
   bool are_wills_out_ = false;
 };
 

@@ -20,10 +20,10 @@ constexpr std::int64_t kDrainAgainMs = 10, kGiveOnAgainMs = 1000, kDropAgainMs =
 /// Subscriptions of a session that is over; it may have a hundred thousand.
 constexpr std::size_t kForgottenAtOnce = 1000;
 
-StateChange end_record(const std::string& client_id, std::uint64_t session, const FilterSet& filters) {
+StateChange end_record(const std::string& client_id, std::uint64_t session, bool was_member) {
   StateChange change{encode_session_key({'S', session}), std::nullopt};
   // Others get what waits for a member of shared subscriptions. Until they have, the log keeps a session that is over.
-  if (has_shared_filters(filters)) change.value = encode_session({client_id});
+  if (was_member) change.value = encode_session({client_id});
   return change;
 }
 }  // namespace
@@ -51,7 +51,7 @@ void Registry::end(Entry& entry) {
 void Registry::note_end(Entry& entry, const LastingRef& session) {
   keep_until_drained(entry.first, *session);
   if (services_.settings.mqtt_protocol.session_durability == Durability::memory) {
-    put(shard_of_session(*session), {end_record(entry.first, session->number, session->filters)}, [](bool) {});
+    put(shard_of_session(*session), {end_record(entry.first, session->number, session->was_member())}, [](bool) {});
     return services_.clients_may_come.when_open(guard([this, session] { forget(session); }));
   }
   if (!entry.second.presence) entry.second.presence = std::make_unique<Presence>();
@@ -60,7 +60,7 @@ void Registry::note_end(Entry& entry, const LastingRef& session) {
 }
 
 void Registry::store_end(Entry& entry, const LastingRef& session) {
-  const StateChange change = end_record(entry.first, session->number, session->filters);
+  const StateChange change = end_record(entry.first, session->number, session->was_member());
   put_record(*session, change, [this, &entry, session](bool stored) {
     Client& client = entry.second;
     if (stored) {
@@ -76,7 +76,9 @@ void Registry::store_end(Entry& entry, const LastingRef& session) {
 
 struct Registry::Draining {
   LastingRef session;
-  std::size_t under_way = 0;  ///< to routers
+  std::size_t under_way = 0;                     ///< to routers
+  std::size_t window = portion(kDrainedAtOnce);  ///< for those; it begins anew behind a refusal
+  std::vector<Settle::Range> refused = {};
   bool asking = false, empty = false;
 };
 
@@ -90,11 +92,13 @@ void Registry::forget(const LastingRef& session, FilterSet::Walk walk) {
     requests.add(0, router).filters.push_back(Bytes::copy(filter));
     return true;
   });
+  if (is_last && session->has_left_share)  // it may only just have
+    for (std::size_t router = 0; router < services_.loops; ++router) requests.add(0, router);
   const auto missing = std::make_shared<std::size_t>(1);
   const auto one_done = [this, session, walk, is_last, missing] {
     if (--*missing != 0) return;
     if (!is_last) return forget(session, walk);
-    if (has_shared_filters(session->filters)) return drain(std::make_shared<Draining>(Draining{session}));
+    if (session->was_member()) return drain(std::make_shared<Draining>(Draining{session}));
     // Its record has gone with `end_record`.
     send(services_.queues[loop().index().value], DropSessionQueue{queue_of_session(session->number)});
   };
@@ -110,10 +114,10 @@ void Registry::forget(const LastingRef& session, FilterSet::Walk walk) {
 
 void Registry::drain(const std::shared_ptr<Draining>& draining) {
   const Lasting& session = *draining->session;
+  if (!draining->refused.empty()) return drain_later(draining);
   if (draining->empty && draining->under_way == 0) return drop(session.number);
-  if (draining->asking || draining->empty || draining->under_way >= portion(kDrainedAtOnce)) return;
+  if (draining->asking || draining->empty || draining->under_way >= draining->window) return;
   draining->asking = true;
-  // Nothing is acknowledged: until all have been given on the queue has them, and a restart begins anew.
   GetMessage request;
   request.queue = queue_of_session(session.number);
   request.session = QueueConsumer(ClientRegistry(this));
@@ -132,6 +136,15 @@ void Registry::drain(const std::shared_ptr<Draining>& draining) {
       [](caf::error) {});
 }
 
+/// The others may have no room for long. Meanwhile all is in the queue, and nothing in memory.
+void Registry::drain_later(const std::shared_ptr<Draining>& draining) {
+  if (draining->asking || draining->under_way != 0) return;
+  send(services_.queues[loop().index().value], Settle{id(), std::exchange(draining->refused, {})});
+  draining->empty = false;
+  draining->window = 1;
+  loop().after(kGiveOnAgainMs, guard([this, draining] { drain(draining); }));
+}
+
 void Registry::give_on(const std::shared_ptr<Draining>& draining, const MessageRun& run) {
   RunWalker walker(run);
   RecordView record;
@@ -140,12 +153,19 @@ void Registry::give_on(const std::shared_ptr<Draining>& draining, const MessageR
   // Of QoS 2 nobody can say whether the client has it [MQTT-4.8.2-5].
   if (!delivery || delivery->share == 0 || delivery->qos != 1) return;
   ++draining->under_way;
-  const auto answered = [this, draining, run](const Redispatched& reply) {
-    if (!reply.taken)
-      return void(loop().after(kGiveOnAgainMs, guard([=, this] {
-                                 give_on(draining, run);
-                                 --draining->under_way;
-                               })));
+  const auto answered = [this, draining, offset = run.first](const Redispatched& reply) {
+    const Settle::Range range{queue_of_session(draining->session->number),
+                              0,
+                              offset,
+                              1,
+                              0,
+                              reply.taken ? Settlement::acknowledge : Settlement::requeue_uncounted};
+    if (reply.taken) {
+      send(services_.queues[loop().index().value], Settle{id(), {range}});
+      draining->window = std::min(draining->window + 1, portion(kDrainedAtOnce));
+    } else {
+      draining->refused.push_back(range);
+    }
     --draining->under_way;
     drain(draining);
   };
@@ -155,13 +175,16 @@ void Registry::give_on(const std::shared_ptr<Draining>& draining, const MessageR
 }
 
 void Registry::keep_until_drained(const std::string& client_id, const Lasting& session) {
+  const auto keep = [&](StateChange sign) {
+    shard_of_session(session).draining[session.number] = {end_record(client_id, session.number, true), std::move(sign)};
+  };
+  if (session.has_left_share) keep(left_share_record(session.number));
   FilterSet::Walk walk;
   session.filters.walk(walk, [&](std::string_view filter, const char* note) {
     if (!is_shared(filter)) return true;
     // One such filter is enough for a start to drain its queue.
-    shard_of_session(session).draining[session.number] = {
-        {encode_session_key({'S', session.number}), encode_session({client_id})},
-        {encode_session_key({'F', session.number, Bytes::copy(filter)}), Bytes::copy({note, subscription_note_bytes})}};
+    keep(
+        {encode_session_key({'F', session.number, Bytes::copy(filter)}), Bytes::copy({note, subscription_note_bytes})});
     return false;
   });
 }

@@ -123,6 +123,13 @@ std::uint64_t Registry::count_away(int more) {
   return services_.lasting_sessions->away += static_cast<std::uint64_t>(more);
 }
 
+/// Behind a start everybody is away. Those who are slow to come back must not cost others their sessions.
+std::uint64_t Registry::most_away() const {
+  constexpr std::int64_t awaited_for_ms = 5 * 60'000;
+  const std::uint64_t awaited = loop().now_ms() < started_at_ms_ + awaited_for_ms ? away_at_start_ : 0;
+  return services_.settings.mqtt_protocol.max_offline_sessions + awaited;
+}
+
 void Registry::go_away(Entry& entry) {
   Lasting& session = *entry.second.session;
   session.is_away = true;
@@ -131,7 +138,7 @@ void Registry::go_away(Entry& entry) {
   // Behind a stop all clients are away, and are about to come back: they keep what a crash would have left them.
   const bool stays =
       entry.second.waits() || entry.first.starts_with(kBridgeClientPrefix) || services_.health->is_stopping();
-  if (count_away(1) > services_.settings.mqtt_protocol.max_offline_sessions && !stays) {
+  if (count_away(1) > most_away() && !stays) {
     BRAID_LOG_LIMITED(warning, "mqtt", {{"client", entry.first}},
                       "a session ends with its connection: mqtt.max_offline_sessions is reached");
     ++services_.metrics.mqtt_sessions_ended;
@@ -194,6 +201,7 @@ void Registry::change(const ChangeSubscriptions& request, Promise<SubscriptionsC
       changes.push_back({key, std::nullopt});  // also for the second time: the first may not be stored
       if (!line.existed) continue;
       session.filters.erase(filter.view());
+      session.has_left_share |= is_shared(filter.view());
       removed.add(i, router_of(filter)).filters.push_back(filter);
       continue;
     }
@@ -204,7 +212,8 @@ void Registry::change(const ChangeSubscriptions& request, Promise<SubscriptionsC
       session.filters.insert(filter.view(), session.filters.empty() ? loop().random() : 0, subscription_note_bytes);
     }
     char* note = session.filters.note(filter.view());
-    write_note({options, wants_retained && !(if_new && line.existed)}, note);
+    const bool are_still_to_come = line.existed && read_note(note).retained_to_come;
+    write_note({options, are_still_to_come || (wants_retained && !(if_new && line.existed))}, note);
     StateChange change{key, Bytes::copy({note, subscription_note_bytes})};
     auto& part = added.add(i, router_of(filter));
     if (is_exclusive(filter.view()))

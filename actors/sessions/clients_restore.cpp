@@ -147,6 +147,7 @@ bool Registry::add_live(const Entry& entry, SnapshotPlace& place, StateSlice& sl
   if (place.client_id.empty()) {
     place.walk = {};
     slice.add({encode_session_key({'S', session.number}), encode_session(record_of(entry))});
+    if (session.has_left_share) slice.add(left_share_record(session.number));
     session.unreleased.each([&](PacketId id, const UnreleasedIds::Publish& publish) {
       ByteWriter name(8);
       name.u64(publish.name);
@@ -246,6 +247,7 @@ void Registry::apply(Shard& shard, const Bytes& bytes, const std::optional<Bytes
     case 'F':
       if (!value) {
         session.filters.erase(key->filter.view());
+        session.has_left_share |= is_shared(key->filter.view());
       } else if (value->size() == subscription_note_bytes && session.filters.has_room_for(key->filter.view())) {
         session.filters.insert(key->filter.view(), session.filters.empty() ? loop().random() : 0,
                                subscription_note_bytes);
@@ -393,6 +395,8 @@ void Registry::restored(const SessionsRestored& told) {
   }
   services_.publish_names.know(told.names, services_.expiry_clock.now());
   if (++registries_restored_ <= services_.clients.size()) return;  // and the node, for AMQP's bindings
+  away_at_start_ = services_.lasting_sessions->away;
+  started_at_ms_ = loop().now_ms();
   services_.health->has_read("MQTT sessions");
   if (loop().index().value == 0 && services_.budget.has_inherited_too_much())
     log::warning(

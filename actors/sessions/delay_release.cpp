@@ -1,6 +1,7 @@
 // Braid, Apache-2.0.
 #include "actors/sessions/delay_release.hpp"
 
+#include <algorithm>
 #include <cstring>
 
 #include "actors/sessions/delayed_publishes.hpp"
@@ -40,10 +41,13 @@ class DelayRelease : public Pinned<ReleaseActor::base> {
   struct Lot {
     Promise<DeadLettersRouted> promise;
     std::size_t missing = 1;
-    std::uint64_t messages = 0;
-    bool is_to_be_repeated = false;
+    std::uint32_t letters = 0;
+    std::vector<std::uint32_t> failed = {};  ///< their places: only these are tried again
   };
-  using LotRef = std::shared_ptr<Lot>;
+  struct Letter {
+    std::shared_ptr<Lot> lot;
+    std::uint32_t place = 0;
+  };
 
   caf::result<DeadLettersRouted> release(const DeadLetters& waited) {
     const auto lot = std::make_shared<Lot>(Lot{Promise<DeadLettersRouted>(this)});
@@ -52,26 +56,29 @@ class DelayRelease : public Pinned<ReleaseActor::base> {
     publisher_.speak_for(0, queue.space);
     for (const MessageRun& run : waited.runs) {
       RunWalker walker(run);
-      for (RecordView record; walker.next(record);)
-        queue.destination.empty() ? publish(record, lot) : append(queue.destination, record, lot);
+      for (RecordView record; walker.next(record);) {
+        const Letter letter{lot, lot->letters++};
+        queue.destination.empty() ? publish(record, letter) : append(queue.destination, record, letter);
+      }
     }
     publisher_.flush(this, [this](const auto& receipts, mqtt::ReasonCode reason) {
       published(receipts, mqtt::busy_as_failed(reason));
     });
     published({}, mqtt::ReasonCode::success);
-    finish_part(*lot, false);
+    finish_part(*lot);
     return later;
   }
 
-  void publish(const RecordView& record, const LotRef& lot) {
+  void publish(const RecordView& record, const Letter& letter) {
     const auto message = mqtt::read_delayed(record);
     if (!message) return;
-    ++lot->messages;
     auto receipt = mqtt::Acknowledger::none;
     if (message->qos != mqtt::QoS::at_most_once) {
       receipt = acknowledger_.open({}, message->qos);
-      awaited_.push_back(lot);
-      ++lot->missing;
+      awaited_.push_back(letter);
+      ++letter.lot->missing;
+    } else {
+      ++services_.metrics.delayed_released;
     }
     publisher_.add(message->topic, *message, acknowledger_, receipt, loop().wall_clock());
     acknowledger_.close(receipt);
@@ -81,11 +88,11 @@ class DelayRelease : public Pinned<ReleaseActor::base> {
     for (const auto receipt : receipts) acknowledger_.finish(receipt, reason);
     acknowledger_.drain([this](const mqtt::Acknowledger::Ready& ready) {
       using enum mqtt::ReasonCode;
-      finish_part(*awaited_.pop_front(), ready.reason == unspecified_error || ready.reason == server_shutting_down);
+      finish(awaited_.pop_front(), 1, ready.reason == unspecified_error || ready.reason == server_shutting_down);
     });
   }
 
-  void append(std::string_view topic_id, const RecordView& record, const LotRef& lot) {
+  void append(std::string_view topic_id, const RecordView& record, const Letter& letter) {
     TopicId id{};
     std::memcpy(&id, topic_id.data(), std::min(sizeof id, topic_id.size()));
     const TopicRef topic = services_.directory.find(id);
@@ -96,24 +103,31 @@ class DelayRelease : public Pinned<ReleaseActor::base> {
     request.trusted = true;
     const auto header = read_batch_header(request.batch);
     if (!partition || !header) return;  // they end with their topic
-    lot->messages += static_cast<std::uint64_t>(header->record_count);
-    ++lot->missing;
-    services_.partitions.request(this, partition->id, std::move(request), [this, lot](const Appended& appended) {
-      finish_part(*lot, appended.error != Errc::none);
-    });
+    ++letter.lot->missing;
+    services_.partitions.request(this, partition->id, std::move(request),
+                                 [this, letter, count = header->record_count](const Appended& appended) {
+                                   finish(letter, static_cast<std::uint64_t>(count), appended.error != Errc::none);
+                                 });
   }
 
-  void finish_part(Lot& lot, bool is_to_be_repeated) {
-    lot.is_to_be_repeated = lot.is_to_be_repeated || is_to_be_repeated;
+  void finish(const Letter& letter, std::uint64_t messages, bool has_failed) {
+    if (has_failed)
+      letter.lot->failed.push_back(letter.place);
+    else
+      services_.metrics.delayed_released += messages;
+    finish_part(*letter.lot);
+  }
+
+  static void finish_part(Lot& lot) {
     if (--lot.missing != 0) return;
-    if (!lot.is_to_be_repeated) services_.metrics.delayed_released += lot.messages;
-    lot.promise.deliver({!lot.is_to_be_repeated, {}});
+    std::ranges::sort(lot.failed);
+    lot.promise.deliver({true, std::move(lot.failed)});
   }
 
   RoutingServices& services_;
   mqtt::Publisher publisher_;
   mqtt::Acknowledger acknowledger_;
-  Fifo<LotRef> awaited_;  ///< one for each of its receipts
+  Fifo<Letter> awaited_;  ///< one for each of its receipts
 };
 
 }  // namespace

@@ -35,6 +35,10 @@ std::optional<SessionKey> decode_session_key(const Bytes& bytes) {
   return key;
 }
 
+StateChange left_share_record(std::uint64_t session) {
+  return {encode_session_key({'F', session, Bytes::literal("$share/#/#")}), std::nullopt};  // nobody can have that
+}
+
 Bytes encode_session(const StoredSession& session) {
   ByteWriter out(64 + session.client_id.size() + (session.will ? session.will->bytes() : 0));
   out.u8(kVersion);

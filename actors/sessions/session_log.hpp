@@ -6,6 +6,7 @@
 //   'F' session filter       the options of a subscription, and whether its retained messages are still to be sent
 //   'I' session identifier   the name of a QoS 2 publish that was not released
 //
+// The deletion of a shared 'F' says too that its messages may still wait for the session.
 // In a cluster the will of a connection without such a session has an 'S' too, whose expiry is 0.
 // A session ends with its 'S'; what else the log has of it means nothing then. Numbers in keys are big-endian.
 #pragma once
@@ -35,6 +36,9 @@ struct SessionKey {
 Bytes encode_session_key(const SessionKey& key);
 /// Nothing for what is no key of ours.
 std::optional<SessionKey> decode_session_key(const Bytes& key);
+
+/// For a snapshot, in the place of the deletions of shared subscriptions.
+StateChange left_share_record(std::uint64_t session);
 
 Bytes encode_session(const StoredSession& session);
 std::optional<StoredSession> decode_session(const Bytes& value);

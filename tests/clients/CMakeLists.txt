@@ -208,7 +208,7 @@ braid_client_suite("amqp10 node" KIND amqp10 SETTINGS amqp.bare_addresses=true
   COMMAND node --test --test-concurrency=1 --test-reporter=spec ${CMAKE_CURRENT_SOURCE_DIR}/amqp10/azure.test.js
     ${CMAKE_CURRENT_SOURCE_DIR}/amqp10/rhea.test.js)
 # MQTT beyond the specification, on brokers of their own.
-foreach(part every_client extensions admission bridge)
+foreach(part every_client extensions admission bridge workers)
   braid_python_suite("mqtt ${part}" PACKAGES ${CMAKE_CURRENT_SOURCE_DIR}:${BRAID_CLIENTS_CACHE}/python/packages
     MODULES mqtt_${part}_test
     ENVIRONMENT BRAID_CLIENTS_CACHE=${BRAID_CLIENTS_CACHE} BRAID_PAHO_C_PUPPET=$<TARGET_FILE:paho_c_puppet>)

@@ -212,6 +212,20 @@ TEST_CASE("a stop in order ends no session of a connected client, however few ar
   for (int i = 0; i < 3; ++i) CHECK(MqttClient(broker.mqtt(), session(i)).session_present());
 }
 
+TEST_CASE("clients that are not back yet behind a start cost nobody the session who comes and goes") {
+  Broker broker({"node.loops=2", "mqtt.max_offline_sessions=1"});
+  {
+    MqttClient first(broker.mqtt(), session(0)), second(broker.mqtt(), session(1)), third(broker.mqtt(), session(2));
+    broker.kill();
+  }
+  broker.start();
+  for (const int i : {0, 3}) MqttClient(broker.mqtt(), session(i)).disconnect();
+  REQUIRE(eventually([&] { return metric(broker, "braid_mqtt_sessions_away") == 4; }));
+  MqttClient(broker.mqtt(), session(4)).disconnect();
+  REQUIRE(eventually([&] { return metric(broker, "braid_mqtt_sessions_dropped_total") == 1; }));
+  for (int i = 0; i <= 4; ++i) CHECK(MqttClient(broker.mqtt(), session(i)).session_present() == (i < 4));
+}
+
 TEST_CASE("as many sessions are kept without their client as the limit says, whichever loops they are on") {
   constexpr int kLimit = 10;
   Broker broker({"node.loops=10", "mqtt.max_offline_sessions=" + std::to_string(kLimit)});

@@ -76,6 +76,36 @@ listener {{port}} {HOST}
         near = self.paho("near", lasting=True)
         self.assertEqual([near.next()[1] for _ in numbers], numbers)
 
+    def test_a_new_one_brings_all_retained_messages_though_the_broker_ends_meanwhile(self):
+        hq = self.mosquitto()
+        hq.stop()
+        self.start()
+        near, numbers = self.paho(), {str(number) for number in range(400)}
+        for number in numbers:
+            near.publish(f"up/{number}", number, retain=True, qos=int(number) % 2)
+        near.publish("behind/them", retain=True)
+        self.broker.settings += [setting("mqtt.bridges", [{"name": "hq", "address": f"{HOST}:{hq.port}"}]), setting("mqtt.bridge_topics", TOPICS)]
+        for _ in range(3):
+            self.broker.restart(by_force=False)
+            self.state_is("0")
+        hq.start()
+        far = self.subscriber("site/#", port=hq.port)
+        self.assertEqual({far.next()[1] for _ in numbers}, numbers)
+
+    def test_before_version_5_old_retained_messages_replace_none_that_waited_here(self):
+        hq = self.mosquitto()
+        self.bridge_to(f"{HOST}:{hq.port}", version="3.1.1")
+        self.state_is("1")
+        near, far = self.subscriber("both/#"), self.subscriber("both/#", port=hq.port)
+        near.publish("both/x", "old", retain=True)
+        far.until("old")
+        hq.stop()
+        self.state_is("0")
+        near.publish("both/x", "new", retain=True)
+        near.until("new")
+        hq.start()
+        self.assertEqual(near.next(), ("both/x", "new"))  # as the other has it when the bridge subscribes
+
     def test_nothing_is_lost_when_the_other_is_killed_under_load(self):
         hq = self.new_broker("mqtt.receive_maximum=5", "mqtt.max_packet_bytes=1KiB")
         hq.start()

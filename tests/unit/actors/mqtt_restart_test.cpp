@@ -367,6 +367,16 @@ TEST_CASE("what waited for a member whose session has ended is given on, though 
                    : void(publisher.publish("x", std::to_string(i)));
   second.subscribe("$share/g/x", 1);
   second.drop();
+  if (GENERATE(false, true)) {  // it has left the subscription before, and only a snapshot says so
+    const TinyPortions portions;
+    first.acknowledges = false;
+    first.connect(kept("first"));
+    first.unsubscribe("$share/g/x");
+    first.subscribe(std::string(4000, 'e'), 1);
+    first.unsubscribe(std::string(4000, 'e'));
+    world.run_for(3000);
+    world.restart();
+  }
   {
     const TinyPortions portions;  // giving them on takes seconds so, and a kilobyte makes a snapshot due
     first.connect(kept("first", 1000, true));
