@@ -13,9 +13,13 @@ const SessionQuotas* ConnectionAccess::quotas_for(std::optional<std::string_view
   return &meter_->quotas;
 }
 
+QuotaBucket* ConnectionAccess::find_bucket(Direction direction) {
+  const SessionQuotas* quotas = quotas_for(std::nullopt);
+  return !quotas ? nullptr : direction == Direction::produce ? quotas->produce() : quotas->consume();
+}
+
 std::int64_t ConnectionAccess::draw_ms(Direction direction, std::size_t bytes) {
-  const SessionQuotas* quotas = bytes != 0 ? quotas_for(std::nullopt) : nullptr;
-  QuotaBucket* bucket = !quotas ? nullptr : direction == Direction::produce ? quotas->produce() : quotas->consume();
+  QuotaBucket* bucket = bytes != 0 ? find_bucket(direction) : nullptr;
   return bucket ? bucket->draw_us(static_cast<double>(bytes), services_.loop.now_us()) / 1000 : 0;
 }
 

@@ -30,11 +30,12 @@ class ConnectionAccess : public Caller {
     const std::int64_t pause_ms = draw_ms(direction, bytes);
     if (pause_ms == 0) return;
     ++services_.metrics.quota_pauses;
-    meter_->pauses[static_cast<std::size_t>(direction)] = self->after(pause_ms, resume);
+    pause(self, direction, services_.loop.now_ms() + pause_ms, resume);
   }
   bool is_over_quota(Direction direction) const {
     return meter_ && meter_->pauses[static_cast<std::size_t>(direction)].running();
   }
+  bool is_over_any_quota() const { return is_over_quota(Direction::produce) || is_over_quota(Direction::consume); }
 
  protected:
   /// Null while the cluster has none. Without a client id only those of users count.
@@ -45,7 +46,17 @@ class ConnectionAccess : public Caller {
   Services& services_;
 
  private:
+  QuotaBucket* find_bucket(Direction direction);
   std::int64_t draw_ms(Direction direction, std::size_t bytes);
+  /// It may be for minutes, so it looks each second whether the quota was raised or deleted.
+  template <class Self, class Resume>
+  void pause(Self* self, Direction direction, std::int64_t until_ms, Resume resume) {
+    const std::int64_t for_ms = std::min<std::int64_t>(until_ms - services_.loop.now_ms(), 1000);
+    meter_->pauses[static_cast<std::size_t>(direction)] = self->after(for_ms, [=, this] {
+      const QuotaBucket* bucket = services_.loop.now_ms() < until_ms ? find_bucket(direction) : nullptr;
+      bucket && bucket->wait_us(services_.loop.now_us()) > 0 ? pause(self, direction, until_ms, resume) : resume();
+    });
+  }
 
   struct Meter {
     SessionQuotas quotas;

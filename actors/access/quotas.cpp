@@ -17,6 +17,13 @@ constexpr Level levels[] = {
     {true, true, true, true},   {true, false, true, false}, {false, true, false, false}, {false, true, false, true},
 };
 
+/// A bucket keeps its debt as time, and a higher rate pays it off sooner.
+void change_rate(QuotaBucket& bucket, double rate, std::int64_t now_us) {
+  const double before = bucket.rate(), owed_s = static_cast<double>(bucket.wait_us(now_us)) / 1e6;
+  if (rate > before) bucket.draw_us(-owed_s * before * (1 - before / rate), now_us);
+  bucket.set_rate(rate);
+}
+
 }  // namespace
 
 std::optional<QuotaChoice> choose_quota(const ClientQuotas& quotas, std::string_view user,
@@ -54,7 +61,7 @@ std::shared_ptr<QuotaBucket> QuotaBuckets::open(const QuotaChoice& choice, std::
   }
   std::shared_ptr<QuotaBucket>& bucket = buckets_[choice.bucket];
   if (bucket.use_count() > 1)
-    bucket->set_rate(choice.rate);
+    change_rate(*bucket, choice.rate, now_us);
   else if (bucket && bucket->rate() == choice.rate)
     bucket->forgive(now_us);
   else

@@ -190,7 +190,8 @@ void Session::flush() {
   std::size_t bytes = 0;
   for (const Bytes& chunk : chunks) bytes += chunk.size();
   services_.metrics.amqp_bytes_sent += bytes;
-  if (has_consumed_) charge(Direction::consume, bytes);
+  // Not a heartbeat: each would put the connection behind all others that share its quota.
+  if (has_consumed_ && bytes > frame_overhead_bytes) charge(Direction::consume, bytes);
   stream().write(std::move(chunks));
 }
 
@@ -205,8 +206,7 @@ void Session::put_back_pressure() {
   const std::uint64_t backlog_limit =
       blocked_ ? std::min(kBlockedBacklogBytes, limits.max_inflight_bytes) : limits.max_inflight_bytes;
   const bool full = in_flight_bytes_ > limits.max_inflight_bytes || budget_.is_past_window() ||
-                    backlog_bytes_ > backlog_limit || access_.is_over_quota(Direction::produce) ||
-                    access_.is_over_quota(Direction::consume) ||
+                    backlog_bytes_ > backlog_limit || access_.is_over_any_quota() ||
                     stream().unsent_bytes() > limits.max_send_buffer_bytes || draining_ || is_between_portions();
   if (full == paused_) return;
   // With hysteresis, so that a socket is not stopped and started for every batch.

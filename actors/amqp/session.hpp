@@ -110,7 +110,10 @@ class Session : public ConnectionActor<SessionActor::base>, public ConnectedClie
   void flush();
   /// Draws from the quota of the user.
   void charge(Direction direction, std::size_t bytes) {
-    access_.charge(this, direction, bytes, [this] { turn([] {}); });
+    access_.charge(this, direction, bytes, [this] {
+      put_back_pressure();  // what the client has sent is read before more deliveries begin the next pause
+      loop().after(2, guard([this] { turn([] {}); }));
+    });
   }
   void put_back_pressure();
   const AmqpSettings& settings() const { return services_.settings.amqp_protocol; }

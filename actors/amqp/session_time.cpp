@@ -88,6 +88,7 @@ void Session::note_timeout(std::int64_t timeout_ms) {
 
 void Session::check_consumer_timeouts() {
   if (shortest_timeout_ms_ == 0 || catching_up_ms(loop()) > 0) return;
+  if (access_.is_over_any_quota()) return;  // its acknowledgements are not read
   const std::int64_t now_ms = loop().now_ms();
   for (auto& [number, channel] : channels_) {
     // One that is busy may just be getting more; it is looked at the next time.

@@ -270,7 +270,8 @@ void Connection::flush() {
   out_.reset();
   last_sent_ms_ = loop().now_ms();
   services_.metrics.amqp_bytes_sent += bytes;
-  if (has_consumed_) charge(Direction::consume, bytes);
+  // Not an empty frame: each would put the connection behind all others that share its quota.
+  if (has_consumed_ && bytes > frame_header_bytes) charge(Direction::consume, bytes);
 }
 
 void Connection::touch(Link& link) {
@@ -339,8 +340,7 @@ void Connection::put_back_pressure() {
                        budget_.is_past_window() ||
                        overdrawn_bytes_ > limits.max_inflight_bytes ||  // more than can have been on its way
                        confirmations_ >= kMostConfirmations || abandoned_readers_ >= amqp::kMostAbandonedReaders ||
-                       access_.is_over_quota(Direction::produce) || access_.is_over_quota(Direction::consume) ||
-                       stream().unsent_bytes() > limits.max_send_buffer_bytes;
+                       access_.is_over_any_quota() || stream().unsent_bytes() > limits.max_send_buffer_bytes;
   const bool pauses = waits_ > 0 || !tasks_.empty() || (is_open() && (is_draining_ ? !is_commit_followed_ : is_full));
   if (pauses == std::exchange(is_paused_, pauses)) return;
   last_received_ms_ = loop().now_ms();  // who is not listened to is not silent
@@ -348,7 +348,10 @@ void Connection::put_back_pressure() {
 }
 
 void Connection::charge(Direction direction, std::size_t bytes) {
-  access_.charge(this, direction, bytes, [this] { touch_postponed(); });
+  access_.charge(this, direction, bytes, [this] {
+    if (is_open()) put_back_pressure();  // what the client has sent is read before more deliveries begin the next pause
+    loop().after(2, guard([this] { touch_postponed(); }));
+  });
 }
 
 // -- what an operator sees --------------------------------------------------------------------------------------------

@@ -236,7 +236,7 @@ void Connection::tick() {
   if (vhost_->deleted()) return end_with_vhost();
   if (peer_idle_ms_ != 0 && now_ms - last_sent_ms_ >= peer_idle_ms_ / 3)
     end_frame(out().bytes(), begin_frame(out().bytes(), FrameType::amqp, 0));
-  if (has_timeouts_ && catching_up_ms(loop()) == 0)
+  if (has_timeouts_ && catching_up_ms(loop()) == 0 && !access_.is_over_any_quota())
     for (const auto& [channel, session] : sessions_) check_timeouts(*session);
   watch();
 }

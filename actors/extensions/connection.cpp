@@ -134,8 +134,7 @@ class ExtensionSession final : public ExtensionAgent, public ConnectedClient {
   bool has_enough() {
     return is_ending_ || is_logging_in_ || awaits_hook_ || routing_delayed_ != 0 || sending_ >= kMostSending ||
            sending_bytes_ > limits().max_inflight_bytes || memory_.should_wait() ||
-           stream().unsent_bytes() > limits().max_send_buffer_bytes / 2 ||
-           (mqtt_ && (mqtt_->is_over_quota(Direction::produce) || mqtt_->is_over_quota(Direction::consume)));
+           stream().unsent_bytes() > limits().max_send_buffer_bytes / 2 || (mqtt_ && mqtt_->is_over_any_quota());
   }
 
   void reconsider_flow() override {

@@ -5,6 +5,7 @@
 import base64
 import concurrent.futures
 import struct
+import threading
 import time
 import uuid
 
@@ -15,6 +16,7 @@ import pika
 import kafka_groups
 import kafka_requests
 from broker import eventually
+from mqtt_puppets import PahoPython
 from secured import PASSWORD, PATIENCE_S, SecuredCase, basic
 
 
@@ -56,6 +58,21 @@ class RulesTest(SecuredCase):
             with self.subTest(user):
                 self.assertEqual([client.subscribe("$share/g/" + each) for each in refused + granted],
                                  [0x87] * len(refused) + [1] * len(granted))
+
+    def test_others_get_what_waited_for_a_member_whose_user_is_deleted(self):
+        port, got, numbers = self.broker.ports["mqtt"], set(), {str(number) for number in range(600)}
+        old = PahoPython(port, "old", self.user("ada", "read mqtt:#"), PASSWORD, ReceiveMaximum=1)
+        sender, goes_on = PahoPython(port, "sender", "admin", PASSWORD), threading.Event()
+        for each in (old, sender):
+            self.addCleanup(each.close)
+        old.client.on_message = lambda _, __, message: (goes_on.wait(PATIENCE_S), got.add(message.payload.decode()), time.sleep(0.01))
+        old.subscribe("$share/g/work")
+        sender.publish_all(("work", number) for number in numbers)
+        self.root.client.on_message = lambda _, __, message: got.add(message.payload.decode())
+        self.root.subscribe("$share/g/work")
+        goes_on.set()
+        self.admin("DELETE", "/api/v1/users/ada")
+        eventually(lambda: got == numbers, lambda: len(got))
 
     def test_no_name_widens_a_rule(self):
         self.rules("allow * all mqtt:dev/%c/#", "allow * all mqtt:home/%u", "allow * read mqtt:end")
@@ -247,6 +264,26 @@ class RulesTest(SecuredCase):
             producer.commit_transaction(PATIENCE_S)
         for user, names in (("dev", ["same"]), ("admin", ["dev.same", "ops.same"])):
             self.assertCountEqual(kafka_requests.found(kafka_requests.ask(self.kafka(user), "ListTransactions", 0), "transactional_id"), names)
+
+    def set_consumer_quota(self, user, rate):
+        kafka_requests.ask(self.kafka("admin"), "AlterClientQuotas", 1, entity_type="user", entity_name=user, key="consumer_byte_rate",
+                           value=rate or 0.0, remove=not rate)
+
+    def test_a_consumer_beyond_its_quota_does_not_time_out_and_goes_on_when_that_is_raised_or_deleted(self):
+        for user, rate in (("raised", 1e8), ("deleted", None)):
+            self.set_consumer_quota(self.user(user, roles=["administrator"]), 100.0)
+            channel = self.pika(user).channel()
+            channel.queue_declare(user, arguments={"x-consumer-timeout": 1000})
+            for _ in range(2):
+                channel.basic_publish("", user, "x" * 100_000)
+            channel.basic_qos(prefetch_count=1)
+            deliveries = channel.consume(user, inactivity_timeout=20)
+            channel.basic_ack(next(deliveries)[0].delivery_tag)
+            channel.connection.sleep(2.5)
+            self.assertEqual(channel.get_waiting_message_count(), 0)
+            self.set_consumer_quota(user, rate)
+            self.assertTrue(next(deliveries)[0])
+            channel.connection.close()
 
     def test_a_users_quota_holds_over_mqtt_and_amqp(self):
         for user in ("producer", "consumer"):
