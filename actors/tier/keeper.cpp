@@ -215,10 +215,25 @@ bool Keeper::retire_ahead_objects(bool begins) {
   for (auto& [store, names] : retiring_) {
     // The oldest first: to a restore a later one takes back what an earlier one has planned in vain.
     std::ranges::sort(names, std::greater());
-    while (!names.empty() && archive_.stores.remove({store}, key_of(names.back()))) names.pop_back();
+    while (!names.empty() && archive_.stores.remove({store}, key_of(names.back()))) {
+      names.pop_back();
+      describe_if_stale();
+    }
   }
   std::erase_if(retiring_, [](const auto& it) { return it.second.empty(); });
   return has_worked && retiring_.empty();
+}
+
+/// A new topic takes no write until then, and deletions may go on for a minute.
+void Keeper::describe_if_stale() {
+  if (const std::lock_guard lock(mutex_); !std::exchange(is_stale_, false)) return;
+  bool is_described = false;
+  try {
+    is_described = describe();
+  } catch (const StepFailed&) {
+  }
+  // Not again behind each deletion: another store may be away.
+  if (const std::lock_guard lock(mutex_); !is_described) next_round_ms_ = 0;
 }
 
 /// No log refers to the object of a round that is under way yet.

@@ -34,6 +34,7 @@ class Keeper {
   void describe_groups(std::map<std::string, objects::Description>& descriptions);
   void write(const std::string& store, const objects::Description& description);
   bool retire_ahead_objects(bool begins);
+  void describe_if_stale();
   void spare_from(std::int64_t number);
   /// Those that this leader or one before it has written.
   std::vector<objects::SerialName> list_own(const std::string& store, objects::SerialName::Kind kind);

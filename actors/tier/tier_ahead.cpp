@@ -46,7 +46,8 @@ bool Tier::has_references(PartitionId partition) const {
 }
 
 Offset Tier::ahead_end(PartitionId partition, const Log& log) const {
-  const Offset end = services.log_of(log.shard).state(partition).end;
+  // Not offsets that were only reserved, when its topic was in memory: no upload ever gets there.
+  const Offset end = services.log_of(log.shard).state(partition).disk_end;
   return std::min(end, log.ahead_end.value_or(end));
 }
 

@@ -157,3 +157,18 @@ class Upgrade(TierCase, ProtonClients):
         self.spread({("t", partition): [b"after the upgrade"] for partition in range(3)})
         self.assertFalse(in_journal(b"after the upgrade"))
         self.assertHas({("t", partition): [b"before the upgrade", b"after the upgrade"] for partition in range(3)})
+
+
+class OnceInMemory(TierCase):
+    def test_its_reserved_offsets_keep_no_objects_of_other_topics(self):
+        self.nodes = self.formed(self.stores, *HASTY)
+        self.create("other", {"storage": "object"})
+        self.create("t", {"durability": "memory"})
+        for config in ({"durability": "sync"}, {"storage": "object"}):
+            self.produce("t", values(0, 1))
+            self.configure("t", config)
+        self.produce("t", values(0, 1))
+        self.killed(self.nodes)
+        self.offset("t", -1)
+        self.produce("other", values(0, 1))
+        eventually(lambda: not self.keys_with("ahead"))
