@@ -114,6 +114,7 @@ void Session::publish_message(Channel& channel, const Bytes& read, Reach asked) 
   const PublishWays* ways = access_.publish({channel.publish.routing_key, properties}, routed);
   if (!ways) return fail(channel, access_.refusal(), method);
   ways_ = ways;
+  message.publish.own_stream = routed.left_out;
   bool unroutable = routed.queues.empty() && routed.delayed.empty();
   if (channel.publish.mandatory && routed.delayed.empty() && routed.queues.size() == 1 &&
       vhost_->place(routed.queues.front()).exclusive_to == bridge_owner) {

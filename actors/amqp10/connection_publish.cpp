@@ -163,7 +163,8 @@ std::optional<Error> Connection::store(Link& link, const Arrival& arrival, const
        .properties = converter_.encoded(),
        .expiration = properties.expiration,
        .body = {&message.payload, 1},
-       .envelope = scratch_.view()},
+       .envelope = scratch_.view(),
+       .own_stream = routed.left_out},
       message.header.durable,
       static_cast<std::uint8_t>(message.header.priority.value_or(Header::default_priority))};
   if (arrived_.value < 0) arrived_ = loop().wall_clock();

@@ -19,5 +19,6 @@ inline constexpr std::string_view user_prefix = "braid.user.";              ///<
 inline constexpr std::string_view amqp = "braid.amqp";                      ///< actors/vhosts/message_record.hpp
 inline constexpr std::string_view amqp10 = "braid.amqp10";                  ///< likewise
 inline constexpr std::string_view bcc = "braid.bcc";                        ///< likewise
+inline constexpr std::string_view own_stream = "braid.own-stream";          ///< likewise
 
 }  // namespace braid::header

@@ -379,9 +379,10 @@ void Node::spawn_residents() {
   if (settings_.mqtt_protocol.sys_interval_ms != 0) mqtt::spawn_sys_topics({all.begin(), all.end()});
   const bool has_bindings =
       std::ranges::count(start_.contents.amqp, DefinitionKind::amqp_binding, &Definition::kind) > 0;
-  const auto definitions =
-      amqp::spawn_definitions({all.begin(), all.end()}, amqp::spawn_topic_bridge(*all.front()),
-                              std::move(start_.contents.amqp), {member::tenure_mark_in(start_.contents.whole)});
+  const auto bridge = amqp::spawn_topic_bridge(*all.front());
+  topic_bridge_ = bridge.address();
+  const auto definitions = amqp::spawn_definitions({all.begin(), all.end()}, bridge, std::move(start_.contents.amqp),
+                                                   {member::tenure_mark_in(start_.contents.whole)});
   guard_against_failure("the keeper of AMQP's definitions", definitions);
   guard_against_failure("the keeper of retained messages", retained);
   guard_against_failure("the pool of partitions for queues", pool);

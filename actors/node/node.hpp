@@ -205,6 +205,7 @@ class Node {
   std::deque<relay::Relay> relays_;                                    ///< by loop
   std::vector<std::unique_ptr<ReadLease>> read_leases_;                ///< by loop
   std::vector<std::vector<ListenerActor>> listeners_;                  ///< by loop
+  caf::actor_addr topic_bridge_;                                       ///< on the first loop, of a node with residents
   std::unique_ptr<tls::CertificateWatch> certificates_;                ///< null without TLS
   std::vector<std::unique_ptr<tls::Acceptor>> acceptors_;              ///< by loop, with TLS
   std::vector<std::unique_ptr<SpanRecorder>> span_recorders_;          ///< by loop

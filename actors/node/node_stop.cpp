@@ -10,6 +10,7 @@
 #include "actors/node/node.hpp"
 #include "actors/queues/host.hpp"
 #include "actors/tls/acceptor.hpp"
+#include "actors/topic_bridge/bridge.hpp"
 #include "actors/transactions/coordinator.hpp"
 #include "cluster/catalog_service.hpp"
 #include "cluster/shards/lane.hpp"
@@ -126,6 +127,9 @@ void Node::stop(std::function<void(bool)> done) {
                      if (has_lost_term_ || coordinators.empty()) return finished();
                      drain_transactions(services.loop, coordinators[services.loop.index().value], std::move(finished));
                    }));
+  terminator_->add("finish amq.topic and streams", kDrainPartitionsMs, [this](Terminator::Done finished) {
+    has_lost_term_ ? finished() : amqp::drain_topic_bridge(topic_bridge_, finished);
+  });
   terminator_->add("close the catalog", kCloseCatalogMs, [this, &home](Terminator::Done finished) {
     const auto agent = spawn_on<AdminAgent>(home, std::vector<Services*>(), *services_.front());
     auto* const self = static_cast<AdminAgent*>(caf::actor_cast<caf::abstract_actor*>(agent));

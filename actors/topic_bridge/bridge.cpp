@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <memory>
+#include <set>
 #include <unordered_map>
 
 #include "actors/registry/topic_schemas.hpp"
@@ -22,11 +23,13 @@ namespace braid::amqp {
 namespace {
 
 constexpr std::uint32_t kPrefetch = 4096;
-constexpr std::int64_t kBridgeRetryMs = 1000;
+constexpr std::int64_t kBridgeRetryMs = 1000, kDrainMs = 2000;
 constexpr std::size_t kBridgeBatchBytes = 1u << 20;
 /// What is on its way to queues; past it messages that no publisher waits for are dropped. The others are held back
 /// by their publishers' windows and the memory budget, as those for stored sessions are.
 constexpr std::size_t kMaxInFlightBytes = 64u << 20;
+/// In the place of a partition, for what goes to no topic.
+constexpr PartitionId kLiveTraffic{};
 
 /// Trying again may succeed. Without its topic a name is live traffic, and may still have subscribers.
 bool passing(Errc error) {
@@ -48,6 +51,13 @@ class Bridge : public Pinned<TopicBridge::base> {
   Bridge(caf::actor_config& config, Loop& loop, VhostServices& services)
       : Pinned(config, loop), services_(services), client_(bridge_client()), in_flight_(services.budget) {}
   const char* name() const override { return "amqp-topic-bridge"; }
+
+  void drain(std::function<void()> done) {
+    is_draining_ = true;
+    if (open_units_ == 0) return done();
+    drained_ = std::move(done);
+    loop().after(kDrainMs, guard([this] { tell_drained(); }));
+  }
 
  protected:
   behavior_type make_behavior() override {
@@ -87,12 +97,13 @@ class Bridge : public Pinned<TopicBridge::base> {
     LoopSet loops;               ///< who has those
     bool keys_are_names = true;  ///< all of them; else routers look whether a key is one
   };
-  /// A delivery is settled as a whole, when all that it became is stored.
+  /// A delivery is settled when all that it became is answered. Only what was for a partition that failed comes again.
   struct Unit {
     DeliverMessages delivery;
     std::uint32_t loop = 0;  ///< of its queue
     std::size_t missing = 1;
-    bool failed = false;
+    std::vector<PartitionId> destinations = {};  ///< by message
+    std::set<PartitionId> failed = {};
   };
 
   /// Messages that routers are to say something of.
@@ -120,7 +131,8 @@ class Bridge : public Pinned<TopicBridge::base> {
 
   void to_topics(const DeliverMessages& delivery) {
     const auto found = sources_.find(delivery.consumer);
-    if (found == sources_.end()) return;
+    if (found == sources_.end() || is_draining_) return;
+    ++open_units_;
     const StartBridge& source = found->second;
     const auto unit = std::make_shared<Unit>(Unit{delivery, source.loop});
     const TopicRef stream = source.stream.empty() ? nullptr : services_.directory.find(source.stream);
@@ -129,17 +141,20 @@ class Bridge : public Pinned<TopicBridge::base> {
                         "messages to a stream are dropped: its topic has been deleted");
     std::vector<Group> groups;
     for (const MessageRun& run : delivery.runs) {
+      const std::size_t behind_run = unit->destinations.size() + run.count;
       RunWalker walker(run);
       RecordView record;
       MessageRecord message;
       while (walker.next(record)) {
         reader_.read(record, message);
+        unit->destinations.push_back(kLiveTraffic);
         const auto name = to_topic_name(message.routing_key);
         if (stream)
           add_to_stream(groups, stream, name, message, record.timestamp, unit);
         else if (source.stream.empty() && name && mqtt::is_open_to_clients(*name))
           add_by_name(groups, *name, message, record.timestamp, unit);
       }
+      unit->destinations.resize(behind_run, kLiveTraffic);  // should it end early
     }
     for (auto& group : groups) flush(group, unit);
     one_finished(unit);
@@ -147,7 +162,8 @@ class Bridge : public Pinned<TopicBridge::base> {
 
   void add_by_name(std::vector<Group>& groups, const std::string& name, const MessageRecord& message, Timestamp arrived,
                    const std::shared_ptr<Unit>& unit) {
-    const auto topic = services_.routes.topic_for(name, services_.directory);
+    TopicRef topic = message.own_stream.empty() ? nullptr : services_.directory.find(message.own_stream);
+    if (!topic) topic = services_.routes.topic_for(name, services_.directory);
     const LoopSet loops = topic ? LoopSet() : services_.interest.loops(mqtt::first_level(name));
     if (topic || !loops.empty()) add(groups, {topic, loops, true}, {name, true}, message, arrived, unit);
   }
@@ -164,7 +180,7 @@ class Bridge : public Pinned<TopicBridge::base> {
   void add(std::vector<Group>& groups, const Target& target, const RecordKey& key, const MessageRecord& message,
            Timestamp arrived, const std::shared_ptr<Unit>& unit) {
     const TopicRef& topic = target.topic;
-    PartitionId partition;
+    PartitionId& partition = unit->destinations.back();
     if (topic) {
       const auto index = partition_for_key(key.text, static_cast<std::int32_t>(topic->partitions.size()));
       partition = topic->partition(PartitionIndex{index})->id;
@@ -223,7 +239,7 @@ class Bridge : public Pinned<TopicBridge::base> {
 
   void append_sifted(PartitionId partition, const Bytes& batch, const Bytes& flags, const TopicSchemas::Sifted& sifted,
                      const std::shared_ptr<Unit>& unit) {
-    if (passing(sifted.error)) return unit->failed = true, one_finished(unit);
+    if (passing(sifted.error)) return unit->failed.insert(partition), one_finished(unit);
     BatchBuilder kept;
     auto walker = BatchWalker::open(batch, batch.size());
     RecordView record;
@@ -242,13 +258,14 @@ class Bridge : public Pinned<TopicBridge::base> {
     request.publish_flags = flags;
     request.publisher = client_;
     request.source = this;
-    services_.partitions.request(this, partition, std::move(request), [this, unit](const Appended& appended) {
-      if (passing(appended.error))
-        unit->failed = true;
-      else if (appended.error != Errc::none)
-        log::warning("amqp", "a topic refused messages of AMQP: {}", to_string(appended.error));
-      one_finished(unit);
-    });
+    services_.partitions.request(
+        this, partition, std::move(request), [this, partition, unit](const Appended& appended) {
+          if (passing(appended.error))
+            unit->failed.insert(partition);
+          else if (appended.error != Errc::none)
+            log::warning("amqp", "a topic refused messages of AMQP: {}", to_string(appended.error));
+          one_finished(unit);
+        });
   }
 
   /// What MQTT sessions with an expiry get stays in the queue until they have stored it.
@@ -257,7 +274,7 @@ class Bridge : public Pinned<TopicBridge::base> {
     if (at == storing_.end()) return;
     const auto unit = at->second.unit;
     if (--at->second.routers == 0) storing_.erase(at);
-    unit->failed = unit->failed || told.error != Errc::none;
+    if (told.error != Errc::none) unit->failed.insert(kLiveTraffic);
     one_finished(unit);
   }
 
@@ -275,21 +292,34 @@ class Bridge : public Pinned<TopicBridge::base> {
   }
 
   void finish(const std::shared_ptr<Unit>& unit) {
-    if (!unit->failed) return settle(*unit, Settlement::acknowledge);
+    if (unit->failed.empty() || is_draining_) return settle(*unit);
     retries_.push_back(after(kBridgeRetryMs, [this, unit] {
       std::erase_if(retries_, [](const Timer& timer) { return !timer.running(); });
-      settle(*unit, Settlement::requeue_uncounted);
+      settle(*unit);
     }));
   }
 
-  void settle(const Unit& unit, Settlement settlement) {
+  void settle(const Unit& unit) {
     const DeliverMessages& delivery = unit.delivery;
     Settle settle;
     settle.session = id();
+    auto destination = unit.destinations.begin();
     for (const MessageRun& run : delivery.runs)
-      settle.ranges.push_back({delivery.queue, delivery.consumer, run.first, run.count, run.priority, settlement});
+      for (std::uint32_t i = 0; i < run.count; ++i) {
+        const Settlement its =
+            unit.failed.contains(*destination++) ? Settlement::requeue_uncounted : Settlement::acknowledge;
+        if (i == 0 || settle.ranges.back().settlement != its)
+          settle.ranges.push_back(
+              {delivery.queue, delivery.consumer, Offset(run.first.value + i), 0, run.priority, its});
+        ++settle.ranges.back().count;
+      }
     send(services_.queues[unit.loop], std::move(settle));
     send(services_.queues[unit.loop], GrantCredit{delivery.queue, id(), delivery.consumer, 0, delivery.bytes});
+    if (--open_units_ == 0) tell_drained();
+  }
+
+  void tell_drained() {
+    if (drained_) std::exchange(drained_, nullptr)();
   }
 
   // -- into AMQP ------------------------------------------------------------------------------------------------------
@@ -363,14 +393,14 @@ class Bridge : public Pinned<TopicBridge::base> {
       ForeignProperties seen(arrived);
       if (by_headers)
         for (const HeaderView& one : headers) seen.add(one);
-      const TopicRef stored = services_.routes.topic_for(publication.topic.view(), services_.directory);
       // Wildcards pass these by [MQTT-4.7.2-1], and bindings are allowed with that in mind.
       const bool is_reserved = key->starts_with('$');
       for (const QueueNumber number : vhost->topology().route(*exchange, {*key, seen.finish(), is_reserved}).queues) {
         const QueuePlace& place = vhost->place(number);
         // A stream has what its topic has: it would be there twice.
-        const bool there =
-            place.type == QueueType::stream && stored && vhost->topology().queue_name(number) == stored->name;
+        const TopicRef own =
+            place.type == QueueType::stream ? services_.directory.find(vhost->topology().queue_name(number)) : nullptr;
+        const bool there = own && own->id == publication.stored_in;
         if (place.exclusive_to != bridge_owner && !there) next.push_back(place);
       }
       if (next.empty()) continue;
@@ -423,6 +453,9 @@ class Bridge : public Pinned<TopicBridge::base> {
   MessageRecordReader reader_;
   BridgeEncoder encoder_;
   std::vector<Timer> retries_;
+  std::size_t open_units_ = 0;
+  bool is_draining_ = false;
+  std::function<void()> drained_;
   std::size_t routing_delayed_ = 0;               ///< routers that are busy with what came out of AMQP
   std::vector<std::shared_ptr<Unit>> unsettled_;  ///< meanwhile
   std::unordered_map<std::uint64_t, Storing> storing_;
@@ -434,6 +467,11 @@ class Bridge : public Pinned<TopicBridge::base> {
 
 TopicBridge spawn_topic_bridge(VhostServices& services) {
   return spawn_on<Bridge>(services.loop, services);
+}
+
+void drain_topic_bridge(const caf::actor_addr& bridge, std::function<void()> done) {
+  const auto alive = caf::actor_cast<caf::strong_actor_ptr>(bridge);
+  alive ? static_cast<Bridge*>(alive->get())->drain(std::move(done)) : done();
 }
 
 }  // namespace braid::amqp

@@ -35,7 +35,7 @@ inline std::uint64_t bridge_client() {
 std::optional<QueueNumber> find_own_stream(const VhostServices& services, VhostView& vhost,
                                            std::string_view routing_key);
 /// A message that goes to both would be in that topic twice. This takes the stream out of `routed`, which is the last
-/// route of `vhost`.
+/// route of `vhost`. The message has to bear its name (`own_stream`): routes may be others when the bridge gets it.
 Routed without_own_stream(const VhostServices& services, VhostView& vhost, std::string_view routing_key, Routed routed);
 
 /// Carries what comes into this queue.

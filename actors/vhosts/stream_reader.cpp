@@ -302,7 +302,9 @@ class StreamReaderActor : public Pinned<StreamReader::base> {
       auto records = batch_records(batch, header, here_bytes);
       if (!records && records.error() == BatchError::inflates_too_large) {
         source.reading = true;
-        inflate_elsewhere(this, batch, header, max_inflated_bytes(consumer_.topic->settings, services_.budget),
+        const TopicRef of_now = services_.directory.find(consumer_.topic->id);  // its limit may have been raised
+        inflate_elsewhere(this, batch, header,
+                          max_inflated_bytes((of_now ? of_now : consumer_.topic)->settings, services_.budget),
                           [this, index, from, header = header](Result<Bytes, BatchError> inflated) {
                             if (!take_answer(index)) return;
                             add(sources_[index], from, header, std::move(inflated));

@@ -258,6 +258,7 @@ void route_judged(AdminCall& call, amqp::Access& access, amqp::VhostView& vhost,
   if (!access.publish({key, properties}, routed)) return refuse(call, access.refusal());
   amqp::MessageRecordEncoder::Publish message{
       judged.exchange(), key, encoded.view(), properties.expiration, {&body, 1}};
+  message.own_stream = routed.left_out;
   std::string scratch;
   if (const auto bcc = properties.headers.find("BCC")) {
     message.bcc = bcc->as_array();

@@ -402,7 +402,10 @@ void Partition::answer_stored(std::uint64_t token) {
 }
 
 bool Partition::is_stored(const AppendBatch& request) const {
-  return services_.publish_names.has(name_at(request.once.of(0), placement_.id));
+  // The topic may have got more partitions since the first try.
+  return std::ranges::any_of(topic_->partitions, [&](const PartitionPlacement& each) {
+    return services_.publish_names.has(name_at(request.once.of(0), each.id));
+  });
 }
 
 std::vector<std::uint64_t> Partition::names_here(const OnceNames& once) const {

@@ -2,9 +2,11 @@
 #include "actors/vhosts/dead_letters/router.hpp"
 
 #include <algorithm>
+#include <map>
 #include <vector>
 
 #include "actors/queues/delays.hpp"
+#include "actors/routing/broker_names.hpp"
 #include "actors/vhosts/bridge_interface.hpp"
 #include "actors/vhosts/dead_letters/copies.hpp"
 #include "actors/vhosts/dead_letters/history.hpp"
@@ -12,8 +14,11 @@
 #include "actors/vhosts/definitions/policy.hpp"
 #include "actors/vhosts/definitions/stored.hpp"
 #include "actors/vhosts/message_record.hpp"
+#include "actors/vhosts/topic_names.hpp"
+#include "codecs/mqtt/topic.hpp"
 #include "config/check.hpp"
 #include "model/batch_builder.hpp"
+#include "model/fifo.hpp"
 #include "runtime/log.hpp"
 #include "runtime/pinned.hpp"
 
@@ -30,6 +35,7 @@ struct Routing {
     PartArrivals::Letter where;
     bool kept = false;                   ///< some queue has not taken it
     std::vector<QueueId> taken_by = {};  ///< noted where there are several
+    bool is_routed = false;
   };
   Promise<DeadLettersRouted> promise;
   std::size_t missing = 1;
@@ -40,6 +46,8 @@ struct Routing {
   std::uint64_t deaths = 0;     ///< counted when they will not be tried again
   std::vector<Letter> letters;  ///< all of them, or none when what nobody takes is gone
   std::size_t held_back = 0;    ///< of these: no queue was asked
+  /// MQTT names under which only subscribers would get letters; whether there are any, once routers have been asked.
+  std::map<std::string, std::optional<bool>> subscribed;
 };
 
 class DeadLetterRouter : public Pinned<QueueListener::base> {
@@ -69,6 +77,7 @@ class DeadLetterRouter : public Pinned<QueueListener::base> {
     QueueId queue;
     std::uint32_t loop = 0;
     bool passes_on = false;  ///< it has a dead-letter exchange itself
+    bool is_bridge = false;
   };
   /// Consecutive messages that go to the same queues in the same way are one batch: their order stays.
   struct Group {
@@ -108,8 +117,54 @@ class DeadLetterRouter : public Pinned<QueueListener::base> {
       bury(letters, routing);
     }
     flush(routing);
-    one_finished(*routing);
+    if (routing->subscribed.empty()) {
+      one_finished(*routing);
+    } else {
+      unsure_.push_back({letters, routing});
+      if (unsure_.size() == 1) find_subscribers();
+    }
     return later;
+  }
+
+  /// Whether amq.topic's own queue, which takes everything, leads to a topic or a subscriber. Nothing: not known yet.
+  std::optional<bool> leads_on(Routing& routing, std::string_view routing_key) {
+    const auto name = to_topic_name(routing_key);
+    if (!name || !mqtt::is_open_to_clients(*name)) return false;
+    if (services_.routes.topic_for(*name, services_.directory)) return true;
+    if (services_.interest.loops(mqtt::first_level(*name)).empty()) return false;
+    return routing.subscribed[*name];
+  }
+
+  /// If it is the only one: that it took the letter beside a queue that was full, and has gone since, counts for
+  /// nothing.
+  void forget_taker(const Routing& routing, std::uint32_t place, QueueId bridge) {
+    const auto* takers = part_arrivals_.find(routing.from, routing.letters[place].where);
+    if (takers && *takers == std::vector{bridge}) part_arrivals_.erase(routing.from, routing.letters[place].where);
+  }
+
+  /// Name by name, from `from` on, and router by router: letters keep their order, and few requests are open.
+  void find_subscribers(const std::string& from = {}, std::size_t router = 0) {
+    const auto routing = unsure_.front().routing;
+    const auto is_open = [](const auto& each) { return !each.second.has_value(); };
+    const auto name = std::find_if(routing->subscribed.lower_bound(from), routing->subscribed.end(), is_open);
+    if (name == routing->subscribed.end()) return bury_unsure();
+    const auto answered = [this, routing, name, router](const SubscribersFound& found) {
+      if (!found.any && router + 1 < services_.routers.size()) return find_subscribers(name->first, router + 1);
+      name->second = found.any;
+      find_subscribers(name->first);
+    };
+    ask(this, services_.routers[router], FindSubscribers{Bytes::copy(name->first), bridge_client()}, answered,
+        [answered](const caf::error&) { answered({}); });
+  }
+
+  void bury_unsure() {
+    const auto [letters, routing] = unsure_.pop_front();
+    bury(letters, routing);
+    // A policy may have given them other names meanwhile.
+    for (Routing::Letter& letter : routing->letters) letter.kept |= !letter.is_routed;
+    flush(routing);
+    one_finished(*routing);
+    if (!unsure_.empty()) find_subscribers();
   }
 
   void count(DeadReason reason, std::uint64_t messages) {
@@ -170,7 +225,7 @@ class DeadLetterRouter : public Pinned<QueueListener::base> {
     const auto target = dead_letter_target(*definition, rules ? *rules : none);
     const auto exchange = target ? vhost->topology().find_exchange(target->exchange) : std::nullopt;
     if (!exchange) {
-      for (Routing::Letter& letter : routing->letters) letter.kept = true;
+      for (Routing::Letter& letter : routing->letters) letter.kept |= !letter.is_routed;
       // A policy has changed, and only one of queue and loop knows yet. The queue tries again, or takes them back.
       if (!target) routing->done = false;
       return;
@@ -183,6 +238,7 @@ class DeadLetterRouter : public Pinned<QueueListener::base> {
       return chooses && (to.exclusive_to == bridge_owner || (to.type == QueueType::stream && !target->routing_key));
     };
     for_each(letters, [&](const MessageRecord& message, std::uint32_t place) {
+      if (letters.keep && std::exchange(routing->letters[place].is_routed, true)) return;
       if (!history_.record(message, death, loop().wall_clock())) return;
       MessageRecordEncoder::Publish publish;
       publish.exchange = target->exchange;
@@ -196,8 +252,7 @@ class DeadLetterRouter : public Pinned<QueueListener::base> {
       Vhost& topology = vhost->topology();
       with_bcc(history_.properties(), publish.bcc, [&](const BasicProperties& properties) {
         // A dead letter does not wait, wherever it is sent.
-        const Routed routed = topology.route_after_delay(*exchange, {publish.routing_key, properties});
-        for (const QueueNumber number : without_own_stream(services_, *vhost, publish.routing_key, routed).queues)
+        for (const QueueNumber number : find_queues(*vhost, *exchange, publish, properties))
           if (!history_.is_cycle(topology.queue_name(number)) && !is_barred(vhost->place(number)))
             targets.push_back(target_at(vhost->place(number)));
       });
@@ -209,6 +264,11 @@ class DeadLetterRouter : public Pinned<QueueListener::base> {
         std::erase_if(targets, [](const Target& each) { return each.passes_on; });
         BRAID_LOG_LIMITED(warning, "amqp", {{"queue", name->queue}},
                           "dead letters go no further: their message has been copied too often on its way");
+      }
+      if (letters.keep && targets.size() == 1 && targets.front().is_bridge) {
+        const std::optional<bool> arrives = leads_on(*routing, publish.routing_key);
+        if (!arrives.has_value()) return void(routing->letters[place].is_routed = false);
+        if (!*arrives) forget_taker(*routing, place, std::exchange(targets, {}).front().queue);
       }
       if (letters.keep) keep_or_narrow(*routing, place, targets, name->queue);
       append(publish, history_.properties(), std::move(targets), routing, place);
@@ -240,8 +300,7 @@ class DeadLetterRouter : public Pinned<QueueListener::base> {
       const auto served = was_carried ? find_own_stream(services_, *vhost, message.routing_key) : std::nullopt;
       std::vector<Target> targets;
       with_bcc(now, message.bcc, [&](const BasicProperties& properties) {
-        const Routed routed = vhost->topology().route_after_delay(*exchange, {message.routing_key, properties});
-        for (const QueueNumber number : without_own_stream(services_, *vhost, message.routing_key, routed).queues)
+        for (const QueueNumber number : find_queues(*vhost, *exchange, publish, properties))
           if (number != served) targets.push_back(target_at(vhost->place(number)));
       });
       sort_uniquely(targets);
@@ -249,8 +308,16 @@ class DeadLetterRouter : public Pinned<QueueListener::base> {
     });
   }
 
+  std::span<const QueueNumber> find_queues(VhostView& vhost, ExchangeNumber exchange,
+                                           MessageRecordEncoder::Publish& publish, const BasicProperties& properties) {
+    const Routed all = vhost.topology().route_after_delay(exchange, {publish.routing_key, properties});
+    const Routed routed = without_own_stream(services_, vhost, publish.routing_key, all);
+    publish.own_stream = routed.left_out;
+    return routed.queues;
+  }
+
   static Target target_at(const QueuePlace& place) {
-    return {place.queue, place.loop, dead_letter_target(place).has_value()};
+    return {place.queue, place.loop, dead_letter_target(place).has_value(), place.exclusive_to == bridge_owner};
   }
 
   static void sort_uniquely(std::vector<Target>& targets) {
@@ -371,6 +438,12 @@ class DeadLetterRouter : public Pinned<QueueListener::base> {
   Group group_;
   std::vector<std::uint32_t> places_;  ///< of the letters in the batch, when they have to arrive
   PartArrivals part_arrivals_;
+  /// Some of their letters wait for `find_subscribers`, which is at the first.
+  struct Unsure {
+    DeadLetters letters;
+    std::shared_ptr<Routing> routing;
+  };
+  Fifo<Unsure> unsure_;
   std::string scratch_;
 };
 

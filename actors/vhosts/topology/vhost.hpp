@@ -40,7 +40,8 @@ struct Routed {
   std::span<const QueueNumber> queues;  ///< each once, however many ways lead to it
   /// Exchanges at which the message waits before it goes on: `route_after_delay`.
   std::span<const ExchangeNumber> delayed;
-  std::size_t steps = 0;  ///< what it has cost: keys tried at exchanges, and bindings followed
+  std::size_t steps = 0;           ///< what it has cost: keys tried at exchanges, and bindings followed
+  std::string_view left_out = {};  ///< the name of a queue that `leave_out` has taken from `queues`
 };
 
 /// The "CC" and "BCC" headers of a message are arrays, or it is refused.

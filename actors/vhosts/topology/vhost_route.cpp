@@ -94,8 +94,8 @@ Routed Vhost::route(ExchangeNumber from, const Publication& publication, bool af
 }
 
 Routed Vhost::leave_out(QueueNumber number) {
-  std::erase(routed_, number);
-  return {routed_, delayed_};
+  const bool was_among_them = std::erase(routed_, number) > 0;
+  return {routed_, delayed_, 0, was_among_them ? queue_name(number) : std::string_view()};
 }
 
 void Vhost::deliver(Destination to) {

@@ -121,3 +121,26 @@ class Mandatory(AmqpTest):
         channel.tx_commit()
         eventually(lambda: channel.connection.process_data_events(0.01) or returned == [b"back"], lambda: returned)
         eventually(lambda: client.got, "the message")
+
+    def test_dead_letters_that_have_to_arrive_wait_for_somebody(self):
+        level, far, channel = unique("level"), unique("far"), self.publisher()
+        dying = self.queue(channel, durable=True, arguments={
+            "x-queue-type": "quorum", "x-overflow": "reject-publish", "x-message-ttl": 0,
+            "x-dead-letter-strategy": "at-least-once", "x-dead-letter-exchange": "amq.topic"})
+        exchange, early = self.exchange(channel, "fanout"), self.subscriber(f"{level}/early")
+        channel.queue_bind(dying, exchange)
+        bodies, keys = [str(number).encode() for number in range(5)], [f"{level}.bound", f"{far}.bound", "no/name"]
+        full = self.queue(channel, exclusive=True, arguments={"x-max-length": 0, "x-overflow": "reject-publish"})
+        channel.queue_bind(full, "amq.topic", keys[0])
+        for body in bodies:
+            for key in [*keys, f"{level}.late", f"{level}.early"]:
+                channel.basic_publish(exchange, key, body)
+        eventually(lambda: [body for _, body in early.got] == bodies, lambda: early.got)
+        channel.queue_delete(full)
+        channel.connection.sleep(1.5)  # they are tried again
+        late, queue = self.subscriber(f"{level}/late"), self.queue(channel, exclusive=True)
+        for key in keys:
+            channel.queue_bind(queue, "amq.topic", key)
+        self.until_counts(channel, queue, len(keys) * len(bodies))
+        eventually(lambda: sorted(body for _, body in late.got) == bodies, lambda: late.got)
+        self.assertEqual(len(early.got), len(bodies))

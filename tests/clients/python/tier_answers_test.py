@@ -3,9 +3,11 @@
 # Answers that are not the store's own, as those of a proxy in front of it, and a request that it takes late.
 import http.server
 import threading
+import time
 import urllib.parse
 
 from broker import HOST, eventually
+from cluster_clients import PERSISTENT, amqp_channel
 from tier_case import TierCase, values
 
 PAGE, NO_ROUTE = (200, b"<html>Back soon</html>"), (404, b"404 page not found")
@@ -91,6 +93,34 @@ class Answers(TierCase):
         self.wait_until_cold("t")
         self.store.objects.pop(keys["DELETE"], None)
         self.assertReads("t", values(0, 10))
+
+    def test_a_new_topic_does_not_wait_for_deletions(self):
+        self.alone("tier.upload_interval=1h")
+        for name in ("old", "gone"):
+            self.create(name, {"storage": "object"})
+        for number in range(20):
+            self.produce("old", values(number, number + 1))
+        self.store.instead = lambda method, key: time.sleep(0.5) if method == "DELETE" and "/ahead/" in key else None
+        before = set(self.keys_with("ahead"))
+        self.admin().delete_topics(["gone"])["gone"].result()  # they begin with this
+        eventually(lambda: before - set(self.keys_with("ahead")))
+        self.create("new", {"storage": "object"})
+        self.produce("new", values(0, 1))
+        self.assertTrue(before & set(self.keys_with("ahead")))
+        self.store.instead = lambda method, key: None
+
+    def test_a_stop_in_order_doubles_nothing_that_amq_topic_is_passing_on(self):
+        node, is_written = self.alone(), threading.Event()
+        self.create("t", {"storage": "object"})
+        self.store.instead = lambda method, key: is_written.set() or time.sleep(0.7) if method == "PUT" and "/ahead/" in key else None
+        channel = amqp_channel(node)
+        channel.basic_publish("amq.topic", "t.x", "once", PERSISTENT)
+        channel.connection.close()
+        eventually(is_written.is_set)
+        self.assertEqual(node.stop(), 0)
+        amqp_channel(*self.start(node)).basic_publish("amq.topic", "t.x", "last", PERSISTENT)
+        eventually(lambda: "last" in self.records(node, "t"), pause_s=0.2)
+        self.assertEqual(self.records(node, "t"), ["once", "last"])
 
     def test_a_write_that_is_answered_with_a_page_is_not_acknowledged_for_that(self):
         node = self.alone("tier.upload_interval=1h")

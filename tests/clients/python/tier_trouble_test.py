@@ -1,6 +1,7 @@
 # Braid, Apache-2.0.
 #
 # A store that fails, hangs and answers late, and nodes that die meanwhile. BRAID_STORE says which store it is.
+import contextlib
 import http.server
 import json
 import os
@@ -13,6 +14,8 @@ import time
 import confluent_kafka
 
 from broker import HOST, eventually
+from cluster_clients import PERSISTENT, amqp_channel
+from mqtt_puppets import PahoPython
 from tier_case import HASTY, TierCase, bytes_below, values
 from tls_case import PATIENCE_S
 
@@ -20,6 +23,25 @@ LONG = bool(os.environ.get("BRAID_LONG"))
 
 
 class Trouble(TierCase):
+    def test_a_topic_that_takes_nothing_doubles_nothing_in_the_others(self):
+        node, topics = self.alone("mqtt.delayed_publishes=true"), ["far", "near"]
+        self.create("far", {"storage": "object"})
+        self.create("near", {})
+        self.set_mood("failing")
+        channel, device = amqp_channel(node).connection.channel(), self.enterContext(contextlib.closing(PahoPython(node.ports["mqtt"])))
+        channel.tx_select()
+        for number in range(20):
+            for topic in topics:
+                channel.basic_publish("amq.topic", f"{topic}.x", f"bridged{number}", PERSISTENT)
+                device.client.publish(f"$delayed/1/{topic}/x", f"delayed{number}", 1)
+        channel.tx_commit()
+        time.sleep(4.5)  # the delay, and the store's time-out
+        self.set_mood("well")
+        sent = sorted(f"{way}{number}" for way in ("bridged", "delayed") for number in range(20))
+        for topic in topics:
+            eventually(lambda: set(self.records(node, topic)) == set(sent), pause_s=0.2)
+        self.assertEqual(sorted(self.records(node, "near")), sent)
+
     def test_an_outage_stops_uploads_and_is_named_while_writes_go_on(self):
         node = self.alone()
         self.create("t")
