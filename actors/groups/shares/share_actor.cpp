@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "actors/log/health/node_health.hpp"
 #include "runtime/catching_up.hpp"
 #include "runtime/log.hpp"
 
@@ -169,6 +170,8 @@ void ShareActor::close(Session& session) {
 
 /// One session each turn.
 void ShareActor::connection_ended(caf::actor_id connection) {
+  // As at a crash: the broker's own stop is not to use up a record's last delivery.
+  if (services_.health->is_stopping()) return;
   const auto sessions = by_connection_.find(connection);
   if (sessions == by_connection_.end()) return;
   if (sessions->second.empty()) return void(by_connection_.erase(sessions));

@@ -2,6 +2,7 @@
 #
 # Share groups (KIP-932) by librdkafka, also over what came by MQTT.
 import collections
+import signal
 import subprocess
 import sys
 import unittest
@@ -80,6 +81,18 @@ class Shares(unittest.TestCase):
         for _ in range(300):  # half of the lock's time
             got = got or self.accepted(consumer)
         self.assertEqual([(each.value(), each.delivery_count()) for each in got], [(b"0", 2)])
+
+    def test_a_stop_in_order_counts_no_delivery_of_what_is_held(self):
+        self.fill([0])
+        with subprocess.Popen([sys.executable, "-c", HOLDER, BOOTSTRAP, self.group, self.topic], stdout=subprocess.PIPE) as holder:
+            try:
+                self.assertEqual(holder.stdout.readline(), b"holds\n")
+                holder.send_signal(signal.SIGSTOP)
+                order("restart")
+            finally:
+                holder.kill()
+        consumer = self.consumer()
+        self.assertEqual([each.delivery_count() for each in eventually(lambda: self.accepted(consumer))], [1])
 
     def test_what_devices_publish_is_a_queue_of_work(self):
         device, consumer, got = paho.Client(), self.consumer(), []
