@@ -152,6 +152,11 @@ void Connection::subscribe(const Node& topic) {
   // The same name for another topic is a new subscription.
   const std::vector<Node> before = bindings_of(request.name);
   if (before.size() != 1 || (before[0].exchange == topic.exchange && before[0].key == topic.key)) return declare({});
+  // The old one keeps its messages if the new one cannot be.
+  const auto may_bind =
+      access_.define(amqp::DefineBinding{vhost_->name(), false, topic.exchange, request.name, topic.key});
+  if (!may_bind) return refuse_attach(error_of(may_bind.error()));
+  if (const auto missing = vhost_->topology().check_exchange(topic.exchange)) return refuse_attach(error_of(*missing));
   define<amqp::QueueDropped>(amqp::DropQueue{vhost_->name(), request.name, true, false, amqp::connection_number(id())},
                              declare);
 }

@@ -198,13 +198,10 @@ class StreamReaderActor : public Pinned<StreamReader::base> {
     if (unwanted_answers_ > 0) return;
     DeliverMessages out;
     out.consumer = consumer_.consumer;
-    for (bool more = true; more && credit_ > 0;) {
-      more = false;
-      for (Source& source : sources_) {
-        if (source.ready.empty() || credit_ == 0) continue;
-        more = true;
-        take(source, out);
-      }
+    for (std::size_t empty = 0; empty < sources_.size() && credit_ > 0;) {
+      Source& source = sources_[turn_++ % sources_.size()];
+      empty = source.ready.empty() ? empty + 1 : 0;
+      if (empty == 0) take(source, out);
     }
     const auto is_at_end = [](const Source& source) { return source.parked || source.failed; };
     if (is_draining_ && std::all_of(sources_.begin(), sources_.end(), is_at_end))
@@ -349,6 +346,7 @@ class StreamReaderActor : public Pinned<StreamReader::base> {
   std::uint32_t credit_;
   bool is_draining_ = false;
   std::vector<Source> sources_;
+  std::size_t turn_ = 0;  ///< goes on from credit to credit, or a small prefetch would all be the first partition's
   Promise<StreamBegun> begun_;
   std::vector<Timer> retries_;
   Timer look_timer_;                  ///< for room to begin, then for new partitions

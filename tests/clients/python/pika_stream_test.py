@@ -6,7 +6,7 @@ import datetime
 import time
 
 from pika import BasicProperties
-from confluent_kafka import Consumer as KafkaConsumer, TopicPartition
+from confluent_kafka import Consumer as KafkaConsumer, Producer, TopicPartition
 from confluent_kafka.admin import AdminClient, ConfigResource, NewTopic
 
 from broker import BOOTSTRAP, eventually, order, unique
@@ -214,6 +214,19 @@ class Publishing(StreamTest):
 
 
 class Reading(StreamTest):
+    def test_partitions_take_turns_under_a_small_prefetch(self):
+        topic, settings = unique("topic"), {"bootstrap.servers": BOOTSTRAP}
+        admin, producer = AdminClient(settings), Producer(settings)
+        admin.create_topics([NewTopic(topic, 3, 1)])[topic].result()
+        for number in range(3000):
+            producer.produce(topic, str(number % 3), partition=number % 3)
+        self.assertEqual(producer.flush(30), 0)
+        self.using.basic_qos(prefetch_count=1)
+        slow = Consumer(self.using, topic, arguments={"x-stream-offset": "first"})
+        while min(slow.bodies().count(each) for each in (b"0", b"1", b"2")) < 20:
+            self.using.basic_ack(slow.wait(len(slow.messages) + 1)[-1].method.delivery_tag)
+        self.assertLess(len(slow.messages), 1000)
+
     def setUp(self):
         super().setUp()
         self.name = self.stream()

@@ -259,16 +259,18 @@ class Addresses(ProtonCase):
         replies.close()
         self.assert_refused("amqp:not-found", self.connection.create_sender, address)
 
-    def test_a_durable_subscription_whose_exchange_has_gone_is_found_by_its_name(self):
-        exchange, name = unique("e"), unique("subscription")
+    def test_a_durable_subscription_outlasts_a_refused_change_and_its_exchange(self):
+        exchange, name, durable = unique("e"), unique("subscription"), Option(source__durability=Terminus.DELIVERIES)
         self.channel.exchange_declare(exchange, "fanout")
-        first = self.connection.create_receiver(f"/exchanges/{exchange}/key", 0, name=name, options=Option(source__durability=Terminus.DELIVERIES))
+        first = self.connection.create_receiver(f"/exchanges/{exchange}/key", 0, name=name, options=durable)
         container = Container()
         container.container_id = first.connection.container.container_id
         first.connection.close()
         self.channel.basic_publish(exchange, "", b"kept")
+        back = self.proton(container=container)
+        self.assert_refused("amqp:not-found", back.create_receiver, "/exchanges/nowhere/key", name=name, options=durable)
         self.channel.exchange_delete(exchange)
-        by_name = self.proton(container=container).create_receiver(None, 0, name=name, options=Option(source__type=Terminus.UNSPECIFIED))
+        by_name = back.create_receiver(None, 0, name=name, options=Option(source__type=Terminus.UNSPECIFIED))
         self.assertEqual(bodies(drained(by_name)), [b"kept"])
 
     def test_a_connection_does_nothing_more_once_its_virtual_host_is_deleted(self):
