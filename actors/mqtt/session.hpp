@@ -297,8 +297,8 @@ class Session : public ConnectionActor<SessionActor::base>, public ConnectedClie
     };
     Fifo<Message> waiting;               ///< for their packet identifiers
     std::vector<Settle::Range> settled;  ///< not told to the queue yet, and so are these:
-    std::uint32_t credit = 0;
-    std::uint32_t granted = 0;  ///< credit that the queue has
+    std::int32_t credit = 0;             ///< below 0: more awaits PUBCOMP than this connection's window has
+    std::uint32_t granted = 0;           ///< credit that the queue has
     std::uint64_t written_bytes = 0;
     std::vector<PacketId> received;  ///< PUBREC came: PUBREL goes out when that is stored
     bool consuming = false, busy = false;

@@ -68,7 +68,7 @@ void Session::consume() {
           for (const Offset offset : received)
             if (const PacketId id = StoredWindow::packet_id(offset); lasting_->window.find(id))
               encode_acknowledgement(out(), level_, PacketType::pubrel, id);
-          lasting_->credit += receive_maximum_ > open ? static_cast<std::uint32_t>(receive_maximum_ - open) : 0;
+          lasting_->credit += static_cast<std::int32_t>(receive_maximum_) - static_cast<std::int32_t>(open);
           tell_queue();
           flush();
         };
@@ -195,8 +195,9 @@ void Session::tell_queue() {
   if (!lasting_->settled.empty()) send(host, Settle{id(), std::exchange(lasting_->settled, {})});
   // What the socket does not take yet holds up what comes next.
   const std::uint64_t bytes = may_send() && !delivery_waits_ ? std::exchange(lasting_->written_bytes, 0) : 0;
-  const std::uint32_t grant = std::min(lasting_->credit, portion(kDeliveredAtOnce) - lasting_->granted);
-  lasting_->credit -= grant;
+  const std::uint32_t grant = std::min(static_cast<std::uint32_t>(std::max(lasting_->credit, 0)),
+                                       portion(kDeliveredAtOnce) - lasting_->granted);
+  lasting_->credit -= static_cast<std::int32_t>(grant);
   lasting_->granted += grant;
   if (grant != 0 || bytes != 0) send(host, GrantCredit{lasting_->queue, id(), 0, grant, bytes});
   if (lasting_->received.empty()) return;

@@ -5,6 +5,7 @@
 #include "actors/core/inflation.hpp"
 #include "actors/hooks/hooks.hpp"
 #include "actors/routing/bound_queues.hpp"
+#include "actors/routing/broker_names.hpp"
 #include "actors/routing/mapping.hpp"
 #include "actors/routing/router.hpp"
 #include "codecs/mqtt/topic.hpp"
@@ -349,8 +350,8 @@ SubscribersListed Router::list_subscribers(const ListSubscribers& request) {
 
 void Router::redispatch(const Redispatch& request, Promise<Redispatched> promise) {
   const auto group = groups_.find(request.share);
-  // What a session that is over has had ends with the subscription.
-  if (!group) return promise.deliver({!request.to_connected});
+  // What a session that is over has had ends with the subscription. The next holder of an exclusive one begins anew.
+  if (!group || mqtt::is_exclusive(groups_.name(*group))) return promise.deliver({!request.to_connected});
   const std::uint32_t besides = slot_of(request.session);
   const bool can_wait = is_lasting(request.session);
   if (request.to_connected || can_wait) {

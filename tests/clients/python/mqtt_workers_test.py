@@ -2,6 +2,7 @@
 #
 # Workers on a shared subscription are replaced while they have a backlog. All of it reaches somebody.
 import time
+import unittest.mock
 
 from broker import eventually
 from mqtt_case import MqttCase
@@ -69,3 +70,28 @@ class Replaced(MqttCase):
         self.assert_gets(leaving, range(100, 120))
         leaving.close()
         self.assert_gets(self.paho("leaving", lasting=True), range(100, 120))
+
+    def test_the_next_holder_of_an_exclusive_one_gets_nothing_of_the_last(self):
+        self.start({"mqtt.exclusive_subscriptions": True})
+        self.subscriber("$exclusive/work", "holder", lasting=True).close()
+        sender = self.paho()
+        sender.publish_all(("work", "old") for _ in range(900))
+        anew = self.subscriber("$exclusive/work", "holder")
+        time.sleep(0.3)
+        sender.publish("work", "new")
+        self.assertEqual(anew.until("new"), [])
+
+    def test_one_that_is_back_with_a_smaller_window_than_it_has_open_gets_no_more_than_that(self):
+        self.start()
+        worker, sender, released = self.paho("worker", lasting=True, ReceiveMaximum=20), self.paho(), []
+        worker.subscribe(SHARE, 2)
+        worker.client._send_pubcomp = lambda mid: released.append(mid) or 0
+        for qos in 20 * [2] + 30 * [1]:
+            sender.publish("work", qos=qos)
+        eventually(lambda: len(released) == 20)
+        worker.close()
+        with unittest.mock.patch.object(type(worker.client), "_send_puback", return_value=0):
+            back = self.paho("worker", lasting=True, ReceiveMaximum=5)
+            eventually(lambda: back.messages.qsize() >= 5)
+            time.sleep(0.3)
+            self.assertEqual(back.messages.qsize(), 5)
