@@ -52,10 +52,10 @@ class Bridge : public Pinned<TopicBridge::base> {
       : Pinned(config, loop), services_(services), client_(bridge_client()), in_flight_(services.budget) {}
   const char* name() const override { return "amqp-topic-bridge"; }
 
-  void drain(std::function<void()> done) {
+  void drain(std::function<void()> drained) {
     is_draining_ = true;
-    if (open_units_ == 0) return done();
-    drained_ = std::move(done);
+    if (open_units_ == 0) return drained();
+    drained_ = std::move(drained);
     loop().after(kDrainMs, guard([this] { tell_drained(); }));
   }
 
