@@ -179,7 +179,8 @@ class Bridge : public Pinned<caf::event_based_actor> {
 
   /// Before MQTT 5 each SUBSCRIBE brings all retained messages. They would replace newer ones that still wait here.
   void plan_subscribing(bool has_session) {
-    if (!has_session || (!tidied_.contains(address()) && !changes_->new_notes.empty())) lack_filters_.insert(address());
+    const bool have_changed = !changes_->new_notes.empty() || !changes_->gone_there.empty();
+    if (!has_session || (have_changed && !tidied_.contains(address()))) lack_filters_.insert(address());
     const bool is_5 = kLevels[static_cast<std::size_t>(settings_.version)] == ProtocolLevel::v5;
     if (!is_5 && !out_.lines().empty() && !in_.lines().empty() && !lack_filters_.contains(address()))
       put_off_ = PutOff{};
