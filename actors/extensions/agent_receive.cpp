@@ -255,7 +255,8 @@ void ExtensionAgent::have_read(Reading reading, const BatchesRead& read) {
     if (!reading.waits && read.last_stable == read.high_watermark) return reading.then(result);
     return void(start_timer(kLookAgainMs, [this, reading] { read_on(reading); }));
   }
-  const std::size_t most = max_inflated_bytes(reading.topic->settings, services.budget);
+  const TopicRef of_now = services.directory.find(reading.topic->id);  // its limit may have been raised meanwhile
+  const std::size_t most = max_inflated_bytes((of_now ? of_now : reading.topic)->settings, services.budget);
   const bool is_fetch = reading.fetch != 0;
   work_elsewhere(
       this,
