@@ -97,6 +97,32 @@ void actor_pair_across_loops(benchmark::State& state) {
 BENCHMARK(actor_pair_within_a_loop)->UseRealTime();
 BENCHMARK(actor_pair_across_loops)->UseRealTime();
 
+class Sink final : public Pinned<Interface<Takes<Ping>, Takes<Play>>::base> {
+ public:
+  using Pinned::Pinned;
+  behavior_type make_behavior() override {
+    return {[](const Ping&) {}, [](const Play& last) { last.done->set_value(); }};
+  }
+};
+
+/// Messages that are no work, so that what the loop does between two of them shows.
+void actor_with_a_full_mailbox(benchmark::State& state) {
+  constexpr std::int64_t kMessages = 1000;
+  NodeRuntime runtime({.loops = 1, .seed = 1});
+  runtime.start();
+  const auto sink = spawn_on<Sink>(runtime.loop(0));
+  for (auto _ : state) {
+    std::promise<void> done;
+    runtime.loop(0).post([&] {
+      for (std::int64_t i = 0; i < kMessages; ++i) tell_from_outside(sink, Ping{});
+      tell_from_outside(sink, Play{0, &done});
+    });
+    done.get_future().wait();
+  }
+  state.SetItemsProcessed(state.iterations() * kMessages);
+}
+BENCHMARK(actor_with_a_full_mailbox)->UseRealTime();
+
 /// Waking a loop that sleeps, and its answer.
 void post_round_trip(benchmark::State& state) {
   NodeRuntime runtime({.loops = 1, .seed = 1});

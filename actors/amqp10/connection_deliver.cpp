@@ -22,7 +22,9 @@ constexpr std::size_t kTransferBytes = 48, kSectionBytes = 96;
 constexpr std::size_t kStateBytes = 48;
 /// Credit that is passed on at a time. A stream has no window in bytes, and a look through a queue costs more.
 constexpr std::uint32_t kQueueCredit = 8192, kStreamCredit = 256, kScanCredit = 256;
-constexpr std::uint64_t kStepsOfMessage = 400, kStepsOfHeadByte = 4, kStepsOfTurn = 2'500'000;
+constexpr std::uint64_t kStepsOfMessage = 400, kStepsOfHeadByte = 4;
+/// One message that has cost a selector all its budget ends the turn.
+constexpr std::uint64_t kStepsOfTurn = rules::Budget{}.steps;
 /// A browser is no consumer and is told of nothing: it looks again when it gets credit, and this often.
 constexpr std::int64_t kBrowseMs = 1000;
 

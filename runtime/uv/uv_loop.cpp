@@ -22,9 +22,9 @@ namespace braid {
 namespace {
 
 /// Messages that one actor may handle before the next one's turn, if they take less than a millisecond together, which
-/// is looked at behind every few of them; and how long and how many actors run before the loop looks at its sockets
-/// again.
-constexpr std::size_t kMessagesPerResume = 128, kMessagesPerLook = 8;
+/// is looked at behind each: any one may be all that a handler is allowed. And how long and how many actors run before
+/// the loop looks at its sockets again.
+constexpr std::size_t kMessagesPerResume = 128;
 constexpr std::size_t kResumesPerTurn = 512;
 constexpr std::int64_t kTurnMs = 2;
 /// Work of the turn's end may ask for more of it; what still asks after so many rounds goes on in the next turn.
@@ -235,11 +235,11 @@ void UvLoop::resume_jobs() {
     caf::resumable* const job = jobs_.front();
     jobs_.pop_front();
     const std::type_info& actor = typeid(*job);
-    auto result = job->resume(this, kMessagesPerLook);
-    for (std::size_t messages = kMessagesPerLook;
-         result == caf::resumable::resume_later && messages < kMessagesPerResume && clock_.may_go_on();
-         messages += kMessagesPerLook)
-      result = job->resume(this, kMessagesPerLook);
+    auto result = job->resume(this, 1);
+    for (std::size_t messages = 1;
+         result == caf::resumable::resume_later && messages < kMessagesPerResume && clock_.may_go_on(); ++messages)
+      result = job->resume(this, 1);
+    const bool has_taken_long = !clock_.may_go_on();
     handled("actor", &actor);
     switch (result) {
       case caf::resumable::resume_later:
@@ -252,7 +252,8 @@ void UvLoop::resume_jobs() {
       case caf::resumable::shutdown_execution_unit:
         break;
     }
-    if (resumed >= kResumesPerTurn || (resumed % 32 == 0 && monotonic_us() / 1000 >= until_ms)) return;
+    if (resumed >= kResumesPerTurn) return;
+    if ((has_taken_long || resumed % 32 == 0) && monotonic_us() / 1000 >= until_ms) return;
   }
 }
 

@@ -4,6 +4,7 @@
 #include <time.h>
 
 #include <catch2/catch.hpp>
+#include <optional>
 #include <thread>
 
 #include "runtime/loop_times.hpp"
@@ -85,6 +86,33 @@ TEST_CASE("An actor with many messages lets others in between when they take lon
   REQUIRE(eventually(runtime, 0, [&] { return times_of(runtime.loop(0))->handlers.contains("Worker"); }));
   const LoopTimes times = times_in(runtime);
   CHECK(times.handlers.at("Worker").longest.cpu_ns < 15 * kMs);
+}
+
+TEST_CASE("Behind one message that has taken long it is the turn of others") {
+  NodeRuntime runtime(options(1));
+  runtime.start();
+  const auto worker = spawn_on<Worker>(runtime.loop(0));
+  runtime.run_on(0, [&] {
+    for (int i = 0; i < 3; ++i) tell_from_outside(worker, Begin{});
+  });
+  CHECK(eventually(runtime, 0, [&] {
+    const auto& handlers = times_of(runtime.loop(0))->handlers;
+    return handlers.contains("Worker") && handlers.at("Worker").long_by_wall >= 3;
+  }));
+}
+
+TEST_CASE("Actors that take long do not keep a loop from its timers and sockets") {
+  NodeRuntime runtime(options(1));
+  runtime.start();
+  const auto worker = spawn_on<Worker>(runtime.loop(0));
+  std::optional<std::uint64_t> waited_for;
+  runtime.run_on(0, [&] {
+    for (int i = 0; i < 20; ++i) tell_from_outside(worker, Begin{});
+    runtime.loop(0).after(0,
+                          [&] { waited_for = LoopTimes(*times_of(runtime.loop(0))).handlers["Worker"].long_by_wall; });
+  });
+  REQUIRE(eventually(runtime, 0, [&] { return waited_for.has_value(); }));
+  CHECK(*waited_for <= 3);  // one for each round of a turn
 }
 
 TEST_CASE("A loop counts its turns, and sleep is none of them") {
