@@ -121,6 +121,7 @@ class Run {
                       {"violations", Json::Array(violations.begin(), violations.end())},
                       {"nodes", stage_.scenario.nodes},
                       {"shards", static_cast<std::int64_t>(stage_.scenario.shards)},
+                      {"portion", static_cast<std::int64_t>(stage_.scenario.portion)},
                       {"ms", stage_.loop.now_ms()},
                       {"recovery_ms", recovery_ms_},
                       {"acknowledged", stage_.count_of(Event::Kind::acknowledged)},
