@@ -11,6 +11,11 @@ namespace braid {
 namespace {
 
 constexpr std::int64_t kStartAgainMs = 250;
+using Respond = OpenRequests::Respond;
+
+ext::Response has_ended() {
+  return {503, "the extension's instance has ended, and may or may not have done this: try again\n"};
+}
 
 }  // namespace
 
@@ -22,12 +27,16 @@ class ExtensionInstance::Face final : public AgentFace<ext::Shard> {
   std::size_t index() const override { return it_.place_.index; }
   std::size_t count() const override { return it_.place_.count; }
   void on_request(Extension::Responder::Answer answer) override {
-    const auto guarded =
-        it_.guard([this, answer](const ext::Request& request, std::function<void(ext::Response)> respond) {
-          const auto soon = [this, respond](const ext::Response& response) { it_.soon([=] { respond(response); }); };
-          if (!it_.run([&] { answer(request, soon); })) respond({503, "the extension is stopped\n"});
-        });
-    owner_->set_responder(it_.place_.kind, index(), {&it_.loop(), guarded});
+    auto take = it_.guard([this, answer](const ext::Request& request, Respond& caller) {
+      const Respond respond = it_.requests_.open(std::exchange(caller, nullptr));
+      const auto soon = [this, respond](const ext::Response& response) { it_.soon([=] { respond(response); }); };
+      if (!it_.run([&] { answer(request, soon); })) respond({503, "the extension is stopped\n"});
+    });
+    const auto take_or_refuse = [take](const ext::Request& request, Respond caller) mutable {
+      take(request, caller);
+      if (caller) caller(has_ended());
+    };
+    owner_->set_responder(it_.place_.kind, index(), {&it_.loop(), take_or_refuse});
   }
 
   void before_store(std::function<ext::Verdict(ext::Message&)> hook) override {
@@ -112,6 +121,7 @@ void ExtensionInstance::start(const std::function<void()>& work) {
 
 void ExtensionInstance::on_exit() {
   extension.set_responder(place_.kind, place_.index, {});
+  requests_.answer_all(has_ended());
   if (place_.kind == Of::loop) services.hooks->remove(extension);
   accepted = nullptr;
   shards_.clear();

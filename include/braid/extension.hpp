@@ -484,7 +484,7 @@ class Broker {
   ///   broker.watch_state(0, [&](std::span<const Record> changes, bool is_current) { ... });
   virtual void watch_state(std::size_t shard, std::function<void(std::span<const Record>, bool is_current)> each) = 0;
   /// Gives a request to the `on_request` of a shard, of this extension or another. 503 while that one does not run.
-  /// There is no answer when it ends meanwhile.
+  /// So also when it ends meanwhile, and may have done what it was asked.
   ///   broker.ask("window", 3, request, [respond](Response answer) { respond(answer); });
   virtual void ask(std::string extension, std::size_t shard, Request request, std::function<void(Response)> done) = 0;
   /// How many the extension has; 0 before that is known.

@@ -2,6 +2,7 @@
 #
 # HTTP with templates: against ClickHouse, and against servers of ours that hold requests to what the makers document.
 import base64
+import concurrent.futures
 import hashlib
 import hmac
 import json
@@ -364,3 +365,15 @@ class Sources(WebCase):
         got = self.records("events", 3)
         self.assertEqual([(each.key(), each.value()) for each in got], [(b"braid", b'{"repository": {"name": "braid"}}'), (None, b"1"), (None, b"2")])
         self.assertEqual(got[0].headers(), [("x-github-event", b"push")])
+
+    def test_a_webhook_is_answered_when_its_shard_starts_anew(self):
+        self.begin()
+        self.apply({"name": "hook", "type": "webhook-source", "to.topic": self.topic("calls")})
+        call = lambda _=None: self.http("POST", "/in/connect/hook", "1")[0]
+        with concurrent.futures.ThreadPoolExecutor(8) as callers:
+            for _ in range(5):
+                eventually(lambda: call() == 200)
+                answers = callers.map(call, range(80), timeout=30)
+                next(answers)
+                self.http("DELETE", "/api/v1/topics/calls")  # under a commit, which fails
+                self.assertLessEqual(set(answers), {200, 503})
