@@ -182,7 +182,8 @@ std::optional<DataNode> Facts::data_node() const {
                   nodes_in(*it, "in sync"),
                   nodes_in(*it, "moving"),
                   number_in<bool>(*it, "second behind"),
-                  ProducerId{number_in<std::int64_t>(*it, "first producer")}};
+                  ProducerId{number_in<std::int64_t>(*it, "first producer")},
+                  number_in<std::int64_t>(*it, "heirs")};
 }
 Bytes Facts::note(const DataNode& it) const {
   Json::Object fact{
@@ -192,6 +193,7 @@ Bytes Facts::note(const DataNode& it) const {
       {"moving", fact_of(it.moving)}};
   if (it.is_second_behind) fact.emplace_back("second behind", 1);
   if (it.first_producer.value != 0) fact.emplace_back("first producer", it.first_producer.value);
+  if (it.heirs != 0) fact.emplace_back("heirs", it.heirs);
   return replace_fact(texts_, data_node_key, std::move(fact));
 }
 

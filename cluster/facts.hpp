@@ -26,6 +26,7 @@ struct DataNode {
   /// Lower ids were given out before the last heir began: a part of their transactions may be lost. Older nodes drop
   /// it.
   ProducerId first_producer{0};
+  std::int64_t heirs = 0;  ///< so far. They drop this too
   bool keeps_any(NodeId node) const { return copies.contains(node) || moving.contains(node); }
   friend bool operator==(const DataNode&, const DataNode&) = default;
 };

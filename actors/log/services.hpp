@@ -80,6 +80,7 @@ struct LogServices : LoopServices {
   /// clients find out by the change.
   LeaderEpoch start_epoch{0};
   ProducerId first_producer_of_era{0};  ///< lower ids are from before the last restore (model/eras.hpp) or heir
+  std::int64_t era = 0;                 ///< grows with each of those, also where nobody takes producer ids
   std::shared_ptr<LastingSessions> lasting_sessions = std::make_shared<LastingSessions>();
   PublishNames publish_names;
   ProducerIds producer_ids;

@@ -88,6 +88,7 @@ bool gains_kafka(const Situation& now, NodeId successor) {
 DataNode founded_anew(const Situation& now, ReplicaId by, bool is_heir) {
   DataNode next{by, is_heir, now.chance};
   next.first_producer = is_heir ? now.next_producer : now.noted.first_producer;
+  next.heirs = now.noted.heirs + (is_heir ? 1 : 0);
   return next;
 }
 

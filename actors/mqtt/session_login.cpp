@@ -92,41 +92,24 @@ void Session::rights_changed() {
   if (access_.is_unlimited()) return;
   if (access_.has_run_out()) return end(ReasonCode::maximum_connect_time, "the token has run out");
   // Before, a hook may have it, under the name that the client has said.
-  if (will_ && accepted_) drop_forbidden_will();
-  if (access_.rights().is_revoked()) return end(ReasonCode::not_authorized, "the user is no more");
-  if (phase_ == Phase::connected) leave_forbidden_shares();
+  if (accepted_) judge_will();
+  if (is_revoked()) return end(ReasonCode::not_authorized, "the user is no more");
+  if (phase_ == Phase::connected) judge_shares();
 }
 
-void Session::drop_forbidden_will() {
-  const std::string said = mqtt_name_within(access_.tenant(), will_->topic.view()).value_or("");
-  if (std::string_view name = said; access_.allow_publish(name)) return;
-  will_.reset();
+void Session::judge_will() {
+  if (said_goodbye_ || phase_ != Phase::connected) forbidden_will_.reset();
+  const auto& will = will_ ? will_ : forbidden_will_;
+  if (!will) return;
+  const std::string said = mqtt_name_within(access_.tenant(), will->topic.view()).value_or("");
+  if (std::string_view name = said; access_.allow_publish(name) == (will_ != nullptr)) return;
+  will_.swap(forbidden_will_);
   if (is_stranded_ || phase_ != Phase::connected) return;
   // The log may have it too, for the next start or the next data node.
   ask(
       this, access_.registry(),
-      ClaimClient{access_.whole_id(), id(), false, expiry_s_, nullptr, TakeoverTarget(SessionActor(this))},
+      ClaimClient{access_.whole_id(), id(), false, expiry_s_, will_, TakeoverTarget(SessionActor(this))},
       [](const ClientClaimed&) {}, [](caf::error) {});
-}
-
-/// Other subscriptions stay, and bring nothing while they are forbidden. These would take messages from other members.
-void Session::leave_forbidden_shares() {
-  std::vector<Bytes> forbidden;
-  FilterSet& filters = lasting_ ? lasting_->shared_filters : state_.filters;
-  filters.all_of([&](std::string_view filter) {
-    if (is_shared(filter) && !access_.may_keep_shared(filter)) forbidden.push_back(Bytes::copy(filter));
-    return true;
-  });
-  for (const Bytes& filter : forbidden) {
-    BRAID_LOG_LIMITED(warning, "mqtt", {{"client", access_.whole_id()}, {"topic", filter.view()}},
-                      "a shared subscription ends: the rules allow it no more");
-    filters.erase(filter.view());
-    brief_filter(filter.view(), nullptr);
-    if (lasting_)
-      change_lasting(access_.unsubscribe(), {{}, 0, true, {{filter}}}, [](const SubscriptionsChanged&) {});
-    else
-      send(access_.router(router_of(filter.view())), ForgetSession{state_.number, {filter}});
-  }
 }
 
 }  // namespace braid::mqtt

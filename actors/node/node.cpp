@@ -156,14 +156,14 @@ bool Node::promote(CatalogContents contents, const RunOn& run_on, const RunAlone
   run_alone([&] {
     start_.duty = cluster::Duty::data;
     start_.contents = std::move(contents);
-    const ProducerId first_producer =
-        std::max(start_of_era(ProducerId{start_.contents.state.next_producer_id}),
-                 views_.front().facts.data_node().value_or(cluster::DataNode{}).first_producer);
+    const ProducerId restored = start_of_era(ProducerId{start_.contents.state.next_producer_id});
+    const cluster::DataNode noted = views_.front().facts.data_node().value_or(cluster::DataNode{});
     for (auto& services : services_) {
       services->duty = start_.duty;
       services->has_residents = true;
       services->start_epoch = epoch_at(start_.contents.state);
-      services->first_producer_of_era = first_producer;
+      services->first_producer_of_era = std::max(restored, noted.first_producer);
+      services->era = restored.value + noted.heirs;
       // Kafka's clients that are connected already have to wait as new ones do.
       services->clients_may_come.when_open([&own = *services] { own.data_elsewhere.reset(); });
     }

@@ -51,6 +51,7 @@ Outcome<std::string> Node::open_catalog() {
     services_[i]->cluster_id = state.cluster_id;
     services_[i]->start_epoch = epoch_at(state);
     services_[i]->first_producer_of_era = start_of_era(ProducerId{state.next_producer_id});
+    services_[i]->era = services_[i]->first_producer_of_era.value;
     follow(i, whole);
     services_[i]->directory.apply(whole);
   }

@@ -314,9 +314,7 @@ void Registry::note(const NoteIds& request, Promise<IdsNoted> promise) {
   for (const auto& [id, name] : request.begun) {
     // What became of it is known when the connection has ended in order.
     session.unreleased.insert(id, {name, true, true});
-    ByteWriter value(8);
-    value.u64(name);
-    changes.push_back({key(id), value.finish()});
+    changes.push_back({key(id), encode_unreleased(name, services_.era)});
   }
   put(shard_of_session(session), std::move(changes),
       [held = std::make_shared<Promise<IdsNoted>>(std::move(promise))](bool stored) { held->deliver({stored}); });

@@ -149,9 +149,7 @@ bool Registry::add_live(const Entry& entry, SnapshotPlace& place, StateSlice& sl
     slice.add({encode_session_key({'S', session.number}), encode_session(record_of(entry))});
     if (session.has_left_share) slice.add(left_share_record(session.number));
     session.unreleased.each([&](PacketId id, const UnreleasedIds::Publish& publish) {
-      ByteWriter name(8);
-      name.u64(publish.name);
-      slice.add({encode_session_key({'I', session.number, {}, id}), name.finish()});
+      slice.add({encode_session_key({'I', session.number, {}, id}), encode_unreleased(publish.name, services_.era)});
     });
   }
   const bool complete = session.filters.walk(place.walk, [&](std::string_view filter, const char* note) {
@@ -257,8 +255,8 @@ void Registry::apply(Shard& shard, const Bytes& bytes, const std::optional<Bytes
       }
       break;
     default:
-      if (value)
-        session.unreleased.insert(key->packet_id, {ByteReader(*value).u64(), true, true});
+      if (const auto name = value ? decode_unreleased(*value, services_.era) : std::nullopt)
+        session.unreleased.insert(key->packet_id, {*name, true, true});
       else
         session.unreleased.erase(key->packet_id);
   }

@@ -81,6 +81,20 @@ std::optional<StoredSession> decode_session(const Bytes& value) {
   return session;
 }
 
+Bytes encode_unreleased(std::uint64_t name, std::int64_t era) {
+  ByteWriter out(16);
+  out.u64(name);
+  out.i64(era);
+  return out.finish();
+}
+
+std::optional<std::uint64_t> decode_unreleased(const Bytes& value, std::int64_t era) {
+  ByteReader in(value);
+  const std::uint64_t name = in.u64();
+  // Earlier releases write the name alone, and read no further.
+  return in.remaining() != 0 && in.i64() < era ? std::nullopt : std::optional(name);
+}
+
 void write_note(const SubscriptionNote& note, char* to) {
   to[0] = static_cast<char>((note.options.qos & 3u) | (note.options.no_local ? kNoLocal : 0u) |
                             (note.options.retain_as_published ? kRetainAsPublished : 0u) |

@@ -4,7 +4,7 @@
 //
 //   'S' session              client identifier, expiry, since when its client is away, will
 //   'F' session filter       the options of a subscription, and whether its retained messages are still to be sent
-//   'I' session identifier   the name of a QoS 2 publish that was not released
+//   'I' session identifier   the name of a QoS 2 publish that was not released, and the era that it is of
 //
 // The deletion of a shared 'F' says too that its messages may still wait for the session.
 // In a cluster the will of a connection without such a session has an 'S' too, whose expiry is 0.
@@ -42,6 +42,12 @@ StateChange left_share_record(std::uint64_t session);
 
 Bytes encode_session(const StoredSession& session);
 std::optional<StoredSession> decode_session(const Bytes& value);
+
+/// `era`: a number that grows when the broker goes on from an earlier state.
+Bytes encode_unreleased(std::uint64_t name, std::int64_t era);
+/// Nothing for one of an earlier era. Its PUBREL may be lost, and then the client's next message under that identifier
+/// would be taken for it, acknowledged and dropped.
+std::optional<std::uint64_t> decode_unreleased(const Bytes& value, std::int64_t era);
 
 /// The options of a subscription in the few bytes that FilterSet keeps with its filter, and that are its value.
 inline constexpr std::uint8_t subscription_note_bytes = 5;

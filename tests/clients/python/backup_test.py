@@ -156,6 +156,20 @@ class Backup(CommandCase):
         self.ask(broker)
         self.assertEqual(self.all_that_it_has(), original)
 
+    def test_a_new_message_at_qos_2_is_not_taken_for_one_that_was_released_behind_the_backup(self):
+        device = lambda: self.mqtt(client_id="pump", lasting=True, version=4)  # begins with the same identifier each time
+        self.start()
+        self.sh("braid topic create orders -p 1")
+        before, received = device(), threading.Event()
+        before.client._send_pubrel = lambda mid: received.set() or 0
+        before.client.publish("orders/1", "old", 2)
+        eventually(received.is_set)
+        self.sh("braid backup copy")
+        self.broker.kill()
+        self.restored()
+        device().publish("orders/1", "new", 2)
+        self.assertEqual(self.kcat("-C -e -t orders").split(), ["old", "new"])
+
     def test_no_number_that_a_client_remembers_is_given_out_again(self):
         def new_producer_id():
             return self.answer("InitProducerId", 1, transactional_id=None, transaction_timeout_ms=1000).producer_id

@@ -14,6 +14,7 @@ from confluent_kafka import TopicPartition
 from broker import eventually
 from cluster_clients import ShardsCase, kafka_settings
 from cluster_witnesses import CLIENTS, JAVA, LONG
+from secured import Mqtt
 from tls_case import PATIENCE_S
 
 
@@ -103,17 +104,14 @@ class EveryStep(ShardsCase):
 
 
 class GivenUp(ShardsCase):
-    def test_a_producer_commits_no_part_of_what_an_heir_lacks(self):
+    def two_nodes(self):
         one, = self.start(self.node(1))
         two, = self.start(self.node(2, "cluster.join_token=" + one.braid("cluster", "join-token")["token"]))
         eventually(lambda: two.figure_of_shards("followed") == 256)
         one.braid("topic", "create", "orders", "-p", 1)
-        before = Librdkafka([one, two])
-        for step in [("init",), ("begin",), ("send", "orders", "first-half")]:
-            before.do(*step)
-        two.has_written("first-half")
-        self.assertEqual(two.stop(), 0)
-        before.do("send", "orders", "second-half")
+        return one, two
+
+    def give_up(self, one, two):
         one.kill()
         shutil.rmtree(one.data / "journal")
         one.launch()
@@ -121,6 +119,28 @@ class GivenUp(ShardsCase):
         eventually(lambda: two.tries("node", "remove", 1, "--force").returncode == 0)
         one.ends_with("was removed from the cluster")
         self.serving(two)
+
+    def test_a_message_at_qos_2_is_not_taken_for_one_whose_release_an_heir_lacks(self):
+        one, two = self.two_nodes()
+        device = lambda node: Mqtt(node.ports["mqtt"], client_id="pump", lasting=True, version=4)  # begins with the same identifier
+        before = device(one)
+        before.client._send_pubrel = lambda mid: 0
+        before.client.publish("orders/1", "long-released", 2)
+        two.has_written("long-released")
+        self.assertEqual(two.stop(), 0)
+        self.give_up(one, two)
+        device(two).publish("orders/1", "new", 2)
+        self.assertEqual(self.records(two, "orders"), ["long-released", "new"])
+
+    def test_a_producer_commits_no_part_of_what_an_heir_lacks(self):
+        one, two = self.two_nodes()
+        before = Librdkafka([one, two])
+        for step in [("init",), ("begin",), ("send", "orders", "first-half")]:
+            before.do(*step)
+        two.has_written("first-half")
+        self.assertEqual(two.stop(), 0)
+        before.do("send", "orders", "second-half")
+        self.give_up(one, two)
         with self.assertRaises(confluent_kafka.KafkaException) as caught:
             before.do("commit", PATIENCE_S)
         self.assertFalse(caught.exception.args[0].retriable())

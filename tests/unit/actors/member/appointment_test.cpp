@@ -128,10 +128,13 @@ TEST_CASE("when a majority of the copies is removed, the one that is left is the
   const auto next_with = [](const std::set<NodeId>& enrolled, const std::set<NodeId>& reached) {
     return next_appointment({.catalog = catalog_of(4, enrolled, reached), .noted = first_of_three, .chance = 8});
   };
-  CHECK(next_with(nodes_of({3, 4, 5}), nodes_of({3, 5})) == cluster::DataNode{replica_of(3), true, 8});
+  CHECK(next_with(nodes_of({3, 4, 5}), nodes_of({3, 5})) ==
+        cluster::DataNode{.replica = replica_of(3), .is_heir = true, .generation = 8, .heirs = 1});
   CHECK(next_with(nodes_of({3, 4, 5}), nodes_of({5})) == first_of_three);
-  CHECK(next_with(nodes_of({4, 5}), nodes_of({5})) == cluster::DataNode{replica_of(5), true, 8});
-  CHECK(next_with(nodes_of({4, 5}), {}) == cluster::DataNode{replica_of(4), true, 8});
+  CHECK(next_with(nodes_of({4, 5}), nodes_of({5})) ==
+        cluster::DataNode{.replica = replica_of(5), .is_heir = true, .generation = 8, .heirs = 1});
+  CHECK(next_with(nodes_of({4, 5}), {}) ==
+        cluster::DataNode{.replica = replica_of(4), .is_heir = true, .generation = 8, .heirs = 1});
 }
 
 TEST_CASE("three nodes keep the shards: those that have them, and then voters", "[member]") {
