@@ -4,7 +4,6 @@
 #pragma once
 
 #include "actors/access/access.hpp"
-#include "actors/routing/retained_for_session.hpp"
 #include "actors/sessions/delayed_publishes.hpp"
 #include "actors/sessions/delivery_queue.hpp"
 #include "actors/sessions/publisher.hpp"
@@ -17,7 +16,7 @@ using SubscriptionUpkeep = Interface<Answers<braid::Unsubscribe, Unsubscribed>, 
 using SessionUpkeep = Interface<Answers<ClaimClient, ClientClaimed>, Takes<ReleaseClient>, Takes<RetainedSent>,
                                 Answers<NoteIds, IdsNoted>, Takes<PublishWill>, Takes<Deliver>>;
 /// Whatever comes from these two passes `receive`.
-using RetainedSearch = RetainedQueuer::extend<Answers<FindRetained, RetainedFound>>;
+using RetainedSearch = Interface<Answers<FindRetained, RetainedFound>, Answers<QueueRetained, RetainedQueued>>;
 using SessionQueue = DeliveryUpkeep::extend<Answers<StartConsuming, ConsumeStarted>>;
 
 /// A Publisher that takes messages from its Access only.
@@ -93,7 +92,7 @@ class Access final : public ConnectionAccess {
   /// Without a session that lasts. In a cluster the log has the will all the same.
   SessionUpkeep registry_for_will() const { return services_.is_replicated() ? registry() : registry_of_loop(); }
   SubscriptionUpkeep router(std::size_t loop) const { return services_.routers[loop]; }
-  RetainedSearch retained() const { return caf::actor_cast<RetainedSearch>(services_.retained); }
+  RetainedSearch retained() const { return services_.retained; }
   SessionQueue host_of(QueueId queue) const { return services_.queues[services_.loop_of(shard_of(queue))]; }
   template <class Self>
   void work_on(DeliveryQueue& queue, Self* self, std::function<void()> changed) {

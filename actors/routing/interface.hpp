@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "actors/log/published.hpp"
+#include "actors/queues/interface.hpp"
 #include "model/bytes.hpp"
 #include "persistence/queue/types.hpp"
 
@@ -179,9 +180,21 @@ struct RetainedFound {
   std::vector<std::shared_ptr<const Publication>> messages;
   bool more = false;
 };
+/// What a look-up has found goes into a stored session's queue by way of the keeper. A newer message under one of those
+/// names may have gone there meanwhile, and the old one behind it would be the client's last word for good.
+struct QueueRetained {
+  QueueId queue;
+  std::vector<Delivery> deliveries;
+  std::uint64_t as_of = 0;  ///< of the look-up: what was replaced or cleared behind this mark is left out
+};
+struct RetainedQueued {
+  StoredForSessions stored;
+  std::uint64_t left_out = 0;
+};
 using RetainedActor =
     caf::typed_actor<caf::replies_to<Retain>::with<Retained>, caf::replies_to<MarkRetained>::with<RetainedMarked>,
-                     caf::replies_to<FindRetained>::with<RetainedFound>>;
+                     caf::replies_to<FindRetained>::with<RetainedFound>,
+                     caf::replies_to<QueueRetained>::with<RetainedQueued>>;
 
 }  // namespace braid
 
@@ -205,3 +218,5 @@ CAF_ALLOW_UNSAFE_MESSAGE_TYPE(braid::MarkRetained)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(braid::RetainedMarked)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(braid::FindRetained)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(braid::RetainedFound)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(braid::QueueRetained)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(braid::RetainedQueued)

@@ -21,7 +21,6 @@
 #include "actors/log/health/node_health.hpp"
 #include "actors/log/state_log.hpp"
 #include "actors/routing/interface.hpp"
-#include "actors/routing/retained_for_session.hpp"
 #include "actors/routing/retained_index.hpp"
 #include "actors/routing/services.hpp"
 #include "actors/routing/unsettled_messages.hpp"
@@ -31,7 +30,7 @@
 
 namespace braid {
 
-class RetainedKeeper : public Pinned<RetainedActor::extend<Answers<QueueRetained, RetainedQueued>>::base> {
+class RetainedKeeper : public Pinned<RetainedActor::base> {
  public:
   RetainedKeeper(caf::actor_config& config, Loop& loop, RoutingServices& services)
       : Pinned(config, loop),
