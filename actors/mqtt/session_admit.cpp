@@ -20,13 +20,19 @@ std::optional<Session::Refusal> Session::check_arrival(const Connect& connect) {
 std::optional<Session::Refusal> Session::check_client() {
   if (!listener_) return std::nullopt;
   if (const auto refusal = check_bans()) return refusal;
-  if (!client_id_assigned_ && !extensions_.counts->flapping.admit(client_number(access_.whole_id()),
-                                                                  services_.settings.mqtt_protocol, loop().now_ms())) {
+  FlappingClients& flapping = extensions_.counts->flapping;
+  const MqttSettings& settings = services_.settings.mqtt_protocol;
+  const std::uint64_t client = client_number(access_.whole_id());
+  const std::int64_t now_ms = loop().now_ms();
+  // Who is told to come later does not flap by doing so, and who is kept out takes nothing of its user's rate.
+  if (!flapping.keeps_out(client, settings, now_ms)) {
+    if (const auto refusal = check_rate({RatePer::client, client_id_, access_.tenant()})) return refusal;
+    if (const auto refusal = check_rate({RatePer::user, user()})) return refusal;
+  }
+  if (!client_id_assigned_ && !flapping.admit(client, settings, now_ms)) {
     ++services_.metrics.mqtt_flapping;
     return Refusal{ReasonCode::banned, "the client has connected too often (mqtt.flapping)"};
   }
-  if (const auto refusal = check_rate({RatePer::client, client_id_, access_.tenant()})) return refusal;
-  if (const auto refusal = check_rate({RatePer::user, user()})) return refusal;
   draw_from_rates(0);  // what its connections before have drawn too much is waited for
   return std::nullopt;
 }

@@ -16,12 +16,19 @@ namespace braid::mqtt {
 
 class FlappingClients {
  public:
+  /// Counts nothing.
+  bool keeps_out(std::uint64_t client, const MqttSettings& settings, std::int64_t now_ms) {
+    if (settings.flapping_connects == 0) return false;
+    const std::lock_guard lock(mutex_);
+    const Place& place = place_of(client);
+    return place.client == client && now_ms < place.until_ms && place.connects > settings.flapping_connects;
+  }
+
   /// Counts a CONNECT of the client with that client_number. False when it is to be kept out.
   bool admit(std::uint64_t client, const MqttSettings& settings, std::int64_t now_ms) {
     if (settings.flapping_connects == 0) return true;
     const std::lock_guard lock(mutex_);
-    places_.resize(kPlaces);
-    Place& place = places_[(client >> 1) % kPlaces];
+    Place& place = place_of(client);
     const bool is_current = now_ms < place.until_ms;
     if (is_current && place.connects > settings.flapping_connects) return place.client != client;
     if (!is_current || place.client != client) place = {client, now_ms + settings.flapping_window_ms, 0};
@@ -38,6 +45,11 @@ class FlappingClients {
     std::int64_t until_ms = INT64_MIN;  ///< the end of its window, or of its ban
     std::uint32_t connects = 0;
   };
+
+  Place& place_of(std::uint64_t client) {
+    places_.resize(kPlaces);
+    return places_[(client >> 1) % kPlaces];
+  }
 
   std::mutex mutex_;
   std::vector<Place> places_;  ///< empty until it is needed

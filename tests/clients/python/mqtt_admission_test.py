@@ -79,6 +79,11 @@ class Admission(MqttCase):
         self.assertGreater(time.monotonic() - began, 0.99)
         self.assertEqual(self.metric('mqtt_turned_away_total{reason="flapping"}'), refusals)
 
+    def test_who_tries_until_a_rate_lets_it_in_does_not_flap(self):
+        self.start({"mqtt.flapping.connects": 1, "mqtt.rates": [{"per": "user", "connections": 1}]})
+        for name in "abc":
+            eventually(lambda: self.paho(name, user="ada").code == 0, pause_s=0.1)
+
     def test_a_rate_is_shared_by_the_connections_of_a_user_or_a_listener(self):
         self.start({"listeners.more": [{"name": "guests", "port": 0}],
                     "mqtt.rates": [{"per": "user", "name": "ada", "messages": 100},
