@@ -79,8 +79,9 @@ class Access final : public ConnectionAccess {
   Subscriber subscribe(std::string_view filter);
   /// Before one that was granted goes there; see Lending::gather_for.
   bool gather_for(std::string_view whole_filter) { return services_.lending.gather_for(whole_filter); }
-  /// For filters that were granted on another node. What comes of them passes `receive`.
+  /// For filters that were granted before, or on another node. What comes of them passes `receive`.
   const std::vector<RouterActor>& subscribe_again() const { return services_.routers; }
+  const ClientRegistry& resubscribe() const { return own_registry(); }
   bool may_keep_shared(std::string_view whole_filter);
   const ClientRegistry& unsubscribe() const { return own_registry(); }
   Bytes whole_filter(std::string_view filter) const;

@@ -252,8 +252,8 @@ void Session::count_kept() {
   const std::uint64_t bytes =
       state_.memory_bytes() + topic_alias_bytes_ + said_user_.size() + connect_bytes() +
       (outbound_aliases_ ? outbound_aliases_->memory_bytes() : 0) + early_.size() * sizeof(Delivery) +
-      (access_.is_unlimited() ? 0 : access_.memory_bytes()) + (gates_ ? gated_bytes() : 0) +
-      (lasting_ ? lasting_->window.size() * sizeof(StoredWindow::Sent) + lasting_->shared_filters.memory_bytes() : 0);
+      (access_.is_unlimited() ? 0 : access_.memory_bytes() + shares_.memory_bytes() + resting_shares_.memory_bytes()) +
+      (gates_ ? gated_bytes() : 0) + (lasting_ ? lasting_->window.size() * sizeof(StoredWindow::Sent) : 0);
   kept_.set(this, bytes, [this] {
     // Its state is not all that it keeps.
     const std::uint64_t before = kept_.bytes();

@@ -4,11 +4,11 @@
 // bring in one go, and writes its answers and deliveries once per turn. What outlives the connection is kept by the
 // registry of clients, which is asked for every change, and by the queue host, which has the session's messages.
 //
-// Split by what a client does: session_connect.cpp (CONNECT, keep alive), session_login.cpp, session_leave.cpp (how a
-// connection ends), session_publish.cpp (messages from the client), session_hold.cpp (when the disk is full),
-// session_deliver.cpp (messages to the client), session_subscribe.cpp; and session_lasting.cpp (the queue of a session
-// with an expiry). What goes beyond the specification is in session_admit.cpp (who is turned away, rates),
-// session_names.cpp (names that mean something else) and session_watch.cpp (events, counts, slow subscribers).
+// Split by what a client does: session_connect.cpp (CONNECT, keep alive), session_login.cpp, session_shares.cpp,
+// session_leave.cpp (how a connection ends), session_publish.cpp (messages from the client), session_hold.cpp (when the
+// disk is full), session_deliver.cpp (messages to the client), session_subscribe.cpp; and session_lasting.cpp (the
+// queue of a session with an expiry). What goes beyond the specification is in session_admit.cpp (who is turned away,
+// rates), session_names.cpp (names that mean something else) and session_watch.cpp (events, counts, slow subscribers).
 // Extensions see messages in session_hooks.cpp. What is left of it on a node without a majority is in
 // session_stranded.cpp.
 #pragma once
@@ -169,8 +169,15 @@ class Session : public ConnectionActor<SessionActor::base>, public ConnectedClie
   void verify(security::Claim claim);
   void verified(Login login);
   void rights_changed();
-  void drop_forbidden_will();
-  void leave_forbidden_shares();
+  /// Its user has gone. It is told a moment later, and until then everything is forbidden to it.
+  bool is_revoked() const { return !access_.is_unlimited() && access_.rights().is_revoked(); }
+  void judge_will();
+
+  // session_shares.cpp
+  void note_shared(std::string_view filter, const SubscribeOptions& options);
+  void judge_shares();
+  void leave_share(const Bytes& filter, const SubscribeOptions& options);
+  void rejoin_share(const Bytes& filter, const SubscribeOptions& options);
 
   // session_leave.cpp
   void handle(const Disconnect& disconnect);
@@ -209,7 +216,10 @@ class Session : public ConnectionActor<SessionActor::base>, public ConnectedClie
            (is_stranded_ ? 0 : changing_bytes_ + (lasting_ ? lasting_->retained_bytes : 0));
   }
   /// What its CONNECT has brought. The access and the registry have the identifier too.
-  std::size_t connect_bytes() const { return 3 * client_id_.size() + (will_ ? will_->memory_bytes() : 0); }
+  std::size_t connect_bytes() const {
+    const auto& will = will_ ? will_ : forbidden_will_;
+    return 3 * client_id_.size() + (will ? will->memory_bytes() : 0);
+  }
   void put_back_pressure();
   /// What the client makes us keep; whoever keeps most of all ends when memory is short.
   void count_kept();
@@ -303,7 +313,6 @@ class Session : public ConnectionActor<SessionActor::base>, public ConnectedClie
     std::vector<PacketId> received;  ///< PUBREC came: PUBREL goes out when that is stored
     bool consuming = false, busy = false;
     LoopSet share_loops;
-    FilterSet shared_filters;          ///< of a client whose rights may change
     std::size_t retained_waiting = 0;  ///< retained messages in the queue
     std::size_t retained_bytes = 0;    ///< of those that are on their way there
     // QoS 2 publishes of the client:
@@ -318,7 +327,6 @@ class Session : public ConnectionActor<SessionActor::base>, public ConnectedClie
     std::size_t answering = 0;  ///< packets that are answered when something is stored
   };
   void take_up(const LastingSession& session);
-  void note_shared(std::string_view filter);
   void consume();
   void deliver(const DeliverMessages& message);
   void send_stored();
@@ -367,6 +375,9 @@ class Session : public ConnectionActor<SessionActor::base>, public ConnectedClie
   std::int64_t last_received_ms_ = 0;
   Timer timer_;  ///< handshake deadline, then keep alive
   std::shared_ptr<const WillMessage> will_;
+  std::shared_ptr<const WillMessage> forbidden_will_;  ///< in its place, until the rules allow it again
+  /// Of a client whose rights may change: its shared subscriptions with their options, in force or forbidden for now.
+  FilterSet shares_, resting_shares_;
 
   // What many connections never need is made when it is.
   struct Enhanced {

@@ -18,7 +18,7 @@ constexpr std::size_t kPumpedAtOnce = 2500;
 
 bool Session::may_send() const {
   // It is about to end, and others are to get what waits for it as a member of shared subscriptions.
-  if (!access_.is_unlimited() && access_.rights().is_revoked()) return false;
+  if (is_revoked()) return false;
   const std::uint64_t most_bytes = services_.settings.limits.max_send_buffer_bytes;
   return const_cast<Session*>(this)->stream().unsent_bytes() <= most_bytes &&
          !(delivery_waits_ && gates_->out->bytes() > most_bytes) && !access_.is_over_quota(Direction::consume);

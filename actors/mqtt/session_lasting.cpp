@@ -29,17 +29,10 @@ void Session::take_up(const LastingSession& session) {
   lasting_ = std::make_unique<Lasting>();
   lasting_->queue = queue_of_session(session.number);
   lasting_->consuming = session.may_have_messages;
-  for (const std::string& filter : session.shared_filters) note_shared(filter);
+  for (const auto& [filter, options] : session.shared_filters) note_shared(filter.view(), options);
   state_.number = session.number;
   state_.unreleased = std::move(*session.unreleased);
   state_.retained = std::move(*session.retained);
-}
-
-void Session::note_shared(std::string_view filter) {
-  lasting_->share_loops.insert(router_of(filter));
-  FilterSet& known = lasting_->shared_filters;
-  if (!access_.is_unlimited() && !known.contains(filter) && known.has_room_for(filter))
-    known.insert(filter, loop().random());
 }
 
 // -- messages to the client -------------------------------------------------------------------------------------------
@@ -119,7 +112,7 @@ void Session::send_stored(const Lasting::Message& message, const Publication* ju
   publish.topic = shown->topic.view();
   if (!access_.receive(publish.topic)) {
     // A connection that is about to end leaves it for the next.
-    if (!access_.rights().is_revoked()) drop_stored(message);
+    if (!is_revoked()) drop_stored(message);
     return;
   }
   if (services_.delivery_hooks || judged) [[unlikely]]

@@ -67,6 +67,9 @@ std::optional<Acknowledger::Receipt> Session::open_receipt(const Publish& publis
 }
 
 void Session::handle(const Publish& publish) {
+  // Refused, it would be lost: unanswered, it comes again with the next log-in.
+  if (is_revoked()) [[unlikely]]
+    return rights_changed();
   std::string_view topic;
   if (!resolve_topic(publish, topic)) return;
   ++services_.metrics.mqtt_published;
@@ -128,7 +131,8 @@ void Session::acknowledge_ready() {
     }
     // Only here: an identifier that was kept for a refused publish would have its repetition acknowledged.
     if (failed) return;
-    const bool is_cut_short = extensions_.has_lost_term || (draining_ && reason == ReasonCode::unspecified_error);
+    const bool is_cut_short =
+        extensions_.has_lost_term || ((draining_ || is_revoked()) && reason == ReasonCode::unspecified_error);
     if (is_failure(reason) && (!v5() || is_cut_short)) {
       // MQTT 3 has no word for it, nor MQTT 5 for "not now": without an acknowledgement the client sends the message
       // again, later.

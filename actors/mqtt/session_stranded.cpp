@@ -103,6 +103,7 @@ void Session::subscribe_again(const Briefing& briefing) {
     // The data node has counted its levels.
     if (check_topic_filter(filter, UINT32_MAX) != TopicFault::none || note.size() != subscription_note_bytes) continue;
     state_.filters.insert(filter, loop().random());
+    if (is_shared(filter)) note_shared(filter, read_note(note.data()).options);
     requests.add(0, router_of(filter)).filters.emplace_back(Bytes::copy(filter), read_note(note.data()).options);
   }
   for (auto& part : requests.parts()) {

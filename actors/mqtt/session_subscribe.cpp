@@ -163,8 +163,8 @@ void Session::subscribe(const std::shared_ptr<Subscribing>& work, const Bytes& k
     options.no_local = request.options.no_local || (bridge_ && !shared);
     options.retain_as_published = request.options.retain_as_published || bridge_;
     options.subscription_identifier = work->subscription_identifier;
+    if (has_group) note_shared(filter.view(), options);
     if (lasting_) {
-      if (has_group) note_shared(filter.view());
       changes.add({number, retain_handling}, 0)
           .lines.push_back({filter, options, retain_handling != RetainHandling::do_not_send,
                             retain_handling == RetainHandling::send_if_new});
@@ -180,14 +180,16 @@ void Session::subscribe(const std::shared_ptr<Subscribing>& work, const Bytes& k
   for (auto& part : changes.parts()) {
     ++work->missing;
     part.request.subscriber = SubscriberActor(SessionActor(this));
+    part.request.is_unasked = work->packet_id == PacketId(0);
     const auto wanted = part.request.lines;
     change_lasting(*subscriber.registry, std::move(part.request),
                    [this, work, wanted, lines = std::move(part.lines)](const SubscriptionsChanged& reply) {
                      for (std::size_t i = 0; i < lines.size(); ++i) {
-                       const auto& [refused, existed, as_of] = reply.lines[i];
+                       const auto& [refused, existed, as_of, in_force] = reply.lines[i];
                        const auto& [filter, options, wants, if_new] = wanted[i];
                        if (refused) work->reasons[lines[i].number] = static_cast<char>(ReasonCode::quota_exceeded);
-                       if (!refused) brief_filter(filter.view(), &options);
+                       if (!refused) brief_filter(filter.view(), &in_force);
+                       if (!refused && shares_.contains(filter.view())) note_shared(filter.view(), in_force);
                        const RetainHandling handling = lines[i].retain_handling;
                        if (refused || handling == RetainHandling::do_not_send ||
                            (handling == RetainHandling::send_if_new && existed))
@@ -208,7 +210,9 @@ void Session::subscribe(const std::shared_ptr<Subscribing>& work, const Bytes& k
           for (const std::size_t i : reply.refused) {
             work->reasons[lines[i].number] = static_cast<char>(ReasonCode::quota_exceeded);
             // Another request for it may be on its way, and be granted. A filter too many here does no harm.
-            if (subscribing_ == 1 && work->missing == 1) state_.filters.erase(filters[i].first.view());
+            if (subscribing_ != 1 || work->missing != 1) continue;
+            state_.filters.erase(filters[i].first.view());
+            shares_.erase(filters[i].first.view());
           }
           for (std::size_t i = 0; i < lines.size(); ++i) {
             if (std::ranges::binary_search(reply.refused, i)) continue;
@@ -326,9 +330,10 @@ void Session::unsubscribe(const std::shared_ptr<Subscribing>& work, const Bytes&
     work->reasons.push_back(static_cast<char>(meant ? ReasonCode::success : ReasonCode::topic_filter_invalid));
     if (!meant) return;
     const Bytes filter = access_.whole_filter(*meant);
+    shares_.erase(filter.view());
+    resting_shares_.erase(filter.view());
     if (lasting_) {
       changes.add(work->reasons.size() - 1, 0).lines.push_back({filter});
-      lasting_->shared_filters.erase(filter.view());
       return forgotten.push_back(filter);
     }
     requests.add(work->reasons.size() - 1, router_of(filter.view())).filters.push_back(filter);

@@ -155,6 +155,7 @@ class Registry : public Pinned<ClientRegistry::base> {
   /// As many as may come at once.
   void let_in();
   void open_with_lone_will(Entry& entry, Claim claim);
+  void store_lone_will(Entry& entry, std::shared_ptr<const WillMessage> will, std::function<void(bool)> stored);
   void drop_lone_will(Presence& presence);
   void opened(Entry& entry);
   void grant(Entry& entry, Claim claim);

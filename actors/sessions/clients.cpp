@@ -155,15 +155,21 @@ void Registry::go_on(Entry& entry) {
 
 void Registry::open_with_lone_will(Entry& entry, Claim claim) {
   Presence& presence = *entry.second.presence;
-  Shard& shard = *shard_of_client(entry.first);
-  presence.lone = std::make_unique<LoneWill>(
-      LoneWill{lasting_session(session_queue(shard.id, shard.next_number++)), claim.request.will});
   ++opening_;
   presence.opening = std::make_unique<Opening>(Opening{std::move(claim)});
-  put(shard, {record_of(entry.first, *presence.lone)}, [this, &entry](bool stored) {
+  store_lone_will(entry, presence.opening->claim.request.will, [this, &entry](bool stored) {
     entry.second.presence->opening->failed = !stored;
     opened(entry);
   });
+}
+
+void Registry::store_lone_will(Entry& entry, std::shared_ptr<const WillMessage> will,
+                               std::function<void(bool)> stored) {
+  std::unique_ptr<LoneWill>& lone = entry.second.presence->lone;
+  Shard& shard = *shard_of_client(entry.first);
+  lone = std::make_unique<LoneWill>(
+      LoneWill{lasting_session(session_queue(shard.id, shard.next_number++)), std::move(will)});
+  put(shard, {record_of(entry.first, *lone)}, std::move(stored));
 }
 
 void Registry::drop_lone_will(Presence& presence) {
@@ -213,8 +219,9 @@ void Registry::grant(Entry& entry, Claim claim) {
     const QueueId queue = queue_of_session(session.number);
     const LogState log = services_.log_of(shard_of(queue)).state(queue_partition(queue, 0));
     lasting->may_have_messages = !session.filters.empty() || log.log_start < log.end;
-    session.filters.all_of([&](std::string_view filter) {
-      if (is_shared(filter)) lasting->shared_filters.emplace_back(filter);
+    FilterSet::Walk all;
+    session.filters.walk(all, [&](std::string_view filter, const char* note) {
+      if (is_shared(filter)) lasting->shared_filters.emplace_back(Bytes::copy(filter), read_note(note).options);
       return true;
     });
     // They are copied here and sent on in one turn, and each may have 64 KiB.

@@ -63,7 +63,7 @@ struct ClaimClient {
 struct LastingSession {
   std::uint64_t number = 0;
   bool may_have_messages = false;
-  std::vector<std::string> shared_filters = {};
+  std::vector<std::pair<Bytes, SubscribeOptions>> shared_filters = {};
   std::optional<std::vector<std::pair<Bytes, SubscribeOptions>>> filters = {};  ///< all, if they were asked for
   std::shared_ptr<UnreleasedIds> unreleased;       ///< the claimer's alone, and so is this:
   std::shared_ptr<Fifo<RetainedCursor>> retained;  ///< what subscriptions of before have not been sent
@@ -96,13 +96,15 @@ struct ChangeSubscriptions {
   };
   std::vector<Line> lines;
   SubscriberActor subscriber = {};
+  bool is_unasked = false;  ///< the client has not said these: what it has with a higher QoS stays as it is
 };
 struct SubscriptionsChanged {
   bool stored = true;
   struct Line {
     bool refused = false;  ///< as many as the session may have
     bool existed = false;
-    std::uint64_t as_of = 0;  ///< the keeper's mark, when retained messages are wanted
+    std::uint64_t as_of = 0;        ///< the keeper's mark, when retained messages are wanted
+    SubscribeOptions options = {};  ///< in force
   };
   std::vector<Line> lines;
 };

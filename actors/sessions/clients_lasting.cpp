@@ -73,8 +73,10 @@ void Registry::open(Entry& entry, Claim claim) {
 void Registry::claim_again(Entry& entry, const ClaimClient& request, Promise<ClientClaimed> promise) {
   const auto held = std::make_shared<Promise<ClientClaimed>>(std::move(promise));
   const auto stored = [held](bool fine) { held->deliver(ClientClaimed{fine, !fine, false, nullptr}); };
-  if (!request.will) drop_lone_will(*entry.second.presence);
-  if (!entry.second.session) return stored(true);
+  if (!entry.second.session) {
+    drop_lone_will(*entry.second.presence);
+    return request.will && services_.is_replicated() ? store_lone_will(entry, request.will, stored) : stored(true);
+  }
   entry.second.session->expiry_s = request.expiry_s;
   entry.second.session->will = request.will;
   if (!store(entry, stored)) stored(true);
@@ -212,6 +214,9 @@ void Registry::change(const ChangeSubscriptions& request, Promise<SubscriptionsC
       session.filters.insert(filter.view(), session.filters.empty() ? loop().random() : 0, subscription_note_bytes);
     }
     char* note = session.filters.note(filter.view());
+    line.options = read_note(note).options;
+    if (request.is_unasked && line.options.qos > options.qos) continue;
+    line.options = options;
     const bool are_still_to_come = line.existed && read_note(note).retained_to_come;
     write_note({options, are_still_to_come || (wants_retained && !(if_new && line.existed))}, note);
     StateChange change{key, Bytes::copy({note, subscription_note_bytes})};

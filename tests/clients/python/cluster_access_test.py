@@ -6,6 +6,7 @@ import contextlib
 import http.client
 import json
 import os
+import re
 import resource
 import select
 import signal
@@ -18,7 +19,7 @@ import kafka_requests
 from broker import HOST, eventually
 from cluster_case import SECRET, ClusterCase
 from kafka_requests import ask, found
-from secured import PASSWORD, basic, rule
+from secured import PASSWORD, Mqtt, basic, rule
 from tls_case import PATIENCE_S
 
 CLUSTER, LITERAL, ALL, ALLOW = 4, 3, 2, 3
@@ -67,6 +68,25 @@ class Access(ClusterCase):
             late = [self.send(two, "PUT", f"/api/users/heir{number}", {"password": PASSWORD, "tags": "administrator"}, **each)
                     for number, each in enumerate(log_ins)]
         self.assertEqual([each.getresponse().status for each in late], [401, 401, 201])
+
+    def test_a_will_holds_again_when_its_right_is_back_also_for_the_next_data_node(self):
+        one, *others = self.formed(*self.secured)
+        self.administrator(self.serving(one), "ada")
+        watcher = lambda node: Mqtt(node.ports["mqtt"], "admin", client_id="watcher", version=4, lasting=True)
+        watcher(one).subscribe("gone/#")
+        devices = [Mqtt(one.ports["mqtt"], "ada", client_id=name, version=4, will=f"gone/{name}", lasting=name == "stored")
+                   for name in ("clean", "stored")]
+        for each in devices:
+            each.subscribe("$share/g/sign")
+        one.braid("user", "set", "ada", "--no-roles")
+        eventually(lambda: one.text().count("a shared subscription ends") == 2, "both connections have heard of it")
+        one.braid("user", "set", "ada", "--role", "administrator")
+        written = lambda node, name: sum(len(re.findall(name + rb"\0*\x04gone", path.read_bytes()))  # with its payload, unlike in the audit
+                                         for path in node.data.glob("journal/*/*.journal"))
+        eventually(lambda: all(written(node, name) >= 2 for node in others for name in (b"gone/clean", b"gone/stored")))
+        one.kill()
+        back = watcher(self.serving(*others))
+        self.assertEqual({back.next()[0] for _ in devices}, {"gone/clean", "gone/stored"})
 
     def test_a_node_that_waits_for_its_cluster_calls_no_password_or_cookie_wrong(self):
         """Clients of a Schema Registry try again after 503, and give up after 401."""

@@ -188,6 +188,14 @@ class Subscriptions(MqttCase):
         self.assertEqual(watcher.until("gone"), ["all"])
         self.assertEqual(watcher.last.topic, "from/a")
 
+    def test_an_automatic_subscription_does_not_lower_the_qos_of_a_stored_one(self):
+        self.start({"mqtt.auto_subscriptions": [{"filter": "orders"}]})
+        device = lambda: self.paho("device", version=paho.MQTTv311, lasting=True)
+        self.assertEqual(device().subscribe("orders"), 1)
+        again = device()
+        self.paho("sender").publish("orders", "one")
+        self.assertEqual((again.until("one"), again.last.qos), ([], 1))
+
     def test_rights_are_those_of_the_name_that_is_meant(self):
         self.start({"security.authentication": "required", "security.admin_password": PASSWORD,
                     "mqtt.rewrites": [{"filter": "open/trap", "pattern": ".*", "to": "secret"}]})

@@ -74,6 +74,32 @@ class RulesTest(SecuredCase):
         self.admin("DELETE", "/api/v1/users/ada")
         eventually(lambda: got == numbers, lambda: len(got))
 
+    def test_nothing_is_acknowledged_and_dropped_while_a_deleted_users_connection_is_about_to_end(self):
+        self.root.subscribe("readings")
+        ada = self.paho(self.user("ada", "write mqtt:#"), version=paho.MQTTv311)
+        self.admin("DELETE", "/api/v1/users/ada")
+        time.sleep(0.02)  # all loops know, and its connection is not told yet
+        ada.client.publish("readings", "late", 1)
+        ada.ends.get(timeout=PATIENCE_S)
+        if not ada.answers.empty():
+            self.assertEqual(self.root.next(), ("readings", "late"))
+
+    def test_a_member_joins_again_when_its_right_is_back_unless_it_has_unsubscribed(self):
+        self.user("ada", "read mqtt:#")
+        members = [self.paho("ada", client_id=f"m{lasting}", version=paho.MQTTv311, lasting=lasting) for lasting in (False, True)]
+        for member in members:
+            self.assertEqual([member.subscribe(f"$share/g/{name}") for name in ("work", "other")], [1, 1])
+        self.rules("allow user:ada read mqtt:#", change="remove")
+        self.await_metric("mqtt_subscriptions", lambda now: now == 0)
+        for member in members:
+            member.client.unsubscribe("$share/g/other")
+            member.answers.get(timeout=PATIENCE_S)
+        self.rules("allow user:ada read mqtt:#")
+        self.await_metric("mqtt_subscriptions", lambda now: now == 2)
+        for name in ("other", "work", "work"):
+            self.root.publish(name)
+        self.assertEqual([member.next()[0] for member in members], ["work"] * 2)
+
     def test_no_name_widens_a_rule(self):
         self.rules("allow * all mqtt:dev/%c/#", "allow * all mqtt:home/%u", "allow * read mqtt:end")
         for name in ("#", "+", "other/x"):
