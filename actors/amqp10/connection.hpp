@@ -295,6 +295,8 @@ class Connection : public ConnectionActor<ConnectionHandle::base>, public Connec
   bool settle_between(Session& session, const Disposition& disposition, std::uint64_t first, std::uint64_t last);
   /// Its link ends, and the client has not said one.
   void settle_by_default(const amqp::Held& held);
+  /// For what the client has not got through with: `usual`, unless it was the broker that cut it short.
+  void take_back(const amqp::Held& held, Settlement usual);
   void settle(const amqp::Held& held, Settlement settlement, const Bytes& amendment = {});
   void sync_settlements(const std::vector<std::uint32_t>& hosts, std::function<void(bool)> then);
   void confirm_settlements();
@@ -340,7 +342,8 @@ class Connection : public ConnectionActor<ConnectionHandle::base>, public Connec
   unsigned depth_ = 0, waits_ = 0;
   bool is_paused_ = false, is_draining_ = false, is_counted_ = false, has_said_open_ = false;
   bool has_published_ = false, has_consumed_ = false, has_timeouts_ = false, has_ledgers_ = false;
-  bool is_lost_ = false;  ///< the client has gone; it stays until its commit is whole, and its ledgers know it all
+  bool is_sent_away_ = false;  ///< closed for no fault of its own
+  bool is_lost_ = false;       ///< the client has gone; it stays until its commit is whole, and its ledgers know it all
   std::optional<FrameWriter> out_;
   Timer timer_, postponed_timer_, browse_timer_, ledger_timer_;
   std::int64_t last_received_ms_ = 0, last_sent_ms_ = 0;

@@ -70,7 +70,8 @@ void Connection::give_back_unfinished(Session& session) {
   session.unsettled.take_between(last, last, [this](const amqp::Held& held) {
     Outbound& of_link = find(held.consumer)->out;
     of_link.unsettled -= held.count;
-    settle(held, of_link.default_outcome == Settlement::requeue ? Settlement::requeue : Settlement::requeue_uncounted);
+    take_back(held,
+              of_link.default_outcome == Settlement::requeue ? Settlement::requeue : Settlement::requeue_uncounted);
   });
   write_unfinished(session);
 }

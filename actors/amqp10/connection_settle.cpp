@@ -105,7 +105,11 @@ void Connection::settle_by_default(const amqp::Held& held) {
   Link& link = *find(held.consumer);
   link.out.unsettled -= held.count;
   touch(link);
-  settle(held, link.out.default_outcome);
+  take_back(held, link.out.default_outcome);
+}
+
+void Connection::take_back(const amqp::Held& held, Settlement usual) {
+  settle(held, is_sent_away_ ? Settlement::requeue_uncounted : usual);
 }
 
 void Connection::settle(const amqp::Held& held, Settlement settlement, const Bytes& amendment) {
@@ -258,7 +262,7 @@ void Connection::roll_back(Transaction transaction) {
   const auto undo = [this](const Transaction::Retirement& each) {
     Link* link = find(each.held.consumer);
     if (each.disposition.settled || !link || link->kind == Link::Kind::nothing)
-      return settle(each.held, Settlement::requeue);
+      return take_back(each.held, Settlement::requeue);
     link->session.unsettled.put_back(each.held);
     link->out.unsettled += each.held.count;
     touch(*link);
@@ -282,7 +286,7 @@ bool Connection::give_back_acquired(const amqp::Held& acquired) {
   touch(*link);
   const auto give_back = [&](const amqp::Held& held) {
     link->out.unsettled -= held.count;
-    settle(held, Settlement::requeue);
+    take_back(held, Settlement::requeue);
     confirm(
         {link->session.channel, link->session.serial, held, Settlement::requeue, {.state = {Descriptor::released}}});
   };

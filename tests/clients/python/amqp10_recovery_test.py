@@ -4,7 +4,7 @@
 from proton import Message, ubyte
 
 from amqp10_wire import NAMES, composite, flow, frame, receiver, sender, transfer
-from amqp10_wire_case import ACCEPTED, WireCase, message
+from amqp10_wire_case import ACCEPTED, WireCase, in_transaction, message
 from broker import order
 from proton_client import bodies, drained
 
@@ -143,3 +143,19 @@ class Recovery(WireCase):
             other.send(transfer(0, 0, message(None, subject="DELETE", address=f"/queues/{queue}", id=1)))
             other.expect("transfer")
             wire.expect("detach")
+
+    def test_a_stop_in_order_uses_up_no_delivery_of_what_is_held(self):
+        names = [self.queue(queue_type="quorum", delivery_limit=0) for _ in range(3)]
+        for queue, default in zip(names, (composite("modified", True), composite("rejected"), None)):
+            self.fill(queue, ["held"])
+            wire = self.wire()
+            wire.send(sender(0, "coordinator"))
+            wire.expect("flow")
+            wire.send(frame("attach", "link", 1, True, None, None, composite("source", f"/queues/{queue}", *[None] * 7, default)), flow(1, 0, 1))
+            wire.expect("transfer")
+        wire.send(transfer(0, 0, message(composite("declare"))))
+        transaction = bytes(wire.expect("disposition")[4].value[0])
+        wire.send(frame("disposition", True, 0, 0, True, in_transaction(transaction, ACCEPTED)), sender(2, None))
+        wire.expect("attach")
+        order("restart")
+        self.assertEqual([bodies(drained(self.receiver(queue, connection=self.proton()))) for queue in names], [["held"]] * 3)
