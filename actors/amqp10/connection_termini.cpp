@@ -8,6 +8,7 @@
 #include <fmt/format.h>
 
 #include "actors/amqp10/connection.hpp"
+#include "actors/vhosts/definitions/queue_arguments.hpp"
 #include "actors/vhosts/traffic/reader_limits.hpp"
 #include "actors/vhosts/traffic/settle_timeout.hpp"
 
@@ -139,6 +140,11 @@ void Connection::subscribe(const Node& topic) {
     request.durable = terminus.is_durable;
     request.auto_delete = !terminus.is_durable;
     attaching_->is_alone = !is_shared;
+    // A link cannot name a type, so the virtual host's default must not come between it and its queue.
+    const amqp::QueuePlace* there = vhost_->find_queue(request.name);
+    amqp::TableWriter arguments;
+    arguments.put("x-queue-type", name_of(there ? there->type : amqp::QueueType::classic));
+    request.arguments = Bytes::copy(arguments.table().encoded());
   }
   const auto declare = [this, topic, request](const amqp::QueueDropped& dropped) {
     if (dropped.refusal) return refuse_attach(error_of(*dropped.refusal));
@@ -207,14 +213,17 @@ void Connection::consume(const std::string& queue) {
   StartConsuming request{.queue = out.queue, .session = as_consumer(), .consumer = link.number, .granted = true};
   request.exclusive = attaching_->is_alone;
   request.selects = out.reads == Outbound::Reads::selection;
+  if (!request.selects && attaching_->terminus.capabilities.has_text("shared"))
+    request.filter = attaching_->filters.number;
+  const char* const which = request.filter ? ", or none with another filter" : "";
   request.window_bytes = settings().delivery_window_bytes;
   if (const Value priority = attaching_->attach.properties.find("rabbitmq:priority"); priority.is_integer())
     request.priority = static_cast<std::int32_t>(std::clamp<std::int64_t>(priority.as_integer(), INT32_MIN, INT32_MAX));
-  await<ConsumeStarted>((*hosts_)[out.loop], std::move(request), [this, queue](const ConsumeStarted& started) {
+  await<ConsumeStarted>((*hosts_)[out.loop], std::move(request), [this, queue, which](const ConsumeStarted& started) {
     if (started.error == QueueErrc::none) return resume_receiver();
     if (started.error == QueueErrc::unknown_queue) return refuse_attach(error_of(vhost_->no_queue(queue)));
     refuse_attach({started.error == QueueErrc::in_use ? condition::resource_locked : condition::resource_limit_exceeded,
-                   fmt::format("queue '{}' takes no more consumers", queue)});
+                   fmt::format("queue '{}' takes no more consumers{}", queue, which)});
   });
 }
 

@@ -86,8 +86,10 @@ class QueueHostActor : public Pinned<QueueHost::base> {
     Queue queue;
     std::uint64_t serial = 0;  ///< no other Active had or will have it
     std::set<ConsumerKey> consumers;
-    std::vector<Offset> trimmed;  ///< by priority: log starts as the journal has them
-    std::vector<Offset> settled;  ///< by priority: what they could have been at the last tick
+    std::optional<std::uint64_t> filter;    ///< theirs
+    std::weak_ptr<const void> reservation;  ///< of a PeekQueue
+    std::vector<Offset> trimmed;            ///< by priority: log starts as the journal has them
+    std::vector<Offset> settled;            ///< by priority: what they could have been at the last tick
     std::int64_t used_ms = 0;
     std::uint64_t loaded_bytes = 0;
     bool pumping = false, dirty = false, compact = false;

@@ -45,6 +45,9 @@ void QueueHostActor::start_consuming(const StartConsuming& request, Promise<Cons
   if (!row || !request.session) return promise.deliver({QueueErrc::unknown_queue, false});
   Active& active = activate(*row);
   const ConsumerKey key{request.session.id(), request.consumer};
+  if (active.consumers.empty()) active.filter.reset();
+  if (request.filter && active.filter && request.filter != active.filter)
+    return promise.deliver({QueueErrc::in_use, false});
   const auto refusal = active.queue.consume(key, {.no_ack = request.no_ack,
                                                   .exclusive = request.exclusive,
                                                   .granted = request.granted,
@@ -56,6 +59,7 @@ void QueueHostActor::start_consuming(const StartConsuming& request, Promise<Cons
   if (refusal != Queue::Refusal::none) return promise.deliver({to_queue_error(refusal), false});
   session(request.session).consumers.insert({row->id, request.consumer});
   active.consumers.insert(key);
+  if (request.filter) active.filter = request.filter;
   row->had_consumers = true;
   used(*row);
   // Ahead of what is published from now on (persistence/queue/position.hpp); a queue that never had a message too.

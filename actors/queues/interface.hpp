@@ -13,6 +13,8 @@
 #pragma once
 
 #include <cstdint>
+#include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -226,6 +228,8 @@ struct StartConsuming {
   bool on_demand = false;                   ///< gets what GrantCredit gives it, as soon as there is something for it
   std::uint64_t window_bytes = 1ull << 20;  ///< on their way to it and not given back with GrantCredit
   bool selects = false;  ///< is `granted` nothing: it looks (PeekQueue), and takes what it likes (ClaimMessages)
+  /// It drops what the filter of this number passes over, so it is refused beside consumers that have named another.
+  std::optional<std::uint64_t> filter = {};
 };
 struct ConsumeStarted {
   QueueErrc error = QueueErrc::none;

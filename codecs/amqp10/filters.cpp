@@ -104,6 +104,9 @@ Result<Filters, Error> parse_filters(const Value& set) {
     if (!problem->empty())
       return Unexpected{Error{condition::invalid_field, "filter '" + std::string(name.text()) + "': " + *problem}};
     to.encoded(name.encoded()).encoded(filter.encoded());
+    const Value said = filter.described();
+    if (const auto text = said.is_text() ? said.text() : said.encoded(); !text.empty())
+      filters.number += std::hash<std::string_view>{}(text);
     ++count;
   }
   to.close(map);

@@ -11,8 +11,9 @@ namespace braid::amqp10 {
 
 struct Filters {
   rules::Selector condition;
-  Value stream_offset;   ///< shows the filter set; null: none
-  std::string in_force;  ///< a map, encoded; empty: none
+  Value stream_offset;       ///< shows the filter set; null: none
+  std::string in_force;      ///< a map, encoded; empty: none
+  std::uint64_t number = 0;  ///< a hash of these, whatever their names and order
 };
 
 /// `set` is a well-formed map, or null.

@@ -273,6 +273,36 @@ class Addresses(ProtonCase):
         by_name = back.create_receiver(None, 0, name=name, options=Option(source__type=Terminus.UNSPECIFIED))
         self.assertEqual(bodies(drained(by_name)), [b"kept"])
 
+    def test_links_of_a_shared_subscription_have_one_filter(self):
+        class Shared(Option):
+            def apply(self, link):
+                super().apply(link)
+                link.source.capabilities.put_object(symbol("shared"))
+
+        name, numbers = unique("subscription"), iter(range(9))
+        join = lambda *filters: self.connection.create_receiver(
+            f"/exchanges/amq.direct/{name}", 0, name=f"{name}|{next(numbers)}", options=[Shared(source__durability=Terminus.DELIVERIES), *filters])
+        links = [join(filtered(selector="kind = 1")) for _ in range(2)]
+        self.assert_refused("amqp:resource-locked", join, filtered(selector="kind = 2"))
+        self.assert_refused("amqp:resource-locked", join)
+        self.channel.basic_publish("amq.direct", name, b"kept", pika.BasicProperties(headers={"kind": 2}))
+        for each in links:
+            each.link.detach()
+        self.connection.create_sender(None)  # behind these
+        self.assertEqual(bodies(drained(join(filtered(selector="kind = 2")))), [b"kept"])
+
+    def test_a_default_type_of_queues_is_not_for_subscriptions(self):
+        vhost, durable = unique("v"), Option(source__durability=Terminus.DELIVERIES)
+        for kind in ("classic", "quorum"):
+            self.assertLess(http("PUT", f"/api/vhosts/{vhost}", {"default_queue_type": kind})[0], 300)
+            container = Container()
+            container.container_id = "same"
+            there = self.proton(virtual_host=f"vhost:{vhost}", container=container)
+            there.create_receiver("/exchanges/amq.direct/key", 0, name="stays", options=durable)
+            there.create_receiver("/exchanges/amq.direct/key", 0, name="ends", options=durable).close()
+            self.assert_refused("amqp:not-found", there.create_receiver, None, name="ends", options=Option(source__type=Terminus.UNSPECIFIED))
+            there.close()
+
     def test_a_connection_does_nothing_more_once_its_virtual_host_is_deleted(self):
         vhost = unique("v")
         self.assertLess(http("PUT", f"/api/vhosts/{vhost}", {})[0], 300)
