@@ -345,7 +345,8 @@ void QueueHostActor::tick(QueueId from) {
     const QueueId id = *at++;
     Row& row = *find(id);
     Active& active = *row.active;
-    const bool is_still = !active.dirty && !active.pumping && now - active.used_ms >= kRestMs;
+    const bool is_still =
+        !active.dirty && !active.pumping && active.reservation.expired() && now - active.used_ms >= kRestMs;
     if (is_still && active.consumers.empty() && active.queue.idle()) {
       const bool plain = is_session_queue(id) && active.queue.is_plain();
       rest(row);

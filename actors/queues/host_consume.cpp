@@ -13,7 +13,7 @@
 namespace braid {
 namespace {
 
-constexpr std::int64_t kReadAgainMs = 1000;
+constexpr std::int64_t kReadAgainMs = 1000, kLookAtReservationMs = 5;
 constexpr std::size_t kPumpsPerTurn = 512, kCancelledPerTurn = 512;
 /// Past so many on their way each queue has one: CAF looks through all open requests for each new one and each answer.
 constexpr std::size_t kManyDeadOutputs = 1024;
@@ -288,6 +288,14 @@ void QueueHostActor::pump_all() {
 void QueueHostActor::pump(Row& row) {
   Active& active = *row.active;
   active.compact = false;
+  const auto wake = [this, id = row.id] {
+    if (Row* woken = find(id)) schedule_pump(*woken);
+  };
+  if (!active.reservation.expired()) {
+    active.wake_at.reset();
+    active.wake = after(kLookAtReservationMs, wake);
+    return;
+  }
   const Timestamp now = services_.expiry_clock.now();
   QueueOutput out;
   active.queue.dead_letters_crowded(dead_outputs_ >= portion(kManyDeadOutputs));
@@ -315,9 +323,7 @@ void QueueHostActor::pump(Row& row) {
     if (active.wake_at != out.wake_at || !active.wake.running()) {
       active.wake_at = out.wake_at;
       const auto left = std::clamp<std::int64_t>(out.wake_at->value - now.value, 1, kLongestTimerMs);
-      active.wake = after(left, [this, id = row.id] {
-        if (Row* woken = find(id)) schedule_pump(*woken);
-      });
+      active.wake = after(left, wake);
     }
   } else {
     active.wake.cancel();

@@ -14,6 +14,7 @@ void QueueHostActor::peek(const PeekQueue& asked, Promise<QueuePeeked> promise) 
   Row* row = find(asked.queue);
   if (!row) return promise.deliver({QueueErrc::unknown_queue, {}});
   const Queue& queue = activate(*row).queue;
+  if (!asked.reservation.expired()) pump(*row);  // between two reservations it is the turn of its consumers
   const PartitionId partition = queue_partition(row->id, asked.priority);
   const Offset end = queue.end(asked.priority);
   PeekQueue request = asked;
@@ -53,6 +54,7 @@ QueuePeeked QueueHostActor::peeked(const PeekQueue& request, const ReadResult& r
     if (request.only_ready) queue.tell_past(found.runs.back());
     ++found.next.value;
   }
+  if (!found.runs.empty() && !request.reservation.expired()) row->active->reservation = request.reservation;
   return found;
 }
 

@@ -310,6 +310,8 @@ struct PeekQueue {
   Offset from{0};
   std::uint32_t most = 100;
   bool only_ready = true;  ///< else all that the log still has
+  /// While this lives, and if anything is found, nothing is delivered or dies: the asker is about to remove them.
+  std::weak_ptr<const void> reservation = {};
 };
 struct QueuePeeked {
   QueueErrc error = QueueErrc::none;

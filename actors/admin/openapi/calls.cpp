@@ -265,7 +265,7 @@ constexpr CallText kRabbitmqQueuesExchangesCalls[] = {
      "{durable?:bool auto_delete?:bool exclusive?:bool type?:text arguments?:any}", "201 204"},
     {"DELETE /api/queues/{vhost}/{queue}", "Deletes a queue", "", "{if-empty?:bool if-unused?:bool}"},
     {"DELETE /api/queues/{vhost}/{queue}/contents", "Purges it"},
-    {"POST /api/queues/{vhost}/{queue}/get", "Takes messages from it, as a consumer does",
+    {"POST /api/queues/{vhost}/{queue}/get", "Takes messages from it: they are gone before the answer has arrived",
      "[{payload:text payload_encoding:'string'|'base64' payload_bytes:int redelivered:bool exchange:text "
      "routing_key:text message_count:int properties:object}]",
      "",

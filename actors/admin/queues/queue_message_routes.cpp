@@ -4,6 +4,7 @@
 #include "actors/admin/call/hooked.hpp"
 #include "actors/admin/queues/queue_rows.hpp"
 #include "actors/admin/queues/queued_message.hpp"
+#include "actors/log/health/node_health.hpp"
 #include "model/utf8.hpp"
 #include "security/crypto.hpp"
 
@@ -142,7 +143,9 @@ Json taken_json(const MessageGot& got, const CallArguments& given) {
 
 /// All are held until the last is there, or one that goes back would come again.
 void settle_taken(AdminCall& call, const amqp::QueuePlace& place, const std::shared_ptr<TakenMessages>& taken) {
-  const std::string mode = call.given.text("ackmode");
+  // A node that stops may not wait for the answer to be made and written.
+  const bool stops = call.services.health->is_stopping();
+  const std::string mode = stops ? "ack_requeue_true" : call.given.text("ackmode");
   const Settlement how = mode == "ack_requeue_false"      ? Settlement::acknowledge
                          : mode == "reject_requeue_false" ? Settlement::reject
                          : mode == "reject_requeue_true"  ? Settlement::requeue
@@ -154,6 +157,7 @@ void settle_taken(AdminCall& call, const amqp::QueuePlace& place, const std::sha
   if (how == Settlement::acknowledge) call.services.metrics.amqp_acknowledged += taken->got.size();
   const QueueHost& host = call.services.queues[place.loop];
   tell(&call, host, std::move(settle));
+  if (stops) return call.fail(Errc::shutting_down, "the node stops: no message was taken");
   // Whether or not that is on the disk, they are gone here; so the client gets them.
   call.inquire<SettlementsSynced>(host, SyncSettlements{}, [&call, taken](const SettlementsSynced&) {
     call.answer(made_elsewhere([taken, given = call.given] {
@@ -184,7 +188,7 @@ void take_more(AdminCall& call, amqp::Access& access, const amqp::QueuePlace& pl
       taken->bytes += got.runs[0].records.size();
     }
     if (!got.runs.empty() && std::cmp_less(taken->got.size(), call.given.number("count", 1)) &&
-        taken->bytes < ShownMessages::kPageBytes)
+        taken->bytes < ShownMessages::kPageBytes && !call.services.health->is_stopping())
       return take_more(call, access, place, taken);
     if (call.count_memory(taken->bytes))
       call.pay(access, false, taken->bytes, [=, &call] { judge_taken(call, place, taken); });

@@ -4,13 +4,14 @@
 // given them to ten queues of which nine were content. They bear the exchange and routing key that they had then, and
 // their history, so that one which dies again counts up.
 //
-// A message leaves its queue when the other has it on the disk. After a crash in between it is in both, and so it is
-// when a consumer takes it in between; none is ever in neither.
+// A message leaves its queue when the other has it on the disk. Meanwhile its queue stands still. After a crash in
+// between it is in both, and so it is when a consumer with a selector claims it; none is ever in neither.
 #include <mutex>
 #include <set>
 
 #include "actors/admin/queues/queue_rows.hpp"
 #include "actors/admin/queues/queued_message.hpp"
+#include "actors/log/health/node_health.hpp"
 
 namespace braid {
 namespace {
@@ -35,6 +36,7 @@ class Redrive {
 
   /// What comes from now on stays: it may be one of these, dead again.
   void begin() {
+    call_.at_end([this] { reservation_.reset(); });
     std::set<std::pair<std::uint8_t, Offset>> named;
     for (const Json& id : call_.given.body().items("ids")) {
       const auto one = parse_message_id(*id.get<std::string>());
@@ -71,10 +73,12 @@ class Redrive {
   };
 
   void go_on() {
+    reservation_ = call_.given.flag("dry_run") ? nullptr : std::make_shared<char>();
     if (stretches_.empty() || left_ == 0 || call_.age_ms() > kLongestMs) return answer();
     const Stretch& next = stretches_.front();
     const auto most = static_cast<std::uint32_t>(next.is_named ? 1 : std::min<std::uint64_t>(left_, kAtOnce));
-    call_.inquire<QueuePeeked>(host_of(source_), PeekQueue{source_.queue, next.priority, next.from, most},
+    call_.inquire<QueuePeeked>(host_of(source_),
+                               PeekQueue{source_.queue, next.priority, next.from, most, true, reservation_},
                                [this](const QueuePeeked& found) { sort_out(found); });
   }
 
@@ -141,6 +145,8 @@ class Redrive {
       skipped_ += parcel.runs.size();
       return next();
     }
+    // It would hold the stop up, and then be cut off between the two halves of a move.
+    if (call_.services.health->is_stopping()) return fail("the node stops", Errc::shutting_down);
     if (!call_.has_room_to_publish()) return;
     const PublishToQueues request{parcel.batch.finish(), {parcel.place.queue}, parcel.priority, true, true};
     call_.inquire<Published>(host_of(parcel.place), request, [this, &parcel, next](const Published& published) {
@@ -175,8 +181,8 @@ class Redrive {
                               {"more", !stretches_.empty()},
                               {"applied", !call_.given.flag("dry_run")}});
   }
-  void fail(const std::string& why) {
-    call_.fail(Errc::storage_failed, "after " + std::to_string(moved()) + " messages: " + why);
+  void fail(const std::string& why, Errc error = Errc::storage_failed) {
+    call_.fail(error, "after " + std::to_string(moved()) + " messages: " + why);
   }
   const QueueHost& host_of(const amqp::QueuePlace& place) const { return call_.services.queues[place.loop]; }
 
@@ -186,6 +192,7 @@ class Redrive {
   const amqp::QueuePlace source_;
   std::deque<Stretch> stretches_;
   std::vector<Parcel> parcels_;
+  std::shared_ptr<const void> reservation_;  ///< of these
   amqp::MessageRecordEncoder encoder_;
   std::map<std::string, std::uint64_t> moved_;
   std::set<std::string> full_;

@@ -2,6 +2,7 @@
 #
 # What the admin port shows of messages, groups and clients, and does to them, held against what real clients see.
 import base64
+import concurrent.futures
 import subprocess
 import threading
 import time
@@ -403,6 +404,55 @@ class Queues(HttpCase):
         self.admin("POST", "/api/v1/topics/t/messages", {"value": "", "headers": [{"name": "a", "value": ""}] * 1500})
         shown, = self.admin("GET", "/api/v1/topics/t/messages")["messages"]
         self.assertEqual((len(shown["headers"]), shown["truncated"]), (1000, True))
+
+    def test_what_expires_during_its_redrive_arrives_once(self):
+        channel = self.channel().connection.channel()
+        channel.queue_declare("a", durable=True)
+        channel.queue_declare("dead", durable=True, arguments={"x-dead-letter-exchange": "", "x-dead-letter-routing-key": "a", "x-message-ttl": 1000})
+        for i in range(5000):
+            channel.basic_publish("", "dead", str(i))
+        eventually(lambda: self.depth("a"))
+        while self.depth("dead"):
+            self.admin("POST", self.DEAD + "redrive", {"to": "a", "limit": 5})
+        eventually(lambda: self.depth("a") >= 5000)
+        self.assertEqual(self.depth("a"), 5000)
+
+    def test_a_stop_in_order_cuts_no_move_of_a_redrive_in_two(self):
+        channel = self.channel().connection.channel()
+        names = ["dead", *(f"q{i}" for i in range(100))]
+        for name in names:
+            channel.queue_declare(name, durable=True)
+            channel.queue_bind(name, "amq.direct", name[0])
+        dying = {"message-ttl": 0, "dead-letter-exchange": "", "dead-letter-routing-key": "dead"}
+        self.admin("PUT", "/api/policies/%2F/dying", {"pattern": "^q", "definition": dying})
+        channel.confirm_delivery()
+        for i in range(300):
+            channel.basic_publish("amq.direct", "q", str(i), pika.BasicProperties(delivery_mode=2))
+        eventually(lambda: self.depth("dead") == 30_000)
+        self.admin("DELETE", "/api/policies/%2F/dying")
+        with concurrent.futures.ThreadPoolExecutor() as beside:
+            redrive = beside.submit(self.http, "POST", self.DEAD + "redrive", {})
+            eventually(lambda: self.depth("dead") < 30_000)
+            self.broker.restart(by_force=False)
+        self.assertEqual(sum(map(self.depth, names)), 30_000)
+        self.assertRegex(str(redrive.result()), f"(after|'moved':) {30_000 - self.depth('dead')}")
+
+    def test_a_get_takes_nothing_once_the_node_stops(self):
+        channel = self.channel()
+        channel.queue_declare("q", durable=True)
+        for _ in range(2):
+            channel.basic_publish("", "q", "kept", pika.BasicProperties(delivery_mode=2))
+        body = b'{"count": 2, "ackmode": "ack_requeue_false", "encoding": "auto"}'
+        slow = self.tcp(self.broker.ports["http"])
+        slow.sendall(f"POST /api/queues/%2F/q/get HTTP/1.1\r\nHost: localhost\r\nAuthorization: {basic('admin')['Authorization']}\r\n"
+                     f"Content-Type: application/json\r\nContent-Length: {len(body)}\r\n\r\n".encode())
+        self.assertEqual(self.depth("q"), 2)
+        with concurrent.futures.ThreadPoolExecutor() as beside:
+            restart = beside.submit(self.broker.restart, by_force=False)
+            self.assertRaises(pika.exceptions.AMQPError, channel.connection.sleep, PATIENCE_S)
+            slow.sendall(body)
+            restart.result()
+        self.assertEqual(self.depth("q"), 2)
 
     def test_redrives_at_once_move_each_message_once(self):
         channel = self.channel().connection.channel()
