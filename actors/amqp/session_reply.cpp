@@ -85,8 +85,12 @@ void Session::add_reply(DirectReply reply) {
 
 void Session::send_replies() {
   for (auto& [session, replies] : std::exchange(replies_, {}))
-    if (const auto there = asker(system(), replies.replies.front().to))
-      send(caf::actor_cast<SessionActor>(there), std::move(replies));
+    // They may be for several channels of that session, of which some have closed.
+    for (const DirectReply& reply : replies.replies)
+      if (const auto there = asker(system(), reply.to)) {
+        send(caf::actor_cast<SessionActor>(there), std::move(replies));
+        break;
+      }
 }
 
 void Session::take_replies(const DirectReplies& message) {

@@ -299,6 +299,18 @@ class Transactions(PublishTest):
         eventually(lambda: pump(self.connection) or b"meant" in heard, "the reply")
         self.assertEqual(heard, [b"meant"])
 
+    def test_a_direct_reply_does_not_go_with_one_for_a_channel_that_has_closed(self):
+        (gone, waiting, answering), heard = (self.channel(self.connection) for _ in range(3)), []
+        answering.tx_select()
+        for asking in (gone, waiting):
+            asking.basic_consume(Replies.NAME, lambda *message: heard.append(message[3]), auto_ack=True)
+            asking.basic_publish("", self.own, b"?", BasicProperties(reply_to=Replies.NAME))
+            self.until_counts(self.using, self.own, 1)
+            answering.basic_publish("", self.get(answering, self.own).properties.reply_to, b"!")
+        gone.close()
+        answering.tx_commit()
+        eventually(lambda: pump(self.connection) or heard, "the reply")
+
     def test_a_channel_is_of_one_mode(self):
         self.channel_refuses(406, "channel is not transactional", lambda channel: channel.tx_commit())
         self.channel_refuses(406, "channel is not transactional", lambda channel: channel.tx_rollback())
