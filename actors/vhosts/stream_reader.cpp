@@ -74,6 +74,7 @@ class StreamReaderActor : public Pinned<StreamReader::base> {
     PartitionId partition;
     Offset next{-1};            ///< -1: not known yet
     StreamOffset::From from{};  ///< where it begins
+    Offset end_before{-1};      ///< of the search for a timestamp: where it begins if that finds nothing
     bool reading = false, parked = false, failed = false;
     std::deque<std::pair<BatchHeader, Bytes>> unopened = {};  ///< no bytes: it was aborted
     std::size_t opened_bytes = 0;                             ///< of the same read
@@ -137,9 +138,9 @@ class StreamReaderActor : public Pinned<StreamReader::base> {
       return pump_source(index);
     }
     FindOffset request;
-    request.timestamp = source.from == From::first       ? kEarliestTimestamp
-                        : source.from == From::timestamp ? consumer_.begin.value
-                                                         : kLatestTimestamp;
+    request.timestamp = source.from == From::first     ? kEarliestTimestamp
+                        : source.end_before.value >= 0 ? consumer_.begin.value
+                                                       : kLatestTimestamp;
     source.reading = true;
     services_.partitions.request(this, source.partition, request, [this, index](const OffsetFound& found) {
       if (!take_answer(index)) return;
@@ -152,12 +153,13 @@ class StreamReaderActor : public Pinned<StreamReader::base> {
     using From = StreamOffset::From;
     Source& source = sources_[index];
     if (found.error != Errc::none) return take_error(index, found.error);
-    if (found.offset.value < 0) {  // nothing is as late as the timestamp: what comes next will be
-      source.from = From::next;
+    const std::int64_t at =
+        (found.offset.value < 0 ? source.end_before : std::min(found.offset, found.last_stable)).value;
+    if (source.from == From::timestamp && source.end_before.value < 0) {
+      source.end_before = Offset(at);
       return begin(index);
     }
     // The last batch holds the last record.
-    const std::int64_t at = std::min(found.offset, found.last_stable).value;
     source.next = Offset(source.from == From::last ? std::max<std::int64_t>(at - 1, 0) : at);
     pump();
   }
