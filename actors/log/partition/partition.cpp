@@ -196,11 +196,12 @@ void Partition::append_to_log(const AppendBatch& request, const BatchHeader& hea
 
   // Offsets that a store has heard of must not be given out again after a loss of power.
   Durability durability = entry ? Durability::sync : request.durability.value_or(topic_->settings.durability);
-  // A transaction that began before its topic went to memory would be open again without its marker, for ever.
-  if (durability == Durability::memory && pending.is_marker)
-    if (const auto first = log_.producers(placement_.id).transactions().open_from(header.producer_id);
-        first && *first < log_.state(placement_.id).disk_end)
-      durability = Durability::sync;
+  // A transaction that began before its topic went to memory would be open again without its marker, for ever. So would
+  // one that is not known here, where a former leader has stored that it is open.
+  if (durability == Durability::memory && pending.is_marker) {
+    const auto first = log_.producers(placement_.id).transactions().open_from(header.producer_id);
+    if (first.value_or(Offset(0)) < log_.state(placement_.id).disk_end) durability = Durability::sync;
+  }
   if (durability == Durability::memory && !topic_->internal && services_.is_replicated() &&
       !services_.lane->options().version.is_before(cluster::version_of_reservations))
     if (const Errc refused = reserve_offsets(log_, placement_.id, pending.last_offset); refused != Errc::none)

@@ -279,6 +279,30 @@ class Failover(ShardsCase):
         _, successor = self.killed(nodes)
         self.assertEqual(self.kcat(successor, "-C", "-e", "-q", "-t", "ledger", "-X", "isolation.level=read_committed"), "paid\n")
 
+    def test_a_transaction_in_memory_that_another_node_ends_is_not_open_again_at_the_first(self):
+        one, *others = nodes = self.formed()
+        one.braid("topic", "create", "ledger")
+
+        def begun(name):
+            producer = confluent_kafka.Producer(kafka_settings(nodes, transactional_id=name))
+            producer.init_transactions(PATIENCE_S)
+            producer.begin_transaction()
+            producer.produce("ledger", name)
+            producer.flush(PATIENCE_S)
+            return producer
+
+        on_disk = begun("stored")
+        one.braid("topic", "alter", "ledger", "--config", "durability=memory")
+        in_memory = begun("fleeting")
+        on_disk.commit_transaction(PATIENCE_S)  # its marker is stored behind the other's batch
+        self.assertEqual(one.stop(), 0)
+        successor = self.serving(*others)
+        in_memory.commit_transaction(PATIENCE_S)
+        self.whole(*self.start(one), *others)
+        successor.braid("partition", "transfer", one.id, "-y")
+        self.kcat(self.serving(one), "-P", "-t", "ledger", input="later\n")
+        eventually(lambda: "later" in self.kcat(one, "-C", "-e", "-q", "-t", "ledger", "-X", "isolation.level=read_committed"))
+
     def test_what_is_due_at_a_start_reaches_queues_that_are_bound_to_amq_topic(self):
         one, = self.start(self.node(1))
         channel = amqp_channel(one)
