@@ -101,8 +101,9 @@ void Connector::describe(bool with_details, std::function<void(Json)> done) {
           Json::Object{{"task", std::int64_t{std::ssize(tasks)}}, {"state", how}, {"error", each->error()}});
     }
     for (const std::string& each : plan_ ? missing_topics() : std::vector<std::string>()) notes.push_back(each);
-    std::int64_t gone = 0;
-    for (const Measured& each : measured) gone += each.input.is_replay ? 0 : each.gone;
+    std::int64_t gone = 0, replaying = 0;
+    for (const Measured& each : measured)
+      each.input.is_replay ? replaying += each.end - each.position : gone += each.gone;
     if (gone != 0) notes.push_back(std::to_string(gone) + " offsets were deleted that it has not delivered");
     Json::Object it{{"name", ground_.name},
                     {"type", given.contains("type") ? given.at("type") : ""},
@@ -117,6 +118,7 @@ void Connector::describe(bool with_details, std::function<void(Json)> done) {
                     {"bytes", ground_.bytes->load()},
                     {"filtered", ground_.filtered->load()},
                     {"dead_letters", ground_.dead_letters->load()},
+                    {"replaying", replaying},
                     {"failures", ground_.failures->load()},
                     {"missed", ground_.missed->load()},
                     {"dead_letter_topic", plan_ ? plan_->dead_letters : ""},

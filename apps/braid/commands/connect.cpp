@@ -186,6 +186,10 @@ void connect_discard(Call& call) {
     if (!path.empty() && each.text("dead_letter_topic") == topic && each.text("name") != call.operands[0])
       fail(topic + " has those of " + each.text("name") + " too; `braid topic trim " + topic +
            " --before end` deletes all");
+  const Json replaying = member_of(ask_connect(call, "GET", connector_path(call)), "replaying");
+  if (const auto* left = replaying.get<std::int64_t>(); left && *left > 0)
+    fail("some of them are still being replayed: try again later; `braid topic trim " + topic +
+         " --before end` deletes them too");
   call.confirm("Delete all in the topic of the dead letters of " + call.operands[0] + "?");
   const Json answer = path.empty() ? Json::Object{} : call.ask("POST", path + "/trim", Json::Object{{"before", "end"}});
   call.say(answer, "the dead letters of " + call.operands[0] + " are deleted");

@@ -104,6 +104,20 @@ class Sinks(RuntimeCase):
         self.drained("out")
         self.assertIn("dead-omitted", dict(self.records("connect-dead-out", 1)[0].headers()))
 
+    def test_dead_letters_that_wait_for_their_replay_are_not_discarded(self):
+        self.start()
+        self.topic("in")
+        self.produce("in", ["poison"])
+        self.drained(self.apply(self.target.sink()))
+        self.target.poison = "none"
+        for verb in ("pause", "replay"):
+            self.braid("connect", verb, "out")
+        self.assertIn("still being replayed", self.tries("connect", "discard", "out", "--yes").stderr)
+        self.braid("connect", "resume", "out")
+        self.drained("out")
+        self.braid("connect", "discard", "out")
+        self.assertEqual(len(self.target.lines()), 1)
+
     def test_dead_letters_of_another_connector_are_not_discarded(self):
         self.start()
         self.topic("in")
