@@ -145,8 +145,10 @@ Verdict Verifier::consult(const Question& question, const Clock& present_ms) {
   if (!is_within(kLookForKeyEveryMs, looked_for_key_ms_, present_ms())) {
     const auto read = refresh_keys();
     looked_for_key_ms_ = present_ms();
-    if (!read) return {Verdict::Is::unavailable, read.error()};
+    why_no_keys_ = read ? "" : read.error();
   }
+  // Kafka's clients give up for good when they are told that their token is wrong.
+  if (!why_no_keys_.empty()) return {Verdict::Is::unavailable, why_no_keys_};
   lock.unlock();
   return check_jwt(question);
 }

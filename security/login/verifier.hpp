@@ -65,6 +65,7 @@ class Verifier {
   std::shared_ptr<const KeySet> keys_;
   std::mutex refresh_mutex_;
   std::int64_t looked_for_key_ms_ = 0;
+  std::string why_no_keys_;                                  ///< at that look; empty: they were read
   std::array<std::atomic<std::int64_t>, 2> failed_ms_ = {};  ///< of service and directory
 };
 

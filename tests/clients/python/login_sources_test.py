@@ -98,6 +98,7 @@ class SourcesTest(SecuredCase):
         replace(file, b"{")
         self.await_log("expected a JWKS")
         self.assertEqual(self.status(None, token), 404)
+        self.assertEqual([self.status(None, Issuer("RS256").token()) for _ in range(2)], [503, 503])  # its key may be a new one
         replace(file, b'{"keys": []}')
         eventually(lambda: self.status(None, token) == 401)
 
