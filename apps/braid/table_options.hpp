@@ -25,7 +25,7 @@ struct SharedOptions {
                       "%t topic, %k key, %v value, %K %V their lengths, %p partition, %o offset, %T time, %h headers"};
   const Option lasting{"--for DURATION", "End after this time"};
   const Option qos{"-q, --qos 0|1|2", "Quality of service (default 1)"};
-  const Option client_id{"--client-id ID", "Default: the broker chooses one"};
+  const Option client_id{"--client-id ID", "A stored session of that name ends. Default: the broker chooses one"};
   const Option search{"--search TEXT", "Only those with this in their name"};
   const Option dry_run{"--dry-run", "Say what would happen, and change nothing"};
   const Option partitions{"-p, --partition N...", "Only this one"};

@@ -160,6 +160,7 @@ void mqtt_sub(Call& call) {
   client.subscribe(call.operands, qos_of(call));
   do {
     client.receive(printer.wait_ms(), [&](const Record& record) { return printer.print(record); });
+    printer.flush();  // they are acknowledged only when they are written
     client.acknowledge();
   } while (printer.flush());
   client.disconnect();
