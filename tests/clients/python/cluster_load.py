@@ -44,7 +44,8 @@ class LoadCase(ShardsCase):
         """Waits until each client has got something through that it cannot have had on its way."""
         began = time.monotonic()
         stuck = lambda: [name for name in load.stuck_since(began) if not name.startswith(but)]
-        eventually(lambda: load.failures or not stuck(), lambda: f"{stuck()} stand still", 120, 0.1)
+        said = lambda: list(load.consumer_said) if "librdkafka reads" in stuck() else []
+        eventually(lambda: load.failures or not stuck(), lambda: "\n".join([f"{stuck()} stand still", *said()]), 120, 0.1)
         self.assertEqual(load.failures, [])
 
     @contextlib.contextmanager

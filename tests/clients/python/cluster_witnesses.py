@@ -3,6 +3,7 @@
 # Producers and consumers of all three protocols, with the settings that their libraries come with. Those of MQTT and
 # AMQP know one address, that of a TCP proxy. Each notes when it has got a step further, and checks at its end.
 import bisect
+import collections
 import contextlib
 import functools
 import itertools
@@ -92,6 +93,7 @@ class Witnesses:
     AWAY = {"client_id": "away", "lasting": True, "version": 4}
 
     def __init__(self, case, nodes, before_they_start=lambda: None):
+        self.consumer_said = collections.deque(maxlen=5000)  # librdkafka's, which has once stood still for no known reason
         self.case, self.nodes, self.proxy = case, nodes, Proxy(case, nodes)
         self.over, self.is_given_up, self.failures, self.steps, self.threads = threading.Event(), False, [], {}, []
         self.sent, self.read = {}, {}
@@ -179,7 +181,10 @@ class Witnesses:
 
     def librdkafka_reads(self, step):
         """Each record has the one offset that follows from its number, so none is lost, doubled or out of order."""
-        consumer, read = confluent_kafka.Consumer(kafka_settings(self.nodes, group_id="librdkafka", auto_offset_reset="earliest")), set()
+        log, read = logging.Logger("librdkafka"), set()
+        log.handle = lambda record: self.consumer_said.append(f"{record.created:.2f} {record.getMessage()}")
+        debug = {"debug": "cgrp,topic,broker,metadata", "log_level": 7} if LONG else {}
+        consumer = confluent_kafka.Consumer(kafka_settings(self.nodes, group_id="librdkafka", auto_offset_reset="earliest") | debug, logger=log)
         consumer.subscribe(["librdkafka"])
         while self.lacks("librdkafka", read):
             for record in consumer.consume(1000, PACE_S):
