@@ -291,6 +291,16 @@ class Addresses(ProtonCase):
         self.connection.create_sender(None)  # behind these
         self.assertEqual(bodies(drained(join(filtered(selector="kind = 2")))), [b"kept"])
 
+    def test_a_subscription_that_an_earlier_release_has_made_is_taken_up(self):
+        for arguments in ({}, {"x-queue-type": "quorum"}):
+            name = unique("old")
+            queue = f"subscription:{self.connection.container.container_id}:{name}"
+            self.channel.queue_declare(queue, durable=True, arguments=arguments)
+            self.channel.queue_bind(queue, "amq.direct", name)
+            self.channel.basic_publish("amq.direct", name, b"kept")
+            link = self.connection.create_receiver(f"/exchanges/amq.direct/{name}", 0, name=name, options=Option(source__durability=Terminus.DELIVERIES))
+            self.assertEqual(bodies(drained(link)), [b"kept"])
+
     def test_a_default_type_of_queues_is_not_for_subscriptions(self):
         vhost, durable = unique("v"), Option(source__durability=Terminus.DELIVERIES)
         for kind in ("classic", "quorum"):
