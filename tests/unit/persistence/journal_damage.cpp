@@ -154,6 +154,22 @@ TEST_CASE("A reader gets past what is damaged, and the journal says what it is u
   CHECK(fixture->journal->damaged_ranges().empty());
 }
 
+TEST_CASE("Damage that is cut away while it is read is not held against what comes in its place") {
+  auto fixture = ten_batches();
+  Journal& journal = *fixture->journal;
+  fixture->disk.flip_bit(file_path(1), position_of(4) + kEntryHeaderBytes + 10, 3);
+  journal.read({kFirst, Offset(2), Offset(3)}, [](const ReadResult&) {});
+  ShardPosition position = journal.shard_position(journal.state(kFirst).shard);
+  position.mark = Bytes::literal("mark");
+  journal.write_position(position, std::vector{LogCut{kFirst, Offset(2)}}, [](Errc) {});
+  fixture->loop.run();
+  journal.append_entry(position.shard, {Term(0), RaftIndex(0), ShardBatch{{{kFirst, Offset(2)}}, plain_batch(4), 0}},
+                       [](Errc) {});
+  fixture->loop.run();
+  REQUIRE(journal.state(kFirst).end == Offset(3));
+  CHECK(journal.damaged_ranges().empty());
+}
+
 TEST_CASE("What lies in a lost file is passed over in one step, what lies around it is read") {
   JournalFixture fixture(1, {.file_bytes = 4096, .tail_cache_bytes = 0, .index_cache_bytes = 0});
   fixture.open();
