@@ -330,6 +330,7 @@ struct StorageSettings {
   std::uint64_t page_cache_bytes_per_second = 4ull << 20;  ///< per loop
   std::int64_t sync_interval_ms = 1000;                    ///< background sync of `os` topics
   std::int64_t checkpoint_interval_ms = 60000;
+  std::int64_t scrub_interval_ms = 7 * 86'400'000;  ///< 0: never
   std::int64_t retention_check_interval_ms = 5000;
   std::uint64_t compaction_memory_bytes = 256ull << 20;  ///< per loop: for the keys of the log that is compacted
   std::int64_t idle_partition_timeout_ms = 60000;        ///< a partition actor without work is put to rest

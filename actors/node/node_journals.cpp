@@ -196,6 +196,16 @@ void Node::open_lanes() {
         BRAID_LOG_LIMITED(warning, "disk", {},
                           "the other nodes may have no room for more than is on its way to them: publishers wait");
     };
+    options.scrub_interval_ms = services->settings.storage.scrub_interval_ms;
+    options.scrub_pace = [this, &in_force = services->settings.cluster] {
+      // A repair takes the replica out of its shard for a while, so all others have to be well.
+      const auto status = start_.link->status();
+      const auto is_well = [&](NodeId it) { return status->is_in_sync(it) && status->is_in_reach(it); };
+      const bool can_repair = status->data && status->data->copies.size() >= 3 &&
+                              std::ranges::all_of(status->data->copies, is_well) &&
+                              (status->loans->apart.empty() || status->problems().empty());
+      return can_repair ? in_force.copy_bytes_per_second / 16 / loops_.size() : 0;
+    };
     options.has_node_ended = [this] { return has_lost_term_.load(); };
     options.confirm = [&own = *services](std::function<void(bool)> done) {
       own.read_barrier->wait([done](const cluster::MemberAnswer& read) { done(read.error == Errc::none); });

@@ -77,6 +77,7 @@ void Lane::follow(const LaneOrder& order) {
   if (serves_) options_.followed(loop_.now_ms());
   tick_after(lane_tick_ms);
   read_suspects();
+  if (options_.scrub_interval_ms > 0) begin_scrubbing();
 }
 
 void Lane::follow(std::shared_ptr<const Loans> loans) {
@@ -120,6 +121,15 @@ void Lane::read_suspects() {
       if (journal->knows(partition))
         journal->read({partition, std::max(first, journal->state(partition).log_start), Offset(last.value + 1), 1},
                       [](const ReadResult&) {});
+}
+
+void Lane::begin_scrubbing() {
+  const auto pace = [this] { return is_stopped_ || has_ending() ? 0 : options_.scrub_pace() / journals_.size(); };
+  std::set<Journal*> left = journals_;
+  for (const auto& replica : replicas_)  // not by their addresses: a seed has to replay
+    if (Journal& journal = replica->log().journal(); left.erase(&journal) > 0)
+      scrubbers_.push_back(
+          std::make_unique<Scrubber>(loop_, journal, order_->own.node, options_.scrub_interval_ms, pace));
 }
 
 void Lane::hear(NodeId from, const Parcel& parcel) {

@@ -12,6 +12,7 @@
 #include "cluster/nodes/common_version.hpp"
 #include "cluster/shards/outbox.hpp"
 #include "cluster/shards/replica.hpp"
+#include "cluster/shards/scrubber.hpp"
 #include "runtime/loop.hpp"
 
 namespace braid::cluster {
@@ -36,6 +37,8 @@ struct LaneOptions {
   std::function<void(std::int64_t)> tails_changed = [](std::int64_t) {};
   /// Some lane of the node, on whatever thread, has reported an ending.
   std::function<bool()> has_node_ended = [] { return false; };
+  std::int64_t scrub_interval_ms = 0;     ///< 0: never
+  Scrubber::BytesPerSecond scrub_pace{};  ///< for all journals of the lane
 
   // For the node's lease (actors/node/read_lease.hpp).
 
@@ -180,6 +183,7 @@ class Lane {
   void pass_on_loans();
   void pursue_loans();
   void read_suspects();
+  void begin_scrubbing();
   void repair();
   void ask_to_leave();
   void report();
@@ -201,6 +205,7 @@ class Lane {
   std::vector<std::unique_ptr<ShardReplica>> replicas_;
   std::vector<ShardReplica*> by_shard_;
   std::set<Journal*> journals_;
+  std::vector<std::unique_ptr<Scrubber>> scrubbers_;
   std::optional<LaneOrder> order_;
   std::uint64_t all_generations_ = 0;  ///< its
   std::shared_ptr<const Loans> loans_ = std::make_shared<const Loans>();

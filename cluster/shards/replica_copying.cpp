@@ -69,9 +69,10 @@ void ShardReplica::repair(const std::vector<DamagedRange>& ranges) {
   if (!raft_ || !raft_->leader() || raft_->leadership() || mark_.is_copying || mark_.members.voters.empty()) return;
   std::vector<LogCut> cuts;
   for (const DamagedRange& range : ranges) {
-    BRAID_LOG_LIMITED(warning, "damage", {{"node", raft_->leader()->node.value}},
-                      "partition {} is damaged from offset {} on, and is repaired from another replica",
-                      range.partition.value, range.first.value);
+    if (cuts.empty() || cuts.back().partition != range.partition)
+      BRAID_LOG_LIMITED(warning, "damage", {{"node", raft_->leader()->node.value}},
+                        "partition {} is damaged from offset {} on, and is repaired from another replica",
+                        range.partition.value, range.first.value);
     cuts.push_back(cut_at(range.partition, range.first));
   }
   begin_copying(std::move(cuts), [] {});

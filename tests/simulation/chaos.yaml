@@ -11,6 +11,7 @@ settings:
   topic_defaults.max_message_bytes: 512KiB
   kafka.group_consumer_session_timeout: 3s
 vary:
+  storage.scrub_interval: [7d, 1s]
   node.loops: [1, 2]
   storage.checkpoint_interval: [2s, 1m]
   storage.tail_cache_bytes: [0, 64MiB]

@@ -12,6 +12,7 @@ settings:
   topic_defaults.max_message_bytes: 512KiB
   kafka.group_consumer_session_timeout: 3s
 vary:
+  storage.scrub_interval: [7d, 1s]
   mqtt.max_inflight: [3, 1024]
   storage.retention_check_interval: [200ms, 5s]
   node.loops: [1, 2]

@@ -13,6 +13,7 @@ settings:
   kafka.group_consumer_session_timeout: 3s
   cluster.spread_after: 1s
 vary:
+  storage.scrub_interval: [7d, 1s]
   node.loops: [1, 1, 2]
   # The founders that vote are crowded in one, so votes move: at the start, and when nodes are replaced.
   node.rack: [a, 'a,a,a,b,c,b,c']
