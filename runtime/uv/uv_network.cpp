@@ -84,7 +84,8 @@ struct Attempt : std::enable_shared_from_this<Attempt> {
   std::vector<sockaddr_storage> addresses;
   std::size_t next = 0;
   UvConnection* connection = nullptr;
-  std::string problem = "no address";
+  std::string problem;
+  bool is_stale = false;
 
   Attempt(UvLoop& at, std::string to, std::uint16_t to_port, std::int64_t each_ms, Network::Connected then)
       : loop(at), target(std::move(to)), port(to_port), timeout_ms(each_ms), connected(std::move(then)) {}
@@ -93,14 +94,18 @@ struct Attempt : std::enable_shared_from_this<Attempt> {
     const auto call = std::exchange(connected, nullptr);
     loop.call([&] { call(std::move(result)); }, "connect");
   }
-  void fail(const std::string& why) { finish(Unexpected{"cannot connect to " + target + ": " + why}); }
+  /// A refusal where the name once led must not read as one where it leads.
+  void fail() {
+    finish(Unexpected{"cannot connect to " + target + ": " + problem +
+                      (is_stale ? " at its last known address, and no name server answers" : "")});
+  }
   /// A refusal is taken for proof that nobody runs there, so it is told only if all addresses refuse.
   void note_problem(int error) {
     if (next == 1 || error != UV_ECONNREFUSED) problem = uv_strerror(error);
   }
 
   void try_next() {
-    if (next == addresses.size()) return fail(problem);
+    if (next == addresses.size()) return fail();
     const sockaddr_storage address = addresses[next++];
     struct Request {
       uv_connect_t uv{};
@@ -140,19 +145,15 @@ struct Attempt : std::enable_shared_from_this<Attempt> {
     problem = "no answer in time";
     try_next();
   }
-  void resolved(int status, const addrinfo* found) {
-    if (loop.stopped()) return;
-    if (status != 0) return fail(uv_strerror(status));
-    for (; found; found = found->ai_next) {
-      if (found->ai_family != AF_INET && found->ai_family != AF_INET6) continue;
-      sockaddr_storage address{};
-      std::memcpy(&address, found->ai_addr, found->ai_addrlen);
-      if (found->ai_family == AF_INET6)
+  void resolved(const Resolver::Answer& answer) {
+    addresses = answer.addresses;
+    problem = answer.problem;
+    is_stale = answer.is_stale;
+    for (sockaddr_storage& address : addresses)
+      if (address.ss_family == AF_INET6)
         reinterpret_cast<sockaddr_in6&>(address).sin6_port = htons(port);
       else
         reinterpret_cast<sockaddr_in&>(address).sin_port = htons(port);
-      addresses.push_back(address);
-    }
     try_next();
   }
 };
@@ -177,6 +178,9 @@ Address socket_address(const sockaddr* address) {
   if (address->sa_family == AF_UNIX) return {"127.0.0.1", 0};
   return {};
 }
+
+UvNetwork::UvNetwork(UvLoop& loop, std::shared_ptr<ListenTable> listening)
+    : loop_(loop), listening_(std::move(listening)), resolver_(loop) {}
 
 Result<std::unique_ptr<Listener>, std::string> UvNetwork::listen(const std::string& bind, std::uint16_t port,
                                                                  Accepted accepted) {
@@ -246,28 +250,7 @@ void UvNetwork::connect(const std::string& host, std::uint16_t port, std::int64_
     loop_.post([attempt] { attempt->try_next(); });
     return;
   }
-  struct Request {
-    uv_getaddrinfo_t uv{};
-    std::shared_ptr<Attempt> attempt;
-  };
-  auto request = std::make_unique<Request>();
-  request->uv.data = request.get();
-  request->attempt = attempt;
-  addrinfo hints{};
-  hints.ai_socktype = SOCK_STREAM;
-  const int error = uv_getaddrinfo(
-      loop_.uv(), &request->uv,
-      [](uv_getaddrinfo_t* uv, int status, addrinfo* found) {
-        const std::unique_ptr<Request> done(static_cast<Request*>(uv->data));
-        done->attempt->resolved(status, found);
-        uv_freeaddrinfo(found);
-      },
-      host.c_str(), nullptr, &hints);
-  if (error != 0) {
-    loop_.post([attempt, why = std::string(uv_strerror(error))] { attempt->fail(why); });
-    return;
-  }
-  request.release();
+  resolver_.resolve(host, [attempt](const Resolver::Answer& answer) { attempt->resolved(answer); });
 }
 
 void UvNetwork::read_until(std::int64_t ms) {
@@ -312,6 +295,7 @@ void UvNetwork::flush() {
 }
 
 void UvNetwork::shut_down() {
+  resolver_.shut_down();
   for (const auto& list : {std::exchange(to_flush_, {}), std::exchange(lost_, {})}) {
     for (UvConnection* const connection : list) {
       connection->flush_requested_ = false;

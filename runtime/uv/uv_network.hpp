@@ -12,6 +12,7 @@
 
 #include "runtime/holding_network.hpp"
 #include "runtime/uv/listen_table.hpp"
+#include "runtime/uv/resolver.hpp"
 
 namespace braid {
 
@@ -20,7 +21,7 @@ class UvConnection;
 
 class UvNetwork final : public HoldingNetwork {
  public:
-  UvNetwork(UvLoop& loop, std::shared_ptr<ListenTable> listening) : loop_(loop), listening_(std::move(listening)) {}
+  UvNetwork(UvLoop& loop, std::shared_ptr<ListenTable> listening);
 
   Result<std::unique_ptr<Listener>, std::string> listen(const std::string& bind, std::uint16_t port,
                                                         Accepted accepted) override;
@@ -46,6 +47,7 @@ class UvNetwork final : public HoldingNetwork {
 
   UvLoop& loop_;
   std::shared_ptr<ListenTable> listening_;
+  Resolver resolver_;
   std::vector<UvConnection*> to_flush_, flushing_;
   std::vector<UvConnection*> lost_;  ///< more than end in one turn
   std::int64_t read_until_ms_ = INT64_MAX;

@@ -15,11 +15,15 @@
 using namespace braid;
 using namespace braid::test;
 
-/// In the place of the system's, for all of this program. It knows two more names.
+static std::atomic<int> error_of_fickle_name = 0;
+
+/// In the place of the system's, for all of this program. It knows three more names.
 extern "C" int getaddrinfo(const char* name, const char* service, const addrinfo* hints, addrinfo** found) {
   static const auto look_up = reinterpret_cast<decltype(&getaddrinfo)>(::dlsym(RTLD_NEXT, "getaddrinfo"));
   const std::string_view asked = name ? name : "";
   if (asked == "slow.test") return ::usleep(700'000), look_up("127.0.0.1", service, hints, found);
+  if (asked == "fickle.test")
+    return error_of_fickle_name ? error_of_fickle_name.load() : look_up("127.0.0.1", service, hints, found);
   if (asked != "two.test") return look_up(name, service, hints, found);
   const int error = look_up("127.0.0.2", service, hints, found);
   return error != 0 ? error : look_up("127.0.0.1", service, hints, &(*found)->ai_next);
@@ -201,6 +205,29 @@ TEST_CASE("Neither a slow resolver nor an address that is silent keeps from the 
   const std::string host = GENERATE("slow.test", "two.test");
   Server server;
   CHECK(connect_beside_silence(host, server.port) == "127.0.0.1");
+}
+
+TEST_CASE("A name leads where it led last while its servers fail, but not when they deny it") {
+  Server server;
+  Inbox<std::string> answers;
+  NodeRuntime runtime(options(1));
+  runtime.start();
+  const auto connect_with = [&](int error) {
+    error_of_fickle_name = error;
+    runtime.run_on(0, [&] {
+      runtime.loop(0).network().connect("fickle.test", server.port, 5000,
+                                        [&](auto made) { answers.put(made ? "made" : made.error()); });
+    });
+    return answers.take().value_or("no answer");
+  };
+  CHECK(connect_with(EAI_AGAIN).ends_with(::gai_strerror(EAI_AGAIN)));
+  CHECK(connect_with(0) == "made");
+  CHECK(connect_with(EAI_AGAIN) == "made");
+  server.on([&] { server.listener.reset(); });
+  CHECK(connect_with(0).ends_with("connection refused"));  // which ends a data node's lease
+  CHECK(connect_with(EAI_AGAIN).ends_with("no name server answers"));
+  CHECK(connect_with(EAI_NONAME).ends_with(::gai_strerror(EAI_NONAME)));
+  CHECK(connect_with(EAI_AGAIN).ends_with(::gai_strerror(EAI_AGAIN)));
 }
 
 TEST_CASE("A name is said to refuse only if all its addresses do") {
