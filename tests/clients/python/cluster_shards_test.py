@@ -499,26 +499,3 @@ class Copies(ShardsCase):
         eventually(lambda: "lost" in two.tries("health").stderr)
         self.assertRegex(two.tries("cluster", "status").stdout, "\nproblem of node 2 .* are lost")
         one.ends_with("was removed from the cluster")
-
-    def test_damage_is_repaired_from_another_replica(self):
-        first, *others = nodes = self.formed("cluster.spread_leaders=false")  # so that it can say who reads
-        one = min(others, key=lambda node: node.id)
-        self.fill(first, "kept", ["precious"])
-        time.sleep(1)  # who knows that all is committed stops with a checkpoint, and does not read it at its start
-        self.assertEqual(one.stop(), 0)
-        for path in one.data.glob("journal/*/*.journal"):
-            path.write_bytes(path.read_bytes().replace(b"precious", b"precioos"))
-        self.start(one)
-        # Nobody knows before it is read, and only a leader reads.
-        self.whole(*nodes)
-        eventually(lambda: one.tries("partition", "transfer", one.id, "-y").returncode == 0, "it is in sync")
-        self.serving(one)
-        self.whole(*nodes)
-        consumer = confluent_kafka.Consumer(kafka_settings(nodes, group_id="g"))
-        consumer.assign([confluent_kafka.TopicPartition("kept", 0, 0)])
-        eventually(lambda: (got := consumer.poll(1)) is not None and got.value() == b"precious")
-        consumer.close()
-        eventually(lambda: re.search("is repaired from another replica|gets a copy", one.text()), one.text)
-        eventually(lambda: one.probe("/healthz") == 200, lambda: one.tries("health").stderr)
-        self.only_with_what_it_has(one, self.whole(*nodes))
-        self.assertEqual(self.records(one, "kept"), ["precious"])

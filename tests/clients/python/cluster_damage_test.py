@@ -1,0 +1,76 @@
+# Braid, Apache-2.0.
+#
+# Bytes go bad in the journal of one node, and are fetched from another: when a reader meets them, or nobody does.
+import re
+import time
+
+import confluent_kafka
+
+from broker import eventually
+from cluster_clients import PERSISTENT, ShardsCase, amqp_channel, drained, kafka_settings
+
+
+def spoil(node, word):
+    for path in node.data.glob("journal/*/*.journal"):
+        with open(path, "r+b") as file:
+            for found in re.finditer(word.encode(), file.read()):
+                file.seek(found.start())
+                file.write(b"?")
+
+
+class Damage(ShardsCase):
+    def test_damage_is_repaired_from_another_replica(self):
+        first, *others = nodes = self.formed("cluster.spread_leaders=false")  # so that it can say who reads
+        one = min(others, key=lambda node: node.id)
+        self.fill(first, "kept", ["precious"])
+        time.sleep(1)  # who knows that all is committed stops with a checkpoint, and does not read it at its start
+        self.assertEqual(one.stop(), 0)
+        spoil(one, "precious")
+        self.start(one)
+        # Nobody knows before it is read, and only a leader reads.
+        self.whole(*nodes)
+        eventually(lambda: one.tries("partition", "transfer", one.id, "-y").returncode == 0, "it is in sync")
+        self.serving(one)
+        self.whole(*nodes)
+        consumer = confluent_kafka.Consumer(kafka_settings(nodes, group_id="g"))
+        consumer.assign([confluent_kafka.TopicPartition("kept", 0, 0)])
+        eventually(lambda: (got := consumer.poll(1)) is not None and got.value() == b"precious")
+        consumer.close()
+        eventually(lambda: re.search("is repaired from another replica|gets a copy", one.text()), one.text)
+        eventually(lambda: one.probe("/healthz") == 200, lambda: one.tries("health").stderr)
+        self.only_with_what_it_has(one, self.whole(*nodes))
+        self.assertEqual(self.records(one, "kept"), ["precious"])
+
+    SCRUBBING = ("storage.scrub_interval=1s", "storage.tail_cache_bytes=0")
+
+    def test_what_nobody_reads_is_repaired_at_each_node_in_turn(self):
+        one, *_ = nodes = self.formed(*self.SCRUBBING)
+        one.braid("topic", "create", "kept", "--partitions", 3)
+        channel, words = amqp_channel(one), [f"precious{number}" for number in range(4)]
+        channel.queue_declare("kept", durable=True)
+        for body in ("x" * 200_000, words[3]):  # the second is beyond a round's first read
+            channel.basic_publish("", "kept", body, PERSISTENT)
+        for partition in range(3):
+            self.fill(one, "kept", [words[partition]], "-p", partition)
+        for node in reversed(nodes):
+            for word in words:
+                node.has_written(word)
+            spoil(node, "precious")
+            for word in words:
+                node.has_written(word)
+            self.whole(*nodes)
+        self.only_with_what_it_has(one, nodes)
+        self.assertEqual(sorted(self.records(one, "kept")) + drained(amqp_channel(one), "kept")[1:], words)
+
+    def test_no_copy_is_given_up_for_it_while_the_majority_needs_it(self):
+        one, two, three = self.formed(*self.SCRUBBING)
+        self.fill(one, "kept", ["precious"])
+        two.has_written("precious")
+        two.says("has been scrubbed")
+        three.kill()
+        eventually(lambda: two.status()["state"] == "degraded")
+        spoil(two, "precious")
+        time.sleep(3)
+        self.assertNotIn("damaged", two.text())
+        self.start(three)
+        two.says("is repaired from another replica")
