@@ -18,6 +18,7 @@
 #include "actors/metrics/table.hpp"
 #include "actors/vhosts/bridge_interface.hpp"
 #include "actors/vhosts/definitions/policy.hpp"
+#include "cluster/lacks_keepers.hpp"
 #include "cluster/still_serves.hpp"
 
 namespace braid {
@@ -39,13 +40,15 @@ std::size_t count_leaderless_shards(const Services& services) {
   if (!status) return 0;
   const bool has_data_node = services.duty == cluster::Duty::data ||
                              (services.data_elsewhere && cluster::still_serves(*status, *services.data_elsewhere));
+  const bool lacks_keepers = cluster::lacks_keepers(*status);
   std::size_t count = 0;
   for (ShardId shard{0}; shard.value < services.shard_homes.size(); ++shard.value) {
     const auto borrower = services.loans->of(shard).borrower;
     const cluster::ReplicaSet* set = services.loans->set_of(shard);
     const auto is_in_reach = [&](NodeId node) { return status->is_in_reach(node); };
     const bool lacks_majority =
-        set && 2 * std::ranges::count_if(set->found.voters, is_in_reach) <= std::ssize(set->found.voters);
+        set ? 2 * std::ranges::count_if(set->found.voters, is_in_reach) <= std::ssize(set->found.voters)
+            : lacks_keepers;
     count += lacks_majority || !(!borrower                      ? has_data_node
                                  : services.has_borrowed(shard) ? status->reaches_majority()
                                                                 : status->replica.peers.contains(*borrower));
@@ -316,7 +319,7 @@ void NodeAdmin::probe(Probe probe, std::function<void(const HealthReport&)> repl
   if (const auto status = services_.member->status(); status && probe != Probe::live) {
     const bool counts = probe == Probe::healthy || !status->awaited.empty();
     report.checks.push_back({"cluster", counts ? status->problems() : std::vector<std::string>()});
-    if (probe == Probe::ready && !counts && (status->lacks_majority || !status->reaches_majority()))
+    if (probe == Probe::ready && !counts && (status->lacks_majority || !cluster::reaches_both_majorities(*status)))
       report.checks.back().problems.emplace_back("this node has no majority in reach");
     if (const auto data = status->data_node(); probe == Probe::ready && !counts && data &&
                                                *data != status->replica.replica.node &&

@@ -82,6 +82,8 @@ class IdleUnderstudy final : public Understudy {
 
 void leave_idle(LoopServices& services, Stream& stream, Admission admission, const Idling& idling) {
   stream.pause_reading();
+  // An understudy that steps in later is not to give notice again.
+  brief_idling(stream, {"", idling.heartbeat, idling.period_ms, idling.farewell});
   if (auto own = take_over(stream))
     spawn_on<IdleConnection>(services.loop, services, std::move(own), std::move(admission), idling);
 }

@@ -98,7 +98,7 @@ DataNode as_data_node(const Situation& now) {
   // choose.
   const bool is_alone_and_broken = now.catalog.roster.enrolled().size() == 1 && is_only_voter_broken(next, now.lanes);
   if (!next.copies.empty() && (is_alone_and_broken || !has_majority_of_copies(now.catalog.roster, next)))
-    return founded_anew(now, next.replica, !now.serves);
+    return founded_anew(now, next.replica, !now.serves || (now.lanes && !now.lanes->ending.empty()));
   if (now.lanes && now.lanes->leads_all && now.lanes->own) {
     cluster::Followers all = *now.lanes->own;
     if (now.of_loans) all.add(*now.of_loans);

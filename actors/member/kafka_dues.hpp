@@ -43,6 +43,10 @@ class KafkaDues {
 
   /// Nothing: the node that listened there ends.
   void note_endpoints(std::optional<cluster::KafkaEndpoints> endpoints);
+  /// It has lost its term and puts off its start: others are to know that it serves no more.
+  void note_stranded();
+  /// Until the next node is started.
+  bool was_stranded() const { return was_stranded_; }
   void note_failed_disk();
   void note_stopping() { is_stopping_ = true; }
   /// Whenever the member looks, also while it can propose nothing.
@@ -71,7 +75,7 @@ class KafkaDues {
   Lender lender_;
   SetWatch set_watch_;
   std::vector<ShardId> claimed_;  ///< for its word
-  bool is_stopping_ = false, has_adopted_recalls_ = false;
+  bool is_stopping_ = false, was_stranded_ = false, has_adopted_recalls_ = false;
   std::int64_t disk_trusted_from_ms_ = INT64_MIN, guest_again_from_ms_ = INT64_MIN;
 };
 

@@ -21,6 +21,7 @@
 #include "actors/member/setup.hpp"
 #include "actors/member/succession.hpp"
 #include "actors/member/tenure_mark.hpp"
+#include "cluster/lacks_keepers.hpp"
 #include "cluster/nodes/steering.hpp"
 #include "cluster/replica/catalog_replica.hpp"
 #include "config/check.hpp"
@@ -220,7 +221,7 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
     now.unfit = absences_.unfit();
     now.next_producer = ProducerId{state_.next_producer_id};
     now.has_stopped = relief_.has_stopped();
-    now.stops_first = now.serves && !now.has_stopped;
+    now.stops_first = now.serves && !now.has_stopped && !dues_.was_stranded();
     return now;
   }
 
@@ -250,8 +251,8 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
   }
   /// A start would gain nothing, and end the connections that the node keeps (actors/node/node_stranded.cpp).
   bool is_stranded() const {
-    return options_.duty == Duty::data && is_noted_for_data() && !relief_.has_begun() &&
-           !options_.link->status()->reaches_majority();
+    return options_.duty == Duty::data && is_noted_for_data() && !relief_.has_begun() && !ending().empty() &&
+           !cluster::reaches_both_majorities(*options_.link->status());
   }
   bool is_start_due() const {
     return options_.duty == Duty::waiting &&
@@ -306,7 +307,7 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
     if (const auto unfit = absences_.unfit(); unfit.contains(options_.place.node)) replica_->make_way(unfit);
     if (is_noted_for_data()) loop_watch_.look(*options_.link, *replica_, loop().now_ms());
     // This must not wait behind a round.
-    if (!ending().empty() && !is_stranded()) start_anew();
+    if (!ending().empty()) is_stranded() ? dues_.note_stranded() : start_anew();
     const bool owes_nothing = !is_start_due() && !is_promotion_due() && is_confirmed_ == is_noted_for_data();
     if (!round_.expired() || !status_.leader || (owes_nothing && owed_command().empty())) return;
     const Round round = std::make_shared<char>();
@@ -385,11 +386,15 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
   // -- what the node asks ---------------------------------------------------------------------------------------------
 
   void apply(std::vector<Bytes> commands, CatalogBackend::Answer answer) override {
-    // Else all who stand behind this batch wait for its time to run out, too.
-    if (lacks_majority())
-      return answer(std::vector(commands.size(), refused_command(Errc::timed_out, "the cluster has no majority")));
+    // Else all who stand behind this batch wait for its time to run out, too. And to residents that have lost their
+    // clients all seems unused.
+    if (lacks_majority() || is_stranded() || dues_.was_stranded())
+      return answer(
+          std::vector(commands.size(),
+                      refused_command(Errc::timed_out, status_.leader ? "the shards have no majority: ask another node"
+                                                                      : "the cluster has no majority")));
     if (options_.duty != Duty::data) return replica_->apply(std::move(commands), std::move(answer));
-    const auto is_deposed = [this] { return noted_ && !is_noted_for_data() && !left_; };
+    const auto is_deposed = [this] { return dues_.was_stranded() || (noted_ && !is_noted_for_data() && !left_); };
     apply_unless_deposed(*replica_, is_deposed, std::move(commands), std::move(answer));
   }
   void catch_up(Done reply) override {

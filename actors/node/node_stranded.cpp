@@ -15,6 +15,7 @@
 #include "actors/node/node.hpp"
 #include "actors/node/read_lease.hpp"
 #include "actors/tier/archive.hpp"
+#include "cluster/lacks_keepers.hpp"
 #include "model/portion.hpp"
 #include "runtime/log.hpp"
 
@@ -60,7 +61,7 @@ std::unique_ptr<Understudy> Node::cast_understudy(Services& services, std::strin
 void Node::await_new_start(Services& services) {
   const auto status = start_.link->status();
   const bool keeps_clients = !status->cannot_start;
-  if (!keeps_clients || (services.has_residents && !status->reaches_majority())) {
+  if (!keeps_clients || (services.has_residents && !cluster::reaches_both_majorities(*status))) {
     log::warning(
         "cluster", "{}",
         keeps_clients ? "no majority is in reach: this node leads no more, and its clients are promised nothing"

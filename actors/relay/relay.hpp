@@ -7,6 +7,7 @@
 #include "actors/core/briefing.hpp"
 #include "actors/log/services.hpp"
 #include "actors/relay/trunk.hpp"
+#include "cluster/lacks_keepers.hpp"
 #include "cluster/member_link.hpp"
 
 namespace braid::relay {
@@ -62,7 +63,7 @@ class Relay {
 
   /// Clients are to come again, or go elsewhere.
   bool lets_clients_go() const;
-  bool reaches_majority() const { return link_.status()->reaches_majority(); }
+  bool reaches_majority() const { return cluster::reaches_both_majorities(*link_.status()); }
   std::string refusal() const;
   Trunk* find_outgoing() const;
   Trunk& add_trunk(NodeId to, cluster::Bundle blank);

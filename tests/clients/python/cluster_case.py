@@ -193,13 +193,13 @@ class ClusterCase(unittest.TestCase):
 
         eventually(lambda: all(map(has_its_share, nodes)), "leaders are spread", pause_s=0.03)
 
-    def whole(self, *nodes):
-        """Waits until each sees these and no others, and three of them vote."""
+    def whole(self, *nodes, voters=3):
+        """Waits until each sees these and no others, and so many of them vote."""
         def is_whole(status):
             if not status:
                 return False
-            voters = [each for each in status["nodes"] if each["role"] in ("leader", "voter")]
-            return (status["state"] == "healthy" and len(voters) == 3
+            voting = [each for each in status["nodes"] if each["role"] in ("leader", "voter")]
+            return (status["state"] == "healthy" and len(voting) == voters
                     and [each["id"] for each in status["nodes"]] == sorted(node.id for node in nodes))
 
         for node in nodes:

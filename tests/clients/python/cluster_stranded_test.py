@@ -43,6 +43,8 @@ CONNECT_WITH_DELAYED_WILL = packet(0x10, sized(b"MQTT") + b"\5\4\0\0" + sized(b"
 
 class Stranded(ClusterCase):
     HAS_TLS = True
+    SETTINGS = ("security.authentication=required", f"security.admin_password={PASSWORD}", "security.allow_anonymous=true",
+                "mqtt.queue_qos0=true", "mqtt.max_packet_bytes=64KiB")
 
     def test_on_the_data_node(self):
         one, *others = self.secured()
@@ -52,17 +54,46 @@ class Stranded(ClusterCase):
         one, two, three = self.secured()
         self.outlast(two, [three, one])  # with a majority and no data node it would let its clients go
 
+    def test_on_the_data_node_where_only_the_keepers_have_no_majority(self):
+        one, *others = keepers = self.secured()
+        self.outlast(one, others, self.further_voters(keepers))
+
+    def test_at_an_entrance_where_only_the_keepers_have_no_majority(self):
+        one, *others = keepers = self.secured()
+        four, five = self.further_voters(keepers)
+        self.outlast(four, others, [one, five])
+
+    def test_a_data_node_whose_keepers_are_given_up_serves_again_with_its_queues(self):
+        one, *others = keepers = self.secured()
+        four, _ = self.further_voters(keepers)
+        channel = lambda: pika.BlockingConnection(pika.URLParameters(f"amqp://admin:{PASSWORD}@{HOST}:{one.ports['amqp']}")).channel()
+        reader = channel()
+        reader.queue_declare("in use", durable=True, auto_delete=True)
+        reader.basic_consume("in use", print)
+        for other in others:
+            other.kill()
+        one.says("leads no more")
+        eventually(lambda: four.figure_of_shards("leaderless") == 256)
+        for other in others:
+            eventually(lambda: four.tries("node", "remove", other.id, "--force", "-y").returncode == 0)
+        self.serving(one)
+        channel().queue_declare("in use", passive=True)
+
+    def further_voters(self, keepers):
+        more = [self.joined(number, *self.SETTINGS) for number in (4, 5)]
+        self.whole(*keepers, *more, voters=5)
+        return more
+
     def secured(self):
         self.login = {"BRAID_USER": "admin", "BRAID_PASSWORD": PASSWORD}
-        one, *_ = nodes = self.formed("security.authentication=required", f"security.admin_password={PASSWORD}",
-                                      "security.allow_anonymous=true", "mqtt.queue_qos0=true", "mqtt.max_packet_bytes=64KiB")
+        one, *_ = nodes = self.formed(*self.SETTINGS)
         one.braid("settings", "set", "mqtt.rates", '[{per: listener, name: mqtt, bytes: 20000}]')
         one.braid("topic", "create", "kept")
         one.braid("topic", "create", "checked", "--config", "confluent.value.schema.validation=true")
         one.braid("acl", "allow", "ANONYMOUS", "read,write", "mqtt:open/#")
         return nodes
 
-    def outlast(self, node, others):
+    def outlast(self, node, others, bystanders=()):
         port = node.ports["mqtt"]
         resume = lambda: Mqtt(port, "admin", client_id="lasting", version=paho.MQTTv311, lasting=True)
         lasting = resume()
@@ -141,7 +172,7 @@ class Stranded(ClusterCase):
         self.assertEqual(amqp.get(timeout=PATIENCE_S), "unblocked")
         for ends in (lasting.ends, watcher.ends, amqp, amqp10):
             ends.get(timeout=PATIENCE_S)
-        self.serving(*self.whole(node, *others))
+        self.serving(*self.whole(node, *others, *bystanders, voters=1 + len(others) + len(bystanders)))
         newcomer = Mqtt(port, "admin")
         newcomer.subscribe("#")
         newcomer.publish("first")
