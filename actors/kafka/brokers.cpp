@@ -58,7 +58,13 @@ Brokers::Brokers(const Session& session)
     if (const Endpoint at = session.endpoint_of(node.value); !at.host.empty() && is_named(node))
       reached.push_back({node.value, at.host, at.port, rack_of(node)});
   }
-  if (status->wishes.replicas.empty()) return;
+  if (status->wishes.replicas.empty()) {
+    for (const NodeId node : data.moving)
+      if (status->wanted_copies() >= 3 && others.contains(node) &&
+          replicas.size() + filling.size() < status->wanted_copies())
+        filling.push_back(node.value);
+    return;
+  }
   is_reassigning = status->is_reassigning();
   const auto present = std::exchange(replicas, {});
   for (const NodeId node : status->wishes.replicas) {
@@ -72,17 +78,21 @@ Brokers::Brokers(const Session& session)
 
 std::vector<std::int32_t> Brokers::replicas_of(ShardId shard) const {
   const cluster::ReplicaSet* set = loans->set_of(shard);
-  if (!status || (!set && !status->wishes.replicas.empty())) return replicas;
+  if (!status || (!set && is_reassigning)) return replicas;
   std::vector<std::int32_t> nodes = set ? ids_of(set->found.voters) : replicas;
   std::vector<std::int32_t> further = wished_move_of(shard).adding;
   if (const auto guest = cluster::guest_of(loans->guests, shard); guest && further.empty()) further = {guest->value};
-  if (set) further.push_back(leader_of(shard));
+  if (set)
+    further.push_back(leader_of(shard));
+  else
+    further.insert(further.begin(), filling.begin(), filling.end());
   for (const std::int32_t id : further)
     if (std::ranges::count(nodes, id) == 0) nodes.push_back(id);
   const auto put_first = [&](std::int32_t node) {
     if (const auto at = std::ranges::find(nodes, node); at != nodes.end()) std::rotate(nodes.begin(), at, at + 1);
   };
-  put_first(leader_of(shard));
+  // At home the first of a move is preferred, whom an election makes the data node.
+  if (status->wishes.replicas.empty() || loans->of(shard).borrower) put_first(leader_of(shard));
   if (const auto order = status->wishes.orders.find(shard); order != status->wishes.orders.end())
     for (const NodeId node : order->second | std::views::reverse) put_first(node.value);
   return nodes;
@@ -100,7 +110,7 @@ std::vector<std::int32_t> Brokers::in_sync_of(ShardId shard) const {
 }
 
 Brokers::Move Brokers::wished_move_of(ShardId shard) const {
-  if (!status || !status->data || !status->wishes.orders.contains(shard)) return {};
+  if (!status || !status->data || is_reassigning || !status->wishes.orders.contains(shard)) return {};
   const std::vector<NodeId>& order = status->wishes.orders.at(shard);
   const cluster::ReplicaSet* set = loans->set_of(shard);
   Move move;

@@ -68,6 +68,8 @@ struct Brokers {
   std::shared_ptr<const cluster::Loans> loans;
   std::vector<std::int32_t> replicas;  ///< in the order that was wished, else the leader first
   std::vector<std::int32_t> in_sync;
+  /// Keepers that are being filled in the place of missing ones: replicas of each partition that are not in sync.
+  std::vector<std::int32_t> filling;
   /// Of the replicas, while they move to where they were wished.
   std::vector<std::int32_t> adding, removing;
   bool is_reassigning = false;

@@ -25,6 +25,9 @@ void add_leader_hint(const Session& session, const PartitionPlacement& partition
     endpoint.node_id = leader;
     endpoint.host = Text(there.host);
     endpoint.port = there.port;
+    const auto status = session.access().member_status();
+    const cluster::NodeCard* card = status ? status->replica.roster.card_of(NodeId{leader}) : nullptr;
+    if (card && !card->traits.rack.empty()) endpoint.rack = Text(card->traits.rack);
   }
   place.current_leader.leader_id = leader;
   place.current_leader.leader_epoch = session.access().leader_epoch(partition).value;

@@ -30,10 +30,13 @@ bool can_be_moved_to(const std::vector<NodeId>& nodes, const std::set<NodeId>& c
 
 Outcome<std::string> check_order(ShardId shard, const std::vector<NodeId>& nodes, const std::set<NodeId>& copies,
                                  const cluster::MemberStatus& status) {
-  if (!status.wishes.replicas.empty() || !cluster::is_order_of(copies, nodes))
+  if (!nodes.empty() && std::ranges::is_permutation(nodes, status.wishes.replicas)) return ok;
+  if (status.is_reassigning() || !cluster::is_order_of(copies, nodes))
     return Unexpected{"the replicas of all partitions are being moved"};
   if (const auto guest = cluster::guest_in_order(copies, nodes)) {
     if (status.replica.roster.version() < cluster::version_of_guests) return Unexpected{"first upgrade all nodes"};
+    if (!status.wishes.replicas.empty())
+      return Unexpected{"behind a move there are no guests until `braid cluster rebalance`"};
     if (std::ranges::count(status.possible_keepers(), *guest) == 0)
       return Unexpected{fmt::format("node {} is none that has the role journal and is not drained", guest->value)};
     if (!status.loans->of(shard).borrower && cluster::guest_of(status.loans->guests, shard) != guest)
@@ -73,7 +76,7 @@ Result<Bytes, std::string> command_for(const cluster::Direction& direction, cons
     return facts.note(wishes);
   }
   if (direction.kind == place) {
-    wishes.orders.clear();
+    wishes.orders = direction.orders;
     wishes.replicas = direction.nodes;
     if (wishes.replicas.empty()) return facts.note(wishes);
     if (!can_be_replicas(wishes.replicas, status)) return Unexpected{rule_of_replicas(status)};

@@ -137,7 +137,8 @@ Bytes KafkaDues::owed_loans() {
       willing = willing_borrowers(known_.borrowers, known_.brokers, *known_.served);
     if (is_stopping_) willing.erase(own_node());
     const Situation now = member_.situation();
-    Fitness fitness = lender_.judge(now, willing, loans, known_.guests_in_sync, member_.loop.now_ms());
+    Fitness fitness = lender_.judge(now, willing, loans, known_.guests_in_sync, member_.loop.now_ms(),
+                                    std::min(Lender::kClientsDialWithinMs, member_.in_force.cluster.spread_after_ms));
     SetWatch::Seen seen{now, loans, known_.borrowers, fitness.reached, willing, fitness.is_settled};
     if (member_.options.link->status()->keeps_apart())
       seen.apart_after_ms = member_.in_force.cluster.spread_replicas_after_ms;

@@ -32,7 +32,8 @@ std::optional<NodeId> leading_guest(const Loans& loans, ShardId shard, const Fit
   const auto guest = cluster::guest_of(loans.guests, shard);
   if (!guest || !fitness.guests.may_lead.contains(*guest)) return std::nullopt;
   if (fitness.is_settled && preferred_for(shard.value, fitness)) return std::nullopt;
-  const bool is_ready = fitness.is_settled && cluster::guest_of(fitness.guests.in_sync, shard) == guest;
+  const bool is_ready = fitness.is_settled && !fitness.just_back.contains(*guest) &&
+                        cluster::guest_of(fitness.guests.in_sync, shard) == guest;
   return is_ready || loans.of(shard).borrower == guest ? guest : std::nullopt;
 }
 
@@ -76,7 +77,9 @@ Loans next_loans(const Loans& loans, const cluster::ShardClaims::Asked& asked, c
   Loans next = with_recalls(with_claims_apart(loans, asked, fitness.sets.keeps_apart), asked.recalled, epoch);
   next = with_next_sets(std::move(next), fitness.sets, epoch);
   next.guests = next_guests(next, fitness.guests, fitness.is_settled);
-  const bool balances = fitness.is_settled && is_lopsided(next, fitness.may_get);
+  const auto is_just_back = [&](NodeId node) { return fitness.just_back.contains(node); };
+  const bool balances =
+      fitness.is_settled && std::ranges::none_of(fitness.may_get, is_just_back) && is_lopsided(next, fitness.may_get);
   for (std::size_t shard = 0; shard < next.shards.size(); ++shard) {
     const auto borrower = next.shards[shard].borrower;
     if (!borrower || next.set_of(ShardId(static_cast<std::uint32_t>(shard)))) continue;
@@ -141,12 +144,11 @@ void Lender::note_fall(NodeId node, std::int64_t now_ms) {
 }
 
 Fitness Lender::judge(const Situation& now, const std::set<NodeId>& willing, const Loans& loans,
-                      const cluster::Guests& in_sync, std::int64_t now_ms) {
+                      const cluster::Guests& in_sync, std::int64_t now_ms, std::int64_t just_back_for_ms) {
   const cluster::DataNode& noted = now.noted;
   const std::set<NodeId> keepers = choose_keepers(now);
   Fitness fitness;
-  // Of two keepers only one votes. And who has wished for replicas has wished for their leader.
-  const bool lends = noted.copies.size() >= 3 && now.wishes.replicas.empty();
+  const bool lends = noted.copies.size() >= 3;  // of two keepers only one votes
   if (now_ms >= next_due_ms_) {
     due_index_ = std::exchange(next_due_index_, now.catalog.catalog.applied_index);
     next_due_ms_ = now_ms + kBehindForMs;
@@ -159,8 +161,15 @@ Fitness Lender::judge(const Situation& now, const std::set<NodeId>& willing, con
     const auto peer = now.catalog.peers.find(node);
     return peer == now.catalog.peers.end() || peer->second >= due_index_;
   };
-  for (const auto each : now.catalog.roster.enrolled())
+  for (const auto each : now.catalog.roster.enrolled()) {
     if (now.catalog.is_in_reach(each.node) && has_catalog(each.node)) fitness.reached.insert(each.node);
+    const bool is_away = !now.catalog.is_in_reach(each.node) || !willing.contains(each.node);
+    if (is_away && !loans.shards.empty() &&
+        (noted.copies.contains(each.node) || cluster::shards_of(loans.guests, each.node) > 0))
+      away_at_ms_[each.node] = now_ms;
+  }
+  std::erase_if(away_at_ms_, [&](const auto& each) { return now_ms - each.second >= just_back_for_ms; });
+  for (const auto& each : away_at_ms_) fitness.just_back.insert(each.first);
   for (const NodeId node : noted.copies) {
     // By the shards that the data node leads: a borrower that others cannot hear would else speak against all of them.
     const auto misses = [&](const std::optional<cluster::Followers>& led) {

@@ -22,6 +22,7 @@ struct Fitness {
   Welcome guests{};
   std::set<NodeId> reached{};  ///< of all nodes, those that follow the catalog too
   SetOutlook sets{};
+  std::set<NodeId> just_back{};  ///< clients may not dial them yet, so they get nothing for balance alone
 };
 
 /// What the loans are to be next; or the same. `epoch` is greater than any that was given out.
@@ -46,8 +47,12 @@ std::optional<cluster::Followers> followers_of_loans(const cluster::Loans& loans
 /// Remembers how long things have been as they are, so that a node that falters moves no shard back and forth.
 class Lender {
  public:
+  /// A node that has refused them: librdkafka's `reconnect.backoff.max.ms`.
+  static constexpr std::int64_t kClientsDialWithinMs = 10'000;
+
   Fitness judge(const Situation& now, const std::set<NodeId>& willing, const cluster::Loans& loans,
-                const cluster::Guests& in_sync, std::int64_t now_ms);
+                const cluster::Guests& in_sync, std::int64_t now_ms,
+                std::int64_t just_back_for_ms = kClientsDialWithinMs);
 
  private:
   /// Of a node that has fallen behind while it borrowed. If leading is what its links or its disk are too slow for, it
@@ -59,7 +64,7 @@ class Lender {
 
   GuestBook guest_book_;
   std::map<NodeId, Pause> pauses_;
-  std::map<NodeId, std::int64_t> behind_since_ms_;
+  std::map<NodeId, std::int64_t> behind_since_ms_, away_at_ms_;
   /// Of the catalog: what all should have by now, and what they should have from `next_due_ms_` on.
   std::uint64_t due_index_ = 0, next_due_index_ = 0;
   std::int64_t next_due_ms_ = 0;

@@ -310,7 +310,8 @@ void compatible_figures(AdminCall& call) {
     it->memory_is_short = services.budget.exceeded();
     it->disk_is_low = services.disk_space->low();
     if (const auto status = services.member->status(); status && status->data && !status->data->copies.empty()) {
-      it->replicas = status->data->copies.size();
+      // Also a keeper that is being filled, which does not vote yet.
+      it->replicas = std::max(status->data->copies.size(), status->wanted_copies() >= 3 ? status->wanted_copies() : 0);
       it->in_sync = status->data->in_sync.size();
     }
     if (call.given.text("as") == "kafka_exporter")

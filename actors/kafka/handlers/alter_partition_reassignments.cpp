@@ -31,25 +31,29 @@ struct Reassignment {
   AlterPartitionReassignmentsResponse response;
   std::optional<Wish> wish;  ///< of the partitions that exist
   bool has_other_wishes = false;
-  /// While leaders are spread, and all wishes are for single shards.
-  std::optional<std::map<ShardId, std::vector<NodeId>>> orders;
-  bool has_two_for_a_shard = false;
+  bool are_leaders_spread = false;  ///< then each shard may have its replicas in an order of its own
+  std::map<ShardId, std::vector<NodeId>> orders;
+  bool moves_all = false, has_two_for_a_shard = false, crosses_a_move = false;
 
-  void note_order(const Brokers& brokers, const PartitionPlacement* partition, const Wish& order) {
-    std::vector<std::int32_t> ids = order.value_or(std::vector<std::int32_t>());
-    if (!order && partition && !brokers.wished_move_of(partition->shard).empty())
-      ids = as_they_are(brokers, partition->shard);
+  void note(const Brokers& brokers, const PartitionPlacement* partition, const Wish& own) {
+    if (!wish) wish.emplace(own);
+    has_other_wishes |= are_leaders_spread && own && *wish ? !std::ranges::is_permutation(*own, **wish) : own != *wish;
+    moves_all |= !are_leaders_spread || brokers.is_reassigning;
+    if (!are_leaders_spread) return;
+    const bool is_under_way = partition && !brokers.wished_move_of(partition->shard).empty();
+    const auto ids = own ? *own : is_under_way ? as_they_are(brokers, partition->shard) : std::vector<std::int32_t>();
     const std::vector<NodeId> nodes(ids.begin(), ids.end());
     const std::set<NodeId> keepers(brokers.replicas.begin(), brokers.replicas.end());
-    if (orders && !brokers.status->keeps_apart() && !cluster::is_order_of(keepers, nodes)) orders.reset();
-    if (!orders || !partition) return;
-    has_two_for_a_shard |= orders->try_emplace(partition->shard, nodes).first->second != nodes;
+    moves_all |= !brokers.status->keeps_apart() && !cluster::is_order_of(keepers, nodes);
+    if (!partition || nodes.empty()) return;
+    has_two_for_a_shard |= orders.try_emplace(partition->shard, nodes).first->second != nodes;
+    crosses_a_move |= own && is_under_way && brokers.status->wishes.orders.at(partition->shard) != nodes;
   }
 };
 
 /// Also while all shards are at home for a time, as behind a backup.
 bool are_leaders_spread(const Brokers& brokers, const Settings& settings) {
-  if (!brokers.status || !brokers.status->wishes.replicas.empty()) return false;
+  if (!brokers.status) return false;
   return brokers.status->keeps_apart() || !brokers.loans->borrowers().empty() ||
          (!brokers.loans->shards.empty() && takes_part_in_loans(settings) && brokers.replicas.size() >= 3);
 }
@@ -89,10 +93,13 @@ void reassign(Session& session, const Call& call, const std::shared_ptr<Reassign
   const auto answer = session.guard([end](const cluster::MemberAnswer& done) {
     end(error_of(done, ErrorCode::invalid_replica_assignment), done.text);
   });
-  if (work->orders && work->has_two_for_a_shard)
+  if (work->has_two_for_a_shard)
     return end(ErrorCode::invalid_replica_assignment,
                "some of these partitions are in one shard, and cannot have different leaders or replicas");
-  if (work->orders) return session.access().direct({cluster::Direction::Kind::order, {}, *work->orders}, answer);
+  if (work->crosses_a_move)
+    return end(ErrorCode::reassignment_in_progress,
+               "the shard of one of these partitions is on its way elsewhere: cancel that first");
+  if (!work->moves_all) return session.access().direct({cluster::Direction::Kind::order, {}, work->orders}, answer);
   if (work->has_other_wishes)
     return end(ErrorCode::invalid_replica_assignment,
                "these partitions share their replicas, and cannot have different ones");
@@ -100,11 +107,14 @@ void reassign(Session& session, const Call& call, const std::shared_ptr<Reassign
   const Brokers brokers(session);
   if (!wish && !brokers.is_reassigning) return end(ErrorCode::no_reassignment_in_progress, "");
   const std::vector wished_before(brokers.replicas.begin(), brokers.replicas.end() - std::ssize(brokers.removing));
+  const bool is_same_move = wish && std::ranges::is_permutation(*wish, wished_before);
+  if (is_same_move && work->are_leaders_spread)
+    return session.access().direct({cluster::Direction::Kind::order, {}, work->orders}, answer);
   if (wish == wished_before) return end(ErrorCode::none, "");
   if (wish && brokers.is_reassigning)
     return end(ErrorCode::reassignment_in_progress,
                "this partition moves along with others that were wished elsewhere");
-  cluster::Direction direction{cluster::Direction::Kind::place, {}};
+  cluster::Direction direction{cluster::Direction::Kind::place, {}, work->orders};
   for (const std::int32_t id : wish.value_or(std::vector<std::int32_t>())) direction.nodes.emplace_back(id);
   session.access().direct(direction, answer);
 }
@@ -118,7 +128,7 @@ void alter_partition_reassignments(Session& session, const Call& call, AlterPart
   if (!session.access().allow(Verb::alter, kCluster))
     work->response.error_code = ErrorCode::cluster_authorization_failed;
   const auto brokers = std::make_shared<const Brokers>(session);
-  if (are_leaders_spread(*brokers, session.services().settings)) work->orders.emplace();
+  work->are_leaders_spread = are_leaders_spread(*brokers, session.services().settings);
   visit_partitions(
       session, std::move(request.topics), &Asked::Topic::partitions,
       [work, &session](std::size_t, const Asked::Topic& asked) {
@@ -141,9 +151,7 @@ void alter_partition_reassignments(Session& session, const Call& call, AlterPart
             own_error(*brokers, partition, asked.replicas, work->response.allow_replication_factor_change);
         if (place.error_code == ErrorCode::invalid_replica_assignment) place.error_message = sentence;
         if (place.error_code != ErrorCode::none) return;
-        if (!work->wish) work->wish.emplace(asked.replicas);
-        work->has_other_wishes |= *work->wish != asked.replicas;
-        work->note_order(*brokers, partition, asked.replicas);
+        work->note(*brokers, partition, asked.replicas);
       },
       [work, &session, call] { reassign(session, call, work); });
 }

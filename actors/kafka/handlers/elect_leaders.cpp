@@ -2,7 +2,7 @@
 //
 // ElectLeaders: the preferred leader is the first replica, which is another only after a reassignment. A shard that is
 // lent goes to its own by itself, so that is only waited for. Behind a move of all replicas the first one becomes the
-// data node, whichever partition is asked for. An unclean election is never needed, or never safe.
+// data node, if a partition at home is asked for. An unclean election is never needed, or never safe.
 #include <algorithm>
 
 #include "actors/kafka/brokers.hpp"
@@ -17,15 +17,23 @@ constexpr std::int16_t kFirstElectLeadersWithError = 1;
 /// Longer than the data node waits behind a node's return before it moves a shard for no need.
 constexpr std::int64_t kAwaitPreferredMs = 4000;
 
-/// That exists; a name with a slip in it should not move all others. Of very many the first ones say enough.
-bool names_any(Session& session, const ElectLeadersRequest& request) {
-  if (!request.topic_partitions) return true;
-  const auto& topics = *request.topic_partitions;
-  const auto end = topics.begin() + std::min<std::ptrdiff_t>(std::ssize(topics), kStepsPerSlice);
-  return std::any_of(topics.begin(), end, [&](const auto& asked) {
+/// Who is to be the data node: behind a move, whom the first partition at home prefers. A name with a slip in it moves
+/// nothing. Of very many only the first ones count.
+std::int32_t preferred_at_home(Session& session, const Brokers& brokers, const ElectLeadersRequest& request) {
+  if (!brokers.status || brokers.status->wishes.replicas.empty()) return brokers.leader;
+  if (!request.topic_partitions) return brokers.replicas.front();
+  auto left = static_cast<std::ptrdiff_t>(kStepsPerSlice);
+  for (const auto& asked : *request.topic_partitions) {
+    if (--left < 0) break;
     const OpenTopic known = session.access().open_topic(Verb::describe, asked.topic.view());
-    return !asked.partitions.empty() && (known.partition(asked.partitions.front()) || known.is_denied());
-  });
+    for (const std::int32_t index : asked.partitions) {
+      if (known.is_denied()) return brokers.replicas.front();
+      if (const auto partition = known.partition(index); partition && !brokers.loans->of(partition->shard).borrower)
+        return brokers.replicas_of(partition->shard).front();
+      if (--left < 0) break;
+    }
+  }
+  return brokers.leader;
 }
 
 /// Of a partition that exists; null: of all, or of one that the client may not know.
@@ -33,6 +41,17 @@ using Outcomes = std::function<ErrorCode(const OpenPartition*)>;
 
 Outcomes always(ErrorCode outcome) {
   return [outcome](const OpenPartition*) { return outcome; };
+}
+
+/// It has done nothing for what is lent, or prefers yet another node.
+Outcomes behind_transfer(const Brokers& before, std::int32_t elected, const cluster::MemberAnswer& done) {
+  return [=, outcome = error_of(done, ErrorCode::preferred_leader_not_available)](const OpenPartition* partition) {
+    if (!partition) return outcome;
+    const std::int32_t preferred = before.replicas_of(partition->shard).front();
+    const auto borrower = before.loans->of(partition->shard).borrower;
+    if (preferred != borrower.value_or(NodeId{elected}).value) return ErrorCode::preferred_leader_not_available;
+    return borrower ? ErrorCode::election_not_needed : outcome;
+  };
 }
 
 void answer_election(Session& session, const Call& call, ElectLeadersRequest request, const Outcomes& outcome_of) {
@@ -115,15 +134,17 @@ void await_preferred(Session& session, const Call& call, ElectLeadersRequest req
 
 void elect_leaders(Session& session, const Call& call, ElectLeadersRequest request) {
   const Brokers brokers(session);
-  if (request.election_type == kPreferred && brokers.status && !brokers.status->wishes.orders.empty())
+  const bool is_preferred = request.election_type == kPreferred;
+  const std::int32_t elected = is_preferred ? preferred_at_home(session, brokers, request) : brokers.leader;
+  if (elected != brokers.leader)
+    return session.access().direct(
+        {cluster::Direction::Kind::lead, {NodeId{elected}}},
+        session.guard([=, &session, request = std::move(request)](const cluster::MemberAnswer& done) {
+          answer_election(session, call, request, behind_transfer(brokers, elected, done));
+        }));
+  if (is_preferred && brokers.status && !brokers.status->wishes.orders.empty())
     return await_preferred(session, call, std::move(request), brokers, session.loop().now_ms() + kAwaitPreferredMs);
-  if (request.election_type != kPreferred || brokers.replicas.front() == brokers.leader || !names_any(session, request))
-    return answer_election(session, call, std::move(request), always(ErrorCode::election_not_needed));
-  session.access().direct(
-      {cluster::Direction::Kind::lead, {NodeId{brokers.replicas.front()}}},
-      session.guard([&session, call, request = std::move(request)](const cluster::MemberAnswer& done) {
-        answer_election(session, call, request, always(error_of(done, ErrorCode::preferred_leader_not_available)));
-      }));
+  answer_election(session, call, std::move(request), always(ErrorCode::election_not_needed));
 }
 
 }  // namespace braid::kafka

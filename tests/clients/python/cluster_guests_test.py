@@ -16,6 +16,8 @@ from tls_case import PATIENCE_S
 SMALL_FILES = ("storage.retention_check_interval=200ms", "storage.checkpoint_interval=1s", "storage.file_bytes=2MiB",
                "topic_defaults.max_message_bytes=1MiB")
 
+IN_PROGRESS = 60
+
 
 class Guests(SpreadCase):
     def has_its_share(self, guest, share=32):
@@ -117,6 +119,7 @@ class Guests(SpreadCase):
 
         self.assertEqual((reassign([4, 3, 1, 2], allow_replication_factor_change=False), moving()), (INVALID_FACTOR, []))
         self.assertEqual((reassign([9, 1, 2, 3]), reassign([4, 3, 1, 2]), moving()), (INVALID_ASSIGNMENT, 0, [(at, [4])]))
+        self.assertEqual((reassign([3, 2, 1]), reassign([4, 3, 1, 2])), (IN_PROGRESS, 0))
         self.assertEqual((reassign(None), moving()), (0, []))
         for wish in ([4, 3, 1, 2], [2, 4, 1, 3], [3, 2, 1]):
             self.assertEqual(reassign(wish), 0)

@@ -115,27 +115,52 @@ class Places(ShardsCase):
                 answer = kafka_requests.exchange(connection, "AlterPartitionReassignments", 0, Request(topics=[Topic(name="moved", partitions=places)]))
             return [each.error_code for each in answer.responses[0].partitions]
 
-        self.assertEqual([reassign(wish, wish[::-1]), reassign(wish[:2]), reassign([4, 5, 6]), reassign(None)], [[39, 39], [39], [39], [85]])
-        self.assertEqual([reassign(wish), reassign([4, three.id, one.id])], [[0], [60]])
+        self.assertEqual([reassign(wish, [4, three.id, one.id]), reassign(wish[:2]), reassign([4, 5, 6]), reassign(None)], [[39, 39], [39], [39], [85]])
+        self.assertEqual([reassign(wish, wish[::-1]), reassign([4, three.id, one.id]), reassign(wish)], [[0, 0], [60], [0]])
         moving = lambda: {topic.name: topic.partitions[0] for topic in self.ask(two, "ListPartitionReassignments", 0, topics=None).topics}
         along = moving()["along"]
         self.assertEqual((along.replicas, along.adding_replicas, along.removing_replicas), ([*wish, three.id], [4], [three.id]))
         eventually(lambda: not moving())
         self.are_on(two, one, two, four)
-        elect = lambda: kafka_requests.found(self.ask(two, "ElectLeaders", 2, topic="moved", partitions=[0]), "error_code")
+        places = lambda: [(each.leader_id, each.replica_nodes) for each in self.ask(two, "Metadata", 9, name="moved").topics[0].partitions]
+        eventually(lambda: places() == [(4, wish), (one.id, wish[::-1])] and min(node.figure_of_shards("led") for node in (two, four)) > 35, places)
+        self.assertEqual(reassign([two.id, 4, one.id], wish), [0, 0])
+        eventually(lambda: places() == [(two.id, [two.id, 4, one.id]), (4, wish)], places)
+        elect = lambda topic="along": kafka_requests.found(self.ask(two, "ElectLeaders", 2, topic=topic, partitions=[0]), "error_code")
+        self.assertEqual(elect("moved"), [0, 84])
+        Mqtt(two.ports["mqtt"], client_id="keeps it at home", lasting=True, version=4).subscribe("along/#")
         self.assertEqual(elect(), [0, 0])
         self.assertEqual(len(self.records(self.serving(four), "along")), 4000)
         eventually(lambda: elect() == [0, 84])
         self.assertEqual(kafka_requests.found(self.ask(two, "Metadata", 9, name="along"), "replica_nodes"), [wish])
+        self.whole(one, two, three, four)
+        self.ask(two, "AlterPartitionReassignments", 0, name="along", partition_index=0, replicas=wish[::-1])
+        self.assertEqual(elect(), [0, 0])
+        self.serving(one)
+        self.whole(one, two, three, four)
 
         with socket.create_connection((HOST, two.ports["kafka"]), PATIENCE_S) as connection:
             unregister = lambda number: struct.unpack_from(">h", kafka_telemetry.exchange(connection, 64, struct.pack(">i", number)))[0]
             self.assertEqual([unregister(9), unregister(three.id)], [102, 0])
         three.ends_with("was removed from the cluster")
 
+    def test_a_keeper_that_is_being_filled_is_a_replica_that_is_not_in_sync(self):
+        one, two, three = self.formed("cluster.copy_bytes_per_second=1MiB")
+        self.fill(one, "bulky", ["x" * 100_000] * 200)
+        three.empty()
+        self.start(three)
+        eventually(lambda: three.figure("shard_copied_bytes_total") > 3 << 20)
+        told, = self.ask(two, "Metadata", 9, name="bulky").topics[0].partitions
+        self.assertEqual((sorted(told.replica_nodes), set(told.isr_nodes)), ([1, 2, 3], {one.id, two.id}))
+        self.assertGreater(sum(kafka_requests.found(self.ask(three, "DescribeLogDirs", 2, topics=None), "partition_size")), 1 << 20)
+        self.assertRegex(one.open("/metrics/compat?as=kafka_exporter").read().decode(), 'under_replicated_partition{.*"bulky".*} 1')
+
     def test_commands_move_all_partitions_and_their_leader(self):
         one, two, three = self.formed("node.rack=a")
         self.fill(one, "along", ["kept"])
+        produce = lambda node: self.ask(node, "Produce", 10, name="hinted", index=0, acks=-1, timeout_ms=5000, records=kafka_requests.batch(), transactional_id=None)
+        one.braid("topic", "create", "hinted")
+        self.assertEqual({hint.rack for node in (one, two, three) for hint in produce(node).node_endpoints or []}, {"a"})
         pump = Mqtt(three.ports["mqtt"], client_id="pump")
         listed, = two.braid("client", "list", "--search", "pump")
         self.assertIn("3 replicas", two.tries("partition", "move", one.id, two.id).stderr)

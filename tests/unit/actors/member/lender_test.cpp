@@ -83,8 +83,17 @@ TEST_CASE_METHOD(ThreeKeepers, "a node that falls behind whenever it borrows wai
     catalog.peers.erase(kFar);
     REQUIRE(!borrows_after(1000));
     catalog.peers[kFar] = 1;
+    REQUIRE(!borrows_after(9000));  // for its clients, not for its falls
   }
   CHECK(borrows_after(5000));
+}
+
+TEST_CASE_METHOD(ThreeKeepers, "a node that has been away gets its share when clients dial it again", "[member]") {
+  catalog.peers.erase(kFar);
+  REQUIRE(!borrows_after(1000));
+  catalog.peers[kFar] = 1;
+  CHECK(!borrows_after(9000));
+  CHECK(borrows_after(1500));
 }
 
 TEST_CASE("each node borrows a third of the shards, of all loops", "[member]") {
