@@ -146,8 +146,8 @@ bool Access::has_fewer_in_sync(const Topic& topic) const {
   // This loop may lead nothing, or only shards that were filled early. A node that grows from alone goes on as before.
   const auto status = member_status();
   if (!status || !status->data || status->data->copies.size() < 2) return false;
-  // One that is being filled does not vote yet, and is missing all the same.
-  const std::size_t needed = std::min(least, std::max(status->data->copies.size(), status->wanted_copies()));
+  // One that is being filled does not vote yet, and is missing all the same. So is one that was removed.
+  const std::size_t needed = std::min(least, std::max(status->data->copies.size(), status->replicas));
   if (status->data->in_sync.size() >= needed) return false;
   // The catalog has who is in sync with all leaders: of two borrowers that do not reach each other, neither.
   const auto lanes = services_.member->lanes();
@@ -166,7 +166,7 @@ bool Access::has_fewer_in_sync(const Topic& topic, ShardId shard) const {
   const auto status = member_status();
   const auto in_sync =
       std::ranges::count_if(set->found.in_sync, [&](NodeId node) { return status->is_in_reach(node); });
-  return in_sync < topic.settings.min_in_sync_replicas && static_cast<std::size_t>(in_sync) < status->wanted_copies();
+  return in_sync < topic.settings.min_in_sync_replicas && static_cast<std::size_t>(in_sync) < status->replicas;
 }
 
 void Access::direct(cluster::Direction direction, cluster::MemberLink::Done done) {
