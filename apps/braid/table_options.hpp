@@ -27,6 +27,7 @@ struct SharedOptions {
   const Option qos{"-q, --qos 0|1|2", "Quality of service (default 1)"};
   const Option client_id{"--client-id ID", "A stored session of that name ends. Default: the broker chooses one"};
   const Option search{"--search TEXT", "Only those with this in their name"};
+  const Option here{"--here", "In a cluster: at the node of --broker, not at the data node"};
   const Option dry_run{"--dry-run", "Say what would happen, and change nothing"};
   const Option partitions{"-p, --partition N...", "Only this one"};
   const Option vhost{"--vhost NAME", "The virtual host (default /)"};

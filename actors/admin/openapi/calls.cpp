@@ -186,12 +186,19 @@ constexpr CallText kMqttCalls[] = {
     {"DELETE /api/v1/sessions/{client_id}", "Ends a session, and its connection", "{deleted:text}", "{tenant?:text}"},
 };
 
+constexpr const char* kClientPage = "{clients:[Client] ..Page}";
+constexpr const char* kClientQuery = "{..Paging protocol?:'mqtt'|'kafka'|'amqp' sort?:'id'|'unsent' slow?:bool}";
+constexpr const char* kClientDetails = "{..Client reads:[text] sends?:[{link:text address:text credit:int}]}";
 constexpr CallText kClientsCalls[] = {
-    {"GET /api/v1/clients", "A page of the connections of this node", "{clients:[Client] ..Page}",
-     "{..Paging protocol?:'mqtt'|'kafka'|'amqp' sort?:'id'|'unsent' slow?:bool}"},
+    {"GET /api/v1/clients", "A page of the connections; in a cluster those of the data node", kClientPage,
+     kClientQuery},
     {"GET /api/v1/clients/{id}", "A connection, the filters or queues that it reads, and the links that it sends on",
-     "{..Client reads:[text] sends?:[{link:text address:text credit:int}]}"},
+     kClientDetails},
     {"DELETE /api/v1/clients/{id}", "Ends a connection", "{kicked:text}"},
+    {"GET /api/v1/nodes/self/clients", "A page of the connections that the dialled node serves itself, as Kafka's",
+     kClientPage, kClientQuery},
+    {"GET /api/v1/nodes/self/clients/{id}", "A connection of the dialled node", kClientDetails},
+    {"DELETE /api/v1/nodes/self/clients/{id}", "Ends a connection of the dialled node", "{kicked:text}"},
 };
 
 constexpr CallText kQueuesCalls[] = {

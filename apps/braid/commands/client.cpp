@@ -8,6 +8,10 @@
 namespace braid::cli {
 namespace {
 
+std::string path_of_clients(const Call& call) {
+  return call.has("here") ? "/api/v1/nodes/self/clients" : "/api/v1/clients";
+}
+
 std::string path_of_session(const Call& call) {
   return with_query("/api/v1/sessions/" + escape_path(call.operands[0]), "tenant", call.text("tenant"));
 }
@@ -33,7 +37,7 @@ std::string step_line(const Json& step) {
 }  // namespace
 
 void client_list(Call& call) {
-  const std::string path = with_query("/api/v1/clients", "protocol", call.text("protocol"));
+  const std::string path = with_query(path_of_clients(call), "protocol", call.text("protocol"));
   const std::string found = with_query(path, "search", call.text("search"));
   Columns columns{"id", "protocol", "client_id", "user", "peer", "unsent_bytes"};
   if (call.has("slow")) columns.push_back("late_ms");
@@ -41,7 +45,7 @@ void client_list(Call& call) {
 }
 
 void client_describe(Call& call) {
-  const Json client = call.ask("GET", "/api/v1/clients/" + escape_path(call.operands[0]));
+  const Json client = call.ask("GET", path_of_clients(call) + "/" + escape_path(call.operands[0]));
   call.show(client, [&] {
     print_members(call.out, client,
                   {"id", "protocol", "version", "software", "client_id", "user", "tenant", "peer", "encrypted",
@@ -50,7 +54,8 @@ void client_describe(Call& call) {
 }
 
 void client_kick(Call& call) {
-  call.say(call.ask("DELETE", "/api/v1/clients/" + escape_path(call.operands[0])), "kicked client " + call.operands[0]);
+  call.say(call.ask("DELETE", path_of_clients(call) + "/" + escape_path(call.operands[0])),
+           "kicked client " + call.operands[0]);
 }
 
 void session_list(Call& call) {

@@ -187,6 +187,19 @@ class Lending(SpreadCase):
         for partition in range(PARTITIONS):  # each loop of each leader misses the dead one by its own clock
             produce = ["kcat", "-b", f"{HOST}:{two.ports['kafka']}", "-P", "-t", topic, "-p", str(partition), "-X", "retries=0"]
             eventually(lambda: "Not enough in-sync replicas" in run(*produce, input="x").stderr, f"partition {partition} refuses")
+        one.braid("node", "remove", three.id, "-y")
+        eventually(lambda: len(self.ask(two, "Metadata", 9, name=topic).topics[0].partitions[0].replica_nodes) == 2)
+        self.is_spread(topic, one)
+        self.assertIn("Not enough in-sync replicas", run(*produce, input="x").stderr)
+
+    def test_a_client_of_a_borrower_is_listed_and_kicked_there(self):
+        _, two, _ = self.formed()
+        connection = self.enterContext(socket.create_connection((HOST, two.ports["kafka"]), PATIENCE_S))
+        kafka_requests.ask(connection, "ApiVersions", 0)
+        listed, = two.braid("client", "list", "--here")
+        self.assertEqual(two.braid("client", "describe", listed["id"], "--here")["peer"], "%s:%d" % connection.getsockname())
+        two.braid("client", "kick", listed["id"], "--here")
+        self.assertEqual(connection.recv(1), b"")
 
     def test_kafkas_tools_choose_the_leader_of_a_shard(self):
         one, two, three = nodes = self.formed()
