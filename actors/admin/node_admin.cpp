@@ -56,6 +56,19 @@ std::size_t count_leaderless_shards(const Services& services) {
   return count;
 }
 
+std::vector<std::pair<NodeId, bool>> who_is_behind(const cluster::MemberStatus& status) {
+  std::vector<std::pair<NodeId, bool>> all;
+  for (const auto each : status.replica.roster.enrolled()) {
+    const NodeId node = each.node;
+    const std::size_t as_guest = cluster::shards_of(status.loans->guests, node);
+    const bool is_keeper = status.data->keeps_any(node);
+    if (!is_keeper && as_guest == 0 && !status.has_any_apart(node)) continue;
+    const bool lags = is_keeper ? !status.is_in_sync(node) : cluster::shards_of(status.guests_in_sync, node) < as_guest;
+    all.emplace_back(node, lags || status.is_behind_apart(node));
+  }
+  return all;
+}
+
 AdminError error_of(Errc code, std::string text) {
   return {code, text.empty() ? std::string(to_string(code)) : text};
 }
@@ -378,12 +391,8 @@ void NodeAdmin::gather_figures(std::function<void(const NodeFigures&)> done) {
       if (status) add_certificates_of_nodes(node.loops.front().counted, status->certificates);
       if (status && status->data) {
         node.catalog_term = status->replica.term.value;
-        for (const auto* keepers : {&status->data->copies, &status->data->moving})
-          for (const NodeId id : *keepers)
-            node.is_behind.emplace_back(id, !status->is_in_sync(id) || status->is_behind_apart(id));
-        for (const auto each : status->replica.roster.enrolled())
-          if (!status->data->keeps_any(each.node) && status->has_any_apart(each.node))
-            node.is_behind.emplace_back(each.node, status->is_behind_apart(each.node));
+        node.data_epoch = static_cast<std::uint64_t>(services_.start_epoch.value);
+        node.is_behind = who_is_behind(*status);
       }
       node.leaderless_shards = count_leaderless_shards(services_);
       probe(Probe::healthy, [&](const HealthReport& report) { node.healthy = report.is_well(); });

@@ -38,8 +38,8 @@ struct NodeFigures {
   std::uint64_t started_s = 0;  ///< since 1970
   std::uint64_t vhosts = 0, queues = 0, exchanges = 0;
   std::uint64_t nodes = 0, nodes_unreachable = 0, has_leader = 0, healthy = 0;
-  std::uint64_t catalog_term = 0, leaderless_shards = 0;
-  std::vector<std::pair<NodeId, bool>> is_behind;  ///< by id, of the nodes that keep the shards
+  std::uint64_t catalog_term = 0, data_epoch = 0, leaderless_shards = 0;
+  std::vector<std::pair<NodeId, bool>> is_behind;  ///< by id, of the nodes that keep any shard
 
   LoopMetrics counted() const {
     LoopMetrics all;

@@ -42,6 +42,7 @@ class Guests(SpreadCase):
 
         listed = lambda: [(each["shards"], each["leads"]) for each in one.braid("node", "list")["nodes"] if each["id"] > 3]
         eventually(lambda: listed() == [("guest", 0), ("guest", 25)], listed)
+        eventually(lambda: [one.figure_of_shards(f'node_behind{{node="{number}"}}') for number in (4, 5)] == [1, 0])
         one.braid("topic", "create", "wide", "--partitions", 128)
         told = lambda: collections.Counter((each.leader == 5, *sorted(each.replicas), "in sync", *sorted(each.isrs))
                                            for each in self.partitions([one], "wide").values())
@@ -54,10 +55,12 @@ class Guests(SpreadCase):
         topic, four = self.created(keepers, "orders"), self.joined(4)
         self.has_its_share(four)
         self.assertIn(four.id, self.leaders(one, topic))
+        epoch = one.figure("cluster_data_epoch")
         with self.load(keepers, topic, enable_idempotence=True) as sent:
             one.kill()
             four.empty()
             self.is_spread(topic, two, three)
+            eventually(lambda: two.figure("cluster_data_epoch") == three.figure("cluster_data_epoch") > epoch)
             self.start(one, four)
             self.has_its_share(four)
         self.has_each_once(four, topic, sent)
