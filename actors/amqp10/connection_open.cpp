@@ -274,7 +274,8 @@ void Connection::give_no_answer(std::string why) {
 
 void Connection::fail(const Error& error) {
   if (phase_ >= Phase::closing) return;
-  is_sent_away_ = error.condition == condition::connection_forced;
+  is_sent_away_ = error.condition == condition::connection_forced ||
+                  (is_open() && error.condition == condition::unauthorized_access);
   if (!is_sent_away_) ++services_.metrics.protocol_errors;
   BRAID_LOG_LIMITED(info, "amqp", {{"peer", peer_}, {"client", container_}}, "closed: {}: {}", error.condition,
                     error.description);

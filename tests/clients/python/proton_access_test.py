@@ -12,7 +12,7 @@ from proton.utils import ConnectionClosed
 
 import kafka_requests
 import login_sources_test
-from amqp10_wire import AMQP_HEADER, SASL_HEADER, Wire, composite, frame, opening, sender, transfer
+from amqp10_wire import AMQP_HEADER, SASL_HEADER, Wire, composite, flow, frame, opening, sender, transfer
 from broker import HOST, eventually
 from proton_client import ProtonClients, drained, filtered, send_all
 from secured import PASSWORD, SecuredCase
@@ -80,6 +80,20 @@ class Access(SecuredCase, ProtonClients):
         self.assert_refused(refused, receiver.receive)
         self.admin("DELETE", "/api/v1/users/ada")
         self.assertRaises(ConnectionClosed, replies.receive)
+
+    def test_what_a_deleted_user_has_held_goes_back_whatever_its_default_outcome(self):
+        self.start()
+        self.user("ada", "read queue:q")
+        self.declare("q")
+        self.connect("admin").create_sender("/queues/q").send(Message("held"))
+        ada = Wire((HOST, self.broker.ports["amqp"]), SASL_HEADER + frame("init", symbol("PLAIN"), f"\0ada\0{PASSWORD}".encode()) +
+                   AMQP_HEADER + frame("open", "container") + frame("begin", None, 0, 9, 9))
+        self.addCleanup(ada.close)
+        ada.send(frame("attach", "link", 0, True, None, None, composite("source", "/queues/q", *[None] * 7, composite("rejected"))), flow(0, 0, 1))
+        ada.expect("transfer")
+        self.admin("DELETE", "/api/v1/users/ada")
+        self.assertEqual(ada.condition("close"), "amqp:unauthorized-access")
+        self.assertEqual(self.connect("admin").create_receiver("/queues/q").receive().body, "held")
 
     def test_who_has_no_right_to_a_subscription_cannot_replace_it(self):
         self.start()
