@@ -58,6 +58,19 @@ def programs():
     return all
 
 
+def by_all_partitions(step):
+    """Takes each partition that gets on, and steps when all have: else those of sound nodes would hide one that stands still."""
+    seen = set()
+
+    def note(partition):
+        seen.add(partition)
+        if len(seen) == PARTITIONS:
+            seen.clear()
+            step()
+
+    return note
+
+
 class MendedPaho(paho.Client):
     """When a second attempt to connect follows one that got no CONNACK, Paho 1.6 forgets that it has sent a PUBREL, and
     publishes the message again [MQTT-4.3.3-6]. To any broker that has got the PUBREL it is a new one."""
@@ -170,10 +183,10 @@ class Witnesses:
         log = logging.Logger("librdkafka")
         log.handle = lambda record: "epoch bump" in record.getMessage() and print("librdkafka:", record.getMessage())
         producer = confluent_kafka.Producer(kafka_settings(self.nodes, enable_idempotence=True, debug="eos"), logger=log)
-        sent = set()
+        sent, step = set(), by_all_partitions(step)
         for number in self.numbers(PACE_S / 4):
             producer.produce("librdkafka", str(number), partition=number % PARTITIONS,
-                             on_delivery=lambda error, _: self.failures.append(error) if error else step())
+                             on_delivery=lambda error, record: self.failures.append(error) if error else step(record.partition()))
             producer.poll(0)
             sent.add(number)
         assert producer.flush(LAST_WORD_S) == 0
@@ -181,7 +194,7 @@ class Witnesses:
 
     def librdkafka_reads(self, step):
         """Each record has the one offset that follows from its number, so none is lost, doubled or out of order."""
-        log, read = logging.Logger("librdkafka"), set()
+        log, read, step = logging.Logger("librdkafka"), set(), by_all_partitions(step)
         log.handle = lambda record: self.consumer_said.append(f"{record.created:.2f} {record.getMessage()}")
         debug = {"debug": "cgrp,topic,broker,metadata", "log_level": 7} if LONG else {}
         consumer = confluent_kafka.Consumer(kafka_settings(self.nodes, group_id="librdkafka", auto_offset_reset="earliest") | debug, logger=log)
@@ -192,7 +205,7 @@ class Witnesses:
                 number = int(record.value())
                 assert (record.offset(), record.partition()) == divmod(number, PARTITIONS), f"{number} is at {record.offset()}"
                 read.add(number)
-                step()
+                step(record.partition())
         consumer.close()
 
     def with_pika(self, work):
