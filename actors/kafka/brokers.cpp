@@ -41,7 +41,11 @@ Brokers::Brokers(const Session& session)
   all = replicas = in_sync = {leader};
   if (!status) return;
   const cluster::DataNode data = status->data.value_or(cluster::DataNode{});
+  // While its catalog's storage fails a node has no roster and no peers. Told that the others are gone, a client drops
+  // the very brokers that it needs next, and librdkafka may deadlock over that.
+  const bool is_member = status->replica.phase == cluster::Phase::member;
   const auto is_named = [&](NodeId node) {
+    if (!is_member) return true;
     if (session.takes_old_news() && !status->reaches_majority()) return true;  // it may be this node that is gone
     const auto last = status->reached_at_ms.find(node);
     return status->is_in_reach(node) ||
@@ -51,6 +55,8 @@ Brokers::Brokers(const Session& session)
   std::set<NodeId> others;
   for (const auto each : status->replica.roster.enrolled())
     if (each.node.value != leader) others.insert(each.node);
+  for (const cluster::KafkaEndpoints& each : status->brokers)
+    if (!is_member && each.node.value != leader) others.insert(each.node);
   for (const NodeId node : others) {
     all.push_back(node.value);
     if (data.copies.contains(node)) replicas.push_back(node.value);

@@ -19,6 +19,7 @@ function fail(error) {
 
 async function consume() {
   const consumer = kafka.consumer({ groupId: 'kafkajs' });
+  consumer.on(consumer.events.CRASH, ({ payload }) => payload.restart || fail(payload.error));  // else it ends without a word
   await consumer.connect();
   await consumer.subscribe({ topics: Object.keys(read), fromBeginning: true });
   await consumer.run({

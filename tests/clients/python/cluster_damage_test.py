@@ -1,13 +1,19 @@
 # Braid, Apache-2.0.
 #
 # Bytes go bad in the journal of one node, and are fetched from another: when a reader meets them, or nobody does.
+# And a catalog that cannot be written.
+import contextlib
 import re
+import resource
+import socket
 import time
 
 import confluent_kafka
 
-from broker import eventually
+from broker import HOST, eventually
 from cluster_clients import PERSISTENT, ShardsCase, amqp_channel, drained, kafka_settings
+from kafka_requests import ask
+from tls_case import PATIENCE_S
 
 
 def spoil(node, word):
@@ -74,3 +80,18 @@ class Damage(ShardsCase):
         self.assertNotIn("damaged", two.text())
         self.start(three)
         two.says("is repaired from another replica")
+
+    def test_a_node_whose_catalog_has_failed_still_names_all_brokers(self):
+        one, two, _ = nodes = self.formed("cluster.spread_leaders=false")
+        connection = self.enterContext(socket.create_connection((HOST, two.ports["kafka"]), PATIENCE_S))
+        named = lambda: sorted(each.node_id for each in ask(connection, "Metadata", 9, topics=[]).brokers)
+        eventually(lambda: named() == [1, 2, 3])
+        (two.data / "catalog.log.new").mkdir()
+        resource.prlimit(two.process.pid, resource.RLIMIT_FSIZE, (16_000, resource.RLIM_INFINITY))
+        one.braid("topic", "create", "any")
+        two.says("the catalog's storage has failed")
+        resource.prlimit(two.process.pid, resource.RLIMIT_FSIZE, (resource.RLIM_INFINITY,) * 2)
+        with contextlib.suppress(AttributeError, OSError):  # after some seconds it hangs up instead
+            self.assertEqual(named(), [1, 2, 3])
+        (two.data / "catalog.log.new").rmdir()
+        self.whole(*nodes)
