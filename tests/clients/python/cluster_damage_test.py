@@ -2,7 +2,7 @@
 #
 # Bytes go bad in the journal of one node, and are fetched from another: when a reader meets them, or nobody does.
 # And a catalog that cannot be written.
-import contextlib
+import concurrent.futures
 import re
 import resource
 import socket
@@ -88,10 +88,10 @@ class Damage(ShardsCase):
         eventually(lambda: named() == [1, 2, 3])
         (two.data / "catalog.log.new").mkdir()
         resource.prlimit(two.process.pid, resource.RLIMIT_FSIZE, (16_000, resource.RLIM_INFINITY))
-        one.braid("topic", "create", "any")
+        # Not waited for: some seconds behind the failure the node hangs up instead.
+        self.enterContext(concurrent.futures.ThreadPoolExecutor()).submit(one.tries, "topic", "create", "any")
         two.says("the catalog's storage has failed")
         resource.prlimit(two.process.pid, resource.RLIMIT_FSIZE, (resource.RLIM_INFINITY,) * 2)
-        with contextlib.suppress(AttributeError, OSError):  # after some seconds it hangs up instead
-            self.assertEqual(named(), [1, 2, 3])
+        self.assertEqual(named(), [1, 2, 3])
         (two.data / "catalog.log.new").rmdir()
         self.whole(*nodes)

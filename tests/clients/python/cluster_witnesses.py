@@ -106,7 +106,7 @@ class Witnesses:
     AWAY = {"client_id": "away", "lasting": True, "version": 4}
 
     def __init__(self, case, nodes, before_they_start=lambda: None):
-        self.consumer_said = collections.deque(maxlen=5000)  # librdkafka's, which has once stood still for no known reason
+        self.consumer_said = collections.deque(maxlen=5000)  # librdkafka's, for when it stands still
         self.case, self.nodes, self.proxy = case, nodes, Proxy(case, nodes)
         self.over, self.is_given_up, self.failures, self.steps, self.threads = threading.Event(), False, [], {}, []
         self.sent, self.read = {}, {}
