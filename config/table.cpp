@@ -160,7 +160,7 @@ void add_storage(std::vector<Setting>& t) {
   t.push_back(duration("storage.checkpoint_interval", BRAID_FIELD(storage.checkpoint_interval_ms), second, day,
                        "How often the journal's state is saved; a restart reads what came after it."));
   t.push_back(duration("storage.scrub_interval", BRAID_FIELD(storage.scrub_interval_ms), 0, 365 * day,
-                       "In a cluster: the pause between two slow readings of all that the node stores, which "
+                       "In a cluster: how often the node begins a slow reading of all that it stores, to "
                        "[find damage](cluster.md#scrubbing) while others can repair it. 0: none."));
   t.push_back(duration("storage.retention_check_interval", BRAID_FIELD(storage.retention_check_interval_ms), 100, day,
                        "How often retention looks for records to drop, and compaction for logs that are worth it."));

@@ -64,7 +64,7 @@ std::optional<cluster::DataNode> as_follower_knows(std::optional<cluster::DataNo
 /// before one is taken from any, so that there are always enough that have all.
 std::set<NodeId> choose_keepers(const Situation& now);
 
-/// For this node's lanes, but for `suspects` and the pace of copies. It is told to lead only while it serves or
+/// For this node's lanes, but for damage and the pace of copies. It is told to lead only while it serves or
 /// `is_confirmed`: a node that merely remembers being the data node would disturb the one that is.
 cluster::LaneOrder order_for(const Situation& now, const cluster::Loans& loans, bool is_confirmed);
 

@@ -236,7 +236,8 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
   void order_lanes() {
     if (!noted_ || options_.duty == Duty::waiting || status_.phase != cluster::Phase::member) return;
     cluster::LaneOrder order = order_for(situation(), *dues_.known().loans, is_confirmed_);
-    order.suspects = suspects_;
+    order.suspects = former_lanes_.damaged;
+    order.unpatched = former_lanes_.being_patched;
     order.copy_bytes_per_second = in_force_.cluster.copy_bytes_per_second;
     options_.link->order_lanes(order);
   }
@@ -362,7 +363,7 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
     new_start_.note_started(loop().now_ms());
     relief_.note_new_start();
     order_lanes();  // so that residents do not wait for answers
-    suspects_ = options_.link->lanes().value_or(cluster::LaneStatus{}).damaged;
+    former_lanes_ = options_.link->lanes().value_or(cluster::LaneStatus{});
     accounts_ = {};
     dues_.note_endpoints(std::nullopt);
     replace_node(Duty::catalog, std::move(contents));
@@ -486,7 +487,7 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
   bool has_authority_ = false;
   FirstAccounts accounts_;
 
-  std::vector<DamagedRange> suspects_;
+  cluster::LaneStatus former_lanes_;
   Succession succession_;
   Relief relief_;
   bool is_confirmed_ = false;  ///< as the data node, by a majority, since the node that runs now was started

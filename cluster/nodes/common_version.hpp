@@ -34,6 +34,8 @@ inline constexpr std::uint16_t version_of_replica_sets = 12;
 inline constexpr std::uint16_t version_of_shared_bodies = 14;
 /// Exchanges that are not durable are in the catalog. An older data node would not take them out again.
 inline constexpr std::uint16_t version_of_kept_exchanges = 14;
+/// Replicas ask each other for single batches (cluster/shards/patcher.hpp).
+inline constexpr std::uint16_t version_of_patches = 15;
 
 struct CommonVersion {
   /// The newest that all nodes speak; 0 on a node alone. From any thread.

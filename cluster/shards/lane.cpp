@@ -50,6 +50,8 @@ Lane::Lane(Loop& loop, const std::vector<Shard>& shards, LaneOptions options)
   for (const Journal* journal : journals_)
     for (const PartitionId partition : journal->partitions())
       if (const ShardId shard = journal->state(partition).shard; has(shard)) by_shard_[shard.value]->note_found_log();
+  for (const Journal* journal : journals_)
+    for (const DamagedRange& range : journal->damaged_ranges()) patcher.rule_out(range);
 }
 
 // -- from outside -----------------------------------------------------------------------------------------------------
@@ -116,8 +118,14 @@ bool Lane::leads_any_loan() const {
 }
 
 void Lane::read_suspects() {
+  std::vector<DamagedRange> all = order_->unpatched;
+  for (const DamagedRange& range : order_->suspects) {
+    if (std::ranges::count(order_->unpatched, range) > 0) continue;
+    patcher.rule_out(range);
+    all.push_back(range);
+  }
   for (Journal* journal : journals_)
-    for (const auto& [partition, first, last] : order_->suspects)
+    for (const auto& [partition, first, last] : all)
       if (journal->knows(partition))
         journal->read({partition, std::max(first, journal->state(partition).log_start), Offset(last.value + 1), 1},
                       [](const ReadResult&) {});
@@ -128,8 +136,8 @@ void Lane::begin_scrubbing() {
   std::set<Journal*> left = journals_;
   for (const auto& replica : replicas_)  // not by their addresses: a seed has to replay
     if (Journal& journal = replica->log().journal(); left.erase(&journal) > 0)
-      scrubbers_.push_back(
-          std::make_unique<Scrubber>(loop_, journal, order_->own.node, options_.scrub_interval_ms, pace));
+      scrubbers_.push_back(std::make_unique<Scrubber>(loop_, journal, order_->own.node, options_.scrub_interval_ms,
+                                                      pace, std::bind_front(&Lane::patch, this, std::cref(journal))));
 }
 
 void Lane::hear(NodeId from, const Parcel& parcel) {
@@ -191,13 +199,15 @@ void Lane::stop() {
   if (!is_replicated()) return;
   serves_ = false;
   for (const auto& replica : replicas_) replica->stop();
+  patcher.stop();
 }
 
 void Lane::end(std::string why) {
   if (ending_.empty()) ending_ = std::move(why);
   serves_ = false;
   for (const auto& replica : replicas_) replica->lose_term();
-  report();  // before any resident finds out
+  patcher.stop();  // the next lanes go on with it
+  report();        // before any resident finds out
 }
 
 void Lane::make_way(std::string why) {
@@ -352,14 +362,22 @@ void Lane::count_copied(std::size_t bytes) {
   }
 }
 
+void Lane::patch(const Journal& journal, const DamagedRange& range) {
+  const ShardId shard = journal.state(range.partition).shard;
+  if (journal.knows(range.partition) && has(shard)) patcher.patch(*by_shard_[shard.value], range);
+}
+
 void Lane::repair() {
   for (const Journal* journal : journals_) {
     std::map<ShardId, std::vector<DamagedRange>> damaged;
-    for (const DamagedRange& range : journal->damaged_ranges())
-      damaged[journal->state(range.partition).shard].push_back(range);
+    for (const DamagedRange& range : journal->damaged_ranges()) {
+      if (patcher.is_beyond_patching(range)) damaged[journal->state(range.partition).shard].push_back(range);
+      patch(*journal, range);
+    }
     for (const auto& [shard, ranges] : damaged)
       if (has(shard)) by_shard_[shard.value]->repair(ranges);
   }
+  patcher.tick();
 }
 
 void Lane::ask_to_leave() {

@@ -11,6 +11,7 @@
 
 #include "cluster/nodes/common_version.hpp"
 #include "cluster/shards/outbox.hpp"
+#include "cluster/shards/patcher.hpp"
 #include "cluster/shards/replica.hpp"
 #include "cluster/shards/scrubber.hpp"
 #include "runtime/loop.hpp"
@@ -146,6 +147,7 @@ class Lane {
   std::size_t tail_bytes = 0;
   std::uint64_t terms_won = 0;
   CopyPace copy_pace;
+  Patcher patcher{*this};
 
  private:
   struct Remembered {
@@ -184,6 +186,7 @@ class Lane {
   void pursue_loans();
   void read_suspects();
   void begin_scrubbing();
+  void patch(const Journal& journal, const DamagedRange& range);
   void repair();
   void ask_to_leave();
   void report();

@@ -13,6 +13,7 @@ void LaneStatus::add(const LaneStatus& other) {
   without_copy += other.without_copy;
   has_copies |= other.has_copies;
   damaged.insert(damaged.end(), other.damaged.begin(), other.damaged.end());
+  being_patched.insert(being_patched.end(), other.being_patched.begin(), other.being_patched.end());
   has_disk_failed |= other.has_disk_failed;
   room = std::min(room, other.room);
   if (ending.empty()) ending = other.ending;
@@ -46,7 +47,10 @@ void Lane::report() {
   LaneStatus status{.generation = order_->generation, .leads_all = true, .room = options_.room()};
   for (const auto& replica : replicas_) replica->add_status_to(status);
   for (const Journal* journal : journals_)
-    std::ranges::copy(journal->damaged_ranges(), std::back_inserter(status.damaged));
+    for (const DamagedRange& range : journal->damaged_ranges()) {
+      if (patcher.is_beyond_patching(range)) status.damaged.push_back(range);
+      if (!patcher.is_ruled_out(range)) status.being_patched.push_back(range);
+    }
   status.has_disk_failed = has_disk_failed_;
   status.ending = ending_;
   if (reported_ != status) options_.report(*(reported_ = std::move(status)));

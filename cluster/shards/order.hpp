@@ -33,7 +33,8 @@ struct LaneOrder {
   std::optional<NodeId> leader{};  ///< who is to lead all shards that are at home
   bool founds = false;             ///< shards that this node has no replica of begin here, on what its journals have
   std::set<NodeId> keepers{};      ///< who is to have those that are not apart; none: as it is
-  std::vector<DamagedRange> suspects{};  ///< what the lanes before these could not read: a journal forgets it
+  std::vector<DamagedRange> suspects{};   ///< what the lanes before these could not read: a journal forgets it
+  std::vector<DamagedRange> unpatched{};  ///< likewise, what they had not given up on
   std::uint64_t copy_bytes_per_second = UINT32_MAX;  ///< for all lanes of the node
   std::set<NodeId> enrolled{};  ///< all nodes of the cluster: who is among them and silent may come back
   std::map<ShardId, Founding> foundings{};
@@ -57,10 +58,11 @@ struct LaneStatus {
   bool leads_all = false;  ///< that are at home
   /// Of the shards that it leads, if any: those at home, and those that this node has borrowed.
   std::optional<Followers> own{}, borrowed{};
-  Guests guests_in_sync{};       ///< likewise
-  std::size_t without_copy = 0;  ///< shards that have no whole replica here, but for those apart
-  bool has_copies = false;       ///< whole or not
-  std::vector<DamagedRange> damaged{};
+  Guests guests_in_sync{};              ///< likewise
+  std::size_t without_copy = 0;         ///< shards that have no whole replica here, but for those apart
+  bool has_copies = false;              ///< whole or not
+  std::vector<DamagedRange> damaged{};  ///< beyond patching
+  std::vector<DamagedRange> being_patched{};
   bool has_disk_failed = false;
   DiskRoom room = DiskRoom::ample;
   /// Why the node has to start anew: its residents have lost their term, or its journal has halted. Else empty.

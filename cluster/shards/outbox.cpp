@@ -17,6 +17,7 @@ std::size_t own_bytes_of(const ShardMessage& message) {
   for (const raft::Entry& entry : message.entries()) bytes += entry.own_bytes();
   if (const auto* piece = std::get_if<CopyPiece>(&message.body))
     for (const CopiedBatch& batch : piece->batches) bytes += batch.bytes.size();
+  if (const auto* patch = std::get_if<Patch>(&message.body)) bytes += patch->batch.size();
   if (const auto* offer = std::get_if<CopyOffer>(&message.body)) bytes += offer->logs.size() * sizeof(LogRange);
   if (const auto* fetch = std::get_if<JointFetch>(&message.body)) bytes += fetch->logs.size() * sizeof(LogRange);
   return bytes;

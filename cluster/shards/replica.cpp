@@ -151,6 +151,10 @@ void ShardReplica::hear(NodeId node, const ShardMessage& message) {
     if (!copy_ || copy_->is_joint() || from != source_ || piece->wanted != copy_->wanted()) return;
     stalled_ticks_ = 0;
     !lacks_room_for_copy() && copy_->take(*piece) ? go_on_copying() : end_copy(false);
+  } else if (const auto* asked = std::get_if<PatchWanted>(&message.body)) {
+    Patcher::answer(*this, from, asked->wanted);
+  } else if (const auto* patch = std::get_if<Patch>(&message.body)) {
+    lane_.patcher.hear(node, *patch);
   } else if (const auto* granted = std::get_if<LeaveGranted>(&message.body)) {
     leave(granted->as_of);
   } else if (raft_->leadership()) {

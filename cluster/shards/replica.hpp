@@ -36,7 +36,9 @@ class ShardReplica final : public Quorum {
   /// With the lane's first order, and each later one.
   void follow_order(bool is_newly_wanted);
   void hear(NodeId from, const ShardMessage& message);
+  void send(raft::ReplicaId to, ShardMessage::Body body);
   void tick();
+  bool knows_leader() const { return raft_ && raft_->leader(); }
   /// No heartbeat is overdue, nor any answer to one.
   bool is_in_touch() const;
   /// It leads, and a majority has answered since the last tick.
@@ -134,6 +136,10 @@ class ShardReplica final : public Quorum {
   void go_on_behind(const JointPiece& piece);
 
   // replica_copying.cpp
+  /// Voters and learners.
+  std::vector<raft::ReplicaId> other_members() const;
+  /// That log is the shard's, and what it has on the disk reaches to `end` and is committed so far.
+  bool has_committed(PartitionId partition, Offset end) const;
   /// A follower fetches these logs again from where they are damaged.
   void repair(const std::vector<DamagedRange>& ranges);
 
@@ -175,7 +181,6 @@ class ShardReplica final : public Quorum {
   };
 
   raft::ReplicaId id() const;
-  void send(raft::ReplicaId to, ShardMessage::Body body);
   void start();
   void stand_in();
   /// With a new identity, and no entry.
@@ -200,6 +205,8 @@ class ShardReplica final : public Quorum {
   void apply(const std::vector<raft::Entry>& entries);
   void drop_for_good(PartitionId partition);
 
+  /// What a resident is told of a read.
+  ReadResult judge(const ReadRequest& request, ReadResult result);
   void propose(const ShardChange& change, AppendDone done);
   /// Without writing it. Nothing if the term has ended.
   std::optional<raft::Entry> propose_entry(Bytes body, std::shared_ptr<const raft::SharedBody> shared, AppendDone done);

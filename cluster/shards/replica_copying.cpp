@@ -64,6 +64,19 @@ std::vector<LogCut> ShardReplica::cuts_of_everything() const {
   return cuts;
 }
 
+std::vector<raft::ReplicaId> ShardReplica::other_members() const {
+  std::vector<raft::ReplicaId> others;
+  for (const auto member : mark_.members.everybody())
+    if (member.node != id().node) others.push_back(member);
+  return others;
+}
+
+bool ShardReplica::has_committed(PartitionId partition, Offset end) const {
+  if (!raft_ || !has_copy() || !journal_.knows(partition)) return false;
+  const LogState log = journal_.state(partition);
+  return log.shard == shard() && end <= std::min(log.disk_end, committed_end(partition));
+}
+
 void ShardReplica::repair(const std::vector<DamagedRange>& ranges) {
   end_turn();
   if (!raft_ || !raft_->leader() || raft_->leadership() || mark_.is_copying || mark_.members.voters.empty()) return;

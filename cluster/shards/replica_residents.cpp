@@ -31,16 +31,25 @@ Offset ShardReplica::committed_end(PartitionId partition) const {
 }
 
 void ShardReplica::read(ReadRequest request, std::function<void(ReadResult)> done) {
-  journal_.read(request, [this, wants_any = request.from < request.limit, done = std::move(done)](ReadResult result) {
-    if (result.error == Errc::damaged || result.error == Errc::storage_failed) {
-      if (in_sync().size() > 1) lane_.make_way(fmt::format("records of shard {} cannot be read here", shard().value));
-      // Residents pass over damage for good, and a voter that is away or behind may have those records.
-      if (!serves() || mark_.members.voters.size() > 1) result.error = Errc::storage_failed;
-    }
-    // The journal follows a successor by now, who drops logs and cuts tails that the residents here still count on.
-    if (lane_.has_ending() && wants_any && result.batches.empty()) result.error = Errc::storage_failed;
-    done(std::move(result));
+  journal_.read(request, [this, request, done = std::move(done)](ReadResult result) {
+    if (result.error != Errc::damaged || !serves()) return done(judge(request, std::move(result)));
+    const Offset last(result.readable_from.value - 1);
+    lane_.patcher.patch_now(*this, {request.partition, last, last}, [=, this] {
+      if (!serves()) return done({Errc::storage_failed, result.readable_from, {}, 0, {}});
+      journal_.read(request, [=, this](ReadResult again) { done(judge(request, std::move(again))); });
+    });
   });
+}
+
+ReadResult ShardReplica::judge(const ReadRequest& request, ReadResult result) {
+  if (result.error == Errc::damaged || result.error == Errc::storage_failed) {
+    if (in_sync().size() > 1) lane_.make_way(fmt::format("records of shard {} cannot be read here", shard().value));
+    // Residents pass over damage for good, and a voter that is away or behind may have those records.
+    if (!serves() || mark_.members.voters.size() > 1) result.error = Errc::storage_failed;
+  }
+  // The journal follows a successor by now, who drops logs and cuts tails that the residents here still count on.
+  if (lane_.has_ending() && request.from < request.limit && result.batches.empty()) result.error = Errc::storage_failed;
+  return result;
 }
 
 Errc ShardReplica::append(AppendRequest request, AppendDone done) {

@@ -34,10 +34,19 @@ std::uint64_t cost_of_read(const ReadResult& result, std::uint64_t disk_reads) {
 
 }  // namespace
 
-Scrubber::Scrubber(Loop& loop, Journal& journal, NodeId own, std::int64_t interval_ms, BytesPerSecond pace)
-    : loop_(loop), journal_(journal), interval_ms_(interval_ms), pace_(std::move(pace)) {
-  // Nodes that start together are not to give up the same log together.
-  go_on_after(interval_ms * (1 + own.value % 8) / 8);
+Scrubber::Scrubber(Loop& loop, Journal& journal, NodeId own, std::int64_t interval_ms, BytesPerSecond pace,
+                   Refused refused)
+    : loop_(loop),
+      journal_(journal),
+      interval_ms_(interval_ms),
+      phase_ms_(interval_ms * (own.value % 8) / 8),  // nodes are not to give up the same log together
+      pace_(std::move(pace)),
+      refused_(std::move(refused)) {
+  wait_for_round();
+}
+
+void Scrubber::wait_for_round() {
+  go_on_after(interval_ms_ - (loop_.wall_clock().value + phase_ms_) % interval_ms_);
 }
 
 void Scrubber::go_on_after(std::int64_t delay_ms) {
@@ -58,7 +67,7 @@ void Scrubber::go_on() {
   log::info("journal", "a journal has been scrubbed: {} bytes were read", std::exchange(read_bytes_, 0));
   cursor_ = 0;
   left_.shrink_to_fit();
-  go_on_after(interval_ms_);
+  wait_for_round();
 }
 
 void Scrubber::list_more() {
@@ -76,6 +85,8 @@ void Scrubber::list_more() {
 void Scrubber::read(std::uint64_t bytes_per_second) {
   journal_.read(left_.back(), [=, this, reads_before = journal_.statistics().disk_reads](const ReadResult& result) {
     left_.back().from = behind_read(left_.back(), result);
+    if (const Offset last(left_.back().from.value - 1); result.error == Errc::storage_failed)
+      refused_({left_.back().partition, last, last});
     read_bytes_ += result.bytes;
     const std::uint64_t cost = cost_of_read(result, journal_.statistics().disk_reads - reads_before);
     go_on_after(1 + static_cast<std::int64_t>(1000 * cost / bytes_per_second));

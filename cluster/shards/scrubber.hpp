@@ -18,21 +18,25 @@ class Scrubber {
  public:
   /// Asked before each read; 0: not now.
   using BytesPerSecond = std::function<std::uint64_t()>;
+  /// Told of what the disk has refused to read, which the journal does not remember.
+  using Refused = std::function<void(const DamagedRange&)>;
 
-  /// A round begins `interval_ms` behind the end of the last; the first one sooner, by the node's id.
-  Scrubber(Loop& loop, Journal& journal, NodeId own, std::int64_t interval_ms, BytesPerSecond pace);
+  /// A round begins every `interval_ms` by the wall clock, so that no start puts it off; when, the node's id says.
+  Scrubber(Loop& loop, Journal& journal, NodeId own, std::int64_t interval_ms, BytesPerSecond pace, Refused refused);
   Scrubber(const Scrubber&) = delete;
 
  private:
   void go_on_after(std::int64_t delay_ms);
+  void wait_for_round();
   void go_on();
   void list_more();
   void read(std::uint64_t bytes_per_second);
 
   Loop& loop_;
   Journal& journal_;
-  const std::int64_t interval_ms_;
+  const std::int64_t interval_ms_, phase_ms_;
   const BytesPerSecond pace_;
+  const Refused refused_;
   std::uint32_t cursor_ = 0;
   bool has_listed_all_ = false;
   std::vector<ReadRequest> left_;  ///< of the logs that are listed, up to where each ended then

@@ -215,6 +215,8 @@ class Unpacker {
       return JointFetch{it->offer(), it->number(), list(it->logs(), SIZE_MAX)};
     if (const auto* it = message.body_as_JointPiece())
       return JointPiece{it->offer(), it->number(), it->is_last(), list(it->entries(), SIZE_MAX)};
+    if (const auto* it = message.body_as_PatchWanted()) return PatchWanted{needed(it->wanted())};
+    if (const auto* it = message.body_as_Patch()) return Patch{needed(it->wanted()), bytes(it->batch())};
     if (const auto* it = message.body_as_CopyFetch()) return CopyFetch{needed(it->wanted())};
     if (const auto* it = message.body_as_CopyPiece())
       return CopyPiece{needed(it->wanted()), offset(it->log_start()), offset(it->lost_until()),

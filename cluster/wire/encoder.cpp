@@ -110,6 +110,7 @@ std::size_t expected_bytes(const Frame& frame) {
   if (const auto* parcel = std::get_if<Parcel>(&frame.body))
     for (const ShardMessage& message : parcel->messages) {
       bytes += around;
+      if (const auto* patch = std::get_if<Patch>(&message.body)) bytes += patch->batch.size();
       if (const auto* piece = std::get_if<CopyPiece>(&message.body))
         for (const CopiedBatch& batch : piece->batches) bytes += around + batch.bytes.size();
       for (const raft::Entry& entry : message.entries()) {
@@ -224,6 +225,12 @@ class Packer {
     return wire::CreateJointPiece(out_, it.offer, it.number, it.is_last, tables(it.entries));
   }
   Offset<wire::CopyFetch> pack(const CopyFetch& it) { return wire::CreateCopyFetch(out_, address_of(flat(it.wanted))); }
+  Offset<wire::PatchWanted> pack(const PatchWanted& it) {
+    return wire::CreatePatchWanted(out_, address_of(flat(it.wanted)));
+  }
+  Offset<wire::Patch> pack(const Patch& it) {
+    return wire::CreatePatch(out_, address_of(flat(it.wanted)), pack(it.batch));
+  }
   Offset<wire::CopiedBatch> pack(const CopiedBatch& it) {
     return wire::CreateCopiedBatch(out_, it.base_offset.value, pack(it.bytes));
   }

@@ -64,10 +64,18 @@ struct LeaveWanted {};
 struct LeaveGranted {
   raft::Position as_of;
 };
+/// From any replica to any other: for the batch that has just these offsets (cluster/shards/patcher.hpp).
+struct PatchWanted {
+  LogRange wanted;
+};
+struct Patch {
+  LogRange wanted;
+  Bytes batch{};  ///< empty: it has none to give
+};
 
 struct ShardMessage {
   using Body = std::variant<RaftFrame, Here, CopyWanted, CopyOffer, CopyFetch, CopyPiece, CopyEnded, LeaveWanted,
-                            LeaveGranted, RemoteCall, RemoteReply, JointFetch, JointPiece>;
+                            LeaveGranted, RemoteCall, RemoteReply, JointFetch, JointPiece, PatchWanted, Patch>;
   ShardId shard;
   std::uint64_t from = 0, to = 0;  ///< incarnations of the shard's replicas on the two nodes
   Body body;

@@ -25,6 +25,12 @@ void DamageList::forget(const LogCut& cut) {
   std::erase_if(ranges_, [&](const DamagedRange& it) { return it.partition == cut.partition && it.first >= cut.end; });
 }
 
+void DamageList::forget_within(const DamagedRange& patched) {
+  std::erase_if(ranges_, [&](const DamagedRange& it) {
+    return it.partition == patched.partition && it.first >= patched.first && it.last <= patched.last;
+  });
+}
+
 std::vector<DamagedRange> DamageList::left(const PartitionTable& partitions) const {
   std::vector<DamagedRange> left;
   std::copy_if(ranges_.begin(), ranges_.end(), std::back_inserter(left),

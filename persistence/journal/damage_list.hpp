@@ -18,6 +18,7 @@ class DamageList {
   std::vector<DamagedRange> left(const PartitionTable&) const;
   /// What comes in the place of a log's end is not damaged.
   void forget(const LogCut&);
+  void forget_within(const DamagedRange& patched);
 
  private:
   std::vector<DamagedRange> ranges_;

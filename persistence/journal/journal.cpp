@@ -148,6 +148,10 @@ class FileJournal final : public Journal {
 
   Offset rewritable_end(PartitionId partition, bool soon) override { return mover_.rewritable_end(partition, soon); }
   Errc rewrite(RewriteRequest request, AppendDone done) override { return mover_.rewrite(request, std::move(done)); }
+  Errc patch(PartitionId partition, const BatchPlace& place, Bytes batch, AppendDone done) override {
+    return mover_.patch({partition, place.base_offset, place.last_offset, std::move(batch), place.max_timestamp},
+                        static_cast<std::uint32_t>(place.place >> 32), std::move(done));
+  }
 
   void reclaim(std::uint64_t move_bytes) override {
     writer_.end_sparse_file();

@@ -337,6 +337,9 @@ class Journal {
   /// log's end, and where only a read can tell what is wrong.
   virtual void list_batches(PartitionId, Offset from, std::size_t most,
                             std::function<void(std::vector<BatchPlace>)> done) = 0;
+  /// Puts another replica's bytes in the place of a committed batch that cannot be read, as `rewrite` would; it is not
+  /// damaged then. overloaded also until its file is sealed, which this brings about.
+  virtual Errc patch(PartitionId, const BatchPlace&, Bytes batch, AppendDone done) = 0;
   /// The disk has refused an entry, and only Raft may take one back: the journal writes nothing until it is opened
   /// anew.
   virtual bool is_halted() const = 0;

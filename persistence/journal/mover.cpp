@@ -129,8 +129,31 @@ Errc Mover::rewrite(const RewriteRequest& request, AppendDone done) {
   const std::uint32_t number = store_.partitions.find(request.partition);
   if (number == PartitionTable::kNone) return Errc::unknown_partition;
   const Row& row = store_.partitions[number];
+  return row.keeps_batches ? take_rewrite(row, request, std::move(done)) : Errc::offset_out_of_range;
+}
+
+Errc Mover::patch(const RewriteRequest& request, std::uint32_t file, AppendDone done) {
+  const std::uint32_t number = store_.partitions.find(request.partition);
+  if (number == PartitionTable::kNone) return Errc::unknown_partition;
+  const Row& row = store_.partitions[number];
+  if (!store_.files.find(file) || !lies_in(row, request.first, request.last, file)) return Errc::offset_out_of_range;
+  if (!row.segments[row.segment_at(request.last)].is_sealed()) {
+    writer_.end_file(file);
+    return Errc::overloaded;
+  }
+  const DamagedRange range{request.partition, request.first, request.last};
+  return take_rewrite(row, request, [this, range, file, done = std::move(done)](Errc error) {
+    if (error == Errc::none) {
+      store_.damages.forget_within(range);
+      ++store_.cuts;
+      if (FileInfo* old = store_.files.find(file)) old->stays = false;  // it may have stayed for this batch
+    }
+    done(error);
+  });
+}
+
+Errc Mover::take_rewrite(const Row& row, const RewriteRequest& request, AppendDone done) {
   const std::int64_t delta = request.last.value - request.first.value;
-  if (!row.keeps_batches) return Errc::offset_out_of_range;
   // Nobody appends to it there, so it only has to be sealed once more.
   if (const auto file = find_moved(store_, row, request.first, request.last)) {
     writer_.end_file(*file);

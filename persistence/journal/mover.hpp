@@ -37,12 +37,15 @@ class Mover {
   Offset rewritable_end(PartitionId, bool soon);
   /// Journal::rewrite
   Errc rewrite(const RewriteRequest&, AppendDone done);
+  /// Journal::patch, of a batch that was found in that file.
+  Errc patch(const RewriteRequest&, std::uint32_t file, AppendDone done);
 
   /// Calls `then` when nothing is on its way; what is asked for from now on waits for `resume`.
   void pause(std::function<void()> then);
   void resume();
 
  private:
+  Errc take_rewrite(const Row&, const RewriteRequest&, AppendDone done);
   /// A rewrite that was taken.
   void write_anew(const RewriteRequest&, AppendDone done);
   /// `adopt` points the index to the new place; `done` hears what became of it.

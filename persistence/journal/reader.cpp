@@ -317,7 +317,7 @@ class ReadOperation : public std::enable_shared_from_this<ReadOperation> {
 
   /// Damage begins with its batch or section, wherever in that the read began: a repair keeps what lies before it.
   void finish_at(Offset first, Errc error, Offset behind) {
-    // It may have been cut away meanwhile, and would be held against what comes in its place.
+    // It may have been cut away or patched meanwhile, and would be held against what comes in its place.
     if (std::exchange(cuts_, store_.cuts) != store_.cuts) return step();
     if (const std::uint32_t number = store_.partitions.find(request_.partition); number != PartitionTable::kNone)
       next_ = std::min(next_, std::max(first, store_.partitions[number].log_start));

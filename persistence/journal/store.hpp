@@ -40,7 +40,7 @@ struct Store {
   std::weak_ptr<ReadLine> line;        ///< likewise
   DamageList damages;
   Journal::Statistics statistics;
-  std::uint64_t cuts = 0;  ///< of logs, by Raft
+  std::uint64_t cuts = 0;  ///< of logs, by Raft; and patches
   /// Counts an operation that the disk refused, and tells the journal's owner.
   void count_refusal(std::uint64_t Journal::Statistics::*counter, const IoError& error) {
     ++(statistics.*counter);

@@ -13,6 +13,7 @@ import confluent_kafka
 from broker import HOST, eventually
 from cluster_clients import PERSISTENT, ShardsCase, amqp_channel, drained, kafka_settings
 from kafka_requests import ask
+from secured import Mqtt
 from tls_case import PATIENCE_S
 
 
@@ -67,6 +68,42 @@ class Damage(ShardsCase):
             self.whole(*nodes)
         self.only_with_what_it_has(one, nodes)
         self.assertEqual(sorted(self.records(one, "kept")) + drained(amqp_channel(one), "kept")[1:], words)
+
+    def test_nothing_is_lost_that_one_node_can_read_and_no_client_notices(self):
+        one, *_ = nodes = self.formed("storage.tail_cache_bytes=0")
+        channel, words = amqp_channel(one), [f"precious{number}" for number in range(3)]
+        session = lambda: Mqtt(one.ports["mqtt"], client_id="away", lasting=True, version=4)
+        away = session()
+        away.subscribe("news")
+        away.close()
+        for queue in ("east", "west"):
+            channel.queue_declare(queue, durable=True)
+            channel.queue_bind(queue, "amq.fanout")
+        one.braid("topic", "create", "stamped", "--config", "message.timestamp.type=LogAppendTime")
+        for word in words:
+            channel.basic_publish("amq.fanout", "", word, PERSISTENT)
+            Mqtt(one.ports["mqtt"]).publish("news", word)
+            for topic in ("kept", "stamped"):
+                self.fill(one, topic, [word], "-p", 0, "-X", "enable.idempotence=true")
+        time.sleep(1)  # until the slowest has written all
+        for node, sound in zip(nodes, words):
+            spoil(node, "|".join(set(words) - {sound}))
+        self.assertEqual([self.records(one, topic) for topic in ("kept", "stamped")], [words] * 2)
+        self.assertEqual([drained(channel.connection.channel(), queue) for queue in ("east", "west")], [words] * 2)
+        back = session()
+        self.assertEqual([back.next()[1] for _ in words], words)
+        for node in self.whole(*nodes):
+            eventually(lambda: node.probe("/healthz") == 200, lambda: node.tries("health").stderr)
+            self.assertNotRegex(node.text(), "is damaged from offset|cannot be read here")
+
+    def test_the_first_of_two_nodes_repairs_from_the_second(self):
+        one, = self.start(self.node(1, "storage.tail_cache_bytes=0"))
+        two, = self.start(self.node(2, "cluster.join_token=" + one.braid("cluster", "join-token")["token"]))
+        eventually(lambda: two.figure_of_shards("followed") == 256)
+        self.fill(one, "kept", ["precious"])
+        two.has_written("precious")
+        spoil(one, "precious")
+        self.assertEqual(self.records(one, "kept"), ["precious"])
 
     def test_no_copy_is_given_up_for_it_while_the_majority_needs_it(self):
         one, two, three = self.formed(*self.SCRUBBING)

@@ -72,6 +72,7 @@ std::map<std::string, Bytes> wire_samples() {
                           {{ShardId{45}, 46, 47, CopyOffer{at.term, {at, members}, {range}, 60}},
                            {ShardId{45}, 46, 47, JointFetch{60, 61, {range}}},
                            {ShardId{45}, 46, 47, JointPiece{60, 61, true, {{{}, body, nullptr, shared}}}}}});
+  bodies.push_back(Parcel{44, {{ShardId{45}, 46, 47, PatchWanted{range}}, {ShardId{45}, 46, 47, Patch{range, body}}}});
 
   std::map<std::string, Bytes> samples{
       {"proposal", encode_proposal({one, ticket, body})},

@@ -23,6 +23,7 @@ class ShardChaos {
     for (auto& weight : weights_) weight = below(3) == 0 ? 0 : 1 + below(4);
     weights_[0] += 2;
     if (seed % 7 == 0) shards_.version = version_of_shared_bodies - 1;
+    if (seed % 2 == 0) shards_.scrub_interval_ms = 2000;
     if (below(3) != 0) unlucky_ = &shards_.keepers[below(3)];
   }
 

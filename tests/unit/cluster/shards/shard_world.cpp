@@ -49,6 +49,8 @@ void ShardWorld::open(Keeper& keeper, bool is_alone) {
           .tail_bytes = 256 << 10,
           .version = {[this] { return version; }},
           .has_node_ended = [&keeper] { return keeper.has_other_lane_ended; },
+          .scrub_interval_ms = scrub_interval_ms,
+          .scrub_pace = [] { return std::uint64_t{4} << 20; },
           .followed = [&keeper](std::int64_t at_ms) { keeper.followed_at_ms = at_ms; },
           .confirm = [&keeper](auto done) { keeper.node.loop().after(1, std::bind_front(done, keeper.hears_catalog)); },
           .is_in_reach = [&keeper](NodeId other) { return !keeper.deaf_to.contains(other); },
@@ -63,6 +65,7 @@ void ShardWorld::carry(Keeper& from, NodeId to, Parcel parcel) {
     tally["offers"] += std::holds_alternative<CopyOffer>(message.body);
     if (const auto* piece = std::get_if<JointPiece>(&message.body))
       tally["batches copied jointly"] += piece->entries.size();
+    if (const auto* patch = std::get_if<Patch>(&message.body)) tally["patches"] += !patch->batch.empty();
     tally["leaves granted"] += std::holds_alternative<LeaveGranted>(message.body);
     if (const auto* piece = std::get_if<CopyPiece>(&message.body)) tally["batches copied"] += piece->batches.size();
   }
@@ -193,8 +196,9 @@ bool ShardWorld::is_whole() {
   const LaneStatus& led = appointed().status;
   return appointed().serves() && led.leads_all && led.own->voters == order.keepers &&
          led.own->in_sync == order.keepers && std::ranges::all_of(keepers, [&](const Keeper& it) {
-           return !order.keepers.contains(it.id) || (it.node.running() && it.status.generation != 0 &&
-                                                     it.status.without_copy == 0 && it.status.damaged.empty());
+           return !order.keepers.contains(it.id) ||
+                  (it.node.running() && it.status.generation != 0 && it.status.without_copy == 0 &&
+                   it.status.damaged.empty() && it.status.being_patched.empty());
          });
 }
 

@@ -1,0 +1,119 @@
+// Braid, Apache-2.0.
+//
+// A batch that cannot be read comes from whichever replica has it, and nothing else is touched.
+#include "copying.hpp"
+
+namespace braid::cluster::test {
+namespace {
+
+struct Patching : Copying {
+  Keeper &leader = shards.keepers[0], &second = shards.keepers[1], &third = shards.keepers[2];
+  LogContent whole;
+
+  Patching() {
+    append(150);  // the first ones are out of the cache
+    come_to_rest();
+    whole = shards.read(leader, partition).value();
+    shards.tally.clear();
+  }
+  /// As a scrubber would find it.
+  void spoil(Keeper& keeper, std::int64_t offset) {
+    damage_stored_batch(keeper, records_as_one(Offset(offset), 1));
+    meet(keeper, offset);
+  }
+  void meet(Keeper& keeper, std::int64_t offset) {
+    shards.on(keeper, [&keeper, offset] {
+      keeper.journal->read({partition, Offset(offset), Offset(offset + 1)},
+                           [](const ReadResult& read) { CHECK(read.error == Errc::damaged); });
+    });
+  }
+};
+
+}  // namespace
+
+TEST_CASE_METHOD(Patching, "a log that is damaged on all replicas loses nothing that one of them has", "[shards]") {
+  const std::uint64_t life = leader.life;
+  for (std::int64_t offset = 0; offset < 30; ++offset)
+    for (Keeper& keeper : shards.keepers)
+      if (keeper.id.value % 3 != offset % 3) spoil(keeper, offset);
+  come_to_rest();
+  CHECK(shards.tally["offers"] == 0);
+  CHECK(leader.life == life);
+  for (Keeper& keeper : shards.keepers) {
+    CHECK(shards.read(keeper, partition) == whole);
+    shards.crash(keeper);
+    bring_back(keeper);
+    CHECK(shards.read(keeper, partition) == whole);
+  }
+}
+
+TEST_CASE_METHOD(Patching, "a resident's read waits for the patch, also with one follower away", "[shards]") {
+  shards.crash(third);
+  damage_stored_batch(leader, records_as_one(Offset(5), 1));
+  std::optional<ReadResult> got;
+  shards.on(leader, [&] { leader.logs.at(0).read({partition, Offset(5), Offset(6)}, [&](auto read) { got = read; }); });
+  REQUIRE(shards.run_until([&] { return got.has_value(); }));
+  REQUIRE(got->batches.size() == 1);
+  CHECK(got->batches.front().view() == records_as_one(Offset(5), 1).view());
+  CHECK(leader.serves());
+}
+
+TEST_CASE_METHOD(Patching, "a leader asks again for a batch that only a node has which was away", "[shards]") {
+  shards.isolate(third);
+  damage_stored_batch(second, records_as_one(Offset(5), 1));
+  spoil(leader, 5);
+  REQUIRE(shards.run_until([&] { return !leader.status.damaged.empty(); }));
+  shards.heal();
+  come_to_rest();
+  for (Keeper& keeper : shards.keepers) CHECK(shards.read(keeper, partition) == whole);
+}
+
+TEST_CASE_METHOD(Patching, "a batch that was thinned out is not patched by one that was thinned out otherwise",
+                 "[shards]") {
+  const auto only = [](char filling) {
+    BatchBuilder builder;
+    builder.add(Timestamp(1), std::nullopt, std::string(200, filling));
+    std::string batch = builder.finish().str();
+    batch[26] = 1;  // the last offset's delta
+    return Bytes::copy(batch);
+  };
+  for (Keeper* keeper : {&second, &third}) {
+    seal(*keeper);
+    rewrite(*keeper, {partition, Offset(0), Offset(1), only(keeper == &second ? 'a' : 'b'), Timestamp(1)});
+  }
+  append(100);
+  damage_stored_batch(second, only('a'));
+  meet(second, 0);
+  come_to_rest();
+  CHECK(shards.read(second, partition) == shards.read(leader, partition));
+}
+
+TEST_CASE_METHOD(Patching, "older nodes are asked for a copy instead of a patch", "[shards]") {
+  shards.version = version_of_patches - 1;
+  spoil(second, 5);
+  come_to_rest();
+  CHECK(shards.tally["patches"] == 0);
+  CHECK(shards.read(second, partition) == whole);
+}
+
+TEST_CASE_METHOD(Patching, "what the disk refuses to a scrubber is patched", "[shards]") {
+  shards.scrub_interval_ms = 10'000;
+  shards.crash(second);
+  bring_back(second);
+  shards.run_for(10'000);                                   // a round has loaded the indexes
+  second.node.disk().fail(SimDisk::Operation::read, 1, 2);  // with its neighbours, and alone
+  const auto place = [&] {
+    std::uint64_t found = 0;
+    shards.on(second, [&] {
+      second.journal->list_batches(partition, Offset(0), 1, [&](auto all) { found = all.at(0).place; });
+    });
+    REQUIRE(shards.run_until([&] { return found != 0; }));
+    return found;
+  };
+  const std::uint64_t before = place();
+  shards.run_for(12'000);
+  CHECK(place() > before);
+  CHECK(shards.read(second, partition) == whole);
+}
+
+}  // namespace braid::cluster::test
