@@ -35,6 +35,7 @@ const Faults::Kind Faults::kinds[] = {
     {"fill_disk", &Faults::fill_disk},
     {"crowd_disk", &Faults::crowd_disk},
     {"damage", &Faults::damage, true},
+    {"rot", &Faults::rot, true},
     {"put_back", &Faults::put_back, true},
     {"wipe", &Faults::wipe, true},
     {"replace", &Faults::replace, true},
@@ -256,6 +257,19 @@ Faults::Undo Faults::damage(Machine& machine) {
     disk.flip_bit(path, static_cast<std::uint64_t>(position), static_cast<int>(stage_.below(8)));
   }
   return start_again(machine);
+}
+
+/// While it runs, so that a read meets it first. Not near a file's end, for the same reason as above.
+Faults::Undo Faults::rot(Machine& machine) {
+  SimDisk& disk = machine.node.disk();
+  for (const std::string& path : disk.paths()) {
+    const std::int64_t bytes = path.ends_with(".journal") ? std::ssize(disk.content(path)) : 0;
+    for (int flips = 0; bytes >= 16384 && flips < 4; ++flips) {
+      const std::int64_t position = stage_.below(bytes / 2);
+      disk.flip_bit(path, static_cast<std::uint64_t>(position), static_cast<int>(stage_.below(8)));
+    }
+  }
+  return [] {};
 }
 
 Faults::Undo Faults::wipe(Machine& machine) {

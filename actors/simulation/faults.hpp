@@ -47,7 +47,7 @@ class Faults {
   Undo crash(Machine&), kill(Machine&), stop(Machine&), blackout(Machine&), pause(Machine&), jump_clock(Machine&);
   Undo isolate(Machine&), cut(Machine&), split(Machine&), mute(Machine&), deafen(Machine&), drop_clients(Machine&);
   Undo hang_disk(Machine&), hang_reads(Machine&), fail_disk(Machine&), fill_disk(Machine&), crowd_disk(Machine&),
-      damage(Machine&), wipe(Machine&), put_back(Machine&);
+      damage(Machine&), rot(Machine&), wipe(Machine&), put_back(Machine&);
   Undo replace(Machine&), join(Machine&), transfer(Machine&), move(Machine&), drain(Machine&);
 
   Stage& stage_;
