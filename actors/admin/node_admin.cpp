@@ -330,7 +330,8 @@ void NodeAdmin::probe(Probe probe, std::function<void(const HealthReport&)> repl
   // No other loop is asked: it may be the one that does not turn.
   HealthReport report = services_.health->report(probe, services_.loop.now_ms());
   if (const auto status = services_.member->status(); status && probe != Probe::live) {
-    const bool counts = probe == Probe::healthy || !status->awaited.empty();
+    const bool counts =
+        probe == Probe::healthy || !status->awaited.empty() || status->replica.phase != cluster::Phase::member;
     report.checks.push_back({"cluster", counts ? status->problems() : std::vector<std::string>()});
     if (probe == Probe::ready && !counts && (status->lacks_majority || !cluster::reaches_both_majorities(*status)))
       report.checks.back().problems.emplace_back("this node has no majority in reach");

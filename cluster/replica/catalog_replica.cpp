@@ -249,6 +249,7 @@ ReplicaStatus CatalogReplica::status() const {
   auto status =
       presence_ ? presence_->status() : ReplicaStatus{is_stopped_ ? Phase::stopped : Phase::starting, sentence_};
   if (status.phase == Phase::joining && !loss_.empty()) status.sentence = loss_ + "; " + status.sentence;
+  status.replica.node = context_.options.node;  // else it would take itself for node 0
   status.catalog = context_.published;
   return status;
 }

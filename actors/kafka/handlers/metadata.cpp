@@ -117,6 +117,9 @@ struct MetadataWork : std::enable_shared_from_this<MetadataWork> {
     return place;
   }
 
+  /// The storage of its catalog has failed, and the others go on.
+  bool misses_new_topics() const { return brokers.status && brokers.status->replica.phase != cluster::Phase::member; }
+
   MetadataResponse::Topic describe_missing(const MetadataRequest::Topic& wanted, ErrorCode error) const {
     MetadataResponse::Topic place;
     place.topic_id = wanted.topic_id;
@@ -128,10 +131,12 @@ struct MetadataWork : std::enable_shared_from_this<MetadataWork> {
     const auto why = missing.find(wanted.name->str());
     if (why != missing.end() && why->second != ErrorCode::none)
       place.error_code = why->second;
-    else if (is_valid_topic_name(wanted.name->view()))
-      place.error_code = error;
-    else
+    else if (!is_valid_topic_name(wanted.name->view()))
       place.error_code = ErrorCode::invalid_topic_exception;
+    else if (error == ErrorCode::unknown_topic_or_partition && misses_new_topics())
+      place.error_code = ErrorCode::leader_not_available;
+    else
+      place.error_code = error;
     return place;
   }
 };

@@ -118,7 +118,7 @@ class Damage(ShardsCase):
         self.start(three)
         two.says("is repaired from another replica")
 
-    def test_a_node_whose_catalog_has_failed_still_names_all_brokers(self):
+    def test_a_node_whose_catalog_has_failed_names_all_brokers_and_denies_no_topic(self):
         one, two, _ = nodes = self.formed("cluster.spread_leaders=false")
         connection = self.enterContext(socket.create_connection((HOST, two.ports["kafka"]), PATIENCE_S))
         named = lambda: sorted(each.node_id for each in ask(connection, "Metadata", 9, topics=[]).brokers)
@@ -129,6 +129,9 @@ class Damage(ShardsCase):
         self.enterContext(concurrent.futures.ThreadPoolExecutor()).submit(one.tries, "topic", "create", "any")
         two.says("the catalog's storage has failed")
         resource.prlimit(two.process.pid, resource.RLIMIT_FSIZE, (resource.RLIM_INFINITY,) * 2)
-        self.assertEqual(named(), [1, 2, 3])
+        answer = ask(connection, "Metadata", 9, name="any", allow_auto_topic_creation=False)
+        self.assertEqual(sorted(each.node_id for each in answer.brokers), [1, 2, 3])
+        self.assertEqual(answer.topics[0].error_code, confluent_kafka.KafkaError.LEADER_NOT_AVAILABLE)  # the others have it
+        self.assertEqual(two.probe("/readyz"), 503)
         (two.data / "catalog.log.new").rmdir()
         self.whole(*nodes)
