@@ -46,6 +46,8 @@ Brokers::Brokers(const Session& session)
   const bool is_member = status->replica.phase == cluster::Phase::member;
   const auto is_named = [&](NodeId node) {
     if (!is_member) return true;
+    // It is said to lead. kafkajs would leave those partitions unread, without a word, and ask again after minutes.
+    if (loans->count_of(node) > 0) return true;
     if (session.takes_old_news() && !status->reaches_majority()) return true;  // it may be this node that is gone
     const auto last = status->reached_at_ms.find(node);
     return status->is_in_reach(node) ||

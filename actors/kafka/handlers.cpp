@@ -80,10 +80,12 @@ void await_leader(Session& session, std::int64_t until_ms, std::function<void()>
 template <class Request, void (*Work)(Session&, const Call&, Request)>
 void when_led(Session& session, const Call& call, Request request) {
   const auto answer = [&session, call](Request asked) {
-    if (may_be_out_of_date(session)) return session.disconnect("this node may be behind with the catalog");
+    if (may_be_out_of_date(session) && !needs_any_coordinator(session, call.key, call.version))
+      return session.disconnect("this node may be behind with the catalog");
     Work(session, call, std::move(asked));
   };
-  if (!is_leader_changing(session)) return answer(std::move(request));
+  if (!is_leader_changing(session) || needs_any_coordinator(session, call.key, call.version))
+    return answer(std::move(request));
   session.hold_requests();
   await_leader(session, session.loop().now_ms() + kChangeOfLeaderMs,
                [answer, held = std::make_shared<Request>(std::move(request))] { answer(std::move(*held)); });

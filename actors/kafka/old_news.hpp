@@ -32,6 +32,18 @@ inline bool may_be_out_of_date(const Session& session) {
          });
 }
 
+/// The exception: such a request is told the coordinator that the node knew last. kafkajs asks each broker once, and
+/// its consumer ends for good if all hang up, as when none has a majority; told that there is none, it would keep to
+/// this node. librdkafka asks in the same version and would wait for whom it was told, but says its name.
+inline bool needs_any_coordinator(const Session& session, ApiKey key, std::int16_t version) {
+  const auto& data = session.services().data_elsewhere;
+  if (!data || key != ApiKey::find_coordinator || version > 2 || !session.software_name().empty()) return false;
+  const auto status = session.access().member_status();
+  // That may last, and never befalls all.
+  if (status->stalled.contains(status->replica.replica.node)) return false;
+  return status->cannot_start || knows_no_leader(*status, data->node) || may_be_out_of_date(session);
+}
+
 /// Ends it in place of an answer to Produce or Fetch whose `topics` say nothing but "not the leader", if the Metadata
 /// that follows would get none. kafkajs forgets a leader that hangs up at these, but not one that does so at Metadata.
 template <class Topic, class Partitions>

@@ -238,6 +238,10 @@ bool Session::has_gap_lasted(const NumberedBatch& behind) {
 bool Session::points_to_data(ApiKey key, std::int16_t version) {
   const cluster::KafkaEndpoints& data = *services_.data_elsewhere;
   const auto status = access_.member_status();
+  if (needs_any_coordinator(*this, key, version) && !endpoint().host.empty()) {
+    draining_ |= status->cannot_start || status->lacks_majority;
+    return true;
+  }
   if (status->cannot_start) {
     disconnect("this node has to start again, and cannot yet");
     return false;

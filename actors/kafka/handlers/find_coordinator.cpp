@@ -2,7 +2,7 @@
 //
 // FindCoordinator: one node coordinates all groups and all transactions.
 #include "actors/kafka/handlers/handlers.hpp"
-#include "actors/kafka/session.hpp"
+#include "actors/kafka/old_news.hpp"
 
 namespace braid::kafka {
 
@@ -11,7 +11,7 @@ namespace {
 constexpr std::int8_t kGroup = 0, kTransaction = 1;
 constexpr std::int16_t kFirstFindCoordinatorBatched = 4;
 
-FindCoordinatorResponse::Coordinator find(Session& session, std::int8_t key_type, const Text& key) {
+FindCoordinatorResponse::Coordinator find(Session& session, const Call& call, std::int8_t key_type, const Text& key) {
   FindCoordinatorResponse::Coordinator found;
   found.key = key;
   found.node_id = -1;
@@ -23,7 +23,7 @@ FindCoordinatorResponse::Coordinator find(Session& session, std::int8_t key_type
                                      {key_type == kGroup ? Kind::group : Kind::transactional_id, key.view()})) {
     found.error_code =
         key_type == kGroup ? ErrorCode::group_authorization_failed : ErrorCode::transactional_id_authorization_failed;
-  } else if (session.access().misses_coordinator()) {
+  } else if (session.access().misses_coordinator() && !needs_any_coordinator(session, call.key, call.version)) {
     // librdkafka waits for a coordinator that it was told of, also when Metadata has long since named another.
     found.error_code = ErrorCode::coordinator_not_available;
     found.error_message = Text::literal("no node that leads the shards is in reach");
@@ -43,10 +43,10 @@ void find_coordinator(Session& session, const Call& call, FindCoordinatorRequest
   if (call.version >= kFirstFindCoordinatorBatched) {
     response.coordinators.reserve(request.coordinator_keys.size());
     for (const Text& key : request.coordinator_keys)
-      response.coordinators.push_back(find(session, request.key_type, key));
+      response.coordinators.push_back(find(session, call, request.key_type, key));
     return session.respond(call, response);
   }
-  FindCoordinatorResponse::Coordinator found = find(session, request.key_type, request.key);
+  FindCoordinatorResponse::Coordinator found = find(session, call, request.key_type, request.key);
   response.error_code = found.error_code;
   response.error_message = std::move(found.error_message);
   response.node_id = found.node_id;

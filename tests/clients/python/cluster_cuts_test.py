@@ -2,6 +2,7 @@
 #
 # Each node in a network namespace and on a small volume of its own, with this process as the router between them and as
 # their clients: the network is really cut, one way too, and disks are really full.
+import contextlib
 import errno
 import functools
 import itertools
@@ -18,7 +19,7 @@ import kafka_requests
 from broker import eventually
 from cluster_clients import PERSISTENT, amqp_channel
 from cluster_load import LoadCase
-from cluster_witnesses import LONG, Witnesses, programs
+from cluster_witnesses import CACHE, CLIENTS, LONG, Witnesses, programs
 from kafka_requests import ask
 from namespaces import enter_namespaces, shell
 from secured import Mqtt
@@ -210,6 +211,40 @@ class Healing(CutsCase):
         heal = self.cut([way for way in itertools.permutations(nodes, 2) if lonely in way])
         self.assertIsNone(ask(connection, "Fetch", 4, replica_id=-1, topic="orders", partition=index, max_wait_ms=20_000, min_bytes=1))
         heal()
+
+    def test_a_consumer_of_kafkajs_that_joins_while_all_nodes_are_parted_does_not_end(self):
+        nodes = self.formed()
+        self.fill(nodes[0], "orders", ["one"])
+        joiner = self.enterContext(subprocess.Popen(
+            ["node", CLIENTS / "node/joiner.js", ",".join(f"{node.host}:{node.ports['kafka']}" for node in nodes)],
+            stdin=subprocess.PIPE, stdout=subprocess.PIPE, bufsize=0, env={**os.environ, "NODE_PATH": f"{CACHE}/node/node_modules"}))
+        self.addCleanup(joiner.kill)
+        joiner.stdout.readline()
+        heal = self.cut(list(itertools.permutations(nodes, 2)))
+
+        def hangs_up(node):
+            with contextlib.suppress(OSError), socket.create_connection((node.host, node.ports["kafka"]), PATIENCE_S) as connection:
+                return ask(connection, "FindCoordinator", 3, key="any") is None
+
+        eventually(lambda: all(refuses_kafka(node) or hangs_up(node) for node in nodes), "none knows who leads")
+        joiner.stdin.write(b"join")
+        time.sleep(1)
+        heal()
+        self.assertEqual(joiner.wait(90), 0)
+
+    def test_who_is_said_to_lead_is_among_the_brokers_also_out_of_reach(self):
+        nodes = self.formed()
+        leader, asked, other = sorted(nodes, key=lambda node, leader=nodes[0].status()["leader"]: node.id != leader)
+        if (before := self.serving(*nodes)) is not leader:
+            leader.braid("partition", "transfer", leader.id, "-y")
+            before.says("starts again from its journals")
+        self.spread(*self.whole(*nodes))
+        leader.braid("topic", "create", "orders", "--partitions", 24)
+        self.cut(list(itertools.permutations([asked, other])))
+        eventually(lambda: "unreachable" in [each["state"] for each in asked.status()["nodes"]])
+        with socket.create_connection((asked.host, asked.ports["kafka"]), PATIENCE_S) as connection:
+            answer = ask(connection, "Metadata", 6, name="orders")
+        self.assertLessEqual(set(kafka_requests.found(answer, "leader_id")), {each.node_id for each in answer.brokers})
 
     def test_clients_begin_though_the_first_node_that_they_know_is_cut_off(self):
         nodes, heals = self.formed(*self.SETTINGS), []
