@@ -119,6 +119,11 @@ Result<cluster::ReplicaOptions, std::string> find_place(const Settings& settings
         place.seeds.push_back(node);
     if (place.cluster_id.empty()) place.cluster_id = token->cluster_id;
   }
+  // It may have joined by its IP address while a seed's name still led to the machine that it has replaced.
+  if (const auto at = parse_host_port(known); place.address.empty() && at && at->port == given.port &&
+                                              is_ip_address(at->host) && !is_loopback(at->host) &&
+                                              is_own_ip(machine, at->host) && !is_one_address(given.bind))
+    place.address = known;
   if (place.address.empty()) {
     const auto seed = find_own_seed(given, known, machine);
     if (!seed) return Unexpected{seed.error()};

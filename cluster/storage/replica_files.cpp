@@ -83,8 +83,10 @@ IoResult<std::string> ReplicaFiles::read_votes(const StartOrder& order) {
     if (own.charter)
       return fmt::format(
           "{} is the data directory of node {} at {}, or a copy of it: node {} at {} needs another one (or `braid "
-          "cluster recover`, if it is to go on alone)",
-          place.directory, own.replica.node.value, own.address, order.node.value, order.address);
+          "cluster recover`, if it is to go on alone){}",
+          place.directory, own.replica.node.value, own.address, order.node.value, order.address,
+          own.replica.node == order.node ? ". If this is that node and DNS lags, set cluster.advertised=" + own.address
+                                         : "");
     record_ = {{{order.node, order.nonce}, order.address}};  // it has never been in a cluster
   }
   return own.charter ? cluster_id_problem(place.directory, own.charter->cluster_id, order.cluster_id) : "";
