@@ -136,6 +136,21 @@ def page_cache(options):
         row(what, "go" if kind is BraidNode else "stay", f"{rate:,.0f} ({min(runs)[0]:,.0f} to {max(runs)[0]:,.0f})", f"{cpu_us:.2f}")
 
 
+def scrubbing(options):
+    """New clusters in turns. All three nodes scrub without a pause, or none does; most of the log has left their caches."""
+    found = collections.defaultdict(list)
+    for interval in ("0s", "1s") * options.runs:
+        further = {"storage.scrub_interval": interval, "storage.tail_cache_bytes": "8MiB"}
+        with three(type("Scrubbing", (BraidNode,), {"further": further})) as braid:
+            with laps.load(braid, **PRODUCER_ALONE, payload=1024, rate=10000) as running:
+                running.next(15)
+                found[interval].append(running.next(options.seconds))
+    table("1 KiB, 10,000 a second; storage.scrub_interval", "p99, ms", "CPU for each, us")
+    for interval, windows in found.items():
+        middle = median(interval, windows)
+        row(interval, f"{middle.p99_ms:.1f}", f"{middle.cpu_us:.1f}")
+
+
 def freeing(options):
     """Each load's topic is deleted, and its files go while the next one is timed."""
     table("1 KiB, 20,000 a second, behind the deletion of a topic", "p99, ms", "of the worst second")
@@ -340,7 +355,8 @@ def many_wills(options):
 
 
 PARTS = {"kafka": beside_kafka, "cache": page_cache, "freeing": freeing, "spread": spread, "guests": guests, "apart": apart,
-         "amqp": beside_rabbitmq, "fan": fan_out, "kills": kills, "wills": many_wills, "idle": idle, "away": catch_up}
+         "amqp": beside_rabbitmq, "fan": fan_out, "kills": kills, "wills": many_wills, "idle": idle, "away": catch_up,
+         "scrubbing": scrubbing}
 
 
 def main():
