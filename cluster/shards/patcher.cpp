@@ -33,6 +33,21 @@ bool is_fit_for_patch(const Bytes& batch, const TransactionIndex* transactions) 
   return !transactions->find_aborted(*header) && (!open || header->base_offset < *open);
 }
 
+/// A bad sector takes many batches, and who has met the first may not go on. The journal notes what these reads meet.
+void find_damage_from(Loop& loop, Journal& journal, PartitionId partition, Offset from) {
+  const auto known = journal.damaged_ranges();
+  const auto has_it = [&](const DamagedRange& it) {
+    return it.partition == partition && it.first <= from && from <= it.last;
+  };
+  if (known.size() == Journal::max_damaged_ranges || std::ranges::any_of(known, has_it)) return;
+  journal.read({partition, from, Offset(from.value + 1), 1}, [&loop, &journal, partition](const ReadResult& read) {
+    if (read.error == Errc::damaged)
+      loop.post([&loop, &journal, partition, next = read.readable_from] {
+        find_damage_from(loop, journal, partition, next);
+      });
+  });
+}
+
 }  // namespace
 
 void Patcher::answer(ShardReplica& replica, raft::ReplicaId to, const LogRange& wanted) {
@@ -99,6 +114,8 @@ void Patcher::begin_next() {
 }
 
 void Patcher::go_on(Job& job) {
+  Journal& journal = job.replica.log().journal();
+  if (!job.is_begun) find_damage_from(lane_.loop(), journal, job.range.partition, Offset(job.range.last.value + 1));
   job.is_begun = job.is_at_disk = true;
   const auto listed = [this, &job](const std::vector<BatchPlace>& found) {
     job.is_at_disk = false;
@@ -108,7 +125,7 @@ void Patcher::go_on(Job& job) {
     job.place = found.front();
     job.batch.empty() ? ask(job) : write(job);
   };
-  job.replica.log().journal().list_batches(job.range.partition, job.range.last, 1, listed);
+  journal.list_batches(job.range.partition, job.range.last, 1, listed);
 }
 
 void Patcher::ask(Job& job) {

@@ -47,6 +47,13 @@ TEST_CASE_METHOD(Patching, "a log that is damaged on all replicas loses nothing 
   }
 }
 
+TEST_CASE_METHOD(Patching, "all batches of a bad sector are patched when the first is met", "[shards]") {
+  for (std::int64_t offset = 6; offset < 30; ++offset) damage_stored_batch(second, records_as_one(Offset(offset), 1));
+  spoil(second, 5);
+  come_to_rest();
+  CHECK(shards.read(second, partition) == whole);
+}
+
 TEST_CASE_METHOD(Patching, "a resident's read waits for the patch, also with one follower away", "[shards]") {
   shards.crash(third);
   damage_stored_batch(leader, records_as_one(Offset(5), 1));
