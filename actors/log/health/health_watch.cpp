@@ -49,8 +49,10 @@ class HealthWatch : public Pinned<HealthWatchActor::base> {
     for (const Journal* journal : services_.journals) {
       const Journal::Statistics statistics = journal->statistics();
       failed_writes += statistics.failed_writes + statistics.failed_syncs;
-      for (const DamagedRange& range : journal->damaged_ranges())
+      for (const DamagedRange& range : journal->damaged_ranges()) {
+        if (services_.is_replicated() && !services_.lane->patcher.is_beyond_patching(range)) continue;
         if (const auto shard = services_.find_shard(range.partition)) report_damage(services_, *shard, range);
+      }
     }
     services_.health->turned(loop().index().value, loop().now_ms(), failed_writes,
                              services_.lane ? services_.lane->contradicted_by() : std::nullopt);

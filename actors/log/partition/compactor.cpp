@@ -29,6 +29,13 @@ bool is_being_copied(const LogServices& services, ShardId shard) {
   return services.lane && services.lane->replica_of(shard).is_being_copied();
 }
 
+/// Other replicas may be damaged too, and can use no batch that was thinned out.
+bool awaits_patch(const LogServices& services, const Journal& journal, PartitionId partition) {
+  return services.is_replicated() && std::ranges::any_of(journal.damaged_ranges(), [&](const DamagedRange& it) {
+           return it.partition == partition && !services.lane->patcher.is_beyond_patching(it);
+         });
+}
+
 }  // namespace
 
 Compactor::Log Compactor::known(PartitionId partition) const {
@@ -150,10 +157,11 @@ bool Compactor::start(const Topic& topic, const PartitionPlacement& partition, b
   if (settings.min_compaction_lag_ms > 0 && !has_waited)
     options.youngest = Timestamp(now.value - std::min(settings.min_compaction_lag_ms, now.value));
   options.max_inflated_bytes = max_inflated_bytes(settings, services_.budget);
-  const auto wanted = [this, id = partition.id, shard = partition.shard, by_key] {
+  const auto wanted = [this, &journal, id = partition.id, shard = partition.shard, by_key] {
     const auto place = services_.directory.find_partition(id);
     return place && (!by_key || place->topic->settings.compacts()) && !has_copied() &&
-           !is_being_copied(services_, shard) && services_.disk_space->room() != DiskRoom::exhausted;
+           !is_being_copied(services_, shard) && !awaits_patch(services_, journal, id) &&
+           services_.disk_space->room() != DiskRoom::exhausted;
   };
   const auto done = [this, &journal, id = partition.id, shard = partition.shard, by_key,
                      limit = options.limit](const LogCompaction::Result& result) {

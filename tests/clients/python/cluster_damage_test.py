@@ -94,7 +94,42 @@ class Damage(ShardsCase):
         self.assertEqual([back.next()[1] for _ in words], words)
         for node in self.whole(*nodes):
             eventually(lambda: node.probe("/healthz") == 200, lambda: node.tries("health").stderr)
-            self.assertNotRegex(node.text(), "is damaged from offset|cannot be read here")
+            self.assertNotRegex(node.text(), "is damaged from offset|cannot be read")
+
+    def test_compaction_does_not_thin_out_what_the_others_need_for_their_patches(self):
+        one, *_ = nodes = self.formed("storage.tail_cache_bytes=0", "storage.retention_check_interval=2s")
+        one.braid("topic", "create", "keys", "--partitions", 1)
+        words = [f"precious{number}" for number in range(3)]
+        for word in words:
+            self.fill(one, "keys", [f"{word}:kept", "shared:old"], "-K:", "-X", "linger.ms=100")
+        self.fill(one, "keys", ["shared:" + "x" * 500_000] * 10, "-K:")  # worth a file of its own
+        for node, word in zip(nodes, words):
+            node.has_written(word)
+            spoil(node, word)
+        one.braid("topic", "alter", "keys", "--config", "cleanup.policy=compact")
+        for node in nodes:
+            node.says("repaired from another replica")
+            self.assertNotIn("is damaged from offset", node.text())
+        eventually(lambda: self.records(one, "keys")[:3] == ["kept"] * 3, "it is compacted")
+
+    def test_the_third_node_goes_on_when_two_that_have_lost_entries_are_removed(self):
+        one, *others = nodes = self.formed()
+        self.fill(one, "kept", ["precious"])
+        self.fill(one, "kept", ["later"])
+        for node in nodes:
+            node.has_written("later")
+        for node in nodes:
+            node.kill()
+        for node in others:
+            for path in node.data.glob("journal/*/*.journal"):  # with the entry's header
+                path.write_bytes(re.sub(b"(?s).{150}precious", bytes(158), path.read_bytes()))
+        for node in nodes:
+            node.launch()
+        for node in others:
+            node.says("has lost entries")
+        for node in others:
+            eventually(lambda: one.tries("node", "remove", node.id, "--force", "-y").returncode == 0, "it is removed")
+        self.assertEqual(self.records(self.serving(one), "kept"), ["precious", "later"])
 
     def test_the_first_of_two_nodes_repairs_from_the_second(self):
         one, = self.start(self.node(1, "storage.tail_cache_bytes=0"))
