@@ -6,7 +6,7 @@ duration: 12s
 delay: [1ms, 2ms, 20ms]
 disk_delay: [1ms, 3ms, 30ms]
 loss: [0, 0, 20]
-portion: [0, 0, 0, 2, 3, 8]
+portion: [0, 0, 0, 8, 8, 16]  # with 2, on slow disks, one message to all takes 3 s, and a seed may run out of time
 settings:
   storage.file_bytes: 1MiB
   topic_defaults.max_message_bytes: 512KiB
