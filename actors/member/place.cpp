@@ -40,12 +40,16 @@ Outcome<std::string> name_pods(const MemberSettings& given, const ThisMachine& m
   return ok;
 }
 
-/// Empty if it is none of them.
+/// Empty if it is none of them, or is to stay as it is known.
 Result<std::string, std::string> find_own_seed(const MemberSettings& given, const std::string& known,
                                                const ThisMachine& machine) {
   const auto listens_on = [&](const std::string& ip) {
     return is_one_address(given.bind) ? ip == given.bind : is_own_ip(machine, ip);
   };
+  // It may have joined by its IP address while a seed's name still led to the machine that it has replaced.
+  if (const auto at = parse_host_port(known);
+      at && at->port == given.port && is_ip_address(at->host) && !is_loopback(at->host) && listens_on(at->host))
+    return std::string();
   std::string own, unknown;
   for (const std::string& seed : split_config_list(given.seeds)) {
     const HostPort at = *parse_host_port(seed);
@@ -119,11 +123,6 @@ Result<cluster::ReplicaOptions, std::string> find_place(const Settings& settings
         place.seeds.push_back(node);
     if (place.cluster_id.empty()) place.cluster_id = token->cluster_id;
   }
-  // It may have joined by its IP address while a seed's name still led to the machine that it has replaced.
-  if (const auto at = parse_host_port(known); place.address.empty() && at && at->port == given.port &&
-                                              is_ip_address(at->host) && !is_loopback(at->host) &&
-                                              is_own_ip(machine, at->host) && !is_one_address(given.bind))
-    place.address = known;
   if (place.address.empty()) {
     const auto seed = find_own_seed(given, known, machine);
     if (!seed) return Unexpected{seed.error()};
