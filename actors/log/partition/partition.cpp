@@ -315,15 +315,13 @@ void Partition::route(const AppendBatch& stored, std::int64_t arrived_us, Promis
   if (!through_keeper && loops.empty()) return promise.deliver(answer);
   PublishBatch message{topic_,     stored.batch, stored.publish_flags, stored.publisher, stored.source,
                        arrived_us, {},           stored.once};
-  if (services_.waits_for_sessions()) {
-    message.stored = {next_token_++, this};
-    storing_.emplace(message.stored.token,
-                     Storing{.promise = std::move(promise), .answer = answer, .once = stored.once});
-  } else {
-    promise.deliver(answer);
-  }
-  if (through_keeper) return route_through_keeper({std::move(message), stored.retained});
+  message.stored.token = next_token_++;
+  if (services_.waits_for_sessions()) message.stored.waiter = this;
   loops.each([&](std::size_t i) { send(services_.batch_routers[i], message); });
+  // Never answered before the routers have it: the publisher's next SUBSCRIBE or UNSUBSCRIBE would overtake it.
+  if (!through_keeper && !message.stored.waiter) return promise.deliver(answer);
+  storing_.emplace(message.stored.token, Storing{.promise = std::move(promise), .answer = answer, .once = stored.once});
+  if (through_keeper) return route_through_keeper({std::move(message), stored.retained});
   routed(message.stored.token, loops.size());
 }
 
@@ -349,11 +347,12 @@ void Partition::route_through_keeper(Retain request) {
   }
   const StoreReceipt receipt = request.receipt;
   const std::uint64_t token = request.published.stored.token;
+  const bool routers_answer = static_cast<bool>(request.published.stored.waiter);
   ask(
       this, services_.batch_retainer, std::move(request),
-      [this, token](const Retained& reply) {
+      [this, token, routers_answer](const Retained& reply) {
         --at_keeper_;
-        routed(token, reply.routers);
+        routed(token, routers_answer ? reply.routers : 0);
       },
       [this, receipt, token](const caf::error&) {
         --at_keeper_;

@@ -51,7 +51,7 @@ class Partition : public Pinned<PartitionActor::base> {
     bool duplicate_of_pending = false;
     bool transactional = false, is_marker = false;
   };
-  /// An answer that waits until sessions have stored what they get of the batch.
+  /// An answer that waits until the routers have the batch, and sessions have stored what they get of it.
   struct Storing {
     Promise<Appended> promise;
     Appended answer;
