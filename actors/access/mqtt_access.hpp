@@ -90,8 +90,6 @@ class Access final : public ConnectionAccess {
 
   SessionUpkeep registry() const { return own_registry(); }
   SessionUpkeep registry_of_loop() const { return services_.clients[services_.loop.index().value]; }
-  /// Without a session that lasts. In a cluster the log has the will all the same.
-  SessionUpkeep registry_for_will() const { return services_.is_replicated() ? registry() : registry_of_loop(); }
   SubscriptionUpkeep router(std::size_t loop) const { return services_.routers[loop]; }
   RetainedSearch retained() const { return services_.retained; }
   SessionQueue host_of(QueueId queue) const { return services_.queues[services_.loop_of(shard_of(queue))]; }

@@ -187,6 +187,7 @@ class Session : public ConnectionActor<SessionActor::base>, public ConnectedClie
   void end_after_protocol_error(ReasonCode reason, std::string_view sentence);
   void end_after_decode_error(ReceiveBuffer& buffer);
   void taken_over(const TakenOver& by);
+  void hear_out(std::int64_t until_ms, int quiet_looks);
   void drain();
   /// The connection is over: sees to the will, and begins to leave.
   void leave(std::string_view why);

@@ -105,9 +105,21 @@ void Session::end_after_protocol_error(ReasonCode reason, std::string_view sente
 void Session::taken_over(const TakenOver& by) {
   if (by.memory_is_short)
     return end(ReasonCode::quota_exceeded, "memory is short, and this client makes the broker keep more than others");
+  constexpr std::int64_t longest_ms = 250;
   ++services_.metrics.mqtt_takeovers;
   discarded_ = discarded_ || by.clean_start;
-  end(ReasonCode::session_taken_over, "another connection has the client identifier");
+  hear_out(loop().now_ms() + longest_ms, 0);
+}
+
+/// A client that says DISCONNECT and is back at once may overtake its own last packets, which come by another loop or
+/// node: they would be lost, and its will published. Two looks, since a timer may come before the sockets' turn.
+void Session::hear_out(std::int64_t until_ms, int quiet_looks) {
+  constexpr std::int64_t look_ms = 2, relayed_look_ms = 20;
+  const std::int64_t now_ms = loop().now_ms();
+  if (phase_ != Phase::connected || quiet_looks == 2 || now_ms >= until_ms)
+    return end(ReasonCode::session_taken_over, "another connection has the client identifier");
+  loop().after(stream().is_relayed() ? relayed_look_ms : look_ms,
+               guard([=, this] { hear_out(until_ms, paused_ || last_received_ms_ >= now_ms ? 0 : quiet_looks + 1); }));
 }
 
 void Session::drain() {
@@ -207,9 +219,8 @@ void Session::settle_will() {
   // Of a connection that was never accepted there is none, and that of the one before it still counts.
   if (!will_) return;
   if (session_ends() || will_->delay_s == 0) {
-    // Where the session is kept, its will is too.
-    send(lasting_ ? access_.registry() : access_.registry_for_will(),
-         PublishWill{std::move(will_), std::string(access_.whole_id())});
+    // By who lets the client's next connection in, or that one's "online" would overtake it.
+    send(access_.registry(), PublishWill{std::move(will_), std::string(access_.whole_id())});
   } else {
     will_waits_ = true;  // behind a take-over too: only a connection that comes to its CONNACK cancels it
   }
@@ -249,7 +260,8 @@ void Session::on_exit() {
   if (phase_ != Phase::ended) {
     // Until the client is accepted its will is only what somebody has said.
     if (will_ && accepted_)
-      send(access_.registry_of_loop(), PublishWill{std::move(will_), std::string(access_.whole_id())});
+      send(is_stranded_ ? access_.registry_of_loop() : access_.registry(),
+           PublishWill{std::move(will_), std::string(access_.whole_id())});
     if (!lasting_) forget_subscriptions();
   }
   phase_ = Phase::ended;

@@ -66,7 +66,9 @@ void Router::keep_for_later(Routing routing) {
   };
   const PublishBatch& batch = *later->batch;
   const std::uint64_t source = batch.source ? batch.source.id() : 0;
-  const std::size_t flow = batch.topic ? std::hash<std::string>{}(batch.topic->name) : source;
+  // A client's will and its next connection have other actors.
+  const std::uint64_t client = batch.publisher != 0 ? batch.publisher : source;
+  const std::size_t flow = batch.topic ? std::hash<std::string>{}(batch.topic->name) : client;
   const auto flags = batch.publish_flags.span();
   const bool retained =
       std::any_of(flags.begin(), flags.end(), [](std::uint8_t flag) { return flag & PublishFlags::retain; });

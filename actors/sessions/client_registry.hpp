@@ -98,7 +98,7 @@ class Registry : public Pinned<ClientRegistry::base> {
     std::unique_ptr<Before> before;  ///< of the connection that is there or being opened
     std::unique_ptr<LoneWill> lone;  ///< likewise, and until it is stored as a message
     std::size_t ending = 0;          ///< sessions that are over, which the log does not know yet
-    /// Published, and not stored yet. Until it is the session's record keeps it, and the next connection waits.
+    /// Published, and not stored yet. Until it is the next connection waits, and the session's record may keep it.
     std::shared_ptr<const WillMessage> will_under_way;
     LastingRef ended;              ///< meanwhile: its end is noted behind the will, which may go to another log
     bool will_has_failed = false;  ///< before its connection has left: the session goes away with it
@@ -111,10 +111,11 @@ class Registry : public Pinned<ClientRegistry::base> {
     bool is_opening() const { return presence && presence->opening; }
     bool is_ending() const { return presence && presence->ending != 0; }
     bool has_will_under_way() const { return presence && presence->will_under_way; }
-    bool has_lone_will() const { return presence && presence->lone; }
-    bool keeps(const std::shared_ptr<const WillMessage>& will) const {
-      return session ? session->will == will : has_lone_will() && presence->lone->will == will;
+    /// One of QoS 0 is rather lost than brought twice.
+    bool keeps_will_under_way() const {
+      return has_will_under_way() && presence->will_under_way->qos != QoS::at_most_once;
     }
+    bool has_lone_will() const { return presence && presence->lone; }
     bool waits() const { return presence && presence->next && presence->next->pending(); }
   };
   using Clients = std::unordered_map<std::string, Client>;
@@ -160,7 +161,8 @@ class Registry : public Pinned<ClientRegistry::base> {
   void opened(Entry& entry);
   void grant(Entry& entry, Claim claim);
   void refuse(Claim& claim);
-  /// With `kept_in`, of a session in the log: a crash may bring it twice, and does not lose it.
+  /// The next connection of `kept_in` waits for it. If the log has it, a crash may bring it twice, and does not lose
+  /// it.
   void publish(const std::shared_ptr<const WillMessage>& will, std::string_view client_id, Entry* kept_in);
   void will_stored(const std::vector<Acknowledger::Receipt>& receipts, ReasonCode reason);
   /// One that was not stored is due again later, as a delayed one is.

@@ -70,7 +70,8 @@ Registry::behavior_type Registry::make_behavior() {
       [=](const NoteIds& request) { return answer_later(request, &Registry::note); },
       [this](const PublishWill& request) {
         Entry* entry = find(request.client_id);
-        publish(request.will, request.client_id, entry && entry->second.keeps(request.will) ? entry : nullptr);
+        if (entry && entry->second.session && entry->second.session->will != request.will) entry = nullptr;
+        publish(request.will, request.client_id, entry);
       },
       [this](const NameClients& request) { return name_clients(request); },
       [this](const SessionsRestored& told) { restored(told); },
@@ -136,7 +137,7 @@ void Registry::go_on(Entry& entry) {
   }
   const ClaimClient& request = client.presence->next->request;
   const bool is_lasting = client.session || request.expiry_s != 0;
-  // A node alone does without: nobody would be there to publish it, and its CONNECT waits for no disk.
+  // A node alone does without: nobody would be there to publish it.
   const bool stores_will = request.will && services_.is_replicated();
   if (((is_lasting || stores_will) && opening_ >= portion(kMostOpening)) || (stores_will && awaits_old_wills())) {
     // Once, however often its client comes again.
@@ -282,8 +283,9 @@ void Registry::publish(const std::shared_ptr<const WillMessage>& held, std::stri
   if (parse_properties(will.properties.view(), PropertyPlace::will, Sender::client, UINT16_MAX, publish.properties))
     return;
   ++services_.metrics.mqtt_wills;
-  const bool waits = kept_in && will.qos != QoS::at_most_once;
-  const auto receipt = waits ? will_receipts_.open({}, will.qos) : Acknowledger::none;
+  // A node without a majority passes on only what nobody waits for.
+  if (!services_.has_residents && will.qos == QoS::at_most_once) kept_in = nullptr;
+  const auto receipt = kept_in ? will_receipts_.open({}, will.qos) : Acknowledger::none;
   publisher_.speak_for(will.publisher, tenant_of_client(client_id));
   publisher_.add(will.topic.view(), publish, will_receipts_, receipt, loop().wall_clock());
   // Its parts are counted here, with one for this call: an acknowledger would let one client's will wait for another's.
@@ -294,7 +296,7 @@ void Registry::publish(const std::shared_ptr<const WillMessage>& held, std::stri
   publisher_.flush(this,
                    [this](const auto& receipts, ReasonCode reason) { will_stored(receipts, busy_as_failed(reason)); });
   publishing_.set(publisher_.in_flight_bytes());
-  if (!waits) return;
+  if (!kept_in) return;
   if (--wills_[receipt].parts == 0) return void(wills_.erase(receipt));
   wills_[receipt].entry = kept_in;
   if (!kept_in->second.presence) kept_in->second.presence = std::make_unique<Presence>();
@@ -314,11 +316,12 @@ void Registry::will_stored(const std::vector<Acknowledger::Receipt>& receipts, R
 }
 
 void Registry::end_will(Entry& entry, bool is_stored) {
+  const bool comes_again = !is_stored && entry.second.keeps_will_under_way();
   const auto will = std::exchange(entry.second.presence->will_under_way, nullptr);
-  if (will) storing_.set(storing_.bytes() - will->bytes());
-  entry.second.presence->will_has_failed = !is_stored && entry.second.session && entry.second.is_connected();
+  storing_.set(storing_.bytes() - will->bytes());
+  entry.second.presence->will_has_failed = comes_again && entry.second.session && entry.second.is_connected();
   if (Lasting* session = entry.second.session.get(); session && session->is_away) {
-    if (!is_stored) {
+    if (comes_again) {
       // Ever more seldom: those who did get it get it each time.
       const std::int64_t away_s = (loop().now_us() - session->away_since_us) / 1'000'000;
       const auto later = std::make_shared<WillMessage>(*will);

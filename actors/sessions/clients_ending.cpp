@@ -39,7 +39,7 @@ void Registry::end(Entry& entry) {
   if (session->will) publish(session->will, entry.first, &entry);
   session->kept.set(this, 0, [] {});
   if (!session->is_away) rebind(*session, SubscriberActor(), [] {});
-  if (!entry.second.has_will_under_way()) return note_end(entry, session);
+  if (!entry.second.keeps_will_under_way()) return note_end(entry, session);
   Presence& presence = *entry.second.presence;
   presence.ended = session;
   keep_until_drained(entry.first, *session);

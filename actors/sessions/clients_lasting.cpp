@@ -393,7 +393,7 @@ void Registry::fire() {
     if (begin_time(entry)) continue;
     publish_due_will(entry);
     if (!entry.second.session->is_over(now_us)) continue;
-    if (entry.second.has_will_under_way()) {
+    if (entry.second.keeps_will_under_way()) {
       unschedule(entry);  // `end_will` comes back to it
       continue;
     }

@@ -74,7 +74,7 @@ void Registry::append_gathered(Shard& shard) {
 StoredSession Registry::record_of(const Entry& entry) const {
   const Lasting& session = *entry.second.session;
   StoredSession record{entry.first, session.expiry_s, 0, session.will};
-  if (entry.second.has_will_under_way()) record.will = entry.second.presence->will_under_way;
+  if (entry.second.keeps_will_under_way()) record.will = entry.second.presence->will_under_way;
   // Of a session that never ends it does not matter, so it is not written each time that its client comes and goes.
   if (session.expiry_s != never_expires || record.will) record.away_since_ms = session.away_since_ms;
   return record;
@@ -86,7 +86,7 @@ StateChange Registry::record_of(const std::string& client_id, const LoneWill& lo
 }
 
 bool Registry::store(Entry& entry, std::function<void(bool)> stored) {
-  if (entry.second.has_will_under_way()) return false;  // `end_will` comes to it
+  if (entry.second.keeps_will_under_way()) return false;  // `end_will` comes to it
   Lasting& session = *entry.second.session;
   Bytes record = encode_session(record_of(entry));
   const std::uint64_t hash = std::hash<std::string_view>{}(record.view());

@@ -51,7 +51,7 @@ void Publisher::add(std::string_view topic, const Publish& publish, Acknowledger
     live_loops_ |= way.loops;
   } else if (publish.qos == QoS::at_most_once && services_.disk_space->low()) {
     ++services_.metrics.mqtt_dropped;
-    return;
+    return acknowledger.finish(receipt, ReasonCode::success);  // a will has one
   }
   std::string_view key = topic;
   if (way.key_from != 0) {

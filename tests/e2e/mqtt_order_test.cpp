@@ -54,6 +54,63 @@ TEST_CASE("publishes and subscriptions in one write take effect in their order")
   }
 }
 
+TEST_CASE("a will comes before what its client publishes behind a take-over") {
+  Broker broker({"node.loops=3"});
+  broker.create_topic("stored");
+  for (const std::string stem : {"live/", "stored/"}) {
+    for (const unsigned qos : {0u, 1u}) {
+      const std::string name = wire::unique(stem);
+      CAPTURE(name, qos);
+      wire::Client watcher(broker.mqtt(), {});
+      watcher.subscribe(name);
+      const wire::Connect device{.client_id = name, .will = wire::Will{name, "off", qos, true}};
+      wire::Client connected(broker.mqtt(), device);
+      for (int round = 0; round < 100; ++round) {
+        wire::Client next(broker.mqtt());
+        next.send(encode(device) + encode(wire::Publish{.topic = name, .payload = "on"}));
+        REQUIRE(watcher.expect_publish().payload == "off");
+        REQUIRE(watcher.expect_publish().payload == "on");
+        connected = std::move(next);
+      }
+    }
+  }
+}
+
+TEST_CASE("a client that is back at once does not overtake its own DISCONNECT") {
+  Broker broker({"node.loops=3"});
+  wire::Client watcher(broker.mqtt(), {});
+  watcher.subscribe("state");
+  std::string last_words;
+  for (int i = 0; i < 2000; ++i) last_words += encode(wire::Publish{.topic = "burst", .payload = "x", .retain = true});
+  last_words += wire::unsubscribe(5, 1, {"none"});  // which waits for those
+  last_words += encode(wire::Publish{.topic = "state", .payload = "last"}) + wire::disconnect();
+  int heard = 0;
+  for (int round = 0; round < 20; ++round) {
+    wire::Client device(broker.mqtt(), {.client_id = "device", .will = wire::Will{"state", "will"}});
+    device.send(last_words);
+    const wire::Client back(broker.mqtt(), {.client_id = "device"});
+    heard += watcher.expect_publish().payload == "last";
+  }
+  CHECK(heard >= 15);  // a busy machine may use up the broker's patience
+}
+
+TEST_CASE("neither its will nor its next connection overtakes what a client has left with a busy router") {
+  Broker broker({"node.loops=3"});
+  std::vector<wire::Client> crowd;
+  for (int i = 0; i < 150; ++i) crowd.emplace_back(broker.mqtt(), wire::Connect{}).subscribe("burst");
+  wire::Client watcher(broker.mqtt(), {});
+  watcher.subscribe("state");
+  std::string burst;
+  for (int i = 0; i < 2000; ++i) burst += encode(wire::Publish{.topic = "burst", .payload = "x"});
+  for (int round = 0; round < 15; ++round) {
+    wire::Client device(broker.mqtt(), {.client_id = "device", .will = wire::Will{"state", "will"}});
+    device.send(burst + encode(wire::Publish{.topic = "state", .payload = "last", .qos = 1, .id = 1}));
+    device.expect_answer(wire::PUBACK);
+    wire::Client(broker.mqtt(), {.client_id = "device"}).publish({.topic = "state", .payload = "next", .qos = 1});
+    for (const char* payload : {"last", "will", "next"}) REQUIRE(watcher.expect_publish().payload == payload);
+  }
+}
+
 TEST_CASE("who subscribes while somebody publishes misses nothing behind the SUBACK") {
   Broker broker({"node.loops=2"});
   MqttClient witness(broker.mqtt());

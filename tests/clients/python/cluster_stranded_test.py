@@ -123,6 +123,10 @@ class Stranded(ClusterCase):
         renewing = socket.create_connection((HOST, port), PATIENCE_S)
         renewing.sendall(CONNECT_WITH_DELAYED_WILL)
         self.assertEqual(read_packet(renewing)[:4:3], b"\x20\0")
+        mortals = [socket.create_connection((HOST, port), PATIENCE_S) for _ in range(6 if node.id == 1 else 0)]  # it has the wills
+        for each in mortals:
+            each.sendall(packet(0x10, sized(b"MQTT") + b"\4\6\0\0" + sized(b"") + sized(b"open/will/probe") + sized(b"")))
+            self.assertEqual(receive(each, 4), CONNACK)
         amqp, amqp10 = self.amqp_client(node), self.amqp10_client(node)
         for client in (watcher, stranger):
             self.assertEqual(client.next(), ("open/alias", "before"))
@@ -138,6 +142,9 @@ class Stranded(ClusterCase):
         def heard(client, last):
             return [name for name in client.until(last) if not name.endswith("/probe")]
 
+        for each in mortals:
+            each.close()
+            self.assertEqual(heard(watcher, "open/will/probe"), [])
         browser.publish("open/browser")
         self.assertEqual(heard(watcher, "open/browser"), [])
         slow.sendall(halves[10:] + PINGREQ)
