@@ -151,7 +151,7 @@ void QueueHostActor::declare(const DeclareQueue& request, Promise<QueueDeclared>
                             [this, request, held = std::make_shared<Promise<QueueDeclared>>(std::move(promise))] {
                               declare(request, std::move(*held));
                             });
-    used(row);
+    if (request.is_use) used(row);
     if (!row.creating.empty()) return row.creating.push_back(std::move(promise));
     return promise.deliver(declared(row, false));
   }

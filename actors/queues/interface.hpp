@@ -86,6 +86,7 @@ struct DeclareQueue {
   QueueSettings settings = {};
   Bytes definition = {};            ///< the protocol's own, kept with the queue (arguments); opaque here
   QueueConsumer exclusive_to = {};  ///< the queue goes when this session does
+  bool is_use = true;               ///< it puts off the expiry of a queue that is there
 };
 struct QueueDeclared {
   QueueErrc error = QueueErrc::none;

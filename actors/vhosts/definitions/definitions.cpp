@@ -17,7 +17,7 @@ namespace {
 constexpr std::size_t kCommandBytes = 8u << 20;
 constexpr std::size_t kMaxVhostNameBytes = 255;
 
-/// One of an auto-delete exchange's queues, if all of them may have lost their client and wait for their dead letters.
+/// One of an auto-delete exchange's queues, if all of them may have just lost their client.
 std::optional<QueueNumber> queue_that_may_take_along(VhostView& view, std::string_view exchange) {
   const Vhost& topology = view.topology();
   const auto number = topology.find_exchange(exchange);
@@ -30,7 +30,7 @@ std::optional<QueueNumber> queue_that_may_take_along(VhostView& view, std::strin
     const QueuePlace* place = binding.destination.is_exchange() ? nullptr : &view.place(binding.destination.queue());
     if (!place || (!place->auto_delete && place->exclusive_to == ConnectionNumber::none))
       stays = true;
-    else if (place->dead_letters || place->rules)
+    else
       queue = binding.destination.queue();
   });
   return stays ? std::nullopt : queue;
@@ -297,6 +297,7 @@ void DefinitionsKeeper::define(const DefineExchange& request, Promise<Defined> p
   DeclareQueue to_host;
   to_host.name = host_name(exchange.vhost, name);
   to_host.passive = true;
+  to_host.is_use = false;
   ask(
       this, services_.queues[view->place(*last).loop], std::move(to_host),
       [this, exchange, held, go_on, name, queue = view->place(*last).queue](const QueueDeclared& answer) {

@@ -132,6 +132,15 @@ class Expiry(ArgumentTest):
             self.connection.sleep(0.1)
         self.using.queue_delete(queue)
 
+    def test_declaring_its_exchange_is_no_use_of_a_queue(self):
+        exchange = self.exchange(self.using, "fanout", auto_delete=True)
+        queue = self.queue(self.using, auto_delete=True, arguments={"x-expires": 1000, "x-dead-letter-exchange": ""})
+        self.using.queue_bind(queue, exchange)
+        for _ in range(30):
+            self.using.exchange_declare(exchange, "fanout", auto_delete=True)
+            self.connection.sleep(0.1)
+        self.channel_refuses(404, "no queue", lambda channel: channel.queue_declare(queue, passive=True))
+
     def test_a_queue_that_nobody_uses_expires(self):
         queue = unique("queue")
         self.using._impl.queue_declare(queue, arguments={"x-expires": 300})  # goes out with what follows

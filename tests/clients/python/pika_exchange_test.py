@@ -198,6 +198,16 @@ class Routing(AmqpTest):
         self.channel_refuses(404, f"no exchange '{exchange}' in vhost '/'",
                              lambda channel: channel.exchange_declare(exchange, passive=True))
 
+    def test_an_auto_delete_exchange_that_is_declared_behind_its_last_consumer_stays(self):
+        exchange, ahead = self.exchange(self.using, "fanout", auto_delete=True), self.using._impl
+        for _ in range(500):
+            queue = self.using.queue_declare("", auto_delete=True).method.queue
+            self.using.queue_bind(queue, exchange)
+            # In one write, and without waiting for an answer.
+            ahead._send_method(pika.spec.Basic.Consume(queue=queue, consumer_tag=queue, nowait=True))
+            ahead._send_method(pika.spec.Basic.Cancel(queue, nowait=True))
+            self.using.exchange_declare(exchange, "fanout", auto_delete=True)
+
     def test_a_consistent_hash_spreads_keys_and_keeps_each_at_its_queue(self):
         exchange = self.exchange(self.using, "x-consistent-hash")
         queues = [self.bound(exchange, "20") for _ in range(3)]
