@@ -92,10 +92,18 @@ caf::result<TransactionAnswer> TransactionCoordinatorActor::enrol(const EnrolInT
 }
 
 caf::result<TransactionAnswer> TransactionCoordinatorActor::end(const EndTransaction& request) {
-  return answer_step(request.producer.id, [this, request](Transaction& transaction) {
+  const auto promise = std::make_shared<Promise<TransactionAnswer>>(this);
+  auto later = promise->later();
+  const auto change = [this, request](Transaction& transaction) {
     return transaction.end(request.producer.identity, request.marker, request.producer.ends_epochs,
                            loop().wall_clock());
-  });
+  };
+  const auto answer = [this, promise](ErrorCode error, ProducerIdentity identity, Entry* entry) {
+    if (error != ErrorCode::none) return promise->deliver({error});
+    behind_subscribers(*entry, [promise, identity] { promise->deliver({ErrorCode::none, identity}); });
+  };
+  begin_step(request.producer.id, {change, answer});
+  return later;
 }
 
 caf::result<AppendedInTransaction> TransactionCoordinatorActor::append(const AppendInTransaction& request) {

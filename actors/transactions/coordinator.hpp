@@ -77,6 +77,10 @@ class TransactionCoordinatorActor : public Pinned<TransactionCoordinator::base> 
       return waiting.empty() && held.empty() && passed_on == 0 && !is_taking_id && !transaction.is_ongoing() &&
              !transaction.ending() && durable_version == transaction.version();
     }
+    void answer_commit() {
+      patience.cancel();
+      if (const auto answer = std::exchange(answer_to_commit, nullptr)) answer();
+    }
 
     const std::string id;
     Shard& shard;
@@ -86,8 +90,10 @@ class TransactionCoordinatorActor : public Pinned<TransactionCoordinator::base> 
     std::list<Held> held;         ///< in their order
     std::uint32_t passed_on = 0;  ///< batches and offsets that have no answer yet
     bool is_unwritten = false, is_taking_id = false, is_marking = false, is_counted_open = false;
-    std::uint64_t bytes = 0;  ///< as counted
-    Timer timer;              ///< until its time is up, or until markers are tried again
+    std::uint64_t bytes = 0;                 ///< as counted
+    Timer timer;                             ///< until its time is up, or until markers are tried again
+    std::function<void()> answer_to_commit;  ///< see `behind_subscribers`
+    Timer patience;                          ///< of that
   };
 
   // coordinator.cpp: requests
@@ -128,6 +134,9 @@ class TransactionCoordinatorActor : public Pinned<TransactionCoordinator::base> 
   void expire_regularly();
 
   // coordinator_markers.cpp: the end of a transaction
+  /// Who is told of a commit may unbind a queue next, or delete the topic. So `answer` waits a while for the markers of
+  /// a transaction that has subscribers.
+  void behind_subscribers(Entry& entry, std::function<void()> answer);
   void mark_if_ready(Entry& entry);
   void mark_some(const std::shared_ptr<Marking>& marking);
   void marked_all(const std::shared_ptr<Marking>& marking);

@@ -1,6 +1,6 @@
 // Braid, Apache-2.0.
 //
-// The second phase of a transaction's end. The decision is durable, and its producer has been told; now each partition
+// The second phase of a transaction's end. The decision is durable; now each partition
 // gets a marker, for however long that takes, and after a restart once more.
 #include <algorithm>
 #include <utility>
@@ -15,6 +15,8 @@ namespace braid {
 namespace {
 constexpr std::size_t kMarkersAtOnce = 100;
 constexpr std::int64_t kMarkAgainMs = 200;
+/// Far from the time-outs of clients.
+constexpr std::int64_t kCommitWaitsMs = 2000;
 /// A cluster takes no write while its data node stops, and a marker may wait for a store that does not answer.
 constexpr std::int64_t kLastMarkersMs = 2000, kLookAtMarkersMs = 2;
 
@@ -40,6 +42,18 @@ struct TransactionCoordinatorActor::Marking {
   std::vector<MarkerRef> left = {}, failed = {};
   std::size_t under_way = 0;
 };
+
+void TransactionCoordinatorActor::behind_subscribers(Entry& entry, std::function<void()> answer) {
+  const auto has_subscribers = [this](const auto& enrolled) {
+    const TopicRef topic = services_.directory.find(enrolled.first);
+    return topic && !topic->internal && !services_.interested_loops(*topic).empty();
+  };
+  if (entry.answer_to_commit || entry.transaction.ending() != Marker::commit ||
+      std::ranges::none_of(entry.transaction.record().partitions, has_subscribers))
+    return answer();
+  entry.answer_to_commit = std::move(answer);
+  entry.patience = after(kCommitWaitsMs, [&entry] { entry.answer_commit(); });
+}
 
 void TransactionCoordinatorActor::mark_if_ready(Entry& entry) {
   const Transaction& transaction = entry.transaction;
@@ -84,6 +98,7 @@ void TransactionCoordinatorActor::mark_some(const std::shared_ptr<Marking>& mark
 
 void TransactionCoordinatorActor::marked_all(const std::shared_ptr<Marking>& marking) {
   Entry& entry = *marking->entry;
+  entry.answer_commit();
   if (!marking->failed.empty()) {
     refuse_waiting(entry, kafka::ErrorCode::concurrent_transactions);
     // The timer is the entry's own, and must not keep it.

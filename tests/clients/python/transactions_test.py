@@ -126,6 +126,16 @@ class Transactions(unittest.TestCase):
         self.assertEqual(values, ["quick", *large])
         self.assertEqual([each.body.decode() for each in stream.wait(len(large) + 1)], [*large, "quick"])
 
+    def test_a_queue_that_is_unbound_behind_a_commit_has_all_of_it(self):
+        topic, producer = self.topic(), self.producer(**{"batch.num.messages": 1})
+        channel = self.enterContext(pika.BlockingConnection(parameters())).channel()
+        channel.queue_declare(topic, durable=True)
+        channel.queue_bind(topic, "amq.topic", topic + ".#")
+        self.begin(producer, topic, *["x" * 100_000] * 12)
+        producer.commit_transaction(30)
+        channel.queue_unbind(topic, "amq.topic", topic + ".#")
+        self.assertEqual(channel.queue_delete(topic).method.message_count, 12)
+
     def test_a_session_that_is_away_gets_what_was_written_before_a_crash_and_committed_behind_it(self):
         topic, producer, name, values = self.topic(), self.producer(), unique("away"), []
         away = self.subscriber(topic, name, values)

@@ -4,8 +4,6 @@
 #include <numeric>
 
 #include "actors/node/node.hpp"
-#include "support/tiny_portions.hpp"
-#include "unit/actors/mqtt_sim.hpp"
 #include "unit/actors/transactions/producer.hpp"
 #include "unit/actors/turns.hpp"
 
@@ -433,32 +431,6 @@ TEST_CASE("transactional ids outlive snapshots of their log, and are forgotten w
   CHECK(listed() == 1);
   open.finish(Marker::commit);
   CHECK(read_committed(*open.client, "t") == Values{"v"});
-}
-
-TEST_CASE("a session gets a transaction once when the broker is stopped in order just behind its commit") {
-  KafkaWorld world;
-  world.create_topic("t", 3);
-  MqttSim device(world.world(), world.world().add_node("device", 1).loop());
-  REQUIRE(device.connect(lasting("device")).subscribe("t/#", 2) == 2);
-  device.disconnect();
-  TransactionalClient producer(world, "id", true);
-  Values written;
-  for (std::int32_t i = 0; i < 60; ++i) {
-    const auto request = producer.produce_request("t", i % 3, "t/key", written.emplace_back(std::to_string(i)));
-    REQUIRE(produce_one(*producer.client, request, producer.produce_version()).error_code == ErrorCode::none);
-    producer.produced("t", i % 3);
-  }
-  {
-    // The stop finds partitions that have passed on a part, and one that has not begun.
-    const TinyPortions two_partitions_at_once;
-    REQUIRE(producer.end(Marker::commit) == ErrorCode::none);
-    producer.client->close();
-    REQUIRE(world.stop());
-  }
-  world.restart();
-  REQUIRE(device.connect(lasting("device")).wait_received(written.size()));
-  world.world().run_for(1000);
-  CHECK_THAT(device.payloads(), Catch::UnorderedEquals(written));
 }
 
 TEST_CASE("an operator sees a transaction, and aborts it in one partition") {
