@@ -26,6 +26,7 @@ constexpr std::size_t kBytesPerRead = 256 << 10;
 constexpr std::size_t kLeastBytesAside = 64 << 10;
 /// A peer that is silent so long is asked whether it still lives.
 constexpr unsigned kKeepAliveSeconds = 60;
+constexpr std::int64_t kLastWordsMs = 100;
 /// Queues of idle connections keep room for this many chunks.
 constexpr std::size_t kIdleChunks = 16;
 
@@ -152,6 +153,7 @@ void UvConnection::on_read(std::ptrdiff_t count) {
 }
 
 void UvConnection::end_lost() {
+  if (write_error_ != 0) return end({CloseReason::Kind::failed, -write_error_});
   if (lost_ != UV_EOF) return end({CloseReason::Kind::failed, -lost_});
   if (state_ == State::open) send_queued();
   end({CloseReason::Kind::peer_closed, 0});
@@ -258,7 +260,7 @@ void UvConnection::send_queued() {
     const std::size_t offered = std::min(bytes, 2 * kBytesPerWrite);
     buffers[count - 1].len -= bytes - offered;
     const int sent = uv_try_write(stream(&tcp_), buffers.data(), static_cast<unsigned>(count));
-    if (sent < 0 && sent != UV_EAGAIN) return end({CloseReason::Kind::failed, -sent});
+    if (sent < 0 && sent != UV_EAGAIN) return give_up_writing(sent);
     const std::size_t done = sent > 0 ? static_cast<std::size_t>(sent) : 0;
     if (done < offered) {
       // The system takes no more: libuv waits until it does.
@@ -345,12 +347,24 @@ void UvConnection::on_written(int status) {
   in_flight_.clear();
   write_request_.reset();
   if (state_ == State::closing) return;
-  if (status != 0) return end({CloseReason::Kind::failed, -status});
+  if (status != 0) return give_up_writing(status);
   send_queued();
 }
 
+/// A peer that closes with something unread resets the connection. What it had sent is still here, and may be its
+/// acknowledgements or its goodbye; so reading goes on for a moment, and mostly finds the end itself.
+void UvConnection::give_up_writing(int error) {
+  if (state_ != State::open || !handler_ || lost_ != 0) return end({CloseReason::Kind::failed, -error});
+  write_error_ = error;
+  writing_ = true;  // as to a peer that takes nothing
+  deadline_ = loop_.after(kLastWordsMs, [this] {
+    deadline_ = TimerId{};
+    end_lost();
+  });
+}
+
 void UvConnection::check_marks() {
-  if (!above_mark_ || unsent() > low_mark_ || state_ != State::open) return;
+  if (!above_mark_ || unsent() > low_mark_ || state_ != State::open || write_error_ != 0) return;
   above_mark_ = false;
   if (handler_) handler_->on_drained();
 }
@@ -358,6 +372,7 @@ void UvConnection::check_marks() {
 void UvConnection::close(std::int64_t deadline_ms) {
   if (state_ != State::open) return;
   state_ = State::draining;
+  if (write_error_ != 0) return;  // it has its deadline
   deadline_ = loop_.after(deadline_ms, [this] {
     deadline_ = TimerId{};
     end({state_ == State::lingering ? CloseReason::Kind::closed : CloseReason::Kind::close_timeout, 0});

@@ -96,6 +96,7 @@ class UvConnection final : public UvHandleOwner {
   void on_sent_aside(std::size_t sent, bool is_full);
   void write_when_taken(uv_buf_t* buffers, std::size_t count);
   void on_written(int status);
+  void give_up_writing(int error);
   void close(std::int64_t deadline_ms);
   void shut_when_sent();
   void end(CloseReason reason);
@@ -125,7 +126,8 @@ class UvConnection final : public UvHandleOwner {
   std::int64_t stalled_after_ms_ = 0;
   std::unique_ptr<Backlog> backlog_;  ///< once there was something
 
-  int lost_ = 0;  ///< why there is nothing more to read: an error of libuv, or UV_EOF
+  int lost_ = 0;         ///< why there is nothing more to read: an error of libuv, or UV_EOF
+  int write_error_ = 0;  ///< of libuv
   State state_ = State::open;
   bool writing_ = false;
   bool gives_way_ = false;

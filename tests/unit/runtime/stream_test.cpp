@@ -298,6 +298,26 @@ TEST_CASE("The peer's end and the peer's reset are told apart") {
   }
 }
 
+TEST_CASE("What a peer has sent before its reset is read though a write fails first, but not waited for") {
+  const std::string then = GENERATE(as<std::string>(), "reads", "pauses", "closes");
+  CAPTURE(then);
+  Server server;
+  PlainClient client(server.port);
+  REQUIRE(server.accepted());
+  server.on([&] {
+    if (then != "reads") server.side.stream->pause_reading();
+    REQUIRE(client.send("last words"));
+    client.reset();
+    server.side.stream->write(Bytes::copy("too late"));
+  });
+  if (then == "closes") server.on([&] { server.side.stream->close(); });
+  REQUIRE(server.eventually([&] { return server.side.closed == 1; }));
+  server.on([&] {
+    CHECK(server.side.received == (then == "reads" ? "last words" : ""));
+    CHECK(server.side.reason.kind == CloseReason::Kind::failed);
+  });
+}
+
 TEST_CASE("A client that ends its side still gets the answer of that turn") {
   Server server;
   server.on([&] { server.side.echo = true; });
