@@ -68,7 +68,7 @@ class WebSocket final : public StreamHandler, public std::enable_shared_from_thi
   /// The session ends the connection.
   void say_goodbye() {
     if (std::exchange(phase_, Phase::ended) == Phase::open)
-      tcp_->write(Bytes::copy(websocket::close_frame(websocket::status_normal)));
+      tcp_->write(closing_.empty() ? Bytes::copy(websocket::close_frame(websocket::status_normal)) : closing_);
   }
   void abort() {
     phase_ = Phase::ended;
@@ -135,7 +135,10 @@ class WebSocket final : public StreamHandler, public std::enable_shared_from_thi
 
   /// Behind a feed: what the frames want to say, then what they brought.
   void deliver() {
-    if (auto output = frames_->take_output(); !output.empty()) {
+    const std::string output = frames_->take_output();
+    if (!output.empty() && frames_->end() != websocket::Frames::End::none) {
+      closing_ = Bytes::copy(output);
+    } else if (!output.empty()) {
       tcp_->write(Bytes::copy(output));
       // A peer that sends pings and does not read the pongs is not read either. What the session has written is the
       // session's to answer for: it would take a peer that is not read for one that is silent.
@@ -172,6 +175,7 @@ class WebSocket final : public StreamHandler, public std::enable_shared_from_thi
   }
   void end() {
     phase_ = Phase::ended;
+    if (!closing_.empty()) tcp_->write(closing_);
     tcp_->close();
   }
 
@@ -193,6 +197,8 @@ class WebSocket final : public StreamHandler, public std::enable_shared_from_thi
   std::string head_;  ///< of the handshake, as far as it has come
   std::optional<websocket::Frames> frames_;
   ReceiveBuffer payload_;
+  /// Our closing frame waits for the session: no data may follow it (RFC 6455, 5.5.1).
+  Bytes closing_;
   std::optional<KeptMemory> kept_;
   std::optional<CloseReason> reason_;
   std::size_t high_mark_ = 256 << 10;

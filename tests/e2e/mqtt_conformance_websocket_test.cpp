@@ -202,8 +202,10 @@ TEST_CASE("a closing frame is answered; what came before it counts") {
                                   encode(Publish{.topic = topic, .payload = "said"}) + disconnect()) +
                 Socket::frame(Socket::final | Socket::close, std::string_view("\x03\xe8", 2)));
     bool answered = false;
-    while (const auto frame = socket.read())
-      answered = answered || (frame->first == (Socket::close | Socket::final) && frame->payload == "\x03\xe8");
+    while (const auto frame = socket.read()) {
+      CHECK_FALSE(answered);  // nothing follows it
+      answered = frame->first == (Socket::close | Socket::final) && frame->payload == "\x03\xe8";
+    }
     CHECK(answered);
     CHECK(socket.ends());
     CHECK(watcher.expect_publish().payload == "said");
