@@ -33,6 +33,8 @@ bool is_for_data_node(const http::RequestHead& head) {
   // The body may name a tenant, whose virtual host only that node can make.
   if (head.method == "POST" ? path == "/api/v1/users" : head.method == "PATCH" && path.starts_with("/api/v1/users/"))
     return true;
+  // Permissions name a virtual host. And while a password is hashed, any change of accounts elsewhere undoes the work.
+  if (head.method == "PUT" && is_rabbitmq_path(path)) return true;
   const auto claim = claim_of(head);
   return find_route(head.method, path).needs_data_node || path == "/api/v1/session" ||
          (claim && claim->by == security::Claim::By::session) || !head.field("x-requested-with").empty() ||

@@ -201,6 +201,20 @@ class AnyNode(ShardsCase):
         changes = [ask(each, "PATCH", "/api/v1/users/admin", {"roles": ["administrator", "a"]}, **same) for each in (port, other)]
         self.assertEqual([(head["Braid-Node"], body.get("status")) for head, body in changes], [(str(one.id), None), (str(one.id), 412)])
 
+    def test_no_call_of_the_admin_api_is_refused_for_having_come_to_another_node(self):
+        _, two, _ = self.formed()
+
+        def call(method, path):
+            with contextlib.closing(http.client.HTTPConnection(HOST, two.ports["http"], PATIENCE_S)) as connection:
+                connection.request(method, path, "{}" if method[0] == "P" else None, {"Content-Type": "application/json"})
+                return connection.getresponse().read()
+
+        paths = json.loads(call("GET", "/api/openapi.json"))["paths"]
+        calls = [(method.upper(), re.sub("{.*?}", "none", path)) for path in paths for method in paths[path]
+                 if method != "parameters" and not re.search("tail|steps|trace|doctor|backups|openapi", path)]  # streams, and slow ones
+        self.assertGreater(len(calls), 100)
+        self.assertEqual([each for each in calls if b"and answers this" in call(*each)], [])
+
     def test_who_does_not_read_holds_up_nobody_and_goes(self):
         one, two, three = self.formed("limits.send_timeout=2s", "node.loops=1")
         stuck, reader, sender = raw_mqtt(two), raw_mqtt(two), raw_mqtt(three)
