@@ -196,6 +196,7 @@ void Node::open_lanes() {
         BRAID_LOG_LIMITED(warning, "disk", {},
                           "the other nodes may have no room for more than is on its way to them: publishers wait");
     };
+    options.lost = [&own = *services](const DamagedRange& range) { report_loss(own, range); };
     options.scrub_interval_ms = services->settings.storage.scrub_interval_ms;
     options.scrub_pace = [this, &in_force = services->settings.cluster] {
       // A repair takes the replica out of its shard for a while, so all others have to be well.

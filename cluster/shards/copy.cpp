@@ -162,8 +162,12 @@ void trim_to(Journal& journal, ShardId shard, std::vector<LogRange> offered) {
   }
 }
 
-ShardCopy::ShardCopy(Journal& journal, ShardId shard, CopyOffer offer, Write write)
-    : journal_(journal), shard_(shard), offer_(std::move(offer)), write_(std::move(write)) {
+ShardCopy::ShardCopy(Journal& journal, ShardId shard, CopyOffer offer, Write write, Lost tell_lost)
+    : journal_(journal),
+      shard_(shard),
+      offer_(std::move(offer)),
+      write_(std::move(write)),
+      tell_lost_(std::move(tell_lost)) {
   std::ranges::sort(offer_.logs, {}, &LogRange::partition);
   trim_to(journal_, shard_, offer_.logs);
   const auto lacks = [this](const LogRange& it) { return lacking_of(it).start < it.end; };
@@ -253,6 +257,7 @@ void ShardCopy::fill_to(Offset end) {
 }
 
 void ShardCopy::pass_lost_range() {
+  tell_lost_({log().partition, next_, Offset(lost_->end().value - 1)});
   for (const auto& [offset, marker] : lost_->take_markers()) {
     write_({{{log().partition, offset}}, marker});
     next_ = Offset(offset.value + 1);

@@ -43,9 +43,10 @@ void trim_to(Journal& journal, ShardId shard, std::vector<LogRange> offered);
 class ShardCopy {
  public:
   using Write = std::function<void(ShardBatch)>;
+  using Lost = std::function<void(const DamagedRange&)>;
 
   /// All that the journal has of the shard is committed. It is trimmed to the offer.
-  ShardCopy(Journal& journal, ShardId shard, CopyOffer offer, Write write);
+  ShardCopy(Journal& journal, ShardId shard, CopyOffer offer, Write write, Lost tell_lost);
 
   const CopyOffer& offer() const { return offer_; }
   /// What to fetch; nothing when the logs are those of the offer.
@@ -80,6 +81,7 @@ class ShardCopy {
   const ShardId shard_;
   CopyOffer offer_;
   const Write write_;
+  const Lost tell_lost_;
   std::uint64_t next_joint_ = 0;  ///< the piece
   std::size_t current_ = 0;
   Offset next_;

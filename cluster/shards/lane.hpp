@@ -38,6 +38,8 @@ struct LaneOptions {
   std::function<void(std::int64_t)> tails_changed = [](std::int64_t) {};
   /// Some lane of the node, on whatever thread, has reported an ending.
   std::function<bool()> has_node_ended = [] { return false; };
+  /// A copy is made without these records: no voter can read them.
+  std::function<void(const DamagedRange&)> lost = [](const DamagedRange&) {};
   std::int64_t scrub_interval_ms = 0;     ///< 0: never
   Scrubber::BytesPerSecond scrub_pace{};  ///< for all journals of the lane
 

@@ -54,7 +54,8 @@ void ShardReplica::fetch_copy(raft::ReplicaId from, const CopyOffer& offer) {
     trim_to(journal_, shard(), offer.logs);
     return end_copy(false);
   }
-  copy_ = std::make_unique<ShardCopy>(journal_, shard(), offer, std::bind_front(&ShardReplica::write_copied, this));
+  copy_ = std::make_unique<ShardCopy>(journal_, shard(), offer, std::bind_front(&ShardReplica::write_copied, this),
+                                      lane_.options().lost);
   go_on_copying();
 }
 

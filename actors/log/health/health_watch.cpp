@@ -31,6 +31,19 @@ std::string_view loss_of(std::string_view topic) {
   return "these records are lost";
 }
 
+std::string place_of(const DamagedRange& range) {
+  return fmt::format("partition {}, offsets {} to {}", range.partition.value, range.first.value, range.last.value);
+}
+
+/// Nothing for a topic that has been deleted meanwhile.
+std::optional<std::string> sentence_of(const LogServices& services, const DamagedRange& range, std::string_view fault) {
+  if (is_queue_partition(range.partition))
+    return fmt::format("a queue, {} {}: these messages are lost", place_of(range), fault);
+  const auto found = services.directory.find_partition(range.partition);
+  if (!found) return std::nullopt;
+  return fmt::format("topic {}, {} {}: {}", found->topic->name, place_of(range), fault, loss_of(found->topic->name));
+}
+
 class HealthWatch : public Pinned<HealthWatchActor::base> {
  public:
   HealthWatch(caf::actor_config& config, Loop& loop, LogServices& services)
@@ -95,24 +108,20 @@ HealthWatchActor spawn_health_watch(LogServices& services) {
 }
 
 void report_damage(LogServices& services, ShardId shard, const DamagedRange& range) {
-  std::string place = "partition " + std::to_string(range.partition.value) + ", offsets " +
-                      std::to_string(range.first.value) + " to " + std::to_string(range.last.value);
-  std::string whose = "a queue, " + place;
-  std::string_view loss = "these messages are lost";
-  if (!is_queue_partition(range.partition)) {
-    const auto found = services.directory.find_partition(range.partition);
-    if (!found) return;  // deleted meanwhile
-    whose = "topic " + found->topic->name + ", " + place;
-    loss = loss_of(found->topic->name);
-  }
-  DamageRegister::Damage damage;
-  damage.text = whose + " cannot be read: " + std::string(loss);
-  if (services.is_replicated()) damage.text += ", unless another replica has them";
-  damage.since_ms = services.loop.now_ms();
-  damage.shard = shard;
-  damage.range = range;
-  const std::string text = damage.text;
-  if (services.health->damage.report(place, std::move(damage))) log::error("damage", "{}", text);
+  auto text = sentence_of(services, range, "cannot be read");
+  if (!text) return;
+  if (services.is_replicated()) *text += ", unless another replica has them";
+  if (services.health->damage.report(
+          place_of(range), {.text = *text, .since_ms = services.loop.now_ms(), .shard = shard, .range = range}))
+    log::error("damage", "{}", *text);
+}
+
+void report_loss(LogServices& services, const DamagedRange& range) {
+  const std::string fault = "could not be fetched from any replica";
+  // Nobody comes across it again, so also if the topic is not known here yet.
+  const std::string text = sentence_of(services, range, fault).value_or(place_of(range) + ' ' + fault);
+  if (services.health->damage.report("lost " + place_of(range), {.text = text, .since_ms = services.loop.now_ms()}))
+    BRAID_LOG_LIMITED(error, "damage", {}, "{}", text);
 }
 
 }  // namespace braid

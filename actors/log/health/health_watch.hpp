@@ -23,6 +23,8 @@ HealthWatchActor spawn_health_watch(LogServices& services);
 /// For who finds that records cannot be read: a line in the log and an entry in the register, once for each damage.
 /// Says whose records they were, and what their loss means to clients.
 void report_damage(LogServices& services, ShardId shard, const DamagedRange& range);
+/// The same for what a copy from another node lacks. The log looks whole there, so this stays until it is accepted.
+void report_loss(LogServices& services, const DamagedRange& range);
 
 }  // namespace braid
 

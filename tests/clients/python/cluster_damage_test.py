@@ -140,6 +140,18 @@ class Damage(ShardsCase):
         spoil(one, "precious")
         self.assertEqual(self.records(one, "kept"), ["precious"])
 
+    def test_a_node_whose_copy_lacks_records_is_not_healthy_until_that_is_accepted(self):
+        one, = self.start(self.node(1, "storage.tail_cache_bytes=0"))
+        for word in ("precious", "later"):
+            self.fill(one, "kept", [word], "-p", 0)
+        spoil(one, "precious")
+        two, = self.start(self.node(2, "cluster.join_token=" + one.braid("cluster", "join-token")["token"]))
+        two.has_written("later")
+        time.sleep(1.5)  # other damage is forgotten within a second of its repair
+        self.assertRegex(str(two.status()["own_problems"]), "topic kept, .* 0 to 0 could not be fetched from any replica")
+        two.braid("health", "accept")
+        self.assertEqual(two.status()["own_problems"], [])
+
     def test_no_copy_is_given_up_for_it_while_the_majority_needs_it(self):
         one, two, three = self.formed(*self.SCRUBBING)
         self.fill(one, "kept", ["precious"])
