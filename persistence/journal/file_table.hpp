@@ -52,6 +52,7 @@ struct FileInfo {
   bool forgotten = false;        ///< nothing lives in it, and the newest checkpoint does not name it any more
   bool stays = false;            ///< something in it cannot be read, and so cannot move on
   bool missing = false;          ///< a checkpoint names it, the disk does not have it
+  bool is_to_be_saved = false;   ///< somebody has removed it, its handle still reads, and there is room
   std::uint32_t previous = 0;    ///< the chain, as its header has it
   std::uint32_t previous_end = 0;
   std::uint32_t live = 0;        ///< segments that refer to it

@@ -11,6 +11,7 @@
 #include "persistence/journal/checkpointer.hpp"
 #include "persistence/journal/log_index.hpp"
 #include "persistence/journal/mover.hpp"
+#include "persistence/journal/name_watch.hpp"
 #include "persistence/journal/reader.hpp"
 #include "persistence/journal/recovery.hpp"
 #include "persistence/journal/retention.hpp"
@@ -154,6 +155,8 @@ class FileJournal final : public Journal {
   }
 
   void reclaim(std::uint64_t move_bytes) override {
+    store_.sections.age();
+    name_watch_.look_at_some();
     writer_.end_sparse_file();
     rewriter_.run(move_bytes);
     remove_files(kReclaimRounds);
@@ -310,6 +313,7 @@ class FileJournal final : public Journal {
   Writer writer_;
   Mover mover_;
   Rewriter rewriter_;
+  NameWatch name_watch_{store_};
   Weigher weigher_;
   Checkpointer checkpointer_;
   std::deque<Expiry> expiries_;  ///< while there are any, a turn is asked for

@@ -185,8 +185,10 @@ class Recovery {
       if (auto size = patiently([&handle = *file.handle] { return handle.size_now(); })) {
         file.disk_bytes = *size;
         file.extent = static_cast<std::uint32_t>(std::clamp<std::uint64_t>(*size, file.end, UINT32_MAX - kAlignment));
-        if (*size < file.end)  // it was on the disk when the checkpoint was written
+        if (*size < file.end) {  // it was on the disk when the checkpoint was written
           report_.damages.push_back(range_text(id, static_cast<std::uint32_t>(*size), file.end) + " are missing");
+          if (file.sealed) without_index_.insert(id);
+        }
       }
       seal_later(file);
     }
@@ -353,17 +355,16 @@ class Recovery {
   }
 
   void list_damaged_ranges() {
-    bool missing = false;
     for (const auto& [id, file] : store().files.all()) {
-      missing = missing || file.missing;
+      if (file.missing) without_index_.insert(id);
       for (const IndexList& list : file.lists)
         for (const IndexEntry& entry : list.batches)
           if (entry.is_lost()) damaged_ranges_.push_back({list.partition, entry.base_offset, entry.last_offset()});
     }
-    for (std::uint32_t number = 0; missing && number < store().partitions.row_limit(); ++number) {
+    for (std::uint32_t number = 0; !without_index_.empty() && number < store().partitions.row_limit(); ++number) {
       const Row& row = store().partitions[number];
       for (std::size_t i = 0; i < row.segments.size(); ++i)
-        if (!row.segments[i].is_memory() && store().files.find(row.segments[i].file)->missing)
+        if (!row.segments[i].is_memory() && without_index_.contains(row.segments[i].file))
           damaged_ranges_.push_back(
               {row.partition, row.segments[i].first_offset, Offset(row.segment_end(i).value - 1)});
     }
@@ -486,6 +487,7 @@ class Recovery {
   Chain chain_;
   std::set<std::uint32_t> damaged_;
   std::vector<DamagedRange> damaged_ranges_;
+  std::set<std::uint32_t> without_index_;  ///< files that are missing, or cut short of their footer
   bool tail_discarded_ = false;
   std::vector<std::uint32_t> unsealed_;
 };

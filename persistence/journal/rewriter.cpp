@@ -43,7 +43,7 @@ void Rewriter::next_file() {
   const FileInfo* sparsest = nullptr;
   const auto share = [](const FileInfo& file) { return static_cast<double>(file.live_bytes) / file.end; };
   for (const auto& [id, file] : store_.files.all())
-    if (file.sealed && file.handle && !file.stays && file.live > 0 && file.is_sparse() &&
+    if (file.sealed && file.handle && !file.stays && file.live > 0 && (file.is_sparse() || file.is_to_be_saved) &&
         (!sparsest || share(file) < share(*sparsest)))
       sparsest = &file;
   if (!sparsest) return give_up();
@@ -184,7 +184,9 @@ void Rewriter::move(const Extent& extent, const Bytes& bytes) {
     }
     moves.push_back({*header, std::move(targets), body.slice(prefix), id_});
   }
-  for (Mover::Move& move : merge_neighbours(std::move(moves), store_.partitions)) {
+  // Other replicas keep a dense file as it is, and patches need batches of the same shape.
+  if (!file().is_to_be_saved) moves = merge_neighbours(std::move(moves), store_.partitions);
+  for (Mover::Move& move : moves) {
     ++open_;
     mover_.move(std::move(move), [this](Errc error) {
       failed_ = failed_ || error != Errc::none;

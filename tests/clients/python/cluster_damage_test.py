@@ -3,9 +3,11 @@
 # Bytes go bad in the journal of one node, and are fetched from another: when a reader meets them, or nobody does.
 # And a catalog that cannot be written.
 import concurrent.futures
+import os
 import re
 import resource
 import socket
+import subprocess
 import time
 
 import confluent_kafka
@@ -130,6 +132,50 @@ class Damage(ShardsCase):
         for node in others:
             eventually(lambda: one.tries("node", "remove", node.id, "--force", "-y").returncode == 0, "it is removed")
         self.assertEqual(self.records(self.serving(one), "kept"), ["precious", "later"])
+
+    def with_full_file(self, *settings):
+        """Nodes, the third, which is stopped, its file with "precious", and all records. Checkpoints have passed that file."""
+        one, _, three = nodes = self.formed("storage.tail_cache_bytes=0", "storage.file_bytes=1MiB", "cluster.spread_leaders=false",
+                                            "storage.retention_check_interval=100ms", "topic_defaults.max_message_bytes=512KiB", *settings)
+        words = ["precious", *["x" * 500_000] * 10, "later"]
+        for word in words:
+            self.fill(one, "kept", [word], "-p", 0)
+        three.has_written("later")
+        time.sleep(1)
+        self.assertEqual(three.stop(), 0)
+        return nodes, three, next(path for path in three.data.glob("journal/*/*.journal") if b"precious" in path.read_bytes()), words
+
+    def has_all(self, node, nodes, words):
+        self.fill(nodes[0], "kept", ["the_last"], "-p", 0)
+        node.has_written("the_last")  # for a moment it passes for in sync while it copies
+        time.sleep(1)  # until it knows that this is committed
+        self.only_with_what_it_has(node, self.whole(*nodes))
+        self.assertEqual([len(each) for each in self.records(node, "kept")], [len(each) for each in (*words, "the_last")])
+
+    def test_a_file_that_was_cut_short_is_fetched_behind_the_start(self):
+        nodes, three, path, words = self.with_full_file()
+        os.truncate(path, 100_000)
+        self.start(three)
+        three.says("is repaired from another replica")
+        eventually(lambda: not path.exists(), "nothing lives in it")
+        self.has_all(three, nodes, words)
+
+    def test_a_file_that_is_removed_under_a_node_is_written_anew(self):
+        nodes, three, path, words = self.with_full_file()
+        self.start(three)
+        path.unlink()
+        three.says("was removed; what lives in it is being written anew")
+        eventually(lambda: str(path) not in subprocess.getoutput(f"ls -l /proc/{three.process.pid}/fd"), "it is emptied")
+        self.has_all(three, nodes, words)
+
+    def test_scrubbing_finds_damage_to_an_index_that_its_last_round_has_read(self):
+        nodes, three, path, words = self.with_full_file("storage.scrub_interval=5s")
+        self.start(three)
+        eventually(lambda: re.search(r"scrubbed: \d{7}", three.text()), "a round has read it")
+        os.truncate(path, path.read_bytes().rindex(b"x" * 1000) + 1001)  # behind the last record
+        three.says("is repaired from another replica")
+        eventually(lambda: not path.exists(), "nothing lives in it")
+        self.has_all(three, nodes, words)
 
     def test_the_first_of_two_nodes_repairs_from_the_second(self):
         one, = self.start(self.node(1, "storage.tail_cache_bytes=0"))
