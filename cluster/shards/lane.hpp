@@ -124,6 +124,9 @@ class Lane {
   bool is_disk_behind() const { return unsynced_bytes_ > std::min(options_.unsynced_bytes, options_.tail_bytes / 4); }
   bool may_copy() const { return !is_disk_behind() && *options_.copies_paid_until_us <= loop_.now_us(); }
   void count_copied(std::size_t bytes);
+  void look_for_more_damage() {
+    for (const auto& scrubber : scrubbers_) scrubber->add_round();
+  }
   Errc refusal_of(const Bytes& batch);
   void wake(ShardReplica& replica);
   /// An end of the turn.

@@ -167,6 +167,7 @@ void Patcher::end(Job& job, bool is_patched) {
                       "partition {}, offsets {} to {}: a batch that could not be read is repaired from another replica",
                       job.range.partition.value, job.place.base_offset.value, job.range.last.value);
     lane_.count_copied(job.batch.size());  // compaction may have passed it over, and begins anew
+    lane_.look_for_more_damage();
     hopeless_until_ms_.erase(key);
     lane_.loop().post([this] { begin_next(); });
   } else if (!is_stopped_) {

@@ -90,6 +90,7 @@ void ShardReplica::repair(const std::vector<DamagedRange>& ranges) {
     cuts.push_back(cut_at(range.partition, range.first));
   }
   begin_copying(std::move(cuts), [] {});
+  lane_.look_for_more_damage();
 }
 
 void ShardReplica::begin_copying(std::vector<LogCut> cuts, std::function<void()> then) {

@@ -11,7 +11,7 @@ namespace {
 constexpr std::uint32_t logs_listed_at_once = 1000, scrubbed_bytes_at_once = 64 << 10;
 /// For each read of the disk meanwhile. Those of clients count too, and so slow a round down.
 constexpr std::uint64_t seek_bytes = 64 << 10;
-constexpr std::int64_t ask_for_pace_ms = 1000;
+constexpr std::int64_t ask_for_pace_ms = 1000, behind_repair_ms = 1000;
 
 /// Where to go on behind that, whatever it says.
 Offset behind_read(const ReadRequest& asked, const ReadResult& result) {
@@ -45,8 +45,20 @@ Scrubber::Scrubber(Loop& loop, Journal& journal, NodeId own, std::int64_t interv
   wait_for_round();
 }
 
+void Scrubber::add_round() {
+  is_round_owed_ = true;
+  if (!next_round_) return;
+  loop_.cancel(*next_round_);
+  wait_for_round();
+}
+
 void Scrubber::wait_for_round() {
-  go_on_after(interval_ms_ - (loop_.wall_clock().value + phase_ms_) % interval_ms_);
+  const std::int64_t until_due_ms = interval_ms_ - (loop_.wall_clock().value + phase_ms_) % interval_ms_;
+  next_round_ = loop_.after(is_round_owed_ ? behind_repair_ms : until_due_ms, [this] {
+    next_round_.reset();
+    is_round_owed_ = false;
+    go_on();
+  });
 }
 
 void Scrubber::go_on_after(std::int64_t delay_ms) {

@@ -6,6 +6,7 @@
 #pragma once
 
 #include <functional>
+#include <optional>
 #include <vector>
 
 #include "persistence/journal/journal.hpp"
@@ -25,6 +26,10 @@ class Scrubber {
   Scrubber(Loop& loop, Journal& journal, NodeId own, std::int64_t interval_ms, BytesPerSecond pace, Refused refused);
   Scrubber(const Scrubber&) = delete;
 
+  /// For a repair: a bad sector may hit many logs, and the journal lists only so many. A round begins soon, or follows
+  /// the one that is under way.
+  void add_round();
+
  private:
   void go_on_after(std::int64_t delay_ms);
   void wait_for_round();
@@ -37,6 +42,8 @@ class Scrubber {
   const std::int64_t interval_ms_, phase_ms_;
   const BytesPerSecond pace_;
   const Refused refused_;
+  std::optional<TimerId> next_round_;  ///< between two rounds
+  bool is_round_owed_ = false;
   std::uint32_t cursor_ = 0;
   bool has_listed_all_ = false;
   std::vector<ReadRequest> left_;  ///< of the logs that are listed, up to where each ended then

@@ -2,6 +2,7 @@
 //
 // A batch that cannot be read comes from whichever replica has it, and nothing else is touched.
 #include "copying.hpp"
+#include "model/transaction_marker.hpp"
 
 namespace braid::cluster::test {
 namespace {
@@ -95,12 +96,68 @@ TEST_CASE_METHOD(Patching, "a batch that was thinned out is not patched by one t
   CHECK(shards.read(second, partition) == shards.read(leader, partition));
 }
 
+TEST_CASE_METHOD(Patching, "of a transaction only what was committed is patched", "[shards]") {
+  const auto marker = GENERATE(as<std::optional<Marker>>(), Marker::commit, Marker::abort, std::nullopt);
+  BatchBuilder builder;
+  builder.add(Timestamp(1), std::nullopt, std::string(200, 't'));
+  std::vector batches{builder.finish(Compression::none, {ProducerId(7), ProducerEpoch(0), 0, true})};
+  if (marker) batches.push_back(encode_marker({ProducerId(7), ProducerEpoch(0)}, *marker, 0, Timestamp(1)));
+  shards.on(leader, [&] {
+    ShardLog& log = leader.logs.at(0);
+    for (Bytes& batch : batches) {
+      const Offset end = log.state(partition).end;
+      stamp_batch(batch, end, LeaderEpoch(0));
+      log.append({.partition = partition, .batch = batch, .base_offset = end, .last_offset = end}, [](Errc) {});
+      log.producers(partition).appended(*read_batch_header(batch), batch, end, Timestamp(1));
+    }
+    log.producers(partition).transactions().settle(log.state(partition).end);
+  });
+  append(150);
+  come_to_rest();
+  shards.tally.clear();
+  damage_stored_batch(second, batches.front());
+  meet(second, 150);
+  come_to_rest();
+  CHECK((shards.tally["offers"] == 0) == (marker == Marker::commit));
+  CHECK(shards.read(second, partition) == shards.read(leader, partition));
+}
+
 TEST_CASE_METHOD(Patching, "older nodes are asked for a copy instead of a patch", "[shards]") {
   shards.version = version_of_patches - 1;
   spoil(second, 5);
   come_to_rest();
   CHECK(shards.tally["patches"] == 0);
   CHECK(shards.read(second, partition) == whole);
+}
+
+TEST_CASE_METHOD(Patching, "a repair is followed by a round of scrubbing, and a clean round by none", "[shards]") {
+  shards.scrub_interval_ms = 1'000'000'007;
+  shards.crash(second);
+  bring_back(second);
+  damage_stored_batch(second, records_as_one(Offset(5), 1));
+  if (GENERATE(false, true)) shards.version = version_of_patches - 1;
+  spoil(second, 25);
+  shards.run_for(20'000);
+  const auto reads = second.journal->statistics().disk_reads;
+  shards.run_for(20'000);
+  CHECK(second.journal->statistics().disk_reads == reads);
+  CHECK(shards.read(second, partition) == whole);
+}
+
+TEST_CASE_METHOD(Patching, "starts do not put scrubbing off", "[shards]") {
+  shards.scrub_interval_ms = 30'000;
+  append(300);
+  come_to_rest();
+  shards.on(second, [&] { second.journal->checkpoint([](Errc) {}); });  // so that no start meets it
+  come_to_rest();
+  damage_stored_batch(second, records_as_one(Offset(5), 1));
+  for (int start = 0; start < 6; ++start) {
+    shards.crash(second);
+    bring_back(second);
+    shards.run_for(12'000);
+  }
+  CHECK(shards.tally["patches"] > 0);
+  CHECK(shards.read(second, partition) == shards.read(leader, partition));
 }
 
 TEST_CASE_METHOD(Patching, "what the disk refuses to a scrubber is patched", "[shards]") {
