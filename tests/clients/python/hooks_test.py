@@ -384,9 +384,9 @@ class Holds(GateCase):
 
     def test_qos_2_is_stored_once_though_its_session_is_taken_over_or_cut_off(self):
         self.start("node.loops=1")
-        first = self.device(client_id="kept", lasting=True).client
+        first = self.device(client_id="kept", lasting=True)
         for value in ("1 pend", "2 stumble, copy"):
-            first.publish("t/1", value, 2)
+            first.client.publish("t/1", value, 2)
         self.assertEqual(self.values("t", 2), ["1 pend", "2 stumble, copy"])
         second = paho.Client("kept", clean_session=False)
         second.username_pw_set("admin", PASSWORD)
@@ -395,6 +395,7 @@ class Holds(GateCase):
         again = [second.publish("t/1", value, 2) for value in ("1, once more", "2 stumble, copy")]  # with the same identifiers
         second.loop_start()
         self.addCleanup(second.loop_stop)
+        first.ends.get(timeout=PATIENCE_S)  # or that one might finish its exchange, and free the identifier
         self.device().publish("t/1", "go on")
         eventually(lambda: all(each.is_published() for each in again))
         self.assertEqual([[each["value"] for each in self.admin("GET", f"/api/v1/topics/{topic}/messages")["messages"]] for topic in ("t", "copies")],
