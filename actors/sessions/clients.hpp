@@ -13,8 +13,8 @@
 // - A session that ends with its connection is its actor's affair. Only messages of shared subscriptions that it leaves
 //   behind come here, to be given to others. In a cluster its will is in the log as well, for the next data node.
 //
-// Registries also publish the wills, since a session that has ended cannot wait for an answer: the one that keeps the
-// will, or else that of the connection's loop.
+// Registries also publish the wills, since a session that has ended cannot wait for an answer: the one that has the
+// client, so that its next connection comes behind; on a node without a majority that of the connection's loop.
 #pragma once
 
 #include <cstdint>
