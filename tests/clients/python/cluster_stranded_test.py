@@ -123,7 +123,7 @@ class Stranded(ClusterCase):
         renewing = socket.create_connection((HOST, port), PATIENCE_S)
         renewing.sendall(CONNECT_WITH_DELAYED_WILL)
         self.assertEqual(read_packet(renewing)[:4:3], b"\x20\0")
-        mortals = [socket.create_connection((HOST, port), PATIENCE_S) for _ in range(6 if node.id == 1 else 0)]  # it has the wills
+        mortals = [socket.create_connection((HOST, port), PATIENCE_S) for _ in range(6 if node.leads() else 0)]  # an entrance has no wills
         for each in mortals:
             each.sendall(packet(0x10, sized(b"MQTT") + b"\4\6\0\0" + sized(b"") + sized(b"open/will/probe") + sized(b"")))
             self.assertEqual(receive(each, 4), CONNACK)
