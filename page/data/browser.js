@@ -12,18 +12,19 @@ import { redrive } from './redrive.js';
 export function browser(source) {
   const rows = h('div.fed');
   const chosen = h('aside.message', { 'aria-label': 'The chosen message', tabindex: 0 });
-  const contains = searchField('Containing', settled(read), 'Containing');
-  const where = searchField('Filter', settled(read), "Filter: payload.t > 30 AND topic =~ 'a/+/c'");
+  const reread = settled(read);
+  const contains = searchField('Containing', reread, 'Containing');
+  const where = searchField('Filter', reread, "Filter: payload.t > 30 AND topic =~ 'a/+/c'");
   where.classList.add('where');
   const ways = select(
     'Which messages',
     Object.fromEntries(Object.entries(source.ways).map(([name, { title }]) => [name, title])),
-    read,
+    reread.now,
   );
-  const position = h('input', { 'aria-label': 'Position', title: POSITIONS, value: '1h ago', oninput: settled(read) });
+  const position = h('input', { 'aria-label': 'Position', title: POSITIONS, value: '1h ago', oninput: reread });
 
   /** A tail shows a change by itself. */
-  const afterChange = () => source.ways[ways.value].tail || read();
+  const afterChange = () => source.ways[ways.value].tail || reread.now();
   const publish = (like) => source.publish(like).then(afterChange);
   const sendBack = (message) => redrive(source.queue, message).then(afterChange);
 

@@ -49,13 +49,21 @@ function become(old, fresh) {
   patch(old, [...fresh.childNodes]);
 }
 
-/** `act`, but only once somebody has stopped typing. */
+/**
+ * `act`, but only once somebody has stopped typing; or with `.now()`, in place of what waits. All that leads to one `act` shares
+ * one of these: a second, late one would undo what was done with the result of the first.
+ */
 export function settled(act) {
   let timer;
-  return () => {
+  const soon = () => {
     clearTimeout(timer);
     timer = setTimeout(act, 150);
   };
+  soon.now = () => {
+    clearTimeout(timer);
+    act();
+  };
+  return soon;
 }
 
 /** A handler of keys that moves the focus among the `selector`s of its element with the arrows. */

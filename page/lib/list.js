@@ -18,11 +18,9 @@ export function list({ things, load, shape, whenEmpty, orders, title, aside }) {
     cursors = way;
     rows.refresh();
   };
-  const search = searchField(
-    `Find ${things}`,
-    settled(() => turnTo([])),
-  );
-  const order = orders && select('Order', orders, () => turnTo([]));
+  const beginAnew = settled(() => turnTo([]));
+  const search = searchField(`Find ${things}`, beginAnew);
+  const order = orders && select('Order', orders, beginAnew.now);
 
   function pager({ [things]: shown, total, next }) {
     const skipped = cursors.length * PAGE;

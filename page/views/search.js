@@ -4,7 +4,7 @@
 import { addressOf } from '../lib/address.js';
 import { get } from '../lib/api.js';
 import { openDialog } from '../lib/dialog.js';
-import { arrowsAmong, fill, h, settled } from '../lib/dom.js';
+import { arrowsAmong, h, patch, settled } from '../lib/dom.js';
 import { problem } from '../lib/live.js';
 import { note, searchField } from '../lib/parts.js';
 
@@ -35,7 +35,7 @@ export function openSearch() {
   async function show() {
     const { value } = input;
     const found = value && (await find(value));
-    if (value === input.value) fill(results, found);
+    if (value === input.value) patch(results, found); // the arrows may have led there already
   }
   input.onkeydown = async ({ key }) => {
     if (key === 'Escape') dialog.close();

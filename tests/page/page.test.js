@@ -134,6 +134,20 @@ describe('the page', { timeout: IS_LONG ? 850_000 : 280_000 }, () => {
     assert.deepEqual(await tab.texts('.problem .place'), [`payload.t > 30 AND tpic = 1\n${' '.repeat(19)}^^^^`]);
   });
 
+  test('what is changed in one go is read once: a second reading would drop the chosen message', async () => {
+    const readings = await tab.page.evaluate(async () => {
+      let count = 0;
+      new MutationObserver((changes) => (count += changes.length)).observe(document.querySelector('.fed'), {
+        childList: true,
+      });
+      for (const field of document.querySelectorAll('.messages .tools input')) field.dispatchEvent(new Event('input'));
+      document.querySelector('.messages .tools select').dispatchEvent(new Event('change'));
+      await new Promise((resolve) => setTimeout(resolve, 200)); // behind the page's timers, however late they are
+      return count;
+    });
+    assert.equal(readings, 1);
+  });
+
   test('a topic is read from its start in pages, and from an offset', async () => {
     await tab.visit('data?topic=orders');
     await tab.enter({ 'Which messages': { choice: 'From the start' } });
@@ -310,6 +324,7 @@ describe('the page', { timeout: IS_LONG ? 850_000 : 280_000 }, () => {
     const source = 'name: hook\ntype: webhook\nurl: http://127.0.0.1:1\nfrom.topics: orders\npassword: not-shown\nuser: ada\n';
     await tab.visit('connectors?view=new');
     await tab.enter({ 'Find plugins': 'webhook' });
+    await tab.page.getByRole('link', { name: /^redis/ }).first().waitFor({ state: 'detached' }); // or its row moves under the click
     await tab.page.getByRole('link', { name: 'webhook', exact: true }).click();
     await tab.sees('dead_statuses');
     await tab.enter({ 'Connector, in YAML': `${source}mehtod: PUT` });
@@ -343,7 +358,8 @@ describe('the page', { timeout: IS_LONG ? 850_000 : 280_000 }, () => {
     const { keyboard } = tab.page;
     const focused = () => tab.page.evaluate(() => document.activeElement.textContent);
     await tab.visit('overview');
-    await keyboard.type('/night');
+    await keyboard.press('/');
+    await keyboard.insertText('night');
     await tab.sees('night-shift', 'dialog');
     await tab.isSound('search');
     await keyboard.press('ArrowDown');
