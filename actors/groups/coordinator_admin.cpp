@@ -14,6 +14,11 @@ namespace {
 /// A millisecond of work or less.
 constexpr std::size_t kListedAtOnce = 1000, kRemovedAgainAtOnce = 1000;
 constexpr std::int64_t kRemoveAgainMs = 1000;
+
+/// A group's first offsets may still be pending when their producer has been told of the commit.
+bool has_anything_of(const OffsetTable& table, const std::string& group) {
+  return table.find(group) || table.pending().has_any_of(group);
+}
 }  // namespace
 
 caf::result<GroupDescription> GroupCoordinatorActor::describe(const DescribeGroup& request) {
@@ -118,7 +123,7 @@ caf::result<GroupError> GroupCoordinatorActor::remove(const DeleteGroup& request
   Entry* entry = occupied(request.group, *shard);
   const auto shared = std::make_shared<Promise<GroupError>>(this);
   auto later = shared->later();
-  if (!entry && !shard->table.find(request.group) && !shard->refused.contains(request.group)) {
+  if (!entry && !has_anything_of(shard->table, request.group) && !shard->refused.contains(request.group)) {
     write_tombstones(*shard, request.group, {}, [shared](ErrorCode error) {
       shared->deliver(GroupError{error == ErrorCode::none ? ErrorCode::group_id_not_found : error});
     });
@@ -154,7 +159,7 @@ caf::result<OffsetsDeleted> GroupCoordinatorActor::remove_offsets(const DeleteOf
   Shard* shard = shard_of_unshared(request.group, answer.error, ErrorCode::group_id_not_found);
   if (!shard) return answer;
   const Entry* entry = occupied(request.group, *shard);
-  if (!entry && !shard->table.find(request.group)) answer.error = ErrorCode::group_id_not_found;
+  if (!entry && !has_anything_of(shard->table, request.group)) answer.error = ErrorCode::group_id_not_found;
   // Without knowing what the members read nothing can be taken from under them.
   const bool occupied = entry && entry->is.occupied;
   if (occupied && entry->is.kind == GroupKind::classic && entry->is.protocol_type != "consumer")

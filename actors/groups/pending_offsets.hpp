@@ -52,6 +52,10 @@ class PendingOffsets {
   bool has(const std::string& group, const OffsetKey& key) const {
     return !lines_.empty() && lines_.contains({group, key});
   }
+  bool has_any_of(const std::string& group) const {
+    const auto line = lines_.lower_bound({group, {}});
+    return line != lines_.end() && line->first.first == group;
+  }
   bool contains(const Key& key) const { return all_.contains(key); }
   const CommittedOffset& at(const Key& key) const { return all_.at(key).committed; }
   std::uint64_t next_number() const { return next_number_; }

@@ -91,6 +91,16 @@ class Transactions(unittest.TestCase):
                 end(30)
                 self.assertEqual(consumer.committed([TopicPartition(topic, 0)], 30)[0].offset, 1)
 
+    def test_a_group_that_has_only_pending_offsets_is_deleted_with_them(self):
+        topic, producer, group = self.topic(), self.producer(), unique("g")
+        consumer = Consumer({"bootstrap.servers": BOOTSTRAP, "group.id": group})
+        self.addCleanup(consumer.close)
+        self.begin(producer, topic, "a")
+        producer.send_offsets_to_transaction([TopicPartition(topic, 0, 1)], consumer.consumer_group_metadata(), 30)
+        self.admin.delete_consumer_groups([group])[group].result(30)
+        producer.commit_transaction(30)
+        self.assertLess(consumer.committed([TopicPartition(topic, 0)], 30)[0].offset, 0)
+
     def subscriber(self, topic, name, values):
         client = paho.Client(client_id=name, clean_session=False)
         granted = []
