@@ -260,9 +260,10 @@ void end_session(AdminApi&, const AdminRequest& request, AdminAnswer reply) {
 
 constexpr AdminRoute kAccountRoutes[] = {
     {"GET", "/api/v1/users", kLookAtCluster, list_users},
-    {"POST", "/api/v1/users", kAdminister, put_user, AdminRoute::Body::needed},
+    // The body may name a tenant, whose virtual host only the data node can make.
+    at_data_node({"POST", "/api/v1/users", kAdminister, put_user, AdminRoute::Body::needed}),
     {"GET", "/api/v1/users/*", kLookAtCluster, show_user},
-    {"PATCH", "/api/v1/users/*", kAdminister, put_user, AdminRoute::Body::needed},
+    at_data_node({"PATCH", "/api/v1/users/*", kAdminister, put_user, AdminRoute::Body::needed}),
     {"DELETE", "/api/v1/users/*", kAdminister, delete_user},
     {"POST", "/api/v1/users/*/token", kAdminister, set_token<true>, AdminRoute::Body::optional},
     {"DELETE", "/api/v1/users/*/token", kAdminister, set_token<false>},
@@ -271,9 +272,9 @@ constexpr AdminRoute kAccountRoutes[] = {
     {"POST", "/api/v1/rules/test", kLookAtCluster, test_rules, AdminRoute::Body::needed},
     {"GET", "/api/v1/mosquitto", kLookAtCluster, export_mosquitto},
     {"POST", "/api/v1/mosquitto", kAdminister, import_mosquitto, AdminRoute::Body::needed, kFileBytes},
-    {"GET", "/api/v1/session", kLogIn, describe_session},
-    {"POST", "/api/v1/session", kLogIn, begin_session, AdminRoute::Body::optional},
-    {"DELETE", "/api/v1/session", kLogIn, end_session},
+    at_data_node({"GET", "/api/v1/session", kLogIn, describe_session}),
+    at_data_node({"POST", "/api/v1/session", kLogIn, begin_session, AdminRoute::Body::optional}),
+    at_data_node({"DELETE", "/api/v1/session", kLogIn, end_session}),
 };
 
 }  // namespace

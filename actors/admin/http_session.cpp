@@ -30,15 +30,9 @@ constexpr std::int64_t kAwaitDataNodeMs = 3000, kLookForDataNodeMs = 50;
 bool is_for_data_node(const http::RequestHead& head) {
   const std::string_view path = std::string_view(head.target).substr(0, head.target.find('?'));
   if (path.starts_with("/api/v1/nodes/self")) return false;
-  // The body may name a tenant, whose virtual host only that node can make.
-  if (head.method == "POST" ? path == "/api/v1/users" : head.method == "PATCH" && path.starts_with("/api/v1/users/"))
-    return true;
-  // Permissions name a virtual host. And while a password is hashed, any change of accounts elsewhere undoes the work.
-  if (head.method == "PUT" && is_rabbitmq_path(path)) return true;
   const auto claim = claim_of(head);
-  return find_route(head.method, path).needs_data_node || path == "/api/v1/session" ||
-         (claim && claim->by == security::Claim::By::session) || !head.field("x-requested-with").empty() ||
-         !head.field("if-match").empty();
+  return find_route(head.method, path).needs_data_node || (claim && claim->by == security::Claim::By::session) ||
+         !head.field("x-requested-with").empty() || !head.field("if-match").empty();
 }
 
 }  // namespace

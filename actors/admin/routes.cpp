@@ -177,7 +177,7 @@ FoundRoute find_route(std::string_view method, std::string_view path) {
                        {},
                        {},
                        table.about == About::catalog || table.about == About::data,
-                       table.about == About::clients || table.about == About::data};
+                       table.about == About::clients || table.about == About::data || route.needs_data_node};
       for (const auto part : *parts) {
         auto name = unescaped(part);
         if (!name) return {nullptr, {}, no_such_path(path)};

@@ -104,7 +104,13 @@ struct AdminRoute {
   void (*answer)(AdminApi& api, const AdminRequest& request, AdminAnswer reply);
   Body body = Body::none;
   std::size_t max_body_bytes = kUsualBodyBytes;
+  bool needs_data_node = false;  ///< though the rest of its table does not
 };
+
+constexpr AdminRoute at_data_node(AdminRoute route) {
+  route.needs_data_node = true;
+  return route;
+}
 
 /// In a table, for a task (call/call.hpp).
 template <void (*begin)(AdminCall&)>
