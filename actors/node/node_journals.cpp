@@ -79,9 +79,10 @@ Outcome<std::string> Node::open_journals() {
     if (!journal) return Unexpected{journal.error()};
     log::info("journal", "journal {}: {} files, {} entries scanned in {} ms, {} torn bytes cut", number, report.files,
               report.entries_scanned, report.took_us / 1000, report.torn_bytes);
-    const bool is_known = !(*journal)->damaged_ranges().empty();  // whose records it were: health_watch.cpp says it
-    for (const auto& damage : report.damages) {
-      const std::string place = "journal " + std::to_string(number) + ": " + damage;
+    const bool has_ranges = !(*journal)->damaged_ranges().empty();  // health_watch.cpp tells of those
+    for (std::size_t i = 0; i < report.damages.size(); ++i) {
+      const bool is_known = has_ranges && std::ranges::binary_search(report.with_ranges, i);
+      const std::string place = "journal " + std::to_string(number) + ": " + report.damages[i];
       log::error("journal", "{}", place);
       if (!is_known) services.health->damage.report(place, {.text = place, .since_ms = services.loop.now_ms()});
     }

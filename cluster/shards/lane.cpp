@@ -51,7 +51,7 @@ Lane::Lane(Loop& loop, const std::vector<Shard>& shards, LaneOptions options)
     for (const PartitionId partition : journal->partitions())
       if (const ShardId shard = journal->state(partition).shard; has(shard)) by_shard_[shard.value]->note_found_log();
   for (const Journal* journal : journals_)
-    for (const DamagedRange& range : journal->damaged_ranges()) patcher.rule_out(range);
+    for (const DamagedRange& range : journal->damaged_ranges(SIZE_MAX)) patcher.rule_out(range);
 }
 
 // -- from outside -----------------------------------------------------------------------------------------------------

@@ -1,8 +1,6 @@
 // Braid, Apache-2.0.
 #include "persistence/journal/damage_list.hpp"
 
-#include <algorithm>
-
 namespace braid::journal {
 namespace {
 
@@ -15,26 +13,31 @@ bool is_left(const PartitionTable& partitions, const DamagedRange& range) {
 }  // namespace
 
 void DamageList::add(const PartitionTable& partitions, const DamagedRange& range) {
-  if (std::find(ranges_.begin(), ranges_.end(), range) != ranges_.end()) return;
-  if (ranges_.size() == Journal::max_damaged_ranges)
-    std::erase_if(ranges_, [&](const DamagedRange& old) { return !is_left(partitions, old); });
-  if (ranges_.size() < Journal::max_damaged_ranges) ranges_.push_back(range);
+  constexpr std::size_t most = Journal::max_damaged_ranges;
+  if (ranges_.contains(range)) return;
+  if (ranges_.size() < most || left(partitions, most).size() < most) ranges_.insert(range);
 }
 
 void DamageList::forget(const LogCut& cut) {
-  std::erase_if(ranges_, [&](const DamagedRange& it) { return it.partition == cut.partition && it.first >= cut.end; });
+  forget_within({cut.partition, cut.end, Offset(INT64_MAX)});
 }
 
 void DamageList::forget_within(const DamagedRange& patched) {
-  std::erase_if(ranges_, [&](const DamagedRange& it) {
-    return it.partition == patched.partition && it.first >= patched.first && it.last <= patched.last;
-  });
+  auto at = ranges_.lower_bound({patched.partition, patched.first, Offset(INT64_MIN)});
+  while (at != ranges_.end() && at->partition == patched.partition && at->first <= patched.last)
+    at = at->last <= patched.last ? ranges_.erase(at) : std::next(at);
 }
 
-std::vector<DamagedRange> DamageList::left(const PartitionTable& partitions) const {
+std::vector<DamagedRange> DamageList::left(const PartitionTable& partitions, std::size_t most) const {
+  const bool is_full = ranges_.size() >= Journal::max_damaged_ranges;
   std::vector<DamagedRange> left;
-  std::copy_if(ranges_.begin(), ranges_.end(), std::back_inserter(left),
-               [&](const DamagedRange& range) { return is_left(partitions, range); });
+  for (auto next = ranges_.begin(); next != ranges_.end() && left.size() < most;) {
+    const auto at = next++;
+    if (is_left(partitions, *at))
+      left.push_back(*at);
+    else if (is_full)
+      ranges_.erase(at);
+  }
   return left;
 }
 

@@ -145,7 +145,9 @@ class FileJournal final : public Journal {
     return certain_bytes(*row);
   }
 
-  std::vector<DamagedRange> damaged_ranges() const override { return store_.damages.left(store_.partitions); }
+  std::vector<DamagedRange> damaged_ranges(std::size_t most) const override {
+    return store_.damages.left(store_.partitions, most);
+  }
 
   Offset rewritable_end(PartitionId partition, bool soon) override { return mover_.rewritable_end(partition, soon); }
   Errc rewrite(RewriteRequest request, AppendDone done) override { return mover_.rewrite(request, std::move(done)); }

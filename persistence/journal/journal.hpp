@@ -224,9 +224,15 @@ struct RecoveryReport {
   /// One sentence each: file, position, partitions fenced. Where it cannot be told whose records were there, this is
   /// all that will ever be said; the rest is in Journal::damaged_ranges too, as long as it is in the log.
   std::vector<std::string> damages;
-  std::vector<LostEntries> lost;  ///< with these damages
-  bool is_whole = true;           ///< every entry is there, though batches in them may be damaged
-  std::uint64_t took_us = 0;      ///< filled in by who opens the journal and has a clock
+  std::vector<std::size_t> with_ranges;  ///< that rest: places in `damages`, ascending
+  std::vector<LostEntries> lost;         ///< with these damages
+  bool is_whole = true;                  ///< every entry is there, though batches in them may be damaged
+  std::uint64_t took_us = 0;             ///< filled in by who opens the journal and has a clock
+
+  void add_damage(std::string text, bool has_ranges) {
+    if (has_ranges) with_ranges.push_back(damages.size());
+    damages.push_back(std::move(text));
+  }
 };
 
 class Journal {
@@ -300,9 +306,9 @@ class Journal {
   /// The bytes that a log has for certain, which is what `retention_start` counts. LogState::bytes has an estimate
   /// beside them for what is left where a sealed file's share was cut; this call has that looked up, soon.
   virtual std::uint64_t weigh(PartitionId) = 0;
-  /// What is known to be damaged and still between the start and the end of its log, at most max_damaged_ranges. From
+  /// What is known to be damaged and still between the start and the end of its log, at most so many. From
   /// recovery, and from reads that met it; grows with reads and shrinks as log starts move and partitions go.
-  virtual std::vector<DamagedRange> damaged_ranges() const = 0;
+  virtual std::vector<DamagedRange> damaged_ranges(std::size_t most = max_damaged_ranges) const = 0;
   static constexpr std::size_t max_damaged_ranges = 1000;
   /// Has space come back: what lives in files that are mostly dead moves to the open one, at most `move_bytes` until
   /// the next call, and files in which nothing is live any more are removed.

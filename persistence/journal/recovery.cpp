@@ -186,7 +186,7 @@ class Recovery {
         file.disk_bytes = *size;
         file.extent = static_cast<std::uint32_t>(std::clamp<std::uint64_t>(*size, file.end, UINT32_MAX - kAlignment));
         if (*size < file.end) {  // it was on the disk when the checkpoint was written
-          report_.damages.push_back(range_text(id, static_cast<std::uint32_t>(*size), file.end) + " are missing");
+          report_.add_damage(range_text(id, static_cast<std::uint32_t>(*size), file.end) + " are missing", file.sealed);
           if (file.sealed) without_index_.insert(id);
         }
       }
@@ -293,7 +293,8 @@ class Recovery {
         return cut(file, source, position);
       damaged_.insert(source.id);
       replay.pass_damage();
-      report_.is_whole &= entry && replay.costs_only_records(*entry);
+      const bool is_of_records = entry && replay.costs_only_records(*entry);
+      report_.is_whole &= is_of_records;
       std::string text = range_text(source.id, position, behind) + " are damaged";
       if (entry) {
         replay.entry(file, position, *entry);
@@ -303,7 +304,7 @@ class Recovery {
       } else {
         text += "; batches of any partition may have been there";
       }
-      report_.damages.push_back(std::move(text));
+      report_.add_damage(std::move(text), is_of_records);
       position = behind;
       file.end = position;
     }
@@ -348,8 +349,9 @@ class Recovery {
       if (file.live == 0)
         dead.push_back(id);
       else
-        report_.damages.push_back(file_name(id) + " is missing; it held batches of " + std::to_string(file.live) +
-                                  " partitions, and reading them fails");
+        report_.add_damage(file_name(id) + " is missing; it held batches of " + std::to_string(file.live) +
+                               " partitions, and reading them fails",
+                           true);
     }
     for (const std::uint32_t id : dead) store().files.erase(id);
   }
@@ -368,7 +370,7 @@ class Recovery {
           damaged_ranges_.push_back(
               {row.partition, row.segments[i].first_offset, Offset(row.segment_end(i).value - 1)});
     }
-    for (const DamagedRange& range : damaged_ranges_) store().damages.add(store().partitions, range);
+    store().damages.add_from_start(damaged_ranges_);
   }
 
   /// Before anything is changed. A loss counts until a table of shards that was written behind it has been read.

@@ -334,9 +334,10 @@ void Replay::finish() {
   for (const Gap& gap : gaps_) {
     const std::uint32_t row = store_.partitions.find(gap.partition);
     if (row == PartitionTable::kNone || !is_missing(store_.partitions[row], gap.first)) continue;
-    report_.damages.push_back("partition " + std::to_string(gap.partition.value) + ": offsets " +
-                              std::to_string(gap.first.value) + " to " + std::to_string(gap.last.value) +
-                              " are lost; reading them fails");
+    report_.add_damage("partition " + std::to_string(gap.partition.value) + ": offsets " +
+                           std::to_string(gap.first.value) + " to " + std::to_string(gap.last.value) +
+                           " are lost; reading them fails",
+                       true);
   }
   for (std::uint32_t number = 0; number < store_.partitions.row_limit(); ++number) {
     Row& row = store_.partitions[number];

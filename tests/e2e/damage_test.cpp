@@ -150,6 +150,21 @@ TEST_CASE("a flipped bit in the broker's own state takes what was there, and no 
   CHECK(status(broker, "/healthz") == 200);
 }
 
+TEST_CASE("damage whose records are known hides no other from the operator") {
+  Broker broker({"node.loops=1"});
+  {
+    MqttClient device(broker.mqtt());
+    for (const std::string word : {"precious", "later"}) REQUIRE(device.publish_and_wait("lamp", word, 1, true));
+  }
+  broker.kill();
+  flip_bit_at(broker, "precious");
+  std::fstream(journal_files(broker).front(), std::ios::binary | std::ios::in | std::ios::out).put('?');
+  broker.start();
+  REQUIRE(broker.logs("cannot be read"));
+  CHECK_THAT(braid_command(broker, "health").err, Catch::Contains("the file header is damaged") &&
+                                                      Catch::Contains("__retained") && !Catch::Contains("bytes"));
+}
+
 TEST_CASE("a session's log that is damaged loses what is damaged, says so, and keeps the rest") {
   const auto lasting = [](const char* id) {
     return MqttOptions{.client_id = id, .clean = false, .session_expiry_s = UINT32_MAX};

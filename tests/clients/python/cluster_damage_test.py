@@ -133,10 +133,11 @@ class Damage(ShardsCase):
             eventually(lambda: one.tries("node", "remove", node.id, "--force", "-y").returncode == 0, "it is removed")
         self.assertEqual(self.records(self.serving(one), "kept"), ["precious", "later"])
 
-    def with_full_file(self, *settings):
+    def with_full_file(self, *settings, first=lambda node: None):
         """Nodes, the third, which is stopped, its file with "precious", and all records. Checkpoints have passed that file."""
         one, _, three = nodes = self.formed("storage.tail_cache_bytes=0", "storage.file_bytes=1MiB", "cluster.spread_leaders=false",
                                             "storage.retention_check_interval=100ms", "topic_defaults.max_message_bytes=512KiB", *settings)
+        first(one)
         words = ["precious", *["x" * 500_000] * 10, "later"]
         for word in words:
             self.fill(one, "kept", [word], "-p", 0)
@@ -159,6 +160,24 @@ class Damage(ShardsCase):
         three.says("is repaired from another replica")
         eventually(lambda: not path.exists(), "nothing lives in it")
         self.has_all(three, nodes, words)
+
+    def test_all_of_a_missing_file_is_fetched_without_scrubbing_however_many_logs_it_had(self):
+        def write_widely(node):
+            node.braid("topic", "create", "wide", "--partitions", 2500)
+            producer = confluent_kafka.Producer(kafka_settings([node]))
+            for partition in range(2500):
+                producer.produce("wide", f"wide{partition}.", partition=partition)
+            self.assertEqual(producer.flush(PATIENCE_S), 0)
+
+        def kept():
+            return len(set(subprocess.getoutput(f"grep -ahos 'wide[0-9]*\\.' {three.data}/journal/*/*.journal").split()))
+
+        _, three, *_ = self.with_full_file("node.loops=1", "storage.scrub_interval=0s", first=write_widely)
+        max(three.data.glob("journal/*/*.journal"), key=lambda path: path.read_bytes().count(b"wide")).unlink()
+        self.assertLess(kept(), 1400)
+        self.start(three)
+        eventually(lambda: kept() == 2500, kept)
+        eventually(lambda: three.probe("/healthz") == 200, lambda: three.tries("health").stderr)
 
     def test_a_file_that_is_removed_under_a_node_is_written_anew(self):
         nodes, three, path, words = self.with_full_file()
