@@ -10,8 +10,10 @@
 
 namespace braid {
 
-/// The backend of a node alone.
-std::shared_ptr<CatalogBackend> open_local_catalog(Loop& loop, std::unique_ptr<CatalogStore> store);
+/// The backend of a node alone. With `tell_trouble` it looks after its files between changes too, and tells, on any
+/// thread, why the next start would fail: a sentence, or none.
+std::shared_ptr<CatalogBackend> open_local_catalog(Loop& loop, std::unique_ptr<CatalogStore> store,
+                                                   std::function<void(std::string)> tell_trouble = {});
 
 /// `topics` is the directory of that loop; without it a change is not held against what a topic has been.
 CatalogActor spawn_catalog_door(Loop& loop, std::shared_ptr<CatalogBackend> backend,

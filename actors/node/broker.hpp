@@ -28,6 +28,9 @@ Outcome<std::string> leave_lost_cluster(const Settings& settings);
 std::optional<std::string> find_lack_of_messages(const Settings& settings);
 /// Likewise on the backup of a node alone. Producers outlive a restore, with ids that were given out behind the backup.
 Outcome<std::string> skip_lost_ids(const Settings& settings);
+/// On a copy of a node's files `catalog.*`, which it changes: whether a broker could start from them, with all changes
+/// up to that index.
+Outcome<std::string> try_catalog(const std::string& directory, std::uint64_t index);
 
 /// Whether certificates and keys are fit for a start.
 Outcome<std::string> check_named_files(const Settings& settings);

@@ -10,6 +10,7 @@
 #include "actors/node/broker.hpp"
 #include "cluster/facts.hpp"
 #include "cluster/storage/replica_files.hpp"
+#include "persistence/catalog/disk_vfs.hpp"
 #include "runtime/log.hpp"
 #include "runtime/node_runtime.hpp"
 #include "runtime/this_machine.hpp"
@@ -151,6 +152,23 @@ Outcome<std::string> skip_lost_ids(const Settings& settings) {
   const auto catalog = directory->open_catalog();
   if (!catalog) return Unexpected{catalog.error()};
   if (const auto skipped = (*catalog)->skip_ids(); !skipped) return Unexpected{skipped.error().what};
+  return ok;
+}
+
+Outcome<std::string> try_catalog(const std::string& directory, std::uint64_t index) {
+  NodeRuntime runtime({.loops = 1});
+  Disk& disk = runtime.loop(0).disk();
+  if (cluster::WholeFile{disk, directory, "catalog.log"}.exists().value_or(false))
+    if (const auto left = cluster::ReplicaFiles(disk, directory, {}).secede(RaftIndex{index}); !left)
+      return Unexpected{left.error().what};
+  const DiskVfs without_locks(disk);  // which a share for backups may not have
+  const auto catalog = CatalogStore::open({directory + "/catalog.db", {}, without_locks.name()});
+  if (!catalog) return Unexpected{catalog.error().what};
+  const auto whole = (*catalog)->load_whole();
+  if (!whole) return Unexpected{whole.error().what};
+  if (!whole->facts.empty()) return Unexpected{"it is a cluster's, and catalog.log is missing"};
+  if (whole->version < std::max<std::uint64_t>(index, 1))
+    return Unexpected{"it lacks changes, so catalog.db or catalog.db-wal is missing or damaged"};
   return ok;
 }
 

@@ -137,7 +137,10 @@ CatalogActor Node::spawn_catalog(DirectoryActor accounts) {
   start_.link->lead_to(&home);
   std::shared_ptr<CatalogBackend> backend = start_.link;
   if (store_) {
-    const auto growing = std::make_shared<GrowingCatalog>(open_local_catalog(home, std::move(store_)), backend);
+    const auto tell = [health = services_.front()->health](std::string trouble) {
+      health->catalog_has(std::move(trouble));
+    };
+    const auto growing = std::make_shared<GrowingCatalog>(open_local_catalog(home, std::move(store_), tell), backend);
     growing_ = growing;
     backend = growing;
   }

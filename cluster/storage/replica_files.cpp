@@ -144,7 +144,7 @@ IoResult<std::optional<std::string>> ReplicaFiles::find_address() const {
   return address;
 }
 
-Outcome<IoError> ReplicaFiles::secede() {
+Outcome<IoError> ReplicaFiles::secede(RaftIndex least) {
   const auto content = log_.place().read();
   if (!content) return Unexpected{content.error()};
   LogContent log = LogFile::parse(*content);
@@ -160,6 +160,7 @@ Outcome<IoError> ReplicaFiles::secede() {
     const Bytes command = proposal ? log.base.roster.apply(*proposal).command : Bytes();
     if (entry.position.index.value > applied) commands.push_back(command);
   }
+  if (applied + commands.size() < least.value) return storage_error("it lacks changes, so catalog.log is damaged");
   // With it the catalog is ahead of the log, so a replica that starts after a crash here makes it anew from that.
   commands.emplace_back();
   if (const auto done = catalog_.apply(commands, RaftIndex{applied + commands.size()}); !done)

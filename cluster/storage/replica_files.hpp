@@ -52,8 +52,8 @@ class ReplicaFiles {
   /// Nothing if the directory is in no cluster; empty if it is, and its votes cannot be read.
   IoResult<std::optional<std::string>> find_address() const;
   /// For when the majority is gone for good: makes it that of a node alone, with every entry that it has, committed or
-  /// not, and without the cluster's facts. After a crash it can be done again.
-  Outcome<IoError> secede();
+  /// not, and without the cluster's facts. After a crash it can be done again. Fails unless it has all up to `least`.
+  Outcome<IoError> secede(RaftIndex least = {});
 
   CatalogFile& catalog() { return catalog_; }
 

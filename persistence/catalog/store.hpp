@@ -48,6 +48,9 @@ class CatalogStore {
   /// have given out count as used. Never on a replica, since no log has this.
   Outcome<CatalogError> skip_ids();
 
+  /// Null while its files have their names. Else the store to go on with; after an error no change would last.
+  Result<std::unique_ptr<CatalogStore>, CatalogError> write_anew_if_removed();
+
   /// Every topic, in the order of creation, each checked against its checksum, and all of them against the digest.
   Result<std::vector<TopicRef>, CatalogError> load_topics();
 

@@ -401,7 +401,8 @@ constexpr CallText kUpkeepCalls[] = {
     {"GET /api/v1/trace/steps", "The steps of messages through the broker, as they are taken", "events",
      "{name?:text client_id?:text}"},
     {"POST /api/v1/backups", "Holds its files as they are now, in place of those that were held",
-     "{id:text cluster_id:text version:text time:int block_bytes:int files:[{name:text bytes:int changed_ns?:int}]}",
+     "{id:text cluster_id:text version:text time:int catalog_index:int block_bytes:int files:[{name:text bytes:int "
+     "changed_ns?:int}]}",
      "", "", "201"},
     {"GET /api/v1/backups/{backup}/{file}/{block}", "A block of one of them, counted from 0", "bytes", "{unless?:text}",
      "", "200 204"},

@@ -35,7 +35,7 @@ void begin_backup(AdminCall& call) {
     return void(call.loop().after(Lending::kAskAgainMs, call.guard([&call] { begin_backup(call); })));
   using Held = Result<std::shared_ptr<const HeldFiles>, std::string>;
   const auto held = std::make_shared<Held>(nullptr);
-  auto answer = call.guard([&call, held] {
+  auto answer = call.guard([&call, held, index = call.services.directory.version()] {
     if (!*held) return call.fail(503, "unavailable", held->error());
     Json::Array files;
     for (const auto& [name, file] : (**held)->files) {
@@ -48,6 +48,7 @@ void begin_backup(AdminCall& call) {
                              {"cluster_id", call.services.cluster_id},
                              {"version", version},
                              {"time", call.loop().wall_clock().value},
+                             {"catalog_index", count_json(index)},
                              {"block_bytes", count_json(HeldFiles::kBlockBytes)},
                              {"files", std::move(files)}},
                 201);

@@ -61,6 +61,7 @@ HealthCheck NodeHealth::data_is_whole(std::int64_t now_ms) const {
   if (journals_gone_)
     check.problems.emplace_back(
         "the folder journal of the data directory is gone: the next start will find no message");
+  if (!catalog_trouble_.empty()) check.problems.push_back(catalog_trouble_);
   const DamageRegister::Open open = damage.open(kDamagesShown);
   for (const DamageRegister::Damage& each : open.shown)
     check.problems.push_back(each.text + " (found " + std::to_string((now_ms - each.since_ms) / 1000) + " s ago)");
@@ -110,6 +111,11 @@ void NodeHealth::stops() {
 void NodeHealth::stores_have(std::vector<std::string> problems) {
   const std::lock_guard lock(mutex_);
   stores_ = HealthCheck{"object stores", std::move(problems)};
+}
+
+void NodeHealth::catalog_has(std::string trouble) {
+  const std::lock_guard lock(mutex_);
+  catalog_trouble_ = std::move(trouble);
 }
 
 void NodeHealth::disk_is_low(bool low) {

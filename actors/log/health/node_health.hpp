@@ -40,6 +40,8 @@ class NodeHealth {
   bool is_stopping() const { return stopping_; }
   void disk_is_low(bool low);
   void journals_are_gone(bool gone);
+  /// On a node that is alone: a sentence, or none.
+  void catalog_has(std::string trouble);
   /// On a node that has object stores: what is wrong with them, a sentence each.
   void stores_have(std::vector<std::string> problems);
 
@@ -61,6 +63,7 @@ class NodeHealth {
   std::map<std::string, std::size_t> reading_;
   std::atomic<bool> stopping_ = false;
   bool listening_ = false, disk_low_ = false, journals_gone_ = false;
+  std::string catalog_trouble_;
   std::optional<HealthCheck> stores_;
 };
 

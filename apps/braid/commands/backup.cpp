@@ -99,6 +99,18 @@ void restore_file(const BackupDirectory& from, const Json& file, const std::stri
   sync_directory(folder);
 }
 
+/// Damage in a journal costs some records. Without its catalog a backup is worth nothing, and must replace no other.
+void check_catalog(const BackupDirectory& directory, const Json::Array& files, std::int64_t index) {
+  const std::string trial = directory.manifest_path() + ".trial";
+  remove_path(trial);
+  make_directories(trial);
+  for (const Json& file : files)
+    if (file.text("name").starts_with("catalog.")) restore_file(directory, file, trial);
+  const auto tried = try_catalog(trial, static_cast<std::uint64_t>(index));
+  remove_path(trial);
+  if (!tried) fail("no broker could start from this one's catalog, so the backup stays as it was: " + tried.error());
+}
+
 }  // namespace
 
 void backup(Call& call) {
@@ -143,6 +155,7 @@ void backup(Call& call) {
     bytes += number_of(file, "bytes");
   }
   call.ask("DELETE", api_backup);
+  check_catalog(directory, files, number_of(moment, "catalog_index"));
   Json::Object manifest{{"format", manifest_format}};
   for (const char* name : {"cluster_id", "version", "time"}) manifest.emplace_back(name, member_of(moment, name));
   manifest.emplace_back("files", std::move(files));

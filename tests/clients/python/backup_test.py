@@ -156,6 +156,41 @@ class Backup(CommandCase):
         self.ask(broker)
         self.assertEqual(self.all_that_it_has(), original)
 
+    def test_a_damaged_catalog_replaces_no_backup(self):
+        self.start()
+        self.sh("braid backup copy && braid topic create orders")
+        manifest = (self.here / "copy/manifest.json").read_text()
+        for name, words in (("catalog.db-wal", "it lacks changes"), ("catalog.db", "is damaged")):
+            with open(f"{self.broker.directory}/data/{name}", "r+b") as file:
+                file.write(bytes(os.fstat(file.fileno()).st_size))
+            self.assertIn(words, self.sh("braid backup copy", 1))
+        self.assertEqual((self.here / "copy/manifest.json").read_text(), manifest)
+        self.assertIn("is damaged", self.sh("braid topic create more; braid health 2>&1 | grep catalog"))
+        self.restored()
+
+    def test_a_catalog_that_is_removed_under_a_node_is_written_anew(self):
+        self.start()
+        self.fill()
+        data = f"{self.broker.directory}/data"
+        for names, then in (("catalog.db", lambda: self.sh("braid topic create first")),
+                            ("catalog.db-wal", lambda: self.sh("braid topic create second")),
+                            ("catalog.db*", self.broker.stop),
+                            ("catalog.db", lambda: eventually(lambda: os.path.exists(data + "/catalog.db")))):
+            self.sh(f"rm {data}/{names}")
+            then()
+            self.broker.kill()
+            self.broker.start()
+        self.sh("braid health && braid topic describe first && braid topic describe second")
+        self.assertEqual(os.stat(data + "/catalog.db").st_mode & 0o777, 0o600)
+        self.all_that_it_has()
+
+    def test_no_change_is_acknowledged_while_another_file_has_the_name_of_the_catalog(self):
+        self.start()
+        path = f"{self.broker.directory}/data/catalog.db"
+        self.sh(f"echo other > {path}.other && mv {path}.other {path} && ! braid topic create orders && grep -x other {path}")
+        self.assertIn("another file has its name", self.sh("braid health", 3))
+        self.sh(f"rm {path} && braid topic create orders && braid health")
+
     def test_a_new_message_at_qos_2_is_not_taken_for_one_that_was_released_behind_the_backup(self):
         device = lambda: self.mqtt(client_id="pump", lasting=True, version=4)  # begins with the same identifier each time
         self.start()
@@ -254,6 +289,11 @@ class Backup(CommandCase):
         self.fill()
         self.sh("braid backup copy")
         original = self.all_that_it_has()
+        (nodes[0].data / "catalog.db").unlink()
+        with open(nodes[0].data / "catalog.log", "r+b") as file:
+            file.seek(file.read().index(b"orders"))
+            file.write(b"?")
+        self.assertIn("it lacks changes", self.sh("braid backup copy", 1))
         for node in nodes:
             node.kill()
         self.restored()
