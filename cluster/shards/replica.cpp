@@ -186,7 +186,9 @@ void ShardReplica::step(raft::ReplicaId from, const RaftFrame& frame) {
   const bool may_lack_entries = request ? request->last < raft_->log().last() : was_of_older_term;
   // A borrower takes over on the catalog's word, which this node may not have heard.
   const bool is_to_lead = from.node == wanted_leader() || (request && request->ballot == raft::Ballot::transfer);
-  if (may_lack_entries && is_to_lead && !raft_->leader() && raft_->role() != raft::Role::candidate) raft_->campaign();
+  // Where both have stood in one term, neither wins it.
+  const bool awaits_votes = raft_->role() == raft::Role::candidate && ticks_as_candidate_ < ballot_ticks;
+  if (may_lack_entries && is_to_lead && !raft_->leader() && !awaits_votes) raft_->campaign();
   is_steering_due_ |= raft_->leadership() && from.node == wanted_leader();
   if (raft_->leadership() && raft_->log().members().learners.size() > guest_.has_value())
     is_steering_due_ |= wanted_voters() > 1;
