@@ -93,6 +93,8 @@ void Convoy::step_through_queues() {
       is_merging_ = false;
       lane_.schedule();
     };
+    if (std::ranges::any_of(copies_, [this](const Copy& it) { return it.replica->waits_for_copy_at(node_); }))
+      return go_on();
     const std::int64_t delay_ms =
         lane_.copy_pace.delay_ms(bytes, lane_.order().copy_bytes_per_second, lane_.loop().now_us());
     delay_ms == 0 ? go_on() : void(lane_.loop().after(delay_ms, go_on));

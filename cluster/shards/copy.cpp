@@ -15,10 +15,11 @@ namespace braid::cluster {
 namespace {
 
 constexpr std::uint32_t large_piece_bytes = 1 << 20, small_piece_bytes = 128 << 10;
-/// Beside clients copies have this part of the budget, or so many times what the clients write.
-constexpr std::uint64_t budget_parts = 4, times_written = 6;
+/// Beside clients copies have this part of the budget, or so many times what the clients write. That is for each loop
+/// of each leader, so a follower gets a multiple of the part.
+constexpr std::uint64_t budget_parts = 10, times_written = 4;
 /// A follower asks again after half a second, so no piece may wait that long: under this rate its own budget decides.
-constexpr std::uint64_t least_paced_per_second = 16 << 20;
+constexpr std::uint64_t least_paced_per_second = 8 << 20;
 constexpr std::int64_t longest_delay_us = 200'000;
 /// So many fit into a piece, and into a handler's time.
 constexpr std::size_t most_past_batches = 8192;

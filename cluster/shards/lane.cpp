@@ -352,8 +352,9 @@ std::size_t Lane::forget_oldest() {
   return oldest.bytes;
 }
 
-void Lane::count_copied(std::size_t bytes) {
+void Lane::count_copied(std::size_t bytes, bool is_from_budget) {
   copied_bytes_ += bytes;
+  if (!is_from_budget) return;
   // Copies go on at ticks, so the time since the last one counts; more is not saved up.
   const std::int64_t earliest_us = loop_.now_us() - 1000 * lane_tick_ms;
   const auto cost_us = static_cast<std::int64_t>(1'000'000 * bytes / order_->copy_bytes_per_second);

@@ -122,8 +122,8 @@ class Lane {
   bool is_wanted_as_leader() const { return order_->leader == order_->own.node && !has_ending(); }
   bool has_ending() const { return !ending_.empty(); }
   bool is_disk_behind() const { return unsynced_bytes_ > std::min(options_.unsynced_bytes, options_.tail_bytes / 4); }
-  bool may_copy() const { return !is_disk_behind() && *options_.copies_paid_until_us <= loop_.now_us(); }
-  void count_copied(std::size_t bytes);
+  bool is_copy_budget_spent() const { return *options_.copies_paid_until_us > loop_.now_us(); }
+  void count_copied(std::size_t bytes, bool is_from_budget = true);
   void look_for_more_damage() {
     for (const auto& scrubber : scrubbers_) scrubber->add_round();
   }

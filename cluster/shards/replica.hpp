@@ -116,6 +116,9 @@ class ShardReplica final : public Quorum {
   std::size_t open_offers() const;
   /// From one of these something was fetched. A follower without room only looks at an offer, every few seconds.
   bool is_being_copied() const;
+  /// No majority is in reach until that node has its copy. Clients wait for it, so neither pace nor budget holds it
+  /// back.
+  bool waits_for_copy_at(NodeId node) const;
   /// To a follower that waits for one; false if there is none. Who is to take a voter's place in a replica set counts
   /// as a guest. Without `has_room` only a joint one, which is not counted as open; to look for one is as much work.
   bool make_offer(bool also_to_guest, bool has_room);

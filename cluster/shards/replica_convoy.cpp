@@ -76,7 +76,7 @@ bool ShardReplica::accepts(NodeId from, const ShardMessage& message) const {
 }
 
 void ShardReplica::write_copied(ShardBatch batch) {
-  lane_.count_copied(batch.batch.size());
+  lane_.count_copied(batch.batch.size(), !waits_for_copy_at(id().node));
   drop_starts_past(batch);
   AppendDone done = count_write(batch.batch.size());
   write_batch({}, std::move(batch), std::move(done));

@@ -108,12 +108,21 @@ void ShardReplica::begin_copying(std::vector<LogCut> cuts, std::function<void()>
   });
 }
 
+bool ShardReplica::waits_for_copy_at(NodeId node) const {
+  const auto can_acknowledge = [&](raft::ReplicaId voter) {
+    return voter.node != node && !offers_.contains(voter) && (voter == id() || lane_.options().is_in_reach(voter.node));
+  };
+  return std::ranges::count(mark_.members.voters, node, &raft::ReplicaId::node) > 0 &&
+         !mark_.members.has_majority(can_acknowledge);
+}
+
 void ShardReplica::go_on_copying() {
   const auto wanted = copy_->wanted();
   if (!wanted) return end_copy(true);
   // An offer that stayed open would tell of no deletion, and be in the way of those of other shards, which may.
   if (lacks_room_for_copy()) return end_copy(false);
-  is_copy_held_back_ = !lane_.may_copy() && !copy_->is_at_first_fetch();
+  is_copy_held_back_ = (lane_.is_disk_behind() || (lane_.is_copy_budget_spent() && !waits_for_copy_at(id().node))) &&
+                       !copy_->is_at_first_fetch();
   if (copy_->is_joint() && !is_copy_held_back_) return send(source_, copy_->joint_fetch());
   // To ask for nothing keeps the offer open: with a new one a compacted log would begin anew, and never end.
   send(source_, CopyFetch{is_copy_held_back_ ? LogRange{wanted->partition, wanted->start, wanted->start} : *wanted});

@@ -142,6 +142,7 @@ void ShardReplica::hear_follower(raft::ReplicaId from, const ShardMessage::Body&
 }
 
 void ShardReplica::send_piece(raft::ReplicaId follower, CopyPiece piece) {
+  if (waits_for_copy_at(follower.node)) return send_for_copy(follower, std::move(piece));
   std::size_t bytes = 0;
   for (const CopiedBatch& batch : piece.batches) bytes += batch.bytes.size();
   const std::int64_t delay_ms =

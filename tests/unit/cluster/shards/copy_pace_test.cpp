@@ -22,8 +22,8 @@ double copied_beside(std::uint64_t written_mib_per_second, std::uint64_t budget_
 
 TEST_CASE("a copy leaves clients room, and gains on them all the same", "[shards]") {
   CHECK(copied_beside(0, 100) > 1000);  // only the follower's budget holds it back
-  CHECK(copied_beside(1, 100) == Approx(25).epsilon(0.05));
-  CHECK(copied_beside(10, 100) == Approx(60).epsilon(0.05));
+  CHECK(copied_beside(1, 100) == Approx(10).epsilon(0.05));
+  CHECK(copied_beside(10, 100) == Approx(40).epsilon(0.05));
   CHECK(copied_beside(50, 100) == Approx(100).epsilon(0.05));
 }
 
