@@ -31,8 +31,9 @@ AdminResponse health_response(const HealthReport& report, bool verbose) {
 
 template <Probe Which>
 void answer_probe(AdminApi& api, const AdminRequest& request, AdminAnswer reply) {
+  const Probe probe = Which == Probe::ready && request.query.contains("in_sync") ? Probe::in_sync : Which;
   // Whether it is well is for anybody; the problems name topics and files.
-  api.probe(Which, [reply = std::move(reply), verbose = request.query.contains("verbose"),
+  api.probe(probe, [reply = std::move(reply), verbose = request.query.contains("verbose"),
                     tells = request.rights.decide(Verb::describe, kCluster).allowed](const HealthReport& report) {
     AdminResponse response = health_response(report, verbose);
     if (!tells) response.body = Json::Object{{"status", response.body.text("status")}};

@@ -56,6 +56,12 @@ std::size_t count_leaderless_shards(const Services& services) {
   return count;
 }
 
+/// Not as a guest or a newcomer, whom no majority counts on.
+bool is_behind_as_voter(const cluster::MemberStatus& status) {
+  const NodeId own = status.replica.replica.node;
+  return status.is_behind_apart(own) || (status.data && status.data->copies.contains(own) && !status.is_in_sync(own));
+}
+
 std::vector<std::pair<NodeId, bool>> who_is_behind(const cluster::MemberStatus& status) {
   std::vector<std::pair<NodeId, bool>> all;
   for (const auto each : status.replica.roster.enrolled()) {
@@ -327,6 +333,8 @@ void NodeAdmin::ask_registry(AskRegistry request, AdminReply<RegistryAnswered> r
 }
 
 void NodeAdmin::probe(Probe probe, std::function<void(const HealthReport&)> reply) {
+  const bool has_to_be_in_sync = probe == Probe::in_sync;
+  if (has_to_be_in_sync) probe = Probe::ready;
   // No other loop is asked: it may be the one that does not turn.
   HealthReport report = services_.health->report(probe, services_.loop.now_ms());
   if (const auto status = services_.member->status(); status && probe != Probe::live) {
@@ -348,6 +356,8 @@ void NodeAdmin::probe(Probe probe, std::function<void(const HealthReport&)> repl
                                                 "one of the two nodes has to be emptied");
     if (probe == Probe::ready && status->wishes.drained.contains(status->replica.replica.node))
       report.checks.back().problems.emplace_back("this node is drained");
+    if (has_to_be_in_sync && is_behind_as_voter(*status))
+      report.checks.back().problems.emplace_back("this node has not caught up with the shards that it keeps");
   }
   if (probe == Probe::healthy && services_.hooks) {
     report.checks.push_back({"extensions", {}});

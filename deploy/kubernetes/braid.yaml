@@ -47,7 +47,7 @@ spec:
   replicas: 3
   # The first pod is not ready before the others are there.
   podManagementPolicy: Parallel
-  # A pod that is back gets time to catch up before the next one goes.
+  # Clients and leaders come back to a pod before the next one goes.
   minReadySeconds: 30
   selector:
     matchLabels: {app.kubernetes.io/name: braid}
@@ -112,7 +112,8 @@ spec:
             failureThreshold: 60
             timeoutSeconds: 5
           readinessProbe:
-            httpGet: {path: /readyz, port: http}
+            # An update, and the budget above, let the next pod go when this one is ready: so not while it still fetches.
+            httpGet: {path: "/readyz?in_sync", port: http}
             periodSeconds: 2
           securityContext:
             allowPrivilegeEscalation: false

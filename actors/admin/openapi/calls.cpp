@@ -123,7 +123,7 @@ constexpr CallText kNodeCalls[] = {
      "queues:int exchanges:int vhosts:int sessions:int subscriptions:int retained:int} protocols:{mqtt:Traffic "
      "kafka:Traffic amqp:Traffic}}"},
     {"GET /livez", "Whether its loops turn", "Health", "{verbose?:text}", "", "200 503"},
-    {"GET /readyz", "Whether it takes clients", "Health", "{verbose?:text}", "", "200 503"},
+    {"GET /readyz", "Whether it takes clients", "Health", "{verbose?:text in_sync?:text}", "", "200 503"},
     {"GET /healthz", "Whether anything needs a person", "Health", "{verbose?:text}", "", "200 503"},
     {"POST /api/v1/health/accept", "Takes note of all damage that is known", "{accepted:int}"},
     {"GET /metrics", "Its figures, for Prometheus", "figures"},

@@ -16,6 +16,7 @@ enum class Probe : std::uint8_t {
   live,     ///< its loops turn; if not, only a restart helps
   ready,    ///< it listens, has read what it answers from, and does not stop
   healthy,  ///< both, and nothing needs a person: disk, damage
+  in_sync,  ///< ready, and it lacks nothing of the shards that it votes in: the next node may be stopped
 };
 
 struct HealthCheck {

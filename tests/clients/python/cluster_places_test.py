@@ -57,6 +57,17 @@ class Places(ShardsCase):
         self.only_with_what_it_has(four, [*nodes, four])
         self.assertEqual(self.records(four, "kept"), values)
 
+    def test_a_copy_that_a_majority_waits_for_is_not_held_back(self):
+        one, two, three = self.formed("cluster.copy_bytes_per_second=1MiB", "cluster.spread_leaders=false")
+        three.kill()
+        self.fill(one, "kept", ["x" * 500_000] * 240, "-p", 0)  # two minutes of that budget
+        self.start(three)
+        eventually(lambda: three.figure("shard_copied_bytes_total") > 2_000_000 and three.probe("/readyz") == 200)
+        eventually(lambda: [node.probe("/readyz?in_sync") for node in (one, two, three)] == [200, 200, 503])
+        two.kill()
+        eventually(lambda: three.probe("/readyz?in_sync") == 200, timeout_s=40)
+        self.fill(self.serving(one, three), "kept", ["more"], "-p", 0)
+
     def stops_in_order(self, move):
         """As at SIGTERM, for the data node's own clients and for those that come through another."""
         one, two, three = nodes = self.formed()
