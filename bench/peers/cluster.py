@@ -318,30 +318,26 @@ def idle(options):
         report("a message in each", 140)  # a partition rests after two minutes at the latest
 
 
-def stay_away(running, seconds):
-    running.next(seconds)
-
-
 def catch_up(options):
     """Times are from when a message was due to its consumer."""
+    os.sync()  # what the build has left unwritten would make the first figure worse, and so the ratio better
     with three(BraidNode) as cluster, laps.load(cluster, payload=1024, rate=options.rate, linger_ms=5, in_flight=5) as running:
         running.next(10)
+        before = running.next(60)
         away = cluster.ports[-1]
         cluster.kill(away)
         left_at = time.monotonic()
-        stay_away(running, options.away)
-        two = running.next(10)
+        two = running.next(options.away)
         back_at, first = time.monotonic(), len(running.all)
         cluster.start(away)
         clusters.wait_until(cluster.leader_when_whole, "it has caught up", 2 * options.away + 60)
         whole_at = time.monotonic()
         during = running.since(first)
-        running.next(SETTLE_S)
-        usual = running.next(max(10, min(round(whole_at - back_at), 30)))
-    table("load of 1 KiB, a second", "away, s", "caught up in, s", "times the load's rate", "p99, ms: while away", "meanwhile",
-          "afterwards", "ratio to afterwards")
+        moving, afterwards = running.next(15), running.next(30)  # it gets its share of leaders some seconds later
+    table("load of 1 KiB, a second", "away, s", "caught up in, s", "times the load's rate", "p99, ms: before", "while away",
+          "meanwhile", "while leaders move", "afterwards", "meanwhile to before")
     row(f"{during.rate:,.0f}", f"{back_at - left_at:.0f}", f"{whole_at - back_at:.1f}", f"{(whole_at - left_at) / (whole_at - back_at):.1f}",
-        *(f"{each.p99_ms:.1f}" for each in (two, during, usual)), f"{during.p99_ms / usual.p99_ms:.2f}")
+        *(f"{each.p99_ms:.1f}" for each in (before, two, during, moving, afterwards)), f"{during.p99_ms / before.p99_ms:.2f}")
 
 
 def many_wills(options):
