@@ -147,11 +147,13 @@ class Damage(ShardsCase):
         return nodes, three, next(path for path in three.data.glob("journal/*/*.journal") if b"precious" in path.read_bytes()), words
 
     def has_all(self, node, nodes, words):
-        self.fill(nodes[0], "kept", ["the_last"], "-p", 0)
-        node.has_written("the_last")  # for a moment it passes for in sync while it copies
-        time.sleep(1)  # until it knows that this is committed
+        for word in ("the_last", "afterwards"):  # for a moment it passes for in sync while it copies
+            self.fill(nodes[0], "kept", [word], "-p", 0)
+            node.has_written(word)
+            time.sleep(0.5)  # until it knows that this is committed
         self.only_with_what_it_has(node, self.whole(*nodes))
-        self.assertEqual([len(each) for each in self.records(node, "kept")], [len(each) for each in (*words, "the_last")])
+        self.assertEqual([len(each) for each in self.records(node, "kept") if each != "afterwards"],
+                         [len(each) for each in (*words, "the_last")])
 
     def test_a_file_that_was_cut_short_is_fetched_behind_the_start(self):
         nodes, three, path, words = self.with_full_file()

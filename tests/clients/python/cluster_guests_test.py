@@ -102,7 +102,7 @@ class Guests(SpreadCase):
         one.braid("settings", "set", "cluster.copy_bytes_per_second", "1MiB")
         self.has_its_share(four)
         at = next(index for index, leader in enumerate(self.leaders(one, topic)) if leader != four.id)
-        self.fill(one, topic, ["x" * 100_000] * 30, "-p", at)
+        self.fill(one, topic, ["x" * 100_000] * 70, "-p", at)
         Request = kafka_requests.MESSAGES["AlterPartitionReassignmentsRequest"]
 
         def reassign(wish, **options):
@@ -127,7 +127,7 @@ class Guests(SpreadCase):
         for wish in ([4, 3, 1, 2], [2, 4, 1, 3], [3, 2, 1]):
             self.assertEqual(reassign(wish), 0)
             becomes(wish)
-        self.assertEqual(len(self.records(four, topic)), 30)
+        self.assertEqual(len(self.records(four, topic)), 70)
 
     def test_there_is_no_guest_before_the_last_node_is_upgraded(self):
         one, two, three = keepers = self.seeds()

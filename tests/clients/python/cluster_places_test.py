@@ -115,7 +115,7 @@ class Places(ShardsCase):
     def test_kafkas_tools_move_all_partitions_and_their_leader(self):
         one, two, three = self.formed("cluster.copy_bytes_per_second=1MiB")
         one.braid("topic", "create", "moved", "--partitions", 2)
-        self.fill(one, "along", [f"{number:0999}" for number in range(4000)])
+        self.fill(one, "along", [f"{number:0999}" for number in range(8000)])
         four, wish = self.joined(4), [4, two.id, one.id]
         Request = kafka_requests.MESSAGES["AlterPartitionReassignmentsRequest"]
 
@@ -140,8 +140,9 @@ class Places(ShardsCase):
         elect = lambda topic="along": kafka_requests.found(self.ask(two, "ElectLeaders", 2, topic=topic, partitions=[0]), "error_code")
         self.assertEqual(elect("moved"), [0, 84])
         Mqtt(two.ports["mqtt"], client_id="keeps it at home", lasting=True, version=4).subscribe("along/#")
+        eventually(lambda: kafka_requests.found(self.ask(two, "Metadata", 9, name="along"), "leader_id") == [one.id])
         self.assertEqual(elect(), [0, 0])
-        self.assertEqual(len(self.records(self.serving(four), "along")), 4000)
+        self.assertEqual(len(self.records(self.serving(four), "along")), 8000)
         eventually(lambda: elect() == [0, 84])
         self.assertEqual(kafka_requests.found(self.ask(two, "Metadata", 9, name="along"), "replica_nodes"), [wish])
         self.whole(one, two, three, four)

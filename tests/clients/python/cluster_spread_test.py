@@ -190,7 +190,8 @@ class Lending(SpreadCase):
         one.braid("node", "remove", three.id, "-y")
         eventually(lambda: len(self.ask(two, "Metadata", 9, name=topic).topics[0].partitions[0].replica_nodes) == 2)
         self.is_spread(topic, one)
-        self.assertIn("Not enough in-sync replicas", run(*produce, input="x").stderr)
+        # It may not lead yet what has come home. But it takes nothing.
+        eventually(lambda: self.assertTrue((tried := run(*produce, input="x")).returncode) or "Not enough in-sync replicas" in tried.stderr)
 
     def test_a_client_of_a_borrower_is_listed_and_kicked_there(self):
         _, two, _ = self.formed()

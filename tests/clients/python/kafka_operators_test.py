@@ -113,8 +113,13 @@ class Quotas(OperatorsCase):
         ask(limited, "ApiVersions", 0)  # as ANONYMOUS, who has no quota
         log_in(limited, f"\0ada\0{PASSWORD}")
         pause = lambda connection: ask(connection, "Metadata", 12, topics=None).throttle_time_ms
-        self.assertTrue(900 < eventually(lambda: pause(limited), timeout_s=10) <= 1000)
-        began = time.monotonic()
+
+        def paused():
+            asked_at, told = time.monotonic(), pause(limited)
+            return told and (asked_at, told)
+
+        began, told = eventually(paused, timeout_s=10)
+        self.assertTrue(900 - 1000 * (time.monotonic() - began) < told <= 1000, told)  # it is told what is left
         self.assertEqual(pause(self.operator), 0)
         pause(limited)
         self.assertGreater(time.monotonic() - began, 0.5)

@@ -87,7 +87,7 @@ class Expiry(ArgumentTest):
         self.assertEqual(consumer.bodies(), [b"somebody"])
 
     def test_what_a_consumer_holds_does_not_expire(self):
-        queue = self.own(x_message_ttl=200)
+        queue = self.own(x_message_ttl=1500)
         held = self.hold(queue, b"held")
         self.publish(queue, b"left")
         self.until_counts(self.using, queue, 0)
@@ -96,7 +96,7 @@ class Expiry(ArgumentTest):
         self.assertIsNone(self.using.ended)
 
     def test_what_comes_back_too_late_expires(self):
-        queue = self.own(x_message_ttl=200)
+        queue = self.own(x_message_ttl=1500)
         held = self.hold(queue, b"held")
         self.publish(queue, b"left")
         self.until_counts(self.using, queue, 0)
@@ -134,26 +134,26 @@ class Expiry(ArgumentTest):
 
     def test_declaring_its_exchange_is_no_use_of_a_queue(self):
         exchange = self.exchange(self.using, "fanout", auto_delete=True)
-        queue = self.queue(self.using, auto_delete=True, arguments={"x-expires": 1000, "x-dead-letter-exchange": ""})
+        queue = self.queue(self.using, auto_delete=True, arguments={"x-expires": 2500, "x-dead-letter-exchange": ""})
         self.using.queue_bind(queue, exchange)
-        for _ in range(30):
+        for _ in range(45):
             self.using.exchange_declare(exchange, "fanout", auto_delete=True)
             self.connection.sleep(0.1)
         self.channel_refuses(404, "no queue", lambda channel: channel.queue_declare(queue, passive=True))
 
     def test_a_queue_that_nobody_uses_expires(self):
         queue = unique("queue")
-        self.using._impl.queue_declare(queue, arguments={"x-expires": 300})  # goes out with what follows
+        self.using._impl.queue_declare(queue, arguments={"x-expires": 1500})  # goes out with what follows
         consumer = Consumer(self.using, queue)
         started = datetime.datetime.now()
         eventually(lambda: self.connection.process_data_events(0.02) or
-                   datetime.datetime.now() - started > datetime.timedelta(seconds=1), "a second")
+                   datetime.datetime.now() - started > datetime.timedelta(seconds=2), "two seconds")
         self.assertEqual(self.counts(self.using, queue), (0, 1))
         self.using.basic_cancel(consumer.tag)
 
         def gone():
             # Asking is a use: it is asked less often than it expires.
-            self.connection.sleep(0.9)
+            self.connection.sleep(2.1)
             channel = self.channel(self.connection)
             self.attempt(lambda: self.counts(channel, queue))
             return channel.ended and channel.ended.reply_code == 404
@@ -339,9 +339,11 @@ class DeadLetters(ArgumentTest):
             self.publish(queue, b"too much")
 
         full, roomy = self.own(x_max_length=2, x_overflow="reject-publish"), self.own()
+        both = self.exchange(self.using, "fanout", auto_delete=True)
+        self.using.queue_bind(full, both)
+        self.using.queue_bind(roomy, both)
         self.using.exchange_declare(exchange, "fanout", auto_delete=True)
-        self.using.queue_bind(full, exchange)
-        self.using.queue_bind(roomy, exchange)
+        self.using.exchange_bind(both, exchange)  # in one step: a try between two bindings would find one queue only
         self.until_counts(self.using, full, 2)
         came = []
         eventually(lambda: came.extend(self.drain(self.using, full)) or len(came) == 5, lambda: f"all five, not {came}")

@@ -262,13 +262,13 @@ class Delayed(AmqpTest):
     def test_messages_come_in_the_order_of_their_delays_and_say_how_long_they_waited(self):
         exchange = self.delaying("direct", "k")
         consumer = Consumer(self.using, self.queue_name, auto_ack=True)
-        for body, delay_ms in [(b"slow", 900), (b"quick", 300), (b"now", 0), (b"before", -5)]:
+        for body, delay_ms in [(b"slow", 2000), (b"quick", 300), (b"now", 0), (b"before", -5)]:
             self.send(exchange, "k", body, delay_ms, correlation_id="c")
         messages = consumer.wait(4)
         # pika reads 64 bits as unsigned ones.
         waited = [(message.properties.headers["x-delay"] + 2**63) % 2**64 - 2**63 for message in messages]
         self.assertEqual(list(zip([message.body for message in messages], waited)),
-                         [(b"now", 0), (b"before", -5), (b"quick", -300), (b"slow", -900)])
+                         [(b"now", 0), (b"before", -5), (b"quick", -300), (b"slow", -2000)])
         last = messages[-1]
         self.assertEqual((last.method.exchange, last.method.routing_key, last.method.redelivered), (exchange, "k", False))
         self.assertEqual((last.properties.headers["kept"], last.properties.correlation_id), ("yes", "c"))

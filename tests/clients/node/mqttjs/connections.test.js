@@ -40,13 +40,13 @@ test('a client without an identifier is given one', async () => {
 
 test('a silent client is dropped after one and a half keep alive times; one that pings is not', async () => {
   const started = Date.now();
-  const silent = await connect({ keepalive: 1, reschedulePings: false });
+  const silent = await connect({ keepalive: 3, reschedulePings: false });
   silent.keepaliveManager?.destroy();
-  const pinging = await connect({ keepalive: 1 });
+  const pinging = await connect({ keepalive: 3 });
   const topic = unique('ping');
   await pinging.subscribeAsync(topic);
   await eventually(() => !silent.connected, 'the silent one is dropped');
-  assert.ok(Date.now() - started >= 1490);
+  assert.ok(Date.now() - started >= 4490);
   assert.ok(pinging.connected);
 });
 
