@@ -56,10 +56,20 @@ std::size_t count_leaderless_shards(const Services& services) {
   return count;
 }
 
-/// Not as a guest or a newcomer, whom no majority counts on.
+/// Where it votes, or is to fill the place of a voter that is gone, as behind a new disk. Nobody counts on a guest, nor
+/// on who is to relieve a voter that is still there.
 bool is_behind_as_voter(const cluster::MemberStatus& status) {
   const NodeId own = status.replica.replica.node;
-  return status.is_behind_apart(own) || (status.data && status.data->copies.contains(own) && !status.is_in_sync(own));
+  const auto is_to_fill_place = [&](const auto& apart) {
+    const cluster::Followers& found = apart.second.found;
+    return found.voters.size() < status.wanted_copies() && found.members.contains(own) && !found.in_sync.contains(own);
+  };
+  if (status.is_behind_apart(own) || std::ranges::any_of(status.loans->apart, is_to_fill_place)) return true;
+  if (!status.data || status.is_in_sync(own)) return false;
+  const cluster::DataNode& data = *status.data;
+  const bool may_be_next =
+      data.moving.empty() ? std::ranges::count(status.possible_keepers(), own) > 0 : data.moving.contains(own);
+  return data.copies.contains(own) || (may_be_next && data.copies.size() < status.wanted_copies());
 }
 
 std::vector<std::pair<NodeId, bool>> who_is_behind(const cluster::MemberStatus& status) {

@@ -68,6 +68,14 @@ class Places(ShardsCase):
         eventually(lambda: three.probe("/readyz?in_sync") == 200, timeout_s=40)
         self.fill(self.serving(one, three), "kept", ["more"], "-p", 0)
 
+    def test_a_node_with_a_new_disk_lets_no_other_go_before_it_has_all(self):
+        one, _, three = self.formed("cluster.copy_bytes_per_second=2MiB")
+        self.fill(one, "kept", ["x" * 100_000] * 80, "-p", 0)
+        three.empty()
+        self.start(three)
+        eventually(lambda: three.probe("/readyz?in_sync") == 200)
+        self.assertGreater(three.figure("shard_copied_bytes_total"), 8_000_000)
+
     def stops_in_order(self, move):
         """As at SIGTERM, for the data node's own clients and for those that come through another."""
         one, two, three = nodes = self.formed()
