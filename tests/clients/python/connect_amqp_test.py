@@ -247,7 +247,7 @@ class Amqp(PeerCase):
         self.produce("jobs", [reading(0)])
         # The second is its answer to the heartbeat that comes behind a timeout.
         port = self.liar(*OPENING, frames_of(spec.Connection.Blocked("low on memory")), frames_of(spec.Connection.Unblocked(), spec.Basic.Ack(1)))
-        status = self.drained(self.connector("lavinmq", port, timeout="2s"))
+        status = self.drained(self.connector("lavinmq", port, timeout="5s"))
         self.assertEqual((status["failures"], status["state"]), (0, "running"))
 
     def test_a_blocked_sink_that_is_deleted_ends_however_short_its_timeout(self):

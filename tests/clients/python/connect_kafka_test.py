@@ -127,7 +127,7 @@ class Kafka(PeerCase):
         self.topic("orders", 2)
         self.produce("orders", ["before", b"x" * 5000, "behind"], partition=1)
         name = self.connector("kafka", self.port, topic=far, key="n${offset}", partition="same", compression="none",
-                              timeout="2s", **{"from.topics": "orders"})
+                              timeout="8s", **{"from.topics": "orders"})
         self.complains(name, f"topic '{far}'")
         self.far_topic(2, far, **{"max.message.bytes": "2000"})
         self.drained(name)

@@ -125,7 +125,7 @@ class Sinks(RuntimeCase):
         for name in ("out", "other"):
             self.drained(self.apply(self.target.sink(name, dead_letters="shared")))
         self.assertIn("those of other too", self.tries("connect", "discard", "out", "--yes").stderr)
-        self.assertEqual(len(self.braid("connect", "letters", "other")), 2)
+        eventually(lambda: len(self.braid("connect", "letters", "other")) == 2)  # behind the commit's marker
 
     def test_pause_reset_and_resume_outlive_a_restart(self):
         self.start()
@@ -188,6 +188,7 @@ class Sinks(RuntimeCase):
             producer.flush()
             end(PATIENCE_S)
         eventually(lambda: "committed" in self.target.values())
+        self.wait_for("out", lambda it: any((each["topic"], each["position"]) == ("in", 5) for each in it["positions"]))  # behind both markers
         self.drained("out")
         self.assertCountEqual(self.target.values(), ["in", "log-a", "connect-in-out", "sensors/7/t", "plant/1/heat", "committed"])
         changes_of_state = lambda: sum(each["end"] for each in self.http("GET", "/api/v1/topics/__extension.connect")[1]["partitions"])

@@ -75,7 +75,9 @@ def mqtt(will=b""):
     connection = connect(MQTT)
     flags, payload = (2, b"") if not will else (6, text("last/word") + struct.pack(">H", len(will)) + will)
     hello = packet(0x10, text("MQTT") + bytes([4, flags, 0, 0]) + text(unique("greedy")) + payload)
-    assert exchange(connection, hello, 4) == b"\x20\2\0\0"
+    answer = exchange(connection, hello, 4)
+    # When memory is short a large will may be the most that anybody keeps, even before its CONNACK.
+    assert answer == b"\x20\2\0\0" or (will and answer == b"\x20\2\0\3"), answer
     return connection
 
 

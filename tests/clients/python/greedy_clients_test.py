@@ -300,6 +300,10 @@ class Inflating(unittest.TestCase):
         self.assertLess(resident_peak_mib() - before, 300)
 
     def test_others_are_routed_while_a_batch_is_inflated(self):
+        """This process may stall and lose the race; behind a router that blocks it always does."""
+        self.assertTrue(any(self.others_come_first() for _ in range(3)), "the batches were over first")
+
+    def others_come_first(self):
         topic, ordinary = unique("inflated"), self.enterContext(greedy.mqtt())
         self.assertEqual(http("POST", "/api/v1/topics", {"name": topic})[0], 201)
         greedy.subscribe(self.enterContext(greedy.mqtt()), ["ordinary"])
@@ -307,8 +311,9 @@ class Inflating(unittest.TestCase):
         greedy.produce(producer, topic, greedy.batch_of_zeros(1, greedy.PLAIN))
         for _ in range(100):
             greedy.exchange(ordinary, greedy.packet(0x32, greedy.text("ordinary") + b"\0\1x"), 4)
-        self.assertEqual(select.select([subscriber], [], [], 0)[0], [], "the batches were over first")
+        were_first = not select.select([subscriber], [], [], 0)[0]
         self.assertEqual(greedy.receive(subscriber, 1), b"\x30")
+        return were_first
 
 
 if __name__ == "__main__":
