@@ -162,7 +162,9 @@ void CatalogReplica::close_files() {
   context_.catalog_worker.resume();
   context_.catalog_worker.run(
       [files = context_.files]() -> Outcome<IoError> {
-        if (files) files->catalog().close();
+        if (!files) return ok;
+        (void)files->put_back_removed_log();  // else the next start tells of the loss
+        files->catalog().close();
         return ok;
       },
       [closed = std::exchange(closed_, nullptr)](std::monostate) { closed(); });

@@ -14,7 +14,7 @@
 namespace braid::cluster {
 namespace {
 
-constexpr std::uint64_t ticks_between_marks = 10;
+constexpr std::uint64_t ticks_between_marks = 10, ticks_between_looks_for_log = 50;
 
 bool accepts_entries(const ShardMessage& message) {
   const auto* frame = std::get_if<RaftFrame>(&message.body);
@@ -59,6 +59,7 @@ void Presence::tick() {
   mesh_.tick(wanted);
   if (!own_.charter) return try_to_form();
   save_mark();
+  look_for_log();
   if (!lacks_witness()) return host_.tick(loop_.random());
   wait_for(
       "waiting for one of its seeds, since the cluster may have grown beyond what this data directory knows: start "
@@ -199,6 +200,15 @@ void Presence::save_mark() {
                                     [this](Mark mark) { context_.own.starts.back() = mark; });
   ticks_since_mark_ = 0;
   have_shards_written_ = has_new_sightings_ = false;
+}
+
+void Presence::look_for_log() {
+  if (++ticks_since_look_ < ticks_between_looks_for_log || !context_.log_worker.is_idle()) return;
+  ticks_since_look_ = 0;
+  context_.log_worker.run_unawaited([files = context_.files] { return files->put_back_removed_log(); },
+                                    [](const std::string& news) {
+                                      if (!news.empty()) log::warning("cluster", "{}", news);
+                                    });
 }
 
 /// A replica that speaks itself has been held against what was seen of it. A later start that is only told of may be a

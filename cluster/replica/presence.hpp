@@ -53,6 +53,7 @@ class Presence final : Mesh::Handler {
   void note_hearsay(const Hello& peer);
   void note_parcel(const Parcel& parcel);
   void save_mark();
+  void look_for_log();
   void compare_clocks(NodeId peer, std::int64_t its_wall_ms);
   void try_to_form();
   bool lacks_witness() const;
@@ -68,7 +69,7 @@ class Presence final : Mesh::Handler {
   PeerIndexes in_force_;
   std::map<NodeId, std::string_view> other_clocks_;       ///< those that differ from the own, and which way
   std::pair<std::uint64_t, std::optional<NodeId>> told_;  ///< what is in force, and whose lease has ended
-  std::uint64_t ticks_since_mark_ = 0;
+  std::uint64_t ticks_since_mark_ = 0, ticks_since_look_ = 0;
   std::string awaited_;
   bool has_heard_peer_ = false;
   bool have_shards_written_ = false, has_new_sightings_ = false;  ///< since `save_mark` has written last

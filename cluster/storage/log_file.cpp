@@ -38,6 +38,15 @@ Outcome<IoError> LogFile::append(const LogRecord& record) {
   return write_and_sync(*file_, std::exchange(end_, end_ + bytes.size()), bytes);
 }
 
+Outcome<IoError> LogFile::put_back() {
+  const auto content = file_->read_now(0, end_);
+  if (!content) return Unexpected{content.error()};
+  auto file = place_.replace({*content});
+  if (!file) return Unexpected{file.error()};
+  file_ = std::move(*file);
+  return ok;
+}
+
 IoResult<Bytes> LogFile::read_base() {
   auto base = file_->read_now(0, base_bytes_);
   if (base && !unseal(*base)) return storage_error(place_.path() + " is damaged");

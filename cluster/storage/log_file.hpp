@@ -26,6 +26,10 @@ class LogFile {
   Outcome<IoError> rewrite(const Base& base, const LogRecord& record);
   /// After `rewrite`, and never after a failure.
   Outcome<IoError> append(const LogRecord& record);
+  /// By somebody else, while it is open.
+  bool is_removed() const { return file_ && !place_.exists().value_or(true); }
+  /// Then: from its handle.
+  Outcome<IoError> put_back();
   /// Encoded, as it is sent.
   IoResult<Bytes> read_base();
 

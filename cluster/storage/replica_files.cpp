@@ -60,6 +60,19 @@ IoResult<Mark> ReplicaFiles::write_log(const Base* base, std::vector<raft::Entry
   return save_mark(true, std::move(sightings));
 }
 
+IoResult<std::string> ReplicaFiles::put_back_removed_log() {
+  // Without the votes too the directory is being emptied, and has to look so.
+  const auto has_votes = [this] { return votes_.place().exists().value_or(true); };
+  if (!log_.is_removed() || !has_votes()) return std::string();
+  const auto done = log_.put_back();
+  if (!has_votes() && log_.place().remove()) return std::string();
+  if (done) return log_.place().path() + " was removed, and has been written anew: it is data, and has to stay";
+  // A failure starts the replica anew, from the files that have names.
+  if (log_.is_removed())
+    return log_.place().path() + " was removed, and cannot be written anew yet: " + done.error().what;
+  return Unexpected{done.error()};
+}
+
 /// Yields the refusal, if there is one; so does `take_charter`.
 IoResult<std::string> ReplicaFiles::read_votes(const StartOrder& order) {
   const WholeFile& place = votes_.place();

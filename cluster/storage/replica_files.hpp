@@ -48,6 +48,9 @@ class ReplicaFiles {
   /// With a base, that and the entries replace the whole log.
   IoResult<Mark> write_log(const Base* base, std::vector<raft::Entry> entries, std::vector<Sighting> sightings);
   IoResult<Bytes> read_base() { return log_.read_base(); }
+  /// A job that cleans up `*.log` does so on all nodes, which would not miss theirs until they start, perhaps together.
+  /// Yields a sentence for the operator, or none while the log is there.
+  IoResult<std::string> put_back_removed_log();
 
   /// Nothing if the directory is in no cluster; empty if it is, and its votes cannot be read.
   IoResult<std::optional<std::string>> find_address() const;
