@@ -137,7 +137,13 @@ class Broker {
 
   /// From its start to its end; whether that was in time.
   bool run_node() {
-    NodeThreads threads{process_, process_.make_loops(settings_.loops)};
+    std::unique_ptr<Loops> loops;
+    try {
+      loops = process_.make_loops(settings_.loops);
+    } catch (const std::runtime_error& error) {
+      return fail("start", error.what());
+    }
+    NodeThreads threads{process_, std::move(loops)};
     running_ = &threads;
     makes_way_ = false;
     bool in_time = true;

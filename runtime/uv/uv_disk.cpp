@@ -320,7 +320,10 @@ void UvDisk::create(const std::string& path, std::function<void(IoResult<std::sh
       [this, path, answer] {
         answer->emplace(open_now(loop_, path, Open::create_new));
         if (!**answer) return;
-        if (auto synced = sync_directory_now(parent_of(path)); !synced) answer->emplace(Unexpected{synced.error()});
+        const auto synced = sync_directory_now(parent_of(path));
+        if (synced) return;
+        answer->emplace(Unexpected{synced.error()});
+        (void)remove_now(path);  // its caller takes it for missing, and would never remove it
       },
       [this, answer, done = std::move(done)] {
         if (!**answer) return done(Unexpected{(*answer)->error()});

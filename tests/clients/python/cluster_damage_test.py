@@ -232,6 +232,34 @@ class Damage(ShardsCase):
         self.start(three)
         two.says("is repaired from another replica")
 
+    def test_a_job_that_cleans_up_logs_on_all_nodes_does_not_end_the_cluster_at_the_next_power_cut(self):
+        one, *_ = nodes = self.formed("cluster.spread_leaders=false")
+        self.fill(one, "before", ["before"])
+        (one.data / "catalog.log.new").mkdir()
+        for node in nodes:
+            (node.data / "catalog.log").unlink()
+        one.says("cannot be written anew yet")
+        self.fill(one, "meanwhile", ["meanwhile"])
+        (one.data / "catalog.log.new").rmdir()
+        for node in nodes:
+            node.says("has been written anew")
+        self.fill(one, "behind", ["behind"])
+        for node in nodes[1:]:
+            node.kill()
+        (one.data / "catalog.log").unlink()
+        self.assertEqual(one.stop(), 0)
+        leader = self.serving(*self.whole(*self.start(*nodes)))
+        for name in ("before", "meanwhile", "behind"):
+            self.assertEqual(self.records(leader, name), [name])
+        for node in nodes:
+            self.assertNotIn("have lost what this node had acknowledged", node.text())
+
+    def test_a_node_that_has_to_start_anew_without_descriptors_ends_with_a_sentence(self):
+        one, two, _ = self.formed("cluster.spread_leaders=false")
+        resource.prlimit(one.process.pid, resource.RLIMIT_NOFILE, (3, 3))
+        two.tries("partition", "transfer", two.id, "-y")
+        one.ends_with("cannot start: no event loop")
+
     def test_a_node_whose_catalog_has_failed_names_all_brokers_and_denies_no_topic(self):
         one, two, _ = nodes = self.formed("cluster.spread_leaders=false")
         connection = self.enterContext(socket.create_connection((HOST, two.ports["kafka"]), PATIENCE_S))
