@@ -210,7 +210,14 @@ std::set<NodeId> choose_keepers(const Situation& now) {
   std::set<NodeId> keepers = now.noted.copies;
   std::erase_if(keepers, [&](NodeId node) { return !now.catalog.roster.card_of(node); });
   if (keepers.size() > goal.size()) {
-    keepers.erase(*std::ranges::find_if(keepers, [&](NodeId node) { return std::ranges::count(goal, node) == 0; }));
+    const NodeId leaver =
+        *std::ranges::find_if(keepers, [&](NodeId node) { return std::ranges::count(goal, node) == 0; });
+    // To vote is not yet to be in sync, and a move is not to leave fewer that are.
+    const auto catches_up = [&](NodeId node) {
+      return !now.noted.in_sync.contains(node) && std::ranges::count(goal, node) > 0 && now.catalog.is_in_reach(node) &&
+             !now.stalled.contains(node) && !may_never_catch_up(now, node);
+    };
+    if (!now.noted.in_sync.contains(leaver) || std::ranges::none_of(keepers, catches_up)) keepers.erase(leaver);
     return keepers;
   }
   const std::size_t most = std::max(goal.size(), keepers.size() + 1);

@@ -145,6 +145,19 @@ TEST_CASE("three nodes keep the shards: those that have them, and then voters", 
   CHECK(choose_keepers({{}, first_of_three}).empty());
 }
 
+TEST_CASE("a keeper that is in sync stays until those that are catching up are too", "[member]") {
+  const auto four = nodes_of({1, 2, 3, 4}), others = nodes_of({1, 3, 4});
+  const auto keepers_with = [&](const std::set<NodeId>& in_sync, const std::set<NodeId>& reached) {
+    return choose_keepers({.catalog = catalog_of(1, four, reached),
+                           .noted = {replica_of(1), false, 7, four, in_sync},
+                           .wishes = {.drained = nodes_of({2})}});
+  };
+  CHECK(keepers_with(nodes_of({1, 2, 3}), four) == four);
+  CHECK(keepers_with(four, four) == others);
+  CHECK(keepers_with(nodes_of({1, 3}), four) == others);
+  CHECK(keepers_with(nodes_of({1, 2, 4}), nodes_of({2, 4})) == others);  // nobody knows when 3 is back
+}
+
 TEST_CASE("replicas move one at a time, each added before another goes, and the leader last", "[member]") {
   auto catalog = catalog_of(1, nodes_of({1, 2, 3, 4, 5, 6}), nodes_of({1, 2, 3, 4, 5, 6}));
   cluster::Wishes wishes;
