@@ -400,7 +400,7 @@ const Metric kTable[] = {
     {"shards_node_behind", kNone, kGauge, "node=\"2\"",
      "1 while that node is to keep shards, as a guest too, and is not in sync", &write_behind},
     {"shards_under_replicated", kNone, kGauge, "",
-     "Of those that it leads among three nodes or more: with fewer than three replicas in sync",
+     "Of those that it leads: with fewer replicas in sync than they are to have",
      &write_of_shards<&cluster::LaneFigures::under_replicated>},
     {"shard_terms_won", kNone, kCounter, "", "Elections of shards that it has won",
      &write_of_shards<&cluster::LaneFigures::terms_won>},

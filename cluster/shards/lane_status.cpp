@@ -32,12 +32,14 @@ std::optional<NodeId> Lane::contradicted_by() const {
 
 LaneFigures Lane::figures() const {
   LaneFigures figures{.terms_won = terms_won, .tail_bytes = tail_bytes, .copied_bytes = copied_bytes_};
+  const bool is_second_behind = reported_ && reported_->is_second_behind;
   for (const auto& replica : replicas_) {
     if (replica->is_kept_elsewhere()) continue;
     ++(replica->leads() || !is_replicated() ? figures.led
        : replica->lacks_copy()              ? figures.without_copy
                                             : figures.followed);
-    figures.under_replicated += replica->leads() && replica->in_sync().size() < replica->wanted_voters();
+    figures.under_replicated +=
+        replica->leads() && (is_second_behind || replica->in_sync().size() < replica->wanted_voters());
   }
   return figures;
 }

@@ -57,6 +57,14 @@ class Places(ShardsCase):
         self.only_with_what_it_has(four, [*nodes, four])
         self.assertEqual(self.records(four, "kept"), values)
 
+    def test_the_metrics_of_two_nodes_tell_when_the_second_is_gone(self):
+        one, = self.start(self.node(1))
+        two, = self.start(self.node(2, "cluster.join_token=" + one.braid("cluster", "join-token")["token"]))
+        self.whole(one, two, voters=1)
+        eventually(lambda: one.figure_of_shards("under_replicated") == 0)
+        two.kill()
+        eventually(lambda: one.figure_of_shards("under_replicated") == 256)
+
     def test_a_copy_that_a_majority_waits_for_is_not_held_back(self):
         one, two, three = self.formed("cluster.copy_bytes_per_second=1MiB", "cluster.spread_leaders=false")
         three.kill()
