@@ -6,7 +6,6 @@
 import java.time.Duration;
 import java.util.*;
 import java.util.concurrent.*;
-import java.util.stream.Stream;
 import org.apache.kafka.clients.consumer.*;
 import org.apache.kafka.clients.producer.*;
 import org.apache.kafka.common.TopicPartition;
@@ -15,14 +14,18 @@ import org.apache.kafka.common.serialization.*;
 public class Witness {
   public static void main(String[] arguments) throws Exception {
     long pause = Long.parseLong(arguments[1]);
+    int partitions = Integer.parseInt(arguments[2]);
     var threads = Executors.newCachedThreadPool(work -> { var it = new Thread(work); it.setDaemon(true); return it; });
     Future<?> over = threads.submit(() -> System.in.read());
     Future<Integer> plain = threads.submit(() -> {
       int sent = 0;
       try (var producer = producer(Map.of("bootstrap.servers", arguments[0]))) {
         List<Future<?>> answers = new ArrayList<>();
-        for (; !over.isDone(); Thread.sleep(pause))
-          answers.add(producer.send(new ProducerRecord<>("plain", "" + sent++), (place, error) -> System.out.println("sends")));
+        for (; !over.isDone(); Thread.sleep(pause)) {
+          int number = sent++;
+          answers.add(producer.send(new ProducerRecord<>("plain", number % partitions, null, "" + number),
+              (place, error) -> System.out.println("sends " + number)));
+        }
         for (Future<?> answer : answers) answer.get();
       }
       return sent;
@@ -36,36 +39,39 @@ public class Witness {
           for (String topic : List.of("left", "right")) producer.send(new ProducerRecord<>(topic, "" + i)).get();
           if (i % 3 == 0) producer.abortTransaction(); else producer.commitTransaction();
           if (i % 3 != 0) ++committed;
-          System.out.println("commits");
+          System.out.println("commits " + i);
         }
       }
       return committed;
     });
 
-    Map<String, TreeMap<Long, String>> read = Map.of("plain", new TreeMap<>(), "left", new TreeMap<>(), "right", new TreeMap<>());
-    Set<String> mayRepeat = new HashSet<>();
+    var topics = List.of("plain", "left", "right");
+    Map<TopicPartition, Map<Long, String>> read = new HashMap<>();
+    Map<String, Integer> counted = new HashMap<>();
+    Set<TopicPartition> mayRepeat = new HashSet<>();
     Map<String, Object> group = Map.of("bootstrap.servers", arguments[0], "group.id", "witness", "auto.offset.reset", "earliest",
         "isolation.level", "read_committed");
     try (var consumer = new KafkaConsumer<>(group, new StringDeserializer(), new StringDeserializer())) {
       // A client that has found no node forgets its metadata, joins anew, and goes on from its last commit.
-      consumer.subscribe(read.keySet(), new ConsumerRebalanceListener() {
+      consumer.subscribe(topics, new ConsumerRebalanceListener() {
         public void onPartitionsRevoked(Collection<TopicPartition> partitions) { mayRepeat.addAll(read.keySet()); }
         public void onPartitionsAssigned(Collection<TopicPartition> partitions) {}
       });
       for (int rounds = 900; rounds > 0; ) {
-        var records = consumer.poll(Duration.ofMillis(100));
-        for (var record : records) {
-          var before = read.get(record.topic());
-          if (mayRepeat.contains(record.topic()) && record.value().equals(before.get(record.offset()))) continue;
-          int due = record.topic().equals("plain") ? before.size() : before.size() * 3 / 2 + 1;
+        for (var record : consumer.poll(Duration.ofMillis(100))) {
+          var place = new TopicPartition(record.topic(), record.partition());
+          var before = read.computeIfAbsent(place, any -> new HashMap<>());
+          if (mayRepeat.contains(place) && record.value().equals(before.get(record.offset()))) continue;
+          int due = record.topic().equals("plain") ? before.size() * partitions + record.partition() : before.size() * 3 / 2 + 1;
           if (!record.value().equals("" + due)) throw new AssertionError(due + " is due, and there comes " + record);
           before.put(record.offset(), record.value());
-          mayRepeat.remove(record.topic());
+          mayRepeat.remove(place);
+          counted.merge(record.topic(), 1, Integer::sum);
+          if (record.topic().equals("plain")) System.out.println("reads " + due);
         }
-        if (!records.isEmpty()) System.out.println("reads");
         if (whole.isDone() && !over.isDone()) whole.get();
         if (!plain.isDone() || !whole.isDone()) continue;
-        var counts = Stream.of("plain", "left", "right").map(topic -> read.get(topic).size()).toList();
+        var counts = topics.stream().map(topic -> counted.getOrDefault(topic, 0)).toList();
         var all = List.of(plain.get(), whole.get(), whole.get());
         if (counts.equals(all)) return;
         if (--rounds == 0) throw new AssertionError("of " + all + " records the group has read " + counts);

@@ -10,6 +10,7 @@ const { setTimeout: sleep } = require('node:timers/promises');
 
 const kafka = new Kafka({ brokers: process.argv[2].split(','), logLevel: logLevel.NOTHING });
 const read = { kafkajs: new Set(), 'kafkajs-once': new Set() };
+const partitions = Number(process.argv[4]);
 let over = false;
 
 function fail(error) {
@@ -23,10 +24,12 @@ async function consume() {
   await consumer.connect();
   await consumer.subscribe({ topics: Object.keys(read), fromBeginning: true });
   await consumer.run({
-    eachMessage: async ({ topic, message }) => {
-      if (topic === 'kafkajs-once' && String(message.value) !== message.offset) fail(`${message.value} is at ${message.offset}`);
-      read[topic].add(Number(message.value));
-      console.log('reads');
+    eachMessage: async ({ topic, partition, message }) => {
+      const number = Number(message.value);
+      read[topic].add(number);
+      if (topic !== 'kafkajs-once') return;
+      if (number !== message.offset * partitions + partition) fail(`${number} is at ${message.offset} of partition ${partition}`);
+      console.log(`reads ${number}`);
     },
   });
 }
@@ -36,12 +39,12 @@ async function produce(topic, step, settings) {
   await producer.connect();
   let sent = 0;
   for (; !over; await sleep(2 * process.argv[3])) {
-    const record = { topic, messages: [{ value: String(sent++) }] };
+    const record = { topic, messages: [{ partition: sent % partitions, value: String(sent) }] };
     // Its five tries last nine seconds, which a busy machine may take to start a node. Only the long form insists.
     const send = () => producer.send(record).catch((error) => (
       error.name === 'KafkaJSNumberOfRetriesExceeded' && !process.env.BRAID_LONG ? send() : fail(error)));
     await send();
-    console.log(step);
+    console.log(`${step} ${sent++}`);
   }
   for (let rounds = 900; read[topic].size < sent; await sleep(100)) {
     if (--rounds === 0) fail(`${topic}: sent ${sent}, read ${read[topic].size}`);

@@ -71,6 +71,20 @@ def by_all_partitions(step):
     return note
 
 
+def without_gaps(step):
+    """The same for who takes the partitions in turn and tells each record's number: it steps for those that leave none out."""
+    early, due = set(), 0
+
+    def note(number):
+        nonlocal due
+        early.add(number)
+        while due in early:
+            due += 1
+            step()
+
+    return note
+
+
 class MendedPaho(paho.Client):
     """When a second attempt to connect follows one that got no CONNACK, Paho 1.6 forgets that it has sent a PUBREL, and
     publishes the message again [MQTT-4.3.3-6]. To any broker that has got the PUBREL it is a new one."""
@@ -121,8 +135,9 @@ class Witnesses:
 
     def declare(self):
         node = self.nodes[0]
-        node.braid("topic", "create", "librdkafka", "--partitions", PARTITIONS)
-        for topic in ("plain", "left", "right", "kafkajs", "kafkajs-once", "franz-go"):
+        for topic in ("librdkafka", "plain", "kafkajs", "kafkajs-once", "franz-go"):  # so that each node leads a part
+            node.braid("topic", "create", topic, "--partitions", PARTITIONS)
+        for topic in ("left", "right"):
             node.braid("topic", "create", topic)
         channel = amqp_channel(*self.nodes)
         for name in ("read", "left alone"):
@@ -146,20 +161,23 @@ class Witnesses:
         self.threads[-1].start()
 
     def start_program(self, name, command, steps):
-        process = subprocess.Popen([*command, kafka_settings(self.nodes)["bootstrap.servers"], str(round(1000 * PACE_S))],
+        process = subprocess.Popen([*command, kafka_settings(self.nodes)["bootstrap.servers"], str(round(1000 * PACE_S)), str(PARTITIONS)],
                                    stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True, env={**os.environ, "NODE_PATH": f"{CACHE}/node/node_modules"})
         self.steps |= {f"{name} {step}": [] for step in steps}
 
         def listen():
+            notes = {step: without_gaps(functools.partial(self.step, f"{name} {step}")) for step in steps}
             for line in process.stdout:
-                self.step(f"{name} {line.strip()}")
+                step, _, number = line.rpartition(" ")
+                if step in notes:
+                    notes[step](int(number))
             assert process.wait() == 0, f"{name} has failed"
 
         self.start_thread(listen)
         return process
 
     def step(self, name):
-        self.steps.get(name, []).append(time.monotonic())
+        self.steps[name].append(time.monotonic())
 
     def stuck_since(self, moment):
         """What was on its way then comes at once, and only a client that goes on has steps later than that."""

@@ -21,32 +21,39 @@ import (
 
 func main() {
 	client, err := kgo.NewClient(kgo.SeedBrokers(strings.Split(os.Args[1], ",")...), kgo.DefaultProduceTopic("franz-go"),
-		kgo.ConsumerGroup("franz-go"), kgo.ConsumeTopics("franz-go"))
+		kgo.ConsumerGroup("franz-go"), kgo.ConsumeTopics("franz-go"), kgo.RecordPartitioner(kgo.ManualPartitioner()))
 	if err != nil {
 		log.Fatal(err)
 	}
+	partitions, _ := strconv.ParseInt(os.Args[3], 10, 32)
 	var over atomic.Bool
 	var read atomic.Int64
 	go func() { io.Copy(io.Discard, os.Stdin); over.Store(true) }()
 	go func() {
+		next := make([]int64, partitions)
 		for {
 			client.PollFetches(context.Background()).EachRecord(func(record *kgo.Record) {
 				// A group that has rebalanced reads again what it had not committed: the same number at the same offset.
-				if number, _ := strconv.ParseInt(string(record.Value), 10, 64); number != record.Offset || number > read.Load() {
-					log.Fatalf("record %d at offset %d, behind %d", number, record.Offset, read.Load())
+				number, _ := strconv.ParseInt(string(record.Value), 10, 64)
+				if number != record.Offset*partitions+int64(record.Partition) || record.Offset > next[record.Partition] {
+					log.Fatalf("record %d at offset %d, where %d is due", number, record.Offset, next[record.Partition])
 				}
-				read.Store(record.Offset + 1)
-				fmt.Println("reads")
+				if record.Offset == next[record.Partition] {
+					next[record.Partition]++
+					read.Add(1)
+					fmt.Println("reads", number)
+				}
 			})
 		}
 	}()
 	var sent int64
 	pause, _ := time.ParseDuration(os.Args[2] + "ms")
 	for ; !over.Load(); sent++ {
-		if err := client.ProduceSync(context.Background(), kgo.StringRecord(fmt.Sprint(sent))).FirstErr(); err != nil {
+		record := &kgo.Record{Partition: int32(sent % partitions), Value: []byte(fmt.Sprint(sent))}
+		if err := client.ProduceSync(context.Background(), record).FirstErr(); err != nil {
 			log.Fatal(err)
 		}
-		fmt.Println("sends")
+		fmt.Println("sends", sent)
 		time.Sleep(pause)
 	}
 	for until := time.Now().Add(90 * time.Second); read.Load() < sent; time.Sleep(100 * time.Millisecond) {
