@@ -100,6 +100,10 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
     errands_.follow_facts();
     if (before && noted_ && before->replica != noted_->replica)
       absences_.note_deposed(before->replica.node, loop().now_ms());
+    if (options_.duty == Duty::catalog && before && before->replica == status_.replica && !is_noted_for_data()) {
+      options_.link->show(own_status());
+      options_.passed_over();
+    }
     look_soon();
   }
 

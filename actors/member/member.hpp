@@ -35,6 +35,8 @@ struct MemberOptions {
   std::function<void(const Administrator&)> made_administrator;
   /// It is no member and will be none: removed, refused, or broken.
   std::function<void(const std::string& why)> ended;
+  /// It was to be promoted, and goes on as it is.
+  std::function<void()> passed_over = [] {};
 
   cluster::Setup setup{};
 };

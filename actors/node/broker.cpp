@@ -152,6 +152,7 @@ class Broker {
       return in_time;
     }
     while (!next_ && !makes_way_ && !is_stopping_) chores_.do_next();
+    owes_readiness_ = false;
     if (is_stopping_) link_->visit([](cluster::MemberRequests& member) { member.hurry(); });
     wait_for(process_, [&](auto stopped) {
       run_on()(0, [&] { threads.node->stop([&in_time, stopped](bool well) { in_time = well, stopped(); }); });
@@ -263,6 +264,7 @@ class Broker {
 
   void tell_readiness() {
     if (member_) announce();
+    owes_readiness_ = true;
     if (const auto status = link_->status(); running_->node->services(0).duty == Duty::catalog) {
       if (!status->awaited.empty()) return;
       if (!status->lacks_data)
@@ -270,6 +272,7 @@ class Broker {
                   "node {} leads the shards: Kafka's clients are sent there, the others' connections are passed on",
                   status->data_node().value_or(NodeId{}).value);
     }
+    owes_readiness_ = false;
     log::info("broker", "data in {}; ready", settings_.storage.path);
   }
 
@@ -325,6 +328,11 @@ class Broker {
     };
     options.promote = [this](member::Handover promotion) {
       chores_.add([this, promotion = std::move(promotion)]() mutable { promote(std::move(promotion)); });
+    };
+    options.passed_over = [this] {
+      chores_.add([this] {
+        if (owes_readiness_) tell_readiness();
+      });
     };
     options.hand_over = [this](member::Handover next) {
       chores_.add([this, next = std::move(next)]() mutable { next_ = std::move(next); });
@@ -384,6 +392,7 @@ class Broker {
   NodeCertificates certificates_;  ///< for the next node
   std::atomic<Stage> stage_ = Stage::other;
   bool makes_way_ = false, is_stopping_ = false, has_failed_ = false;
+  bool owes_readiness_ = false;  ///< the node that runs has put off saying so until its promotion
 };
 
 }  // namespace
