@@ -25,19 +25,23 @@ Result<Address, std::string> ProtocolListener::bind(std::uint16_t port) {
   return listener_->address();
 }
 
-void ProtocolListener::close_while(std::function<bool()> holds) {
+void ProtocolListener::close_while(std::function<bool()> holds, std::function<void()> lost) {
   is_to_be_closed_ = std::move(holds);
+  lost_ = std::move(lost);
   next_look_ = after(until_next_round(loop(), kRoundEveryMs), [this] { open_or_close(); });
 }
 
 void ProtocolListener::open_or_close() {
-  constexpr std::int64_t open_again_ms = 100;
+  constexpr std::int64_t open_again_ms = 100, most_failed_binds = 50;
   if (is_to_be_closed_()) {
     if (std::exchange(listener_, nullptr) && loop().index().value == 0)
       log::warning("cluster", "the listener {} is closed while this node cannot say who leads", terms_.settings.name);
   } else if (!listener_) {
-    if (const auto bound = bind(port_); !bound)
+    const auto bound = bind(port_);
+    if (!bound)
       BRAID_LOG_LIMITED(error, "cluster", {}, "the listener {} stays closed: {}", terms_.settings.name, bound.error());
+    failed_binds_ = bound ? 0 : failed_binds_ + 1;
+    if (failed_binds_ == most_failed_binds) lost_();
   }
   next_look_ = after(listener_ ? until_next_round(loop(), kRoundEveryMs) : open_again_ms, [this] { open_or_close(); });
 }

@@ -45,7 +45,8 @@ class ProtocolListener : public Pinned<ListenerActor::base> {
   /// On the loop, before the loop turns again, so that a port in use stops the start: with a sentence that names it.
   Result<Address, std::string> bind(std::uint16_t port);
   /// Behind `bind`. While `holds`, which is asked once a second, nobody listens: the system refuses who comes.
-  void close_while(std::function<bool()> holds);
+  /// `lost` is called if the port is not to be had again within five seconds.
+  void close_while(std::function<bool()> holds, std::function<void()> lost);
 
  protected:
   behavior_type make_behavior() override {
@@ -66,6 +67,8 @@ class ProtocolListener : public Pinned<ListenerActor::base> {
   std::unique_ptr<Listener> listener_;
   std::uint16_t port_ = 0;
   std::function<bool()> is_to_be_closed_;
+  std::function<void()> lost_;
+  int failed_binds_ = 0;  ///< in a row
   Timer next_look_;
 };
 

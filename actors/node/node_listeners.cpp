@@ -77,8 +77,13 @@ Result<Address, std::string> Node::open_listener(const NamedListener& listener, 
       auto& own = *static_cast<ProtocolListener*>(caf::actor_cast<caf::abstract_actor*>(actor));
       bound = own.bind(port);
       if (!bound) return caf::anon_send(actor, StopListening{});
+      // Without its port the node would go on leading partitions, which no client could reach.
+      const auto lost = [this, name = listener.name] {
+        log::error("node", "cannot go on: the listener {} does not get its port back", name);
+        if (broken_) broken_(name);
+      };
       if (listener.protocol == ListenerProtocol::kafka)
-        own.close_while([this, i] { return is_cut_off(*services_[i]); });
+        own.close_while([this, i] { return is_cut_off(*services_[i]); }, lost);
       if (!is_further) admins_[i]->note_port(listener.name, bound->port);
       listeners_[i].push_back(actor);
     });
