@@ -209,14 +209,15 @@ class Lending(SpreadCase):
         wish = sorted((node.id for node in nodes), key=lambda number: number == before[0])
         Request = kafka_requests.MESSAGES["AlterPartitionReassignmentsRequest"]
 
-        def reassign(wishes):
+        def reassign(wishes, told="error_code"):
             Topic = Request.fields["topics"].data_class
             places = [Topic.fields["partitions"].data_class(partition_index=at, replicas=each) for at, each in wishes.items()]
             with socket.create_connection((HOST, three.ports["kafka"]), PATIENCE_S) as connection:
                 answer = kafka_requests.exchange(connection, "AlterPartitionReassignments", 0, Request(topics=[Topic(name="wide", partitions=places)]))
-            return [each.error_code for each in answer.responses[0].partitions]
+            return [getattr(each, told) for each in answer.responses[0].partitions]
 
         self.assertEqual(reassign({0: wish, 128: wish[::-1]}), [INVALID_ASSIGNMENT] * 2)
+        self.assertIn("are in one shard", reassign({0: wish, 128: wish[::-1]}, "error_message")[0])
         self.assertEqual(reassign({0: wish, 1: wish[::-1], 2: None}), [0, 0, NONE_IN_PROGRESS])
         elect = lambda: kafka_requests.found(self.ask(two, "ElectLeaders", 2, topic="wide", partitions=[0]), "error_code")[-1]
         self.assertTrue(any(elect() in (0, NOT_NEEDED) for _ in range(3)), "each waits 4 s, and a stall begins the lender's 3 s anew")
