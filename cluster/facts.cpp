@@ -95,11 +95,17 @@ Loans carried_over(const Loans& old, std::uint64_t generation) {
 }
 
 KafkaEndpoints endpoints_in(const Json& it) {
-  return {NodeId{number_in<std::int32_t>(it, "node")}, LeaderEpoch{number_in<std::int32_t>(it, "epoch")},
-          it.text("plain"), it.text("tls")};
+  KafkaEndpoints endpoints{NodeId{number_in<std::int32_t>(it, "node")},
+                           LeaderEpoch{number_in<std::int32_t>(it, "epoch")}, it.text("plain"), it.text("tls")};
+  for (const Json& row : it.items("more")) endpoints.more[row.text("name")] = row.text("at");
+  return endpoints;
 }
 Json::Object fact_of(const KafkaEndpoints& it) {
-  return {{"node", it.node.value}, {"epoch", it.epoch.value}, {"plain", it.plain}, {"tls", it.tls}};
+  Json::Object fact{{"node", it.node.value}, {"epoch", it.epoch.value}, {"plain", it.plain}, {"tls", it.tls}};
+  Json::Array more;
+  for (const auto& [name, address] : it.more) more.push_back(Json::Object{{"name", name}, {"at", address}});
+  if (!more.empty()) fact.emplace_back("more", std::move(more));
+  return fact;
 }
 
 DefinitionEdit known_fact(const FactTexts& texts, const std::string& key) {
@@ -152,6 +158,17 @@ Bytes replace_rows(const FactTexts& texts, const char* key, const Json::Array& r
 }
 
 }  // namespace
+
+std::string_view KafkaEndpoints::of(const std::string& listener) const {
+  if (listener == "kafka") return plain;
+  if (listener == "kafka_tls") return tls;
+  return more.contains(listener) ? more.at(listener) : std::string_view();
+}
+
+bool KafkaEndpoints::has_listeners_of(const KafkaEndpoints& other) const {
+  return plain.empty() <= other.plain.empty() && tls.empty() <= other.tls.empty() &&
+         std::ranges::all_of(other.more, [this](const auto& it) { return more.contains(it.first); });
+}
 
 bool is_order_of(const std::set<NodeId>& keepers, const std::vector<NodeId>& nodes) {
   const std::set named(nodes.begin(), nodes.end());

@@ -5,6 +5,7 @@
 
 #include <fmt/core.h>
 
+#include "cluster/lacks_listeners.hpp"
 #include "cluster/may_be_replaced.hpp"
 #include "cluster/shards/lane.hpp"
 
@@ -92,8 +93,7 @@ bool MemberStatus::is_drained_empty(NodeId node) const {
 
 bool MemberStatus::lacks_kafka(NodeId node) const {
   const auto own = std::ranges::find(brokers, node, &KafkaEndpoints::node);
-  const auto has_port = [&](const KafkaEndpoints& it) { return it.listens() && data->copies.contains(it.node); };
-  return data && own != brokers.end() && !own->listens() && std::ranges::any_of(brokers, has_port);
+  return data && own != brokers.end() && lacks_listeners(*own, brokers, *data);
 }
 
 bool MemberStatus::is_reassigning() const {
@@ -133,8 +133,9 @@ std::vector<std::string> MemberStatus::problems() const {
   }
   add_problems_apart(*this, all);
   if (data && lacks_kafka(data->replica.node))
-    all.push_back(fmt::format("node {} leads the shards and has no port for Kafka, so no node serves those clients",
-                              data->replica.node.value));
+    all.push_back(fmt::format(
+        "node {} leads the shards and lacks a port for Kafka that another has, so no node serves its clients",
+        data->replica.node.value));
   for (const NodeId node : stalled)
     if (replica.roster.card_of(node))
       all.push_back(fmt::format(

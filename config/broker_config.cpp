@@ -22,20 +22,23 @@ std::string number(Number value) {
 std::string clamped(std::uint64_t value) {
   return std::to_string(std::min<std::uint64_t>(value, std::numeric_limits<std::int32_t>::max()));
 }
-void append_listener(std::string& list, bool encrypted, const std::string& address) {
-  if (!address.empty())
-    list.append(list.empty() ? "" : ",").append(encrypted ? "SSL://" : "PLAINTEXT://").append(address);
+void append_listener(std::string& list, std::string_view name, const std::string& address) {
+  if (!address.empty()) list.append(list.empty() ? "" : ",").append(name).append("://").append(address);
 }
 std::string bound_listeners(const Settings& settings) {
   std::string list;
   for (const ListenerPort port : ports_of(settings.kafka, settings.tls))
-    append_listener(list, port.encrypted, HostPort{settings.kafka.bind, port.number}.text());
+    append_listener(list, port.encrypted ? "SSL" : "PLAINTEXT", HostPort{settings.kafka.bind, port.number}.text());
+  for (const NamedListener& it : settings.more_listeners)
+    if (it.protocol == ListenerProtocol::kafka)
+      append_listener(list, it.name, HostPort{it.bind, static_cast<std::uint16_t>(it.port)}.text());
   return list;
 }
 std::string advertised_listeners(const Settings& settings) {
   std::string list;
-  append_listener(list, false, settings.kafka_protocol.advertised);
-  append_listener(list, true, settings.kafka_protocol.advertised_tls);
+  append_listener(list, "PLAINTEXT", settings.kafka_protocol.advertised);
+  append_listener(list, "SSL", settings.kafka_protocol.advertised_tls);
+  for (const NamedListener& it : settings.more_listeners) append_listener(list, it.name, it.advertised);
   return list;
 }
 

@@ -111,6 +111,8 @@ void check_more_listeners(const Settings& settings, std::vector<SettingsConflict
     refuse(it.tls && !settings.tls.is_set(), "needs tls.certificate");
     refuse(!is_mqtt(it.protocol) && (it.max_qos != usual.max_qos || !it.retain_available || !it.redirect.empty()),
            "has settings that only listeners for MQTT have");
+    refuse(it.protocol != ListenerProtocol::kafka && !it.advertised.empty(),
+           "is advertised, which only listeners for Kafka are");
     refuse(!is_mqtt_text(it.redirect), "has a redirect that is no UTF-8 of 65535 bytes at most");
     refuse(it.path.empty() && it.path_users != usual.path_users, "has path_users without a path");
     if (it.path.empty()) continue;

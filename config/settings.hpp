@@ -41,6 +41,8 @@ struct NamedListener {
   std::uint8_t max_qos = 2;           ///< these three of MQTT
   bool retain_available = true;
   std::string redirect = {};
+  /// Of Kafka, "host:port": its clients stay with the listeners of this name. Empty: they are told the usual ports.
+  std::string advertised = {};
 };
 
 /// Durability for what has to outlive the process in any case.

@@ -265,6 +265,10 @@ Setting more_listeners_row() {
       .usually("2")
       .flag("retain_available", &It::retain_available, "Within `mqtt.retain_available`.")
       .text("redirect", &It::redirect, "As `mqtt.redirect`, and before it.")
+      .text("advertised", &It::advertised,
+            "For Kafka: where this listener's clients find this node; other nodes say theirs under the same name. "
+            "Without it these clients are told the same as those of the usual port.")
+      .of_kind(SettingKind::host_port)
       .row("listeners.more", BRAID_FIELD(more_listeners), "Further listeners, each with settings of its own.");
 }
 

@@ -29,9 +29,10 @@ constexpr std::int16_t kFirstMetadataWithEpochs = 7;
 
 /// Clients connect anew to what they are told, and hold the certificate against that: so who dialled a name is told it,
 /// by a node that is alone.
-Endpoint endpoint_for(const KafkaSettings& settings, const Stream& stream) {
+Endpoint endpoint_for(const KafkaSettings& settings, const Stream& stream, const NamedListener* further) {
   const TlsFacts* const tls = stream.tls();
-  if (const auto advertised = parse_host_port(tls ? settings.advertised_tls : settings.advertised))
+  const std::string& usual = tls ? settings.advertised_tls : settings.advertised;
+  if (const auto advertised = parse_host_port(further ? further->advertised : usual))
     return {advertised->host, advertised->port};
   const Address& dialled = stream.local_address();
   return {tls && !tls->server_name.empty() ? tls->server_name : dialled.ip, dialled.port};
@@ -49,27 +50,29 @@ ApiVersionsResponse unknown_api_versions() {
 }  // namespace
 
 Session::Session(caf::actor_config& config, Loop& loop, Access access, std::unique_ptr<Stream> stream,
-                 FetchSessions& fetch_sessions)
+                 FetchSessions& fetch_sessions, const NamedListener* advertised)
     : ConnectionActor(config, loop, std::move(stream)),
       services_(access.loop_services()),
       access_(std::move(access)),
       fetch_sessions_(fetch_sessions),
       budget_(services_.budget),
+      advertised_(advertised),
       put_off_batches_(services_.budget),
       kept_(services_.budget) {}
 
 Session::~Session() = default;
 
-void spawn_session(Access access, std::unique_ptr<Stream> stream, FetchSessions& fetch_sessions) {
+void spawn_session(Access access, std::unique_ptr<Stream> stream, FetchSessions& fetch_sessions,
+                   const NamedListener* advertised) {
   Loop& loop = access.loop_services().loop;
-  spawn_on<Session>(loop, std::move(access), std::move(stream), fetch_sessions);
+  spawn_on<Session>(loop, std::move(access), std::move(stream), fetch_sessions, advertised);
 }
 
 Session::behavior_type Session::make_behavior() {
   peer_ = stream().peer().text();
   peer_ip_ = stream().peer().ip;
-  endpoint_ = endpoint_for(settings(), stream());
-  is_encrypted_ = static_cast<bool>(stream().tls());
+  endpoint_ = endpoint_for(settings(), stream(), advertised_);
+  listener_ = advertised_ ? advertised_->name : stream().tls() ? "kafka_tls" : "kafka";
   services_.sessions.add(id(), {DrainTarget(SessionActor(this)), this, loop().wall_clock().value});
   registered_ = true;
   ++services_.metrics.connections;
@@ -213,7 +216,7 @@ Endpoint Session::endpoint() const {
 /// ends its connection, and sends again what was under way.
 Endpoint Session::endpoint_of(std::int32_t node) const {
   const auto of_this_listener = [this](const cluster::KafkaEndpoints& announced) {
-    const auto there = parse_host_port(is_encrypted_ ? announced.tls : announced.plain);
+    const auto there = parse_host_port(announced.of(listener_));
     return there ? Endpoint{there->host, there->port} : Endpoint{};
   };
   if (const auto& data = services_.data_elsewhere; data && data->node.value == node) return of_this_listener(*data);

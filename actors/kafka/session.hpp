@@ -56,7 +56,7 @@ class AnswersOfParts : public PartsOfRequest {
 class Session : public ConnectionActor<SessionActor::base>, public ConnectedClient {
  public:
   Session(caf::actor_config& config, Loop& loop, Access access, std::unique_ptr<Stream> stream,
-          FetchSessions& fetch_sessions);
+          FetchSessions& fetch_sessions, const NamedListener* advertised);
   ~Session() override;
   const char* name() const override { return "kafka-session"; }
   void on_exit() override;
@@ -306,8 +306,9 @@ class Session : public ConnectionActor<SessionActor::base>, public ConnectedClie
   Access access_;
   FetchSessions& fetch_sessions_;
   BudgetShare budget_;
+  const NamedListener* const advertised_;
   Endpoint endpoint_;
-  bool is_encrypted_ = false;
+  std::string listener_;  ///< whose addresses its client is told
   std::string peer_, peer_ip_, client_id_, software_name_, software_version_;
   ResponseQueue queue_;
   std::map<std::uint64_t, std::shared_ptr<PartsOfRequest>> parts_;  ///< by the number of their request
@@ -362,6 +363,8 @@ void refuse(Session& session, const Call& call, ErrorCode error) {
   session.respond(call, response);
 }
 
-void spawn_session(Access access, std::unique_ptr<Stream> stream, FetchSessions& fetch_sessions);
+/// `advertised`: the listener that was dialled, if it is a further one that has an address of its own.
+void spawn_session(Access access, std::unique_ptr<Stream> stream, FetchSessions& fetch_sessions,
+                   const NamedListener* advertised);
 
 }  // namespace braid::kafka

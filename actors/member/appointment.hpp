@@ -31,7 +31,7 @@ struct Situation {
   std::map<NodeId, DiskRoom> rooms{};            ///< as the nodes have said
   std::set<NodeId> stalled{}, unfit{};           ///< as `Absences` has them
   bool is_served = false;                        ///< the catalog says that the data node serves
-  std::set<NodeId> without_kafka{};              ///< those that have said that they have no such port
+  std::set<NodeId> without_kafka{};              ///< those without such a port, or with fewer than another keeper
   ProducerId next_producer{0};                   ///< the catalog has given out all below
 
   DiskRoom room_of(NodeId node) const { return rooms.contains(node) ? rooms.at(node) : DiskRoom::ample; }

@@ -91,7 +91,7 @@ Result<Bytes, std::string> command_for(const cluster::Direction& direction, cons
     if (node == noted->replica.node) return facts.note(*noted);
     if (!card->traits.is_journal) return Unexpected{fmt::format("node {} does not have the role journal", node.value)};
     if (status.lacks_kafka(node) && !status.lacks_kafka(noted->replica.node))
-      return Unexpected{fmt::format("node {} has no port for Kafka", node.value)};
+      return Unexpected{fmt::format("node {} lacks a port for Kafka that another has", node.value)};
     if (noted->in_sync.contains(node) && !wishes.drained.contains(node))
       return facts.note(passed_to(card->replica, *noted));
     return Unexpected{fmt::format("node {} is drained, does not vote in the shards, or is not in sync", node.value)};

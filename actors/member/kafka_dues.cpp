@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "actors/log/lending.hpp"
+#include "cluster/lacks_listeners.hpp"
 #include "cluster/nodes/common_version.hpp"
 #include "runtime/log.hpp"
 
@@ -92,7 +93,8 @@ void KafkaDues::complete(cluster::MemberStatus& status) const {
 void KafkaDues::complete(Situation& now) const {
   now.of_loans = known_.of_loans;
   for (const cluster::KafkaEndpoints& each : known_.brokers)
-    if (!each.listens()) now.without_kafka.insert(each.node);
+    if (!each.listens() || cluster::lacks_listeners(each, known_.brokers, now.noted))
+      now.without_kafka.insert(each.node);
   const auto row = std::ranges::find(known_.brokers, now.noted.replica.node, &cluster::KafkaEndpoints::node);
   now.is_served = row != known_.brokers.end() && known_.served && known_.served->node == row->node &&
                   row->epoch != known_.served->epoch;

@@ -113,9 +113,7 @@ std::set<NodeId> willing_borrowers(const std::vector<cluster::Borrower>& borrowe
   std::set<NodeId> nodes;
   for (const cluster::Borrower& each : borrowers) {
     const auto ports = std::ranges::find(brokers, each.node, &cluster::KafkaEndpoints::node);
-    if (each.is_willing && ports != brokers.end() && ports->plain.empty() <= of_data_node.plain.empty() &&
-        ports->tls.empty() <= of_data_node.tls.empty())
-      nodes.insert(each.node);
+    if (each.is_willing && ports != brokers.end() && ports->has_listeners_of(of_data_node)) nodes.insert(each.node);
   }
   return nodes;
 }

@@ -166,7 +166,7 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
   void tell_problems() {
     if (!options_.ended) return;  // to stop is no problem
     problems_.look_at(options_.link->status()->problems());
-    problems_.look_at_differences(differences(dues_.known().borrowers, status_.roster));
+    problems_.look_at_differences(differences(dues_.known().borrowers, dues_.known().brokers, status_.roster));
     next_telling_ = after(kTellProblemsMs, [this] { tell_problems(); });
   }
 

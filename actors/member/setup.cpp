@@ -15,6 +15,21 @@ namespace {
 /// Who does not name a setting has its default. Who does not name a directory could not look, or is too old to.
 constexpr std::string_view kDirectoryAt = "which directory they have at ";
 
+/// As when one file of settings is copied to all nodes.
+std::vector<std::string> shared_addresses(const std::vector<cluster::KafkaEndpoints>& brokers,
+                                          const cluster::Roster& roster) {
+  std::map<std::string, std::set<std::int32_t>> nodes_at;
+  for (const cluster::KafkaEndpoints& each : brokers)
+    for (const auto& [_, address] : each.more)
+      if (roster.card_of(each.node)) nodes_at[address].insert(each.node.value);
+  std::vector<std::string> all;
+  for (const auto& [address, nodes] : nodes_at)
+    if (nodes.size() > 1)
+      all.push_back(fmt::format("nodes {} advertise {} in listeners.more: each needs an address of its own",
+                                fmt::join(nodes, ", "), address));
+  return all;
+}
+
 }  // namespace
 
 cluster::Setup setup_of(const Settings& settings, std::uint64_t memory_budget_bytes) {
@@ -28,6 +43,8 @@ cluster::Setup setup_of(const Settings& settings, std::uint64_t memory_budget_by
     if (const Setting& it = *find_setting(name); it.get(settings) != it.get(Settings()))
       add(name, shared_setting_text(it, it.get(settings)));
   for (const std::string& file : settings.extensions.load) add("extensions", file.substr(file.rfind('/') + 1));
+  for (const NamedListener& it : settings.more_listeners)
+    if (!it.advertised.empty()) setup["which of listeners.more they advertise"] += crc32c(it.name, it.tls);
   for (const StoreSetting& it : settings.tier.stores) {
     setup["tier.stores"] += crc32c(it.name + it.url + it.prefix);
     if (it.kind != StoreKind::directory) continue;
@@ -36,11 +53,13 @@ cluster::Setup setup_of(const Settings& settings, std::uint64_t memory_budget_by
   return setup;
 }
 
-std::vector<std::string> differences(const std::vector<cluster::Borrower>& words, const cluster::Roster& roster) {
+std::vector<std::string> differences(const std::vector<cluster::Borrower>& words,
+                                     const std::vector<cluster::KafkaEndpoints>& brokers,
+                                     const cluster::Roster& roster) {
   std::set<std::string> names;
   for (const cluster::Borrower& word : words)
     for (const auto& [name, _] : word.setup) names.insert(name);
-  std::vector<std::string> all;
+  std::vector<std::string> all = shared_addresses(brokers, roster);
   for (const std::string& name : names) {
     std::map<std::uint32_t, std::set<std::int32_t>> alike;
     for (const cluster::Borrower& word : words)

@@ -13,7 +13,9 @@ namespace braid::member {
 /// No secret goes into it. Empty without the role journal. Blocks: it looks into stores that are directories.
 cluster::Setup setup_of(const Settings& settings, std::uint64_t memory_budget_bytes);
 
-/// A sentence for each setting.
-std::vector<std::string> differences(const std::vector<cluster::Borrower>& words, const cluster::Roster& roster);
+/// A sentence for each setting; and for each advertised address in which nodes should differ, and do not.
+std::vector<std::string> differences(const std::vector<cluster::Borrower>& words,
+                                     const std::vector<cluster::KafkaEndpoints>& brokers,
+                                     const cluster::Roster& roster);
 
 }  // namespace braid::member

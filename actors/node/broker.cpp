@@ -374,9 +374,10 @@ class Broker {
     };
     const KafkaSettings& kafka = settings_.kafka_protocol;
     const Services& services = running_->node->services(0);
-    const cluster::KafkaEndpoints own{member_->place.node,
-                                      services.has_residents ? services.start_epoch : LeaderEpoch{0},
-                                      endpoint("kafka", kafka.advertised), endpoint("kafka_tls", kafka.advertised_tls)};
+    cluster::KafkaEndpoints own{member_->place.node, services.has_residents ? services.start_epoch : LeaderEpoch{0},
+                                endpoint("kafka", kafka.advertised), endpoint("kafka_tls", kafka.advertised_tls)};
+    for (const NamedListener& it : settings_.more_listeners)
+      if (!it.advertised.empty() && !endpoint(it.name, it.advertised).empty()) own.more[it.name] = it.advertised;
     link_->visit([own](cluster::MemberRequests& member) { member.announce(own); });
   }
 

@@ -255,9 +255,12 @@ void Node::start_session(Services& services, const std::string& listener, std::u
     services.clients_may_come.when_open([this, &services, listener, waiting] {
       start_session(services, listener, std::move(waiting->first), std::move(waiting->second));
     });
-  } else if (listener == "kafka") {
+  } else if (listener == "kafka" || listener.ends_with("@kafka")) {
+    const auto& more = settings_.more_listeners;
+    const auto advertised = std::ranges::find(more, listener.substr(0, listener.rfind('@')), &NamedListener::name);
     kafka::Access access(caller("kafka"), services);
-    kafka::spawn_session(std::move(access), std::move(stream), *fetch_sessions_[loop]);
+    kafka::spawn_session(std::move(access), std::move(stream), *fetch_sessions_[loop],
+                         advertised == more.end() ? nullptr : &*advertised);
   } else if (listener == "amqp") {
     amqp::Access access(caller("amqp"), services);
     amqp::spawn_session(std::move(access), std::move(stream),

@@ -2,8 +2,9 @@
 //
 // The node's ports and sockets, and its bridges to other MQTT brokers.
 //
-// A connection is handed on under the name of its protocol. For a listener of `listeners.more` that speaks MQTT, or is
-// an extension's, that is "NAME@PROTOCOL", so that its settings hold wherever the session comes to be.
+// A connection is handed on under the name of its protocol. For a listener of `listeners.more` that speaks MQTT, is
+// advertised, or is an extension's, that is "NAME@PROTOCOL", so that its settings hold wherever the session comes to
+// be.
 #include "actors/admin/node_admin.hpp"
 #include "actors/extensions/node_extensions.hpp"
 #include "actors/log/health/node_health.hpp"
@@ -92,7 +93,8 @@ Result<Address, std::string> Node::open_listener(const NamedListener& listener, 
 }
 
 SessionFactory Node::session_factory(std::size_t loop, const NamedListener& listener, bool is_further) {
-  const bool is_named = is_further && (is_mqtt(listener.protocol) || listener.protocol == ListenerProtocol::extension);
+  const bool is_named = is_further && (is_mqtt(listener.protocol) || listener.protocol == ListenerProtocol::extension ||
+                                       !listener.advertised.empty());
   const std::string name = (is_named ? listener.name + '@' : "") + std::string(to_string(listener.protocol));
   // Kafka's clients go to the leader themselves.
   const bool is_relayed = listener.protocol != ListenerProtocol::kafka && listener.protocol != ListenerProtocol::http;

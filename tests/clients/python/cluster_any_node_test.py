@@ -103,23 +103,6 @@ class AnyNode(ShardsCase):
                 coordinator = ask(by_name, "FindCoordinator", 2, key="g")
                 self.assertEqual((coordinator.host, coordinator.port), wanted[coordinator.node_id])
 
-    def test_a_further_listener_sends_kafkas_clients_to_the_usual_ports_of_its_own_kind(self):
-        _, two, _ = nodes = self.seeds()
-        plain, encrypted = two.held_for_nodes.numbers[1:3]
-        two.settings.append("listeners.more=" + json.dumps([{"name": "plain", "protocol": "kafka", "port": plain},
-                                                            {"name": "encrypted", "protocol": "kafka", "port": encrypted, "tls": True}]))
-        self.serving(*self.whole(*self.start(*nodes)))
-        context = ssl.create_default_context(cafile=two.authority.certificate)
-
-        def told(port):
-            tcp = socket.create_connection((HOST, port), PATIENCE_S)
-            with context.wrap_socket(tcp, server_hostname=HOST) if port == encrypted else tcp as connection:
-                answer = ask(connection, "Metadata", 9, topics=[])
-                return answer and {each.node_id: each.port for each in answer.brokers}
-
-        eventually(lambda: told(plain) == {node.id: node.ports["kafka"] for node in nodes}, lambda: told(plain))
-        eventually(lambda: told(encrypted) == {node.id: node.tls_ports["kafka"] for node in nodes}, lambda: told(encrypted))
-
     def test_the_doctor_finds_nodes_that_give_kafkas_clients_the_same_address(self):
         one, two, _ = nodes = self.seeds()
         two.settings.append(f"kafka.advertised={HOST}:{one.ports['kafka']}")

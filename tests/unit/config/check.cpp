@@ -156,6 +156,7 @@ TEST_CASE("lists of MQTT and of listeners are checked item by item") {
       {"listeners.more=[{name: a}]", "needs either a port or a path"},
       {"listeners.more=[{name: mqtt_tls, port: 0}]", "the name of another listener"},
       {"listeners.more=[{name: a, port: 9092}]", "is taken by listeners.kafka.port"},
+      {"listeners.more=[{name: a, port: 0, advertised: 'a:1'}]", "only listeners for Kafka"},
       {"listeners.more=[{name: a, port: 0, tls: true}]", "needs tls.certificate"},
       {"listeners.more=[{name: a, port: 0, protocol: amqp, max_qos: 1}]", "only listeners for MQTT"},
   };
