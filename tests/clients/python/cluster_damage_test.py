@@ -9,6 +9,7 @@ import resource
 import socket
 import subprocess
 import time
+import unittest
 
 import confluent_kafka
 
@@ -254,6 +255,7 @@ class Damage(ShardsCase):
         for node in nodes:
             self.assertNotIn("have lost what this node had acknowledged", node.text())
 
+    @unittest.skipIf(os.environ.get("BRAID_OPTIMIZED") == "0", "without a pipe UBSan takes every vptr for invalid")
     def test_a_node_that_has_to_start_anew_without_descriptors_ends_with_a_sentence(self):
         one, two, _ = self.formed("cluster.spread_leaders=false")
         resource.prlimit(one.process.pid, resource.RLIMIT_NOFILE, (3, 3))
