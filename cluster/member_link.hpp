@@ -117,7 +117,7 @@ struct MemberStatus {
   std::size_t wanted_copies() const { return std::min(replicas, replica.roster.with_role(&Traits::is_journal).size()); }
   /// A voter of the shards that is in sync; or the second of two keepers, which does not vote, while it has as much.
   bool is_in_sync(NodeId node) const;
-  /// That node has no port for Kafka, and another keeper has. As the data node it would leave those clients out.
+  /// Another keeper has that node's ports for Kafka, and more. As the data node it would leave their clients out.
   bool lacks_kafka(NodeId node) const;
   /// Those with the role that are not drained.
   std::vector<NodeId> possible_keepers() const;
