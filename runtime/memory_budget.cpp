@@ -9,6 +9,7 @@
 
 #include "runtime/freed_memory.hpp"
 #include "runtime/loop.hpp"
+#include "runtime/post_ahead.hpp"
 
 namespace braid {
 
@@ -56,7 +57,7 @@ void MemoryBudget::ask_the_largest() {
     }
     holder->promised = bytes;
     promised_bytes_ += bytes;
-    holder->loop.post([this, weak = std::weak_ptr(holder)] {
+    post_ahead(holder->loop, [this, weak = std::weak_ptr(holder)] {
       const HolderRef asked = weak.lock();
       if (!asked) return;
       {

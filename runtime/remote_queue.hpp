@@ -20,6 +20,7 @@ class RemoteQueue {
     caf::resumable* job = nullptr;  ///< with a reference, or
     std::function<void()> work;
     Item* next = nullptr;
+    bool is_own = false;  ///< the loop has posted it itself
   };
 
   RemoteQueue() = default;

@@ -18,6 +18,7 @@
 #include "cluster/lacks_keepers.hpp"
 #include "model/portion.hpp"
 #include "runtime/log.hpp"
+#include "runtime/post_ahead.hpp"
 
 namespace braid {
 namespace {
@@ -69,7 +70,7 @@ void Node::await_new_start(Services& services) {
                                                           : "this node is no member for now: clients are let go");
     give_up_residents(services);
     for (const auto& each : services_)
-      each->loop.post([this, &its = *each, keeps_clients] {  // not within the lane's report
+      post_ahead(each->loop, [this, &its = *each, keeps_clients] {  // not within the lane's report
         give_up_residents(its);
         if (extensions_) extensions_->stop(its.loop.index().value);
         // What the lease has held back is not for a session that would still answer it.
@@ -102,7 +103,7 @@ void Node::open_read_leases() {
 }
 
 void Node::review_read_leases() {
-  for (std::size_t i = 0; i < read_leases_.size(); ++i) loops_[i]->post([this, i] { read_leases_[i]->look(); });
+  for (std::size_t i = 0; i < read_leases_.size(); ++i) post_ahead(*loops_[i], [this, i] { read_leases_[i]->look(); });
 }
 
 /// The other loops are not woken for it: each looks before its lease ends.
@@ -110,7 +111,7 @@ void Node::renew_read_leases(std::size_t loop, std::int64_t followed_at_ms) {
   for (auto before = followed_at_ms_.load();
        !followed_at_ms_.compare_exchange_weak(before, std::max(before, followed_at_ms));) {
   }
-  loops_[loop]->post([this, loop] { read_leases_[loop]->look(); });
+  post_ahead(*loops_[loop], [this, loop] { read_leases_[loop]->look(); });
 }
 
 void Node::give_up_residents(Services& services) {

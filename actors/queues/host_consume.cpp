@@ -9,6 +9,7 @@
 #include "cluster/shards/lane.hpp"
 #include "model/portion.hpp"
 #include "runtime/log.hpp"
+#include "runtime/post_ahead.hpp"
 
 namespace braid {
 namespace {
@@ -272,7 +273,7 @@ void QueueHostActor::pump_all() {
   pumping_.erase(pumping_.begin(), pumping_.begin() + static_cast<std::ptrdiff_t>(count));
   if (!pumping_.empty()) {
     pump_scheduled_ = true;
-    loop().post(guard([this] { pump_all(); }));
+    post_ahead(loop(), guard([this] { pump_all(); }));
   }
   for (const QueueId id : pumping_now_) {
     Row* row = find(id);

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "model/portion.hpp"
+#include "runtime/post_ahead.hpp"
 
 namespace braid {
 
@@ -107,10 +108,10 @@ void Router::work_off() {
     step_back();
   if (queue_.empty() || std::exchange(resumes_, true)) return;
   // Not by a message: the loop is to look at its sockets and other actors first.
-  loop().post(guard([this] {
-    resumes_ = false;
-    go_on();
-  }));
+  post_ahead(loop(), guard([this] {
+               resumes_ = false;
+               go_on();
+             }));
 }
 
 void Router::go_on() {

@@ -4,6 +4,7 @@
 #include "model/portion.hpp"
 #include "runtime/freed_memory.hpp"
 #include "runtime/log.hpp"
+#include "runtime/post_ahead.hpp"
 
 namespace braid::cluster {
 namespace {
@@ -422,7 +423,7 @@ void Lane::end_turn() {
   }
   is_scheduled_ = false;
   if (!awake_.empty() || is_status_due_ || are_offers_due_ || !answers_.empty() || has_outdated_history())
-    loop_.post([this] { schedule(); });
+    post_ahead(loop_, [this] { schedule(); });
 }
 
 /// Not those of shards that have lost their leader: they may stay for long, and would hold up all others.

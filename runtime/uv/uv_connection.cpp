@@ -3,6 +3,7 @@
 // Reading, writing and ending one TCP connection.
 #include "runtime/uv/uv_connection.hpp"
 
+#include <sys/ioctl.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -101,7 +102,9 @@ void UvConnection::read_start() {
       [](uv_handle_t* uv, std::size_t, uv_buf_t* buffer) {
         auto& self = owner(uv->data);
         self.loop_.woke();
-        if (self.state_ == State::open) {
+        if (self.state_ == State::open && self.network().has_had_its_share()) {
+          *buffer = uv_buf_init(nullptr, 0);  // nothing is read, and it is told ENOBUFS
+        } else if (self.state_ == State::open) {
           try {
             const auto room = self.received_.writable();
             *buffer = uv_buf_init(reinterpret_cast<char*>(room.data()),
@@ -124,22 +127,46 @@ void UvConnection::read_stop() {
 }
 
 void UvConnection::read_on() {
-  if (state_ != State::open || !handler_ || paused_) return;
+  if (!is_read()) return;
   read_start();
   if (!received_.empty()) offer_later();
 }
 
-void UvConnection::offer_received() {
-  static_cast<UvNetwork&>(loop_.network()).holds_back(*this) ? read_stop() : handler_->on_read(received_);
+UvNetwork& UvConnection::network() const {
+  return static_cast<UvNetwork&>(loop_.network());
+}
+
+int UvConnection::descriptor() const {
+  uv_os_fd_t number = -1;
+  uv_fileno(reinterpret_cast<const uv_handle_t*>(&tcp_), &number);
+  return number;
+}
+
+std::size_t UvConnection::readable_bytes() const {
+  int bytes = 0;
+  return ::ioctl(descriptor(), FIONREAD, &bytes) == 0 ? static_cast<std::size_t>(bytes) : 0;
+}
+
+bool UvConnection::read_now() {
+  if (!reading_) return false;
+  const auto room = received_.writable();
+  const ssize_t count = ::recv(descriptor(), room.data(), std::min(room.size(), kBytesPerRead), MSG_DONTWAIT);
+  const int error = count < 0 ? -errno : UV_EOF;
+  if (count > 0) return received_.commit(static_cast<std::size_t>(count)), true;
+  const bool is_lost = error != UV_EAGAIN && error != UV_EINTR;
+  if (is_lost) read_stop();
+  on_read(is_lost ? error : 0);
+  return false;
 }
 
 void UvConnection::on_read(std::ptrdiff_t count) {
   if (state_ == State::open) {
+    if (count == UV_ENOBUFS && network().has_had_its_share()) return network().read_when_due(*this);
     received_.commit(count > 0 ? static_cast<std::size_t>(count) : 0);
     if (count > 0) {
       if (handler_) {
         const std::type_info& reader = typeid(*handler_);
-        offer_received();
+        network().offer(*this);
         loop_.handled("read", &reader);
       }
       return note_backlog();
@@ -175,7 +202,7 @@ void UvConnection::request_flush() {
 
 void UvConnection::request_turn() {
   if (std::exchange(flush_requested_, true)) return;
-  static_cast<UvNetwork&>(loop_.network()).flush_later(*this);
+  network().flush_later(*this);
 }
 
 /// What the handler left in the buffer when it paused is given to it again, though nothing new may arrive.
@@ -206,8 +233,7 @@ void UvConnection::flush() {
   }
   // What is queued may still be wanted by a peer that only says no more.
   if (lost_ != 0 && (lost_ != UV_EOF || state_ != State::draining)) return end_lost();
-  if (std::exchange(offer_, false) && handler_ && !paused_ && state_ == State::open && !received_.empty())
-    offer_received();
+  if (std::exchange(offer_, false) && is_read() && !received_.empty()) network().offer(*this);
   const bool blocked_before = waits_for_peer();
   send_queued();
   if (waits_for_peer() && !blocked_before) compact_queue(queue_first_);
@@ -359,7 +385,7 @@ void UvConnection::give_up_writing(int error) {
   writing_ = true;  // as to a peer that takes nothing
   deadline_ = loop_.after(kLastWordsMs, [this] {
     deadline_ = TimerId{};
-    end_lost();
+    network().has_put_off(*this) ? give_up_writing(write_error_) : end_lost();
   });
 }
 
@@ -415,7 +441,7 @@ void UvConnection::notify(CloseReason reason) {
 void UvConnection::release(bool reset) {
   if (state_ == State::closing) return;
   state_ = State::closing;
-  static_cast<UvNetwork&>(loop_.network()).forget(*this);
+  network().forget(*this);
   if (aside_) *std::exchange(aside_, nullptr) = nullptr;
   if (deadline_.value != 0) loop_.cancel(std::exchange(deadline_, TimerId{}));
   if (queue_bytes_ >= kSlowToFreeBytes && !loop_.stopped())

@@ -19,6 +19,7 @@
 namespace braid {
 
 class UvLoop;
+class UvNetwork;
 class UvStream;
 
 /// What libuv's handles point to, so that the loop's end finds everything that is open.
@@ -75,11 +76,16 @@ class UvConnection final : public UvHandleOwner {
   std::uint64_t own_unsent() const;
   void note_backlog();
   void check_marks();
+  bool is_read() const { return state_ == State::open && handler_ && !paused_; }
   void read_start();
   void read_stop();
+  /// Without the poller. False if that has brought no bytes.
+  bool read_now();
+  std::size_t readable_bytes() const;
+  int descriptor() const;
   /// Unless it is paused or not started, and beginning with what is in the buffer.
   void read_on();
-  void offer_received();
+  UvNetwork& network() const;
   /// Runs `work`; without memory for it the connection ends. Nothing may throw through libuv.
   template <class Work>
   void attempt(Work work) {

@@ -21,6 +21,7 @@
 #include <thread>
 #include <utility>
 
+#include "runtime/post_ahead.hpp"
 #include "runtime/uv/uv_loop.hpp"
 
 namespace braid {
@@ -415,7 +416,7 @@ void UvDisk::at_turn_end(std::function<void()> work) {
   loop_.at_turn_end(std::move(work));
 }
 void UvDisk::in_next_turn(std::function<void()> work) {
-  loop_.post(std::move(work));
+  post_ahead(loop_, std::move(work));
 }
 
 }  // namespace braid

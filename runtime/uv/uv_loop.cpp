@@ -13,8 +13,10 @@
 
 #include "persistence/compaction/key_hash.hpp"
 #include "runtime/catching_up.hpp"
+#include "runtime/coarse_clock.hpp"
 #include "runtime/freed_memory.hpp"
 #include "runtime/log.hpp"
+#include "runtime/post_ahead.hpp"
 #include "runtime/uv/uv_disk.hpp"
 #include "runtime/uv/uv_network.hpp"
 
@@ -121,6 +123,7 @@ bool UvLoop::is_current() const {
 void UvLoop::post(std::function<void()> work) {
   auto item = std::make_unique<RemoteQueue::Item>();
   item->work = std::move(work);
+  item->is_own = is_current();
   push_remote(std::move(item));
 }
 
@@ -174,6 +177,12 @@ const LoopTimes* times_of(const Loop& loop) {
   return real ? &real->times() : nullptr;
 }
 
+void post_ahead(Loop& loop, std::function<void()> work) {
+  auto* const real = dynamic_cast<UvLoop*>(&loop);
+  if (!real) return loop.post(std::move(work));
+  real->push_remote(std::make_unique<RemoteQueue::Item>(RemoteQueue::Item{.work = std::move(work)}));
+}
+
 std::int64_t catching_up_ms(Loop& loop) {
   auto* const real = dynamic_cast<UvLoop*>(&loop);
   return real ? real->catching_up_ms() : 0;
@@ -205,10 +214,15 @@ void UvLoop::turn() {
 }
 
 void UvLoop::take_remote() {
+  const std::int64_t until_us = coarse_now_us() + kShareOfTurnUs;
+  const auto has_time = [&] { return stopping_ || coarse_now_us() < until_us; };
+  for (; !put_off_.empty() && has_time(); put_off_.pop_front()) call(put_off_.front().work, "posted function");
   for (RemoteQueue::Item* item = remote_.take_all(); item;) {
     const std::unique_ptr<RemoteQueue::Item> taken(std::exchange(item, item->next));
     if (taken->job)
       jobs_.push_back(taken->job);
+    else if (taken->is_own && (!put_off_.empty() || !has_time()))
+      put_off_.push_back({std::move(taken->work), polled_ms()});
     else
       call(taken->work, "posted function");
   }
@@ -224,8 +238,9 @@ void UvLoop::fire_timers(std::int64_t due_ms) {
 /// Not by the time of the turn: the loop may stand still between two timers.
 std::int64_t UvLoop::catching_up_ms() {
   const std::int64_t now = now_ms();
-  if (standstills_.note(firing_due_ms_, now) || network_->holds_back_at(now))
-    caught_up_ms_ = now + Standstills::kCatchUpMs;
+  // Pings may stand in the line.
+  const std::int64_t due_ms = put_off_.empty() ? firing_due_ms_ : std::min(firing_due_ms_, put_off_.front().since_ms);
+  if (standstills_.note(due_ms, now) || network_->holds_back_at(now)) caught_up_ms_ = now + Standstills::kCatchUpMs;
   return std::max<std::int64_t>(caught_up_ms_ - now, 0);
 }
 
@@ -267,7 +282,8 @@ void UvLoop::end_turn() {
 
 void UvLoop::poll() {
   clock_.sleeps();
-  if (!jobs_.empty() || !turn_end_.empty() || stopping_) {
+  network_->begin_turn();
+  if (!jobs_.empty() || !turn_end_.empty() || !put_off_.empty() || stopping_) {
     uv_run(&uv_, UV_RUN_NOWAIT);
     return;
   }
@@ -300,6 +316,7 @@ void UvLoop::arm_timer() {
 }
 
 void UvLoop::shut_down() {
+  stopping_ = true;
   disk_threads_.join();
   side_writer_.join();
   // Ending one actor sends messages to others and may even start some: until there is neither.

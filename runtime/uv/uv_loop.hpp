@@ -3,6 +3,10 @@
 // The real loop: a thread, libuv's poller, and a run queue of actors. A turn polls once (without waiting when actors
 // are ready), takes what other threads sent, fires timers, resumes actors for a while, and does the work of the turn's
 // end. An idle loop sleeps in the poller until the next timer is due or another thread rings: it never wakes to look.
+//
+// Short handlers are not enough: a thousand clients with one each would make a turn last for seconds, and the cluster
+// take the loop for dead. So reads, and what the loop posts to itself, have a share of each turn, and the rest of them
+// stand in line. What other threads send does not, nor what is posted ahead (runtime/post_ahead.hpp).
 #pragma once
 
 #include <uv.h>
@@ -56,6 +60,7 @@ class UvLoop final : public Loop {
   void exec_later(caf::resumable* job) override;
 
   // For the bodies of network and disk.
+  static constexpr std::int64_t kShareOfTurnUs = 25'000;
   uv_loop_t* uv() { return &uv_; }
   DiskThreads& disk_threads() { return disk_threads_; }
   FileCloser& file_closer() { return file_closer_; }
@@ -106,6 +111,11 @@ class UvLoop final : public Loop {
   std::deque<caf::resumable*> jobs_;
   std::vector<std::function<void()>> turn_end_, ending_;
   RemoteQueue remote_;
+  struct PutOff {
+    std::function<void()> work;
+    std::int64_t since_ms;
+  };
+  std::deque<PutOff> put_off_;
   TurnClock clock_;
   std::atomic<bool> sleeping_{false};
   std::atomic<int> ringing_{0};       ///< threads between deciding to ring and having rung

@@ -14,6 +14,7 @@
 #include <cstring>
 
 #include "runtime/coarse_clock.hpp"
+#include "runtime/post_ahead.hpp"
 #include "runtime/uv/uv_connection.hpp"
 #include "runtime/uv/uv_listener.hpp"
 #include "runtime/uv/uv_loop.hpp"
@@ -25,6 +26,7 @@ constexpr int kBacklog = 4096;  ///< the system may allow fewer
 /// Connections whose peers have gone that end in one turn. Ten thousand may go at once, with a network or a machine,
 /// and the end of each takes some microseconds that others of the loop would wait for.
 constexpr std::size_t kEndsPerTurn = 100;
+constexpr std::size_t kModestBytes = 2048;
 
 bool parse_address(const std::string& text, std::uint16_t port, sockaddr_storage& to) {
   to = {};
@@ -265,10 +267,51 @@ bool UvNetwork::holds_back() const {
   return read_until_ms_ != INT64_MAX && coarse_now_us() / 1000 >= read_until_ms_;
 }
 
-bool UvNetwork::holds_back(UvConnection& connection) {
-  if (!holds_back()) return false;
+bool UvNetwork::has_had_its_share() const {
+  return offered_us_ >= UvLoop::kShareOfTurnUs;
+}
+
+void UvNetwork::offer(UvConnection& connection) {
+  if (has_had_its_share()) return put_off(connection, Due::offer);
+  const std::int64_t began_us = coarse_now_us();
+  offer_unless_held(connection);
+  offered_us_ += coarse_now_us() - began_us;
+}
+
+void UvNetwork::offer_unless_held(UvConnection& connection) {
+  if (!holds_back()) return connection.handler_->on_read(connection.received_);
   held_.insert(&connection);
-  return true;
+  connection.read_stop();
+}
+
+/// Who asks for little has a share besides, and does not wait for a round of all who flood.
+void UvNetwork::read_when_due(UvConnection& connection) {
+  if (offered_us_ >= 2 * UvLoop::kShareOfTurnUs || connection.readable_bytes() > kModestBytes || !connection.is_read())
+    return put_off(connection, Due::read);
+  const std::int64_t began_us = coarse_now_us();
+  take_turn(connection, Due::read);
+  offered_us_ += coarse_now_us() - began_us;
+}
+
+/// Not left to the poller, which would name the same ones first each time.
+void UvNetwork::put_off(UvConnection& connection, Due due) {
+  connection.read_stop();
+  const auto [at, is_new] = put_off_.try_emplace(&connection, due);
+  if (due == Due::offer) at->second = due;
+  if (!is_new) return;
+  loop_.post([this, it = &connection] {
+    const auto found = put_off_.extract(it);
+    if (found && it->is_read()) it->attempt([&] { take_turn(*it, found.mapped()); });
+  });
+}
+
+void UvNetwork::take_turn(UvConnection& connection, Due due) {
+  connection.read_start();
+  if (due == Due::read ? !connection.read_now() : connection.received_.empty()) return;
+  const std::type_info& reader = typeid(*connection.handler_);
+  offer_unless_held(connection);
+  loop_.handled("read", &reader);
+  connection.note_backlog();
 }
 
 void UvNetwork::flush_later(UvConnection& connection) {
@@ -282,7 +325,7 @@ void UvNetwork::flush() {
   for (UvConnection* const each : flushing_) {
     if (each->lost_ != 0 && ++ends > kEndsPerTurn) {
       if (lost_.empty())
-        loop_.post([this] {
+        post_ahead(loop_, [this] {
           for (UvConnection* const lost : std::exchange(lost_, {})) flush_later(*lost);
         });
       lost_.push_back(each);

@@ -7,6 +7,7 @@
 
 #include <memory>
 #include <string>
+#include <unordered_map>
 #include <unordered_set>
 #include <vector>
 
@@ -33,17 +34,30 @@ class UvNetwork final : public HoldingNetwork {
   bool holds_back() const override;
   void when_read_on(std::function<void()> work) override { held_others_.push_back(std::move(work)); }
 
-  /// Whether what `connection` has received must wait; then it is offered again in its time, unless it is forgotten.
-  bool holds_back(UvConnection& connection);
+  /// Gives what `connection` has received to its handler: now, or in its time, unless it is forgotten by then.
+  void offer(UvConnection& connection);
+  /// Of this turn. Then what connections bring stays in their sockets, until `read_when_due` gets to it.
+  bool has_had_its_share() const;
+  void read_when_due(UvConnection& connection);
+  bool has_put_off(UvConnection& connection) const { return put_off_.contains(&connection); }
+  void begin_turn() { offered_us_ = 0; }
   bool holds_back_at(std::int64_t ms) const { return ms >= read_until_ms_; }
-  void forget(UvConnection& connection) { held_.erase(&connection); }
+  void forget(UvConnection& connection) {
+    held_.erase(&connection);
+    put_off_.erase(&connection);
+  }
   /// `connection` has something to send at the turn's end, or has lost its peer.
   void flush_later(UvConnection& connection);
   /// Closes every socket that is left; their owners hear nothing.
   void shut_down();
 
  private:
+  enum class Due : std::uint8_t { read, offer };
+
   void flush();
+  void offer_unless_held(UvConnection& connection);
+  void put_off(UvConnection& connection, Due due);
+  void take_turn(UvConnection& connection, Due due);
 
   UvLoop& loop_;
   std::shared_ptr<ListenTable> listening_;
@@ -53,6 +67,8 @@ class UvNetwork final : public HoldingNetwork {
   std::int64_t read_until_ms_ = INT64_MAX;
   std::unordered_set<UvConnection*> held_;
   std::vector<std::function<void()>> held_others_;
+  std::int64_t offered_us_ = 0;  ///< in this turn
+  std::unordered_map<UvConnection*, Due> put_off_;
 };
 
 /// "ip:port" of a socket's end; empty when the system does not tell.

@@ -4,8 +4,11 @@
 #include "runtime/stream.hpp"
 
 #include <catch2/catch.hpp>
+#include <deque>
+#include <thread>
 
 #include "runtime/holding_network.hpp"
+#include "runtime/take_over.hpp"
 #include "support/heap.hpp"
 #include "unit/runtime/plain_client.hpp"
 #include "unit/runtime/stream_server.hpp"
@@ -209,6 +212,45 @@ TEST_CASE("Behind the time until which a loop may read its streams are held back
     read_until(INT64_MAX);
     server.on([&] { CHECK(server.side.reads == 0); });
   }
+}
+
+TEST_CASE("A crowd that keeps a loop busy is read in turns, to its last byte, and the loop's other work goes on") {
+  constexpr std::size_t kClients = 100;
+  const bool pauses = GENERATE(false, true);
+  Server server;
+  Loop& loop = server.runtime.loop(0);
+  std::deque<PlainClient> clients;
+  std::deque<Side> sides;
+  const std::string text = pattern(GENERATE(2000u, 3000u));  // modest, or not
+  std::size_t in_this_turn = 0, most_in_a_turn = 0;
+  const auto work = [&] {
+    std::this_thread::sleep_for(std::chrono::milliseconds(4));
+    if (++in_this_turn == 1) loop.after(0, [&] { in_this_turn = 0; });
+    most_in_a_turn = std::max(most_in_a_turn, in_this_turn);
+  };
+  while (clients.size() < kClients) {
+    PlainClient& client = clients.emplace_back(server.port);
+    REQUIRE(server.accepted());
+    server.on([&] { sides.emplace_back().stream = take_over(*std::exchange(server.side.stream, nullptr)); });
+    REQUIRE(client.send(text));
+    client.shut_down_sending();
+  }
+  server.on([&] {
+    for (Side& side : sides) {
+      side.stream->start(side);
+      if (pauses) side.take_at_most = 1500;
+      side.then_on_read = [&] {
+        work();
+        if (!pauses) return;
+        side.stream->pause_reading();
+        loop.post([&] { work(), side.stream->resume_reading(); });
+      };
+    }
+  });
+  for (const Side& side : sides) CHECK(server.eventually([&] { return side.closed == 1 && side.received == text; }));
+  server.on([&] { sides.clear(); });
+  CHECK(server.eventually([&] { return in_this_turn == 0; }));
+  CHECK(most_in_a_turn < kClients / 2);
 }
 
 TEST_CASE("Closing sends what is written first, then ends in order") {
