@@ -146,6 +146,20 @@ void Relay::stop() {
   if (Trunk* const outgoing = find_outgoing()) outgoing->wind_up();
 }
 
+std::size_t Relay::lingering_bytes() const {
+  std::size_t bytes = 0;
+  for (const auto& [route, trunk] : trunks_) bytes += trunk->lingering_bytes();
+  return bytes;
+}
+
+void Relay::count_lingering() {
+  lingering_.set(services_.loop, lingering_bytes(), [this] {
+    const auto bytes_in = [](const auto& each) { return each.second->lingering_bytes(); };
+    while (lingering_bytes() > lingering_.bytes() / 2) std::ranges::max_element(trunks_, {}, bytes_in)->second->shed();
+    count_lingering();
+  });
+}
+
 void Relay::tick() {
   const auto status = link_.status();
   const bool is_late = last_words_until_ms_ && services_.loop.now_ms() >= *last_words_until_ms_;
@@ -158,6 +172,7 @@ void Relay::tick() {
     is_wanted ? trunk->tick() : trunk->end();
   }
   std::erase_if(trunks_, [](const auto& each) { return each.second->is_over(); });
+  count_lingering();
   is_ticking_ = !trunks_.empty();
   if (is_ticking_) services_.loop.after(relay_tick_ms, [this] { tick(); });
 }

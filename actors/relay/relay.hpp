@@ -69,6 +69,8 @@ class Relay {
   Trunk& add_trunk(NodeId to, cluster::Bundle blank);
   void accept(std::string listener, std::unique_ptr<Stream> stream);
   void tick();
+  std::size_t lingering_bytes() const;
+  void count_lingering();
   void watch_doubts();
   void watch_stranded();
 
@@ -79,6 +81,7 @@ class Relay {
   const Cast cast_;
   std::map<Route, std::shared_ptr<Trunk>> trunks_;
   Route outgoing_{};
+  KeptMemory lingering_{services_.budget};
   Fifo<Doubt> doubts_;                   ///< oldest first; thousands come together
   std::vector<std::uint64_t> stranded_;  ///< watched for as long as there are any
   std::function<void()> stranded_gone_;

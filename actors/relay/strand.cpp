@@ -106,12 +106,20 @@ void Strand::tell_end_soon() {
 }
 
 void Strand::close(std::int64_t deadline_ms) {
-  backlog_.reset();  // the budget may end before the outbox is empty
+  backlog_.reset();  // the budget may end before the outbox is empty, so the relay counts that
+  arrived_ = {};
   if (own_end_ == End::none) own_end_ = End::closed;
   if (is_over()) return request_turn();
   wake();
   if (outbox_.bytes() == 0 || deadline_.value != 0) return;
-  deadline_ = loop_.after(deadline_ms, [self = shared_from_this()] {
+  tell_(News::lingers);
+  give_up_at(lingers_until_ms_ = loop_.now_ms() + deadline_ms);
+}
+
+void Strand::give_up_at(std::int64_t due_ms) {
+  gives_up_at_ms_ = due_ms;
+  loop_.cancel(deadline_);
+  deadline_ = loop_.after(std::max<std::int64_t>(due_ms - loop_.now_ms(), 0), [self = shared_from_this()] {
     self->deadline_ = TimerId{};
     self->abort(CloseReason::Kind::close_timeout);
   });
@@ -192,13 +200,20 @@ void Strand::count_kept() {
 // -- the trunk's side -------------------------------------------------------------------------------------------------
 
 void Strand::wake() {
-  if (!is_over() && !std::exchange(is_awake_, true)) wake_();
+  if (!is_over() && !std::exchange(is_awake_, true)) tell_(News::has_step);
 }
 
 void Strand::hear(const cluster::StrandStep& step) {
   if (own_end_ == End::none && !step.data.empty()) {
     for (const Bytes& piece : step.data) arrived_.add(piece);
     handler_ ? request_turn() : count_kept();
+  }
+  if (own_end_ == End::closed && outbox_.bytes() > 0) {
+    // The other end writes in vain. Unless it reads on, it would not hear so: the end stands behind the outbox.
+    if (step.credit_bytes > 0)
+      give_up_at(lingers_until_ms_);
+    else if (!step.data.empty())
+      give_up_at(std::min(gives_up_at_ms_, loop_.now_ms() + last_read_ms));
   }
   credit_bytes_ += step.credit_bytes;
   if (step.credit_bytes > 0 && outbox_.bytes() > 0) wake();
@@ -217,7 +232,7 @@ void Strand::break_off() {
 
 void Strand::leave_trunk(CloseReason reason) {
   if (!reason_) reason_ = reason;
-  wake_ = nullptr;
+  tell_ = nullptr;
   outbox_ = {};
   loop_.cancel(std::exchange(deadline_, TimerId{}));
   request_turn();

@@ -16,9 +16,15 @@ class Strand : public std::enable_shared_from_this<Strand> {
   /// What may be on its way, or wait behind a pause, in each direction.
   static constexpr std::size_t window_bytes = 128 << 10;
 
-  /// `wake`: it has a step to take. `opens`: the other end has yet to hear of it.
-  Strand(Loop& loop, std::uint64_t id, cluster::Origin origin, bool opens, std::function<void()> wake)
-      : loop_(loop), id_(id), origin_(std::move(origin)), wake_(std::move(wake)), opens_(opens) {}
+  /// For its trunk.
+  enum class News : std::uint8_t {
+    has_step,
+    lingers,  ///< its owner has closed it, and not all is sent
+  };
+
+  /// `opens`: the other end has yet to hear of it.
+  Strand(Loop& loop, std::uint64_t id, cluster::Origin origin, bool opens, std::function<void(News)> tell)
+      : loop_(loop), id_(id), origin_(std::move(origin)), tell_(std::move(tell)), opens_(opens) {}
 
   /// Once.
   std::unique_ptr<Stream> stream();
@@ -31,7 +37,9 @@ class Strand : public std::enable_shared_from_this<Strand> {
   /// With `most_bytes` of data at most. If there is more, it wakes again.
   cluster::StrandStep take_step(std::size_t most_bytes);
   /// The trunk can forget it.
-  bool is_over() const { return !wake_; }
+  bool is_over() const { return !tell_; }
+  std::size_t unsent_bytes() const { return outbox_.bytes(); }
+  void abort(CloseReason::Kind why);
 
  private:
   class Handle;
@@ -41,7 +49,7 @@ class Strand : public std::enable_shared_from_this<Strand> {
   void write(Bytes bytes);
   void tell_end_soon();
   void close(std::int64_t deadline_ms);
-  void abort(CloseReason::Kind why);
+  void give_up_at(std::int64_t due_ms);
   void leave_trunk(CloseReason reason);
   void wake();
   void request_turn();
@@ -53,7 +61,7 @@ class Strand : public std::enable_shared_from_this<Strand> {
   Loop& loop_;
   const std::uint64_t id_;
   const cluster::Origin origin_;
-  std::function<void()> wake_;
+  std::function<void(News)> tell_;
   StreamHandler* handler_ = nullptr;
   Outbox arrived_;  ///< and not offered yet: as a socket's buffer, it is full when the other end has no credit
   ReceiveBuffer received_;
@@ -65,6 +73,7 @@ class Strand : public std::enable_shared_from_this<Strand> {
   End own_end_ = End::none;            ///< to be told behind the outbox
   std::optional<CloseReason> reason_;  ///< for the handler, also for one that comes later
   TimerId deadline_;
+  std::int64_t lingers_until_ms_ = 0, gives_up_at_ms_ = 0;  ///< as its owner has said, and as it is now
   bool opens_;
   bool is_paused_ = false, offers_again_ = false, is_above_mark_ = false, is_awake_ = false, has_turn_ = false;
   bool is_held_ = false;          ///< it gets a turn when its loop reads again

@@ -25,13 +25,14 @@ void tell_in_portions(Loop& loop, std::shared_ptr<std::unordered_map<std::uint64
 }  // namespace
 
 Strand& Trunk::add(std::uint64_t id, cluster::Origin origin) {
-  const auto wake = [weak = weak_from_this(), id] {
+  const auto tell = [weak = weak_from_this(), id](Strand::News news) {
     const auto self = weak.lock();
     if (!self) return;
+    if (news == Strand::News::lingers) return self->lingering_.push_back(id);
     self->awake_.push_back(id);
     self->schedule();
   };
-  return *(strands_[id] = std::make_shared<Strand>(loop_, id, std::move(origin), blank_.is_from_entrance, wake));
+  return *(strands_[id] = std::make_shared<Strand>(loop_, id, std::move(origin), blank_.is_from_entrance, tell));
 }
 
 std::unique_ptr<Stream> Trunk::open(cluster::Origin origin) {
@@ -88,7 +89,22 @@ void Trunk::send(cluster::Bundle bundle) {
   send_(std::move(bundle));
 }
 
+void Trunk::count_lingering() {
+  std::erase_if(lingering_, [this](auto id) { return !strands_.contains(id) || strands_.at(id)->unsent_bytes() == 0; });
+  lingering_bytes_ = 0;
+  for (const std::uint64_t id : lingering_) lingering_bytes_ += strands_.at(id)->unsent_bytes();
+}
+
+void Trunk::shed() {
+  count_lingering();
+  for (const std::uint64_t id : lingering_)
+    if (Strand& strand = *strands_.at(id); strand.unsent_bytes() >= lingering_bytes_ / lingering_.size())
+      strand.abort(CloseReason::Kind::over_budget);
+  count_lingering();
+}
+
 void Trunk::tick() {
+  count_lingering();
   if (loop_.now_ms() > heard_at_ms_ + longest_silence_ms || (ends_at_ms_ && loop_.now_ms() >= *ends_at_ms_)) end();
   if (!is_over_ && loop_.now_ms() >= sent_at_ms_ + sign_of_life_ms) send(blank_);
 }

@@ -29,12 +29,18 @@ class Trunk : public std::enable_shared_from_this<Trunk> {
   void wind_up();
   void end();
 
+  /// What connections that were closed have yet to send, as of the last tick. No client is there to count it for.
+  std::size_t lingering_bytes() const { return lingering_bytes_; }
+  /// Aborts those of them that have as much as the mean, or more.
+  void shed();
+
   bool is_over() const { return is_over_; }
   bool winds_up() const { return ends_at_ms_.has_value(); }
   bool is_empty() const { return strands_.empty(); }
 
  private:
   Strand& add(std::uint64_t id, cluster::Origin origin);
+  void count_lingering();
   void schedule();
   void send_due();
   void send(cluster::Bundle bundle);
@@ -45,6 +51,8 @@ class Trunk : public std::enable_shared_from_this<Trunk> {
   const Accept accept_;
   std::unordered_map<std::uint64_t, std::shared_ptr<Strand>> strands_;
   Fifo<std::uint64_t> awake_;
+  std::vector<std::uint64_t> lingering_;
+  std::size_t lingering_bytes_ = 0;
   std::uint64_t opened_ = 0;
   std::uint64_t sent_ = 0, confirmed_ = 0, heard_ = 0, heard_told_ = 0;  ///< bundles
   std::int64_t sent_at_ms_ = loop_.now_ms(), heard_at_ms_ = loop_.now_ms();

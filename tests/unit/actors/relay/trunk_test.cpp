@@ -133,6 +133,47 @@ TEST_CASE("who has paused and writes to a relayed connection that has ended is t
   });
 }
 
+TEST_CASE("what a closed connection has yet to send is counted, and does not wait in vain", "[relay]") {
+  SimWorld world({.seed = test_seed()});
+  Loop& loop = world.add_node("both").loop();
+  std::deque<Talker> near, far;
+  std::shared_ptr<Trunk> entrance, exit;
+  const auto send = [&](cluster::Bundle bundle) {
+    loop.post([&, bundle] { (bundle.is_from_entrance ? exit : entrance)->hear(bundle); });
+  };
+  world.on(loop, [&] {
+    entrance = std::make_shared<Trunk>(loop, cluster::Bundle{.is_from_entrance = true}, send);
+    exit = std::make_shared<Trunk>(loop, cluster::Bundle{}, send, [&](const std::string&, auto stream) {
+      far.emplace_back(world, loop, std::move(stream)).stream->pause_reading();
+    });
+    for (const std::size_t beyond : {900'000u, 20'000u, 1000u}) {
+      near.emplace_back(world, loop, entrance->open({"mqtt", {"10.0.0.1", 1}, {}}))
+          .write(Strand::window_bytes + beyond);
+      near.back().stream->close(300'000);
+    }
+  });
+  world.run_for(100);
+  world.on(loop, [&] { entrance->tick(); });
+  CHECK(entrance->lingering_bytes() == 921'000);
+  world.on(loop, [&] { entrance->shed(); });
+  CHECK(entrance->lingering_bytes() == 21'000);
+
+  for (int heartbeats = 0; heartbeats < 15; ++heartbeats) {
+    world.on(loop, [&] { far[1].write(8); });
+    world.run_for(1000);
+  }
+  CHECK(near[0].end == CloseReason::Kind::over_budget);
+  CHECK(far[1].end == CloseReason::Kind::failed);
+
+  world.on(loop, [&] { far[2].stream->resume_reading(); });
+  world.run_for(1000);
+  CHECK((far[2].read == near[2].written && far[2].end == CloseReason::Kind::peer_closed));
+  world.on(loop, [&] {
+    near.clear();
+    far.clear();
+  });
+}
+
 TEST_CASE("a trunk that winds up carries its sessions' last words, and does not wait long for them", "[relay]") {
   SimWorld world({.seed = test_seed()});
   Loop& loop = world.add_node("both").loop();
