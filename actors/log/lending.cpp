@@ -107,12 +107,15 @@ bool Lending::gather_for(std::string_view filter) {
   const auto shared = mqtt::split_shared(filter);
   const std::string_view level = mqtt::first_level(shared ? shared->filter : filter);
   const TopicRef topic = services_.directory.find(level);
-  if (!topic && level != "#" && level != "+") return true;
+  return (!topic && level != "#" && level != "+") || gather(topic.get());
+}
+
+bool Lending::gather(const Topic* topic) {
   if (services_.loop.now_ms() >= gathered_until_ms_) {
     gathered_.clear();
     gathered_until_ms_ = services_.loop.now_ms() + kGatherAgainMs;
   }
-  const auto [answer, is_new] = gathered_.try_emplace(std::string(level));
+  const auto [answer, is_new] = gathered_.try_emplace(topic ? topic->name : "");
   if (is_new) answer->second = topic ? claim(*topic) : claim_all();
   return answer->second;
 }

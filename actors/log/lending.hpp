@@ -67,6 +67,8 @@ class Lending {
   /// Of the topics that these subscribers may get records of.
   bool claim(const InterestChanged& interest);
   bool claim_all();
+  /// For what a client may ask for again and again; null: all. The answer may be `kGatherAgainMs` old.
+  bool gather(const Topic* topic);
 
   /// A resident has no other node to turn to, and waits so long.
   static constexpr std::int64_t kAwaitHomecomingMs = 10'000;
@@ -101,7 +103,7 @@ class Lending {
   std::shared_ptr<cluster::MemberLink> link_;
   bool is_survey_due_ = true, is_surveying_ = false, has_surveyed_ = false;
   PartitionId end_of_changed_{0};
-  /// Answers of `gather_for` by first level: each takes a look at all partitions, and a packet has many filters.
+  /// Answers of `gather` by name: each takes a look at all partitions.
   std::map<std::string, bool> gathered_;
   std::int64_t gathered_until_ms_ = INT64_MIN;
 };

@@ -8,7 +8,10 @@ namespace braid {
 
 namespace {
 constexpr std::size_t kWokenAtOnce = 250;
-}
+/// Seconds' worth may have gathered while a shard was on its way, and each request that an actor has open makes its
+/// next one dearer.
+constexpr std::size_t kResumedAtOnce = 500;
+}  // namespace
 
 void PartitionClient::set_opener(Opener opener) {
   opener_ = std::move(opener);
@@ -55,16 +58,25 @@ void PartitionClient::drop_handle(Slot& slot) {
 void PartitionClient::opened(PartitionId partition, const PartitionOpened& answer) {
   auto at = slots_.find(partition);
   if (at == slots_.end()) return;
-  auto waiting = std::move(at->second.waiting);
-  drop_handle(at->second);
-  // A waiter may send further requests at once: they must find the handle, and come behind those that waited.
+  Slot& slot = at->second;
+  // Fewer each time, however many have come since.
+  const std::size_t backlog = slot.put_off == 0 ? slot.waiting.size() : std::min(slot.put_off, slot.waiting.size());
+  const std::size_t put_off = answer.error == Errc::none ? backlog - std::min(backlog, kResumedAtOnce) : 0;
+  const auto end = slot.waiting.end() - static_cast<std::ptrdiff_t>(put_off);
+  std::vector<Waiting> due(std::make_move_iterator(slot.waiting.begin()), std::make_move_iterator(end));
+  slot.waiting.erase(slot.waiting.begin(), end);
   if (answer.error == Errc::none) {
-    at->second = {answer.actor, {}, answer.shard};
+    slot.shard = answer.shard;
+    slot.put_off = put_off;
     if (answer.shard.value >= uses_.size()) uses_.resize(answer.shard.value + 1);
+    // A waiter may send further requests at once: they must find the handle, or stand behind those that still wait.
+    if (put_off == 0) slot = {answer.actor, {}, answer.shard, slot.has_parked};
   } else {
+    drop_handle(slot);
     slots_.erase(at);
   }
-  for (Waiting& each : waiting) each.resume(answer.error, answer.actor);
+  for (Waiting& each : due) each.resume(answer.error, answer.actor);
+  if (put_off > 0) opener_(partition);
 }
 
 bool PartitionClient::settle(PartitionId partition, const std::vector<std::optional<Errc>>& outcomes) {
@@ -73,8 +85,12 @@ bool PartitionClient::settle(PartitionId partition, const std::vector<std::optio
   for (std::size_t i = 0; i < outcomes.size(); ++i)
     if (outcomes[i]) settled.emplace_back(std::exchange(all[i], {}), *outcomes[i]);
   std::erase_if(all, [](const Waiting& it) { return !it.resume; });
+  slots_.at(partition).put_off = 0;
   const bool is_any_left = !all.empty();
-  if (!is_any_left) slots_.erase(partition);
+  if (!is_any_left) {
+    drop_handle(slots_.at(partition));
+    slots_.erase(partition);
+  }
   for (const auto& [request, outcome] : settled) request.resume(outcome, {});
   return is_any_left;
 }

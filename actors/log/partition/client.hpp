@@ -67,7 +67,7 @@ class PartitionClient {
     self->send(at->second.actor, std::move(message));
   }
 
-  /// The opener's answer.
+  /// The opener's answer. It is asked again while very many requests wait.
   void opened(PartitionId partition, const PartitionOpened& answer);
   struct Waiting {
     std::unique_ptr<const AppendBatch> append;  ///< if it is one, for Reach::home
@@ -103,6 +103,7 @@ class PartitionClient {
     std::vector<Waiting> waiting;
     ShardId shard{0};
     bool has_parked = false;  ///< any reader of this loop may be, so one that leaves does not clear it
+    std::size_t put_off = 0;  ///< of `waiting`, by the last `opened`
   };
   struct Use {
     std::int64_t claimed_until_ms = INT64_MIN;

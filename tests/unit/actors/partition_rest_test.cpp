@@ -71,6 +71,43 @@ class WaitingReader : public Pinned<WakeTarget::base> {
   const bool leaves_;
 };
 
+/// Asks a partition that is not open very often, and once more for each of these answers.
+class Pesterer : public Pinned<WakeTarget::base> {
+ public:
+  static constexpr std::size_t kAtFirst = 5000;
+  struct Answers {
+    std::vector<std::size_t> numbers;
+    std::size_t openings = 0;
+  };
+  Pesterer(caf::actor_config& config, Loop& at, Services& services, Answers& answers)
+      : Pinned(config, at), services_(services), answers_(answers) {}
+
+ protected:
+  behavior_type make_behavior() override {
+    client_.set_opener([this](PartitionId id) {
+      ++answers_.openings;
+      request(services_.hosts[*services_.loop_of(id)], caf::infinite, braid::OpenPartition{id, Reach::home})
+          .then([this, id](const PartitionOpened& opened) { client_.opened(id, opened); });
+    });
+    while (asked_ < kAtFirst) ask_next();
+    return {[](const Wake&) {}};
+  }
+
+ private:
+  PartitionId partition() const { return services_.directory.find(kRetainedTopic)->partitions.at(0).id; }
+  void ask_next() {
+    client_.request(this, partition(), DescribeLog{}, [this, number = asked_++](const LogDescription& log) {
+      if (log.error == Errc::none) answers_.numbers.push_back(number);
+      if (number < kAtFirst) ask_next();
+    });
+  }
+
+  Services& services_;
+  Answers& answers_;
+  PartitionClient client_;
+  std::size_t asked_ = 0;
+};
+
 /// `act(world, services)`, with those of one of a node's loops.
 template <class Act>
 void on_small_node(std::uint64_t seed, Act act) {
@@ -117,6 +154,16 @@ TEST_CASE("a partition that is used again while it is put to rest answers, wakes
     parked += seen.woken ? 1 : 0;
   }
   CHECK(parked > 0);
+}
+
+TEST_CASE("the many requests that have waited for a partition get there in portions, and in their order") {
+  Pesterer::Answers answers;
+  on_small_node(test_seed(), [&](SimWorld& world, Services& services) {
+    const auto pesterer = spawn_on<Pesterer>(services.loop, services, answers);
+    CHECK(world.run_until([&] { return answers.numbers.size() == 2 * Pesterer::kAtFirst; }, 60'000));
+  });
+  CHECK(std::ranges::is_sorted(answers.numbers));
+  CHECK(answers.openings == 10);
 }
 
 TEST_CASE("a parked reader is not overlooked when shards are claimed because another of its partition has left") {
