@@ -226,12 +226,14 @@ class Session : public ConnectionActor<SessionActor::base>, public ConnectedClie
     if (Channel* still = find(number, serial)) go_on(*still);
   }
   /// Runs `work(Channel&)` when everything that was published so far has arrived; the channel waits meanwhile.
+  /// `bytes`: what `work` holds, if that may be much.
   template <class Work>
-  void after_publishes(Channel& channel, Work work) {
+  void after_publishes(Channel& channel, Work work, std::size_t bytes = 0) {
     send_what_waits();
     if (flights_.empty()) return work(channel);
     channel.busy = true;
-    waiting_for_publishes_.push_back({flights_.next(), channel.number, channel.serial, std::move(work)});
+    waiting_for_publishes_.push_back({flights_.next(), channel.number, channel.serial, std::move(work), bytes});
+    in_flight_bytes_ += bytes;
   }
   void handle(Channel& channel, const ChannelFlow& method);
   void handle(Channel& channel, const ChannelFlowOk&) { (void)channel; }
@@ -464,6 +466,7 @@ class Session : public ConnectionActor<SessionActor::base>, public ConnectedClie
     ChannelNumber channel;
     std::uint64_t serial;
     std::function<void(Channel&)> work;
+    std::size_t bytes;
   };
   std::vector<Waiting> waiting_for_publishes_;
   std::size_t abandoned_readers_ = 0;         ///< of streams: stopped, and not ended yet

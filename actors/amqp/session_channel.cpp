@@ -9,6 +9,9 @@ namespace braid::amqp {
 
 namespace {
 
+/// To take so much of a frame costs about as much as to settle a run of deliveries.
+constexpr std::size_t kBytesOfARun = 1024;
+
 bool is_method(const Frame& frame, MethodId id) {
   if (frame.type != FrameType::method || frame.payload.size() < 4) return false;
   const auto* bytes = reinterpret_cast<const std::uint8_t*>(frame.payload.data());
@@ -101,7 +104,10 @@ void Session::go_on(Channel& channel) {
   for (Channel* at = &channel; at && !at->busy && !at->stalled && !at->closing && is_open();
        at = find(number, serial)) {
     if (!at->backlog || at->backlog->empty()) break;
+    // It may have a hundred reads' worth.
+    if (runs_left_ == 0) return settle_in_next_turn(*at, [](Channel&) {});
     const Bytes bytes = std::move(at->backlog->front());
+    runs_left_ -= std::min(runs_left_, 1 + bytes.size() / kBytesOfARun);
     at->backlog->pop_front();
     touch(*at);
     backlog_bytes_ -= memory_of(bytes);

@@ -43,7 +43,16 @@ template <class Reply, class Request, class Then>
 void Session::await_definitions(Channel& channel, Request request, MethodId method, Then then) {
   const auto definitions = access_.define(request);
   if (!definitions) return fail(channel, definitions.error(), method);
-  await<Reply>(channel, **definitions, std::move(request), std::move(then));
+  // In a cluster it may wait for long, and so may one of each channel.
+  std::size_t bytes = 0;
+  if constexpr (requires { request.arguments; }) bytes = request.arguments.size();
+  in_flight_bytes_ += bytes;
+  const auto release = [this, bytes](const Reply&) { in_flight_bytes_ -= bytes; };
+  const auto in_time = [release, then = std::move(then)](Channel& there, const Reply& reply) {
+    release(reply);
+    then(there, reply);
+  };
+  await<Reply>(channel, **definitions, std::move(request), in_time, release);
 }
 
 /// Asks for a change, and answers `Ok` when it is made.
@@ -113,8 +122,7 @@ void Session::handle(Channel& channel, const QueueDeclare& method) {
   request.arguments = copy_of(method.arguments);
   request.session = QueueConsumer(SessionActor(this));
   const bool exclusive = method.exclusive && !method.passive, nowait = method.nowait;
-  // Its answer counts the messages, and those of this connection's publishes are expected among them.
-  after_publishes(channel, [this, request = std::move(request), exclusive, nowait](Channel& there) {
+  auto declare = [this, request = std::move(request), exclusive, nowait](Channel& there) {
     await_definitions<QueueDefined>(
         there, request, QueueDeclare::info.id, [this, exclusive, nowait](Channel& still, const QueueDefined& reply) {
           if (reply.refusal) return fail(still, *reply.refusal, QueueDeclare::info.id);
@@ -124,7 +132,9 @@ void Session::handle(Channel& channel, const QueueDeclare& method) {
           if (!nowait)
             write(still.number, QueueDeclareOk{reply.name, as_count(reply.messages), as_count(reply.consumers)});
         });
-  });
+  };
+  // Its answer counts the messages, and those of this connection's publishes are expected among them.
+  after_publishes(channel, std::move(declare), method.arguments.encoded().size());
 }
 
 template <class Ok, class Request, class Method>

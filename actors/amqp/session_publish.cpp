@@ -299,6 +299,7 @@ void Session::publishes_arrived() {
   std::vector<Waiting> ready;
   std::erase_if(waiting_for_publishes_, [&](Waiting& waiting) {
     if (waiting.behind > flights_.first()) return false;
+    in_flight_bytes_ -= waiting.bytes;
     ready.push_back(std::move(waiting));
     return true;
   });

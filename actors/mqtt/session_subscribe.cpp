@@ -31,6 +31,11 @@ constexpr std::size_t kMostChanging = 500, kMostReleasing = 4000;
 /// What a line of theirs takes meanwhile, beside its filter.
 constexpr std::size_t kChangedLineBytes = 128;
 
+/// Of lines that wait for a router. Few do not count: while memory is short their client's pings would not be read.
+std::size_t unless_few(std::size_t bytes) {
+  return bytes > (4u << 10) ? bytes : 0;
+}
+
 /// Of a line of a SUBACK or an UNSUBACK: it has changed something.
 bool is_granted(char reason) {
   return static_cast<std::uint8_t>(reason) <= static_cast<std::uint8_t>(ReasonCode::granted_qos_2);
@@ -204,9 +209,14 @@ void Session::subscribe(const std::shared_ptr<Subscribing>& work, const Bytes& k
     ++work->missing;
     sign(part.request);
     const auto filters = part.request.filters;
+    std::size_t bytes = 0;
+    for (const auto& [filter, options] : filters) bytes += filter.size() + kChangedLineBytes;
+    bytes = unless_few(bytes);
+    changing_bytes_ += bytes;
     ask(
         this, (*subscriber.routers)[part.receiver], std::move(part.request),
-        [this, work, filters, lines = std::move(part.lines)](const Subscribed& reply) {
+        [this, work, filters, bytes, lines = std::move(part.lines)](const Subscribed& reply) {
+          changing_bytes_ -= bytes;
           for (const std::size_t i : reply.refused) {
             work->reasons[lines[i].number] = static_cast<char>(ReasonCode::quota_exceeded);
             // Another request for it may be on its way, and be granted. A filter too many here does no harm.
@@ -226,6 +236,7 @@ void Session::subscribe(const std::shared_ptr<Subscribing>& work, const Bytes& k
             work->retained.push_back({filter, {}, options.qos, options.subscription_identifier, reply.as_of});
           }
           subscribed(*work);
+          put_back_pressure();
         },
         [this](caf::error) { end(ReasonCode::unspecified_error, "the router is gone"); });
   }
@@ -357,12 +368,18 @@ void Session::unsubscribe(const std::shared_ptr<Subscribing>& work, const Bytes&
   for (auto& part : requests.parts()) {
     ++work->missing;
     part.request.session = state_.number;
+    std::size_t bytes = 0;
+    for (const Bytes& filter : part.request.filters) bytes += filter.size() + kChangedLineBytes;
+    bytes = unless_few(bytes);
+    changing_bytes_ += bytes;
     ask(
         this, access_.router(part.receiver), std::move(part.request),
-        [this, work, lines = std::move(part.lines)](const Unsubscribed& reply) {
+        [this, work, bytes, lines = std::move(part.lines)](const Unsubscribed& reply) {
+          changing_bytes_ -= bytes;
           for (std::size_t i = 0; i < lines.size(); ++i)
             if (!reply.existed[i]) work->reasons[lines[i]] = static_cast<char>(ReasonCode::no_subscription_existed);
           unsubscribed(*work);
+          put_back_pressure();
         },
         [this](caf::error) { end(ReasonCode::unspecified_error, "the router is gone"); });
   }

@@ -215,7 +215,8 @@ void Publisher::send(Self* self, Sealed sealed, LoopSet loops, const Done& done)
 
 template <class Self, class Done>
 void Publisher::append(Self* self, Sealed sealed, StoreReceipt retained, Done done) {
-  const std::size_t bytes = sealed.batch.size();
+  constexpr std::size_t request_bytes = 1024;  // while it waits for its partition, however small the batch
+  const std::size_t bytes = sealed.batch.size() + request_bytes;
   in_flight_bytes_ += bytes;
   AppendBatch request;
   request.batch = std::move(sealed.batch);

@@ -257,6 +257,7 @@ class DefinitionsKeeper : public Pinned<DefinitionsActor::base> {
   /// How often hosts were told to delete queues that have no virtual host any more, and how many of these are durable.
   std::uint64_t told_ends_ = 0, stored_ends_ = 0;
   RequestGate restored_;
+  std::size_t gathering_bytes_ = 0;  ///< of bindings that wait for shards which are kept apart
 
   DefinedMemory memory_;  ///< of all loops' directories
   Batch next_, now_;

@@ -46,8 +46,15 @@ void DefinitionsKeeper::count_binding(const DefineBinding& binding, bool is_new)
 void DefinitionsKeeper::bind(const DefineBinding& request, Promise<Defined> promise) {
   const auto filter = bridged_filter(clean(request));
   if (!filter || services_.lending.gather_for(*filter)) return bind_at_once(request, std::move(promise));
-  const auto go_on = [this, request, held = std::make_shared<Promise<Defined>>(std::move(promise))](bool is_gathered) {
-    if (!is_gathered) return held->deliver({TopologyError{ReplyCode::precondition_failed, Lending::kNotGathered}});
+  // Each asks again and again, also when its client has gone.
+  constexpr std::size_t kEachBytes = 4 << 10, kMostBytes = 1000 * kEachBytes;
+  const TopologyError refusal{ReplyCode::precondition_failed, Lending::kNotGathered};
+  if (gathering_bytes_ >= kMostBytes) return promise.deliver({refusal});
+  const std::size_t bytes = kEachBytes + request.arguments.pinned();
+  gathering_bytes_ += bytes;
+  const auto go_on = [=, this, held = std::make_shared<Promise<Defined>>(std::move(promise))](bool is_gathered) {
+    gathering_bytes_ -= bytes;
+    if (!is_gathered) return held->deliver({refusal});
     restored_.when_open(this, WaitingBinding{request, held}, &DefinitionsKeeper::bind_waiting);
   };
   services_.lending.await_gathered(*filter, guard(go_on));

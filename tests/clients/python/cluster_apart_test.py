@@ -9,6 +9,7 @@ import tempfile
 import confluent_kafka
 import pika
 
+import greedy_clients as greedy
 import kafka_requests
 from broker import HOST, eventually
 from cluster_clients import amqp_channel, kafka_settings
@@ -197,6 +198,10 @@ class Gathering(ApartCase):
         with self.assertRaisesRegex(pika.exceptions.ChannelClosedByBroker, "406.*try again later"):
             channel.queue_bind("news", "amq.topic", "feed.#")
         self.assertEqual(waiting.answers.get(timeout=PATIENCE_S), 0x80)
+        with greedy.amqp(100, one.ports["amqp"]) as crowd:  # so much does not even wait
+            bind = pika.spec.Queue.Bind(queue="news", exchange="amq.topic", routing_key="feed.#", arguments={"a": "x" * 100_000})
+            crowd.sendall(b"".join(greedy.method(number, it) for number in range(1, 100) for it in (pika.spec.Channel.Open(), bind)))
+            eventually(lambda: b"try again later" in crowd.recv(1 << 16, socket.MSG_PEEK), timeout_s=8)
         self.start(three)
         eventually(lambda: waiting.subscribe("feed/#") == 1)
         self.fill(one, topic, "b")

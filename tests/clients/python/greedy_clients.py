@@ -71,8 +71,8 @@ def packet(kind, body):
             return bytes([kind]) + length + body
 
 
-def mqtt(will=b""):
-    connection = connect(MQTT)
+def mqtt(will=b"", port=MQTT):
+    connection = connect(port)
     flags, payload = (2, b"") if not will else (6, text("last/word") + struct.pack(">H", len(will)) + will)
     hello = packet(0x10, text("MQTT") + bytes([4, flags, 0, 0]) + text(unique("greedy")) + payload)
     answer = exchange(connection, hello, 4)
@@ -335,8 +335,8 @@ def skip_frame(connection):
     exchange(connection, b"", struct.unpack(">bhi", exchange(connection, b"", 7))[2] + 1)
 
 
-def amqp(channels=1):
-    connection = connect(AMQP)
+def amqp(channels=1, port=AMQP):
+    connection = connect(port)
     send(connection, b"AMQP\x00\x00\x09\x01")
     skip_frame(connection)
     send(connection, method(0, spec.Connection.StartOk({}, "PLAIN", "\0guest\0guest", "en_US")))
