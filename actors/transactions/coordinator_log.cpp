@@ -17,6 +17,8 @@ namespace braid {
 using kafka::ErrorCode;
 
 namespace {
+/// Steps that have waited for one write. Each may open a request, which costs more for each that is open.
+constexpr std::size_t kReleasedAtOnce = 100;
 /// What nobody waits for goes with the next write, which in a busy producer's life comes long before this.
 constexpr std::int64_t kWriteLaterMs = 100;
 constexpr std::int64_t kLoadAgainMs = 5'000, kLongestExpiryIntervalMs = 600'000;
@@ -125,7 +127,10 @@ void TransactionCoordinatorActor::written(Entry& entry, std::uint64_t version, E
     return refuse_waiting(entry, ErrorCode::coordinator_not_available);
   }
   entry.durable_version = std::max(entry.durable_version, version);
-  while (!entry.held.empty() && entry.held.front().version <= entry.durable_version) {
+  for (std::size_t steps = 0; !entry.held.empty() && entry.held.front().version <= entry.durable_version; ++steps) {
+    if (steps == portion(kReleasedAtOnce))
+      return loop().post(
+          guard([this, alive = entry.shared_from_this(), version] { written(*alive, version, Errc::none); }));
     const Held held = std::move(entry.held.front());
     entry.held.pop_front();
     held.then(held.error, held.identity, &entry);
