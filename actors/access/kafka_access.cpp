@@ -192,7 +192,9 @@ void Access::catch_up(std::function<void()> done) {
     if (*held) std::exchange(*held, nullptr)();
   };
   Loop& loop = services_.loop;
-  services_.read_barrier->wait([once, &loop, late = loop.after(longest_wait_ms, once)](const cluster::MemberAnswer&) {
+  // All timers that are due together are one handler.
+  const TimerId late = loop.after(longest_wait_ms, [once, &loop] { loop.post(once); });
+  services_.read_barrier->wait([once, &loop, late](const cluster::MemberAnswer&) {
     loop.cancel(late);
     once();
   });

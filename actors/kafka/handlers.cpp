@@ -95,7 +95,7 @@ void when_led(Session& session, const Call& call, Request request) {
 template <class Request, void (*Work)(Session&, const Call&, Request)>
 void caught_up(Session& session, const Call& call, Request request) {
   if (!session.access().can_catch_up()) return Work(session, call, std::move(request));
-  session.access().catch_up(session.guard(
+  session.access().catch_up(session.guard_answer(
       [&session, call, request = std::move(request)]() mutable { Work(session, call, std::move(request)); }));
 }
 

@@ -87,12 +87,12 @@ void respond_with(Session& session, const Call& call, std::size_t things, Build 
     std::optional<std::invoke_result_t<Build&>> part;
   };
   const auto answer = std::make_shared<Answer>();
-  const auto respond = [&session, call, answer] {
+  const auto respond = session.guard_answer([&session, call, answer] {
     if (answer->part)
       session.answer_part(call, *std::move(answer->part));
     else
       session.respond_frame(call, std::move(answer->frame));
-  };
+  });
   // Without memory what `frame` begins with ends the connection, and nothing else.
   work_elsewhere(
       &session,

@@ -22,9 +22,10 @@ namespace {
 
 /// One costs its client a dozen bytes, and may have a batch read from the disk ahead of everybody else's reads.
 constexpr std::size_t kMostOpenQuestions = 256;
-/// CAF looks through all of an actor's open requests for each new one: a millisecond for so many. They pile up while
-/// the disk hangs.
-constexpr std::size_t kMostLookedThrough = 2'000'000;
+constexpr std::size_t kMostUnmadeAnswers = 8;
+/// What the requests of one read may cost at once: about a millisecond. The unit is a look at one of the actor's open
+/// requests: CAF takes one at all for each new one, and they pile up while the disk hangs.
+constexpr std::size_t kMostCost = 2'000'000, kCostOfRequest = 10'000, kCostOfAnsweredByte = 30;
 constexpr std::int16_t kFirstMetadataWithEpochs = 7;
 
 /// Clients connect anew to what they are told, and hold the certificate against that: so who dialled a name is told it,
@@ -142,7 +143,8 @@ bool Session::take_frames(ReceiveBuffer& buffer) {
   const auto limit = static_cast<std::int32_t>(
       std::min<std::uint64_t>({settings().max_request_bytes, services_.budget.largest_request_bytes(),
                                std::numeric_limits<std::int32_t>::max()}));
-  std::size_t looked_through = 0;
+  std::size_t cost = 0;
+  const std::uint64_t sent_before = services_.metrics.kafka_bytes_sent;
   while (!ended_) {
     if (login_.bare_frames) return take_bare_frame(buffer);
     const bool is_in = access_.is_in() && !access_.has_run_out();
@@ -154,7 +156,8 @@ bool Session::take_frames(ReceiveBuffer& buffer) {
       case FrameProbe::Kind::frame:
         if (!has_room_for(buffer.readable().substr(0, probe.bytes))) return false;
         start(buffer.take(probe.bytes).slice(frame_prefix_bytes));
-        if ((looked_through += multiplexed_responses_.size()) > kMostLookedThrough) {
+        cost += kCostOfRequest + multiplexed_responses_.size();
+        if (cost + kCostOfAnsweredByte * (services_.metrics.kafka_bytes_sent - sent_before) > kMostCost) {
           hold_requests();
           loop().post(guard([this] {
             // Not by `release_requests`: no limit was met, so there is no room to wait for.
@@ -356,14 +359,19 @@ void Session::end_question() {
   if (--questions_ == kMostOpenQuestions && !reading_frames_ && !ended_ && has_stream()) put_back_pressure();
 }
 
+void Session::end_unmade_answer() {
+  if (unmade_answers_-- == kMostUnmadeAnswers && !reading_frames_ && !ended_ && has_stream()) put_back_pressure();
+}
+
 // -- limits -----------------------------------------------------------------------------------------------------------
 
 bool Session::overloaded() {
   const LimitSettings& limits = services_.settings.limits;
   budget_.set(queue_.bytes() - std::min(standing_bytes_, queue_.standing_bytes()));
-  return holds_ > 0 || questions_ > kMostOpenQuestions || share_fetches_ > 1 || routing_delayed_ != 0 ||
-         muted_for_ms() > 0 || room_timer_.running() || queue_.bytes() > limits.max_inflight_bytes ||
-         budget_.should_wait() || stream().unsent_bytes() > limits.max_send_buffer_bytes;
+  return holds_ > 0 || questions_ > kMostOpenQuestions || unmade_answers_ >= kMostUnmadeAnswers || share_fetches_ > 1 ||
+         routing_delayed_ != 0 || muted_for_ms() > 0 || room_timer_.running() ||
+         queue_.bytes() > limits.max_inflight_bytes || budget_.should_wait() ||
+         stream().unsent_bytes() > limits.max_send_buffer_bytes;
 }
 
 /// What was received and not started stays in the stream's buffer; it is offered again when reading goes on.

@@ -145,6 +145,16 @@ class Session : public ConnectionActor<SessionActor::base>, public ConnectedClie
   /// A question to a partition (handlers/fan_out.hpp). No further request is begun while many are open.
   void begin_question() { ++questions_; }
   void end_question();
+  /// As `guard`, where an answer waits for other nodes, the catalog or another thread; to be called once. It may be a
+  /// thousand times its request, and is not counted before it is made: no further request is begun while some wait.
+  template <class Then>
+  auto guard_answer(Then then) {
+    ++unmade_answers_;
+    return guard([this, then = std::move(then)](const auto&... news) mutable {
+      then(news...);
+      end_unmade_answer();
+    });
+  }
   bool is_ended() const { return ended_; }
   /// A node without a majority answers its Metadata all the same, at once and with all brokers: kafkajs asks for that
   /// behind a commit that was told NOT_COORDINATOR, and forgets what it was told if it fails. Not so for later
@@ -299,6 +309,7 @@ class Session : public ConnectionActor<SessionActor::base>, public ConnectedClie
   void count_kept();
   void drain();
   void end_if_drained();
+  void end_unmade_answer();
   void watch();
   void tick();
 
@@ -317,7 +328,7 @@ class Session : public ConnectionActor<SessionActor::base>, public ConnectedClie
   std::deque<std::shared_ptr<FetchWork>> fetches_;  ///< the first one is at work when `fetching_`
   bool fetching_ = false;
   int share_fetches_ = 0;
-  std::size_t questions_ = 0;
+  std::size_t questions_ = 0, unmade_answers_ = 0;
   ParkedReads parked_;
   FirstBatches first_batches_;
   struct SequenceGap {

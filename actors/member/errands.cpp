@@ -17,6 +17,8 @@ namespace {
 constexpr std::int64_t kLookAgainMs = 100;
 constexpr int kRoundsToLeave = 100;
 constexpr std::size_t kMostInvitations = 100;
+/// Of those that change one fact all but one begin again, so their cost grows with the square; heartbeats wait for it.
+constexpr std::size_t kMostErrands = 32;
 
 /// Whether that node is among those that count in some shard apart, and the others are no majority.
 bool is_needed_apart(const cluster::Loans& loans, NodeId node, const auto& counts) {
@@ -35,6 +37,19 @@ void Errands::follow_facts() {
   if (departure == departure_) return;
   departure_ = departure;
   departure_given_up_at_ms_ = member_.loop().now_ms() + options_.place.request_timeout_ms;
+}
+
+bool Errands::admit(Done& reply) {
+  if (under_way_ == kMostErrands) {
+    reply({Errc::overloaded, "too many requests about nodes and replicas are under way"});
+    return false;
+  }
+  ++under_way_;
+  reply = [this, reply](cluster::MemberAnswer answer) {
+    --under_way_;
+    reply(std::move(answer));
+  };
+  return true;
 }
 
 /// One at a time in the whole cluster: of two that are judged side by side, each counts on the other's node.

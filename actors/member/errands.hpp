@@ -31,6 +31,8 @@ class Errands {
 
   void follow_facts();
 
+  /// Before each of these three. False if too many are under way, and `reply` was told so; else it counts from now on.
+  bool admit(Done& reply);
   void remove_node(NodeId node, bool by_force, Done reply);
   void direct(cluster::Direction direction, Done reply);
   void make_join_token(std::int64_t lifetime_ms, Done reply);
@@ -58,6 +60,7 @@ class Errands {
   const cluster::Facts& facts_;
   const Relief& relief_;
   std::function<cluster::MemberStatus()> own_status_;
+  std::size_t under_way_ = 0;
   std::optional<cluster::NodeDeparture> departure_;
   std::int64_t departure_given_up_at_ms_ = 0;  ///< who has noted it may have died
 };

@@ -419,13 +419,13 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
   }
 
   void remove_node(NodeId node, bool by_force, Done reply) override {
-    errands_.remove_node(node, by_force, std::move(reply));
+    if (errands_.admit(reply)) errands_.remove_node(node, by_force, std::move(reply));
   }
   void direct(cluster::Direction direction, Done reply) override {
-    errands_.direct(std::move(direction), std::move(reply));
+    if (errands_.admit(reply)) errands_.direct(std::move(direction), std::move(reply));
   }
   void make_join_token(std::int64_t lifetime_ms, Done reply) override {
-    errands_.make_join_token(lifetime_ms, std::move(reply));
+    if (errands_.admit(reply)) errands_.make_join_token(lifetime_ms, std::move(reply));
   }
 
   void hurry() override {

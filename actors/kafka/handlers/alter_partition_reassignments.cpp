@@ -90,16 +90,17 @@ void conclude(Session& session, const Call& call, std::shared_ptr<Reassignment> 
 void reassign(Session& session, const Call& call, const std::shared_ptr<Reassignment>& work) {
   const auto end = std::bind_front(conclude, std::ref(session), call, work);
   if (!work->wish) return end(ErrorCode::none, "");
-  const auto answer = session.guard([end](const cluster::MemberAnswer& done) {
+  const auto answer = [end](const cluster::MemberAnswer& done) {
     end(error_of(done, ErrorCode::invalid_replica_assignment), done.text);
-  });
+  };
+  const auto direct = [&](const cluster::Direction& it) { session.access().direct(it, session.guard_answer(answer)); };
   if (work->has_two_for_a_shard)
     return end(ErrorCode::invalid_replica_assignment,
                "some of these partitions are in one shard, and cannot have different leaders or replicas");
   if (work->crosses_a_move)
     return end(ErrorCode::reassignment_in_progress,
                "the shard of one of these partitions is on its way elsewhere: cancel that first");
-  if (!work->moves_all) return session.access().direct({cluster::Direction::Kind::order, {}, work->orders}, answer);
+  if (!work->moves_all) return direct({cluster::Direction::Kind::order, {}, work->orders});
   if (work->has_other_wishes)
     return end(ErrorCode::invalid_replica_assignment,
                "these partitions share their replicas, and cannot have different ones");
@@ -108,15 +109,14 @@ void reassign(Session& session, const Call& call, const std::shared_ptr<Reassign
   if (!wish && !brokers.is_reassigning) return end(ErrorCode::no_reassignment_in_progress, "");
   const std::vector wished_before(brokers.replicas.begin(), brokers.replicas.end() - std::ssize(brokers.removing));
   const bool is_same_move = wish && std::ranges::is_permutation(*wish, wished_before);
-  if (is_same_move && work->are_leaders_spread)
-    return session.access().direct({cluster::Direction::Kind::order, {}, work->orders}, answer);
+  if (is_same_move && work->are_leaders_spread) return direct({cluster::Direction::Kind::order, {}, work->orders});
   if (wish == wished_before) return end(ErrorCode::none, "");
   if (wish && brokers.is_reassigning)
     return end(ErrorCode::reassignment_in_progress,
                "this partition moves along with others that were wished elsewhere");
   cluster::Direction direction{cluster::Direction::Kind::place, {}, work->orders};
   for (const std::int32_t id : wish.value_or(std::vector<std::int32_t>())) direction.nodes.emplace_back(id);
-  session.access().direct(direction, answer);
+  direct(direction);
 }
 
 }  // namespace

@@ -104,7 +104,7 @@ void describe_log_dirs(Session& session, const Call& call, DescribeLogDirsReques
         [work](const caf::error&) { work->one_done(); });
   }
   session.loop().disk().measure_volume(services.settings.storage.path,
-                                       session.guard([work](IoResult<VolumeSize> volume) {
+                                       session.guard_answer([work](IoResult<VolumeSize> volume) {
                                          if (volume) work->volume = *volume;
                                          work->one_done();
                                        }));

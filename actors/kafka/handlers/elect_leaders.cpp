@@ -117,7 +117,7 @@ void await_preferred(Session& session, const Call& call, ElectLeadersRequest req
   const Brokers now(session);
   if (is_any_on_its_way(now) && session.loop().now_ms() < until_ms)
     return void(
-        session.loop().after(look_again_ms, session.guard([=, &session, request = std::move(request)]() mutable {
+        session.loop().after(look_again_ms, session.guard_answer([=, &session, request = std::move(request)]() mutable {
           await_preferred(session, call, std::move(request), before, until_ms);
         })));
   const bool fails_for_all = !request.topic_partitions && is_any_preferred_missing(now);
@@ -139,7 +139,7 @@ void elect_leaders(Session& session, const Call& call, ElectLeadersRequest reque
   if (elected != brokers.leader)
     return session.access().direct(
         {cluster::Direction::Kind::lead, {NodeId{elected}}},
-        session.guard([=, &session, request = std::move(request)](const cluster::MemberAnswer& done) {
+        session.guard_answer([=, &session, request = std::move(request)](const cluster::MemberAnswer& done) {
           answer_election(session, call, request, behind_transfer(brokers, elected, done));
         }));
   if (is_preferred && brokers.status && !brokers.status->wishes.orders.empty())

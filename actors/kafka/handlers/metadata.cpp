@@ -174,23 +174,22 @@ void create_missing(const std::shared_ptr<MetadataWork>& work) {
     create.topics.push_back(std::move(topic));
   }
   if (!catalog) return work->respond();
-  const auto fail_all = [work](ErrorCode error) {
-    for (auto& [name, outcome] : work->missing)
-      if (outcome == ErrorCode::none) outcome = error;
-    work->look_up_created();
-    work->respond();
-  };
-  ask(
-      &session, *catalog, std::move(create),
-      [work, fail_all](const TopicsApplied& applied) {
-        if (applied.error != Errc::none) return fail_all(creation_error(applied.error));
+  const std::function<void(const TopicsApplied&, ErrorCode)> answer =
+      session.guard_answer([work](const TopicsApplied& applied, ErrorCode of_all) {
+        for (auto& [name, outcome] : work->missing)
+          if (outcome == ErrorCode::none) outcome = of_all;
         for (const TopicOutcome& outcome : applied.topics)
           work->missing[std::string(name_within(work->session.access().tenant(), outcome.name).value_or(""))] =
               creation_error(outcome.error);
         work->look_up_created();
         work->respond();
+      });
+  ask(
+      &session, *catalog, std::move(create),
+      [answer](const TopicsApplied& applied) {
+        applied.error == Errc::none ? answer(applied, ErrorCode::none) : answer({}, creation_error(applied.error));
       },
-      [fail_all](const caf::error&) { fail_all(ErrorCode::leader_not_available); });
+      [answer](const caf::error&) { answer({}, ErrorCode::leader_not_available); });
 }
 
 }  // namespace

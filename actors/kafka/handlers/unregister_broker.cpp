@@ -16,9 +16,10 @@ void unregister_broker(Session& session, const Call& call, UnregisterBrokerReque
   if (std::ranges::count(brokers.all, request.broker_id) == 0)
     return answer(ErrorCode::broker_id_not_registered, brokers.sentence());
   if (brokers.all.size() == 1) return answer(ErrorCode::invalid_request, brokers.sentence());
-  session.access().remove_node(NodeId{request.broker_id}, session.guard([answer](const cluster::MemberAnswer& done) {
-    answer(error_of(done, ErrorCode::invalid_request), done.text);
-  }));
+  session.access().remove_node(NodeId{request.broker_id},
+                               session.guard_answer([answer](const cluster::MemberAnswer& done) {
+                                 answer(error_of(done, ErrorCode::invalid_request), done.text);
+                               }));
 }
 
 }  // namespace braid::kafka
