@@ -216,11 +216,10 @@ void MemberLink::post_order() {
 }
 
 void MemberLink::deliver(NodeId from, Parcel parcel) {
+  const std::size_t bytes = bytes_of(parcel);
   const auto shared = std::make_shared<const Parcel>(std::move(parcel));
   const std::lock_guard lock(mutex_);
-  for (Lane* lane : lanes_)
-    if (std::ranges::any_of(shared->messages, [&](const ShardMessage& it) { return lane->has(it.shard); }))
-      lane->loop().post([lane, from, shared] { lane->hear(from, *shared); });
+  for (Lane* lane : lanes_) lane->post(from, shared, bytes);
 }
 
 void MemberLink::report(const Lane* lane, LaneStatus status) {

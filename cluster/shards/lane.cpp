@@ -28,6 +28,7 @@ constexpr std::size_t most_open_offers = 8;
 constexpr std::size_t most_leaving = 16;
 /// History is for followers that are behind. When none has been for so long, what is as old goes.
 constexpr std::int64_t history_ms = 60'000;
+constexpr std::size_t most_posted_bytes = 64 << 20;
 constexpr std::size_t answers_at_once = 2000, forgotten_at_once = 2000;
 
 bool is_heartbeat(const ShardMessage& message) {
@@ -134,11 +135,20 @@ void Lane::read_suspects() {
 
 void Lane::begin_scrubbing() {
   const auto pace = [this] { return is_stopped_ || has_ending() ? 0 : options_.scrub_pace() / journals_.size(); };
-  std::set<Journal*> left = journals_;
-  for (const auto& replica : replicas_)  // not by their addresses: a seed has to replay
-    if (Journal& journal = replica->log().journal(); left.erase(&journal) > 0)
-      scrubbers_.push_back(std::make_unique<Scrubber>(loop_, journal, order_->own.node, options_.scrub_interval_ms,
-                                                      pace, std::bind_front(&Lane::patch, this, std::cref(journal))));
+  for (Journal* journal : journals_)
+    scrubbers_.push_back(std::make_unique<Scrubber>(loop_, *journal, order_->own.node, options_.scrub_interval_ms, pace,
+                                                    std::bind_front(&Lane::patch, this, std::cref(*journal))));
+}
+
+void Lane::post(NodeId from, const std::shared_ptr<const Parcel>& parcel, std::size_t bytes) {
+  const auto is_own = [this](const ShardMessage& it) { return has(it.shard); };
+  // The member keeps the connections well, so nothing else holds back what is sent to a loop that stands still.
+  if (std::ranges::none_of(parcel->messages, is_own) || posted_bytes_ > most_posted_bytes) return;
+  posted_bytes_ += bytes;
+  loop_.post([=, this] {
+    posted_bytes_ -= bytes;
+    hear(from, *parcel);
+  });
 }
 
 void Lane::hear(NodeId from, const Parcel& parcel) {

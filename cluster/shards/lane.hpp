@@ -1,8 +1,8 @@
 // Braid, Apache-2.0.
 //
 // The replicas of all shards of one loop. They share its journal's write and sync, a clock, a bound on their tails, a
-// budget for their history, and one parcel a turn for each other node. Everything but `has` and `loop` is for that
-// loop.
+// budget for their history, and one parcel a turn for each other node. Everything but `has`, `loop` and `post` is for
+// that loop.
 #pragma once
 
 #include <algorithm>
@@ -98,6 +98,8 @@ class Lane {
 
   void follow(const LaneOrder& order);
   void follow(std::shared_ptr<const Loans> loans);
+  /// Has the loop hear it, if anything in it is for this lane. It is lost if the loop has much to hear already.
+  void post(NodeId from, const std::shared_ptr<const Parcel>& parcel, std::size_t bytes);
   /// Takes what is for its own shards.
   void hear(NodeId from, const Parcel& parcel);
   /// Lets residents write, for as long as it leads all shards that are at home in these terms. If it does not now, it
@@ -224,6 +226,7 @@ class Lane {
   std::string ending_;
   std::optional<LaneStatus> reported_;
 
+  std::atomic<std::size_t> posted_bytes_ = 0;  ///< and not heard yet
   std::vector<ShardReplica*> awake_;
   std::map<NodeId, Outbox> outboxes_;
   std::map<NodeId, Convoy> convoys_;

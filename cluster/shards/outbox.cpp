@@ -25,6 +25,16 @@ std::size_t own_bytes_of(const ShardMessage& message) {
 
 }  // namespace
 
+std::size_t bytes_of(const Parcel& parcel) {
+  std::size_t bytes = 0;
+  SharedBodies shared;
+  for (const ShardMessage& message : parcel.messages) {
+    bytes += own_bytes_of(message);
+    for (const raft::Entry& entry : message.entries()) shared.add(entry);
+  }
+  return bytes + shared.bytes();
+}
+
 bool Outbox::Open::has_room_for(const ShardMessage& message, std::size_t its_own_bytes) const {
   if (own_bytes + its_own_bytes > portion(most_own_bytes, shared.all().empty() ? 256 : 1024)) return false;
   std::size_t more = 0;

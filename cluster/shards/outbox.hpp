@@ -12,6 +12,9 @@
 
 namespace braid::cluster {
 
+/// About as many as it takes in memory.
+std::size_t bytes_of(const Parcel& parcel);
+
 class Outbox {
  public:
   void add(ShardMessage message);

@@ -3,10 +3,12 @@
 # What the tests of a cluster share: real processes, each with ports and a directory of its own, and their operator.
 import base64
 import contextlib
+import ctypes
 import fcntl
 import http.client
 import json
 import os
+import pathlib
 import re
 import shutil
 import signal
@@ -121,6 +123,23 @@ class Node(launch.Broker):
         copy.write_bytes(before[:-len(versions)] + versions.encode() + words + behind)
         shutil.copymode(self.binary, copy)
         return copy
+
+    def peak_mib(self):
+        return int(re.search(r"VmHWM:\s*(\d+)", pathlib.Path(f"/proc/{self.process.pid}/status").read_text())[1]) >> 10
+
+    @contextlib.contextmanager
+    def without_its_second_loop(self):
+        """That stands still meanwhile."""
+        threads = pathlib.Path(f"/proc/{self.process.pid}/task").iterdir()
+        loop = min(int(it.name) for it in threads if (it / "comm").read_text() == "braid-loop-1\n")
+        seize, interrupt, detach = 0x4206, 0x4207, 17  # no signal stops one thread alone
+        trace = lambda request: self.case.assertEqual(ctypes.CDLL(None).ptrace(request, loop, None, None), 0)
+        trace(seize)
+        try:
+            trace(interrupt)
+            yield
+        finally:
+            trace(detach)
 
     def empty(self):
         self.kill()

@@ -4,11 +4,9 @@
 # for the last word (docs/cluster.md).
 import concurrent.futures
 import contextlib
-import ctypes
 import http.client
 import json
 import os
-import pathlib
 import shutil
 import signal
 import socket
@@ -304,16 +302,8 @@ class Stuck(ShardsCase):
         data, *others = nodes = self.seeds("cluster.spread_leaders=false", "node.loops=2")
         self.whole(*self.start(*nodes))
         self.serving(data)
-        threads = pathlib.Path(f"/proc/{data.process.pid}/task").iterdir()
-        loop = min(int(it.name) for it in threads if (it / "comm").read_text() == "braid-loop-1\n")
-        seize, interrupt, detach = 0x4206, 0x4207, 17  # no signal stops one thread alone
-        trace = lambda request: self.assertEqual(ctypes.CDLL(None).ptrace(request, loop, None, None), 0)
-        trace(seize)
-        try:
-            trace(interrupt)
+        with data.without_its_second_loop():
             self.serving(*others)
-        finally:
-            trace(detach)
         self.whole(*nodes)
 
     def test_a_data_node_whose_log_nobody_reads_serves_on(self):

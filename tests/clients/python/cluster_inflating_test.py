@@ -7,8 +7,6 @@ import concurrent.futures
 import contextlib
 import itertools
 import os
-import pathlib
-import re
 import struct
 import time
 
@@ -61,8 +59,7 @@ class BoundedCase(InflatingCase):
         self.data.braid("topic", "create", "other")
         self.assertNotIn("clients are let go", self.data.text())
         if os.environ["BRAID_OPTIMIZED"] == "1":  # sanitizers keep what is freed
-            peak_kib = re.search(r"VmHWM:\s*(\d+)", pathlib.Path(f"/proc/{self.data.process.pid}/status").read_text())[1]
-            self.assertLess(int(peak_kib) >> 10, BUDGET_MIB)
+            self.assertLess(self.data.peak_mib(), BUDGET_MIB)
 
 
 class Inflating(BoundedCase):
