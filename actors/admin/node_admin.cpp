@@ -20,6 +20,7 @@
 #include "actors/vhosts/definitions/policy.hpp"
 #include "cluster/lacks_keepers.hpp"
 #include "cluster/still_serves.hpp"
+#include "runtime/machine_facts.hpp"
 
 namespace braid {
 
@@ -369,6 +370,9 @@ void NodeAdmin::probe(Probe probe, std::function<void(const HealthReport&)> repl
     if (has_to_be_in_sync && is_behind_as_voter(*status))
       report.checks.back().problems.emplace_back("this node has not caught up with the shards that it keeps");
   }
+  // The admin port has some to spare, so it would look well while no client gets in.
+  if (probe == Probe::healthy && !has_spare_descriptors(1))
+    report.checks.push_back({"open files", {"new clients are refused: raise the limit of open files (LimitNOFILE)"}});
   if (probe == Probe::healthy && services_.hooks) {
     report.checks.push_back({"extensions", {}});
     for (const auto& each : services_.hooks->extensions())

@@ -174,8 +174,8 @@ TEST_CASE("idle connections do not take the file descriptors that journals and t
   }
   CHECK(producer.acknowledged() == 9);
   RawConnection admin(broker.http());
-  admin.send(kHttpGet);
-  CHECK(admin.receive_some().starts_with("HTTP/1.1"));
+  admin.send("GET /healthz HTTP/1.1\r\nHost: localhost\r\n\r\n");
+  CHECK_THAT(admin.receive_some(), Catch::StartsWith("HTTP/1.1 503") && Catch::Contains("limit of open files"));
 }
 
 TEST_CASE("wrong settings stop the start with what is wrong and what was expected") {
