@@ -107,6 +107,7 @@ std::vector<std::string> MemberStatus::problems() const {
   if (!replica.sentence.empty() && replica.sentence != awaited) all.push_back(replica.sentence);
   if (all.empty() && !replica.leader)
     all.emplace_back("the catalog has no leader: nothing in it can change until a majority of its voters is together");
+  if (!replica.missing_files.empty()) all.push_back(replica.missing_files);
   if (lacks_data)
     all.push_back(
         fmt::format("no node has the messages: start node {0} on the directory that has them, or give them up with "

@@ -163,7 +163,7 @@ void CatalogReplica::close_files() {
   context_.catalog_worker.run(
       [files = context_.files]() -> Outcome<IoError> {
         if (!files) return ok;
-        (void)files->put_back_removed_log();  // else the next start tells of the loss
+        (void)files->put_back_removed();  // else the next start tells of the loss
         files->catalog().close();
         return ok;
       },
@@ -253,6 +253,7 @@ ReplicaStatus CatalogReplica::status() const {
   if (status.phase == Phase::joining && !loss_.empty()) status.sentence = loss_ + "; " + status.sentence;
   status.replica.node = context_.options.node;  // else it would take itself for node 0
   status.catalog = context_.published;
+  if (presence_) status.missing_files = context_.missing_files;
   return status;
 }
 

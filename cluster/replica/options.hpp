@@ -43,6 +43,7 @@ struct ReplicaStatus {
   CatalogState catalog{};  ///< as the directories have it
   PeerIndexes peers{};
   std::optional<NodeId> founder{};  ///< of the shards: who wrote the charter, if it may keep them
+  std::string missing_files{};      ///< a sentence: somebody has removed them, and the next start would miss them
 
   /// This node too.
   bool is_in_reach(NodeId node) const { return node == replica.node || peers.contains(node); }

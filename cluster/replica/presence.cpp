@@ -205,9 +205,10 @@ void Presence::save_mark() {
 void Presence::look_for_log() {
   if (++ticks_since_look_ < ticks_between_looks_for_log || !context_.log_worker.is_idle()) return;
   ticks_since_look_ = 0;
-  context_.log_worker.run_unawaited([files = context_.files] { return files->put_back_removed_log(); },
-                                    [](const std::string& news) {
-                                      if (!news.empty()) log::warning("cluster", "{}", news);
+  context_.log_worker.run_unawaited([files = context_.files] { return files->put_back_removed(); },
+                                    [&context = context_](const RemovedFiles& found) {
+                                      if (found.is_mended) log::warning("cluster", "{}", found.sentence);
+                                      context.missing_files = found.is_mended ? "" : found.sentence;
                                     });
 }
 

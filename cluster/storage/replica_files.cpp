@@ -60,17 +60,32 @@ IoResult<Mark> ReplicaFiles::write_log(const Base* base, std::vector<raft::Entry
   return save_mark(true, std::move(sightings));
 }
 
-IoResult<std::string> ReplicaFiles::put_back_removed_log() {
-  // Without the votes too the directory is being emptied, and has to look so.
-  const auto has_votes = [this] { return votes_.place().exists().value_or(true); };
-  if (!log_.is_removed() || !has_votes()) return std::string();
+IoResult<RemovedFiles> ReplicaFiles::put_back_removed() {
+  if (record_.log_record == 0) return RemovedFiles{};  // it has promised nothing, or has not read what
+  const auto is_there = [](const WholeFile& file) { return file.exists().value_or(true); };
+  const auto news_of = [&](const WholeFile& file, const Outcome<IoError>& done) -> IoResult<RemovedFiles> {
+    const std::string removed = file.path() + " was removed, and ";
+    if (done) return RemovedFiles{removed + "has been written anew: it is data, and has to stay", true};
+    if (!is_there(file)) return RemovedFiles{removed + "cannot be written anew yet: " + done.error().what};
+    return Unexpected{done.error()};  // the replica starts anew, from the files that have names
+  };
+  // A directory that is being emptied has to look so in the end, whichever file goes first.
+  const RemovedFiles without_votes{votes_.place().path() +
+                                   " was removed, and this node would miss it at its next start"};
+  const bool has_votes = is_there(votes_.place());
+  const bool had_votes = std::exchange(had_votes_, has_votes);
+  if (!has_votes) {
+    const auto has_others = [&] { return is_there(log_.place()) && is_there(catalog_.place()); };
+    if (had_votes || !has_others()) return without_votes;
+    had_votes_ = true;
+    const auto done = votes_.rewrite(record_);
+    if (!has_others() && votes_.place().remove()) return without_votes;
+    return news_of(votes_.place(), done);
+  }
+  if (!log_.is_removed()) return RemovedFiles{};
   const auto done = log_.put_back();
-  if (!has_votes() && log_.place().remove()) return std::string();
-  if (done) return log_.place().path() + " was removed, and has been written anew: it is data, and has to stay";
-  // A failure starts the replica anew, from the files that have names.
-  if (log_.is_removed())
-    return log_.place().path() + " was removed, and cannot be written anew yet: " + done.error().what;
-  return Unexpected{done.error()};
+  if (!is_there(votes_.place()) && log_.place().remove()) return without_votes;
+  return news_of(log_.place(), done);
 }
 
 /// Yields the refusal, if there is one; so does `take_charter`.
@@ -194,6 +209,7 @@ void ReplicaFiles::become_new_replica(const StartOrder& order) {
 
 IoResult<Recovered> ReplicaFiles::recover(const StartOrder& order) {
   catalog_.close();
+  had_votes_ = true;
   auto refusal = read_votes(order);
   if (refusal && refusal->empty() && !record_.identity.charter) refusal = take_charter(order);
   if (!refusal) return Unexpected{refusal.error()};

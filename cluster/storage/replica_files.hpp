@@ -34,6 +34,11 @@ struct Recovered {
   std::optional<CatalogUpdate> update{};
 };
 
+struct RemovedFiles {
+  std::string sentence{};  ///< for the operator; none while they are there
+  bool is_mended = false;
+};
+
 class ReplicaFiles {
  public:
   ReplicaFiles(Disk& disk, const std::string& directory, TopicDefaults defaults)
@@ -49,8 +54,8 @@ class ReplicaFiles {
   IoResult<Mark> write_log(const Base* base, std::vector<raft::Entry> entries, std::vector<Sighting> sightings);
   IoResult<Bytes> read_base() { return log_.read_base(); }
   /// A job that cleans up `*.log` does so on all nodes, which would not miss theirs until they start, perhaps together.
-  /// Yields a sentence for the operator, or none while the log is there.
-  IoResult<std::string> put_back_removed_log();
+  /// The votes are put back by the second call that misses them, and only beside the two other files.
+  IoResult<RemovedFiles> put_back_removed();
 
   /// Nothing if the directory is in no cluster; empty if it is, and its votes cannot be read.
   IoResult<std::optional<std::string>> find_address() const;
@@ -70,6 +75,7 @@ class ReplicaFiles {
   LogFile log_;
   CatalogFile catalog_;
   VoteRecord record_;
+  bool had_votes_ = true;  ///< at the last `put_back_removed`
 };
 
 }  // namespace braid::cluster

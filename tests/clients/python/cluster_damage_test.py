@@ -240,10 +240,15 @@ class Damage(ShardsCase):
         for node in nodes:
             (node.data / "catalog.log").unlink()
         one.says("cannot be written anew yet")
+        self.assertIn("cannot be written anew yet", one.tries("health").stderr)
         self.fill(one, "meanwhile", ["meanwhile"])
         (one.data / "catalog.log.new").rmdir()
         for node in nodes:
             node.says("has been written anew")
+            (node.data / "catalog.votes").unlink()
+        for node in nodes:
+            node.says("catalog.votes was removed, and has been written anew")
+        self.whole(*nodes)
         self.fill(one, "behind", ["behind"])
         for node in nodes[1:]:
             node.kill()
