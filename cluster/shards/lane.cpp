@@ -46,7 +46,7 @@ Lane::Lane(Loop& loop, const std::vector<Shard>& shards, LaneOptions options)
     ShardReplica& replica = *replicas_.emplace_back(std::make_unique<ShardReplica>(*this, log, is_whole));
     by_shard_.resize(std::max<std::size_t>(by_shard_.size(), log.shard().value + 1));
     by_shard_[log.shard().value] = &replica;
-    journals_.insert(&log.journal());
+    if (std::ranges::count(journals_, &log.journal()) == 0) journals_.push_back(&log.journal());
     if (!serves_) log.replicate(replica);
   }
   for (const Journal* journal : journals_)
@@ -324,6 +324,8 @@ void Lane::tick() {
   age_history();
   repair();
   ask_to_leave();
+  for (Journal* journal : journals_)
+    if (is_clearing_) journal->reclaim(1);  // with no byte at all the rewriter would hold on to its file
   loans_changed();
   status_changed();
 }

@@ -214,7 +214,7 @@ class Lane {
   const LaneOptions options_;
   std::vector<std::unique_ptr<ShardReplica>> replicas_;
   std::vector<ShardReplica*> by_shard_;
-  std::set<Journal*> journals_;
+  std::vector<Journal*> journals_;  ///< not by their addresses: a seed has to replay
   std::vector<std::unique_ptr<Scrubber>> scrubbers_;
   std::optional<LaneOrder> order_;
   std::uint64_t all_generations_ = 0;  ///< its
@@ -223,6 +223,7 @@ class Lane {
   bool shares_bodies_ = false;  ///< as of the last tick or order: to ask for the version takes a lock
   bool is_stopped_ = false, is_scheduled_ = false, has_disk_failed_ = false;
   bool are_offers_due_ = false, is_status_due_ = false, are_loans_due_ = false, is_confirming_ = false;
+  bool is_clearing_ = false;  ///< its last copy has gone, and not yet all of their files
   std::string ending_;
   std::optional<LaneStatus> reported_;
 

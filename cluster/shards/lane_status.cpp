@@ -48,6 +48,11 @@ void Lane::report() {
   if (!order_) return;
   LaneStatus status{.generation = order_->generation, .leads_all = true, .room = options_.room()};
   for (const auto& replica : replicas_) replica->add_status_to(status);
+  // Who is told that a node is drained stops it. A full disk may take no checkpoint, and so keep its files.
+  const auto has_dead_files = [](const Journal* it) { return it->statistics().dead_files > 0; };
+  is_clearing_ = !status.has_copies && status.room > DiskRoom::low && (!reported_ || reported_->has_copies) &&
+                 std::ranges::any_of(journals_, has_dead_files);
+  status.has_copies |= is_clearing_;
   for (const Journal* journal : journals_)
     for (const DamagedRange& range : journal->damaged_ranges()) {
       if (patcher.is_beyond_patching(range)) status.damaged.push_back(range);

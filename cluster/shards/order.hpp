@@ -60,7 +60,7 @@ struct LaneStatus {
   std::optional<Followers> own{}, borrowed{};
   Guests guests_in_sync{};              ///< likewise
   std::size_t without_copy = 0;         ///< shards that have no whole replica here, but for those apart
-  bool has_copies = false;              ///< whole or not
+  bool has_copies = false;              ///< whole or not; or still their files
   std::vector<DamagedRange> damaged{};  ///< beyond patching
   std::vector<DamagedRange> being_patched{};
   bool has_disk_failed = false;

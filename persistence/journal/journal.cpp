@@ -228,6 +228,7 @@ class FileJournal final : public Journal {
     statistics.memory_bytes = store_.partitions.memory_bytes() + store_.tail.bytes() + store_.memory.bytes() +
                               store_.memory.staying_bytes() + store_.sections.bytes();
     for (const auto& [id, file] : store_.files.all()) {
+      statistics.dead_files += file.is_dead() || (file.live == 0 && Writer::is_worth_ending(file));
       statistics.disk_bytes += file.disk_bytes;
       statistics.memory_bytes +=
           file.lists.size() * sizeof(IndexList) + file.index_size * sizeof(IndexEntry) + file.live * sizeof(Segment);

@@ -363,6 +363,7 @@ class Journal {
     std::uint64_t failed_writes = 0, failed_syncs = 0, failed_reads = 0;  ///< refused by the disk
     std::uint64_t moved_bytes = 0;                                        ///< written once more so that files could go
     std::uint64_t checkpoint_bytes = 0;  ///< size of the newest: the next one takes as much room before one goes
+    std::uint64_t dead_files = 0;        ///< nothing lives in them, and `reclaim` is going to remove them
   };
   virtual Statistics statistics() const = 0;
 };

@@ -220,9 +220,11 @@ void Writer::end_file(std::uint32_t file) {
   roll();
   schedule_flush();
 }
+bool Writer::is_worth_ending(const FileInfo& file) {
+  return file.is_sparse() && file.end - file.live_bytes >= portion(kWorthMovingBytes, 4096);
+}
 void Writer::end_sparse_file() {
-  if (open_ && open_->is_sparse() && open_->end - open_->live_bytes >= portion(kWorthMovingBytes, 4096))
-    end_file(open_->id);
+  if (open_ && is_worth_ending(*open_)) end_file(open_->id);
 }
 
 void Writer::answer(AppendDone done, Errc error) {

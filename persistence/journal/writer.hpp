@@ -72,6 +72,7 @@ class Writer {
   void end_file(std::uint32_t file);
   /// The same if most of it is dead.
   void end_sparse_file();
+  static bool is_worth_ending(const FileInfo&);
   /// Calls `done` at the end of the turn.
   void answer(AppendDone done, Errc);
   /// Has everything written go to the disk, and tries again what failed before.

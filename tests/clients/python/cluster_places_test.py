@@ -35,7 +35,7 @@ class Places(ShardsCase):
             return kafka_requests.ask(connection, request, version, **values)
 
     def test_a_drained_node_gives_up_all_that_another_can_take(self):
-        one, two, three = nodes = self.formed("cluster.copy_bytes_per_second=4MiB")
+        one, two, three = nodes = self.formed("cluster.copy_bytes_per_second=4MiB", "storage.retention_check_interval=1h")
         values = [f"{number:0999}" for number in range(16_000)]
         self.fill(one, "kept", values)
         two.braid("node", "drain", one.id, "-y")
