@@ -200,7 +200,8 @@ std::optional<DataNode> Facts::data_node() const {
                   nodes_in(*it, "moving"),
                   number_in<bool>(*it, "second behind"),
                   ProducerId{number_in<std::int64_t>(*it, "first producer")},
-                  number_in<std::int64_t>(*it, "heirs")};
+                  number_in<std::int64_t>(*it, "heirs"),
+                  number_in<bool>(*it, "second filled")};
 }
 Bytes Facts::note(const DataNode& it) const {
   Json::Object fact{
@@ -209,6 +210,7 @@ Bytes Facts::note(const DataNode& it) const {
       {"copies", fact_of(it.copies)},     {"in sync", fact_of(it.in_sync)},
       {"moving", fact_of(it.moving)}};
   if (it.is_second_behind) fact.emplace_back("second behind", 1);
+  if (it.was_second_filled) fact.emplace_back("second filled", 1);
   if (it.first_producer.value != 0) fact.emplace_back("first producer", it.first_producer.value);
   if (it.heirs != 0) fact.emplace_back("heirs", it.heirs);
   return replace_fact(texts_, data_node_key, std::move(fact));
@@ -314,6 +316,7 @@ std::vector<Borrower> Facts::borrowers() const {
                    {},
                    guests_in(it),
                    number_in<bool>(it, "has copies")});
+    all.back().lacks_copies = number_in<bool>(it, "lacks copies");
     if (it.find("room")) all.back().room = std::min(number_in<DiskRoom>(it, "room"), DiskRoom::ample);
     for (const Json& row : it.items("setup")) all.back().setup[row.text("of")] = number_in<std::uint32_t>(row, "is");
     if (it.find("voters")) all.back().followers = followers_in(it);
@@ -346,6 +349,7 @@ Bytes Facts::note(const std::vector<Borrower>& borrowers, std::uint16_t common_v
     Json::Array setup;
     for (const auto& [name, sum] : it.setup) setup.push_back(Json::Object{{"of", name}, {"is", std::int64_t{sum}}});
     if (!setup.empty()) fact.emplace_back("setup", std::move(setup));
+    if (it.lacks_copies) fact.emplace_back("lacks copies", 1);
     if (it.has_copies) fact.emplace_back("has copies", 1);
     all.push_back(with_guests(std::move(fact), it.guests_in_sync));
   }

@@ -27,6 +27,8 @@ struct DataNode {
   /// it.
   ProducerId first_producer{0};
   std::int64_t heirs = 0;  ///< so far. They drop this too
+  /// The second of two has been in sync, so it is missed when it is behind. They drop this too.
+  bool was_second_filled = false;
   bool keeps_any(NodeId node) const { return copies.contains(node) || moving.contains(node); }
   friend bool operator==(const DataNode&, const DataNode&) = default;
 };

@@ -104,6 +104,7 @@ struct MemberStatus {
   std::set<NodeId> low_on_disk{};          ///< of those in reach
   std::set<NodeId> stalled{};              ///< actors/member/stalls.hpp
   std::vector<std::string> differences{};  ///< actors/member/setup.hpp
+  std::set<NodeId> keepers_in_the_end{};   ///< actors/member/appointment.hpp
 
   std::optional<NodeId> data_node() const { return data ? data->replica.node : replica.founder; }
   bool is_in_reach(NodeId node) const { return replica.is_in_reach(node); }

@@ -140,12 +140,24 @@ std::vector<Interface<Answers<MeasureLogs, LogsMeasured>>> Access::measure_logs(
   return {services_.hosts.begin(), services_.hosts.end()};
 }
 
+namespace {
+/// No more are asked for than there are to be, and what is in memory has one.
+bool counts_replicas(const Topic& topic) {
+  return topic.settings.min_in_sync_replicas > 1 && topic.settings.durability != Durability::memory;
+}
+}  // namespace
+
 bool Access::has_fewer_in_sync(const Topic& topic) const {
   const auto least = static_cast<std::size_t>(topic.settings.min_in_sync_replicas);
+  if (!counts_replicas(topic)) return false;
   if (services_.lane && services_.lane->lacks_in_sync(least)) return true;
-  // This loop may lead nothing, or only shards that were filled early. A node that grows from alone goes on as before.
+  // This loop may lead nothing, or only shards that were filled early.
   const auto status = member_status();
-  if (!status || !status->data || status->data->copies.size() < 2) return false;
+  if (!status || !status->data) return false;
+  const auto is_in_reach = [&](NodeId node) { return status->is_in_reach(node); };
+  // A node that grows from alone goes on as before.
+  if (const cluster::DataNode& data = *status->data; data.copies.size() < 2)
+    return data.was_second_filled && (data.is_second_behind || !std::ranges::all_of(data.moving, is_in_reach));
   // One that is being filled does not vote yet, and is missing all the same. So is one that was removed.
   const std::size_t needed = std::min(least, std::max(status->data->copies.size(), status->replicas));
   if (status->data->in_sync.size() >= needed) return false;
@@ -153,7 +165,6 @@ bool Access::has_fewer_in_sync(const Topic& topic) const {
   const auto lanes = services_.member->lanes();
   if (!lanes || (!lanes->own && !lanes->borrowed)) return true;
   // A shard that has just been lent gives all followers credit.
-  const auto is_in_reach = [&](NodeId node) { return status->is_in_reach(node); };
   const auto lacks = [&](const std::optional<cluster::Followers>& led) {
     return led && static_cast<std::size_t>(std::ranges::count_if(led->in_sync, is_in_reach)) < needed;
   };
@@ -161,6 +172,7 @@ bool Access::has_fewer_in_sync(const Topic& topic) const {
 }
 
 bool Access::has_fewer_in_sync(const Topic& topic, ShardId shard) const {
+  if (!counts_replicas(topic)) return false;
   const cluster::ReplicaSet* set = services_.loans->set_of(shard);
   if (!set) return has_fewer_in_sync(topic);
   const auto status = member_status();

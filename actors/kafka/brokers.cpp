@@ -133,6 +133,20 @@ Brokers::Move Brokers::wished_move_of(ShardId shard) const {
   return move;
 }
 
+Brokers::Move Brokers::own_move_of(ShardId shard) const {
+  if (!status || !status->data) return {};
+  const cluster::ReplicaSet* set = loans->set_of(shard);
+  const std::set<NodeId>& goal = set ? set->wanted : status->keepers_in_the_end;
+  std::set<NodeId> others = set ? set->found.voters : status->data->copies;
+  Move move;
+  for (const NodeId node : goal)
+    if (others.erase(node) == 0) move.adding.push_back(node.value);
+  for (const std::int32_t id : ids_of(others))
+    if (std::ranges::count(all, id) > 0) move.removing.push_back(id);
+  // To make up for a replica that was removed is no move: Metadata shows that as one that is not in sync.
+  return goal.empty() || move.removing.empty() ? Move{} : move;
+}
+
 bool Brokers::can_hold(const std::vector<std::int32_t>& wished) const {
   const auto is_wished_once = [&](std::int32_t id) { return std::ranges::count(wished, id) == 1; };
   return !wished.empty() && std::ranges::count_if(all, is_wished_once) == std::ssize(wished);

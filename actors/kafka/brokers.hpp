@@ -60,6 +60,9 @@ struct Brokers {
     bool empty() const { return adding.empty() && removing.empty(); }
   };
   Move wished_move_of(ShardId shard) const;
+  /// Likewise of a move that nobody has wished: away from a drained node, to another rack, or to share out what is
+  /// stored.
+  Move own_move_of(ShardId shard) const;
 
   std::vector<Broker> reached;    ///< the data node first, then by id
   std::vector<std::int32_t> all;  ///< those that are down too

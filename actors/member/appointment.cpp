@@ -107,6 +107,9 @@ DataNode as_data_node(const Situation& now) {
     next.moving = std::move(all.members);
     std::erase_if(next.moving, [&](NodeId node) { return next.copies.contains(node); });
     next.is_second_behind = now.lanes->is_second_behind;
+    const std::size_t keepers = final_keepers(now).size();
+    next.was_second_filled |= keepers == 2 && next.moving.size() == 1 && !next.is_second_behind;
+    next.was_second_filled &= keepers >= 2 && next.copies.size() == 1;
   }
   // It may be waiting for copies that it has no room for.
   if (!now.serves && now.low_for_ms >= kMakesRoomForMs && now.lanes && now.lanes->without_copy > 0)
@@ -201,6 +204,12 @@ std::optional<DataNode> as_follower_knows(std::optional<DataNode> noted, NodeId 
   noted->in_sync.erase(own);
   noted->is_second_behind |= noted->moving.contains(own);
   return noted;
+}
+
+std::set<NodeId> keepers_in_the_end(const Situation& now) {
+  if (now.noted.copies.empty() || !now.catalog.roster.card_of(now.noted.replica.node)) return {};
+  const std::vector<NodeId> goal = final_keepers(now);
+  return {goal.begin(), goal.end()};
 }
 
 std::set<NodeId> choose_keepers(const Situation& now) {

@@ -63,6 +63,8 @@ std::optional<cluster::DataNode> as_follower_knows(std::optional<cluster::DataNo
 /// fewest, those that have them, and drained ones only for want of others. On the way a node is added to all shards
 /// before one is taken from any, so that there are always enough that have all.
 std::set<NodeId> choose_keepers(const Situation& now);
+/// Where that leads under this data node; nobody if it is not known.
+std::set<NodeId> keepers_in_the_end(const Situation& now);
 
 /// For this node's lanes, but for damage and the pace of copies. It is told to lead only while it serves or
 /// `is_confirmed`: a node that merely remembers being the data node would disturb the one that is.

@@ -85,6 +85,12 @@ void KafkaDues::complete(cluster::MemberStatus& status) const {
   status.guests_in_sync = known_.guests_in_sync;
   status.with_copies = known_.with_copies;
   status.spreads_replicas = member_.in_force.cluster.spreads_replicas && takes_part_in_loans(member_.in_force);
+  if (status.data) {
+    status.keepers_in_the_end = keepers_in_the_end(
+        {.catalog = status.replica, .noted = *status.data, .wishes = status.wishes, .replicas = status.replicas});
+    for (const cluster::Borrower& each : known_.borrowers)
+      if (each.lacks_copies && !is_served()) status.data->in_sync.erase(each.node);
+  }
   if (!status.has_any_apart(own_node())) return;
   const auto own = member_.lanes();
   status.lacks_apart = !own || own->lacks_apart;
@@ -95,9 +101,13 @@ void KafkaDues::complete(Situation& now) const {
   for (const cluster::KafkaEndpoints& each : known_.brokers)
     if (!each.listens() || cluster::lacks_listeners(each, known_.brokers, now.noted))
       now.without_kafka.insert(each.node);
-  const auto row = std::ranges::find(known_.brokers, now.noted.replica.node, &cluster::KafkaEndpoints::node);
-  now.is_served = row != known_.brokers.end() && known_.served && known_.served->node == row->node &&
-                  row->epoch != known_.served->epoch;
+  now.is_served = is_served();
+}
+
+bool KafkaDues::is_served() const {
+  const auto row = std::ranges::find(known_.brokers, member_.noted->replica.node, &cluster::KafkaEndpoints::node);
+  return row != known_.brokers.end() && known_.served && known_.served->node == row->node &&
+         row->epoch != known_.served->epoch;
 }
 
 Bytes KafkaDues::owed_endpoints() const {
@@ -195,6 +205,7 @@ Bytes KafkaDues::owed_word_as_borrower() const {
   if (own && roster.version() >= cluster::version_of_guests) {
     word.guests_in_sync = own->guests_in_sync;
     word.has_copies = own->has_copies;
+    word.lacks_copies = own->without_copy > 0 && member_.noted->in_sync.contains(word.node) && !is_served();
     word.apart = own->apart;
     word.remains = own->remains;
     word.claimed = claimed_;

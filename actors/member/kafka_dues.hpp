@@ -65,6 +65,8 @@ class KafkaDues {
   bool serves() const { return endpoints_ && endpoints_->epoch.value != 0; }
   Bytes owed_loans();
   void adopt_claims(const std::set<NodeId>& reached);
+  /// As the catalog says of the data node.
+  bool is_served() const;
   bool is_guest_cut_off() const;
   bool declines_to_be_guest() const;
   Bytes owed_word_as_borrower() const;

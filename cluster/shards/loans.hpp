@@ -92,6 +92,8 @@ struct Borrower {
   std::vector<ShardId> claimed{};  ///< of those apart: only the data node recalls these, for as long as anybody says so
   DiskRoom room = DiskRoom::ample;  ///< an older node does not say
   Setup setup{};                    ///< nor this
+  /// Though it is noted as in sync. Said only while no data node serves, which would correct that.
+  bool lacks_copies = false;
   friend bool operator==(const Borrower&, const Borrower&) = default;
 };
 

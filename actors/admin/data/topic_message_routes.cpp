@@ -265,7 +265,7 @@ void store_record(AdminCall& call, TopicRef topic, const HookedMessage& message,
     return;
   if (topic->internal) return call.invalid("an extension routes it to a topic of the broker's");
   auto& access = call.access<kafka::Access>();
-  if (topic->settings.min_in_sync_replicas > 1 && access.has_fewer_in_sync(*topic))
+  if (access.has_fewer_in_sync(*topic))
     return call.fail(503, "not_enough_replicas", "fewer replicas are in sync than min.insync.replicas");
   if (!has_key && topic->settings.compacts()) return call.invalid("the topic is compacted: a message needs a key");
   BatchBuilder builder;

@@ -150,6 +150,9 @@ void alter_partition_reassignments(Session& session, const Call& call, AlterPart
         place.error_code =
             own_error(*brokers, partition, asked.replicas, work->response.allow_replication_factor_change);
         if (place.error_code == ErrorCode::invalid_replica_assignment) place.error_message = sentence;
+        if (place.error_code == ErrorCode::no_reassignment_in_progress && partition &&
+            !brokers->own_move_of(partition->shard).empty())
+          place.error_message = Text(std::string_view("the cluster moves it by itself, as for a drain or a new rack"));
         if (place.error_code != ErrorCode::none) return;
         work->note(*brokers, partition, asked.replicas);
       },

@@ -281,8 +281,7 @@ class Appender {
     if (lacks_residents_ &&
         (transaction_ || !work_->session.access().has_borrowed(*known_, *known_.partition(data.index))))
       return refuse(Errc::not_leader);
-    if (known_->settings.min_in_sync_replicas > 1 && known_->settings.durability != Durability::memory &&
-        request_.acks == kAllAcks &&
+    if (request_.acks == kAllAcks &&
         work_->session.access().has_fewer_in_sync(*known_, known_.partition(data.index)->shard))
       return fail(ErrorCode::not_enough_replicas, "fewer replicas are in sync than min.insync.replicas");
     BatchRefusal refusal = check_form(batch, work_->call.version, transaction_ != nullptr);

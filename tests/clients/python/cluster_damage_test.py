@@ -130,6 +130,8 @@ class Damage(ShardsCase):
             node.launch()
         for node in others:
             node.says("has lost entries")
+        standing = lambda: sorted(each["shards"] for each in one.tells("node", "list")["nodes"])
+        eventually(lambda: standing() == ["behind", "behind", "leader"], standing)
         for node in others:
             eventually(lambda: one.tries("node", "remove", node.id, "--force", "-y").returncode == 0, "it is removed")
         self.assertEqual(self.records(self.serving(one), "kept"), ["precious", "later"])

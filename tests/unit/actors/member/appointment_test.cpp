@@ -54,6 +54,23 @@ TEST_CASE("a data node that is missed is followed by a copy in reach, one in syn
   CHECK(next_appointment({.catalog = follower, .noted = noted, .misses_data_node = true}) == noted);
 }
 
+TEST_CASE("the second of two is counted on from when it was first in sync, and until it is removed", "[member]") {
+  cluster::DataNode noted{replica_of(1), false, 7, nodes_of({1}), nodes_of({1})};
+  const auto is_counted_on = [&](const std::set<NodeId>& nodes, bool is_behind) {
+    const auto catalog = catalog_of(1, nodes, {});
+    const cluster::LaneStatus lanes{
+        .leads_all = true, .own = cluster::Followers{noted.copies, noted.copies, nodes}, .is_second_behind = is_behind};
+    noted = next_appointment({.catalog = catalog, .noted = noted, .lanes = lanes, .serves = true});
+    return noted.was_second_filled;
+  };
+  CHECK_FALSE(is_counted_on(nodes_of({1, 2, 3}), false));
+  CHECK_FALSE(is_counted_on(nodes_of({1, 2}), true));
+  CHECK(is_counted_on(nodes_of({1, 2}), false));
+  CHECK(is_counted_on(nodes_of({1, 2}), true));
+  CHECK(is_counted_on(nodes_of({1, 2, 3}), false));
+  CHECK_FALSE(is_counted_on(nodes_of({1}), false));
+}
+
 TEST_CASE("a data node whose disk is low makes way only for a majority with ample room", "[member]") {
   const auto catalog = catalog_of(1, nodes_of({1, 2, 3}), nodes_of({2, 3}));
   auto noted = first_of_three;
