@@ -136,6 +136,8 @@ Brokers::Move Brokers::wished_move_of(ShardId shard) const {
 Brokers::Move Brokers::own_move_of(ShardId shard) const {
   if (!status || !status->data) return {};
   const cluster::ReplicaSet* set = loans->set_of(shard);
+  // The set follows a wish a moment later, and a move that was cancelled is not to be listed meanwhile.
+  if (set && !set->is_recalled && status->keeps_apart() && status->wishes.orders.contains(shard)) return {};
   const std::set<NodeId>& goal = set ? set->wanted : status->keepers_in_the_end;
   std::set<NodeId> others = set ? set->found.voters : status->data->copies;
   Move move;
