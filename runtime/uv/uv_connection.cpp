@@ -148,7 +148,7 @@ std::size_t UvConnection::readable_bytes() const {
 }
 
 bool UvConnection::read_now() {
-  if (!reading_) return false;
+  if (!reading_ || aside_) return false;
   const auto room = received_.writable();
   const ssize_t count = ::recv(descriptor(), room.data(), std::min(room.size(), kBytesPerRead), MSG_DONTWAIT);
   const int error = count < 0 ? -errno : UV_EOF;
@@ -385,7 +385,8 @@ void UvConnection::give_up_writing(int error) {
   writing_ = true;  // as to a peer that takes nothing
   deadline_ = loop_.after(kLastWordsMs, [this] {
     deadline_ = TimerId{};
-    network().has_put_off(*this) ? give_up_writing(write_error_) : end_lost();
+    const bool is_yet_to_be_read = network().has_put_off(*this) || (reading_ && readable_bytes() > 0);
+    is_yet_to_be_read ? give_up_writing(write_error_) : end_lost();
   });
 }
 

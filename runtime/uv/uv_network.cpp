@@ -301,11 +301,14 @@ void UvNetwork::put_off(UvConnection& connection, Due due) {
   if (!is_new) return;
   loop_.post([this, it = &connection] {
     const auto found = put_off_.extract(it);
+    if (found && it->state_ == UvConnection::State::draining) it->read_start();  // into the void
     if (found && it->is_read()) it->attempt([&] { take_turn(*it, found.mapped()); });
   });
 }
 
 void UvNetwork::take_turn(UvConnection& connection, Due due) {
+  // Its end must not overtake what has been read since it was put off.
+  if (connection.offer_ || held_.contains(&connection)) due = Due::offer;
   connection.read_start();
   if (due == Due::read ? !connection.read_now() : connection.received_.empty()) return;
   const std::type_info& reader = typeid(*connection.handler_);
