@@ -161,7 +161,7 @@ set_tests_properties("clients: python cluster Faults" PROPERTIES LABELS "clients
 set_tests_properties("clients: python cluster cuts" "clients: python cluster transactions" PROPERTIES LABELS "clients;long"
   TIMEOUT 9000)
 # It writes gigabytes, and a leader whose sync takes a second makes way: here, or in a test beside it.
-set_tests_properties("clients: python cluster inflating" PROPERTIES RUN_SERIAL ON)
+set_tests_properties("clients: python cluster inflating" "clients: python cluster floods" PROPERTIES RUN_SERIAL ON)
 if(BRAID_SANITIZE)  # five such nodes need both cores
   set_tests_properties("clients: python cluster Sharing" "clients: python cluster Gathering"
     "clients: python cluster Losing" PROPERTIES RUN_SERIAL ON)

@@ -173,6 +173,13 @@ TEST_CASE("idle connections do not take the file descriptors that journals and t
     REQUIRE(producer.flush());
   }
   CHECK(producer.acknowledged() == 9);
+  // Journals may have given some back.
+  std::vector<std::unique_ptr<RawConnection>> operators;
+  while (operators.size() < 10) {
+    operators.push_back(std::make_unique<RawConnection>(broker.http()));
+    operators.back()->send(kHttpGet);
+    REQUIRE(operators.back()->receive_some().starts_with("HTTP/1.1"));
+  }
   RawConnection admin(broker.http());
   admin.send("GET /healthz HTTP/1.1\r\nHost: localhost\r\n\r\n");
   CHECK_THAT(admin.receive_some(), Catch::StartsWith("HTTP/1.1 503") && Catch::Contains("limit of open files"));

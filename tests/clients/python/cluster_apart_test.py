@@ -200,6 +200,7 @@ class Gathering(ApartCase):
         self.assertEqual(waiting.answers.get(timeout=PATIENCE_S), 0x80)
         with greedy.amqp(100, one.ports["amqp"]) as crowd:  # so much does not even wait
             bind = pika.spec.Queue.Bind(queue="news", exchange="amq.topic", routing_key="feed.#", arguments={"a": "x" * 100_000})
+            crowd.settimeout(PATIENCE_S)
             crowd.sendall(b"".join(greedy.method(number, it) for number in range(1, 100) for it in (pika.spec.Channel.Open(), bind)))
             eventually(lambda: b"try again later" in crowd.recv(1 << 16, socket.MSG_PEEK), timeout_s=8)
         self.start(three)

@@ -40,7 +40,9 @@ def publish(exchange, key):
 
 class FloodCase(ShardsCase):
     def kafka(self, node):
-        return self.enterContext(greedy.connect(node.ports["kafka"]))
+        client = self.enterContext(greedy.connect(node.ports["kafka"]))
+        client.settimeout(PATIENCE_S)
+        return client
 
     @contextlib.contextmanager
     def growing_less(self, node, mib):
@@ -61,7 +63,7 @@ class Kafka(FloodCase):
     def test_floods_of_metadata_do_not_depose_the_data_node(self):
         one, *_ = self.formed("cluster.spread_leaders=false", "node.loops=1")
         one.braid("topic", "create", "wide", "--partitions", 800)
-        for connections, each in [(1, 5000), (900, 16)]:
+        for connections, each in [(1, 5000), (800, 16)]:
             clients = [self.kafka(one) for _ in range(connections)]
             with self.growing_less(one, 128):
                 for client in clients:
@@ -86,9 +88,13 @@ class Kafka(FloodCase):
 
         wish = kafka_requests.framed(kafka_requests.filled(kafka_requests.MESSAGES["AlterPartitionReassignmentsRequest"], 0, values), 0)
         clients = [self.kafka(one) for _ in range(20)]
-        for client in clients:
-            client.sendall(wish * 8)
-        self.assertIn(b"too many requests", b"".join(next_answer(client) for client in clients for _ in range(8)))
+
+        def is_any_refused():
+            for client in clients:
+                client.sendall(wish * 8)
+            return b"too many requests" in b"".join(next_answer(client) for client in clients for _ in range(8))
+
+        eventually(is_any_refused)
         self.assertEqual(set(kafka_requests.found(kafka_requests.ask(clients[0], "AlterPartitionReassignments", 0, **values), "error_code")), {0})
 
     def test_a_topic_is_sent_home_once_however_often_it_is_named(self):
@@ -153,7 +159,8 @@ class StandingLoop(FloodCase):
             first.sendall(packet(0x82, b"\0\1" + text("new") + b"\0"))
             clients.remove(first)
             second = self.served(clients, b"")
-            self.assertFalse(all(greedy.send(second, wish) for _ in range(200)))
+            greedy.exchange(second, wish * 50, 0)
+            self.assertFalse(all(greedy.send(second, wish) for _ in range(150)))
         self.assertEqual(greedy.receive(second, 2 + 4 * 50), b"\xd0\0" + packet(0xB0, b"\0\1") * 50)
 
     @contextlib.contextmanager

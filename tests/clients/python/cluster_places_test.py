@@ -45,19 +45,19 @@ class Places(ShardsCase):
         self.assertRaises(Exception, amqp_channel, one)
 
         began, four = time.monotonic(), self.joined(4)
-        eventually(lambda: four.figure("shard_copied_bytes_total") > 9_000_000, pause_s=0.1)
-        four.kill()
         moving = lambda: self.ask(two, "ListPartitionReassignments", 0, name="kept", partition_indexes=[0]).topics
-        move, = moving()[0].partitions
+        move, = eventually(moving)[0].partitions
         self.assertEqual((sorted(move.replicas), move.adding_replicas, move.removing_replicas), ([1, 2, 3, 4], [4], [one.id]))
         kept_on = self.ask(two, "AlterPartitionReassignments", 0, name="kept", replicas=None)
         self.assertIn("by itself", kept_on.responses[0].partitions[0].error_message)
+        eventually(lambda: four.figure("shard_copied_bytes_total") > 9_000_000, pause_s=0.1)
+        four.kill()
         self.start(four)
         self.are_on(two, leader, four, *{two, three} - {leader})
         self.assertGreater(time.monotonic() - began, 3)
         self.assertLess(four.figure("shard_copied_bytes_total"), 14_000_000, "a copy goes on where it was broken off")
         eventually(lambda: two.braid("node", "status", one.id)["drain"] == "done")
-        self.assertEqual(moving(), [])
+        eventually(lambda: not moving())
         self.assertEqual(one.stop(), 0)
         self.assertLess(sum(path.stat().st_size for path in one.data.glob("journal/*/*.journal")), 3 << 20)
         self.start(one)
@@ -74,7 +74,7 @@ class Places(ShardsCase):
         one.braid("topic", "create", "both", "--config", "min.insync.replicas=2")
         self.fill(one, "both", ["two"])
         two.kill()
-        eventually(lambda: one.figure_of_shards("under_replicated") == 256)
+        eventually(lambda: one.figure_of_shards("under_replicated") == 256 and one.status()["state"] == "degraded")
         refused = run("kcat", "-b", f"{HOST}:{one.ports['kafka']}", "-P", "-t", "both", "-X", "retries=0", input="one")
         self.assertIn("Not enough in-sync replicas", refused.stderr)
         self.fill(one, "both", ["leader"], "-X", "acks=1")
