@@ -5,6 +5,7 @@
 import contextlib
 import os
 import re
+import resource
 import select
 import signal
 import struct
@@ -63,7 +64,9 @@ class Kafka(FloodCase):
     def test_floods_of_metadata_do_not_depose_the_data_node(self):
         one, *_ = self.formed("cluster.spread_leaders=false", "node.loops=1")
         one.braid("topic", "create", "wide", "--partitions", 800)
-        for connections, each in [(1, 5000), (800, 16)]:
+        _, most_files = resource.getrlimit(resource.RLIMIT_NOFILE)
+        resource.setrlimit(resource.RLIMIT_NOFILE, (most_files, most_files))
+        for connections, each in [(1, 5000), (min(3000, most_files - 200), 8)]:  # work for longer than a data node may stand still
             clients = [self.kafka(one) for _ in range(connections)]
             with self.growing_less(one, 128):
                 for client in clients:
