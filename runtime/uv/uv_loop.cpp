@@ -340,6 +340,7 @@ void UvLoop::shut_down() {
   disk_->drop_waiting_reads();
   // Whatever libuv's pool is still working on finishes first; nobody is told.
   uv_run(&uv_, UV_RUN_DEFAULT);
+  pool_lines_.join();
   uv_loop_close(&uv_);
 }
 

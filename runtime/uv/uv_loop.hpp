@@ -21,9 +21,9 @@
 #include "runtime/remote_queue.hpp"
 #include "runtime/timer_wheel.hpp"
 #include "runtime/uv/bell.hpp"
-#include "runtime/uv/disk_threads.hpp"
 #include "runtime/uv/file_closer.hpp"
 #include "runtime/uv/listen_table.hpp"
+#include "runtime/uv/own_threads.hpp"
 #include "runtime/uv/pool_lines.hpp"
 #include "runtime/uv/side_writer.hpp"
 #include "runtime/uv/standstills.hpp"
@@ -62,7 +62,7 @@ class UvLoop final : public Loop {
   // For the bodies of network and disk.
   static constexpr std::int64_t kShareOfTurnUs = 25'000;
   uv_loop_t* uv() { return &uv_; }
-  DiskThreads& disk_threads() { return disk_threads_; }
+  OwnThreads& disk_threads() { return disk_threads_; }
   FileCloser& file_closer() { return file_closer_; }
   SideWriter& side_writer() { return side_writer_; }
   /// From any thread.
@@ -127,7 +127,8 @@ class UvLoop final : public Loop {
   PoolLines pool_lines_{*this};
   std::unique_ptr<UvNetwork> network_;
   std::unique_ptr<UvDisk> disk_;
-  DiskThreads disk_threads_{*this};
+  /// Every acknowledgement waits for these: a journal's write, its sync, a footer and a checkpoint.
+  OwnThreads disk_threads_{*this, 4};
   FileCloser file_closer_{*this};
   SideWriter side_writer_{*this};
   std::thread thread_;

@@ -329,9 +329,11 @@ TEST_CASE_METHOD(DiskTest, "A read passes for one that hangs only while a thread
   Inbox<bool> steps;
   runtime.run_on(0, [&, until = may_begin.get_future().share()] {
     for (int i = 0; i < 2000; ++i) runtime.loop(0).offload([until] { until.wait(); }, nullptr);
+    for (int spare = 0; spare < 2; ++spare) static_cast<UvDisk&>(disk()).offload_read([] {}, [&] { steps.put(false); });
     static_cast<UvDisk&>(disk()).offload_read([&] { steps.put(true), may_end.get_future().wait(); },
                                               [&] { steps.put(true); });
   });
+  for (int spare = 0; spare < 2; ++spare) CHECK(steps.take() == false);
   CHECK(oldest() == 0);  // clients can keep the pool busy
   may_begin.set_value();
   CHECK(steps.take() == true);

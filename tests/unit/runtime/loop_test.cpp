@@ -117,6 +117,28 @@ TEST_CASE("Much offloaded work of one kind does not stand before that of another
   CHECK(done == 1000);
 }
 
+TEST_CASE("Offloaded work that takes every thread of the pool holds up no other kind") {
+  std::atomic<bool> may_end = false;
+  std::atomic<int> given_up = 0;
+  Inbox<int> given_up_before;
+  NodeRuntime runtime(options(2));
+  runtime.start();
+  const auto take_long = [&, until = std::chrono::steady_clock::now() + std::chrono::seconds(5)] {
+    while (!may_end && std::chrono::steady_clock::now() < until)
+      std::this_thread::sleep_for(std::chrono::milliseconds(5));
+    ++given_up;
+  };
+  for (const unsigned loop : {0u, 1u})
+    runtime.run_on(loop, [&] {
+      for (int i = 0; i < 100; ++i) runtime.loop(loop).offload(take_long, nullptr);
+    });
+  for (const unsigned loop : {0u, 1u, 0u, 1u, 0u, 1u}) {
+    runtime.run_on(loop, [&] { runtime.loop(loop).offload([] {}, [&] { given_up_before.put(given_up); }); });
+    CHECK(given_up_before.take() == 0);
+  }
+  may_end = true;
+}
+
 TEST_CASE("A turn's end comes after what was posted for the turn, and may ask for another") {
   NodeRuntime runtime(options(1));
   Inbox<std::string> result;

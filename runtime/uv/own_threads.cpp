@@ -1,5 +1,5 @@
 // Braid, Apache-2.0.
-#include "runtime/uv/disk_threads.hpp"
+#include "runtime/uv/own_threads.hpp"
 
 #include <cassert>
 #include <system_error>
@@ -7,12 +7,8 @@
 #include "runtime/uv/uv_loop.hpp"
 
 namespace braid {
-namespace {
-/// A journal's write, its sync, a footer and a checkpoint.
-constexpr std::size_t kDiskThreads = 4;
-}  // namespace
 
-struct DiskThreads::Worker {
+struct OwnThreads::Worker {
   Worker() { uv_sem_init(&bell, 0); }
   ~Worker() {
     uv_sem_post(&bell);  // with nothing to do, it ends
@@ -35,13 +31,13 @@ struct DiskThreads::Worker {
   std::thread thread;
 };
 
-DiskThreads::DiskThreads(UvLoop& loop) : loop_(loop) {}
-DiskThreads::~DiskThreads() = default;
+OwnThreads::OwnThreads(UvLoop& loop, std::size_t most) : loop_(loop), most_(most) {}
+OwnThreads::~OwnThreads() = default;
 
-DiskThreads::Worker* DiskThreads::find_idle() try {
+OwnThreads::Worker* OwnThreads::find_idle() try {
   for (const auto& worker : workers_)
     if (!worker->done) return worker.get();
-  if (joined_ || workers_.size() == kDiskThreads) return nullptr;
+  if (joined_ || workers_.size() == most_) return nullptr;
   auto worker = std::make_unique<Worker>();
   worker->thread = std::thread(&Worker::serve, worker.get(), std::ref(loop_));
   return workers_.emplace_back(std::move(worker)).get();
@@ -49,7 +45,7 @@ DiskThreads::Worker* DiskThreads::find_idle() try {
   return nullptr;  // the system gives no more threads
 }
 
-void DiskThreads::offload(std::function<void()> work, std::function<void()> done) {
+void OwnThreads::offload(std::function<void()> work, std::function<void()> done) {
   assert(loop_.may_touch() && done);
   Worker* const worker = find_idle();
   if (!worker) return loop_.offload(std::move(work), std::move(done));
@@ -60,13 +56,13 @@ void DiskThreads::offload(std::function<void()> work, std::function<void()> done
   uv_sem_post(&worker->bell);
 }
 
-void DiskThreads::complete(Worker* worker) {
+void OwnThreads::complete(Worker* worker) {
   if (joined_) return;
   worker->work = nullptr;
   loop_.call(std::exchange(worker->done, nullptr), "completion");
 }
 
-void DiskThreads::join() {
+void OwnThreads::join() {
   joined_ = true;
   std::exchange(workers_, {}).clear();
 }
