@@ -13,6 +13,7 @@
 #include "model/internal_topics.hpp"
 #include "runtime/log.hpp"
 #include "runtime/pinned.hpp"
+#include "runtime/post_ahead.hpp"
 
 namespace braid {
 namespace {
@@ -91,6 +92,7 @@ class CatalogService : public Pinned<CatalogActor::base> {
   const char* name() const override { return "catalog"; }
 
   behavior_type make_behavior() override {
+    resume_ahead(loop(), typeid(*this));
     backend_->open(guard(
         [this](CatalogUpdate update, std::function<void()> seen) { publish(std::move(update), std::move(seen)); }));
     return {

@@ -2,6 +2,7 @@
 #include "cluster/directory_actor.hpp"
 
 #include "runtime/pinned.hpp"
+#include "runtime/post_ahead.hpp"
 
 namespace braid {
 namespace {
@@ -14,6 +15,7 @@ class DirectoryUpdater : public Pinned<DirectoryActor::base> {
   const char* name() const override { return "directory"; }
 
   behavior_type make_behavior() override {
+    resume_ahead(loop(), typeid(*this));
     return {[this](const CatalogChanged& message) {
       if (follow_) follow_(*message.change);
       directory_.apply(*message.change);

@@ -5,6 +5,7 @@
 #pragma once
 
 #include <functional>
+#include <typeinfo>
 
 #include "runtime/loop.hpp"
 
@@ -12,5 +13,8 @@ namespace braid {
 
 /// As `loop.post`, but past that line. Only for work of which clients cannot make much.
 void post_ahead(Loop& loop, std::function<void()> work);
+
+/// Actors of that class have their turn behind a few others, however many are ready. On the loop's thread.
+void resume_ahead(Loop& loop, const std::type_info& actor);
 
 }  // namespace braid

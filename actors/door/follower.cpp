@@ -6,6 +6,7 @@
 #include "actors/door/door.hpp"
 #include "runtime/log.hpp"
 #include "runtime/pinned.hpp"
+#include "runtime/post_ahead.hpp"
 #include "security/stored_accounts.hpp"
 
 namespace braid {
@@ -19,6 +20,7 @@ class AccountFollower : public Pinned<DirectoryActor::base> {
 
  protected:
   behavior_type make_behavior() override {
+    resume_ahead(loop(), typeid(*this));
     return {[this](const CatalogChanged& message) -> caf::result<CatalogChangeSeen> {
       if (message.change->accounts.empty()) return CatalogChangeSeen{};
       before_change_();
@@ -54,9 +56,9 @@ class AccountFollower : public Pinned<DirectoryActor::base> {
       if (!news_.empty()) read_next();
     });
     for (Door* door : doors_)
-      door->services().loop.post([door, accounts, &home = loop(), one_less] {
+      post_ahead(door->services().loop, [door, accounts, &home = loop(), one_less] {
         door->put_in_force(accounts);
-        home.post(one_less);
+        post_ahead(home, one_less);
       });
   }
 

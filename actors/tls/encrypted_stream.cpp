@@ -11,6 +11,7 @@
 #include "model/receive_buffer.hpp"
 #include "runtime/backlog.hpp"
 #include "runtime/log.hpp"
+#include "runtime/overdue_turn.hpp"
 #include "runtime/take_over.hpp"
 
 namespace braid::tls {
@@ -147,8 +148,9 @@ class Connection final : public StreamHandler, public std::enable_shared_from_th
 
   void pause_or_resume() {
     if (!is_read()) return tcp_->pause_reading();
-    tcp_->resume_reading();
     offer_again_ = !plain_.empty() || engine_->can_decrypt({}) || engine_->state() != Engine::State::open;
+    if (offer_again_ && is_in_line_) return tcp_->pause_reading();
+    tcp_->resume_reading();
     if (offer_again_) request_turn();
   }
 
@@ -172,17 +174,25 @@ class Connection final : public StreamHandler, public std::enable_shared_from_th
   void request_turn() {
     if (turn_requested_) return;
     loop_.at_turn_end([self = shared_from_this()] {
-      self->turn_requested_ = false;
-      try {
-        self->take_turn();
-      } catch (const std::bad_alloc&) {
-        self->abort({CloseReason::Kind::failed, ENOMEM});
-      }
+      const bool has_much_to_do = self->offer_again_ || self->above_mark_ || self->outbox_.bytes() > kModestWriteBytes;
+      if (has_much_to_do && is_turn_overdue()) return self->stand_in_line();
+      self->take_turn();
     });
     turn_requested_ = true;
   }
 
-  void take_turn() {
+  void stand_in_line() try {
+    loop_.post([self = shared_from_this()] { self->take_turn(); });
+    is_in_line_ = true;
+    if (offer_again_) tcp_->pause_reading();  // the connection's end must not overtake what was left
+    count_kept();
+  } catch (const std::bad_alloc&) {
+    take_turn();
+  }
+
+  void take_turn() try {
+    turn_requested_ = false;
+    if (std::exchange(is_in_line_, false) && is_read()) tcp_->resume_reading();
     if (offer_again_) decrypt_and_offer({});
     if (phase_ == Phase::open || phase_ == Phase::draining) {
       send_some();
@@ -193,6 +203,8 @@ class Connection final : public StreamHandler, public std::enable_shared_from_th
       if (handler_) handler_->on_drained();
     }
     if (end_ && handler_) std::exchange(handler_, nullptr)->on_closed(*end_);
+  } catch (const std::bad_alloc&) {
+    abort({CloseReason::Kind::failed, ENOMEM});
   }
 
   void send_some() {
@@ -249,7 +261,8 @@ class Connection final : public StreamHandler, public std::enable_shared_from_th
   }
 
   void count_kept() {
-    if (backlog_) backlog_->update(backed_up_ ? outbox_.bytes() : 0, engine_bytes_ + plain_.memory_bytes());
+    const std::size_t waiting_bytes = backed_up_ ? outbox_.bytes() : is_in_line_ ? outbox_.own_bytes() : 0;
+    if (backlog_) backlog_->update(waiting_bytes, engine_bytes_ + plain_.memory_bytes());
   }
   void log_end(const std::string& why) const {
     BRAID_LOG_LIMITED(warning, "tls", {{"peer", tcp_->peer().text()}}, "closed: {}", why);
@@ -270,7 +283,7 @@ class Connection final : public StreamHandler, public std::enable_shared_from_th
   TimerId deadline_;
   std::int64_t close_by_ms_ = 0;
   Phase phase_ = Phase::open;
-  bool paused_ = false, above_mark_ = false, turn_requested_ = false, forgotten_ = false;
+  bool paused_ = false, above_mark_ = false, turn_requested_ = false, is_in_line_ = false, forgotten_ = false;
   bool offer_again_ = false;  ///< what was left at a pause
   bool backed_up_ = false;    ///< the outbox waits for the peer, not just for the turn's end
 };

@@ -12,6 +12,7 @@
 
 #include "runtime/freed_memory.hpp"
 #include "runtime/log.hpp"
+#include "runtime/overdue_turn.hpp"
 #include "runtime/uv/uv_loop.hpp"
 #include "runtime/uv/uv_network.hpp"
 
@@ -234,6 +235,11 @@ void UvConnection::flush() {
   // What is queued may still be wanted by a peer that only says no more.
   if (lost_ != 0 && (lost_ != UV_EOF || state_ != State::draining)) return end_lost();
   if (std::exchange(offer_, false) && is_read() && !received_.empty()) network().offer(*this);
+  if (!writing_ && queue_bytes_ > kModestWriteBytes && is_turn_overdue()) return network().put_off_writing(*this);
+  send_or_compact();
+}
+
+void UvConnection::send_or_compact() {
   const bool blocked_before = waits_for_peer();
   send_queued();
   if (waits_for_peer() && !blocked_before) compact_queue(queue_first_);
@@ -252,7 +258,7 @@ std::uint64_t UvConnection::own_unsent() const {
 
 void UvConnection::note_backlog() {
   // Most connections never have any when a turn is over.
-  if (!backlog_ && ((!writing_ && received_.empty()) || !budget_)) return;
+  if (!backlog_ && ((!writing_ && !writes_late_ && received_.empty()) || !budget_)) return;
   if (state_ == State::closing) return;
   if (!backlog_)
     backlog_ = std::make_unique<Backlog>(
@@ -264,11 +270,15 @@ void UvConnection::note_backlog() {
                                                 "closed: {}", reason.text());
                               end(std::move(reason));
                             }});
-  // What this turn has written and not yet tried to send does not count.
-  backlog_->update(writing_ ? unsent() : 0, received_.empty() ? 0 : received_.memory_bytes());
+  // What this turn has written and not yet tried to send does not count, unless it stands in line.
+  backlog_->update(writing_       ? unsent()
+                   : writes_late_ ? own_unsent()
+                                  : 0,
+                   received_.empty() ? 0 : received_.memory_bytes());
 }
 
 void UvConnection::send_queued() {
+  writes_late_ = false;
   for (std::size_t taken = 0; !writing_ && queue_bytes_ > 0 && state_ != State::closing;) {
     if (gives_way_ && queue_bytes_ >= kLeastBytesAside && send_aside()) break;
     // A peer that reads as quickly as we write would keep the loop for all that is queued.
@@ -374,6 +384,7 @@ void UvConnection::on_written(int status) {
   write_request_.reset();
   if (state_ == State::closing) return;
   if (status != 0) return give_up_writing(status);
+  if (is_turn_overdue()) return network().put_off_writing(*this);  // however little is left: its handler may have more
   send_queued();
 }
 
@@ -385,7 +396,9 @@ void UvConnection::give_up_writing(int error) {
   writing_ = true;  // as to a peer that takes nothing
   deadline_ = loop_.after(kLastWordsMs, [this] {
     deadline_ = TimerId{};
-    const bool is_yet_to_be_read = network().has_put_off(*this) || (reading_ && readable_bytes() > 0);
+    // One that is paused may be so only until its handler has stood in line.
+    const bool is_yet_to_be_read =
+        network().has_put_off(*this) || (paused_ && loop_.has_line()) || (reading_ && readable_bytes() > 0);
     is_yet_to_be_read ? give_up_writing(write_error_) : end_lost();
   });
 }

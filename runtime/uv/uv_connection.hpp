@@ -72,6 +72,7 @@ class UvConnection final : public UvHandleOwner {
   std::size_t unsent() const;
   /// A peer that does not read shall not pin more than what it is shown: small slices get blocks of their own.
   void compact_queue(std::size_t from);
+  void send_or_compact();
   bool waits_for_peer() const { return writing_ && !aside_; }
   std::uint64_t own_unsent() const;
   void note_backlog();
@@ -136,6 +137,7 @@ class UvConnection final : public UvHandleOwner {
   int write_error_ = 0;  ///< of libuv
   State state_ = State::open;
   bool writing_ = false;
+  bool writes_late_ = false;  ///< what is queued stands in line
   bool gives_way_ = false;
   bool flush_requested_ = false;
   bool above_mark_ = false;

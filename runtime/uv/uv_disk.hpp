@@ -1,6 +1,6 @@
 // Braid, Apache-2.0.
 //
-// Real files. What must not block a loop runs on other threads (disk_threads.hpp, libuv's pool), and the answer comes
+// Real files. What must not block a loop runs on other threads (own_threads.hpp, libuv's pool), and the answer comes
 // back to the loop that asked.
 #pragma once
 

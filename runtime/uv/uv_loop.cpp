@@ -29,6 +29,8 @@ namespace {
 constexpr std::size_t kMessagesPerResume = 128;
 constexpr std::size_t kResumesPerTurn = 512;
 constexpr std::int64_t kTurnMs = 2;
+/// By an actor that is resumed ahead: clients can keep that one busy too, and the others are to get on all the same.
+constexpr std::ptrdiff_t kNeverPassed = 16;
 /// Work of the turn's end may ask for more of it; what still asks after so many rounds goes on in the next turn.
 constexpr int kEndRounds = 16;
 /// What the turn's end sends to actors of the loop goes on before the sockets are looked at, which costs a system call:
@@ -128,10 +130,7 @@ void UvLoop::post(std::function<void()> work) {
 }
 
 void UvLoop::exec_later(caf::resumable* job) {
-  if (is_current() && !stopped()) {
-    jobs_.push_back(job);
-    return;
-  }
+  if (is_current() && !stopped()) return line_up(job);
   auto item = std::make_unique<RemoteQueue::Item>();
   item->job = job;
   push_remote(std::move(item));
@@ -183,6 +182,10 @@ void post_ahead(Loop& loop, std::function<void()> work) {
   real->push_remote(std::make_unique<RemoteQueue::Item>(RemoteQueue::Item{.work = std::move(work)}));
 }
 
+void resume_ahead(Loop& loop, const std::type_info& actor) {
+  if (auto* const real = dynamic_cast<UvLoop*>(&loop)) real->resume_ahead(actor);
+}
+
 std::int64_t catching_up_ms(Loop& loop) {
   auto* const real = dynamic_cast<UvLoop*>(&loop);
   return real ? real->catching_up_ms() : 0;
@@ -206,8 +209,11 @@ void UvLoop::turn() {
   woke();
   take_remote();
   if (const auto due = wheel_.next_due_ms(); due && *due <= polled_ms()) fire_timers(*due);
+  // Actors do what reads and posts have brought, and so have as long as those had.
+  const std::int64_t spent_ms = std::max<std::int64_t>(coarse_now_us() / 1000 - polled_ms(), 0);
+  const std::int64_t until_ms = polled_ms() + spent_ms + std::clamp(spent_ms, kTurnMs, kShareOfTurnUs / 1000);
   for (int round = 0; round < kTurnRounds && (round == 0 || !jobs_.empty()); ++round) {
-    resume_jobs();
+    resume_jobs(until_ms);
     end_turn();
   }
   poll();
@@ -220,7 +226,7 @@ void UvLoop::take_remote() {
   for (RemoteQueue::Item* item = remote_.take_all(); item;) {
     const std::unique_ptr<RemoteQueue::Item> taken(std::exchange(item, item->next));
     if (taken->job)
-      jobs_.push_back(taken->job);
+      line_up(taken->job);
     else if (taken->is_own && (!put_off_.empty() || !has_time()))
       put_off_.push_back({std::move(taken->work), polled_ms()});
     else
@@ -244,8 +250,19 @@ std::int64_t UvLoop::catching_up_ms() {
   return std::max<std::int64_t>(caught_up_ms_ - now, 0);
 }
 
-void UvLoop::resume_jobs() {
-  const std::int64_t until_ms = polled_ms() + kTurnMs;
+void UvLoop::resume_ahead(const std::type_info& actor) {
+  assert(may_touch());
+  if (std::ranges::count(resumed_ahead_, &actor) == 0) resumed_ahead_.push_back(&actor);
+}
+
+void UvLoop::line_up(caf::resumable* job) {
+  if (std::ssize(jobs_) > kNeverPassed && std::ranges::count(resumed_ahead_, &typeid(*job)) > 0)
+    jobs_.insert(jobs_.begin() + kNeverPassed, job);
+  else
+    jobs_.push_back(job);
+}
+
+void UvLoop::resume_jobs(std::int64_t until_ms) {
   for (std::size_t resumed = 1; !jobs_.empty(); ++resumed) {
     caf::resumable* const job = jobs_.front();
     jobs_.pop_front();
@@ -258,7 +275,7 @@ void UvLoop::resume_jobs() {
     handled("actor", &actor);
     switch (result) {
       case caf::resumable::resume_later:
-        jobs_.push_back(job);
+        line_up(job);
         break;
       case caf::resumable::done:
       case caf::resumable::awaiting_message:
@@ -322,7 +339,7 @@ void UvLoop::shut_down() {
   // Ending one actor sends messages to others and may even start some: until there is neither.
   for (int round = 0; round < 1000; ++round) {
     take_remote();
-    resume_jobs();
+    resume_jobs(polled_ms() + kTurnMs);
     kill_actors();
     end_turn();
     if (jobs_.empty() && !has_actors() && remote_.empty()) break;

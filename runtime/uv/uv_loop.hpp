@@ -5,8 +5,9 @@
 // end. An idle loop sleeps in the poller until the next timer is due or another thread rings: it never wakes to look.
 //
 // Short handlers are not enough: a thousand clients with one each would make a turn last for seconds, and the cluster
-// take the loop for dead. So reads, and what the loop posts to itself, have a share of each turn, and the rest of them
-// stand in line. What other threads send does not, nor what is posted ahead (runtime/post_ahead.hpp).
+// take the loop for dead. So reads, actors, and what the loop posts to itself have a share of each turn, and the rest
+// of them stand in line; so do large writes when a turn is overdue (runtime/overdue_turn.hpp). What other threads post
+// does not, nor what goes ahead (runtime/post_ahead.hpp).
 #pragma once
 
 #include <uv.h>
@@ -71,6 +72,7 @@ class UvLoop final : public Loop {
   /// owner's.
   bool may_touch() const { return is_current() || !started_ || stopped(); }
   bool stopped() const { return stopped_.load(std::memory_order_relaxed); }
+  bool has_line() const { return !put_off_.empty(); }
   /// Every callback of libuv that does work says when it begins and when it has ended; see TurnClock.
   void woke() { clock_.woke(); }
   void handled(const char* what, const std::type_info* type = nullptr) { clock_.handled(what, type); }
@@ -80,6 +82,8 @@ class UvLoop final : public Loop {
   void call(const std::function<void()>& work, const char* what);
   /// See runtime/catching_up.hpp.
   std::int64_t catching_up_ms();
+  /// See runtime/post_ahead.hpp.
+  void resume_ahead(const std::type_info& actor);
   /// A block that reads of nobody's interest go to.
   static constexpr std::size_t kScratchBytes = 64 << 10;
   char* scratch();
@@ -91,7 +95,8 @@ class UvLoop final : public Loop {
   std::int64_t polled_ms() const;
   void take_remote();
   void fire_timers(std::int64_t due_ms);
-  void resume_jobs();
+  void line_up(caf::resumable* job);
+  void resume_jobs(std::int64_t until_ms);
   void end_turn();
   void poll();
   void arm_timer();
@@ -109,6 +114,7 @@ class UvLoop final : public Loop {
   Standstills standstills_;
   std::int64_t caught_up_ms_ = 0;
   std::deque<caf::resumable*> jobs_;
+  std::vector<const std::type_info*> resumed_ahead_;
   std::vector<std::function<void()>> turn_end_, ending_;
   RemoteQueue remote_;
   struct PutOff {

@@ -322,6 +322,15 @@ void UvNetwork::flush_later(UvConnection& connection) {
   to_flush_.push_back(&connection);
 }
 
+void UvNetwork::put_off_writing(UvConnection& connection) {
+  connection.writes_late_ = true;
+  if (late_writers_.insert(&connection).second)
+    loop_.post([this, it = &connection] {
+      if (late_writers_.erase(it) > 0) it->attempt([it] { it->send_or_compact(); });
+    });
+  connection.note_backlog();
+}
+
 void UvNetwork::flush() {
   flushing_.swap(to_flush_);
   std::size_t ends = 0;

@@ -45,9 +45,12 @@ class UvNetwork final : public HoldingNetwork {
   void forget(UvConnection& connection) {
     held_.erase(&connection);
     put_off_.erase(&connection);
+    late_writers_.erase(&connection);
   }
   /// `connection` has something to send at the turn's end, or has lost its peer.
   void flush_later(UvConnection& connection);
+  /// The turn is overdue: `connection` sends when it has stood in line.
+  void put_off_writing(UvConnection& connection);
   /// Closes every socket that is left; their owners hear nothing.
   void shut_down();
 
@@ -69,6 +72,7 @@ class UvNetwork final : public HoldingNetwork {
   std::vector<std::function<void()>> held_others_;
   std::int64_t offered_us_ = 0;  ///< in this turn
   std::unordered_map<UvConnection*, Due> put_off_;
+  std::unordered_set<UvConnection*> late_writers_;
 };
 
 /// "ip:port" of a socket's end; empty when the system does not tell.
