@@ -289,13 +289,15 @@ void Connection::postpone(Link& link) {
 
 void Connection::touch_postponed() {
   postponed_timer_.cancel();
-  turn([this] {
+  const auto touch_all = [this] {
     for (const LinkNumber number : std::exchange(postponed_, {}))
       if (Link* link = find(number)) {
         link->is_postponed = false;
         touch(*link);
       }
-  });
+  };
+  // All timers that are due are one handler, and each connection may have work for milliseconds.
+  loop().post(guard([this, touch_all] { turn(touch_all); }));
 }
 
 void Connection::drained() {
