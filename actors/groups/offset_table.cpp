@@ -80,8 +80,11 @@ void OffsetTable::remove(std::string_view name, std::string_view topic, std::int
   if (group == groups_.end()) return;
   const auto offsets = group->second.topics.find(topic);
   if (offsets == group->second.topics.end()) return;
-  erase_matching(group->second, offsets,
-                 [&](std::int32_t index, const CommittedOffset&) { return index == partition; });
+  if (const auto gone = offsets->second.extract(partition)) bytes_ -= bytes_of(gone.mapped());
+  if (offsets->second.empty()) {
+    bytes_ -= kTopicBytes;
+    group->second.topics.erase(offsets);
+  }
   if (group->second.topics.empty() && group->second.record.empty() && group->second.consumers.empty()) erase(group);
 }
 
