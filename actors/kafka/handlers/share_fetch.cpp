@@ -18,6 +18,8 @@ namespace {
 constexpr std::size_t kMostVerdicts = 2 * ShareRecords::kMostHeld;
 /// The place of a partition in the answer, here and at the group.
 constexpr std::size_t kNamedShareBytes = 2 * (sizeof(SharedKey) + sizeof(RecordsShared::Partition) + 6 * sizeof(void*));
+/// Their answer comes with that of their fetch, so a stop in order waits for it. Clients ask for as long by default.
+constexpr std::int32_t kLongestWaitWithVerdictsMs = 500;
 constexpr std::int8_t kWholeBatches = 0, kExactNumber = 1;
 
 /// Nothing when they are malformed.
@@ -106,7 +108,10 @@ class ShareWork : public std::enable_shared_from_this<ShareWork<Request, Respons
     if (kFetches) session_.begin_share_fetch();
     group_id_ = request_.group_id->str();
     request_ = {};  // its names keep the whole block that it came in
-    if (wish_.wait_ms > 0) session_.set_patient(call_, named_.size() * kNamedShareBytes + 2 * group_.name.size());
+    if (!wish_.verdicts.empty())
+      wish_.wait_ms = std::min<decltype(wish_.wait_ms)>(wish_.wait_ms, kLongestWaitWithVerdictsMs);
+    else if (wish_.wait_ms > 0)
+      session_.set_patient(call_, named_.size() * kNamedShareBytes + 2 * group_.name.size());
     session_.ask_coordinator(group_, std::move(wish_), RecordsShared{},
                              [self = this->shared_from_this()](RecordsShared shared) { self->answer(shared); });
   }
