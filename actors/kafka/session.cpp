@@ -355,8 +355,10 @@ void Session::release_requests() {
   if (!reading_frames_ && !ended_ && has_stream()) put_back_pressure();
 }
 
-void Session::end_question() {
-  if (--questions_ == kMostOpenQuestions && !reading_frames_ && !ended_ && has_stream()) put_back_pressure();
+void Session::end_question(std::size_t weight) {
+  const bool were_too_many = std::exchange(questions_, questions_ - weight) > kMostOpenQuestions;
+  if (were_too_many && questions_ <= kMostOpenQuestions && !reading_frames_ && !ended_ && has_stream())
+    put_back_pressure();
 }
 
 void Session::end_unmade_answer() {

@@ -142,9 +142,9 @@ class Session : public ConnectionActor<SessionActor::base>, public ConnectedClie
   /// While held, no further request is begun (large_requests.hpp).
   void hold_requests() { ++holds_; }
   void release_requests();
-  /// A question to a partition (handlers/fan_out.hpp). No further request is begun while many are open.
-  void begin_question() { ++questions_; }
-  void end_question();
+  /// A question to a partition (handlers/fan_out.hpp) or a group. No further request is begun while many are open.
+  void begin_question(std::size_t weight = 1) { questions_ += weight; }
+  void end_question(std::size_t weight = 1);
   /// As `guard`, where an answer waits for other nodes, the catalog or another thread; to be called once. It may be a
   /// thousand times its request, and is not counted before it is made: no further request is begun while some wait.
   template <class Then>
@@ -196,10 +196,16 @@ class Session : public ConnectionActor<SessionActor::base>, public ConnectedClie
     if constexpr (requires { unavailable.error; }) unavailable.error = group.error;
     if (!group.coordinator) return finish(unavailable);
     request.group = group.name;
-    ask(
-        // Nobody else has the answer, which may be about ten thousand members: it need not be copied.
-        this, *group.coordinator, std::move(request), [finish](Reply& reply) mutable { finish(std::move(reply)); },
-        [finish, unavailable](const caf::error&) mutable { finish(unavailable); });
+    // These two wait for other members, whose requests may stand behind them.
+    constexpr std::size_t weight = std::is_same_v<Request, JoinGroup> || std::is_same_v<Request, SyncGroup> ? 0 : 1;
+    begin_question(weight);
+    // Nobody else has the answer, which may be about ten thousand members: it need not be copied.
+    auto answered = [this, finish](Reply& reply) mutable {
+      end_question(weight);
+      finish(std::move(reply));
+    };
+    ask(this, *group.coordinator, std::move(request), answered,
+        [answered, unavailable](const caf::error&) mutable { answered(unavailable); });
   }
 
   /// The same of a transaction's coordinator; `finish` gets a reply with nothing but its error when there is none.

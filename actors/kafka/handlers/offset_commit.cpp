@@ -21,6 +21,8 @@ constexpr std::int16_t kFirstOffsetCommitWithIds = 10, kFirstOffsetCommitWithMem
 
 /// A millisecond or two of work for the coordinator.
 constexpr std::size_t kCommittedAtOnce = 1000;
+/// A deletion and each slice of a snapshot go through all that is on its way to the disk.
+constexpr std::size_t kOffsetsPerQuestion = 8;
 
 /// A request says the names of group and topic once. Until the disk has answered each offset has them twice: as its
 /// key, and in the batch.
@@ -79,8 +81,10 @@ struct CommitWork : std::enable_shared_from_this<CommitWork<Response>> {
     part.offsets.assign(std::make_move_iterator(begin),
                         std::make_move_iterator(begin + static_cast<std::ptrdiff_t>(count)));
     const ResponseQueue::Held names = session.hold_bytes(bytes_of_names(part));
+    session.begin_question(count / kOffsetsPerQuestion);
     ask_part(std::move(part), [self = this->shared_from_this(), from, count, names](const OffsetsCommitted& committed,
                                                                                     ErrorCode otherwise) {
+      self->session.end_question(count / kOffsetsPerQuestion);
       self->session.release_held(names);
       for (std::size_t i = 0; i < count; ++i) {
         const auto [t, p] = self->places[from + i];
