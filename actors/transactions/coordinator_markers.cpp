@@ -14,6 +14,9 @@ namespace braid {
 
 namespace {
 constexpr std::size_t kMarkersAtOnce = 100;
+/// Past so many each transaction has one: CAF looks at all open requests of an actor for each new one. None waits for
+/// the markers of another, which may hang.
+constexpr std::size_t kManyMarkers = 1000;
 constexpr std::int64_t kMarkAgainMs = 200;
 /// Far from the time-outs of clients.
 constexpr std::int64_t kCommitWaitsMs = 2000;
@@ -78,7 +81,8 @@ void TransactionCoordinatorActor::mark_some(const std::shared_ptr<Marking>& mark
     loop().post(guard([this, marking] { mark_some(marking); }));
   };
   ++marking->under_way;
-  for (std::size_t i = 0; i < portion(kMarkersAtOnce) && !marking->left.empty(); ++i) {
+  const std::size_t most = markers_under_way_ < kManyMarkers ? portion(kMarkersAtOnce) : 1;
+  for (std::size_t i = 0; i < most && !marking->left.empty(); ++i) {
     const MarkerRef marker = std::move(marking->left.back());
     marking->left.pop_back();
     ++marking->under_way;
