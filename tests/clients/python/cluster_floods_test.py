@@ -2,6 +2,7 @@
 #
 # What a node alone does at once may wait in a cluster: for a majority, a shard, or another loop. However much a client
 # sends meanwhile, little of it piles up.
+import base64
 import contextlib
 import os
 import re
@@ -11,18 +12,21 @@ import signal
 import struct
 import threading
 import time
+import uuid
 
 import confluent_kafka
 from pika import frame, spec
 
 import greedy_clients as greedy
+import kafka_groups
 import kafka_requests
 from broker import eventually
 from cluster_clients import ShardsCase, amqp_channel, kafka_settings
 from greedy_clients import packet, text
 from tls_case import PATIENCE_S
 
-PRODUCE, METADATA, ADD_OFFSETS_TO_TXN, TXN_OFFSET_COMMIT = 0, 3, 25, 28
+PRODUCE, METADATA, OFFSET_COMMIT, DELETE_GROUPS = 0, 3, 8, 42
+ADD_PARTITIONS_TO_TXN, ADD_OFFSETS_TO_TXN, END_TXN, TXN_OFFSET_COMMIT = 24, 25, 26, 28
 
 
 def request(key, version, body):
@@ -37,6 +41,13 @@ def next_answer(connection):
 def publish(exchange, key):
     header = frame.Header(1, 0, spec.BasicProperties(delivery_mode=2))
     return greedy.method(1, spec.Basic.Publish(exchange=exchange, routing_key=key)) + header.marshal()
+
+
+def hold_up(nodes):
+    """From now on, and not until they are missed."""
+    for node in nodes:
+        node.process.send_signal(signal.SIGSTOP)
+    threading.Timer(0.5, lambda: [node.process.send_signal(signal.SIGCONT) for node in nodes]).start()
 
 
 class FloodCase(ShardsCase):
@@ -121,16 +132,91 @@ class Kafka(FloodCase):
         answer = begun()
         producer = struct.pack(">qh", answer.producer_id, answer.producer_epoch)
         commit = text("till") + text("g") + producer + struct.pack(">i", 1) + text("t") + struct.pack(">iiqh", 1, 0, 1, -1)
-        go_on = threading.Timer(0.5, lambda: [node.process.send_signal(signal.SIGCONT) for node in others])  # before they are missed
-        for node in others:
-            node.process.send_signal(signal.SIGSTOP)
-        go_on.start()
+        hold_up(others)
         first.sendall(request(ADD_OFFSETS_TO_TXN, 0, text("till") + producer + text("g")))
         time.sleep(0.05)
         for client in clients:
             client.sendall(request(TXN_OFFSET_COMMIT, 0, commit) * 3000)
         self.assertIn(bytes(2), {next_answer(client)[-2:] for client in clients for _ in range(3000)})
         self.has_short_handlers(one)
+
+    def test_wide_transactions_that_end_together_have_few_markers_under_way(self):
+        node, = self.start(self.node(1, "node.loops=1"))
+        node.braid("topic", "create", "t", "--partitions", 100)
+        client, producers = self.kafka(node), [dict(transactional_id=f"till-{number}", transaction_timeout_ms=60_000) for number in range(400)]
+        kafka_requests.ask(client, "FindCoordinator", 1, key="till", key_type=1)
+        begun = lambda: kafka_requests.ask_at_once(client, *(("InitProducerId", 0, each) for each in producers))
+        eventually(lambda: not any(answer.error_code for answer in begun()))
+        named = [text(each["transactional_id"]) + struct.pack(">qh", answer.producer_id, answer.producer_epoch)
+                 for each, answer in zip(producers, begun())]
+        steps = [(ADD_PARTITIONS_TO_TXN, struct.pack(">i", 1) + text("t") + struct.pack(">101i", 100, *range(100))), (END_TXN, b"\1")]
+        for key, rest in steps * 2:  # the first markers wait for their partitions to open
+            client.sendall(b"".join(request(key, 0, each + rest) for each in named))
+            self.assertEqual({next_answer(client)[-2:] for _ in named}, {bytes(2)})
+        end = lambda: kafka_requests.found(kafka_requests.ask(client, "ListOffsets", 1, replica_id=-1, name="t", timestamp=-1), "offset")
+        eventually(lambda: end() == [800], end)
+        self.has_short_handlers(node)
+
+
+class Groups(FloodCase):
+    def committed(self, node, partitions):
+        """A client, and the request by which it has committed so many offsets for group `g`."""
+        node.braid("topic", "create", "t", "--partitions", partitions)
+        offsets = b"".join(struct.pack(">iqh", partition, 1, -1) for partition in range(partitions))
+        commit = request(OFFSET_COMMIT, 2, text("g") + struct.pack(">ihqi", -1, 0, -1, 1) + text("t") + struct.pack(">i", partitions) + offsets)
+        client = self.kafka(node)
+        kafka_requests.ask(client, "FindCoordinator", 0, key="g")
+        eventually(lambda: client.sendall(commit) or next_answer(client).endswith(bytes(2)))
+        return client, commit
+
+    def deleted(self, node):
+        return kafka_requests.found(kafka_requests.ask(self.kafka(node), "DeleteGroups", 0, groups_names=["g"]), "error_code")
+
+    def test_a_successor_reads_the_deletion_of_many_offsets_quickly(self):
+        one, *others = self.formed("cluster.spread_leaders=false")
+        self.committed(one, 15_000)
+        self.assertEqual(self.deleted(one), [0])
+        one.kill()
+        successor, group_id_not_found = self.serving(*others), 69
+        eventually(lambda: self.deleted(successor) == [group_id_not_found])
+        self.has_short_handlers(successor)
+
+    def test_few_offsets_of_a_client_wait_for_a_commit(self):
+        one, *others = self.formed("cluster.spread_leaders=false")
+        client, commit = self.committed(one, 500)
+        hold_up(others)
+        sender = threading.Thread(target=greedy.send, args=(client, commit * 500))
+        with self.growing_less(one, 32):
+            sender.start()
+            self.assertEqual({next_answer(client)[-2:] for _ in range(500)}, {bytes(2)})
+
+    def test_a_stop_answers_acknowledgements_that_came_with_a_fetch(self):
+        node, = self.start(self.node(1))
+        node.braid("topic", "create", "t")
+        self.fill(node, "t", ["only"])
+        client = self.kafka(node)
+        topic_id = uuid.UUID(bytes=base64.urlsafe_b64decode(node.get("/api/v1/topics/t")["topic"]["id"] + "=="))
+        kafka_requests.ask(client, "IncrementalAlterConfigs", 1, resource_type=32, resource_name="t", name="share.auto.offset.reset",
+                           config_operation=0, value="earliest")
+        eventually(lambda: kafka_groups.ask(client, "ShareGroupHeartbeat", 1, "t", topic_id) == 0)
+
+        def fetch(epoch, acknowledgements):
+            partitions = kafka_groups.one(topic_id.bytes, kafka_groups.one(bytes(4), acknowledgements))
+            return kafka_groups.exchange(client, "ShareFetch", 1, b"\2t\2t" + struct.pack(">6i", epoch, 60_000, 1, 1000, 1, 1) + partitions + b"\1")
+
+        self.assertIn(b"only", fetch(0, b"\1"))
+        stop = threading.Timer(0.3, node.stop)
+        stop.start()
+        answer = fetch(1, kafka_groups.one(struct.pack(">qq", 0, 0), b"\2\1"))  # accepted
+        stop.join()
+        self.assertEqual(answer and struct.unpack_from(">hxh", answer, 38), (0, 0))  # the errors of the fetch, and of that
+
+    def test_requests_that_name_many_groups_take_turns(self):
+        node, = self.start(self.node(1))
+        client, _ = self.committed(node, 1)
+        client.sendall(request(DELETE_GROUPS, 0, struct.pack(">i", 490) + b"".join(text(f"{number:x}") for number in range(490))) * 100)
+        self.assertGreater(min(len(next_answer(client)) for _ in range(100)), 490 * 5)
+        self.has_short_handlers(node)
 
 
 class StandingLoop(FloodCase):
