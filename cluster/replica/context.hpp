@@ -25,6 +25,7 @@ struct ReplicaContext {
   LastPulses pulses{};
   std::optional<NodeId> ended_lease{};  ///< for the own pulses
   std::set<NodeId> drained{};           ///< as the catalog's facts have it, which only the host reads
+  std::set<NodeId> far_clocks{};        ///< over a day from the own, which is more than certificates allow
   std::string missing_files{};          ///< for its status
 };
 

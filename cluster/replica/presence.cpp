@@ -170,6 +170,8 @@ void Presence::hear_peer(const NodeCard& peer, Frame frame) {
     compare_clocks(peer.replica.node, pulse->wall_ms);
     return;
   }
+  // A new node shows no certificate, whose dates would keep it out. As a member it would soon delete by its clock.
+  if (context_.far_clocks.contains(peer.replica.node) && !committed_members().is_member(own_.replica)) return;
   if (auto* parcel = std::get_if<Parcel>(&frame.body)) {
     note_parcel(*parcel);
     return context_.options.receive(peer.replica.node, std::move(*parcel));
@@ -233,12 +235,15 @@ void Presence::note_sighting(Sighting seen, Source source) {
 
 /// Who leads deletes for all, by its own clock. Which of two is right only a person can tell.
 void Presence::compare_clocks(NodeId peer, std::int64_t its_wall_ms) {
-  constexpr std::int64_t minute_ms = 60'000;
+  constexpr std::int64_t minute_ms = 60'000, day_ms = 24 * 60 * minute_ms;
   const std::int64_t own_ms = loop_.wall_clock().value;
-  if (its_wall_ms != 0 && (its_wall_ms > own_ms + minute_ms || its_wall_ms < own_ms - minute_ms))
-    other_clocks_[peer] = its_wall_ms > own_ms ? "ahead of" : "behind";
-  else
-    other_clocks_.erase(peer);
+  const auto differs_by = [&](std::int64_t ms) {
+    return its_wall_ms != 0 && (its_wall_ms > own_ms + ms || its_wall_ms < own_ms - ms);
+  };
+  other_clocks_.erase(peer);
+  context_.far_clocks.erase(peer);
+  if (differs_by(minute_ms)) other_clocks_[peer] = its_wall_ms > own_ms ? "ahead of" : "behind";
+  if (differs_by(day_ms)) context_.far_clocks.insert(peer);
 }
 
 ReplicaStatus Presence::status() const {
@@ -257,6 +262,10 @@ ReplicaStatus Presence::status() const {
     status.phase = Phase::joining;
     status.sentence =
         "waiting for a majority of cluster \"" + own_.charter->cluster_id + "\" to take it in as a new replica";
+    for (const auto& [node, way] : other_clocks_)
+      if (status.peers.contains(node) && context_.far_clocks.contains(node))
+        status.sentence = fmt::format(
+            "waiting for a clock to be set: that of node {} is more than a day {} this node's", node.value, way);
   } else if (const auto other = host_.replica().contradicted_by()) {
     status.sentence = fmt::format(
         "the catalog's logs here and on node {} contradict each other, as when a directory was put back from a copy: "

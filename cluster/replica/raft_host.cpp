@@ -140,7 +140,8 @@ void RaftHost::enrol_peers() {
   };
   enrol(context_.own.card());
   for (const auto* peer : mesh_.reached_peers())
-    if (peer->charter) enrol(peer->card);
+    if (peer->charter && (roster().find(peer->card.replica) || !context_.far_clocks.contains(peer->card.replica.node)))
+      enrol(peer->card);
 }
 
 bool RaftHost::make_way(const std::set<NodeId>& not_for) {

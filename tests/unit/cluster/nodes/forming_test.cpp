@@ -118,6 +118,26 @@ TEST_CASE_METHOD(ThreeNodes, "nodes whose clocks differ say so until they agree"
   CHECK(run_until([&] { return !n1.says("clock") && !n2.says("clock") && !n3.says("clock"); }));
 }
 
+TEST_CASE_METHOD(ThreeNodes, "a new or emptied node whose clock is days off joins when that is set", "[nodes]") {
+  const std::int64_t off_ms = GENERATE(-2, 2) * std::int64_t{86'400'000};
+  const bool is_emptied = GENERATE(false, true);
+  form();
+  Machine& fresh = is_emptied ? n3 : add_machine();
+  if (is_emptied) {
+    crash(fresh);
+    put_files(fresh, {});
+  }
+  fresh.node.jump_clock(off_ms);
+  start(fresh);
+  run_for(30'000);
+  CHECK(fresh.status.phase == Phase::joining);
+  CHECK(!n1.status.roster.is_enrolled(fresh.status.replica));
+  CHECK(fresh.says(off_ms > 0 ? "more than a day behind this node's" : "more than a day ahead of this node's"));
+  CHECK(await(create_topic(n1)) == Errc::none);
+  fresh.node.jump_clock(-off_ms);
+  CHECK(run_until([&] { return fresh.status.phase == Phase::member; }));
+}
+
 TEST_CASE_METHOD(ThreeNodes, "nodes with different seeds form nothing", "[nodes]") {
   n2.options.seeds.pop_back();
   start_all();
