@@ -314,6 +314,7 @@ std::vector<Setting> make_table() {
   for (Setting& setting : table) {
     if (must_not_differ_since_4(setting.name)) setting.since_version = 4;
     if (must_not_differ_since_13(setting.name)) setting.since_version = 13;
+    if (setting.name == "tls.user_as_client_id") setting.since_version = 16;
     setting.is_shared = must_not_differ(setting.name) || setting.since_version != 0;
   }
   return table;

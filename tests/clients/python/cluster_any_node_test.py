@@ -110,6 +110,22 @@ class AnyNode(ShardsCase):
         says = lambda: one.tries("doctor").stdout
         eventually(lambda: re.search("advertised address +problem .* as for node", says()), says)
 
+    def test_a_certificate_is_the_client_identifier_whoever_leads(self):
+        nodes = self.seeds("tls.client_certificates=wanted")
+        for node in nodes:
+            node.settings.append(f"tls.client_ca={node.authority.certificate}")
+        first = self.serving(*self.whole(*self.start(*nodes)))
+        first.braid("settings", "set", "tls.user_as_client_id", "true")
+        first.kill()
+        others = [node for node in nodes if node is not first]
+        successor = self.serving(*others)
+        entrance, = (node for node in others if node is not successor)
+        context, pump = ssl.create_default_context(cafile=entrance.authority.certificate), entrance.authority.issue("pump")
+        context.load_cert_chain(pump.certificate, pump.key)
+        eventually(lambda: entrance.probe("/readyz") == 200)
+        device, _ = (Mqtt(entrance.tls_ports["mqtt"], client_id=name, tls=context) for name in ("valve", "fan"))
+        self.assertEqual(device.ends.get(timeout=PATIENCE_S), 0x8E)  # taken over
+
     def test_mqtt_is_one_broker(self):
         one, two, three = nodes = self.formed()
         watcher = Mqtt(two.tls_ports["mqtt"], tls=ssl.create_default_context(cafile=two.authority.certificate))

@@ -24,7 +24,7 @@ class Upgrades(LoadCase):
 
     def test_node_by_node_with_a_way_back_until_the_last(self):
         one, two, three = nodes = self.formed(*self.SETTINGS)
-        own, next_one = one.binary, one.binary_of("15 to 16")
+        own, next_one = one.binary, one.binary_of("16 to 17")
 
         def step(node, binary, version, behind):
             def check():
@@ -38,8 +38,8 @@ class Upgrades(LoadCase):
 
             return upgrade
 
-        self.under_load(nodes, [step(one, next_one, 15, [two, three]), step(one, own, 15, []), step(two, next_one, 15, [one, three]),
-                                step(three, next_one, 15, [one]), step(one, next_one, 16, []), self.kill_all, self.empty_another])
+        self.under_load(nodes, [step(one, next_one, 16, [two, three]), step(one, own, 16, []), step(two, next_one, 16, [one, three]),
+                                step(three, next_one, 16, [one]), step(one, next_one, 17, []), self.kill_all, self.empty_another])
         self.restart(two, own)
         two.says("there is no way back")
 
@@ -54,7 +54,7 @@ class Upgrades(LoadCase):
         self.assertRaises(Exception, amqp_channel, two)
         two.says("until all nodes are upgraded")
         self.restart(three, own)
-        eventually(lambda: two.tells("cluster", "status")["version"] == 15)
+        eventually(lambda: two.tells("cluster", "status")["version"] == 16)
         amqp_channel(two).queue_declare("work")
         origin = lambda: {each["setting"]: each["from"] for each in two.braid("settings", "list")["settings"]}["cluster.replicas"]
         eventually(lambda: origin() == "cluster")
