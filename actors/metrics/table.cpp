@@ -167,8 +167,8 @@ const Metric kTable[] = {
      &LoopMetrics::tls_reloads_done},
     {"tls_reloads", kNone, kCounter, "outcome=\"failed\"", "", &LoopMetrics::tls_reloads_failed},
     {"tls_expiry_timestamp", kSeconds, kGauge, "",
-     "When the first certificate or revocation list in use runs out, since 1970: of the files of `tls` and "
-     "`cluster.tls`; 0 without any",
+     "When the first certificate in use runs out, or a revocation list that has less than a day left, since 1970: of "
+     "the files of `tls` and `cluster.tls`; 0 without any",
      &LoopMetrics::tls_expiry_s},
 
     {"messages_received", kNone, kCounter, kMqtt, "Messages that clients published", &LoopMetrics::mqtt_published,

@@ -90,15 +90,15 @@ void CertificateWatch::report(const Look& look) {
 
 void CertificateWatch::warn_of_expiry() {
   const std::int64_t now_s = loop_.wall_clock().value / 1000;
-  if (now_s < next_warning_s_) return;
+  if (now_s < next_warning_s_ && next_warning_s_ <= now_s + kDayS) return;  // further off: the clock was put back
   next_warning_s_ = now_s + kDayS;
   std::int64_t first_end_s = std::numeric_limits<std::int64_t>::max();
   const auto current = context();
   for (const Validity& each : current->validities()) {
-    first_end_s = std::min(first_end_s, each.until_s);
     // A list often holds for less time than a certificate is warned of.
     const std::int64_t warn_from_s =
         each.until_s - (each.is_revocation_list ? kDayS : settings_.expiry_warning_ms / 1000);
+    if (!each.is_revocation_list || now_s >= warn_from_s) first_end_s = std::min(first_end_s, each.until_s);
     if (const auto why = why_invalid(each, now_s); !why.empty())
       log::error("tls", "{}; handshakes that need it fail", why);
     else if (now_s >= warn_from_s)

@@ -81,11 +81,12 @@ void examine_certificates(const TlsSettings& files, std::int64_t now_ms, std::ve
   if (!loaded) return findings.push_back({"certificate", Verdict::problem, loaded.error()});
   for (const tls::Validity& each : (*loaded)->context->validities()) {
     const std::int64_t left_s = each.until_s - now_ms / 1000;
+    const std::int64_t warning_s = each.is_revocation_list ? 24 * 3600 : files.expiry_warning_ms / 1000;
     if (left_s <= 0 || each.from_s > now_ms / 1000)
       findings.push_back(
           {"certificate", Verdict::problem, each.what + (left_s <= 0 ? " has run out" : " does not hold yet")});
     else
-      findings.push_back({"certificate", left_s < files.expiry_warning_ms / 1000 ? Verdict::warning : Verdict::fine,
+      findings.push_back({"certificate", left_s < warning_s ? Verdict::warning : Verdict::fine,
                           fmt::format("{} runs out in {} days", each.what, left_s / (24 * 3600))});
   }
 }

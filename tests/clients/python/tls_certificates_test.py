@@ -96,6 +96,16 @@ class TlsCertificatesTest(TlsCase):
         self.start(*showing(identity), "tls.expiry_warning=30d", "tls.reload_interval=20ms")
         self.await_log(f"the certificate of CN=localhost in tls.certificate '{identity.certificate}' runs out on")
 
+    def test_a_list_that_is_renewed_in_time_raises_no_alarm(self):
+        lists = self.authority.write("lists", self.authority.revocation_list(days=7))
+        self.start(f"tls.client_ca={self.ca}", f"tls.crl={lists}", "tls.reload_interval=20ms")
+        doctor = lambda: run(self.broker.binary, "doctor", "--broker", f"{self.broker.host}:{self.broker.ports['http']}").stdout
+        self.await_metric("tls_expiry_timestamp_seconds", lambda end: end > time.time() + 30 * 86400)
+        self.assertRegex(doctor(), "certificate +ok .*tls.crl")
+        replace(lists, self.authority.revocation_list(days=0.5))
+        self.await_metric("tls_expiry_timestamp_seconds", lambda end: end < time.time() + 86400)
+        self.assertRegex(doctor(), "certificate +warning .*tls.crl")
+
     def test_a_mistake_in_a_file_stops_the_start_and_no_key_is_shown(self):
         good = self.authority.issue("localhost")
         key = content_of(good.key).decode()
