@@ -60,6 +60,8 @@ void MemoryBudget::ask_the_largest() {
     post_ahead(holder->loop, [this, weak = std::weak_ptr(holder)] {
       const HolderRef asked = weak.lock();
       if (!asked) return;
+      // Those before it may have given up more than they were counted for, or have turned out to share what they have.
+      if (kept_bytes() + charged_inherited_bytes() <= room_to_keep() && !MemoryReserve::used()) return file(asked);
       {
         // It may have grown since it was chosen, and is judged by what it gives up of what it has now. Else one that
         // gives up half of more would not have answered, and never be asked again.

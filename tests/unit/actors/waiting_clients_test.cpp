@@ -59,6 +59,8 @@ TEST_CASE("a fetch that waits for the disk lets go of its records when memory is
   {
     std::deque<KeptMemory> others;  // each too small to be asked
     for (int i = 0; i < 2200; ++i) others.emplace_back(budget).set(world.machine().loop(0), 4000, [] {});
+    const std::uint64_t too_much = budget.kept_bytes();
+    REQUIRE(world.world().run_until([&] { return budget.kept_bytes() < too_much - 150'000; }, 10'000));
   }
   REQUIRE(client.wait(id));
   CHECK(with_records(client.read<kafka::FetchResponse>(id, 11)) == 1);

@@ -245,6 +245,31 @@ TEST_CASE("What a client does not read, and what it has begun to send, is counte
   });
 }
 
+TEST_CASE("Nobody gives up anything for a shortage that is over when its turn comes") {
+  NodeRuntime runtime(options(1));
+  runtime.start();
+  MemoryBudget budget{64 << 20};
+  KeptMemory modest(budget), greedy(budget);
+  int modest_asked = 0;
+  const auto keep = [&](KeptMemory& who, std::uint64_t bytes) {
+    who.set(runtime.loop(0), bytes, [&, it = &who] {
+      modest_asked += it == &modest;
+      it->set(runtime.loop(0), 0, [] {});
+    });
+  };
+  runtime.run_on(0, [&] {
+    keep(modest, mib);
+    keep(greedy, 40 * mib);
+    keep(greedy, 80 * mib);  // chosen already, it seems not to be enough
+  });
+  runtime.run_on(0, [&] {
+    CHECK(greedy.bytes() == 0);
+    CHECK(modest_asked == 0);
+    keep(modest, 40 * mib);
+  });
+  runtime.run_on(0, [&] { CHECK(modest_asked == 1); });
+}
+
 TEST_CASE("One message to many connections is in memory once: none of them ends when memory is short") {
   Server server(false);
   MemoryBudget budget{64 << 20};
