@@ -132,7 +132,7 @@ class Upgrade(TierCase, ProtonClients):
         three.binary = own
         three.settings += new_settings
         self.start(three)
-        eventually(lambda: one.tells("cluster", "status")["version"] == 15)
+        eventually(lambda: one.tells("cluster", "status")["version"] == 16)
         one.braid("restore", "--store", "cold", "--yes")
         self.assertReads("lost", [b"x"])
         self.configure("plain", TIERED)
@@ -153,7 +153,7 @@ class Upgrade(TierCase, ProtonClients):
         self.assertEqual(three.stop(), 0)
         three.binary = own
         self.start(three)
-        eventually(lambda: one.tells("cluster", "status")["version"] == 15)
+        eventually(lambda: one.tells("cluster", "status")["version"] == 16)
         self.spread({("t", partition): [b"after the upgrade"] for partition in range(3)})
         self.assertFalse(in_journal(b"after the upgrade"))
         self.assertHas({("t", partition): [b"before the upgrade", b"after the upgrade"] for partition in range(3)})
