@@ -11,7 +11,7 @@ namespace braid {
 namespace {
 
 constexpr std::int64_t kStartAgainMs = 250;
-using Respond = OpenRequests::Respond;
+using Respond = OpenHttpRequests::Respond;
 
 ext::Response has_ended() {
   return {503, "the extension's instance has ended, and may or may not have done this: try again\n"};

@@ -4,7 +4,7 @@
 #pragma once
 
 #include "actors/extensions/agent.hpp"
-#include "actors/extensions/open_requests.hpp"
+#include "actors/extensions/open_http_requests.hpp"
 
 namespace braid {
 
@@ -45,7 +45,7 @@ class ExtensionInstance final : public ExtensionAgent {
   const Place place_;
   std::unique_ptr<Face> face_;
   std::unique_ptr<BrokerVerbs> verbs_;
-  OpenRequests requests_;
+  OpenHttpRequests requests_;
   bool is_starting_ = false;
   std::unique_ptr<ShardState> state_;         ///< of a shard
   std::map<std::size_t, AgentActor> shards_;  ///< of a loop: those that live on it

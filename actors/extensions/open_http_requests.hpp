@@ -12,7 +12,7 @@
 
 namespace braid {
 
-class OpenRequests {
+class OpenHttpRequests {
  public:
   using Respond = std::function<void(ext::Response)>;
 
