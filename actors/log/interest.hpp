@@ -22,22 +22,24 @@ class InterestTable {
     Part& part = parts_[change.loop.value / LoopSet::word_bits];
     const std::uint64_t bit = std::uint64_t{1} << change.loop.value % LoopSet::word_bits;
     if (change.wildcard_first) part.wildcard = change.interested ? part.wildcard | bit : part.wildcard & ~bit;
+    std::uint32_t& count = part.level_counts[change.loop.value % LoopSet::word_bits];
     for (const Bytes& level : change.first_levels) {
       if (change.interested) {
-        part.levels[level.str()] |= bit;
-      } else if (auto at = part.levels.find(level.view()); at != part.levels.end() && (at->second &= ~bit) == 0) {
-        part.levels.erase(at);
+        std::uint64_t& loops = part.levels[level.str()];
+        if (!(loops & bit)) ++count;
+        loops |= bit;
+      } else if (auto at = part.levels.find(level.view()); at != part.levels.end() && (at->second & bit)) {
+        --count;
+        if ((at->second &= ~bit) == 0) part.levels.erase(at);
       }
     }
+    part.with_levels = count > 0 ? part.with_levels | bit : part.with_levels & ~bit;
   }
 
   /// Loops with any subscriber at all.
   LoopSet any() const {
     LoopSet result;
-    for (std::size_t i = 0; i < parts_.size(); ++i) {
-      result.word(i) = parts_[i].wildcard;
-      for (const auto& [level, loops] : parts_[i].levels) result.word(i) |= loops;
-    }
+    for (std::size_t i = 0; i < parts_.size(); ++i) result.word(i) = parts_[i].wildcard | parts_[i].with_levels;
     return result;
   }
 
@@ -63,7 +65,8 @@ class InterestTable {
   };
   /// Of 64 loops: a node with fewer has one table with a word for each level.
   struct Part {
-    std::uint64_t wildcard = 0;
+    std::uint64_t wildcard = 0, with_levels = 0;
+    std::array<std::uint32_t, LoopSet::word_bits> level_counts{};  ///< by loop
     std::unordered_map<std::string, std::uint64_t, Hash, std::equal_to<>> levels;
   };
   std::array<Part, LoopSet::words> parts_;

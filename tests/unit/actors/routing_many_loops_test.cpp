@@ -40,6 +40,8 @@ TEST_CASE("interest is known of every loop") {
     CHECK(table.loops("a").contains(loop));
     CHECK(table.loops("a").size() == 1);
     CHECK(table.loops("b").empty());
+    for (const bool interested : {true, true, false, false}) note(loop, "c", interested);
+    CHECK(table.any().contains(loop));
     note(loop, "+", true);
     CHECK(table.loops("b").contains(loop));
     CHECK(table.loops("$a").empty());
