@@ -72,7 +72,11 @@ class QueueHostActor : public Pinned<QueueHost::base> {
     /// While the state is being read: by queue, in the order of the numbers.
     struct Read {
       std::optional<StoredQueue> definition;
-      std::map<std::uint8_t, Queue::Stored> priorities;
+      struct Priority {
+        Bytes position;
+        std::map<std::uint64_t, Bytes> pages;
+      };
+      std::map<std::uint8_t, Priority> priorities;
     };
     std::map<std::uint64_t, Read> read;
     std::uint64_t strange_records = 0;  ///< in the state, and not understood

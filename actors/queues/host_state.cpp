@@ -89,8 +89,8 @@ void QueueHostActor::load(Shard& shard) {
             break;
           default: {
             auto& pages = read.priorities[key->priority].pages;
-            std::erase_if(pages, [&](const auto& page) { return page.first == key->page; });
-            if (value) pages.emplace_back(key->page, Bytes::copy(value->view()));
+            pages.erase(key->page);
+            if (value) pages.emplace(key->page, Bytes::copy(value->view()));
             break;
           }
         }
