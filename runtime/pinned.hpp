@@ -25,6 +25,7 @@
 #include <utility>
 
 #include "runtime/loop.hpp"
+#include "runtime/open_requests.hpp"
 #include "runtime/spelling.hpp"
 #include "runtime/thread_sanitizer.hpp"
 
@@ -100,6 +101,7 @@ class Pinned : public Base, public PinnedHook {
     this->current_mailbox_element(nullptr);
     running_ = true;
     try {
+      requests_.arrange(this->multiplexed_responses_.container());
       std::forward<F>(callback)();
     } catch (const std::bad_alloc&) {
       failed_to_allocate();
@@ -123,17 +125,14 @@ class Pinned : public Base, public PinnedHook {
   }
 
   /// Runs `callback` in `enter` when `delay_ms` has passed, unless the Timer or the actor has ended before.
-  [[nodiscard]] Timer after(std::int64_t delay_ms, std::function<void()> callback) {
+  /// A template, since the loop tells kinds of timers apart by the type of what it calls (uv/timer_share.hpp).
+  template <class F>
+  [[nodiscard]] Timer after(std::int64_t delay_ms, F callback) {
     auto state = std::make_unique<Timer::State>();
     state->callback = std::move(callback);
     state->loop = &loop_;
     state->link(&timers_);
-    state->id = loop_.after(delay_ms, [this, fired = state.get()] {
-      fired->unlink();
-      // The callback may well start its timer anew, which destroys the state that it came from.
-      const std::function<void()> call = std::move(fired->callback);
-      enter(call);
-    });
+    state->id = loop_.after(delay_ms, [this, fired = state.get()] { on_timer(*fired); });
     return Timer(std::move(state));
   }
 
@@ -165,6 +164,7 @@ class Pinned : public Base, public PinnedHook {
   caf::invoke_message_result consume(caf::mailbox_element& element) override {
     detail::sanitizer_acquire(this);
     try {
+      requests_.arrange(this->multiplexed_responses_.container(), element.mid);
       return Base::consume(element);
     } catch (const std::bad_alloc&) {
       failed_to_allocate();
@@ -189,6 +189,7 @@ class Pinned : public Base, public PinnedHook {
   }
   bool cleanup(caf::error&& reason, caf::execution_unit* unit) override {
     this->delist_from(loop_);
+    requests_.clear();
     while (timers_) timers_->stop();
     while (promises_) promises_->drop();
     const caf::strong_actor_ptr last = std::move(self_);
@@ -212,10 +213,18 @@ class Pinned : public Base, public PinnedHook {
   }
 
  private:
+  void on_timer(Timer::State& fired) {
+    fired.unlink();
+    // The callback may well start its timer anew, which destroys the state that it came from.
+    const std::function<void()> call = std::move(fired.callback);
+    enter(call);
+  }
+
   Loop& loop_;
   caf::strong_actor_ptr self_;  ///< from launch to cleanup
   Timer::State* timers_ = nullptr;
   detail::OpenPromise* promises_ = nullptr;
+  OpenRequests requests_;
   bool running_ = false;  ///< inside a handler or `enter`; the loop's thread only
   bool killed_ = false;
 };

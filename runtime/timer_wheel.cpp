@@ -98,7 +98,7 @@ std::optional<std::int64_t> TimerWheel::next_due_ms() const {
   return static_cast<std::int64_t>(slots_[*slot].earliest);
 }
 
-std::size_t TimerWheel::advance(std::int64_t now_ms) {
+std::size_t TimerWheel::advance(std::int64_t now_ms, const std::function<bool(const std::type_info&)>& admits) {
   const auto target = now_ms < 0 ? 0 : static_cast<std::uint64_t>(now_ms);
   std::size_t fired = 0;
   while (true) {
@@ -124,6 +124,11 @@ std::size_t TimerWheel::advance(std::int64_t now_ms) {
     while (due.first != kNone) {
       const std::uint32_t index = due.first;
       unlink(index);
+      if (admits && !admits(nodes_[index].fire.target_type())) {
+        nodes_[index].due = target + 1;
+        link(index);
+        continue;
+      }
       const std::function<void()> fire = std::move(nodes_[index].fire);
       release(index);
       fire();

@@ -30,7 +30,8 @@ class TimerWheel {
   /// When `advance` has to be called next, at the latest; it finds nothing to fire only if a timer was cancelled.
   std::optional<std::int64_t> next_due_ms() const;
   /// Fires what is due, in order of time. Callbacks may insert and cancel. Returns how many fired.
-  std::size_t advance(std::int64_t now_ms);
+  /// One whose type of callback `admits` refuses is due in the next millisecond instead.
+  std::size_t advance(std::int64_t now_ms, const std::function<bool(const std::type_info&)>& admits = {});
 
   std::size_t size() const { return size_; }
   std::size_t memory_bytes() const;

@@ -26,7 +26,7 @@ constexpr std::int64_t kLingerMs = 200;
 constexpr std::uint32_t kEndedInTurn = 250;
 /// Consumers and runs of deliveries.
 constexpr std::size_t kFreedOnLoop = 1000;
-/// Exclusive queues. Each is an open request, and CAF looks through all of these for each answer.
+/// Exclusive queues, with a request for each.
 constexpr std::size_t kDroppedAtOnce = 256;
 
 /// The client's own channel.close among what waits on its channel.
@@ -154,7 +154,7 @@ void Session::free_elsewhere() {
 
 void Session::stop_consuming(const Consumer& consumer, bool requeue) {
   if (consumer.stream) return stop_stream(consumer.stream);
-  // No request: there may be thousands, and CAF looks through all open ones for each new one and each answer.
+  // No request: there may be thousands in one handler (runtime/open_requests.hpp).
   tell_from_outside(access_.queue_host(consumer.loop),
                     StopConsuming{consumer.queue, id(), consumer.number, requeue, false});
 }

@@ -17,7 +17,7 @@ constexpr std::size_t kSmallOutput = 512, kLargeOutput = 256u << 10;
 constexpr std::int64_t kPostponedMs = 50;
 /// An entry of a list or a map, beside what it holds.
 constexpr std::uint64_t kEntryBytes = 96;
-/// A host answers all that waited for the disk at once, and CAF looks through all open requests for each answer.
+/// A host answers all that waited for the disk at once, in one handler.
 constexpr std::size_t kMostConfirmations = 1024;
 }  // namespace
 

@@ -24,7 +24,7 @@ namespace {
 constexpr std::size_t kMostOpenQuestions = 256;
 constexpr std::size_t kMostUnmadeAnswers = 8;
 /// What the requests of one read may cost at once: about a millisecond. The unit is a look at one of the actor's open
-/// requests: CAF takes one at all for each new one, and they pile up while the disk hangs.
+/// requests: for each new one CAF looks at those of the same handler, and some more.
 constexpr std::size_t kMostCost = 2'000'000, kCostOfRequest = 10'000, kCostOfAnsweredByte = 30;
 constexpr std::int16_t kFirstMetadataWithEpochs = 7;
 

@@ -26,7 +26,7 @@ namespace {
 constexpr std::size_t kLinesPerTurn = 500;
 constexpr std::size_t kMostFiltersInEvent = 100;
 /// Packets that wait for a router or the disk: SUBSCRIBE and UNSUBSCRIBE, and a lasting session's PUBREL. More are not
-/// read: CAF looks through all open requests for each new one and each answer.
+/// read: each is an open request, and one read could make many thousand.
 constexpr std::size_t kMostChanging = 500, kMostReleasing = 4000;
 /// What a line of theirs takes meanwhile, beside its filter.
 constexpr std::size_t kChangedLineBytes = 128;

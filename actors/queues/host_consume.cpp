@@ -16,7 +16,7 @@ namespace {
 
 constexpr std::int64_t kReadAgainMs = 1000, kLookAtReservationMs = 5;
 constexpr std::size_t kPumpsPerTurn = 512, kCancelledPerTurn = 512;
-/// Past so many on their way each queue has one: CAF looks through all open requests for each new one and each answer.
+/// Past so many on their way each queue has one: each holds messages in memory.
 constexpr std::size_t kManyDeadOutputs = 1024;
 /// Messages that are settled, or at least looked at, in a step (RequestGate).
 constexpr std::size_t kSettledPerStep = 16;

@@ -401,8 +401,8 @@ void Registry::fire() {
     end(entry);
     go_on(entry);
   }
-  // The more is on its way, the longer the rest waits: CAF keeps an actor's open requests in a vector, and each answer
-  // moves all behind it. Nothing here waits for an answer, so a log that stands still holds up no other's wills.
+  // The more is on its way, the longer the rest waits, so that little piles up.
+  // Nothing here waits for an answer, so a log that stands still holds up no other's wills.
   const std::uint64_t pause_us = std::min((storing_.bytes() + publishing_.bytes()) / bytes_per_us, longest_pause_us);
   if (!due_.empty() && due_.next_us() <= now_us) next_portion_us_ = now_us + static_cast<std::int64_t>(pause_us);
   armed_us_ = INT64_MAX;

@@ -14,7 +14,7 @@ namespace braid {
 
 namespace {
 constexpr std::size_t kMarkersAtOnce = 100;
-/// Past so many each transaction has one: CAF looks at all open requests of an actor for each new one. None waits for
+/// Past so many each transaction has one: one handler may end hundreds of them. None waits for
 /// the markers of another, which may hang.
 constexpr std::size_t kManyMarkers = 1000;
 constexpr std::int64_t kMarkAgainMs = 200;

@@ -17,6 +17,7 @@
 #include "runtime/freed_memory.hpp"
 #include "runtime/log.hpp"
 #include "runtime/post_ahead.hpp"
+#include "runtime/uv/timer_share.hpp"
 #include "runtime/uv/uv_disk.hpp"
 #include "runtime/uv/uv_network.hpp"
 
@@ -236,7 +237,9 @@ void UvLoop::take_remote() {
 
 void UvLoop::fire_timers(std::int64_t due_ms) {
   firing_due_ms_ = due_ms;
-  call([this] { wheel_.advance(monotonic_us() / 1000); }, "timer");
+  TimerShare share(kShareOfTurnUs);
+  const auto admits = [&share](const std::type_info& kind) { return share.admits(kind); };
+  call([&] { wheel_.advance(monotonic_us() / 1000, admits); }, "timer");
   catching_up_ms();  // for those of the next turns, which are on time
   firing_due_ms_ = INT64_MAX;
 }

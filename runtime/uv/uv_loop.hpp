@@ -7,7 +7,7 @@
 // Short handlers are not enough: a thousand clients with one each would make a turn last for seconds, and the cluster
 // take the loop for dead. So reads, actors, and what the loop posts to itself have a share of each turn, and the rest
 // of them stand in line; so do large writes when a turn is overdue (runtime/overdue_turn.hpp). What other threads post
-// does not, nor what goes ahead (runtime/post_ahead.hpp).
+// does not, nor what goes ahead (runtime/post_ahead.hpp). Timers have a share too (timer_share.hpp).
 #pragma once
 
 #include <uv.h>

@@ -49,8 +49,7 @@ class PartitionHostActor : public Pinned<PartitionHost::base> {
 
  private:
   static constexpr std::uint64_t kActorBytes = 4096;  ///< of an idle partition, with the handles of it
-  /// Of partitions that one handler tells or asks something. CAF searches through all of an actor's open requests for
-  /// each answer, so it must never have many.
+  /// Of partitions that one handler tells or asks something.
   static constexpr std::size_t kToldAtOnce = 250;
 
   struct Opening {

@@ -116,7 +116,7 @@ void RemoteCalls::look(ShardId shard, const RemoteCall& call, const Answer& answ
 }
 
 namespace {
-/// One for each call, since CAF looks through all of an actor's open requests for each answer.
+/// One for each call.
 class RemoteAppend final : public Pinned<caf::event_based_actor> {
  public:
   RemoteAppend(caf::actor_config& config, Loop& loop, PartitionClient& partitions, RemoteCall call,

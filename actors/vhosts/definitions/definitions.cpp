@@ -421,7 +421,7 @@ bool DefinitionsKeeper::drop_some(VhostEnd& end) {
       note_topic_end(end.streams.back().topic);
       continue;
     }
-    // Nobody waits for the answer, and CAF takes the longer to find an answer's place the more are missing.
+    // Nobody waits for the answer.
     tell_from_outside(services_.queues[place.loop], DeleteQueue{place.queue});
   }
   if (topology.each_binding_of(end.binding, left, topology.watcher().binding_goes)) return false;

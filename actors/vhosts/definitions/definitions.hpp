@@ -179,7 +179,7 @@ class DefinitionsKeeper : public Pinned<DefinitionsActor::base> {
   std::optional<QueueSettings> wanted_settings(const QueueDescription& queue) const;
   /// Calls `finished` when these queues have the rules that are in force now at their hosts.
   void change_queues(const std::map<std::uint32_t, std::vector<QueueId>>& queues, std::function<void()> finished);
-  /// The same at one host, some queues after the others: CAF looks through all open requests for each answer.
+  /// The same at one host, some queues after the others.
   void change_queues_at(std::uint32_t at, const std::shared_ptr<std::deque<QueueId>>& queues,
                         const std::function<void()>& finished);
 

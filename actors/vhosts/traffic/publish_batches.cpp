@@ -11,7 +11,7 @@ namespace braid::amqp {
 
 namespace {
 
-/// CAF looks through all open requests for each new one and each answer; and a new time needs a new checksum.
+/// Each request costs more than the one before in the same handler; and a new time needs a new checksum.
 constexpr std::size_t kRequestsInPortion = 256, kBytesInPortion = 4u << 20, kLookUpsInPortion = 4096;
 
 void add_target(std::vector<SealedBatch::Target>& targets, std::uint32_t loop, QueueId queue) {

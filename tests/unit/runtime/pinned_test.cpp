@@ -5,6 +5,7 @@
 
 #include <catch2/catch.hpp>
 #include <stdexcept>
+#include <thread>
 
 #include "runtime/log.hpp"
 #include "unit/runtime/echo.hpp"
@@ -358,6 +359,35 @@ TEST_CASE("An actor that gets a message while the stop ends it ends once") {
   events.take();
   runtime.stop();
   CHECK(exits == 1);
+}
+
+TEST_CASE("A timer does not wait for a crowd of another kind, and those can be ended while they wait") {
+  static constexpr std::size_t crowd = 300;
+  struct Sleeper final : Pinned<caf::event_based_actor> {
+    Sleeper(caf::actor_config& config, Loop& at, Inbox<std::size_t>& told) : Pinned(config, at), counts(told) {}
+    caf::behavior make_behavior() override {
+      for (std::size_t i = 0; i <= crowd; ++i)
+        timers.push_back(after(0, [this] {
+          std::this_thread::sleep_for(std::chrono::milliseconds(1));
+          if (++fired == crowd) tick = after(50, [this] { counts.put(fired); });
+        }));
+      tick = after(0, [this] {
+        counts.put(fired);
+        timers.pop_back();
+      });
+      return {[](const Begin&) {}};
+    }
+    Inbox<std::size_t>& counts;
+    std::vector<Timer> timers;
+    Timer tick;
+    std::size_t fired = 0;
+  };
+  Inbox<std::size_t> counts;
+  NodeRuntime runtime(options(1));
+  runtime.start();
+  spawn_on<Sleeper>(runtime.loop(0), counts);
+  CHECK(counts.take().value() < crowd / 2);
+  CHECK(counts.take() == crowd);
 }
 
 TEST_CASE("A runtime that never started can be stopped") {
