@@ -20,8 +20,6 @@ namespace {
 constexpr std::size_t kMaxPatternBytes = 4096;
 /// Of one match, in PCRE's steps: some hundreds are much for a name, and these take about a tenth of a millisecond.
 constexpr std::uint32_t kMatchLimit = 2'000, kMatchHeapKib = 1024;
-/// A pattern that took more than that for so many names is tried no more.
-constexpr unsigned kMaxLongMatches = 20;
 constexpr std::array<std::string_view, 5> kTargetNames{"all", "queues", "classic_queues", "quorum_queues", "exchanges"};
 
 /// Takes a value of a definition into the rules; false when it is not one.
@@ -164,7 +162,6 @@ struct Policy::Pattern {
   pcre2_code* code = nullptr;
   pcre2_match_data* match = nullptr;
   pcre2_match_context* limits = nullptr;
-  unsigned long_matches = 0;
   ~Pattern() {
     pcre2_match_context_free(limits);
     pcre2_match_data_free(match);
@@ -201,17 +198,13 @@ Result<std::shared_ptr<const Policy>, std::string> Policy::make(const DefinePoli
   return std::shared_ptr<const Policy>(std::move(policy));
 }
 
-/// A match that takes too much work is none.
+/// A match that takes too much work is none. What was matched before has no say: a successor has to find the same.
 bool Policy::matches(std::string_view name) const {
-  if (pattern_->long_matches >= kMaxLongMatches) return false;
   const int result = pcre2_match(pattern_->code, reinterpret_cast<PCRE2_SPTR>(name.data()), name.size(), 0, 0,
                                  pattern_->match, pattern_->limits);
-  if (result == PCRE2_ERROR_MATCHLIMIT || result == PCRE2_ERROR_HEAPLIMIT) {
-    const bool is_last = ++pattern_->long_matches == kMaxLongMatches;
+  if (result == PCRE2_ERROR_MATCHLIMIT || result == PCRE2_ERROR_HEAPLIMIT)
     BRAID_LOG_LIMITED(warning, "amqp", {{"vhost", definition_.vhost}, {"policy", definition_.name}},
-                      "the pattern takes too much work with the name '{}' and does not apply to it{}", name,
-                      is_last ? "; it is tried with no more names" : "");
-  }
+                      "the pattern takes too much work with the name '{}' and does not apply to it", name);
   return result >= 0;
 }
 
