@@ -37,6 +37,8 @@ constexpr std::array<std::uint8_t, 16> kWidths{0, 0, 0, 0, 0, 1, 2, 4, 8, 16, 1,
 constexpr std::uint8_t kFirstSized = 0xa0, kFirstCounted = 0xc0;
 /// Elements such as `true` take no bytes in an array; ten bytes must not be four billion of them.
 constexpr std::uint32_t kMostEmptyElements = 32;
+/// Nor must arrays of such arrays swell a hundredfold when they are converted.
+constexpr std::uint32_t kMostEmptyElementsInAll = 1024;
 /// In front of one value. They have no size to skip them by, and a body may have room for millions.
 constexpr std::size_t kMostDescriptors = 16;
 
@@ -154,13 +156,18 @@ bool Value::has_text(std::string_view wanted) const {
 }
 
 bool Value::is_well_formed(int depth) const {
-  if (type_ == Type::invalid || depth == 0) return false;
-  if (type_ == Type::described) return of(data_).is_well_formed(1) && described().is_well_formed(depth - 1);
-  if (code_ < kFirstCounted) return true;
-  Items items(*this);
-  while (!items.empty())
-    if (!items.next().is_well_formed(depth - 1)) return false;
-  return items.is_used_up() && (type_ != Type::map || count_ % 2 == 0);
+  std::size_t values_left = data_.size() + kMostEmptyElementsInAll;
+  const auto check = [&values_left](const auto& again, const Value& value, int levels) -> bool {
+    if (value.type_ == Type::invalid || levels == 0 || values_left-- == 0) return false;
+    if (value.type_ == Type::described)
+      return again(again, of(value.data_), 1) && again(again, value.described(), levels - 1);
+    if (value.code_ < kFirstCounted) return true;
+    Items items(value);
+    while (!items.empty())
+      if (!again(again, items.next(), levels - 1)) return false;
+    return items.is_used_up() && (value.type_ != Type::map || value.count_ % 2 == 0);
+  };
+  return check(check, *this, depth);
 }
 
 Items::Items(const Value& compound) {

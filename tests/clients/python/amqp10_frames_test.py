@@ -11,7 +11,7 @@ import unittest
 import pika
 from proton import Described, Message, symbol, ubyte, ulong
 
-from amqp10_wire import AMQP_HEADER, SASL_HEADER, Wire, composite, flow, frame, opening, receiver, sender, transfer
+from amqp10_wire import AMQP_HEADER, SASL_HEADER, Wire, composite, encoded, flow, frame, opening, receiver, sender, transfer
 from amqp10_wire_case import ACCEPTED, WireCase, in_transaction, message
 from broker import AMQP, HOST, eventually, http, unique
 from proton_client import bodies, drained, filtered
@@ -30,6 +30,17 @@ class Transport(WireCase):
         asked.send(frame("response", b"\0guest\0wrong"))
         self.assertEqual(asked.expect("outcome")[0], 1)
         self.assertEqual([each.payload for each in self.wire(b"AMQP\2\1\0\0").up_to("gone")], [SASL_HEADER, b""])
+
+    def test_what_would_swell_a_hundredfold_in_a_table_is_malformed(self):
+        zeros = b"\xf0" + struct.pack(">II", 60_005, 20_000) + b"\xe0" + b"\x02\x22\x44" * 20_000  # 34 in three bytes
+        place = bytes(len(zeros) - 5)
+        for address, payload in [(f"/queues/{self.queue()}", message("x", annotations={symbol("x-a"): place})),
+                                 ("/management", message({"arguments": {"a": place}}, subject="PUT", address="/exchanges/swollen"))]:
+            with self.subTest(address):
+                wire = self.wire()
+                wire.send(sender(0, address, "pair"), receiver(1, "/management", "pair"), transfer(0, 0, payload.replace(encoded(place), zeros)))
+                self.assertIn("amqp:decode-error", str(wire.expect("disposition")))
+        self.queue()  # definitions are still stored
 
     def test_a_message_waits_between_its_transfers_for_the_window(self):
         queue = self.queue()
