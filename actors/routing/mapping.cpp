@@ -72,12 +72,16 @@ std::shared_ptr<const Publication> to_publication(Bytes topic, const BatchWalker
     const std::uint64_t bit = 1ull << static_cast<int>(id);
     return (std::exchange(seen, seen | bit) & bit) == 0;
   };
+  // No more than a bridge can read: one that it cannot would come to it again for ever.
+  auto user = [&writer, left = UINT16_MAX](std::string_view key, std::string_view value) mutable {
+    if (left-- > 0) writer.user(key, value);
+  };
   // More than any client of MQTT may send. Half a kilobyte of zstd can be seven million.
   constexpr int most_headers = 66'000;
   for (int left = most_headers; left > 0 && headers.next(one); --left) {
     const std::string_view value = one.value.value_or(std::string_view{});
     if (!one.key.starts_with(header::reserved_prefix)) {
-      writer.user(one.key, value);
+      user(one.key, value);
     } else if (one.key == header::content_type) {
       if (first(PropertyId::content_type)) writer.text(PropertyId::content_type, value);
     } else if (one.key == header::reply_to) {
@@ -90,7 +94,7 @@ std::shared_ptr<const Publication> to_publication(Bytes topic, const BatchWalker
       if ((value == "0" || value == "1") && first(PropertyId::payload_format_indicator))
         writer.number(PropertyId::payload_format_indicator, value == "1");
     } else if (one.key.starts_with(header::user_prefix)) {
-      writer.user(one.key.substr(header::user_prefix.size()), value);
+      user(one.key.substr(header::user_prefix.size()), value);
     }
   }
   if (writer.size() != 0) publication->properties = writer.finish();

@@ -6,6 +6,8 @@ import os
 import socket
 import unittest
 
+import confluent_kafka
+
 import launch
 from authority import Authority
 from broker import HOST, eventually
@@ -185,6 +187,18 @@ listener {{port}} {HOST}
         near.publish("up/a", "out")
         far.publish("orders/valve/1", "in")
         self.assertEqual([far.next()[1], near.next()[1]], ["out", "in"])
+
+    def test_a_record_with_very_many_headers_holds_nothing_up(self):
+        hq = self.new_broker("mqtt.max_user_properties=65535")
+        hq.start()
+        self.bridge_to(f"{HOST}:{hq.ports['mqtt']}")
+        self.state_is("1")
+        far = self.subscriber("both/last", port=hq.ports["mqtt"])
+        producer = confluent_kafka.Producer({"bootstrap.servers": f"{HOST}:{self.broker.ports['kafka']}"})
+        producer.produce("both", "crowded", headers=[("a", "")] * 65_536)
+        self.assertEqual(producer.flush(PATIENCE_S), 0)
+        self.paho().publish("both/last", "last")
+        self.assertEqual(far.until("last"), [])
 
     def test_names_may_be_as_deep_as_the_setting_says(self):
         hq = self.new_broker("mqtt.max_topic_levels=200")
