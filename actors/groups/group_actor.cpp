@@ -241,6 +241,7 @@ bool GroupActor::must_keep() const {
 }
 
 void GroupActor::keep() {
+  constexpr std::size_t kMostRecordBytes = 128 << 20;
   auto snapshot = group_.snapshot();
   // Another one is on its way already: who waits for this one's assignments joins that.
   if (!snapshot) return kept(ErrorCode::rebalance_in_progress);
@@ -256,7 +257,15 @@ void GroupActor::keep() {
     if (members.size() > 1) members.erase(members.begin() + 1, members.end());
   };
   const auto hand_over = [this, request] {
-    if (request->record.empty()) return kept(ErrorCode::coordinator_not_available);
+    // Not at once: the answers that are to have the error are yet to be held back.
+    const auto fail = [this](ErrorCode error) { loop().post(guard([=, this] { kept(error); })); };
+    if (request->record.empty()) return fail(ErrorCode::coordinator_not_available);
+    // One that the log does not take would fail each snapshot of its shard, and so keep all groups' log from shrinking.
+    if (request->record.size() > kMostRecordBytes) {
+      BRAID_LOG_LIMITED(warning, "group", {{"group", id_}},
+                        "metadata and assignments of {} bytes are too large to store", request->record.size());
+      return fail(ErrorCode::unknown_server_error);
+    }
     ask(
         this, owner_, std::move(*request), [this](const GroupError& result) { kept(result.error); },
         [this](const caf::error&) { kept(ErrorCode::coordinator_not_available); });
