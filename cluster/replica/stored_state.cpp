@@ -138,7 +138,9 @@ bool StoredState::apply_committed(const std::vector<raft::Entry>& entries) {
         });
       });
   bytes_since_base_ += bytes;
-  if (bytes_since_base_ >= context_.options.compact_after_bytes) compact();
+  // Nothing is applied while an image is taken, so a large one is taken less often.
+  constexpr std::size_t modest_image_bytes = 16 << 20;
+  if (bytes_since_base_ >= context_.options.compact_after_bytes * (1 + image_bytes_ / modest_image_bytes)) compact();
   return true;
 }
 
@@ -150,6 +152,7 @@ void StoredState::compact() {
       [this, base](Bytes image) {
         const RaftIndex index = base->snapshot.last.index;
         if (index <= base_) return;  // a snapshot has come meanwhile
+        image_bytes_ = image.size();
         base->image = std::move(image);
         write_entries(base, entries_between(raft::index_after(index), entries_.back().position.index, SIZE_MAX), [] {});
         replica_.forget_through(base_);

@@ -40,6 +40,7 @@ class StoredState {
   std::deque<raft::Entry> entries_;  ///< as the file will have them when its writes are done
   RaftIndex base_;                   ///< of the file, likewise
   std::size_t bytes_since_base_ = 0, unapplied_bytes_ = 0;
+  std::size_t image_bytes_ = 0;  ///< of the last one that was taken
   std::shared_ptr<const Base> staged_;
   raft::Replica replica_;  ///< last: it is made from what `replay` leaves in the others
 };
