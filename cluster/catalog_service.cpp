@@ -10,6 +10,7 @@
 #include <utility>
 
 #include "cluster/catalog_door.hpp"
+#include "cluster/config_room.hpp"
 #include "model/internal_topics.hpp"
 #include "runtime/log.hpp"
 #include "runtime/pinned.hpp"
@@ -93,6 +94,7 @@ class CatalogService : public Pinned<CatalogActor::base> {
 
   behavior_type make_behavior() override {
     resume_ahead(loop(), typeid(*this));
+    if (topics_) topics_->for_each([this](const TopicRef& topic) { configs_.note(*topic); });
     backend_->open(guard(
         [this](CatalogUpdate update, std::function<void()> seen) { publish(std::move(update), std::move(seen)); }));
     return {
@@ -138,6 +140,13 @@ class CatalogService : public Pinned<CatalogActor::base> {
     return {Errc::invalid_partitions, "topics take all of limits.memory_budget_bytes that they may", {}};
   }
 
+  bool are_configs_full() const {
+    return options_.budget && configs_.bytes() > room_in_catalog(options_.budget->limit_bytes());
+  }
+  static TopicsApplied no_room_for_configs() {
+    return {Errc::invalid_setting, std::string("the settings of topics") + kCatalogRoomTaken, {}};
+  }
+
   caf::result<TopicsApplied> grow(const CreatePartitions& request) {
     if (memory_ && memory_->is_full()) return no_room();
     return submit<TopicsApplied>(request);
@@ -149,6 +158,7 @@ class CatalogService : public Pinned<CatalogActor::base> {
         std::all_of(topics.begin(), topics.end(), [](const NewTopic& one) { return one.internal; });
     if (memory_ && memory_->is_full() && !is_internal) return no_room();
     for (const NewTopic& topic : topics) {
+      if (!topic.internal && !topic.config.empty() && are_configs_full()) return no_room_for_configs();
       if (is_too_new(topic.name)) return TopicsApplied{Errc::invalid_setting, topic.name + kUpgradeFirst, {}};
       for (const auto& [key, value] : topic.config)
         if (auto why = refusal_of(key, value); !why.empty()) return TopicsApplied{Errc::invalid_setting, why, {}};
@@ -169,6 +179,9 @@ class CatalogService : public Pinned<CatalogActor::base> {
       for (const ConfigEdit& edit : topic.edits)
         if (auto why = refusal_of(edit.key, edit.value); !why.empty())
           return TopicsApplied{Errc::invalid_setting, why, {}};
+      if (const TopicRef there = topics_ && are_configs_full() ? topics_->find(topic.name) : nullptr)
+        for (const auto& [key, value] : topic.edits)
+          if (value && ConfigRoom::is_needed(*there, key, *value)) return no_room_for_configs();
       if (would_keep_objects(topic)) return TopicsApplied{Errc::invalid_setting, kObjectsWouldStay, {}};
     }
     return submit<TopicsApplied>(request);
@@ -274,6 +287,7 @@ class CatalogService : public Pinned<CatalogActor::base> {
     settings_ = std::move(update.settings);
     count_memory();
     const auto& change = update.change;
+    if (is_news) configs_.follow(*change);
     publications_.push_back({is_news ? directories_.size() : 0, std::move(seen)});
     std::size_t& missing = publications_.back().directories_missing;
     if (missing == 0) return end_publications();
@@ -342,6 +356,7 @@ class CatalogService : public Pinned<CatalogActor::base> {
   CatalogServiceOptions options_;
   const cluster::CommonVersion version_;
   const Directory* const topics_;
+  ConfigRoom configs_;
   CatalogState state_;  ///< as of the last batch; the store's own belongs to the worker while one runs
   ClusterSettings settings_;
   std::optional<DefinedMemory> memory_;

@@ -5,6 +5,7 @@
 
 #include "actors/vhosts/dead_letters/router.hpp"
 #include "actors/vhosts/definitions/policy.hpp"
+#include "actors/vhosts/definitions/sizes.hpp"
 #include "actors/vhosts/topic_names.hpp"
 #include "cluster/catalog_service.hpp"
 #include "runtime/log.hpp"
@@ -157,6 +158,8 @@ void DefinitionsKeeper::start_batch() {
   count_memory();
   storing_failed_ = false;
   retry_.cancel();
+  count_room();
+  edits_in_room_ = 0;
   now_ = std::exchange(next_, {});
   parts_missing_ = 1;
   if (!now_.changes.empty()) {
@@ -217,6 +220,7 @@ void DefinitionsKeeper::finish_batch() {
   if (!stored) {
     for (const auto& edit : batch.edits) unstored_.insert(edit.key.view());
     next_.edits.insert(next_.edits.begin(), batch.edits.begin(), batch.edits.end());
+    edits_in_room_ += batch.edits.size();
     retry_ = after(kRetryMs, [this] {
       if (!busy_) start_batch();
     });
@@ -248,6 +252,16 @@ Refusal DefinitionsKeeper::check_memory(std::string_view verb, std::string_view 
                            "': definitions take all of limits.memory_budget_bytes that they may"};
 }
 
+void DefinitionsKeeper::count_room() {
+  while (services_.is_replicated() && edits_in_room_ < next_.edits.size()) room_.note(next_.edits[edits_in_room_++]);
+}
+
+Refusal DefinitionsKeeper::check_room() {
+  count_room();
+  if (room_.bytes() <= room_in_catalog(services_.budget.limit_bytes())) return {};
+  return TopologyError{ReplyCode::precondition_failed, std::string("definitions") + kCatalogRoomTaken};
+}
+
 void DefinitionsKeeper::count_memory() {
   std::size_t bytes = 0;
   services_.amqp.for_each([&](const VhostView& view) { bytes += view.memory_bytes(); });
@@ -265,6 +279,7 @@ void DefinitionsKeeper::open(const OpenVhost& request, Promise<Defined> promise)
 }
 
 void DefinitionsKeeper::define(const DefineExchange& request, Promise<Defined> promise) {
+  if (auto refused = check_sizes(request.name, request.arguments.size())) return promise.deliver({std::move(refused)});
   DefineExchange exchange = request;
   exchange.name = without_line_ends(request.name);
   // A link of RabbitMQ's federation counts hops itself too, so a fanout serves it. It would declare one by itself, but
@@ -280,6 +295,8 @@ void DefinitionsKeeper::define(const DefineExchange& request, Promise<Defined> p
               check_limit("declare", "exchange", exchange.name, "exchange", *view,
                           view->topology().declared_exchanges(), services_.settings.amqp_protocol.max_exchanges))
         return held->deliver({std::move(full)});
+    if (is_new && is_kept(exchange.durable, exchange.auto_delete))
+      if (auto full = check_room()) return held->deliver({std::move(full)});
     if (auto refused = apply({exchange})) return held->deliver({std::move(refused)});
     if (!is_new) return answer_later(std::move(*held), Defined{}, amqp::store(exchange).key);
     if (is_kept(exchange.durable, exchange.auto_delete)) next_.edits.push_back(amqp::store(exchange));
@@ -329,6 +346,7 @@ void DefinitionsKeeper::define(const DefineVhost& request, Promise<Defined> prom
   if (request.name.empty() || request.name.size() > kMaxVhostNameBytes || request.name.find('\0') != std::string::npos)
     return promise.deliver({TopologyError{ReplyCode::precondition_failed,
                                           "the name of a vhost has 1 to 255 bytes and no zero among them"}});
+  if (auto refused = check_sizes({}, amqp::store(request).value->size())) return promise.deliver({std::move(refused)});
   const auto there = services_.amqp.find(request.name);
   if (const auto ending = stream_ends_.find(stream_topic(request.name, "")); !there && ending != stream_ends_.end())
     return ending->second.waiting.push_back(
@@ -341,6 +359,7 @@ void DefinitionsKeeper::define(const DefineVhost& request, Promise<Defined> prom
     if (auto full = check_memory("add", "vhost", request.name)) return promise.deliver({std::move(full)});
   if (!there) drop_delayed(request.name);  // what was on its way when an earlier one went
   if (!there || there->definition() != request) {
+    if (auto full = check_room()) return promise.deliver({std::move(full)});
     apply({request});
     if (!there) watch(*services_.amqp.find(request.name));
     next_.edits.push_back(amqp::store(request));

@@ -26,6 +26,7 @@
 #include <vector>
 
 #include "actors/vhosts/bridge_interface.hpp"
+#include "actors/vhosts/definitions/catalog_room.hpp"
 #include "actors/vhosts/definitions/policy_search.hpp"
 #include "actors/vhosts/definitions/queue_arguments.hpp"
 #include "actors/vhosts/definitions/replica.hpp"
@@ -108,6 +109,9 @@ class DefinitionsKeeper : public Pinned<DefinitionsActor::base> {
   /// Whether there is memory for one more.
   Refusal check_memory(std::string_view verb, std::string_view kind, const std::string& name) const;
   void count_memory();
+  /// Whether the catalog has room for one more, behind those on their way to it.
+  Refusal check_room();
+  void count_room();
   /// The bridge's queue and its binding do not count.
   static std::size_t own_objects(const VhostView& view);
   void open(const OpenVhost& request, Promise<Defined> promise);
@@ -259,7 +263,9 @@ class DefinitionsKeeper : public Pinned<DefinitionsActor::base> {
   RequestGate restored_;
   std::size_t gathering_bytes_ = 0;  ///< of bindings that wait for shards which are kept apart
 
-  DefinedMemory memory_;  ///< of all loops' directories
+  DefinedMemory memory_;           ///< of all loops' directories
+  CatalogRoom room_;               ///< counted in a cluster only
+  std::size_t edits_in_room_ = 0;  ///< the first so many of the next batch are counted
   Batch next_, now_;
   std::size_t parts_missing_ = 0;                  ///< of the batch that is under way
   std::unordered_set<std::string_view> unstored_;  ///< keys of a batch that has failed, while it is answered

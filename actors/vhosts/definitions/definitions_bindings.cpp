@@ -2,6 +2,7 @@
 //
 // Bindings, and the MQTT filters that those of amq.topic stand for.
 #include "actors/vhosts/definitions/definitions.hpp"
+#include "actors/vhosts/definitions/sizes.hpp"
 #include "actors/vhosts/topic_names.hpp"
 #include "cluster/shards/lane.hpp"
 
@@ -44,6 +45,8 @@ void DefinitionsKeeper::count_binding(const DefineBinding& binding, bool is_new)
 }
 
 void DefinitionsKeeper::bind(const DefineBinding& request, Promise<Defined> promise) {
+  if (auto refused = check_sizes({}, request.key.size() + request.arguments.size()))
+    return promise.deliver({std::move(refused)});
   const auto filter = bridged_filter(clean(request));
   if (!filter || services_.lending.gather_for(*filter)) return bind_at_once(request, std::move(promise));
   // Each asks again and again, also when its client has gone.
@@ -78,17 +81,22 @@ void DefinitionsKeeper::bind_at_once(const DefineBinding& request, Promise<Defin
   const DefineBinding binding = clean(request);
   const auto view = services_.amqp.find(binding.vhost);
   const std::size_t before = view ? view->topology().bindings() : 0;
+  const auto is_durable = [&](const Vhost& topology) {
+    return is_kept(topology, *topology.find_exchange(binding.source),
+                   binding.to_exchange ? Destination(*topology.find_exchange(binding.destination))
+                                       : Destination(*topology.find_queue(binding.destination)));
+  };
   if (view && view->topology().is_missing(binding.to_exchange, binding.destination, binding.source, binding.key,
-                                          Table(binding.arguments.view())))
+                                          Table(binding.arguments.view()))) {
     if (auto full = check_limit("bind", binding.to_exchange ? "exchange" : "queue", binding.destination, "binding",
                                 *view, before - own_objects(*view), services_.settings.amqp_protocol.max_bindings))
       return promise.deliver({std::move(full)});
+    if (auto full = check_room(); full && is_durable(view->topology())) return promise.deliver({std::move(full)});
+  }
   if (auto refused = apply({binding})) return promise.deliver({std::move(refused)});
   const Vhost& topology = view->topology();
   if (topology.bindings() > before) count_binding(binding, true);
-  const bool durable = is_kept(topology, *topology.find_exchange(binding.source),
-                               binding.to_exchange ? Destination(*topology.find_exchange(binding.destination))
-                                                   : Destination(*topology.find_queue(binding.destination)));
+  const bool durable = is_durable(topology);
   const DefinitionEdit edit = durable ? amqp::store(binding) : DefinitionEdit{};
   if (durable && topology.bindings() > before) next_.edits.push_back(edit);
   answer_later(std::move(promise), Defined{}, edit.key);

@@ -33,6 +33,7 @@ void DefinitionsKeeper::define(const DefinePolicy& request, Promise<Defined> pro
     return refuse("a vhost has at most " + std::to_string(kMaxPolicies) +
                   (request.of_operator ? " operator policies" : " policies"));
   if (auto full = check_memory("set", "policy", request.name)) return promise.deliver({std::move(full)});
+  if (auto full = check_room()) return promise.deliver({std::move(full)});
   DefinePolicy policy = request;
   policy.definition = request.definition.compact();
   if (auto refused = apply({policy})) return promise.deliver({std::move(refused)});

@@ -10,12 +10,15 @@
 #include "actors/vhosts/definitions/policy.hpp"
 #include "model/portion.hpp"
 #include "persistence/queue/carrier.hpp"
+#include "runtime/coarse_clock.hpp"
 #include "runtime/log.hpp"
 
 namespace braid::amqp {
 
 namespace {
 constexpr std::size_t kRestoredAtOnce = 400;
+/// One with twenty thousand arguments takes as long as all of those.
+constexpr std::int64_t kLongestPartUs = 5000;
 }  // namespace
 
 /// Virtual hosts and exchanges first, then the queues that the hosts have, then what connects them. A host that has
@@ -38,7 +41,11 @@ void DefinitionsKeeper::found(const QueuesDescribed& described) {
 /// Each part is a batch, so other loops and the bridge get no more at once either.
 void DefinitionsKeeper::in_parts(std::size_t from, std::size_t end, const std::function<void(std::size_t)>& each,
                                  const std::function<void()>& finished) {
-  for (std::size_t left = portion(kRestoredAtOnce); left > 0 && from < end; --left) each(from++);
+  const std::int64_t until_us = coarse_now_us() + kLongestPartUs;
+  for (std::size_t left = portion(kRestoredAtOnce); left > 0 && from < end; --left) {
+    each(from++);
+    if (coarse_now_us() >= until_us) break;
+  }
   if (from == end) return finished();
   when_everywhere([=, this](bool) { loop().post(guard([=, this] { in_parts(from, end, each, finished); })); });
 }
@@ -55,6 +62,7 @@ void DefinitionsKeeper::restore() {
 
 void DefinitionsKeeper::restore_stored(std::size_t index) {
   const Definition& each = stored_[index];
+  if (services_.is_replicated()) room_.note({each.kind, each.key, each.value});
   if (const auto topic = load_topic_end(each)) {
     // A stream that is still there has outlived its deletion.
     if (services_.amqp.stream_owner(topic->name)) return next_.edits.push_back(forget(store_topic_end(*topic)));

@@ -99,6 +99,10 @@ class Definitions(AmqpTest):
                 ({"bindings": [{"source": "e", "vhost": "/", "destination": "q", "destination_type": "queue"}]},
                  "the binding from 'e' to 'q' in vhost '/': no exchange 'e'"),
                 ({"exchanges": [{"name": "e", "vhost": "nowhere", "type": "topic"}]}, "vhost 'nowhere' not found"),
+                ({"vhosts": [{"name": "wordy", "description": "x" * (5 << 20)}]}, "too large"),
+                ({"bindings": [{"source": "amq.direct", "destination": "amq.fanout", "destination_type": "exchange", "vhost": "/",
+                                "routing_key": "x" * (5 << 20)}]}, "too large"),
+                ({"exchanges": [{"name": "e" * 256, "vhost": "/", "type": "topic"}]}, "up to 255 bytes"),
                 ([], "expected an object")]:
             status, answer = http("POST", "/api/definitions", definitions)
             self.assertEqual(status, 400, answer)
