@@ -15,7 +15,8 @@ import time
 import uuid
 
 import confluent_kafka
-from pika import frame, spec
+from confluent_kafka.admin import AdminClient, NewTopic
+from pika import exceptions, frame, spec
 
 import greedy_clients as greedy
 import kafka_groups
@@ -25,7 +26,7 @@ from cluster_clients import ShardsCase, amqp_channel, kafka_settings
 from greedy_clients import packet, text
 from tls_case import PATIENCE_S
 
-PRODUCE, METADATA, OFFSET_COMMIT, DELETE_GROUPS = 0, 3, 8, 42
+PRODUCE, METADATA, OFFSET_COMMIT, JOIN_GROUP, SYNC_GROUP, DELETE_GROUPS = 0, 3, 8, 11, 14, 42
 ADD_PARTITIONS_TO_TXN, ADD_OFFSETS_TO_TXN, END_TXN, TXN_OFFSET_COMMIT = 24, 25, 26, 28
 
 
@@ -211,12 +212,91 @@ class Groups(FloodCase):
         stop.join()
         self.assertEqual(answer and struct.unpack_from(">hxh", answer, 38), (0, 0))  # the errors of the fetch, and of that
 
+    def test_a_group_that_is_too_large_to_store_is_told(self):
+        node, = self.start(self.node(1, "limits.memory_budget_bytes=4GiB", "kafka.group_initial_rebalance_delay=0s"))
+        (client, _), large = self.committed(node, 1), struct.pack(">i", 65 << 20) + bytes(65 << 20)
+        client.sendall(request(JOIN_GROUP, 0, text("large") + struct.pack(">i", 60_000) + text("") + text("any") + b"\0\0\0\1" + text("p") + large))
+        joined = next_answer(client)
+        generation, leader = joined[6:10], joined[13:15 + joined[14]]
+        client.sendall(request(SYNC_GROUP, 0, text("large") + generation + leader + b"\0\0\0\1" + leader + large))
+        self.assertEqual(struct.unpack_from(">h", next_answer(client), 4), (-1,))
+
     def test_requests_that_name_many_groups_take_turns(self):
         node, = self.start(self.node(1))
         client, _ = self.committed(node, 1)
         client.sendall(request(DELETE_GROUPS, 0, struct.pack(">i", 490) + b"".join(text(f"{number:x}") for number in range(490))) * 100)
         self.assertGreater(min(len(next_answer(client)) for _ in range(100)), 490 * 5)
         self.has_short_handlers(node)
+
+
+class Successor(FloodCase):
+    def test_definitions_with_very_many_arguments_are_restored_in_portions(self):
+        nodes = self.formed()
+        client = self.enterContext(greedy.amqp(1, nodes[0].ports["amqp"]))
+        client.settimeout(PATIENCE_S)
+        greedy.skip_frame(client)
+        arguments = {f"{number:x}": None for number in range(15_000)}
+        wishes = [greedy.method(1, each) for each in (spec.Queue.Declare(queue="name", durable=True, arguments=arguments),
+                                                      spec.Queue.Bind(queue="name", exchange="amq.fanout", routing_key="", arguments=arguments))]
+        for wish in [greedy.method(1, spec.Channel.Open())] + [each.replace(b"name", b"q%03d" % number) for number in range(200) for each in wishes]:
+            client.sendall(wish)
+            greedy.skip_frame(client)
+        _, successor = self.killed(nodes)
+        channel = amqp_channel(successor)
+        channel.basic_publish("amq.fanout", "", b"x")
+        self.assertEqual(channel.queue_declare("q199", passive=True).method.message_count, 1)
+        self.has_short_handlers(successor)
+
+    def test_definitions_take_a_bounded_part_of_the_catalog(self):
+        nodes, large = self.formed("limits.memory_budget_bytes=128MiB", "node.loops=1"), {"a": "x" * 120_000}
+
+        def count_taken(node, define):
+            channel = amqp_channel(node)
+            with self.assertRaisesRegex(exceptions.ChannelClosedByBroker, "406.*catalog"):
+                for number in range(200):
+                    define(channel, str(number))
+            return number
+
+        bind = lambda channel, name: channel.queue_bind("q", "amq.direct", name, large)
+        declare = lambda channel, name: channel.exchange_declare(name, durable=True, arguments=large)
+        amqp_channel(nodes[0]).queue_declare("q", durable=True)
+        bindings = count_taken(nodes[0], bind)
+        _, successor = self.killed(nodes)
+        self.assertEqual([count_taken(successor, bind), count_taken(successor, declare)], [bindings, 0])
+        channel = amqp_channel(successor)
+        channel.queue_bind(channel.queue_declare("", exclusive=True).method.queue, "amq.direct")  # which is not stored
+        channel.queue_delete("q")
+        self.assertGreater(count_taken(successor, declare), bindings)
+        channel.exchange_delete("0")
+        declare(channel, "another")
+
+    def test_settings_of_topics_take_a_bounded_part_of_the_catalog(self):
+        node, = self.start(self.node(1, "limits.memory_budget_bytes=128MiB"))
+        admin, config = AdminClient(kafka_settings([node])), {"leader.replication.throttled.replicas": "0:" + "1" * 4090, "retention.ms": "9"}
+        with self.assertRaisesRegex(confluent_kafka.KafkaException, "INVALID_CONFIG.*catalog"):
+            for lot in range(30):
+                admin.create_topics([NewTopic(f"t{lot}-{number}", 1, config=config) for number in range(100)])[f"t{lot}-0"].result()
+        node.stop()
+        self.start(node)
+        node.braid("topic", "create", "plain")
+        node.braid("topic", "alter", "t0-0", "--config", "retention.ms=86400000")
+        one_more = "topic", "alter", "plain", "--config", "retention.ms=1"
+        self.assertIn("all of the catalog", node.tries(*one_more).stderr)
+        admin = AdminClient(kafka_settings([node]))
+        admin.delete_topics([f"t0-{number}" for number in range(100)])["t0-0"].result()
+        node.braid(*one_more)
+
+    def test_names_that_are_too_hard_for_a_pattern_take_its_policy_from_no_other_queue(self):
+        nodes = self.formed()
+        nodes[0].braid("policy", "set", "long", "--pattern", r"^(\w+\.?)+$", "--priority", 1, "--define", "max-length=1000")
+        nodes[0].braid("policy", "set", "short", "--pattern", ".", "--define", "max-length=1")
+        channel, names = amqp_channel(nodes[0]), [f"orders.{number}" for number in range(10)]
+        for name in names + [f"{'a' * 40}-{number}" for number in range(200)]:
+            channel.queue_declare(name, durable=True)
+        for name in names * 5:
+            channel.basic_publish("", name, b"x", spec.BasicProperties(delivery_mode=2))
+        channel = amqp_channel(self.killed(nodes)[1])
+        self.assertEqual([channel.queue_declare(name, passive=True).method.message_count for name in names], [5] * len(names))
 
 
 class StandingLoop(FloodCase):
