@@ -267,6 +267,8 @@ TEST_CASE_METHOD(DiskTest, "A file is closed beside the loop, whoever had it las
   Inbox<bool> was_open;
   const auto occupy_pool_and_look = [&, until = may_work.get_future().share()] {
     for (int i = 0; i < 2000; ++i) runtime.loop(0).offload([until] { until.wait(); }, nullptr);
+    // The first two that are closed get spare threads.
+    for (const char* other : {"/one", "/two"}) disk().open(root + other, Disk::Open::create_new)->reset();
     runtime.loop(0).post([&] {
       was_open.put(is_open());
       may_work.set_value();
