@@ -33,6 +33,9 @@ FENCES = [
      "randomness belongs to the loop, secrets to security/crypto.hpp"),
     (re.compile(r"\bsleep_(?:for|until)\b|(?<![\w.>:])(?:u|nano)?sleep\s*\("), {"runtime", "connect", "tests", "bench", "apps"},
      "no sleeping: wait for a condition or a timer of the loop"),
+    (re.compile(r"\bviews::|\branges::(?:\w+_view|subrange|unique|remove(?:_if)?|rotate|equal_range|(?:stable_)?partition|"
+                r"search(?:_n)?|find_end)\b"), set(),
+     "Debian 12's clang, which builds the fuzz targets, compiles no view and nothing that returns one: use iterators"),
 ]
 
 INCLUDE = re.compile(r'^\s*#\s*include\s*([<"])([^">]+)[">]')

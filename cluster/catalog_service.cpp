@@ -10,8 +10,10 @@
 #include <utility>
 
 #include "cluster/catalog_door.hpp"
-#include "cluster/config_room.hpp"
+#include "cluster/catalog_space.hpp"
 #include "model/internal_topics.hpp"
+#include "model/names.hpp"
+#include "persistence/catalog/applier.hpp"
 #include "runtime/log.hpp"
 #include "runtime/pinned.hpp"
 #include "runtime/post_ahead.hpp"
@@ -36,6 +38,16 @@ TopicId new_topic_id(Loop& loop) {
     id.bytes[8] = static_cast<std::uint8_t>((id.bytes[8] & 0x3f) | 0x80);
   } while (id.bytes[0] >> 2 == 62);
   return id;
+}
+
+/// Such a topic would keep the broker from making its own when it first needs it. The very names are the catalog's to
+/// judge.
+bool looks_like_own_topic(std::string_view name) {
+  const auto is_own = [](std::string_view it) {
+    return is_hidden_topic_name(it) || it == kAuditTopic || it == kTransactionsTopic || it == kSchemasTopic;
+  };
+  const std::string folded = topic_collision_key(name);
+  return !is_own(name) && (is_own(folded) || folded.starts_with(topic_collision_key(kExtensionTopics)));
 }
 
 void fill(TopicsApplied& reply, ApplyResult result) {
@@ -87,14 +99,14 @@ class CatalogService : public Pinned<CatalogActor::base> {
         directories_(std::move(directories)),
         options_(options),
         version_(std::move(version)),
-        topics_(topics) {
+        topics_(topics),
+        space_(options.budget ? options.budget->limit_bytes() : UINT64_MAX) {
     if (options.budget) memory_.emplace(*options.budget, MemoryOf::topics);
   }
   const char* name() const override { return "catalog"; }
 
   behavior_type make_behavior() override {
     resume_ahead(loop(), typeid(*this));
-    if (topics_) topics_->for_each([this](const TopicRef& topic) { configs_.note(*topic); });
     backend_->open(guard(
         [this](CatalogUpdate update, std::function<void()> seen) { publish(std::move(update), std::move(seen)); }));
     return {
@@ -140,13 +152,6 @@ class CatalogService : public Pinned<CatalogActor::base> {
     return {Errc::invalid_partitions, "topics take all of limits.memory_budget_bytes that they may", {}};
   }
 
-  bool are_configs_full() const {
-    return options_.budget && configs_.bytes() > room_in_catalog(options_.budget->limit_bytes());
-  }
-  static TopicsApplied no_room_for_configs() {
-    return {Errc::invalid_setting, std::string("the settings of topics") + kCatalogRoomTaken, {}};
-  }
-
   caf::result<TopicsApplied> grow(const CreatePartitions& request) {
     if (memory_ && memory_->is_full()) return no_room();
     return submit<TopicsApplied>(request);
@@ -158,7 +163,11 @@ class CatalogService : public Pinned<CatalogActor::base> {
         std::all_of(topics.begin(), topics.end(), [](const NewTopic& one) { return one.internal; });
     if (memory_ && memory_->is_full() && !is_internal) return no_room();
     for (const NewTopic& topic : topics) {
-      if (!topic.internal && !topic.config.empty() && are_configs_full()) return no_room_for_configs();
+      if (!topic.internal && looks_like_own_topic(topic.name) && !(topics_ && topics_->find(topic.name)))
+        return TopicsApplied{
+            Errc::invalid_topic_name,
+            topic.name.substr(0, 100) + " collides with a name of the broker: '.' and '_' count as the same",
+            {}};
       if (is_too_new(topic.name)) return TopicsApplied{Errc::invalid_setting, topic.name + kUpgradeFirst, {}};
       for (const auto& [key, value] : topic.config)
         if (auto why = refusal_of(key, value); !why.empty()) return TopicsApplied{Errc::invalid_setting, why, {}};
@@ -179,9 +188,6 @@ class CatalogService : public Pinned<CatalogActor::base> {
       for (const ConfigEdit& edit : topic.edits)
         if (auto why = refusal_of(edit.key, edit.value); !why.empty())
           return TopicsApplied{Errc::invalid_setting, why, {}};
-      if (const TopicRef there = topics_ && are_configs_full() ? topics_->find(topic.name) : nullptr)
-        for (const auto& [key, value] : topic.edits)
-          if (value && ConfigRoom::is_needed(*there, key, *value)) return no_room_for_configs();
       if (would_keep_objects(topic)) return TopicsApplied{Errc::invalid_setting, kObjectsWouldStay, {}};
     }
     return submit<TopicsApplied>(request);
@@ -199,9 +205,16 @@ class CatalogService : public Pinned<CatalogActor::base> {
   }
 
   caf::result<ClusterSettingsApplied> set_settings(const SetClusterSettings& request) {
+    TopicConfig defaults = settings_.topic_defaults;
     for (const ConfigEdit& edit : request.edits) {
       if (!edit.key.starts_with(kTopicDefaultPrefix)) continue;
       const std::string key = edit.key.substr(kTopicDefaultPrefix.size());
+      if (edit.value && edit.value->size() > max_config_value_bytes)
+        return ClusterSettingsApplied{Errc::invalid_setting, key.substr(0, 100) + ": the value is too long"};
+      // Not left to the catalog: that of an older node takes "00" for a level of gzip, and fails at it for good.
+      if (const auto value = normalize_topic_config(key, edit.value.value_or("")); edit.value && !value)
+        return ClusterSettingsApplied{Errc::invalid_setting, value.error()};
+      edit.value ? void(defaults[key] = *edit.value) : void(defaults.erase(key));
       // No compacted topic could be made any more, nor some of the broker's own.
       if (const auto wanted = parse_topic_config({{key, edit.value.value_or("")}}, {}); wanted && wanted->is_tiered())
         return ClusterSettingsApplied{Errc::invalid_setting, key + ": topics are tiered one by one, not by default"};
@@ -211,6 +224,10 @@ class CatalogService : public Pinned<CatalogActor::base> {
       if (auto why = refusal_of(key, edit.value); !why.empty())
         return ClusterSettingsApplied{Errc::invalid_setting, why};
     }
+    // Each new topic would be refused for it, the broker's own too.
+    if (auto why = topic_config_conflict(defaults);
+        !why.empty() && topic_config_conflict(settings_.topic_defaults).empty())
+      return ClusterSettingsApplied{Errc::invalid_setting, why};
     return submit<ClusterSettingsApplied>(request);
   }
 
@@ -240,16 +257,22 @@ class CatalogService : public Pinned<CatalogActor::base> {
 
   template <class Reply, class Request>
   caf::result<Reply> submit(const Request& request) {
+    CatalogGrowth growth;
+    if constexpr (requires { growth_by(request, *topics_); })
+      if (topics_) growth = growth_by(request, *topics_);
     Promise<Reply> promise(this);
     const auto later = promise.later();
-    enqueue_command(encode(request), std::make_unique<WaiterFor<Reply>>(std::move(promise)));
+    enqueue_command(encode(request), growth, std::make_unique<WaiterFor<Reply>>(std::move(promise)));
     return later;
   }
 
-  void enqueue_command(Bytes command, WaiterRef waiter) {
+  void enqueue_command(Bytes command, const CatalogGrowth& growth, WaiterRef waiter) {
     if (closing_) return waiter->answer(refused_command(Errc::shutting_down, "the node is shutting down"));
     if (queue_.size() >= options_.max_queued || queued_bytes_ + command.size() > options_.max_queued_bytes)
       return waiter->answer(refused_command(Errc::overloaded, "too many changes of the catalog are waiting"));
+    if (auto why = space_.refusal_of(growth); !why.empty())
+      return waiter->answer(refused_command(Errc::invalid_setting, why));
+    space_.promise(growth);
     queued_bytes_ += command.size();
     queue_.push_back({std::move(command), std::move(waiter)});
     schedule();
@@ -276,6 +299,7 @@ class CatalogService : public Pinned<CatalogActor::base> {
     }
     queue_.clear();
     queued_bytes_ = 0;
+    space_.start_batch();
     backend_->apply(std::move(commands),
                     guard([this](std::vector<ApplyResult> results) { end_batch(std::move(results)); }));
   }
@@ -283,11 +307,11 @@ class CatalogService : public Pinned<CatalogActor::base> {
   void publish(CatalogUpdate update, std::function<void()> seen) {
     // A replica that takes over from the node's own store begins with all that the directories have.
     const bool is_news = !update.change->empty() && update.state != state_;
+    space_.follow(update);
     state_ = std::move(update.state);
     settings_ = std::move(update.settings);
     count_memory();
     const auto& change = update.change;
-    if (is_news) configs_.follow(*change);
     publications_.push_back({is_news ? directories_.size() : 0, std::move(seen)});
     std::size_t& missing = publications_.back().directories_missing;
     if (missing == 0) return end_publications();
@@ -315,6 +339,7 @@ class CatalogService : public Pinned<CatalogActor::base> {
   void end_batch(std::vector<ApplyResult> results) {
     for (std::size_t i = 0; i < in_flight_.size(); ++i) in_flight_[i]->answer(std::move(results[i]));
     in_flight_.clear();
+    space_.end_batch();
     busy_ = false;
     if (!queue_.empty() || closing_) schedule();
   }
@@ -356,7 +381,7 @@ class CatalogService : public Pinned<CatalogActor::base> {
   CatalogServiceOptions options_;
   const cluster::CommonVersion version_;
   const Directory* const topics_;
-  ConfigRoom configs_;
+  CatalogSpace space_;
   CatalogState state_;  ///< as of the last batch; the store's own belongs to the worker while one runs
   ClusterSettings settings_;
   std::optional<DefinedMemory> memory_;

@@ -12,6 +12,8 @@ struct CatalogUpdate {
   std::shared_ptr<const CatalogChange> change;
   CatalogState state;
   ClusterSettings settings;
+  std::uint64_t used_bytes = 0;  ///< of the catalog's file; 0: not known
+  bool is_replicated = false;
 };
 
 /// What a node starts from.

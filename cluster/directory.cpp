@@ -121,7 +121,8 @@ void Directory::apply(const CatalogChange& change) {
   if (change.settings) settings_ = change.settings;
   if (change.quotas) quotas_ = change.quotas;
   if (change.resources) resources_ = change.resources;
-  if (told.upserted.empty() && told.removed.empty()) return;
+  // Routes are among the settings, and say which topic stores a name.
+  if (told.upserted.empty() && told.removed.empty() && !change.settings) return;
   for (std::size_t i = 0, count = listeners_.size(); i < count; ++i) listeners_[i](told);
 }
 

@@ -62,7 +62,7 @@ class Directory {
   std::uint64_t version() const { return version_; }
 
   void apply(const CatalogChange& change);
-  /// Called on this loop for every change from now on; lives as long as the directory.
+  /// Called on this loop for every change of topics or settings from now on; lives as long as the directory.
   void on_change(Listener listener) { listeners_.push_back(std::move(listener)); }
 
   /// Of the table, without the topics.

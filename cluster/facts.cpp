@@ -51,9 +51,12 @@ Guests guests_in(const Json& object) {
 }
 Json::Object with_guests(Json::Object fact, const Guests& guests) {
   if (guests.empty()) return fact;
-  Json::Array shards;
-  for (const ShardId shard : guests | std::views::keys) shards.emplace_back(std::int64_t{shard.value});
-  fact.emplace_back("guests", fact_of(guests | std::views::values));
+  Json::Array shards, nodes;
+  for (const auto& [shard, node] : guests) {
+    shards.emplace_back(std::int64_t{shard.value});
+    nodes.emplace_back(node.value);
+  }
+  fact.emplace_back("guests", std::move(nodes));
   fact.emplace_back("shards of guests", std::move(shards));
   return fact;
 }
@@ -85,7 +88,7 @@ void add_by_shard(Json::Object& fact, const char* name, const auto& values, cons
 /// Shards that are apart do not depend on the keepers, and go on as they are when those are given up.
 Loans carried_over(const Loans& old, std::uint64_t generation) {
   Loans loans{.generation = generation, .apart = old.apart};
-  for (const ShardId shard : old.apart | std::views::keys) {
+  for (const auto& [shard, _] : old.apart) {
     loans.vetted = old.vetted;
     loans.shards.resize(shard.value + 1);
     loans.shards.back() = old.of(shard);
@@ -122,8 +125,8 @@ Bytes replace_fact(const FactTexts& texts, const char* key, const Json::Object& 
 }
 
 /// Of a fact with a row for each node, those that are facts of their own: "brokers/7".
-auto own_rows(const FactTexts& texts, const std::string& key) {
-  return std::ranges::subrange(texts.lower_bound(key + '/'), texts.lower_bound(key + char{'/' + 1}));
+FactTexts own_rows(const FactTexts& texts, const std::string& key) {
+  return FactTexts(texts.lower_bound(key + '/'), texts.lower_bound(key + char{'/' + 1}));
 }
 std::string key_of_row(const std::string& key, const Json& row) {
   return key + '/' + std::to_string(number_in<std::int32_t>(row, "node"));

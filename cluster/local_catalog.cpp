@@ -27,7 +27,7 @@ class WatchedStore {
 
   /// Before any worker has it.
   CatalogUpdate first_update() const {
-    return {std::make_shared<CatalogChange>(), store_->state(), store_->settings()};
+    return {std::make_shared<CatalogChange>(), store_->state(), store_->settings(), store_->used_bytes()};
   }
   bool is_watched() const { return tell_trouble_ != nullptr; }
 
@@ -44,7 +44,7 @@ class WatchedStore {
       batch.results.assign(batch.commands.size(), refused_command(error.code, error.what));
       if (error.code == Errc::damaged && is_watched()) tell_trouble_(damage_ = error.what);
     }
-    batch.update = {std::move(change), store_->state(), store_->settings()};
+    batch.update = {std::move(change), store_->state(), store_->settings(), store_->used_bytes()};
   }
   void look() {
     const std::lock_guard lock(mutex_);

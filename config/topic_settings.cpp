@@ -123,7 +123,7 @@ constexpr std::array<Row, 30> rows{{
      }},
     {{"compression.gzip.level", Type::int32, "-1 (zlib's default), 1 to 9", "`-1`",
       "How hard gzip tries, where `compression.type` is `gzip`."},
-     [](TopicSettings& s, std::string_view text) { return text != "0" && set_number(s.gzip_level, text, -1, 9); },
+     [](TopicSettings& s, std::string_view text) { return set_number(s.gzip_level, text, -1, 9) && s.gzip_level != 0; },
      [](const TopicSettings& s) { return std::to_string(s.gzip_level); }},
     {{"compression.lz4.level", Type::int32, "1 to 17", "`9`",
       "How hard lz4 tries, where `compression.type` is `lz4`; 9 is the fast compressor, as in Kafka."},

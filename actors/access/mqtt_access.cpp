@@ -71,7 +71,8 @@ bool Access::publish_later(DelayedName delayed, const Publish& message, Acknowle
   const std::size_t bytes = delayed.name.size() + message.properties.block.size() + message.payload.size();
   const auto fits = [&](std::size_t most) {
     constexpr std::size_t most_framing_bytes = 1024;  // of a batch, and the names of headers
-    if (bytes + most_framing_bytes <= most) return true;
+    constexpr std::size_t most_prefix_bytes = 24;     // of a user property that is named like one of ours
+    if (bytes + most_framing_bytes + most_prefix_bytes * message.properties.user_property_count <= most) return true;
     BatchBuilder batch(most);
     return RecordEncoder().add(batch, now, delayed.name, message.payload, message.properties);
   };

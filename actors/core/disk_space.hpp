@@ -11,7 +11,7 @@
 //
 // The limit is limits.disk_free_bytes. Whoever takes messages from clients looks here, on any loop, for a few atomic
 // loads. The reserve is half as much again, in files that hold nothing; another program that fills the disk does not
-// get it.
+// get it. Where checkpoints and the catalog need more, the limit is higher (actors/log/disk_watch.cpp).
 #pragma once
 
 #include <atomic>
@@ -38,13 +38,15 @@ class DiskSpace {
   DiskRoom room() const { return room_.load(std::memory_order_relaxed); }
   /// At the last look.
   std::uint64_t free_bytes() const { return free_bytes_.load(std::memory_order_relaxed); }
+  /// The one in force; 0 if it is off.
+  std::uint64_t limit_bytes() const { return limit_bytes_.load(std::memory_order_relaxed); }
 
  private:
   friend class DiskWatch;
   std::atomic<int> reasons_{0};
   std::atomic<std::int64_t> uncommitted_bytes_{0}, most_uncommitted_bytes_{INT64_MAX};
   std::atomic<DiskRoom> room_{DiskRoom::ample};
-  std::atomic<std::uint64_t> free_bytes_{0};
+  std::atomic<std::uint64_t> free_bytes_{0}, limit_bytes_{0};
 };
 
 }  // namespace braid

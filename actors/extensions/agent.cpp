@@ -49,6 +49,11 @@ ExtensionAgent::behavior_type ExtensionAgent::make_behavior() {
         for (const Delivery& each : message.deliveries) deliver(each);
         reconsider_flow();
       },
+      [this](const OfferDeliveries& offer) {
+        const bool has_room = std::ranges::all_of(offer.deliveries, std::bind_front(&ExtensionAgent::deliver, this));
+        reconsider_flow();
+        return DeliveriesTaken{has_room ? Errc::none : Errc::overloaded};
+      },
       [this](const MessagesStored& told) {
         mqtt_->publisher()->stored(told, std::bind_front(&ExtensionAgent::published, this));
       },

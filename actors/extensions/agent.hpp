@@ -11,12 +11,13 @@
 #include "actors/access/kafka_access.hpp"
 #include "actors/access/mqtt_access.hpp"
 #include "actors/hooks/hooks.hpp"
+#include "actors/routing/offer.hpp"
 #include "runtime/connection_actor.hpp"
 
 namespace braid {
 
-using AgentActor =
-    Interface<Takes<Deliver>, Takes<MessagesStored>, Takes<RoutingDelayed>, Takes<Wake>, Takes<DrainSession>>;
+using AgentActor = Interface<Takes<Deliver>, Answers<OfferDeliveries, DeliveriesTaken>, Takes<MessagesStored>,
+                             Takes<RoutingDelayed>, Takes<Wake>, Takes<DrainSession>>;
 
 ext::Status status_from(Errc error);
 ext::Status status_from(const kafka::OpenTopic& missing, std::string_view name);
@@ -133,7 +134,8 @@ class ExtensionAgent : public ConnectionActor<AgentActor::base> {
   void subscribe_now(std::uint64_t number, const ext::Done& then);
   void unsubscribe(std::uint64_t number);
   RouterActor router_of(std::string_view whole_filter) const;
-  void deliver(const Delivery& delivery);
+  /// False when its client is so far behind that it is about to be closed.
+  bool deliver(const Delivery& delivery);
   void hand_out(const Delivery& delivery, const HookedMessage& message);
   void have_read(Reading reading, const BatchesRead& read);
   void wake(PartitionId partition);

@@ -135,15 +135,17 @@ void ExtensionAgent::unsubscribe(std::uint64_t number) {
   });
 }
 
-void ExtensionAgent::deliver(const Delivery& delivery) {
+bool ExtensionAgent::deliver(const Delivery& delivery) {
   const Publication& publication = *delivery.publication;
   std::string_view said = publication.topic.view();
-  if (!mqtt_->receive(said)) return;
-  // It is about to be closed for that.
-  if (has_stream() && unsent_bytes() > services.settings.limits.max_send_buffer_bytes) return;
+  if (!mqtt_->receive(said)) return true;
+  if (has_stream() && unsent_bytes() > services.settings.limits.max_send_buffer_bytes) return false;
   const CallerView client(caller_);
   HookedMessage message(client, hooked_mqtt(delivery, said));
-  if (!has_stream() || !services.delivery_hooks) return hand_out(delivery, message);
+  if (!has_stream() || !services.delivery_hooks) {
+    hand_out(delivery, message);
+    return true;
+  }
   if (!out_gate_)
     out_gate_ = std::make_shared<Gate>(services, Gate::Way::out, guard([this](const Gate::Work& work) {
                                          work();
@@ -152,6 +154,7 @@ void ExtensionAgent::deliver(const Delivery& delivery) {
   out_gate_->pass(message, [this, delivery](const HookedMessage& judged) {
     if (judged.fate() == Fate::passed) hand_out(delivery, judged);
   });
+  return true;
 }
 
 std::size_t ExtensionAgent::unsent_bytes() {

@@ -99,8 +99,13 @@ std::optional<ext::TopicInfo> BrokerVerbs::find_topic(std::string_view name) {
 }
 
 void BrokerVerbs::on_topics_changed(std::function<void()> changed) {
-  it_.services.directory.on_change(it_.guard([this, changed](const DirectoryChange& change) {
-    if (!change.removed.empty() || !change.upserted.empty()) it_.soon([this, changed] { it_.run(changed); });
+  const auto routes = std::make_shared<std::vector<RouteSetting>>(it_.services.settings.routes);
+  it_.services.directory.on_change(it_.guard([this, changed, routes](const DirectoryChange& change) {
+    it_.soon([this, changed, routes, of_topics = !change.removed.empty() || !change.upserted.empty()] {
+      const bool of_routes = *routes != it_.services.settings.routes;
+      if (of_routes) *routes = it_.services.settings.routes;
+      if (of_topics || of_routes) it_.run(changed);
+    });
   }));
 }
 

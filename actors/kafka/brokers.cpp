@@ -3,7 +3,6 @@
 
 #include <fmt/format.h>
 
-#include <ranges>
 #include <set>
 
 #include "actors/kafka/session.hpp"
@@ -102,7 +101,7 @@ std::vector<std::int32_t> Brokers::replicas_of(ShardId shard) const {
   // At home the first of a move is preferred, whom an election makes the data node.
   if (status->wishes.replicas.empty() || loans->of(shard).borrower) put_first(leader_of(shard));
   if (const auto order = status->wishes.orders.find(shard); order != status->wishes.orders.end())
-    for (const NodeId node : order->second | std::views::reverse) put_first(node.value);
+    for (auto node = order->second.rbegin(); node != order->second.rend(); ++node) put_first(node->value);
   return nodes;
 }
 

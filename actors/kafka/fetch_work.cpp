@@ -311,7 +311,22 @@ void FetchWork::go_on() {
   if (answered_) return;
   if (!quiet_ && offer_left_over()) return;
   if (due_ || bytes_ >= wanted_) return answer();
-  if (!quiet_) park_at_end();
+  if (quiet_) return;
+  // What is there counts, as in Kafka, and not only what was read. Whole batches never quite fill a limit, and the
+  // journal may end a read early: a consumer that is behind would wait out max_wait with every fetch.
+  std::int64_t left_there = 0;
+  for (Source& source : sources_) {
+    if (source.failed || source.parked) continue;
+    move_behind_batches(source);
+    if (source.next < source.end) left_there += source.max_bytes;
+  }
+  bytes_ > 0 && bytes_ + left_there >= wanted_ ? answer() : park_at_end();
+}
+
+void FetchWork::move_behind_batches(Source& source) {
+  if (std::exchange(source.counted, source.batches.size()) == source.batches.size()) return;
+  for (BatchSequence batches(source.batches.back()); batches.next();) source.next = batches.header().next_offset();
+  source.last_read_epoch.reset();
 }
 
 /// Partitions that have records but brought none, because others before them had reserved the room, get another read
@@ -340,15 +355,9 @@ bool FetchWork::offer_left_over() {
 /// More is wanted: where everything was read, the next read waits for what comes.
 void FetchWork::park_at_end() {
   for (std::size_t i = 0; i < sources_.size(); ++i) {
-    Source& source = sources_[i];
+    const Source& source = sources_[i];
     if (source.failed || source.parked || source.reading) continue;
-    for (; source.counted < source.batches.size(); ++source.counted)
-      for (BatchSequence batches(source.batches[source.counted]); batches.next();) {
-        source.next = batches.header().next_offset();
-        source.last_read_epoch.reset();
-      }
-    if (source.next < source.end || source.max_bytes == 0) continue;
-    read(i, false);
+    if (source.next >= source.end && source.max_bytes > 0) read(i, false);
   }
 }
 

@@ -3,11 +3,12 @@
 // One Fetch from its first read to its answer. All partitions are read side by side; each read reserves what it may
 // bring, in the request's order, so that together they stay within max_bytes; what the first partitions leave over is
 // offered to the later ones in another round. Where there is nothing the read stays parked at the partition, which
-// wakes the session: nobody polls. The answer goes out when it has min_bytes, when something is wrong with a partition,
-// or when max_wait is over.
+// wakes the session: nobody polls. The answer goes out when min_bytes are there, when something is wrong with a
+// partition, or when max_wait is over.
 //
 // KIP-74: however small the limits, the first partition that has anything yields one whole batch, else a consumer
-// would be stuck in front of a large one. Records are passed on as the slices that the partition gave.
+// would be stuck in front of a large one. Records are passed on as the slices that the partition gave, unless they
+// are very many and small.
 #pragma once
 
 #include <cstdint>
@@ -105,12 +106,16 @@ class FetchWork : public std::enable_shared_from_this<FetchWork> {
   /// All reads of a round are back: starts another one, parks, or answers.
   void go_on();
   bool offer_left_over();
+  static void move_behind_batches(Source& source);
   void park_at_end();
 
   void answer();
   /// Whether an incremental answer has to name the partition; notes what the client is told.
   static bool must_tell(Source& source);
-  void fill_response();
+  /// The way to the answer: each of these ends with the next.
+  void pass_all_hooks();
+  void join_batches();
+  void fill_response(std::uint64_t records);
   FetchResponse::Topic& place_of(std::size_t topic);
   /// One step of that; it wants no more when the source has what hooks leave of its batches.
   NextStep pass_hooks(Source& source);

@@ -11,6 +11,7 @@
 #include "actors/kafka/old_news.hpp"
 #include "actors/kafka/record_count.hpp"
 #include "actors/kafka/session.hpp"
+#include "actors/kafka/small_batches.hpp"
 
 namespace braid::kafka {
 
@@ -32,10 +33,58 @@ void FetchWork::answer() {
     session_.keep_quiet_fetch(shared_from_this());
     return respond();
   }
-  wants_session_ ? keep_new_session() : fill_response();
+  wants_session_ ? keep_new_session() : pass_all_hooks();
 }
 
-void FetchWork::fill_response() {
+void FetchWork::pass_all_hooks() {
+  if (!session_.services().delivery_hooks) return join_batches();
+  in_slices(session_, [this, self = shared_from_this(), i = std::size_t{0}]() mutable -> Next {
+    if (i == sources_.size()) {
+      join_batches();
+      return {.more = false};
+    }
+    if (session_.services().delivery_hooks || hooked_)
+      if (Next next = pass_hooks(sources_[i]); next.more) return next;
+    ++i;
+    return {};
+  });
+}
+
+void FetchWork::join_batches() {
+  constexpr std::size_t most_on_loop = 2000;  // are written in less than a millisecond
+  std::size_t batches = 0;
+  for (const Source& source : sources_) batches += source.batches.size();
+  if (batches <= portion(most_on_loop)) {
+    std::uint64_t records = 0;
+    for (const Source& source : sources_)
+      for (const Bytes& slice : source.batches) records += count_records(slice);
+    return fill_response(records);
+  }
+  struct Joined {
+    std::vector<std::vector<Bytes>> of_sources;
+    std::uint64_t records = 0;  ///< counting them takes as many steps as there were batches
+  };
+  const auto all = std::make_shared<Joined>();
+  for (Source& source : sources_) all->of_sources.push_back(std::move(source.batches));
+  session_.hold_requests();
+  work_elsewhere(
+      &session_,
+      [all] {
+        for (std::vector<Bytes>& each : all->of_sources) {
+          each = join_small_batches(each);
+          for (const Bytes& slice : each) all->records += count_records(slice);
+        }
+      },
+      [this, self = shared_from_this(), all] {
+        if (session_.is_ended()) return;
+        for (std::size_t i = 0; i < sources_.size(); ++i) sources_[i].batches = std::move(all->of_sources[i]);
+        fill_response(all->records);
+        session_.release_requests();
+      });
+}
+
+void FetchWork::fill_response(std::uint64_t records) {
+  if (!is_overtaken()) session_.services().metrics.kafka_fetched += records;
   // A topic that is asked for without partitions has its place in a full answer too.
   const std::size_t named = kept_session_ ? 0 : topics_.size();
   response_.responses.reserve(named);
@@ -49,8 +98,6 @@ void FetchWork::fill_response() {
                 ++t;
                 return {};
               } else if (i < sources_.size()) {
-                if (session_.services().delivery_hooks || hooked_) [[unlikely]]
-                  if (Next next = pass_hooks(sources_[i]); next.more) return next;
                 tell_of(sources_[i++]);
                 return {};
               } else if (kept_session_ && response_.responses.empty() && parked_everywhere()) {
@@ -88,7 +135,6 @@ Next FetchWork::pass_hooks(Source& source) {
 }
 
 void FetchWork::tell_of(Source& source) {
-  for (const Bytes& batches : source.batches) session_.services().metrics.kafka_fetched += count_records(batches);
   if (source.traced) [[unlikely]]
     for (const Bytes& batches : source.batches)
       session_.services().recorder->note_batches(SpanRecorder::Step::deliver, session_.id(), source.traced->first->name,
@@ -117,7 +163,7 @@ bool FetchWork::must_tell(Source& source) {
 /// The client has been told all of this answer when it sends the session's next fetch.
 void FetchWork::keep_new_session() {
   const FetchSessionRef made = session_.fetch_sessions().create(request_, by_id(), session_.loop().now_ms());
-  if (!made) return fill_response();
+  if (!made) return pass_all_hooks();
   in_slices(session_,
             [this, self = shared_from_this(), made, served = std::vector<FetchSession::Partition*>(),
              i = std::size_t{0}, p = std::size_t{0}]() mutable -> Next {
@@ -137,7 +183,7 @@ void FetchWork::keep_new_session() {
               made->owner = whole_name(session_.access().tenant(), session_.access().principal().name);
               count_session(*made);
               response_.session_id = made->id;
-              fill_response();
+              pass_all_hooks();
               return {.more = false};
             });
 }

@@ -7,6 +7,7 @@
 #include "actors/log/services.hpp"
 #include "cluster/shards/lane.hpp"
 #include "persistence/disk.hpp"
+#include "persistence/journal/format.hpp"
 #include "runtime/log.hpp"
 #include "runtime/pinned.hpp"
 #include "runtime/rounds.hpp"
@@ -24,6 +25,30 @@ constexpr std::int64_t kMakeRoomMs = 2000;
 constexpr std::uint64_t kReserveParts = 4;
 /// Whoever filled the disk has stopped when there was as little for so long; else he would get the reserve too.
 constexpr std::int64_t kQuietMs = 1000;
+constexpr std::int64_t kWeighUpkeepMs = 5000;
+
+std::uint64_t bytes_of_file(Disk& disk, const std::string& path) {
+  const auto file = disk.open(path, Disk::Open::existing);
+  return file ? (*file)->size_now().value_or(0) : 0;
+}
+
+/// A node of a cluster writes its catalog's log anew at each start, and from the catalog when it has grown.
+std::uint64_t catalog_upkeep_bytes(Disk& disk, const std::string& directory) {
+  const std::uint64_t log = bytes_of_file(disk, directory + "/catalog.log");
+  return log == 0 ? 0 : std::max(log, bytes_of_file(disk, directory + "/catalog.db"));
+}
+
+/// What is written beside its former self. No file of a journal goes without a new checkpoint. Blocks.
+std::uint64_t upkeep_bytes(Disk& disk, const std::string& directory) {
+  std::uint64_t bytes = catalog_upkeep_bytes(disk, directory);
+  for (std::size_t number = 0;; ++number) {
+    const std::string folder = directory + "/journal/" + std::to_string(number);
+    const auto names = disk.list(folder);
+    if (!names) return bytes;
+    const auto newest = std::find_if(names->rbegin(), names->rend(), journal::parse_checkpoint_name);
+    if (newest != names->rend()) bytes += bytes_of_file(disk, folder + "/" + *newest);
+  }
+}
 
 /// Beyond the limit. Like disks with the same messages differ by less: by files that one has removed sooner.
 std::uint64_t least_ample_bytes(const VolumeSize& volume) {
@@ -55,8 +80,8 @@ class DiskWatch : public Pinned<DiskWatchActor::base> {
       : Pinned(config, loop),
         all_(std::move(all)),
         directory_(all_.front()->settings.storage.path),
-        limit_(all_.front()->settings.limits.disk_free_bytes),
-        part_bytes_(limit_ / 2 / kReserveParts) {
+        least_limit_(all_.front()->settings.limits.disk_free_bytes),
+        part_bytes_(least_limit_ / 2 / kReserveParts) {
     // Of an earlier start; the last parts were given up first.
     const auto names = loop.disk().list(directory_);
     while (names && std::binary_search(names->begin(), names->end(), part_name(parts_))) ++parts_;
@@ -89,6 +114,7 @@ class DiskWatch : public Pinned<DiskWatchActor::base> {
   /// How long the next look can wait.
   std::int64_t measured(const VolumeSize& volume) {
     const std::uint64_t left = volume.usable_bytes;
+    follow_upkeep(volume);
     all_.front()->disk_space->room_.store(room_on(volume, limit_), std::memory_order_relaxed);
     all_.front()->disk_space->free_bytes_.store(left, std::memory_order_relaxed);
     const std::uint64_t most = most_uncommitted(volume);
@@ -102,6 +128,21 @@ class DiskWatch : public Pinned<DiskWatchActor::base> {
     if (left < (all_.front()->is_replicated() ? limit_ / 2 : limit_)) return kSeldomMs / 4;
     const auto lasts_ms = static_cast<std::int64_t>((left - (low ? limit_ / 2 : limit_)) / kFastestBytesPerMs);
     return std::clamp(lasts_ms, kOftenMs, low ? kSeldomMs / 4 : kSeldomMs);
+  }
+
+  /// It has to fit into half of the limit, also when it has grown by half.
+  void follow_upkeep(const VolumeSize& volume) {
+    const std::uint64_t highest_limit = std::max(least_limit_, volume.total_bytes / 4);
+    limit_ = std::clamp(3 * upkeep_bytes_, least_limit_, highest_limit);
+    all_.front()->disk_space->limit_bytes_.store(limit_, std::memory_order_relaxed);
+    if (volume.usable_bytes / 2 > highest_limit || loop().now_ms() < weigh_upkeep_ms_) return;
+    weigh_upkeep_ms_ = INT64_MAX;
+    const auto bytes = std::make_shared<std::uint64_t>();
+    loop().offload([bytes, &disk = loop().disk(), directory = directory_] { *bytes = upkeep_bytes(disk, directory); },
+                   guard([this, bytes] {
+                     upkeep_bytes_ = *bytes;
+                     weigh_upkeep_ms_ = loop().now_ms() + kWeighUpkeepMs;
+                   }));
   }
 
   /// What a leader has taken its followers have to store, whatever is left by then, and each has several leaders. Their
@@ -119,7 +160,8 @@ class DiskWatch : public Pinned<DiskWatchActor::base> {
     all_.front()->disk_space->count_low(low);
     all_.front()->health->disk_is_low(low);
     if (low)
-      log::warning("disk", "{} bytes are left, less than limits.disk_free_bytes ({}): publishers wait", left, limit_);
+      log::warning("disk", "{} bytes are left, less than limits.disk_free_bytes ({}{}): publishers wait", left, limit_,
+                   limit_ > least_limit_ ? ", raised for checkpoints and the catalog" : "");
     else
       log::info("disk", "{} bytes are left: publishers go on", left);
   }
@@ -144,7 +186,8 @@ class DiskWatch : public Pinned<DiskWatchActor::base> {
                                allocating_ = false;
                                if (made) ++parts_;
                              }));
-    } else if (parts_ > 0 && left < part_bytes_ / 2 && loop().now_ms() - quiet_since_ms_ >= kQuietMs) {
+    } else if (parts_ > 0 && left < std::min(limit_, part_bytes_ / 2 + upkeep_bytes_) &&
+               loop().now_ms() - quiet_since_ms_ >= kQuietMs) {
       log::warning("disk", "{} bytes are left: a part of the reserve is given up, {} bytes", left, part_bytes_);
       loop().disk().remove_later(part_path(directory_, --parts_), [](const Outcome<IoError>&) {});
     }
@@ -152,7 +195,9 @@ class DiskWatch : public Pinned<DiskWatchActor::base> {
 
   const std::vector<LogServices*> all_;
   const std::string directory_;
-  const std::uint64_t limit_, part_bytes_;
+  const std::uint64_t least_limit_, part_bytes_;
+  std::uint64_t limit_ = least_limit_, upkeep_bytes_ = 0;
+  std::int64_t weigh_upkeep_ms_ = 0;
   bool is_low_ = false, allocating_ = false;
   std::uint64_t parts_ = 0;  ///< of the reserve, that are there
   std::uint64_t quiet_left_ = 0;
@@ -167,10 +212,12 @@ DiskWatchActor spawn_disk_watch(std::vector<LogServices*> all) {
 
 void make_room_to_start(Disk& disk, const std::string& directory, std::uint64_t limit) {
   // Where a part would not help, publishers would get it, one with each start.
+  const std::uint64_t part_bytes = limit / 2 / kReserveParts;
+  const std::uint64_t needed = std::max(part_bytes, part_bytes / 2 + catalog_upkeep_bytes(disk, directory));
   const auto volume = disk.measure_volume_now(directory);
-  if (volume && volume->usable_bytes > limit / 2 / kReserveParts) return;
-  for (std::uint64_t part = kReserveParts; part-- > 0;)
-    if (disk.remove(part_path(directory, part))) return;
+  std::uint64_t left = volume ? volume->usable_bytes : 0;
+  for (std::uint64_t part = kReserveParts; left < needed && part-- > 0;)
+    if (disk.remove(part_path(directory, part))) left += part_bytes;
 }
 
 }  // namespace braid

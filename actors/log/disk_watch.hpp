@@ -22,7 +22,7 @@ using DiskWatchActor = Interface<Takes<MeasureDisk>>;
 /// off.
 DiskWatchActor spawn_disk_watch(std::vector<LogServices*> all);
 
-/// For the start, before anything is read: gives up a part of the reserve when there would be no room to start.
+/// For the start, before anything is read: gives up as much of the reserve as it takes to have room to start.
 /// `limit`: limits.disk_free_bytes. Blocks.
 void make_room_to_start(Disk& disk, const std::string& directory, std::uint64_t limit);
 

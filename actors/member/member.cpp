@@ -11,6 +11,7 @@
 #include "actors/member/common_login.hpp"
 #include "actors/member/deposed.hpp"
 #include "actors/member/directions.hpp"
+#include "actors/member/emptied_nodes.hpp"
 #include "actors/member/errands.hpp"
 #include "actors/member/first_accounts.hpp"
 #include "actors/member/kafka_dues.hpp"
@@ -117,11 +118,14 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
   }
 
   void show_and_order() {
-    options_.link->show(own_status());
+    cluster::MemberStatus own = noted_status();
+    emptied_.watch(own, loop().now_ms());
+    options_.link->show(emptied_.corrected(std::move(own)));
     order_lanes();
   }
 
-  cluster::MemberStatus own_status() const {
+  cluster::MemberStatus own_status() const { return emptied_.corrected(noted_status()); }
+  cluster::MemberStatus noted_status() const {
     const auto as_known =
         options_.duty == Duty::data ? noted_ : as_follower_knows(noted_, options_.place.node, lanes());
     cluster::MemberStatus own{status_, options_.place.address, as_known, awaited()};
@@ -498,6 +502,7 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
   bool has_new_epoch_ = false, makes_way_ = false, has_disk_failed_ = false, looks_soon_ = false, has_stand_in_ = false;
   NewStart new_start_;
   RoomWatch rooms_;
+  EmptiedNodes emptied_;
   Absences absences_{loop().now_ms()};
   std::weak_ptr<void> round_;
   LoopWatch loop_watch_;

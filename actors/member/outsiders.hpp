@@ -6,7 +6,6 @@
 #pragma once
 
 #include <algorithm>
-#include <ranges>
 #include <set>
 
 #include "cluster/replica/last_pulse.hpp"
@@ -24,11 +23,11 @@ class Outsiders {
     std::map<NodeId, std::int64_t> reach{{status.replica.node, std::ranges::count_if(status.peers, is_enrolled)}};
     for (const auto& [node, pulse] : pulses)
       if (pulse.reached > 0 && status.peers.contains(node)) reach[node] = pulse.reached;
-    const std::int64_t most = std::ranges::max(reach | std::views::values);
+    const std::int64_t most = std::ranges::max_element(reach, {}, [](const auto& it) { return it.second; })->second;
     std::erase_if(reach, [most](const auto& it) { return it.second + 2 > most; });
     std::erase_if(since_ms_, [&](const auto& it) { return !reach.contains(it.first); });
     outsiders_.clear();
-    for (const NodeId node : reach | std::views::keys)
+    for (const auto& [node, _] : reach)
       if (now_ms >= since_ms_.try_emplace(node, now_ms).first->second + kOutsideAfterMs) outsiders_.insert(node);
   }
   /// This one may be among them.

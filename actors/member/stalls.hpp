@@ -6,7 +6,6 @@
 #pragma once
 
 #include <algorithm>
-#include <ranges>
 #include <set>
 
 #include "cluster/replica/options.hpp"
@@ -21,7 +20,7 @@ class Stalls {
   void watch(const cluster::ReplicaStatus& status, std::int64_t now_ms) {
     cluster::PeerIndexes all = status.peers;
     all[status.replica.node] = status.catalog.applied_index;
-    const std::uint64_t newest = std::ranges::max(all | std::views::values);
+    const std::uint64_t newest = std::ranges::max_element(all, {}, [](const auto& it) { return it.second; })->second;
     std::erase_if(behind_, [&](const auto& it) {
       return !all.contains(it.first) || all.at(it.first) != it.second.index || it.second.index == newest;
     });

@@ -78,6 +78,14 @@ Session::behavior_type Session::make_behavior() {
         flush();
         count_kept();
       },
+      [this](const OfferDeliveries& offer) {
+        if (phase_ != Phase::connected || is_stranded_) return DeliveriesTaken{Errc::shutting_down};
+        const bool has_room = std::ranges::all_of(offer.deliveries, std::bind_front(&Session::send_or_enqueue, this));
+        work_on_queue();
+        flush();
+        count_kept();
+        return DeliveriesTaken{has_room ? Errc::none : Errc::overloaded};
+      },
       [this](const TakenOver& by) { taken_over(by); },
       [this](const DrainSession&) { drain(); },
       [this](const MessagesStored& message) {

@@ -28,6 +28,7 @@
 #include "actors/mqtt/extensions/extensions.hpp"
 #include "actors/mqtt/stored_window.hpp"
 #include "actors/mqtt/understudy.hpp"
+#include "actors/routing/offer.hpp"
 #include "actors/sessions/acknowledger.hpp"
 #include "actors/sessions/clients.hpp"
 #include "actors/sessions/publisher.hpp"
@@ -40,9 +41,10 @@
 
 namespace braid::mqtt {
 
-using SessionActor = caf::typed_actor<caf::reacts_to<Deliver>, caf::reacts_to<TakenOver>, caf::reacts_to<DrainSession>,
-                                      caf::reacts_to<MessagesStored>, caf::reacts_to<RoutingDelayed>,
-                                      caf::reacts_to<DeliverMessages>, caf::reacts_to<ConsumerCancelled>>;
+using SessionActor =
+    caf::typed_actor<caf::reacts_to<Deliver>, caf::reacts_to<TakenOver>, caf::reacts_to<DrainSession>,
+                     caf::reacts_to<MessagesStored>, caf::reacts_to<RoutingDelayed>, caf::reacts_to<DeliverMessages>,
+                     caf::reacts_to<ConsumerCancelled>, Answers<OfferDeliveries, DeliveriesTaken>>;
 
 class Session : public ConnectionActor<SessionActor::base>, public ConnectedClient {
  public:
@@ -253,7 +255,10 @@ class Session : public ConnectionActor<SessionActor::base>, public ConnectedClie
 
   // session_deliver.cpp
   void deliver(const Delivery& delivery);
-  void enqueue(const Delivery& delivery);
+  /// Of a session that is not stored, like the next. False, and nothing is counted, when there is no room.
+  bool send_or_enqueue(const Delivery& delivery);
+  bool enqueue(const Delivery& delivery);
+  void drop_for_no_room(const Delivery& delivery);
   void work_on_queue();
   /// `judged`: what hooks have made of it.
   void write_publish(const Delivery& delivery, const Publication* judged = nullptr);

@@ -35,34 +35,36 @@ void Session::deliver(const Delivery& delivery) {
       early_.push_back(delivery);
       return;
     case Phase::leaving:
-      return enqueue(delivery);
+      if (!enqueue(delivery)) drop_for_no_room(delivery);
+      return;
     default:
       return;
   }
-  if (lasting_ || is_stranded_) {  // what is stored comes from the queue
-    if (may_send()) return write_publish(delivery);
-    ++state_.dropped;
-    ++services_.metrics.mqtt_dropped;
-    return count_dropped(*delivery.publication, "queue_full");
-  }
-  if (delivery.qos == 0) {
-    if (may_send() && !(state_.queue && services_.settings.mqtt_protocol.queue_qos0 && !state_.queue->empty()))
-      return write_publish(delivery);
-  } else if ((!state_.queue || state_.queue->empty()) && state_.outbound.window_open() && may_send() &&
-             !delivery_waits_) {
-    return write_publish(delivery);
-  }
-  enqueue(delivery);
+  if (lasting_ || is_stranded_)  // what is stored comes from the queue
+    return may_send() ? write_publish(delivery) : drop_for_no_room(delivery);
+  if (!send_or_enqueue(delivery)) drop_for_no_room(delivery);
 }
 
-void Session::enqueue(const Delivery& delivery) {
+bool Session::send_or_enqueue(const Delivery& delivery) {
+  const bool is_first = !state_.queue || state_.queue->empty();
+  const bool goes_now = delivery.qos == 0 ? is_first || !services_.settings.mqtt_protocol.queue_qos0
+                                          : is_first && state_.outbound.window_open() && !delivery_waits_;
+  if (!goes_now || !may_send()) return enqueue(delivery);
+  write_publish(delivery);
+  return true;
+}
+
+bool Session::enqueue(const Delivery& delivery) {
   // What it will not get takes no room from what it will.
-  if (std::string_view name = delivery.publication->topic.view(); delivery.share == 0 && !access_.receive(name)) return;
+  if (std::string_view name = delivery.publication->topic.view(); delivery.share == 0 && !access_.receive(name))
+    return true;
   const auto& settings = services_.settings.mqtt_protocol;
-  if (delivery.qos != 0 || settings.queue_qos0) {
-    if (!state_.queue) state_.queue = std::make_shared<DeliveryQueue>(queue_limits(settings), services_.budget);
-    if (state_.queue->push(delivery)) return;
-  }
+  if (delivery.qos == 0 && !settings.queue_qos0) return false;
+  if (!state_.queue) state_.queue = std::make_shared<DeliveryQueue>(queue_limits(settings), services_.budget);
+  return state_.queue->push(delivery);
+}
+
+void Session::drop_for_no_room(const Delivery& delivery) {
   ++state_.dropped;
   ++services_.metrics.mqtt_dropped;
   count_dropped(*delivery.publication, "queue_full");

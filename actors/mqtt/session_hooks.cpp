@@ -162,7 +162,7 @@ void Session::hook_delivery(const Delivery& delivery, std::string_view name,
     } else if (judged.fate() == Fate::dropped) {
       if (stored) drop_stored({stored->first, delivery, stored->second});
     } else if (phase_ == Phase::leaving && !lasting_ && delivery.share != 0) {
-      enqueue(delivery);  // for another member
+      deliver(delivery);  // into its queue, for another member
     }
   });
   delivery_waits_ = outbound.is_waiting();

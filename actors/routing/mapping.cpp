@@ -44,7 +44,7 @@ std::optional<std::uint32_t> expiry_of(std::string_view text) {
   std::uint64_t ms = 0;
   const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), ms);
   if (error != std::errc{} || end != text.data() + text.size()) return std::nullopt;
-  return static_cast<std::uint32_t>(std::min<std::uint64_t>((ms + 999) / 1000, UINT32_MAX));
+  return static_cast<std::uint32_t>(std::min<std::uint64_t>(ms / 1000 + (ms % 1000 != 0), UINT32_MAX));
 }
 
 }  // namespace
@@ -103,6 +103,7 @@ std::shared_ptr<const Publication> to_publication(Bytes topic, const BatchWalker
 
 std::optional<std::uint32_t> remaining_expiry_s(const Publication& publication, Timestamp now) {
   if (!publication.expiry_interval_s) return std::nullopt;
+  if (publication.published.value < 0) return publication.expiry_interval_s;  // a record without a time has no age
   const std::int64_t waited_ms = std::max<std::int64_t>(0, now.value - publication.published.value);
   const std::int64_t left_ms = std::int64_t{*publication.expiry_interval_s} * 1000 - waited_ms;
   if (left_ms <= 0) return 0;

@@ -67,8 +67,9 @@ class Router : public Pinned<RouterActor::base> {
     std::vector<Delivery> pending;  ///< of the batch that is being walked
     std::uint64_t last_record = 0;  ///< record whose delivery is the last of `pending`
 
-    /// What it has no room for it drops without a word.
-    bool may_drop() const { return busy && !is_lasting(session); }
+    /// Whether it is to get what can wait in a stored session. One without its own is spared while it is busy, since
+    /// new messages need its room, and while it leaves.
+    bool takes_over() const { return is_lasting(session) || (connected && !busy); }
     bool is_foreign(const Bytes& name) const {
       return tenant != 0 && tenant != tenant_number_of_mqtt_name(name.view());
     }
@@ -141,7 +142,7 @@ class Router : public Pinned<RouterActor::base> {
   void count_memory(Routing& routing, std::uint64_t bytes);
   /// Hands a message to the member of a group whose turn it is, `besides` one; false when there is none for it.
   bool to_member(std::uint32_t group, const std::shared_ptr<const Publication>& publication, std::uint32_t besides,
-                 const Routing* routing, bool only_who_keeps = false);
+                 const Routing* routing, bool can_wait = false);
   SharedStrategy strategy_of(std::uint32_t group) const;
   /// The place of the member that an extension wants, if one does.
   std::optional<std::uint64_t> ask_extensions(std::uint32_t group, const Publication& publication);
@@ -178,8 +179,10 @@ class Router : public Pinned<RouterActor::base> {
   };
   /// What a session that outlives its connection gets is stored.
   void gather(Subscriber& subscriber);
-  /// So is what the queues that are bound to amq.topic get, and has the same outcome.
-  void store_in_bound_queues(Subscriber& subscriber);
+  /// Whether somebody waits for what this one, which is no such session, gets (offer.hpp).
+  bool is_awaited(const Subscriber& subscriber) const;
+  /// Its answer is a part of the same outcome.
+  void offer(Subscriber& subscriber);
   /// `all`: nothing of what was matched is left.
   void store_gathered(bool all);
   void count_refused(std::uint64_t messages, bool tells);

@@ -4,7 +4,6 @@
 #include "actors/core/damaged_batch.hpp"
 #include "actors/core/inflation.hpp"
 #include "actors/hooks/hooks.hpp"
-#include "actors/routing/bound_queues.hpp"
 #include "actors/routing/broker_names.hpp"
 #include "actors/routing/mapping.hpp"
 #include "actors/routing/router.hpp"
@@ -28,6 +27,13 @@ constexpr std::uint8_t kForeignFlags = 1;
 constexpr std::size_t kStepsPerRecord = 4, kStepsPerSubscriber = 4, kHeadersPerStep = 8;
 /// As many small batches as are inflated in a turn take a few milliseconds, even with gzip.
 constexpr std::size_t kStepsPerInflation = Router::steps_per_turn / 8;
+
+/// The number of the tenant that may see them all; 0 if none may.
+std::uint32_t common_tenant(std::span<const Delivery> deliveries) {
+  const auto tenant_of = [](const Delivery& it) { return tenant_number_of_mqtt_name(it.publication->topic.view()); };
+  const std::uint32_t first = deliveries.empty() ? 0 : tenant_of(deliveries.front());
+  return std::ranges::all_of(deliveries, [&](const Delivery& it) { return tenant_of(it) == first; }) ? first : 0;
+}
 }  // namespace
 
 void Router::publish(const PublishBatch& batch) {
@@ -279,7 +285,7 @@ routing::Turn Router::turn_for(SharedStrategy strategy, const Publication& publi
 }
 
 bool Router::to_member(std::uint32_t group, const std::shared_ptr<const Publication>& publication,
-                       std::uint32_t besides, const Routing* routing, bool only_who_keeps) {
+                       std::uint32_t besides, const Routing* routing, bool can_wait) {
   if (routing && routing->batch->once.again && was_stored(PublishNames::by(routing->name, groups_.number(group))))
     return true;
   const MqttSettings& settings = services_.settings.mqtt_protocol;
@@ -292,7 +298,7 @@ bool Router::to_member(std::uint32_t group, const std::shared_ptr<const Publicat
     }
   const auto standing = [&](const routing::Posting& member) {
     spend(1);
-    if (only_who_keeps && subscribers_[member.subscriber()].may_drop()) return routing::Standing::unfit;
+    if (can_wait && !subscribers_[member.subscriber()].takes_over()) return routing::Standing::unfit;
     return member.subscriber() == besides ? routing::Standing::unfit : standing_of(member, *publication, strategy);
   };
   const routing::Posting* chosen = groups_.choose(group, standing, turn);
@@ -357,22 +363,27 @@ void Router::redispatch(const Redispatch& request, Promise<Redispatched> promise
   const std::uint32_t besides = slot_of(request.session);
   const bool can_wait = is_lasting(request.session);
   if (request.to_connected || can_wait) {
+    const std::uint32_t tenant = common_tenant(request.deliveries);
     bool is_any_connected = false;
     const bool may_take = groups_.any(*group, [&](const routing::Posting& posting) {
       spend(1);
       const Subscriber& member = subscribers_[posting.subscriber()];
       if (posting.subscriber() == besides || !member.connected) return false;
+      if (member.tenant != 0 && member.tenant != tenant) return false;
       is_any_connected = true;
-      return !member.may_drop();
+      return member.takes_over();
     });
     if (!may_take && (request.to_connected || is_any_connected)) return promise.deliver({false});
   }
+  const auto flush_all = [this] {
+    while (!flush()) steps_ = 1;
+  };
+  flush_all();  // of a batch that has let others go first: that cannot wait, and is not to be refused with these
   // Who had them forgets them with the answer.
   const auto storing = std::make_shared<Storing>(Storing{.given_on = std::move(promise), .can_wait = can_wait});
   storing_.push_back(storing);
   for (const auto& delivery : request.deliveries) to_member(*group, delivery.publication, besides, nullptr, can_wait);
-  // At once: what comes next may end one of the subscriptions.
-  while (!flush()) steps_ = 1;
+  flush_all();  // at once: what comes next may end one of the subscriptions
   finish_one(storing);
 }
 
@@ -400,8 +411,8 @@ bool Router::flush() {
     spend(kStepsPerSubscriber);
     if (is_lasting(subscriber.session))
       gather(subscriber);
-    else if (subscriber.client == kBoundQueuesClient && !storing_.empty())
-      store_in_bound_queues(subscriber);
+    else if (is_awaited(subscriber))
+      offer(subscriber);
     else
       send(subscriber.actor, Deliver{subscriber.session, std::move(subscriber.pending)});
     subscriber.pending.clear();

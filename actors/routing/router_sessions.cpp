@@ -6,9 +6,9 @@
 #include <algorithm>
 #include <map>
 
-#include "actors/routing/bound_queues.hpp"
 #include "actors/routing/broker_names.hpp"
 #include "actors/routing/delivery_record.hpp"
+#include "actors/routing/offer.hpp"
 #include "actors/routing/router.hpp"
 #include "config/json.hpp"
 #include "model/portion.hpp"
@@ -79,7 +79,11 @@ void Router::gather(Subscriber& subscriber) {
   gathered_.push_back({loop, std::move(pending), {queue}});
 }
 
-void Router::store_in_bound_queues(Subscriber& subscriber) {
+bool Router::is_awaited(const Subscriber& subscriber) const {
+  return !storing_.empty() && (subscriber.client == kBoundQueuesClient || storing_.back()->can_wait);
+}
+
+void Router::offer(Subscriber& subscriber) {
   if (!storage_) storage_ = std::make_shared<Storage>();
   ++storage_->left;
   const auto finish = [this, storage = storage_](Errc error) {
@@ -87,8 +91,8 @@ void Router::store_in_bound_queues(Subscriber& subscriber) {
     finish_one(*storage);
   };
   ask(
-      this, caf::actor_cast<BoundQueues>(subscriber.actor), DeliverToQueues{std::move(subscriber.pending)},
-      [finish](const DeliveredToQueues& reply) { finish(reply.error); },
+      this, caf::actor_cast<OfferTaker>(subscriber.actor), OfferDeliveries{std::move(subscriber.pending)},
+      [finish](const DeliveriesTaken& reply) { finish(reply.error); },
       [finish](const caf::error&) { finish(Errc::unknown_outcome); });
 }
 
@@ -120,9 +124,10 @@ void Router::store_gathered(bool all) {
         this, services_.queues[loop], std::move(request),
         [this, storage = storage_, tells, bytes](const StoredForSessions& reply) {
           budget_.set(waiting_bytes_ -= bytes);
-          for (const StoringRef& each : storage->waiting)
-            if (reply.refused != 0 && each->can_wait) each->error = Errc::overloaded;
-          if (storage->waiting.size() != 1 || !storage->waiting.front()->can_wait) count_refused(reply.refused, tells);
+          if (storage->waiting.empty() || !storage->waiting.front()->can_wait)
+            count_refused(reply.refused, tells);
+          else if (reply.refused != 0)
+            storage->waiting.front()->error = Errc::overloaded;
           if (reply.error != QueueErrc::none) storage->error = Errc::storage_failed;
           if (storage->parts.size() < kMostPartNames)
             storage->parts.insert(storage->parts.end(), reply.names.begin(), reply.names.end());

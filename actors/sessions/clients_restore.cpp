@@ -325,6 +325,7 @@ void Registry::adopt(Shard& shard, Loading loading) {
   session.is_away = true;
   count_away(1);
   session.away_since_ms = record.away_since_ms;
+  if (session.expiry_s == 0 && !session.has_time_begun()) session.away_since_ms = loop().wall_clock().value;
   // A time that is yet to come stays as it is written: the next to read it may have a better clock than this one.
   const std::int64_t away_ms = std::max<std::int64_t>(services_.expiry_clock.now().value - session.away_since_ms, 0);
   session.away_since_us = loop().now_us() - away_ms * 1000;
@@ -339,7 +340,8 @@ void Registry::adopt(Shard& shard, Loading loading) {
   });
   session.kept.inherit(session_bytes(*at));
   schedule(*at);
-  if (!session.filters.empty()) restoring_.push_back(&*at);
+  // Until its end is stored it would take its turn in shared subscriptions, and an exclusive one from its next holder.
+  if (!session.filters.empty() && !session.is_over(loop().now_us())) restoring_.push_back(&*at);
 }
 
 void Registry::read_one() {

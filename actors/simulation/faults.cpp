@@ -22,6 +22,7 @@ const Faults::Kind Faults::kinds[] = {
     {"stop", &Faults::stop},
     {"blackout", &Faults::blackout},
     {"pause", &Faults::pause},
+    {"lag", &Faults::lag},
     {"jump_clock", &Faults::jump_clock},
     {"isolate", &Faults::isolate},
     {"cut", &Faults::cut},
@@ -160,6 +161,11 @@ Faults::Undo Faults::blackout(Machine&) {
 Faults::Undo Faults::pause(Machine& machine) {
   machine.node.pause(true);
   return count_among(machine.standstills, [&machine] { machine.node.pause(false); });
+}
+
+Faults::Undo Faults::lag(Machine& machine) {
+  braid::lag(machine.node, stage_.any_of(std::vector{5, 50, 200}));
+  return count_among(machine.standstills, [&machine] { braid::lag(machine.node, 0); });
 }
 
 Faults::Undo Faults::jump_clock(Machine& machine) {

@@ -44,7 +44,8 @@ class Faults {
   Undo block(const std::vector<Machine*>& from, const std::vector<Machine*>& to, bool is_one_way);
   void put_back_when_whole(Machine& machine, const std::map<std::string, std::string>& copy, std::int64_t since);
 
-  Undo crash(Machine&), kill(Machine&), stop(Machine&), blackout(Machine&), pause(Machine&), jump_clock(Machine&);
+  Undo crash(Machine&), kill(Machine&), stop(Machine&), blackout(Machine&), pause(Machine&), lag(Machine&),
+      jump_clock(Machine&);
   Undo isolate(Machine&), cut(Machine&), split(Machine&), mute(Machine&), deafen(Machine&), drop_clients(Machine&);
   Undo hang_disk(Machine&), hang_reads(Machine&), fail_disk(Machine&), fill_disk(Machine&), crowd_disk(Machine&),
       damage(Machine&), rot(Machine&), wipe(Machine&), put_back(Machine&);

@@ -216,8 +216,21 @@ class Restore {
                         {"topics", std::move(topics)}};
   }
 
+  /// Defaults that came after the topic may be at odds with what it was made with. Each way out keeps more, not less.
+  static TopicConfig without_conflicts(TopicConfig config) {
+    const auto settings = parse_topic_config(config, {});
+    if (!settings || topic_config_conflict(config).empty()) return config;
+    if (settings->is_tiered()) config["cleanup.policy"] = settings->deletes_old() ? "delete" : "";
+    if (settings->durability == Durability::memory) config["durability"] = "sync";
+    if (settings->storage == TopicStorage::object) config.erase("remote.log.copy.disable");
+    if (settings->min_compaction_lag_ms > settings->max_compaction_lag_ms)
+      config["max.compaction.lag.ms"] = std::to_string(settings->min_compaction_lag_ms);
+    return config;
+  }
+
   void restore_topic(const Description::Topic& described) {
-    NewTopic wanted{described.name, described.id, described.partition_count, described.config, false, {}};
+    NewTopic wanted{
+        described.name, described.id, described.partition_count, without_conflicts(described.config), false, {}};
     wanted.config["remote.storage.name"] = store_;
     const auto made = ask_actor<TopicsApplied>(
         archive_, [](Tier& tier) { return tier.services.catalog; }, CreateTopics{{wanted}});

@@ -69,8 +69,8 @@ class Bridge : public Pinned<TopicBridge::base> {
             [this](const DeliverMessages& delivery) { to_topics(delivery); },
             [this](const ConsumerCancelled& gone) { forget(gone.consumer); },
             [this](const Deliver& delivery) { to_queues(delivery.deliveries, {}); },
-            [this](const DeliverToQueues& request) {
-              Promise<DeliveredToQueues> promise(this);
+            [this](const OfferDeliveries& request) {
+              Promise<DeliveriesTaken> promise(this);
               const auto later = promise.later();
               to_queues(request.deliveries, std::move(promise));
               return later;
@@ -326,7 +326,7 @@ class Bridge : public Pinned<TopicBridge::base> {
 
   /// What a router has sent at once.
   struct Arriving {
-    Promise<DeliveredToQueues> promise;
+    Promise<DeliveriesTaken> promise;
     std::size_t missing = 1;
     std::uint64_t bytes = 0;  ///< once, however many loops have queues for them
     Errc error = Errc::none;
@@ -369,7 +369,7 @@ class Bridge : public Pinned<TopicBridge::base> {
     return later;
   }
 
-  void to_queues(const std::vector<Delivery>& deliveries, Promise<DeliveredToQueues> promise) {
+  void to_queues(const std::vector<Delivery>& deliveries, Promise<DeliveriesTaken> promise) {
     const auto vhost = services_.amqp.find(default_vhost);
     const auto exchange = vhost ? vhost->topology().find_exchange(bridge_exchange) : std::nullopt;
     if (!exchange) return promise.deliver({});

@@ -16,7 +16,7 @@
 #include <string_view>
 #include <vector>
 
-#include "actors/routing/bound_queues.hpp"
+#include "actors/routing/offer.hpp"
 #include "actors/vhosts/definitions/interface.hpp"
 #include "actors/vhosts/services.hpp"
 
@@ -50,7 +50,7 @@ struct SetTopicFilters {
 };
 struct TopicFiltersSet {};
 using TopicBridge = Interface<Takes<StartBridge>, Answers<SetTopicFilters, TopicFiltersSet>, Takes<DeliverMessages>,
-                              Takes<ConsumerCancelled>, Takes<Deliver>, Answers<DeliverToQueues, DeliveredToQueues>,
+                              Takes<ConsumerCancelled>, Takes<Deliver>, Answers<OfferDeliveries, DeliveriesTaken>,
                               Takes<RoutingDelayed>, Takes<MessagesStored>>;
 
 }  // namespace braid::amqp

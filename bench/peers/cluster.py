@@ -22,6 +22,7 @@ import laps
 import measure
 import wills
 from clusters import AllCachingBraidNode, BraidNode, EncryptingKafkaNode, KafkaNode, RabbitNode, ShortLivedKafkaNode, three
+from far_nodes import FarNode
 
 PAYLOADS = (100, 1024)
 KAFKA_SYNCS = "flush.messages=1"
@@ -282,8 +283,16 @@ def kills(options):
                 row(kind.name, client, f"{statistics.median(seconds):.2f}", f"{max(seconds):.2f}", str(failed))
 
 
-def idle(options):
+def write_to_each(cluster, topic, partitions, payload=100):
     from confluent_kafka import Producer
+    producer = Producer({"bootstrap.servers": cluster.addresses("kafka")})
+    for partition in range(partitions):
+        producer.produce(topic, bytes(payload), partition=partition)
+    if producer.flush(300):
+        raise measure.Failed("not every partition has its message")
+
+
+def idle(options):
     count = 10000
     table(f"idle with {count:,} partitions", "of a core: data node, others", "KiB for each partition: data node, others")
     with three(BraidNode) as cluster:
@@ -300,21 +309,14 @@ def idle(options):
             row(title, ", ".join(f"{(now[node][0] - began[node][0]) / 30:.2%}" for node in order),
                 ", ".join(f"{(now[node][1] - empty[1]) / count:.2f}" for node, empty in zip(order, without)))
 
-        def write_to_each(topic, partitions):
-            producer = Producer({"bootstrap.servers": cluster.addresses("kafka")})
-            for partition in range(partitions):
-                producer.produce(topic, bytes(100), partition=partition)
-            if producer.flush(300):
-                raise measure.Failed("not every partition has its message")
-
         # The program's pages for writing are 3 MB, whatever the number of partitions.
         tell(cluster, "topic", "create", "first", "--partitions", "6")
         time.sleep(5)
-        write_to_each("first", 6)
+        write_to_each(cluster, "first", 6)
         without = usage()  # the first is the data node
         tell(cluster, "topic", "create", "wide", "--partitions", str(count))
         report("empty", 5)
-        write_to_each("wide", count)
+        write_to_each(cluster, "wide", count)
         report("a message in each", 140)  # a partition rests after two minutes at the latest
 
 
@@ -340,6 +342,35 @@ def catch_up(options):
         *(f"{each.p99_ms:.1f}" for each in (before, two, during, moving, afterwards)), f"{during.p99_ms / before.p99_ms:.2f}")
 
 
+def many_partitions(options):
+    """New clusters, and with --before the two programs in turns. Nobody writes meanwhile."""
+    count, payload, found = 5000, 10_000, collections.defaultdict(list)
+    programs = {"this": BraidNode.binary, **({"before": options.before} if options.before else {})}
+    for name in list(programs) * options.runs:
+        with three(type("Far", (FarNode,), {"binary": programs[name]})) as cluster:
+            away = cluster.ports[-1]
+            tell(cluster, "topic", "create", "wide", "--partitions", str(count))
+            write_to_each(cluster, "wide", count, payload)  # more than the history, from which no copy is needed
+            for round_trip_ms in (0, 50):
+                cluster.kill(away)
+                for node in cluster.nodes.values():
+                    node.relay.round_trip_s = round_trip_ms / 1000
+                shutil.rmtree(cluster.directory / str(away) / "data")
+                time.sleep(REST_S)  # the others take its shards
+                began = time.monotonic()
+                cluster.start(away)
+                clusters.wait_until(cluster.leader_when_whole, "it has caught up")
+                found[round_trip_ms, name].append(time.monotonic() - began)
+                journal = (cluster.directory / str(away)).glob("data/journal/*/*.journal")
+                if sum(file.stat().st_size for file in journal) < count * payload:
+                    raise measure.Failed("the cluster is called healthy, and the node lacks messages")
+        for node in cluster.nodes.values():
+            node.relay.close()
+    table(f"an emptied node gets {count:,} partitions of one message: round trip, ms", "program", "s")
+    for (round_trip_ms, name), seconds in sorted(found.items()):
+        row(str(round_trip_ms), name, f"{statistics.median(seconds):.1f} ({min(seconds):.1f} to {max(seconds):.1f})")
+
+
 def many_wills(options):
     table("51,000 retained wills, and the data node killed", "s until a device is let in", "CPU of the two others, s")
     for has_session in (False, True):
@@ -352,7 +383,7 @@ def many_wills(options):
 
 PARTS = {"kafka": beside_kafka, "cache": page_cache, "freeing": freeing, "spread": spread, "guests": guests, "apart": apart,
          "amqp": beside_rabbitmq, "fan": fan_out, "kills": kills, "wills": many_wills, "idle": idle, "away": catch_up,
-         "scrubbing": scrubbing}
+         "scrubbing": scrubbing, "wide": many_partitions}
 
 
 def main():
@@ -362,7 +393,7 @@ def main():
     parser.add_argument("--runs", type=int, default=3, help="kafka, amqp: windows for each median (default 3)")
     parser.add_argument("--warm-up", type=int, default=450, metavar="SECONDS", help="kafka (default 450)")
     parser.add_argument("--tls", action="store_true", help="kafka: its nodes encrypt what they replicate, as Braid's always do")
-    parser.add_argument("--before", metavar="PROGRAM", help="fan: another build of Braid, to put beside this one")
+    parser.add_argument("--before", metavar="PROGRAM", help="fan, wide: another build of Braid, to put beside this one")
     parser.add_argument("--kills", type=int, default=20)
     parser.add_argument("--rest", type=int, default=15, metavar="SECONDS", help="kills: a cluster is whole so long before each (default 15)")
     parser.add_argument("--broker", choices=["braid", "kafka", "rabbitmq"], help="kills: only this one")

@@ -7,6 +7,7 @@
 #include "cluster/shards/records.hpp"
 #include "model/empty_batch.hpp"
 #include "model/portion.hpp"
+#include "persistence/compaction/batch_merge.hpp"
 #include "persistence/journal/format.hpp"
 #include "persistence/queue/types.hpp"
 #include "runtime/loop.hpp"
@@ -21,6 +22,10 @@ constexpr std::uint64_t budget_parts = 10, times_written = 4;
 /// A follower asks again after half a second, so no piece may wait that long: under this rate its own budget decides.
 constexpr std::uint64_t least_paced_per_second = 8 << 20;
 constexpr std::int64_t longest_delay_us = 200'000;
+/// No further log is read for an answer that has taken so long, for the same reason.
+constexpr std::int64_t further_reads_ms = 100;
+/// For a fetch so many logs are looked at, of which most may lack nothing.
+constexpr std::size_t most_logs_ahead = 8 * CopyFetch::most_further;
 /// So many fit into a piece, and into a handler's time.
 constexpr std::size_t most_past_batches = 8192;
 
@@ -32,7 +37,7 @@ struct PastBatches {
   Journal& journal;
   CopyPiece piece;
   std::function<void(CopyPiece, Errc)> done;
-  ProducerId next{INT64_MIN};
+  ProducerId next{0};
   std::vector<BatchHeader> newest = {};  ///< a heap, with the oldest on top
 
   void note(ProducerId id, const ProducerStates::Producer& producer) {
@@ -90,6 +95,76 @@ Offset start_for(const Journal& journal, const LogRange& wanted) {
   return journal.knows(wanted.partition) && wanted.start <= log.end ? log.log_start : wanted.end;
 }
 
+struct PieceRoom {
+  std::uint32_t bytes;
+  bool takes_any_batch;  ///< as its first
+};
+
+void read_piece(Loop& loop, Journal& journal, const LogRange& wanted, PieceRoom room,
+                std::function<void(CopyPiece, Errc)> done) {
+  const Offset start = start_for(journal, wanted);
+  if (start > wanted.start)
+    return PastBatches::look_on(
+        std::make_shared<PastBatches>(PastBatches{loop, journal, {wanted, start, {}, {}}, std::move(done)}));
+  journal.read({.partition = wanted.partition,
+                .from = wanted.start,
+                .limit = wanted.end,
+                .max_bytes = room.bytes,
+                .at_least_one = room.takes_any_batch,
+                .with_base_offsets = true},
+               [&loop, &journal, wanted, room, start, done = std::move(done)](ReadResult read) {
+                 // The start has moved meanwhile; a read that is cut short by that does not look like an end.
+                 if (start_for(journal, wanted) > wanted.start) return read_piece(loop, journal, wanted, room, done);
+                 CopyPiece piece{wanted, start, {}, {}};
+                 for (std::size_t i = 0; i < read.batches.size(); ++i)
+                   piece.batches.push_back({read.base_offsets[i], std::move(read.batches[i])});
+                 if (read.error != Errc::none && piece.batches.empty()) {
+                   piece.lost_until = std::max(read.readable_from, Offset(wanted.start.value + 1));
+                   piece.batches = name_uncommitted(
+                       journal, {wanted.partition, wanted.start, std::min(piece.lost_until, wanted.end)});
+                 }
+                 done(std::move(piece), read.error);
+               });
+}
+
+/// What is left of its log; nothing if the follower is not sure to go on there, or a batch has found no room.
+std::optional<LogRange> rest_behind(const CopyPiece& piece) {
+  const auto [partition, start, end] = piece.wanted;
+  if (piece.log_start > start) return LogRange{partition, std::min(piece.log_start, end), end};
+  if (piece.batches.empty()) return std::nullopt;
+  const auto last = read_batch_header(piece.batches.back().bytes);
+  if (!last || piece.batches.back().base_offset.value + last->last_offset_delta + 1 < end.value) return std::nullopt;
+  return LogRange{partition, end, end};
+}
+
+/// Fills an answer up with the logs that come next. One that has trouble ends it, and is then asked for by itself.
+struct FurtherPieces {
+  Loop& loop;
+  Journal& journal;
+  CopyPiece answer;
+  std::vector<LogRange> logs;
+  std::size_t room_bytes;
+  std::int64_t until_ms;
+  std::function<void(CopyPiece, Errc)> done;
+  std::size_t next = 0;
+
+  static void read_on(const std::shared_ptr<FurtherPieces>& it) {
+    auto wanted = rest_behind(it->answer.further.empty() ? it->answer : it->answer.further.back());
+    if (wanted && wanted->start == wanted->end)
+      wanted = it->next < it->logs.size() ? std::optional(it->logs[it->next++]) : std::nullopt;
+    if (!wanted || it->room_bytes == 0 || it->loop.now_ms() >= it->until_ms) return it->end();
+    read_piece(it->loop, it->journal, *wanted, {static_cast<std::uint32_t>(it->room_bytes), false},
+               [it](CopyPiece piece, Errc error) {
+                 if (error != Errc::none || (piece.batches.empty() && piece.log_start <= piece.wanted.start))
+                   return it->end();
+                 it->room_bytes -= std::min(it->room_bytes, piece.bytes());
+                 it->answer.further.push_back(std::move(piece));
+                 it->loop.post([it] { read_on(it); });
+               });
+  }
+  void end() { done(std::move(answer), Errc::none); }
+};
+
 }  // namespace
 
 std::vector<LogRange> list_logs(const Journal& journal, ShardId shard) {
@@ -104,39 +179,26 @@ std::vector<LogRange> list_logs(const Journal& journal, ShardId shard) {
   return logs;
 }
 
-void read_piece(Loop& loop, Journal& journal, const LogRange& wanted, std::uint32_t most_bytes,
-                std::function<void(CopyPiece, Errc)> done) {
-  const Offset start = start_for(journal, wanted);
-  if (start > wanted.start)
-    return PastBatches::look_on(
-        std::make_shared<PastBatches>(PastBatches{loop, journal, {wanted, start, {}, {}}, std::move(done)}));
-  journal.read({.partition = wanted.partition,
-                .from = wanted.start,
-                .limit = wanted.end,
-                .max_bytes = most_bytes,
-                .with_base_offsets = true},
-               [&loop, &journal, wanted, most_bytes, start, done = std::move(done)](ReadResult read) {
-                 // The start has moved meanwhile; a read that is cut short by that does not look like an end.
-                 if (start_for(journal, wanted) > wanted.start)
-                   return read_piece(loop, journal, wanted, most_bytes, done);
-                 CopyPiece piece{wanted, start, {}, {}};
-                 for (std::size_t i = 0; i < read.batches.size(); ++i)
-                   piece.batches.push_back({read.base_offsets[i], std::move(read.batches[i])});
-                 if (read.error != Errc::none && piece.batches.empty()) {
-                   piece.lost_until = std::max(read.readable_from, Offset(wanted.start.value + 1));
-                   piece.batches = name_uncommitted(
-                       journal, {wanted.partition, wanted.start, std::min(piece.lost_until, wanted.end)});
-                 }
-                 done(std::move(piece), read.error);
-               });
+void answer_fetch(Loop& loop, Journal& journal, CopyFetch fetch, std::uint32_t most_bytes,
+                  std::function<void(CopyPiece, Errc)> done) {
+  read_piece(loop, journal, fetch.wanted, {most_bytes, true},
+             [=, &loop, &journal, until_ms = loop.now_ms() + further_reads_ms](CopyPiece first, Errc error) {
+               if (error != Errc::none || fetch.further.empty()) return done(std::move(first), error);
+               const std::size_t room = most_bytes - std::min<std::size_t>(most_bytes, first.bytes());
+               FurtherPieces::read_on(std::make_shared<FurtherPieces>(
+                   FurtherPieces{loop, journal, std::move(first), fetch.further, room, until_ms, done}));
+             });
 }
 
-std::uint32_t CopyPace::piece_bytes(std::int64_t now_us) {
+std::uint32_t CopyPace::piece_bytes(std::int64_t now_us, std::uint64_t written_since) {
   if (const std::int64_t ms = (now_us - counted_since_us_) / 1000; ms >= 1000) {
     written_per_second_ = 1000 * std::exchange(written_bytes_, 0) / static_cast<std::uint64_t>(ms);
     counted_since_us_ = now_us;
   }
-  return written_per_second_ > 0 ? portion(small_piece_bytes, 1024) : portion(large_piece_bytes, 1024);
+  const std::uint32_t least = portion(small_piece_bytes, 1024), most = portion(large_piece_bytes, 1024);
+  if (written_per_second_ == 0) return most;
+  // Less than the pace, or its own pauses would make pieces grow.
+  return static_cast<std::uint32_t>(std::clamp<std::uint64_t>((times_written - 1) * written_since, least, most));
 }
 
 std::int64_t CopyPace::delay_ms(std::size_t bytes, std::uint64_t budget_per_second, std::int64_t now_us) {
@@ -226,6 +288,24 @@ std::optional<LogRange> ShardCopy::wanted() const {
   return lost_ ? lost_->wanted(offered.end) : LogRange{offered.partition, next_, offered.end};
 }
 
+CopyFetch ShardCopy::fetch() const {
+  CopyFetch fetch{*wanted()};
+  if (lost_) return fetch;  // what it asks for then is only looked at
+  const std::size_t end = std::min(offer_.logs.size(), current_ + most_logs_ahead);
+  for (std::size_t at = current_ + 1; at < end && fetch.further.size() < portion(further_logs_); ++at) {
+    const LogRange& offered = offer_.logs[at];
+    const Offset own_end = journal_.state(offered.partition).end;
+    const Offset from = own_end < offered.start ? first_wanted_of(offered) : own_end;
+    if (from < offered.end) fetch.further.push_back({offered.partition, from, offered.end});
+  }
+  return fetch;
+}
+
+/// Who asks for what is gone is told the start, and the producers before it. Queues have none.
+Offset ShardCopy::first_wanted_of(const LogRange& offered) {
+  return is_queue_partition(offered.partition) ? offered.start : Offset(0);
+}
+
 void ShardCopy::open_logs() {
   for (; current_ < offer_.logs.size(); finish_log()) {
     next_ = resumed_at_ = journal_.state(log().partition).end;
@@ -243,8 +323,7 @@ void ShardCopy::finish_log() {
 
 void ShardCopy::begin_log_anew() {
   if (journal_.knows(log().partition)) journal_.drop(log().partition, nullptr);
-  // Who asks for what is gone is told the start, and the producers before it. Queues have none.
-  next_ = is_queue_partition(log().partition) ? log().start : Offset(0);
+  next_ = first_wanted_of(log());
   resumed_at_ = Offset(0);
   has_taken_ = false;
   lost_.reset();
@@ -270,6 +349,15 @@ void ShardCopy::pass_lost_range() {
 
 bool ShardCopy::take(const CopyPiece& piece) {
   if (piece.wanted != wanted()) return true;  // asked twice
+  if (!take_one(piece)) return false;
+  std::size_t used = 0;
+  for (; used < piece.further.size() && piece.further[used].wanted == wanted(); ++used)
+    if (!take_one(piece.further[used])) return false;
+  further_logs_ = std::min(used < piece.further.size() ? used : 2 * further_logs_ + 1, CopyFetch::most_further);
+  return true;
+}
+
+bool ShardCopy::take_one(const CopyPiece& piece) {
   if (piece.log_start > piece.wanted.start) {
     log().start = std::min(piece.log_start, log().end);
     begin_log_anew();
@@ -283,7 +371,13 @@ bool ShardCopy::take(const CopyPiece& piece) {
   } else if (piece.batches.empty()) {
     is_resumed() ? begin_log_anew() : fill_to(log().end);
   } else {
-    for (const auto& [base_offset, bytes] : piece.batches) {
+    for (auto [base_offset, bytes] : piece.batches) {
+      // The leader has merged the last that is here with its neighbours.
+      if ((is_resumed() || has_taken_) && base_offset < next_)
+        if (auto rest = compaction::rest_of_merged(bytes, base_offset, next_)) {
+          base_offset = next_;
+          bytes = std::move(*rest);
+        }
       const auto header = read_batch_header(bytes);
       if (!header || header->last_offset_delta < 0 || bytes.size() > journal::kMaxBodyBytes) return false;
       const Offset behind(base_offset.value + header->last_offset_delta + 1);

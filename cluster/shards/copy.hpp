@@ -2,7 +2,7 @@
 //
 // A follower's way to its leader's logs, when the entries between them are gone: Raft's snapshot. What is committed is
 // the same everywhere, so only what lies behind the follower's own ends is fetched, and a copy that was broken off is
-// not lost. A log is fetched whole where the two may have parted: the leader's was compacted there, or merged.
+// not lost. A log is fetched whole where the two may have parted: the leader's was compacted there.
 #pragma once
 
 #include "cluster/shards/lost_range.hpp"
@@ -18,16 +18,17 @@ namespace braid::cluster {
 /// The leader's side: a shard's logs as the journal has them, ascending.
 std::vector<LogRange> list_logs(const Journal& journal, ShardId shard);
 /// `done` with so many bytes of them, or with one batch; and with why, if the piece tells of a loss.
-void read_piece(Loop& loop, Journal& journal, const LogRange& wanted, std::uint32_t most_bytes,
-                std::function<void(CopyPiece, Errc)> done);
+void answer_fetch(Loop& loop, Journal& journal, CopyFetch fetch, std::uint32_t most_bytes,
+                  std::function<void(CopyPiece, Errc)> done);
 
 /// Pieces share a leader's core, disk and connections with what its clients write. So while they do, pieces are small
 /// and evenly spaced, and take a part of the budget only, or as much as it needs to gain on the clients quickly.
 class CopyPace {
  public:
   void count_written(std::size_t bytes) { written_bytes_ += bytes; }
-  /// For the next one.
-  std::uint32_t piece_bytes(std::int64_t now_us);
+  /// For the next one. A copy has one on its way at a time, so with a far follower or a slow disk it has to be larger
+  /// than what was `written_since` the last one to its shard.
+  std::uint32_t piece_bytes(std::int64_t now_us, std::uint64_t written_since = 0);
   /// How long a piece that has been read is to wait.
   std::int64_t delay_ms(std::size_t bytes, std::uint64_t budget_per_second, std::int64_t now_us);
 
@@ -51,6 +52,8 @@ class ShardCopy {
   const CopyOffer& offer() const { return offer_; }
   /// What to fetch; nothing when the logs are those of the offer.
   std::optional<LogRange> wanted() const;
+  /// That, which is something, and the next logs: a round trip for each would never gain on thousands that are written.
+  CopyFetch fetch() const;
   /// False if the leader's log has changed so that only a newer offer helps.
   [[nodiscard]] bool take(const CopyPiece& piece);
 
@@ -69,6 +72,10 @@ class ShardCopy {
   LogRange& log() { return offer_.logs[current_]; }
   bool is_resumed() const { return resumed_at_.value > 0; }
   LogRange lacking_of(const LogRange& offered) const;
+  /// Where a log is begun of which nothing is here.
+  static Offset first_wanted_of(const LogRange& offered);
+  /// Without its further ones. It is what is wanted.
+  bool take_one(const CopyPiece& piece);
   /// Up to the first log that lacks something.
   void open_logs();
   void finish_log();
@@ -84,6 +91,8 @@ class ShardCopy {
   const Lost tell_lost_;
   std::uint64_t next_joint_ = 0;  ///< the piece
   std::size_t current_ = 0;
+  /// So many further logs are asked for: few while answers were of no use, as for logs that have to begin anew.
+  std::size_t further_logs_ = CopyFetch::most_further;
   Offset next_;
   Offset resumed_at_;              ///< the log had the batches before it before this offer
   bool has_taken_ = false;         ///< a batch of the log

@@ -22,8 +22,6 @@ constexpr std::uint32_t ticks_until_rest = 8;
 constexpr std::uint32_t outrun_journal_ticks = 5, hung_journal_ticks = 40;
 /// For one read. A disk that is busy writing back may keep it for a second or two.
 constexpr std::uint32_t hung_read_ticks = 16;
-/// Each has a megabyte on its way at most. Those of empty shards are not counted, but a turn makes no more.
-constexpr std::size_t most_open_offers = 8;
 /// At a tick. To clear a shard takes a look at all of its partitions, as an offer does.
 constexpr std::size_t most_leaving = 16;
 /// History is for followers that are behind. When none has been for so long, what is as old goes.
@@ -449,17 +447,14 @@ void Lane::tell_of_tails() {
 }
 
 void Lane::make_offers() {
-  std::size_t open = 0, made = 0;
-  for (const auto& replica : replicas_) open += replica->open_offers();
+  std::multiset<NodeId> open;
+  std::size_t made = 0;
+  for (const auto& replica : replicas_) replica->add_open_offers_to(open);
   // The copy for a guest or a move may take hours, and must not keep a keeper from being repaired.
   for (const bool also_to_guests : {false, true})
     for (const auto& replica : replicas_)
-      while (true) {
-        const std::size_t before = replica->open_offers();
-        if (!replica->make_offer(also_to_guests, open < most_open_offers / (also_to_guests ? 2 : 1))) break;
-        open += replica->open_offers() - before;
-        if (++made == most_open_offers) return loop_.post([this] { offers_changed(); });
-      }
+      while (replica->make_offer(also_to_guests, open))
+        if (++made == ShardReplica::most_open_offers) return loop_.post([this] { offers_changed(); });
 }
 
 }  // namespace braid::cluster

@@ -15,8 +15,8 @@ constexpr std::size_t few_messages = 8, many_messages = 128;
 std::size_t own_bytes_of(const ShardMessage& message) {
   std::size_t bytes = 100;
   for (const raft::Entry& entry : message.entries()) bytes += entry.own_bytes();
-  if (const auto* piece = std::get_if<CopyPiece>(&message.body))
-    for (const CopiedBatch& batch : piece->batches) bytes += batch.bytes.size();
+  if (const auto* piece = std::get_if<CopyPiece>(&message.body)) bytes += piece->bytes();
+  if (const auto* fetch = std::get_if<CopyFetch>(&message.body)) bytes += fetch->further.size() * sizeof(LogRange);
   if (const auto* patch = std::get_if<Patch>(&message.body)) bytes += patch->batch.size();
   if (const auto* offer = std::get_if<CopyOffer>(&message.body)) bytes += offer->logs.size() * sizeof(LogRange);
   if (const auto* fetch = std::get_if<JointFetch>(&message.body)) bytes += fetch->logs.size() * sizeof(LogRange);

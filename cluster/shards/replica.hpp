@@ -112,16 +112,19 @@ class ShardReplica final : public Quorum {
   std::set<NodeId> in_sync() const;
   /// Mostly without making a set: it is done for every shard at every tick.
   void add_status_to(LaneStatus& all) const;
-  /// Of copies that are on their way from here, unless the shard is empty.
-  std::size_t open_offers() const;
+  /// To whom copies are on their way from here, unless the shard is empty.
+  void add_open_offers_to(std::multiset<NodeId>& open) const;
   /// From one of these something was fetched. A follower without room only looks at an offer, every few seconds.
   bool is_being_copied() const;
   /// No majority is in reach until that node has its copy. Clients wait for it, so neither pace nor budget holds it
   /// back.
   bool waits_for_copy_at(NodeId node) const;
   /// To a follower that waits for one; false if there is none. Who is to take a voter's place in a replica set counts
-  /// as a guest. Without `has_room` only a joint one, which is not counted as open; to look for one is as much work.
-  bool make_offer(bool also_to_guest, bool has_room);
+  /// as a guest. While many of the lane's are `open` only a joint one, which is not added to these; to look for one is
+  /// as much work.
+  bool make_offer(bool also_to_guest, std::multiset<NodeId>& open);
+  /// Each has a megabyte on its way at most. Those of empty shards are not counted, but a turn makes no more.
+  static constexpr std::size_t most_open_offers = 8;
 
   // replica_convoy.cpp
   /// From the history, as far as shared bodies are in this step. If not even the first is, the convoy gets the request.
@@ -175,9 +178,10 @@ class ShardReplica final : public Quorum {
   struct Offer {
     bool is_made = false, is_taken_up = false, has_logs = false;
     std::uint32_t silent_ticks = 0, failed_reads = 0;
-    LogRange failed{};             ///< what the last read that failed was for
-    LogRange sent{};               ///< what the last piece was for
-    std::uint64_t on_its_way = 0;  ///< the number of the offer or the last piece, until it has arrived or is lost
+    LogRange failed{};                ///< what the last read that failed was for
+    LogRange sent{};                  ///< what the last piece was for
+    std::uint64_t on_its_way = 0;     ///< the number of the offer or the last piece, until it has arrived or is lost
+    std::uint64_t written_bytes = 0;  ///< to the shard, since the last piece was read
     std::shared_ptr<JointOffer> joint{};
     bool is_alone = false;            ///< it is known to be no joint one
     std::uint32_t ticks_outside = 0;  ///< since it has had a part in a convoy

@@ -125,7 +125,7 @@ void ShardReplica::go_on_copying() {
                        !copy_->is_at_first_fetch();
   if (copy_->is_joint() && !is_copy_held_back_) return send(source_, copy_->joint_fetch());
   // To ask for nothing keeps the offer open: with a new one a compacted log would begin anew, and never end.
-  send(source_, CopyFetch{is_copy_held_back_ ? LogRange{wanted->partition, wanted->start, wanted->start} : *wanted});
+  send(source_, is_copy_held_back_ ? CopyFetch{{wanted->partition, wanted->start, wanted->start}} : copy_->fetch());
 }
 
 void ShardReplica::end_copy(bool is_whole) {

@@ -115,8 +115,9 @@ void ShardReplica::hear_follower(raft::ReplicaId from, const ShardMessage::Body&
   if (fetch->wanted.start == fetch->wanted.end) return;
   // A piece that is asked for again may only be slow, and each double of it would hold up the next one.
   if (fetch->wanted == offer->second.sent && offer->second.on_its_way != 0) return;
-  const std::uint32_t most_bytes = lane_.copy_pace.piece_bytes(lane_.loop().now_us());
-  read_piece(lane_.loop(), journal_, fetch->wanted, most_bytes, [this, from](CopyPiece piece, Errc error) {
+  const std::uint32_t most_bytes =
+      lane_.copy_pace.piece_bytes(lane_.loop().now_us(), std::exchange(offer->second.written_bytes, 0));
+  answer_fetch(lane_.loop(), journal_, *fetch, most_bytes, [this, from](CopyPiece piece, Errc error) {
     const auto open = offers_.find(from);
     if (open == offers_.end()) return;
     if (piece.lost_until > piece.wanted.start) {
@@ -143,10 +144,8 @@ void ShardReplica::hear_follower(raft::ReplicaId from, const ShardMessage::Body&
 
 void ShardReplica::send_piece(raft::ReplicaId follower, CopyPiece piece) {
   if (waits_for_copy_at(follower.node)) return send_for_copy(follower, std::move(piece));
-  std::size_t bytes = 0;
-  for (const CopiedBatch& batch : piece.batches) bytes += batch.bytes.size();
   const std::int64_t delay_ms =
-      lane_.copy_pace.delay_ms(bytes, lane_.order().copy_bytes_per_second, lane_.loop().now_us());
+      lane_.copy_pace.delay_ms(piece.bytes(), lane_.order().copy_bytes_per_second, lane_.loop().now_us());
   if (delay_ms == 0) return send_for_copy(follower, std::move(piece));
   lane_.loop().after(delay_ms, [this, follower, piece = std::move(piece)] {
     if (offers_.contains(follower)) send_for_copy(follower, piece);
@@ -167,20 +166,24 @@ void ShardReplica::note_arrival(raft::ReplicaId follower, std::uint64_t number) 
   offer->second.silent_ticks = 0;
 }
 
-std::size_t ShardReplica::open_offers() const {
-  return static_cast<std::size_t>(std::ranges::count_if(offers_, [](const auto& it) { return it.second.has_logs; }));
+void ShardReplica::add_open_offers_to(std::multiset<NodeId>& open) const {
+  for (const auto& [follower, offer] : offers_)
+    if (offer.has_logs) open.insert(follower.node);
 }
 
 bool ShardReplica::is_being_copied() const {
   return std::ranges::any_of(offers_, [](const auto& it) { return it.second.is_taken_up; });
 }
 
-bool ShardReplica::make_offer(bool also_to_guest, bool has_room) {
+bool ShardReplica::make_offer(bool also_to_guest, std::multiset<NodeId>& open) {
   if (!raft_ || !raft_->leadership()) return false;
   const auto& followers = raft_->leadership()->followers();
   for (auto& [follower, offer] : offers_) {
     const bool is_further = set_ ? !mark_.members.is_voter(follower) && mark_.members.voters.size() >= wanted_voters()
                                  : follower.node == guest();
+    // A keeper that is being filled takes all places for hours, and another may lack only seconds.
+    const bool has_room = is_further ? open.size() < most_open_offers / 2
+                                     : open.size() < most_open_offers || !open.contains(follower.node);
     offer.is_alone |= is_further || !lane_.shares_bodies();
     if ((is_further && !also_to_guest) || (offer.is_alone && !has_room)) continue;
     // A follower gives up its tail for a copy, and Raft counts on what that has acknowledged.
@@ -201,6 +204,7 @@ bool ShardReplica::make_offer(bool also_to_guest, bool has_room) {
         logs, [](const LogRange& it) { return is_queue_partition(it.partition) && it.start < it.end; });
     if (offer.is_alone && !has_room) return true;
     offer.has_logs = offer.is_alone && !logs.empty();
+    if (offer.has_logs) open.insert(follower.node);
     const std::uint64_t name = offer.is_alone ? 0 : lane_.loop().random() | 1;
     if (!offer.is_alone) offer.joint = std::make_shared<JointOffer>(JointOffer{follower, {name}});
     send_for_copy(follower, CopyOffer{raft_->term(), raft_->log().applied(), std::move(logs), name});

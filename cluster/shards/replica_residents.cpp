@@ -87,6 +87,7 @@ std::optional<raft::Entry> ShardReplica::propose_batch(ShardBatch batch, std::sh
   // What was on its way to a queue that has ended. Behind the drop it would be there on some nodes only.
   std::erase_if(batch.targets, [this](const ShardBatch::Target& it) { return dropping_.contains(it.partition); });
   lane_.copy_pace.count_written(batch.batch.size() / (shared ? shared->sharers : 1));
+  for (auto& [follower, offer] : offers_) offer.written_bytes += batch.batch.size();
   if (batch.targets.empty()) return answer_in_turn(std::move(done)), std::nullopt;
   Bytes body = shared ? encode_without_bytes(std::move(batch)) : encode_change(std::move(batch));
   return propose_entry(std::move(body), std::move(shared), std::move(done));

@@ -89,7 +89,8 @@ CatalogUpdate CatalogFile::note_published(CatalogChange change) {
   for (const auto& topic : change.removed) published_topics_.erase(topic.id);
   for (const auto& topic : change.upserts) published_topics_.insert(topic->id);
   published_index_ = state().applied_index;
-  return {std::make_shared<const CatalogChange>(std::move(change)), state(), store_->settings()};
+  return {std::make_shared<const CatalogChange>(std::move(change)), state(), store_->settings(), store_->used_bytes(),
+          true};
 }
 
 Outcome<IoError> CatalogFile::skip_ids() {

@@ -172,6 +172,10 @@ class Unpacker {
     spend(sizeof(flatbuffers::uoffset_t));
     return {offset(it.base_offset()), bytes(it.bytes())};
   }
+  CopyPiece unpack(const wire::CopyPiece& it) {
+    spend(sizeof(wire::LogRange));
+    return {needed(it.wanted()), offset(it.log_start()), offset(it.lost_until()), list(it.batches(), SIZE_MAX)};
+  }
   PartitionId unpack(const wire::Partition& it) { return PartitionId(it.id()); }
   LogSize unpack(const wire::LogSize& it) {
     require(it.start() <= it.end());
@@ -217,10 +221,13 @@ class Unpacker {
       return JointPiece{it->offer(), it->number(), it->is_last(), list(it->entries(), SIZE_MAX)};
     if (const auto* it = message.body_as_PatchWanted()) return PatchWanted{needed(it->wanted())};
     if (const auto* it = message.body_as_Patch()) return Patch{needed(it->wanted()), bytes(it->batch())};
-    if (const auto* it = message.body_as_CopyFetch()) return CopyFetch{needed(it->wanted())};
-    if (const auto* it = message.body_as_CopyPiece())
-      return CopyPiece{needed(it->wanted()), offset(it->log_start()), offset(it->lost_until()),
-                       list(it->batches(), SIZE_MAX)};
+    if (const auto* it = message.body_as_CopyFetch())
+      return CopyFetch{needed(it->wanted()), list(it->further(), CopyFetch::most_further)};
+    if (const auto* it = message.body_as_CopyPiece()) {
+      CopyPiece piece = unpack(*it);
+      piece.further = list(it->further(), SIZE_MAX);
+      return piece;
+    }
     if (const auto* it = message.body_as_LeaveGranted()) return LeaveGranted{needed(it->as_of())};
     if (const auto* it = message.body_as_RemoteCall()) return unpack(*it);
     if (const auto* it = message.body_as_RemoteReply()) return unpack(*it);

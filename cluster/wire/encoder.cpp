@@ -111,8 +111,10 @@ std::size_t expected_bytes(const Frame& frame) {
     for (const ShardMessage& message : parcel->messages) {
       bytes += around;
       if (const auto* patch = std::get_if<Patch>(&message.body)) bytes += patch->batch.size();
-      if (const auto* piece = std::get_if<CopyPiece>(&message.body))
-        for (const CopiedBatch& batch : piece->batches) bytes += around + batch.bytes.size();
+      if (const auto* piece = std::get_if<CopyPiece>(&message.body)) {
+        bytes += piece->bytes() + around * piece->batches.size();
+        for (const CopyPiece& further : piece->further) bytes += around * further.batches.size();
+      }
       for (const raft::Entry& entry : message.entries()) {
         bytes += around + entry.body.size();
         shared.add(entry);
@@ -224,7 +226,9 @@ class Packer {
   Offset<wire::JointPiece> pack(const JointPiece& it) {
     return wire::CreateJointPiece(out_, it.offer, it.number, it.is_last, tables(it.entries));
   }
-  Offset<wire::CopyFetch> pack(const CopyFetch& it) { return wire::CreateCopyFetch(out_, address_of(flat(it.wanted))); }
+  Offset<wire::CopyFetch> pack(const CopyFetch& it) {
+    return wire::CreateCopyFetch(out_, address_of(flat(it.wanted)), structs(it.further));
+  }
   Offset<wire::PatchWanted> pack(const PatchWanted& it) {
     return wire::CreatePatchWanted(out_, address_of(flat(it.wanted)));
   }
@@ -236,7 +240,7 @@ class Packer {
   }
   Offset<wire::CopyPiece> pack(const CopyPiece& it) {
     return wire::CreateCopyPiece(out_, address_of(flat(it.wanted)), it.log_start.value, it.lost_until.value,
-                                 tables(it.batches));
+                                 tables(it.batches), it.further.empty() ? 0 : tables(it.further));
   }
   Offset<wire::CopyEnded> pack(const CopyEnded&) { return wire::CreateCopyEnded(out_); }
   Offset<wire::LeaveWanted> pack(const LeaveWanted&) { return wire::CreateLeaveWanted(out_); }

@@ -44,7 +44,9 @@ struct JointPiece {
   std::vector<raft::Entry> entries{};
 };
 struct CopyFetch {
+  static constexpr std::size_t most_further = 256;
   LogRange wanted;
+  std::vector<LogRange> further{};  ///< what it lacks of the next logs; an older leader passes them over
 };
 struct CopiedBatch {
   Offset base_offset;
@@ -55,6 +57,16 @@ struct CopyPiece {
   Offset log_start;
   Offset lost_until;                 ///< the leader cannot read what lies before it; batches are abort markers then
   std::vector<CopiedBatch> batches;  ///< from the one that has `wanted.start` on
+  /// The answers to the fetches that are likely to come next, as far as there is room. They have none of their own.
+  std::vector<CopyPiece> further{};
+
+  /// About as many as on the wire.
+  std::size_t bytes() const {
+    std::size_t sum = 100;
+    for (const CopiedBatch& batch : batches) sum += batch.bytes.size();
+    for (const CopyPiece& piece : further) sum += piece.bytes();
+    return sum;
+  }
 };
 /// Whole or not.
 struct CopyEnded {};

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include "codecs/mqtt/topic.hpp"
 #include "connect/driver/inbox.hpp"
 
 namespace braid::connect {
@@ -10,7 +11,7 @@ namespace {
 
 /// A task that has not ended by then is left to itself, and what it was writing is written again.
 constexpr std::int64_t kEndWithinMs = 3000;
-constexpr std::int64_t kTopicsSettleMs = 20;
+constexpr std::int64_t kTopicsSettleMs = 20, kRememberAgainMs = 1000;
 constexpr std::size_t kMostChanges = 64;
 
 void add_partitions(const ext::TopicInfo& topic, bool is_by_names, std::vector<Input>& inputs) {
@@ -106,6 +107,7 @@ void Connector::start_from_state(std::function<void()> then) {
 
 void Connector::start_tasks() {
   measure_soon();
+  if (plan_) remember_storing_topics();
   if (!plan_ || wanted() != "running") return;
   const Turn turn = ground_.node.take_turn(ground_.name);
   const auto make = is_sink(*plan_->preset) ? make_sink_task : make_source_task;
@@ -132,6 +134,8 @@ void Connector::find_inputs(const PlanRef& plan, std::function<void(std::vector<
     std::map<std::string, bool> is_by_names;
     for (const std::string& filter : plan->names)
       for (const std::string& each : ground_.broker.topics_storing(filter)) is_by_names[each] = true;
+    for (const std::string& key : ground_.keys(Ground::kStoring))
+      if (!plan->names.empty()) is_by_names[key.substr(ground_.key(Ground::kStoring).size())] = true;
     for (const std::string& each : plan->topics) is_by_names[each] = false;
     if (is_sink(*plan->preset)) is_by_names[inbox_of(plan->name)] = false;
     is_by_names.erase(plan->dead_letters);  // or each would beget another
@@ -159,6 +163,7 @@ void Connector::topics_have_changed() {
                         will_look_at_topics_ = false;
                         if (!changes_.empty()) return topics_have_changed();
                         if (!plan_ || !is_sink(*plan_->preset)) return;
+                        remember_storing_topics();
                         find_inputs(plan_, [this, start = starts_, look = ++looks_](std::vector<Input> inputs) {
                           if (start != starts_ || look != looks_) return;
                           inputs_.swap(inputs);
@@ -166,6 +171,25 @@ void Connector::topics_have_changed() {
                           forget_deleted_topics(std::move(inputs));
                         });
                       }));
+}
+
+/// A route may go while what came by it is still unread.
+void Connector::remember_storing_topics() {
+  std::set<std::string> news;
+  for (const std::string& filter : plan_->names)
+    for (const std::string& topic : ground_.broker.topics_storing(filter)) {
+      const std::string what = std::string(Ground::kStoring) + topic;
+      if (topic != mqtt::first_level(filter) && !ground_.stored(what) && ground_.broker.find_topic(topic))
+        news.insert(ground_.key(what));
+    }
+  if (news.empty()) return;
+  const auto put = [this, news](ext::Transaction& transaction) {
+    if (exists())
+      for (const std::string& key : news) transaction.put(key, "by a route");
+  };
+  ground_.shard.commit(alive(put), alive([this](const ext::Status& status) {
+                         if (!status) ground_.shard.after(kRememberAgainMs, alive([this] { topics_have_changed(); }));
+                       }));
 }
 
 /// Only those that it has seen go: of a topic that a node has not heard of yet, or that the role may not see, the
@@ -178,6 +202,10 @@ void Connector::forget_deleted_topics(std::vector<Input> read_before) {
     if (!each.is_replay && !read.contains(each.topic.name)) gone[each.topic.name].push_back(std::move(each));
   for (auto& [topic, partitions] : gone) {
     const auto forget = alive([this, places = std::move(partitions)](ext::Transaction& transaction) {
+      const std::string& name = places.front().topic.name;
+      if (const std::string what = std::string(Ground::kStoring) + name;
+          ground_.stored(what) && !ground_.broker.find_topic(name))
+        transaction.put(ground_.key(what), std::nullopt);
       for (const Input& each : places) {
         if (!ground_.offset(Ground::kPosition, each)) continue;  // or it is of a later topic of that name
         ground_.put_offset(transaction, Ground::kPosition, each, -1);

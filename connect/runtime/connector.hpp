@@ -55,6 +55,7 @@ class Connector : private Mortal {
   void plan_for(Settings given, std::function<void(const Result<PlanRef, std::vector<Mistake>>&)> done);
   void find_inputs(const PlanRef& plan, std::function<void(std::vector<Input>)> done);
   void add_replays(const Plan& plan, std::vector<Input>& inputs) const;
+  void remember_storing_topics();
   void forget_deleted_topics(std::vector<Input> read_before);
 
   // connector_status.cpp

@@ -81,6 +81,8 @@ class Ground {
   void put_ends(ext::Transaction& transaction, const Input& input, const std::set<std::int64_t>& offsets) const;
   static constexpr std::string_view kSettings = "settings", kWanted = "wanted";
   static constexpr std::string_view kPosition = "position/", kReplayed = "replayed/", kReplayUntil = "until/";
+  /// Before a topic to which a route has led some of `from.names`.
+  static constexpr std::string_view kStoring = "storing/";
   static std::string_view kind_of(const Input& input) { return input.is_replay ? kReplayed : kPosition; }
 
   struct Line {

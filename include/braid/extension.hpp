@@ -468,7 +468,7 @@ class Broker {
                            std::function<void(std::vector<TopicInfo>)> done) = 0;
   /// See TopicInfo.
   virtual std::optional<TopicInfo> find_topic(std::string_view name) = 0;
-  /// Topics were made, changed or deleted. For as long as the instance lives.
+  /// Topics were made, changed or deleted, or routes have changed. For as long as the instance lives.
   ///   broker.on_topics_changed([&] { is_there = broker.find_topic("sensors").has_value(); });
   virtual void on_topics_changed(std::function<void()> changed) = 0;
   /// The topic that stores an MQTT name, with the name as the key; empty: none.

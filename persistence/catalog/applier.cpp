@@ -18,7 +18,6 @@ using flatbuffers::GetStringView;
 
 // Kafka knows some thirty keys for a topic; more entries than this are a mistake or an attack.
 constexpr std::size_t max_config_entries = 64;
-constexpr std::size_t max_config_value_bytes = 4096;
 constexpr std::size_t max_cluster_id_bytes = 64;
 constexpr std::int32_t max_producer_ids = 1'000'000;
 constexpr std::uint32_t max_shards = 4096;

@@ -32,6 +32,8 @@ struct AlterResourceConfigs;
 struct ResourceConfigChange;
 }  // namespace catalog_wire
 
+inline constexpr std::size_t max_config_value_bytes = 4096;
+
 class Applier {
  public:
   Applier(CatalogState& state, ClusterSettings& settings, ClientQuotasRef& quotas, ResourceConfigsRef& resources,

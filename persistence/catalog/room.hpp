@@ -15,7 +15,7 @@ constexpr std::uint64_t bytes_in_catalog(std::uint64_t entry_bytes) {
   return each + entry_bytes + (entry_bytes > longest_inline ? page : 0);
 }
 
-/// For one kind of what clients define.
+/// For AMQP's definitions. All else is counted in cluster/catalog_space.hpp.
 constexpr std::uint64_t room_in_catalog(std::uint64_t memory_budget_bytes) {
   return std::min<std::uint64_t>(memory_budget_bytes / 8, 256 << 20);
 }

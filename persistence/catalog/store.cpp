@@ -257,6 +257,18 @@ Outcome<CatalogError> CatalogStore::skip_ids() {
   return Unexpected{written.error()};
 }
 
+std::uint64_t CatalogStore::used_bytes() {
+  const auto ask_for = [this](const char* pragma) {
+    sqlite::Statement row(database_, pragma);
+    return row.step() ? static_cast<std::uint64_t>(row.integer(0)) : 0;
+  };
+  const std::uint64_t pages = ask_for("PRAGMA page_count") - ask_for("PRAGMA freelist_count");
+  const std::uint64_t bytes = pages * ask_for("PRAGMA page_size");
+  if (!database_.failed()) return bytes;
+  database_.clear_error();
+  return 0;
+}
+
 /// After a failure: back to what was there before.
 CatalogError CatalogStore::undo(bool failed_in_commit) {
   auto error = catalog_error(database_.error(), options_.path);

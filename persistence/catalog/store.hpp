@@ -61,6 +61,9 @@ class CatalogStore {
   /// All but AMQP's definitions, for who knows nothing yet.
   Result<CatalogChange, CatalogError> load_whole();
 
+  /// Of its file, without pages that are free. Replicas may differ in it. 0 if it cannot be told.
+  std::uint64_t used_bytes();
+
   const CatalogState& state() const { return state_; }
   const ClusterSettings& settings() const { return settings_; }
   const ClientQuotasRef& quotas() const { return quotas_; }

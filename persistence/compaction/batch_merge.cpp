@@ -10,16 +10,21 @@
 namespace braid::compaction {
 namespace {
 
-/// Appends the records of a batch to those of another one that began earlier. False when they cannot be read.
+constexpr std::int64_t kWidestDelta = std::numeric_limits<std::int32_t>::max() - 1;
+
+/// Appends the records of a batch to those of another one that began earlier. False when they cannot be read, or
+/// their times not be told from its own.
 bool append_records(const Bytes& batch, const BatchHeader& header, BatchHeader& merged, std::size_t max_inflated,
                     ByteWriter& to) {
   const auto records = sound_records(batch, header, max_inflated);
   if (!records) return false;
   const std::int64_t later = header.base_offset.value - merged.base_offset.value;
-  for (RecordSlices slices(records->view()); slices.next();)
-    put_record(slices.bytes(),
-               header.base_timestamp.value + slices.record().timestamp_delta - merged.base_timestamp.value,
-               static_cast<std::int32_t>(later + slices.record().offset_delta), to);
+  for (RecordSlices slices(records->view()); slices.next();) {
+    const std::int64_t time = header.base_timestamp.value + slices.record().timestamp_delta;
+    std::int64_t time_delta = 0;
+    if (__builtin_sub_overflow(time, merged.base_timestamp.value, &time_delta)) return false;
+    put_record(slices.bytes(), time_delta, static_cast<std::int32_t>(later + slices.record().offset_delta), to);
+  }
   merged.max_timestamp = std::max(merged.max_timestamp, header.max_timestamp);
   merged.record_count += header.record_count;
   return true;
@@ -47,7 +52,7 @@ std::optional<Bytes> merge_batches(std::span<const Bytes> batches, const MergeLi
       merged->record_count = 0;
     }
     const std::int64_t last_delta = header->last_offset().value - merged->base_offset.value;
-    if (last_delta > std::numeric_limits<std::int32_t>::max() - 1) return std::nullopt;
+    if (last_delta > kWidestDelta) return std::nullopt;
     merged->last_offset_delta = static_cast<std::int32_t>(last_delta);
     if (records.size() > limits.inflated_bytes ||
         !append_records(batch, *header, *merged, limits.inflated_bytes, records))
@@ -55,6 +60,31 @@ std::optional<Bytes> merge_batches(std::span<const Bytes> batches, const MergeLi
   }
   if (!merged || records.size() > limits.inflated_bytes) return std::nullopt;
   return close_batch(*merged, records.view());
+}
+
+std::optional<Bytes> rest_of_merged(const Bytes& batch, Offset base_offset, Offset first) {
+  const auto whole = read_batch_header(batch);
+  if (!whole || whole->base_offset != base_offset || whole->has_producer() ||
+      whole->compression() != Compression::none || whole->record_count != whole->last_offset_delta + 1ll ||
+      first < base_offset || first > whole->last_offset())
+    return std::nullopt;
+  const auto records = sound_records(batch, *whole, batch.size());
+  if (!records) return std::nullopt;
+  const auto skipped = static_cast<std::int32_t>(first.value - base_offset.value);
+  BatchHeader rest = *whole;
+  rest.base_offset = first;
+  rest.last_offset_delta -= skipped;
+  rest.record_count -= skipped;
+  Timestamp latest(-1);
+  ByteWriter kept(records->size());
+  for (RecordSlices slices(records->view()); slices.next();) {
+    const RawRecord& record = slices.record();
+    if (record.offset_delta < skipped) continue;
+    put_record(slices.bytes(), record.timestamp_delta, record.offset_delta - skipped, kept);
+    latest = std::max(latest, Timestamp(rest.base_timestamp.value + record.timestamp_delta));
+  }
+  if (rest.timestamp_type() == TimestampType::create_time) rest.max_timestamp = latest;
+  return close_batch(rest, kept.view());
 }
 
 namespace {
@@ -76,9 +106,10 @@ std::size_t run_length(std::span<const LogPiece> pieces, const MergeLimits& limi
   return length;
 }
 
-/// Adds a piece. Where nothing is left is said once.
+/// Adds a piece. Where nothing is left is said once, for as many offsets as a batch can have.
 void add_piece(std::vector<LogPiece>& pieces, LogPiece piece) {
-  if (!pieces.empty() && pieces.back().batch.empty() && piece.batch.empty())
+  if (!pieces.empty() && pieces.back().batch.empty() && piece.batch.empty() &&
+      piece.last.value - pieces.back().first.value <= kWidestDelta)
     pieces.back().last = piece.last;
   else
     pieces.push_back(std::move(piece));

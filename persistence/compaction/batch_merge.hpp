@@ -34,6 +34,10 @@ bool can_merge(const BatchHeader& before, const BatchHeader& behind);
 /// vouches that each may be merged with the next, and that nothing of the log lies between them.
 std::optional<Bytes> merge_batches(std::span<const Bytes> batches, const MergeLimits& limits);
 
+/// The way back: of a batch that lies at `base_offset`, the records from `first` on. Nothing unless it could have been
+/// merged, is not compressed, and has a record for each offset.
+std::optional<Bytes> rest_of_merged(const Bytes& batch, Offset base_offset, Offset first);
+
 /// Pieces of a log that follow each other, in order, become fewer: small neighbours are merged, and where nothing is
 /// left this is said once.
 std::vector<LogPiece> merge_small(std::vector<LogPiece> pieces, const MergeLimits& limits);

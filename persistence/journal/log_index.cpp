@@ -16,6 +16,11 @@ std::uint32_t distance(Offset from, Offset to) {
   return static_cast<std::uint32_t>(std::min<std::int64_t>(to.value - from.value, Segment::kFar));
 }
 
+/// Else its end could not be told, and nothing be taken out of it: what compaction leaves may lie that far apart.
+bool can_reach(const Segment& segment, Offset end) {
+  return distance(segment.first_offset, end) != Segment::kFar;
+}
+
 Offset max_timestamp_offset(const Segment& segment) {
   if (segment.max_timestamp_distance == Segment::kFar) return segment.first_offset;
   return Offset(segment.first_offset.value + segment.max_timestamp_distance);
@@ -29,6 +34,26 @@ void refresh_max_timestamp(Row& row) {
       row.max_timestamp = segment.max_timestamp;
       row.max_timestamp_offset = max_timestamp_offset(segment);
     }
+}
+
+/// The same when only the segment `at` and its neighbours have changed. Compaction leaves thousands, and changes
+/// hundreds in one turn: a look at all for each would be most of what it costs.
+void refresh_max_timestamp_around(Row& row, std::size_t at) {
+  const auto& segments = row.segments;
+  const std::size_t begin = at == 0 ? 0 : at - 1, end = std::min(at + 2, segments.size());
+  const auto changed = std::span(segments).subspan(begin, end - begin);
+  const auto newest = std::ranges::max_element(changed, {}, &Segment::max_timestamp);
+  const bool was_before =
+      begin > 0 ? row.max_timestamp_offset < segments[begin].first_offset : row.max_timestamp.value < 0;
+  const bool was_behind = end < segments.size() && row.max_timestamp_offset >= segments[end].first_offset;
+  // Of equal ones the first counts.
+  if (newest != changed.end() &&
+      (was_before ? newest->max_timestamp > row.max_timestamp : newest->max_timestamp >= row.max_timestamp)) {
+    row.max_timestamp = newest->max_timestamp;
+    row.max_timestamp_offset = max_timestamp_offset(*newest);
+  } else if (!was_before && !was_behind) {
+    refresh_max_timestamp(row);
+  }
 }
 
 /// The log's start, if it has none.
@@ -174,8 +199,9 @@ void summarize(const BatchIndex& batches, Segment& segment) {
 
 void add_batch(Store& store, Row& row, FileInfo& file, const IndexEntry& entry, bool gap_before) {
   if (entry.base_offset < row.end) truncate(store, row, entry.base_offset);
+  const Offset end(entry.last_offset().value + 1);
   if (row.segments.empty() || row.segments.back().file != file.id || row.segments.back().is_sealed() ||
-      file.lists[row.segments.back().place].moved) {
+      file.lists[row.segments.back().place].moved || !can_reach(row.segments.back(), end)) {
     Segment segment;
     segment.file = file.id;
     segment.place = static_cast<std::uint32_t>(file.lists.size());
@@ -186,7 +212,6 @@ void add_batch(Store& store, Row& row, FileInfo& file, const IndexEntry& entry, 
   Segment& segment = row.segments.back();
   file.lists[segment.place].batches.push_back(entry);
   ++file.index_size;
-  const Offset end(entry.last_offset().value + 1);
   const Weight weight = weight_of(entry);
   file.live_bytes += weight.stored_bytes;
   append_to(row, segment, entry.base_offset, end, entry.max_timestamp, weight);
@@ -387,7 +412,8 @@ bool move_batches(Store& store, Row& row, FileInfo& file, std::span<const IndexE
   if (!at) return false;
   // Runs that follow each other make one segment.
   Segment* before = *at == 0 ? nullptr : &row.segments[*at - 1];
-  if (!before || before->file != file.id || before->is_sealed() || !file.lists[before->place].moved) {
+  if (!before || before->file != file.id || before->is_sealed() || !file.lists[before->place].moved ||
+      !can_reach(*before, behind)) {
     Segment segment;
     segment.file = file.id;
     segment.place = static_cast<std::uint32_t>(file.lists.size());
@@ -403,7 +429,7 @@ bool move_batches(Store& store, Row& row, FileInfo& file, std::span<const IndexE
   for (const IndexEntry& batch : batches) extend(*before, batch);
   count_in(store, row, *before);
   before->arrived_s = std::max(before->arrived_s, arrived_s);
-  refresh_max_timestamp(row);
+  refresh_max_timestamp_around(row, *at);
   return true;
 }
 
@@ -413,14 +439,15 @@ bool move_segment(Store& store, Row& row, const Segment& segment, Offset end) {
   row.segments.insert(row.segments.begin() + static_cast<std::ptrdiff_t>(*at), segment);
   ++store.files.find(segment.file)->live;
   count_in(store, row, segment);
-  refresh_max_timestamp(row);
+  refresh_max_timestamp_around(row, *at);
   return true;
 }
 
 bool erase_range(Store& store, Row& row, Offset first, Offset behind) {
-  if (!take_out(store, row, first, behind)) return false;
+  const auto at = take_out(store, row, first, behind);
+  if (!at) return false;
   row.erased = true;
-  refresh_max_timestamp(row);
+  refresh_max_timestamp_around(row, *at);
   return true;
 }
 

@@ -62,7 +62,7 @@ class ProducerStates {
     std::array<ProducerBatch, 5> batches{};
     Timestamp last_used{-1};
   };
-  const std::map<ProducerId, Producer>& all() const { return producers_; }
+  const std::map<ProducerId, Producer>& all() const { return producers_; }  ///< ids below 0: unread_batches.hpp
   /// Where the newest batch of each ends, ascending; -1 if it has none.
   const std::set<std::pair<Offset, ProducerId>>& newest_offsets() const { return newest_; }
   void restore(ProducerId id, const Producer& producer);

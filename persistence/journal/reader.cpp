@@ -86,16 +86,18 @@ class ReadOperation : public std::enable_shared_from_this<ReadOperation> {
     }
   }
 
-  bool fits(std::size_t bytes, std::size_t planned) const {
-    if (result_.batches.empty() && planned == 0) return request_.at_least_one || bytes <= request_.max_bytes;
-    return result_.bytes + planned + bytes <= request_.max_bytes;
+  /// One batch more, beside those that are there and the planned ones. Each costs its time, however small it is.
+  bool fits(std::size_t bytes, std::size_t planned_batches = 0, std::size_t planned_bytes = 0) const {
+    const std::size_t batches = result_.batches.size() + planned_batches;
+    if (batches == 0) return request_.at_least_one || bytes <= request_.max_bytes;
+    return batches < ReadLine::kPlanWeight && result_.bytes + planned_bytes + bytes <= request_.max_bytes;
   }
 
   bool take_memory(const MemoryLog::List& list, Offset end) {
     auto batch = std::partition_point(list.begin(), list.end(),
                                       [this](const MemoryBatch& candidate) { return candidate.last_offset < next_; });
     for (; batch != list.end() && batch->base_offset < request_.limit; ++batch) {
-      if (!fits(batch->bytes.size(), 0)) return finish(Errc::none), false;
+      if (!fits(batch->bytes.size())) return finish(Errc::none), false;
       ++store_.statistics.tail_hits;
       add(batch->bytes, batch->base_offset, batch->last_offset);
     }
@@ -117,7 +119,7 @@ class ReadOperation : public std::enable_shared_from_this<ReadOperation> {
         lost = &entry;
         break;
       }
-      if (!fits(entry.length, planned) || (!extents.empty() && wanted.size() >= ReadLine::kPlanWeight)) {
+      if (!fits(entry.length, wanted.size(), planned)) {
         full = true;
         break;
       }

@@ -9,6 +9,7 @@
 #include "persistence/journal/recovery_chain.hpp"
 #include "persistence/journal/recovery_texts.hpp"
 #include "persistence/journal/replay.hpp"
+#include "persistence/journal/unread_batches.hpp"
 
 namespace braid::journal {
 namespace {
@@ -363,9 +364,10 @@ class Recovery {
         for (const IndexEntry& entry : list.batches)
           if (entry.is_lost()) damaged_ranges_.push_back({list.partition, entry.base_offset, entry.last_offset()});
     }
-    for (std::uint32_t number = 0; !without_index_.empty() && number < store().partitions.row_limit(); ++number) {
+    for (std::uint32_t number = 0; number < store().partitions.row_limit(); ++number) {
       const Row& row = store().partitions[number];
-      for (std::size_t i = 0; i < row.segments.size(); ++i)
+      if (row.producers) list_unread(*row.producers, row.partition, damaged_ranges_);
+      for (std::size_t i = 0; !without_index_.empty() && i < row.segments.size(); ++i)
         if (!row.segments[i].is_memory() && without_index_.contains(row.segments[i].file))
           damaged_ranges_.push_back(
               {row.partition, row.segments[i].first_offset, Offset(row.segment_end(i).value - 1)});

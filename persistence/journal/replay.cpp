@@ -5,6 +5,7 @@
 
 #include "model/record_batch.hpp"
 #include "persistence/journal/producer_codec.hpp"
+#include "persistence/journal/unread_batches.hpp"
 #include "persistence/queue/types.hpp"
 
 namespace braid::journal {
@@ -147,7 +148,10 @@ void Replay::batch(FileInfo& file, std::uint32_t position, const FileScan::Entry
   const ShardEntry at = header.shard_entry();
   keep_batch(file, position, entry, {&at, 1}, {&target, 1});
   Row& row = add(file, header, target, position);
-  if (entry.body_intact) note_producer(row, header, entry.body);
+  if (entry.body_intact)
+    note_producer(row, header, entry.body);
+  else if (store_.shards.is_replicated(header.shard) && !is_queue_partition(header.partition))
+    note_unread(producers_of(row), header.base_offset, header.last_offset(), header.arrived);
 }
 
 void Replay::shared_batch(FileInfo& file, std::uint32_t position, const FileScan::Entry& entry) {

@@ -318,8 +318,11 @@ void QueueCursor::advance() {
 void QueueCursor::skip_taken_ahead() {
   // What was held ahead may have come back since.
   while (taken_ahead_ > 0 && next_ < end_ && (is_taken(next_) || is_returned(next_))) {
-    next_ = Offset(next_.value + 1);
-    --taken_ahead_;
+    const Slot* slot = slot_of(next_);
+    const auto rest_of_page = static_cast<std::int64_t>(kPageOffsets - inside(next_));
+    const std::int64_t step = slot && slot->whole ? std::min(rest_of_page, static_cast<std::int64_t>(taken_ahead_)) : 1;
+    next_ = Offset(next_.value + step);
+    taken_ahead_ -= static_cast<std::uint64_t>(step);
   }
 }
 

@@ -116,7 +116,7 @@ bool QueueCursor::restore_page(std::uint64_t number, const Bytes& value) {
     case Form::none:
       break;
     case Form::whole:
-      mark(0, kPageOffsets);
+      restored.acknowledged.fill(UINT64_MAX);
       break;
     case Form::runs: {
       const std::uint64_t runs = in.varint();
@@ -155,8 +155,11 @@ bool QueueCursor::restore_page(std::uint64_t number, const Bytes& value) {
   if (begin.value + kPage <= first_.value) return true;
   if (begin.value / kPage - base_ > (1 << 24)) return false;  // no queue has such a window: not ours
   bool complete = true;
+  // One old message that nobody acknowledges has millions of these behind it.
+  const bool is_plainly_whole = form == Form::whole && begin >= next_ && begin.value + kPage <= end_.value;
+  if (is_plainly_whole) taken_ahead_ += restored.acknowledged_count = kPageOffsets;
   // Not what is behind the log's end: a torn tail took messages whose acknowledgements or counts were known.
-  for (std::size_t at = 0; at < kPageOffsets; ++at) {
+  for (std::size_t at = 0; at < kPageOffsets && !is_plainly_whole; ++at) {
     const std::int64_t offset = begin.value + static_cast<std::int64_t>(at);
     if (offset >= end_.value && restored.deliveries && (*restored.deliveries)[at] > 0) {
       (*restored.deliveries)[at] = 0;

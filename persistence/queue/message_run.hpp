@@ -34,7 +34,9 @@ class RunWalker {
     RawRecord raw;
     if (cursor_.at_end() || !read_record(cursor_, raw)) return false;
     record.offset = Offset(run_.batch_offset.value + raw.offset_delta);
-    record.timestamp = Timestamp(run_.batch_timestamp.value + raw.timestamp_delta);
+    // A stream's batch may have been stored unseen, in its compression.
+    if (__builtin_add_overflow(run_.batch_timestamp.value, raw.timestamp_delta, &record.timestamp.value))
+      record.timestamp = Timestamp(-1);
     record.key = raw.key;
     record.value = raw.value;
     record.headers = HeaderReader(raw.header_bytes, raw.header_count);

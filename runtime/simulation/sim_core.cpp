@@ -34,8 +34,9 @@ void SimCore::purge(const SimLoop& loop) {
 bool SimCore::step(std::int64_t until_us) {
   std::size_t ready = 0;
   SimLoop* timer_loop = nullptr;
-  std::int64_t timer_us = INT64_MAX;
+  std::int64_t timer_us = INT64_MAX, lag_end_us = INT64_MAX;
   for (SimLoop* const loop : loops) {
+    if (loop->lags_until_us() > now_us) lag_end_us = std::min(lag_end_us, loop->lags_until_us());
     if (loop->paused()) continue;
     ready += loop->ready();
     if (const std::int64_t due = loop->next_timer_us(); due < timer_us) {
@@ -48,6 +49,10 @@ bool SimCore::step(std::int64_t until_us) {
   const std::int64_t event_us = event == events_.end() ? INT64_MAX : event->first.time_us;
   const std::int64_t next_us = std::min(event_us, timer_us);
 
+  if (ready == 0 && lag_end_us < next_us && lag_end_us <= until_us) {
+    now_us = lag_end_us;
+    return true;
+  }
   if (ready == 0 && (next_us == INT64_MAX || next_us > until_us)) return false;
   ++steps_;
   const bool due = next_us <= now_us;

@@ -24,4 +24,10 @@ inline void hang_reads(SimNode& node, bool hang) {
   static_cast<SimLoop&>(node.loop()).hang_reads(hang);
 }
 
+/// Each loop of the node stands still now and then, for up to so long, while the others go on: as a thread that has
+/// lost its core. Else a message between two loops overtakes every disk and network. 0 takes it back.
+inline void lag(SimNode& node, std::int64_t most_ms) {
+  static_cast<SimLoop&>(node.loop()).lag(most_ms);
+}
+
 }  // namespace braid

@@ -202,6 +202,16 @@ void SimLoop::run_turn(const std::function<void()>& work) {
   call(work);
   while (!turn_end_.empty())
     for (const auto& each : std::exchange(turn_end_, {})) measure("turn's end", [&] { call(each); });
+  perhaps_lag();
+}
+
+/// Behind any turn, so also amid an exchange with other loops; and for about a fifth of the time, so that work gets
+/// done.
+void SimLoop::perhaps_lag() {
+  constexpr std::uint64_t one_turn_in = 8;
+  if (host_.most_lag_us == 0 || core_.now_us < next_lag_us_ || core_.random.below(one_turn_in) != 0) return;
+  lags_until_us_ = core_.now_us + core_.random.between(0, host_.most_lag_us);
+  next_lag_us_ = lags_until_us_ + core_.random.between(0, 4 * host_.most_lag_us);
 }
 
 void SimLoop::kill() {

@@ -25,6 +25,7 @@ class SimLoop final : public Loop {
     std::string name;
     bool paused = false, disk_hangs = false, reads_hang = false;
     std::int64_t clock_offset_ms = 0;
+    std::int64_t most_lag_us = 0;
     bool measures = false;
     SimHandler longest;
     std::int64_t offloaded_us = 0;  ///< of the handler that runs
@@ -50,7 +51,8 @@ class SimLoop final : public Loop {
 
   std::uint64_t number() const { return number_; }
   const Host& host() const { return host_; }
-  bool paused() const { return host_.paused || is_held_; }
+  bool paused() const { return host_.paused || is_held_ || lags_until_us_ > core_.now_us; }
+  std::int64_t lags_until_us() const { return lags_until_us_; }
   void hold(bool is_held) { is_held_ = is_held; }
   bool alive() const { return alive_; }
   bool ready() const { return !jobs_.empty() || !posted_.empty() || !turn_end_.empty(); }
@@ -68,6 +70,7 @@ class SimLoop final : public Loop {
   /// See sim_faults.hpp. For all loops of its machine.
   void hang_disk(bool hangs);
   void hang_reads(bool hang);
+  void lag(std::int64_t most_ms) { host_.most_lag_us = 1000 * most_ms; }
   /// For this loop alone, until `hang_disk` is called.
   void hang_own_disk() { own_disk_hangs_ = true; }
   SimSwitch& network_switch() { return network_.network_switch(); }
@@ -75,6 +78,7 @@ class SimLoop final : public Loop {
  private:
   class Turn;
   void call(const std::function<void()>& work);
+  void perhaps_lag();
   void find_next_timer();
   void follow_reads();
   void complete_later(SimEvent kind, std::function<void()> task);
@@ -89,6 +93,7 @@ class SimLoop final : public Loop {
   Random random_;
   TimerWheel wheel_;
   std::int64_t next_timer_us_ = INT64_MAX;  ///< each step of the world asks every loop
+  std::int64_t lags_until_us_ = 0, next_lag_us_ = 0;
   std::vector<caf::resumable*> jobs_;
   std::vector<std::function<void()>> posted_, posted_later_, turn_end_;
   SimNetwork network_;

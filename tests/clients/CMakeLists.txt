@@ -150,7 +150,7 @@ foreach(part nodes_test.Forming nodes_test.GoingOn refusing_test settings_test a
     shards_test.Failover shards_test.Copies outliving_test any_node_test stranded_test places_test
     spread_test.Lending spread_test.ComingHome guests_test.Guests faults_test.Faults faults_test.Upgrades cuts_test
     transactions_test deposed_test put_back_test apart_test.Sharing apart_test.Gathering apart_test.Losing disks_test
-    changes_test names_test damage_test listeners_test floods_test crowds_test)
+    changes_test names_test damage_test listeners_test floods_test crowds_test refusals_test)
   string(REGEX REPLACE "^[a-z]*_test\\.|_test" "" name ${part})
   braid_python_suite("cluster ${name}" PACKAGES ${CMAKE_CURRENT_SOURCE_DIR}:${BRAID_CLIENTS_CACHE}/python/packages
     MODULES cluster_${part} ENVIRONMENT BRAID_CLIENTS_CACHE=${BRAID_CLIENTS_CACHE} BRAID_OPTIMIZED=$<CONFIG:Release>)

@@ -306,7 +306,7 @@ void compatible_figures(AdminCall& call) {
                    metric_label("rabbitmq_cluster", services.cluster_id);
     it->node_id = NodeId{services.settings.node_id};
     it->loans = services.loans;
-    it->least_disk_bytes = services.settings.limits.disk_free_bytes;
+    it->least_disk_bytes = services.disk_space->limit_bytes();
     it->memory_is_short = services.budget.exceeded();
     it->disk_is_low = services.disk_space->low();
     if (const auto status = services.member->status(); status && status->data && !status->data->copies.empty()) {

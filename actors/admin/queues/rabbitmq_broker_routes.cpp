@@ -90,7 +90,7 @@ void rabbitmq_nodes(AdminCall& call) {
                      {"mem_limit", count_json(figures.memory_budget_bytes)},
                      {"mem_alarm", services.budget.exceeded()},
                      {"disk_free", count_json(figures.disk_free_bytes)},
-                     {"disk_free_limit", count_json(services.settings.limits.disk_free_bytes)},
+                     {"disk_free_limit", count_json(services.disk_space->limit_bytes())},
                      {"disk_free_alarm", services.disk_space->low()},
                      {"os_pid", std::to_string(::getpid())},
                      {"fd_total", std::int64_t{::sysconf(_SC_OPEN_MAX)}},

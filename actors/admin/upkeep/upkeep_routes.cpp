@@ -63,8 +63,10 @@ void show_node_settings(AdminCall& call) {
 
 void examine_node(AdminCall& call) {
   const auto findings = std::make_shared<Json::Array>();
+  Settings in_force = call.services.settings;
+  in_force.limits.disk_free_bytes = std::max(in_force.limits.disk_free_bytes, call.services.disk_space->limit_bytes());
   call.elsewhere(
-      [findings, settings = call.services.settings, now = call.loop().wall_clock()] {
+      [findings, settings = std::move(in_force), now = call.loop().wall_clock()] {
         for (const Finding& finding : examine_machine(settings, now.value)) findings->push_back(finding.as_json());
       },
       [&call, findings] {

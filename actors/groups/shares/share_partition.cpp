@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "model/batch_walker.hpp"
+#include "persistence/compaction/batch_merge.hpp"
 
 namespace braid {
 
@@ -37,7 +38,7 @@ std::optional<std::int64_t> most_of_suspects(std::int64_t delivery, std::int64_t
 Offset next_record_in(const Bytes& batch, Offset from) {
   constexpr std::size_t most_bytes = 256 << 10;
   if (batch.size() > most_bytes) return from;
-  auto walker = BatchWalker::open(batch, most_bytes);
+  auto walker = BatchWalker::open(batch, compaction::MergeLimits{}.inflated_bytes);
   if (!walker) return from;
   for (RecordView record; walker->next(record);)
     if (record.offset >= from) return record.offset;

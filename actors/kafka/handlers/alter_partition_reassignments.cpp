@@ -21,7 +21,7 @@ std::vector<std::int32_t> as_they_are(const Brokers& brokers, ShardId shard) {
     for (const NodeId node : set->found.voters)
       if (ids.size() < brokers.status->replicas && std::ranges::count(ids, node.value) == 0) ids.push_back(node.value);
   }
-  std::ranges::stable_partition(ids, [&](std::int32_t id) { return id == brokers.leader_of(shard); });
+  std::stable_partition(ids.begin(), ids.end(), [&](std::int32_t id) { return id == brokers.leader_of(shard); });
   return ids;
 }
 

@@ -3,7 +3,6 @@
 // ShareFetch and ShareAcknowledge (KIP-932): what is wrong with the request or with one of its partitions is said here,
 // the rest by the group, which has the sessions and reads the partitions.
 #include <algorithm>
-#include <ranges>
 
 #include "actors/hooks/hooks.hpp"
 #include "actors/kafka/handlers/handlers.hpp"
@@ -227,7 +226,8 @@ class ShareWork : public std::enable_shared_from_this<ShareWork<Request, Respons
 void share_fetch(Session& session, const Call& call, ShareFetchRequest request) {
   if (session.services().data_elsewhere) {
     constexpr std::size_t most_topics = 100;  // it comes again for the others
-    for (const auto& asked : request.topics | std::views::take(most_topics))
+    if (request.topics.size() > most_topics) request.topics.resize(most_topics);
+    for (const auto& asked : request.topics)
       if (const OpenTopic topic = session.access().open_topic(Verb::read, asked.topic_id))
         session.access().send_home(topic);
     return session.disconnect("share groups are served by the data node, which gets these partitions now");

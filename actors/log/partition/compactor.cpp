@@ -87,7 +87,7 @@ bool Compactor::is_overdue(const TopicSettings& settings, const PartitionPlaceme
   if (const auto oldest = known(partition.id).oldest_dirty)
     return oldest->value < now.value - settings.max_compaction_lag_ms;
   services_.journal_of(partition.shard)
-      .read({.partition = partition.id, .from = dirty_from, .limit = Offset(dirty_from.value + 1), .max_bytes = 1},
+      .read({.partition = partition.id, .from = dirty_from, .limit = Offset(INT64_MAX), .max_bytes = 1},
             host_.guard([this, id = partition.id](const ReadResult& result) {
               if (result.error != Errc::none || result.batches.empty()) return;
               if (const auto header = read_batch_header(result.batches.front()))

@@ -321,7 +321,7 @@ caf::result<EpochEndFound> Partition::epoch_end(const FindEpochEnd& request) {
 struct Partition::Describing {
   Promise<ProducersDescribed> promise;
   ProducersDescribed described = {};
-  ProducerId next{INT64_MIN};
+  ProducerId next{0};
 };
 
 caf::result<ProducersDescribed> Partition::describe_producers() {

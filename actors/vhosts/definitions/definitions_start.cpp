@@ -51,9 +51,9 @@ void DefinitionsKeeper::in_parts(std::size_t from, std::size_t end, const std::f
 }
 
 void DefinitionsKeeper::restore() {
-  const auto bindings = std::ranges::stable_partition(
-      stored_, [](const Definition& each) { return each.kind != DefinitionKind::amqp_binding; });
-  first_binding_ = stored_.size() - bindings.size();
+  const auto bindings = std::stable_partition(
+      stored_.begin(), stored_.end(), [](const Definition& each) { return each.kind != DefinitionKind::amqp_binding; });
+  first_binding_ = static_cast<std::size_t>(bindings - stored_.begin());
   in_parts(0, first_binding_, std::bind_front(&DefinitionsKeeper::restore_stored, this), [this] {
     in_parts(0, found_.size(), std::bind_front(&DefinitionsKeeper::restore_queue, this),
              [this] { restore_policies(); });

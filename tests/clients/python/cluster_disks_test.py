@@ -90,6 +90,27 @@ class SmallDisks(ApartCase):
                 self.assertNotIn("leads the shards now", one.text())
             self.doCleanups()
 
+    def test_nodes_with_a_large_catalog_start_on_low_disks(self):
+        one, *_ = nodes = self.on_disks(160, 160, 160, settings=["limits.disk_free_bytes=4MiB"])
+        channel = amqp_channel(one)
+        for number in range(60):
+            channel.exchange_declare(str(number), durable=True, arguments={"a": "x" * 120_000})
+        self.assertGreater(self.pour(nodes, self.created(nodes, "bulk"), 160, patience_s=2), 0)
+        for node in nodes:
+            node.kill()
+        self.start(*nodes)
+        eventually(lambda: one.tries("topic", "delete", "bulk", "-y").returncode == 0)
+        self.recover(nodes)
+
+    def test_a_start_gets_as_much_of_the_reserve_as_the_catalog_takes(self):
+        one, _, full = self.on_disks(SMALL, SMALL, SMALL)
+        channel = amqp_channel(one)
+        for number in range(60):
+            channel.exchange_declare(str(number), durable=True, arguments={"a": "x" * 120_000})
+        full.stop()
+        shell(f"fallocate -l {shutil.disk_usage(full.data).free} {full.data}/ballast")
+        self.start(full)
+
     def test_a_leader_takes_no_more_than_followers_that_are_slow_have_room_for(self):
         one, *followers = nodes = self.on_disks(SMALL, SMALL, SMALL, settings=["cluster.spread_leaders=false"])
         one.braid("topic", "create", "bulk", "--partitions", 1)

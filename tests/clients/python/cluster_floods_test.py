@@ -15,7 +15,6 @@ import time
 import uuid
 
 import confluent_kafka
-from confluent_kafka.admin import AdminClient, NewTopic
 from pika import exceptions, frame, spec
 
 import greedy_clients as greedy
@@ -269,22 +268,6 @@ class Successor(FloodCase):
         self.assertGreater(count_taken(successor, declare), bindings)
         channel.exchange_delete("0")
         declare(channel, "another")
-
-    def test_settings_of_topics_take_a_bounded_part_of_the_catalog(self):
-        node, = self.start(self.node(1, "limits.memory_budget_bytes=128MiB"))
-        admin, config = AdminClient(kafka_settings([node])), {"leader.replication.throttled.replicas": "0:" + "1" * 4090, "retention.ms": "9"}
-        with self.assertRaisesRegex(confluent_kafka.KafkaException, "INVALID_CONFIG.*catalog"):
-            for lot in range(30):
-                admin.create_topics([NewTopic(f"t{lot}-{number}", 1, config=config) for number in range(100)])[f"t{lot}-0"].result()
-        node.stop()
-        self.start(node)
-        node.braid("topic", "create", "plain")
-        node.braid("topic", "alter", "t0-0", "--config", "retention.ms=86400000")
-        one_more = "topic", "alter", "plain", "--config", "retention.ms=1"
-        self.assertIn("all of the catalog", node.tries(*one_more).stderr)
-        admin = AdminClient(kafka_settings([node]))
-        admin.delete_topics([f"t0-{number}" for number in range(100)])["t0-0"].result()
-        node.braid(*one_more)
 
     def test_names_that_are_too_hard_for_a_pattern_take_its_policy_from_no_other_queue(self):
         nodes = self.formed()

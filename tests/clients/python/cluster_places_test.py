@@ -96,12 +96,38 @@ class Places(ShardsCase):
         eventually(lambda: three.probe("/readyz?in_sync") == 200, timeout_s=40)
         self.fill(self.serving(one, three), "kept", ["more"], "-p", 0)
 
+    def test_a_keeper_that_is_being_filled_does_not_keep_another_from_catching_up(self):
+        settings = "cluster.copy_bytes_per_second=1MiB", "cluster.spread_leaders=false", "node.loops=1", "limits.memory_budget_bytes=64MiB"
+        one, two, three = self.formed(*settings)
+        one.braid("topic", "create", "kept", "--partitions", 8)
+        for partition in range(8):
+            self.fill(one, "kept", ["x" * 100_000] * 120, "-p", partition)
+        self.whole(one, two, three)
+        four, = self.start(self.node(4, self.seed_list, *settings))
+        one.braid("node", "drain", three.id, "-y", "--no-wait")
+        eventually(lambda: four.figure("shard_copied_bytes_total") > 2_000_000)
+        two.kill()
+        self.fill(one, "kept", ["x" * 100_000] * 60, "-p", 0)  # more than the history
+        self.start(two)
+        eventually(lambda: two.figure("shard_copied_bytes_total") > 5_000_000, timeout_s=30)
+        self.assertLess(four.figure("shard_copied_bytes_total"), 80_000_000)
+
     def test_a_node_with_a_new_disk_lets_no_other_go_before_it_has_all(self):
         one, _, three = self.formed("cluster.copy_bytes_per_second=2MiB")
         self.fill(one, "kept", ["x" * 100_000] * 80, "-p", 0)
         three.empty()
         self.start(three)
         eventually(lambda: three.probe("/readyz?in_sync") == 200)
+        self.assertGreater(three.figure("shard_copied_bytes_total"), 8_000_000)
+
+    def test_no_node_calls_the_cluster_healthy_while_an_emptied_one_has_nothing(self):
+        one, two, three = self.formed("cluster.copy_bytes_per_second=2MiB", "cluster.spread_leaders=false")
+        self.fill(one, "kept", ["x" * 100_000] * 80, "-p", 0)
+        is_healthy = lambda: any((node.status() or {}).get("state") == "healthy" for node in (one, two))
+        three.empty()
+        eventually(lambda: not is_healthy(), pause_s=0.01)
+        three.launch()  # sooner than the shards miss it
+        eventually(is_healthy, pause_s=0.01)
         self.assertGreater(three.figure("shard_copied_bytes_total"), 8_000_000)
 
     def stops_in_order(self, move):

@@ -201,6 +201,23 @@ class Sinks(RuntimeCase):
         self.produce("in", ["anew"], partition=0)
         eventually(lambda: "anew" in self.target.values())
 
+    def test_it_follows_a_route_and_leaves_nothing_behind_in_the_former_topic(self):
+        self.start()
+        route_to = lambda topic: self.braid("settings", "set", "routes", json.dumps([{"filter": "dev/#", "topic": topic}]))
+        for topic in "first", "second":
+            self.topic(topic)
+        self.apply(self.target.sink(**{"from.names": "dev/#"}))
+        route_to("first")
+        self.publish("dev/1", ["at once"])
+        self.wait_for("out", lambda it: any(each["position"] == 1 for each in it["positions"]))
+        self.target.status = 503
+        self.publish("dev/1", ["behind"])
+        route_to("second")
+        self.publish("dev/1", ["elsewhere"])
+        self.broker.restart(by_force=True)
+        self.target.status = 200
+        eventually(lambda: set(self.target.values()) == {"at once", "behind", "elsewhere"}, self.target.values)
+
     def test_filter_and_transform_and_what_retention_has_taken(self):
         self.start()
         self.topic("in")

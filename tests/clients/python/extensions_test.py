@@ -52,6 +52,14 @@ class Parts(ProbeCase):
         self.device().publish_all(("jobs", each) for each in ("aa", "bb", "cc", "d"))
         self.assertEqual([[each.next()[1] for _ in range(count)] for each, count in zip(members, (3, 1))], [["aa", "bb", "cc"], ["d"]])
 
+    def test_as_a_member_it_gets_what_a_session_gives_on(self):
+        self.start()
+        self.device(client_id="worker", subscribed="$share/g/jobs", lasting=True).close()
+        self.device().publish_all(("jobs", each) for each in ("first job", "second job"))
+        self.assertEqual(self.ask("/subscribe/$share/g/jobs", ""), (200, ""))
+        self.device(client_id="worker")
+        self.noted("first job", "second job")
+
     def test_verbs_and_state(self):
         self.start("extensions.probe.patience=2s")
         self.assertEqual(self.ask("/append/log", "x")[0], 400)

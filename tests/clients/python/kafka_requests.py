@@ -2,12 +2,14 @@
 #
 # Any request of Kafka in any version, as kafka-python writes and reads it: clients send few of them, and only the newest.
 import contextlib
+import socket
 import struct
 
 from kafka.protocol import admin, consumer, metadata, producer, sasl
 from kafka.record import MemoryRecordsBuilder
 
-from tls_case import receive
+from broker import HOST
+from tls_case import PATIENCE_S, receive
 
 MESSAGES = {name: getattr(module, name) for module in (admin, consumer, metadata, producer, sasl) for name in dir(module)
             if name.endswith(("Request", "Response"))}
@@ -43,6 +45,12 @@ def found(message, name):
 def ask(connection, request, version, **values):
     """The answer; None when the connection ends."""
     return exchange(connection, request, version, filled(MESSAGES[request + "Request"], version, values))
+
+
+def set_default(node, name, value):
+    """For the topics of the whole cluster, which librdkafka cannot name. Yields the error's code."""
+    with socket.create_connection((HOST, node.ports["kafka"]), PATIENCE_S) as connection:
+        return ask(connection, "IncrementalAlterConfigs", 1, resource_type=4, resource_name="", name=name, value=value).responses[0].error_code
 
 
 def ask_at_once(connection, *questions):

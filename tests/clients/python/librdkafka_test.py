@@ -68,6 +68,14 @@ class Librdkafka(unittest.TestCase):
                 consumer = self.member(topic, unique("g"))
                 self.assertEqual(self.values(consumer, 500), list(range(500)))
 
+    def test_a_consumer_that_is_behind_does_not_wait_for_the_minimum_that_is_there(self):
+        topic, limit = self.topic("behind"), 1000
+        self.fill(topic, 400, **{"batch.num.messages": 10})
+        # Each fetch brings some 60, and to wait out even one of them is more than this test has patience for.
+        consumer = self.member(topic, unique("g"), **{"fetch.min.bytes": limit, "max.partition.fetch.bytes": limit,
+                                                      "fetch.wait.max.ms": 50_000})
+        self.assertEqual(self.values(consumer, 200), list(range(200)))
+
     def test_topics_are_described_widened_and_deleted(self):
         name = self.topic("described", 2)
         described = result(self.admin.describe_topics(TopicCollection([name])))

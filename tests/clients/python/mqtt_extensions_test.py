@@ -56,6 +56,8 @@ class Delays(MqttCase):
         self.sh("braid topic create small --config max.message.bytes=1000")
         client = self.paho()
         self.assertEqual([client.publish("$delayed/1/small", "x" * size) for size in (500, 2000)], [0, QUOTA_EXCEEDED])
+        self.sh("braid topic create middling --config max.message.bytes=8192")
+        self.assertEqual(client.publish("$delayed/1/middling", "x" * 5490, UserProperty=[("braid.x", "v")] * 128), QUOTA_EXCEEDED)
         self.assertIn("only clients of MQTT", self.sh(
             """curl -s -H 'Content-Type: application/json' -d '{"name": "$delayed/1/a", "value": "x"}' $BRAID_BROKER/api/v1/mqtt/messages"""))
         delays = [*range(1000, 10000), *range(10000, 100000, 10)]
@@ -134,6 +136,27 @@ class Subscriptions(MqttCase):
         self.assertEqual(owner.until("other"), [])
         owner.unsubscribe("$exclusive/lock")
         self.assertEqual(rival.subscribe("$exclusive/lock"), 1)
+
+    def test_sessions_that_have_ended_take_nothing_back_at_a_start(self):
+        self.start({"mqtt.max_queued_messages": 1})
+        self.subscriber("$share/g/t", "full", lasting=True).close()
+        names = [str(number) for number in range(12)]
+        for name in names:
+            former = self.subscriber(f"$exclusive/{name}", f"former{name}", lasting=True)
+            former.subscribe("$share/g/t")
+            former.close()
+        client = self.paho()
+        for _ in range(3 * len(names)):
+            client.publish("t")  # what no other member has room for keeps a session in the log
+        for name in names:
+            self.paho(f"former{name}").close()
+            holder = self.paho(f"holder{name}", lasting=True)
+            eventually(lambda: holder.subscribe(f"$exclusive/{name}") == 1)
+            holder.close()
+        self.broker.restart(by_force=True)
+        self.assertEqual(self.paho().publish_all((name, name) for name in names), [0] * len(names))
+        for name in names:
+            self.assertEqual(self.paho(f"holder{name}", lasting=True).next(), (name, name))
 
     def test_exclusive_filters_are_judged_one_by_one_in_a_long_subscribe(self):
         self.start()

@@ -18,6 +18,12 @@ class Replaced(MqttCase):
         self.assertLessEqual(set(self.paho().publish_all(("work", str(number)) for number in backlog)), {0})
         return worker
 
+    def leave(self, worker):
+        """Until the broker has heard of it, the worker has its turns."""
+        away = self.metric("mqtt_sessions_away")
+        worker.close()
+        eventually(lambda: self.metric("mqtt_sessions_away") > away)
+
     def end_session(self, name):
         self.paho(name).close()
 
@@ -41,8 +47,8 @@ class Replaced(MqttCase):
 
     def test_a_backlog_waits_for_room_and_a_restart_does_not_begin_it_anew(self):
         self.start({"mqtt.max_queued_messages": 100})
-        self.stuck("old", range(100)).close()
-        self.stuck("new", range(100, 150)).close()
+        self.leave(self.stuck("old", range(100)))
+        self.leave(self.stuck("new", range(100, 150)))
         self.end_session("old")
         eventually(lambda: self.metric("mqtt_shared_messages_total") > 200)
         time.sleep(1)  # those that found room are stored
@@ -53,7 +59,7 @@ class Replaced(MqttCase):
     def test_it_waits_for_a_slow_member_without_a_stored_session(self):
         self.start({"mqtt.max_queued_messages": 1000})
         for number in range(2):
-            self.stuck(f"old{number}", range(1000 * number, 1000 * number + 1000)).close()
+            self.leave(self.stuck(f"old{number}", range(1000 * number, 1000 * number + 1000)))
         new = self.subscriber(SHARE, ReceiveMaximum=1)
         new.client._send_puback = lambda mid: 0
         for number in range(2):
@@ -70,6 +76,20 @@ class Replaced(MqttCase):
         self.assert_gets(leaving, range(100, 120))
         leaving.close()
         self.assert_gets(self.paho("leaving", lasting=True), range(100, 120))
+
+    def test_what_was_in_flight_stays_when_one_without_a_stored_session_has_room_for_a_part(self):
+        self.start({"mqtt.max_queued_messages": 100})
+        leaving = self.stuck("leaving", range(100), window=500)
+        self.assert_gets(leaving, range(100))
+        other = self.subscriber(SHARE, ReceiveMaximum=1)
+        other.client._send_puback = lambda mid: 0
+        leaving.unsubscribe(SHARE)
+        self.paho().publish_all(("work", str(number)) for number in range(100, 140))
+        self.leave(leaving)
+        self.end_session("leaving")
+        del other.client._send_puback
+        other.client._send_puback(eventually(lambda: other.messages.qsize() and other.last.mid))
+        self.assert_gets(other, range(140))
 
     def test_the_next_holder_of_an_exclusive_one_gets_nothing_of_the_last(self):
         self.start({"mqtt.exclusive_subscriptions": True})

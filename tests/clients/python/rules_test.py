@@ -258,6 +258,20 @@ class RulesTest(SecuredCase):
             self.assertTrue(client.messages.empty())
         self.assertRaises(pika.exceptions.ProbableAccessDeniedError, self.pika, "dev", vhost="ops")
 
+    def test_a_member_of_a_tenants_group_keeps_what_the_others_may_not_see(self):
+        self.user("dev", tenant="dev", roles=["administrator"])
+        connect = lambda: self.paho("admin", client_id="watcher", version=paho.MQTTv311, lasting=True)
+        watcher = connect()
+        watcher.client._send_puback = lambda mid: 0
+        self.assertEqual([watcher.subscribe("$share/dev.g/#"), self.paho("dev").subscribe("$share/g/#")], [1, 1])
+        self.root.publish("outside", "unacknowledged")
+        self.assertEqual(watcher.next(), ("outside", "unacknowledged"))
+        watcher.close()
+        eventually(lambda: self.metrics()["mqtt_sessions_away"] == 1)
+        watcher = connect()
+        self.root.publish("end")
+        self.assertEqual(watcher.until("end"), ["outside"])
+
     def test_a_key_is_the_name_as_its_tenant_says_it(self):
         self.user("dev", tenant="dev", roles=["administrator"])
         self.admin("POST", "/api/v1/topics", {"name": "dev.orders", "partitions": 16})

@@ -16,7 +16,8 @@ import confluent_kafka
 from broker import HOST, eventually
 from cluster_clients import PERSISTENT, amqp_channel
 from mqtt_puppets import PahoPython
-from tier_case import HASTY, TierCase, bytes_below, values
+from kafka_requests import set_default
+from tier_case import HASTY, TIERED, TierCase, bytes_below, values
 from tls_case import PATIENCE_S
 
 LONG = bool(os.environ.get("BRAID_LONG"))
@@ -81,6 +82,18 @@ class Trouble(TierCase):
         self.assertEqual([self.offset("t", -1, partition) for partition in range(4)], [10] * 4)
         self.spread({place: values(10, 11) for place in places})
         self.assertHas({place: values(0, 11) for place in places})
+
+    def test_a_default_that_came_later_keeps_no_topic_from_being_restored(self):
+        lost = self.alone()
+        self.create("t")
+        self.assertEqual(set_default(lost, "log.cleanup.policy", "compact,delete"), 0)
+        self.create("later", TIERED | {"cleanup.policy": "delete"})  # which is uploaded behind a new description
+        for topic in "t", "later":
+            self.produce(topic, values(0, 10))
+            self.wait_until_cold(topic)
+        lost.empty()
+        self.alone().braid("restore", "--store", "cold", "--yes")
+        self.assertHas({(topic, 0): values(0, 10) for topic in ("t", "later")})
 
     def test_a_list_that_is_cut_short_is_not_taken_for_whole(self):
         class OfVersion1(http.server.BaseHTTPRequestHandler):

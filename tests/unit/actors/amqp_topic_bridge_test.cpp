@@ -138,6 +138,13 @@ TEST_CASE("a queue's time to live counts from the arrival of a record, its own e
     CHECK(noted->messages[0]->properties.headers.empty());
     CHECK(noted->messages[1]->properties.expiration == "60000");
   }
+  SECTION("one without a time has not expired, nor has one that lasts for ever") {
+    publish("timeless", -1, "60000");
+    publish("lasting", now, "18446744073709551615");
+    const auto noted = world.consume("q");
+    world.world.run_for(1000);
+    CHECK(noted->messages.size() == 2);
+  }
   SECTION("one that is dated ahead does not stay") {
     publish("ahead", now + hour);
     world.world.run_for(20'000);

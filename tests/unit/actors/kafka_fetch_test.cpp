@@ -154,6 +154,27 @@ TEST_CASE("a fetch gathers until min_bytes is there or time is up") {
   CHECK(values_of(reader.read<FetchResponse>(poor, 12).responses.at(0).partitions.at(0)).size() == 2);
 }
 
+TEST_CASE("what is there counts towards min_bytes up to the limits, which whole batches do not fill") {
+  KafkaWorld world;
+  world.create_topic("t", 2);
+  auto& client = world.client();
+  for (int i = 0; i < 20; ++i) produce(client, produce_to("t", i % 2, make_batch({std::string(1000, 'x')})));
+  const auto waits = [&](std::int32_t min_bytes, std::int32_t max_bytes, std::int32_t partition_max_bytes) {
+    auto request = fetch_from("t", {{0, 0}, {1, 0}}, 5000, min_bytes);
+    request.max_bytes = max_bytes;
+    for (auto& partition : request.topics[0].partitions) partition.partition_max_bytes = partition_max_bytes;
+    const auto id = client.send(request, 12);
+    const bool waited = !client.wait(id, 1000);
+    REQUIRE(client.wait(id, 5000));
+    CHECK_FALSE(values_of(client.read<FetchResponse>(id, 12).responses.at(0).partitions.at(0)).empty());
+    return waited;
+  };
+  CHECK_FALSE(waits(8000, 50'000, 4000));
+  CHECK(waits(8001, 50'000, 4000));
+  CHECK_FALSE(waits(4000, 4000, 50'000));
+  CHECK(waits(30'000, 50'000, 50'000));
+}
+
 TEST_CASE("a batch larger than every limit comes whole, and only the first one does") {
   KafkaWorld world;
   world.create_topic("t", 3);

@@ -262,6 +262,43 @@ TEST_CASE("a Produce for very many partitions, numbered batches first and none f
   CHECK(places.back().error_code == ErrorCode::unknown_topic_or_partition);
 }
 
+TEST_CASE("fetches of very many small batches hold up nobody, and do not wait for what is there") {
+  constexpr std::int64_t batches = 240'000, of_request = 1000;
+  const std::int32_t partitions = GENERATE(1, 40);
+  const bool is_cached = GENERATE(true, false);
+  CAPTURE(partitions, is_cached);
+  KafkaWorld world;
+  world.create_topic("t", partitions);
+  const Bytes small = make_batch({"a"});
+  ProduceRequest produce = produce_to("t", 0, make_batch({std::string(2000, 'b')}));  // which is not joined
+  for (std::int32_t i = 1; i < of_request; ++i)
+    produce.topic_data[0].partition_data.push_back({i % partitions, Records(small)});
+  KafkaClient& producer = world.client();
+  for (std::int64_t sent = 0; sent < batches; sent += of_request)
+    REQUIRE(produce_one(producer, produce).error_code == ErrorCode::none);
+  if (!is_cached) world.restart();
+
+  KafkaClient& client = world.client();
+  std::vector<std::pair<std::int32_t, std::int64_t>> at;
+  for (std::int32_t p = 0; p < partitions; ++p) at.emplace_back(p, 0);
+  for (std::int64_t got = 0, out_of_order = 0; got < batches;) {
+    FetchRequest fetch = fetch_from("t", at, 60'000, got == 0 ? 8 << 20 : 1);
+    fetch.max_bytes = 50 << 20;
+    for (auto& each : fetch.topics[0].partitions) each.partition_max_bytes = fetch.max_bytes / partitions;
+    watch_turns(world.machine());
+    const std::int32_t id = client.send(fetch, 12);
+    REQUIRE(client.wait(id, 30'000));
+    check_turns(world.machine());
+    const auto answer = client.read<FetchResponse>(id, 12);
+    for (const auto& place : answer.responses.at(0).partitions)
+      for (BatchSequence each(place.records->joined()); each.next(); ++got)
+        out_of_order +=
+            each.header().base_offset.value != at.at(static_cast<std::size_t>(place.partition_index)).second++;
+    REQUIRE(out_of_order == 0);
+  }
+  CHECK(world.node().services(0).metrics.kafka_fetched + world.node().services(1).metrics.kafka_fetched == batches);
+}
+
 TEST_CASE("a Produce that is short for its very many partitions or topics holds up nobody") {
   const std::size_t topics = GENERATE(std::size_t{1}, std::size_t{100'000}), partitions = topics == 1 ? 150'000 : 0;
   CAPTURE(topics);

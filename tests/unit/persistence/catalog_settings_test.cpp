@@ -2,6 +2,7 @@
 //
 // What belongs to no single topic: the cluster's defaults for topics, the quotas of clients, settings of groups.
 #include "catalog_support.hpp"
+#include "config/table.hpp"
 #include "persistence/catalog/sqlite.hpp"
 
 using namespace braid;
@@ -47,6 +48,29 @@ TEST_CASE("a default of the cluster changes the topics that say nothing, and is 
   CHECK(back.change.upserts.size() == 2);
   CHECK(store->settings().topic_defaults.empty());
   load(*store);
+}
+
+// A command is committed before it is applied: one that fails does so on each replica, and behind each restart.
+TEST_CASE("however a value of any setting is spelt, it is refused or can be read again") {
+  const std::string text = GENERATE(as<std::string>(), "", " ", "0", "00", "-0", "+0", " 01 ", "-01", "0.0", "-0.0",
+                                    "1e-320", "nan", "TRUE", ",", "*,*", "delete, delete", "0:0,", "[]", "2147483648",
+                                    "9223372036854775807", "-9223372036854775808", "\xff", std::string("1\0", 2));
+  CAPTURE(text);
+  TemporaryDirectory directory;
+  auto store = initialized(directory.file());
+  std::vector commands{encode(create("silent", 1)), encode(create("own", 2))};
+  for (const TopicConfigInfo& info : topic_config_table()) {
+    commands.push_back(encode(AlterTopicConfig{{{"own", {{std::string(info.name), text}}}}}));
+    commands.push_back(encode(SetClusterSettings{{{"topic." + std::string(info.name), text}}}));
+  }
+  for (const Setting& setting : settings_table())
+    commands.push_back(encode(SetClusterSettings{{{std::string(setting.name), text}}}));
+  for (const ResourceKind kind : {ResourceKind::group, ResourceKind::client_metrics})
+    for (const ResourceConfigInfo& info : resource_config_table(kind))
+      commands.push_back(encode(AlterResourceConfigs{{{kind, "it", {{std::string(info.name), text}}}}}));
+  apply_all(*store, commands);
+  store.reset();
+  CHECK(load(*open_store(directory.file())).size() == 2);
 }
 
 TEST_CASE("quotas are set and removed, each entity on its own, and are there after a restart") {

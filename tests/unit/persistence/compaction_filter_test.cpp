@@ -7,6 +7,7 @@
 #include "model/batch_walker.hpp"
 #include "persistence/compaction/batch_filter.hpp"
 #include "persistence/compaction/batch_merge.hpp"
+#include "persistence/compaction/batch_rewrite.hpp"
 
 namespace braid::compaction {
 namespace {
@@ -238,6 +239,15 @@ TEST_CASE("merged batches are not merged again, and large ones never") {
   }
   again = merge_small(again, limits);
   CHECK(std::count_if(again.begin(), again.end(), [](const LogPiece& one) { return one.changed; }) <= 1);
+}
+
+TEST_CASE("neighbours whose times are too far apart for one batch stay two") {
+  const Bytes built = batch_at(1, {{"b", "2"}});  // our builder gives no record the very last time
+  BatchHeader header = *read_batch_header(built);
+  header.base_timestamp = header.max_timestamp = Timestamp(INT64_MAX);
+  const Bytes last = *close_batch(header, built.view().substr(kBatchHeaderBytes));
+  CHECK(merge_small({piece(batch_at(0, {{"a", "1", 0}})), piece(last)}, {}).size() == 1);
+  CHECK(merge_small({piece(batch_at(0, {{"a", "1", -1}})), piece(last)}, {}).size() == 2);
 }
 
 TEST_CASE("where nothing is left is said once") {

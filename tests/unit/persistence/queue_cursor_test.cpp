@@ -258,3 +258,15 @@ TEST_CASE("a long queue costs nothing, and a million messages held out of order 
   CHECK(cursor.first() == Offset(1'000'000));
   CHECK(cursor.memory_bytes() < 20'000);
 }
+
+TEST_CASE("what was acknowledged behind one old message is restored and passed, however much it is") {
+  constexpr std::uint64_t pages = 5'000'000;  // more offsets than 32 bits count
+  const Offset end(pages * QueueCursor::kPageOffsets + 5);
+  const Bytes whole = Bytes::copy(std::string_view("\1\0", 2));
+  QueueCursor cursor(Offset(QueueCursor::kPageOffsets - 1));
+  cursor.extend(end);
+  for (std::uint64_t page = 1; page < pages; ++page) cursor.restore_page(page, whole);
+  cursor.hold(cursor.first(), 9, 1);
+  CHECK(cursor.ready() == 5);
+  CHECK(cursor.next().value == end.value - 5);
+}

@@ -367,18 +367,21 @@ TEST_CASE("A timer does not wait for a crowd of another kind, and those can be e
     Sleeper(caf::actor_config& config, Loop& at, Inbox<std::size_t>& told) : Pinned(config, at), counts(told) {}
     caf::behavior make_behavior() override {
       for (std::size_t i = 0; i <= crowd; ++i)
-        timers.push_back(after(0, [this] {
+        timers.push_back(after(0, [this, i] {
+          has_fired[i] = true;
           std::this_thread::sleep_for(std::chrono::milliseconds(1));
           if (++fired == crowd) tick = after(50, [this] { counts.put(fired); });
         }));
       tick = after(0, [this] {
         counts.put(fired);
-        timers.pop_back();
+        // Not just the last: those that are put off come behind those of the next millisecond.
+        timers.at(static_cast<std::size_t>(std::ranges::find(has_fired, false) - has_fired.begin())).cancel();
       });
       return {[](const Begin&) {}};
     }
     Inbox<std::size_t>& counts;
     std::vector<Timer> timers;
+    std::vector<bool> has_fired = std::vector<bool>(crowd + 1);
     Timer tick;
     std::size_t fired = 0;
   };

@@ -14,6 +14,7 @@
 #include "persistence/testing/sim_disk.hpp"
 #include "runtime/connection_actor.hpp"
 #include "runtime/log.hpp"
+#include "runtime/simulation/sim_faults.hpp"
 #include "unit/runtime/echo.hpp"
 #include "unit/runtime/messages.hpp"
 #include "unit/runtime/sim_seed.hpp"
@@ -196,6 +197,29 @@ TEST_CASE("A paused node does nothing until it goes on; its wall clock may jump"
   const Timestamp before = node.loop().wall_clock();
   node.jump_clock(-3'600'000);
   CHECK(node.loop().wall_clock().value == before.value - 3'600'000);
+}
+
+TEST_CASE("A loop that lags is late beside the others of its node, by no more than was said") {
+  SimWorld world({.seed = base_seed()});
+  SimNode& node = world.add_node("a", 2);
+  const auto longest_way_us = [&] {
+    std::int64_t longest = 0;
+    for (int i = 0; i < 500; ++i) {
+      const std::int64_t sent_us = world.now_us();
+      bool has_come = false;
+      world.on(node.loop(0), [&] { node.loop(1).post([&] { has_come = true; }); });
+      REQUIRE(world.run_until([&] { return has_come; }, 1000));
+      longest = std::max(longest, world.now_us() - sent_us);
+      world.run_for(10);
+    }
+    return longest;
+  };
+  lag(node, 50);
+  const std::int64_t lagging_us = longest_way_us();
+  CHECK((lagging_us > 10'000 && lagging_us < 50'000));
+  lag(node, 0);
+  world.run_for(50);
+  CHECK(longest_way_us() < 100);
 }
 
 TEST_CASE("What was synced survives a crash, and what was under way never completes") {

@@ -5,6 +5,8 @@
 
 #include "actors/groups/shares/share_partition.hpp"
 #include "model/batch_builder.hpp"
+#include "persistence/compaction/batch_merge.hpp"
+#include "persistence/compaction/batch_rewrite.hpp"
 #include "support/seed.hpp"
 #include "unit/actors/kafka_world.hpp"
 
@@ -98,6 +100,22 @@ TEST_CASE("a share fetch gets no piece of a compacted batch that has no record i
     }
   CHECK(begins == std::vector<std::int64_t>{0, 60, 100});
   CHECK(partition.first() == Offset{110});
+}
+
+TEST_CASE("a share fetch passes over the gaps of the largest batch that compaction merges") {
+  constexpr std::int64_t far = 2'000'000'000;
+  std::vector<Bytes> survivors;
+  for (const std::int64_t offset : {std::int64_t{0}, far}) {
+    const Bytes plain = make_batch({std::string(compaction::MergeLimits{}.inflated_bytes / 2 - 100, 'v')});
+    BatchHeader header = *read_batch_header(plain);
+    header.base_offset = Offset{offset};
+    header.attributes |= static_cast<std::int16_t>(Compression::zstd);
+    survivors.push_back(*compaction::close_batch(header, plain.view().substr(kBatchHeaderBytes)));
+  }
+  SharePartition partition(Offset{1});
+  const std::vector log{compaction::merge_batches(survivors, {}).value()};
+  CHECK(take(partition, log, {500, 1 << 20}).empty());
+  CHECK(take(partition, log, {500, 1 << 20}) == one_run(far, far + 1));
 }
 
 TEST_CASE("a share partition does what its model does") {

@@ -73,6 +73,10 @@ std::map<std::string, Bytes> wire_samples() {
                            {ShardId{45}, 46, 47, JointFetch{60, 61, {range}}},
                            {ShardId{45}, 46, 47, JointPiece{60, 61, true, {{{}, body, nullptr, shared}}}}}});
   bodies.push_back(Parcel{44, {{ShardId{45}, 46, 47, PatchWanted{range}}, {ShardId{45}, 46, 47, Patch{range, body}}}});
+  const CopyPiece further{range, Offset{62}, Offset{63}, {{Offset{64}, body}}};
+  bodies.push_back(Parcel{44,
+                          {{ShardId{45}, 46, 47, CopyFetch{range, {range}}},
+                           {ShardId{45}, 46, 47, CopyPiece{range, Offset{24}, Offset{25}, {}, {further}}}}});
 
   std::map<std::string, Bytes> samples{
       {"proposal", encode_proposal({one, ticket, body})},

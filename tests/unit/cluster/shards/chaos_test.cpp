@@ -197,7 +197,7 @@ TEST_CASE("replicated shards lose nothing that was acknowledged, and end up the 
   if (seeds < 100) return;
   for (const char* what : {"acknowledged", "promotions", "lost terms", "failed disks", "emptied", "bits flipped",
                            "journals with lost entries", "moved", "leaves granted", "offers", "batches copied",
-                           "batches copied jointly", "virtual seconds"}) {
+                           "batches copied jointly", "further pieces", "virtual seconds"}) {
     std::printf("%s: %zu\n", what, tally[what]);
     CHECK(tally[what] > 0);
   }

@@ -193,7 +193,8 @@ TEST_CASE("a copy leaves nothing out for reads that fail now and then", "[shards
   Keeper &leader = shards.keepers[0], &joining = shards.keepers[1];
   const PartitionId first(1), second(2), last(10);  // the others push these two out of the cache
   for (std::uint64_t id = first.value; id <= last.value; ++id) {
-    shards.on(leader, [&leader, id] { submit_record(leader, PartitionId(id), 20'000, Durability::sync, [](Errc) {}); });
+    const std::size_t bytes = id == first.value ? 1 << 20 : 20'000;  // so the second is fetched by itself
+    shards.on(leader, [=, &leader] { submit_record(leader, PartitionId(id), bytes, Durability::sync, [](Errc) {}); });
     shards.run_for(100);
   }
   shards.order = {.generation = 7, .leader = leader.id, .founds = true};
@@ -353,8 +354,8 @@ TEST_CASE_METHOD(Copying, "a log that was dropped and made again is no damage to
   const LogRange wanted{partition, Offset(5), Offset(10)};
   std::optional<CopyPiece> piece;
   shards.on(leader, [&] {
-    read_piece(leader.lane->loop(), *leader.journal, wanted, 1024,
-               [&](CopyPiece got, Errc) { piece = std::move(got); });
+    answer_fetch(leader.lane->loop(), *leader.journal, {wanted}, 1024,
+                 [&](CopyPiece got, Errc) { piece = std::move(got); });
   });
   REQUIRE(shards.run_until([&] { return piece.has_value(); }));
   CHECK(piece->lost_until <= wanted.start);
@@ -375,7 +376,8 @@ TEST_CASE_METHOD(Copying, "a copy gets the newest batches of very many producers
   std::optional<CopyPiece> piece;
   braid::test::watch_turns(leader.node);
   shards.on(leader, [&] {
-    read_piece(leader.lane->loop(), *leader.journal, gone, 1024, [&](CopyPiece got, Errc) { piece = std::move(got); });
+    answer_fetch(leader.lane->loop(), *leader.journal, {gone}, 1024,
+                 [&](CopyPiece got, Errc) { piece = std::move(got); });
   });
   REQUIRE(shards.run_until([&] { return piece.has_value(); }));
   braid::test::check_turns(leader.node);
@@ -396,6 +398,40 @@ TEST_CASE_METHOD(Copying, "a copy goes over a link that takes seconds only once"
   REQUIRE(shards.run_until([&] { return copied > 0 && shards.is_whole(); }, 300'000));
   CHECK(copied <= std::size_t{batches});
   CHECK(shards.read(far, partition) == shards.read(shards.appointed(), partition));
+}
+
+TEST_CASE_METHOD(Copying, "a copy goes on within a batch that its leader has merged", "[shards]") {
+  Keeper& away = shards.keepers[2];
+  append(100);
+  come_to_rest();
+  shards.crash(away, false);
+  append(20);
+  Keeper& leader = shards.appointed();
+  shards.on(leader, [&] { leader.journal->rewritable_end(partition, true); });
+  shards.run_for(3000);
+  rewrite(leader, {partition, Offset(90), Offset(109), records_as_one(Offset(90), 20), Timestamp(1)});
+  shards.tally["batches copied"] = 0;
+  bring_back(away);
+  CHECK(shards.tally["batches copied"] == 11);
+  CHECK(shards.read(away, partition) == shards.read(leader, partition));
+}
+
+TEST_CASE("the copy for a far follower gains on a busy log", "[shards]") {
+  ShardWorld shards({.seed = test_seed()}, 3, 4 << 20);
+  REQUIRE(shards.form());
+  Keeper &leader = shards.appointed(), &far = shards.keepers[2];
+  const auto write_for = [&](int seconds) {
+    for (int i = 0; i < 50 * seconds; ++i) {
+      shards.on(leader, [&] { submit_record(leader, Copying::partition, 20'000, Durability::sync, [](Errc) {}); });
+      shards.run_for(20);
+    }
+  };
+  shards.crash(far);
+  write_for(8);
+  far.hears_late_ms = 200;
+  shards.start(far);
+  write_for(25);
+  CHECK(leader.journal->state(Copying::partition).end.value - far.journal->state(Copying::partition).end.value < 50);
 }
 
 TEST_CASE_METHOD(Copying, "a piece that is slow to arrive is not sent for each fetch", "[shards]") {

@@ -130,10 +130,12 @@ class Ledger {
         const auto own = world_.read(keeper, partition);
         if (own && own->is_readable && own == led) continue;
         const auto text = [](const std::optional<LogContent>& it) {
-          return it ? fmt::format("{} to {}, {} records, {} producers, {} aborted, readable {}", it->start.value,
-                                  it->end.value, it->records.size(), it->sequences.size(), it->aborted.size(),
-                                  it->is_readable)
-                    : "nothing";
+          if (!it) return std::string("nothing");
+          std::string told = fmt::format("{} to {}, {} records, {} aborted, readable {}", it->start.value,
+                                         it->end.value, it->records.size(), it->aborted.size(), it->is_readable);
+          for (const auto& [id, sequence] : it->sequences)
+            told += fmt::format(", producer {} at {}", id.value, sequence);
+          return told;
         };
         return fmt::format("of {} {} has {}; the leader {}", partition.value, keeper.node.name(), text(own), text(led));
       }

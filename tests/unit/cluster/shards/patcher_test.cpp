@@ -122,6 +122,49 @@ TEST_CASE_METHOD(Patching, "of a transaction only what was committed is patched"
   CHECK(shards.read(second, partition) == shards.read(leader, partition));
 }
 
+TEST_CASE_METHOD(Patching, "a batch that a start could not read gets its producer back, whatever starts follow",
+                 "[shards]") {
+  const bool is_checkpointed = GENERATE(false, true), is_met_again = GENERATE(false, true);
+  CAPTURE(is_checkpointed, is_met_again);
+  BatchBuilder builder;
+  builder.add(Timestamp(1), std::nullopt, std::string(200, 'p'));
+  Bytes batch = builder.finish(Compression::none, {ProducerId(7), ProducerEpoch(0), 0, false});
+  const Offset at = whole.end;
+  stamp_batch(batch, at, LeaderEpoch(0));
+  shards.on(leader, [&] {
+    leader.logs.at(0).append({.partition = partition, .batch = batch, .base_offset = at, .last_offset = at},
+                             [](Errc) {});
+    leader.logs.at(0).producers(partition).appended(*read_batch_header(batch), batch, at, Timestamp(1));
+  });
+  come_to_rest();
+  // With the new term the commit gets to the disk. An entry behind that would hold footers and checkpoints back.
+  second.has_entries_late_ms = 2000;
+  shards.appoint(third);
+  shards.run_for(1500);
+  second.has_entries_late_ms = 0;
+
+  shards.isolate(second);  // so that it is not repaired in this life
+  shards.crash(second, false);
+  damage_stored_batch(second, batch);
+  shards.start(second);
+  REQUIRE(second.journal->damaged_ranges() == std::vector<DamagedRange>{{partition, at, at}});
+  if (is_checkpointed) shards.on(second, [&] { second.journal->checkpoint([](Errc) {}); });
+  shards.run_for(3000);  // the file gets its footer
+  shards.crash(second);
+  shards.start(second);
+  if (is_met_again) meet(second, at.value);
+  shards.heal();
+  come_to_rest();
+  CHECK(second.journal->producers(partition).check(ProducerId(7), ProducerEpoch(0), 0, 0).duplicate);
+  CHECK(shards.read(second, partition) == shards.read(third, partition));
+
+  shards.tally.clear();
+  shards.crash(second);
+  bring_back(second);
+  come_to_rest();
+  CHECK(shards.tally["offers"] == 0);
+}
+
 TEST_CASE_METHOD(Patching, "older nodes are asked for a copy instead of a patch", "[shards]") {
   shards.version = version_of_patches - 1;
   spoil(second, 5);

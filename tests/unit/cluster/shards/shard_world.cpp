@@ -67,7 +67,12 @@ void ShardWorld::carry(Keeper& from, NodeId to, Parcel parcel) {
       tally["batches copied jointly"] += piece->entries.size();
     if (const auto* patch = std::get_if<Patch>(&message.body)) tally["patches"] += !patch->batch.empty();
     tally["leaves granted"] += std::holds_alternative<LeaveGranted>(message.body);
-    if (const auto* piece = std::get_if<CopyPiece>(&message.body)) tally["batches copied"] += piece->batches.size();
+    if (const auto* piece = std::get_if<CopyPiece>(&message.body)) {
+      tally["batches copied"] += piece->batches.size();
+      for (const CopyPiece& further : piece->further) tally["batches copied"] += further.batches.size();
+      tally["further pieces"] += piece->further.size();
+      tally["bytes of the largest piece"] = std::max(tally["bytes of the largest piece"], piece->bytes());
+    }
   }
   for (const Parcel& ahead : take_overtaking(parcel)) carry_in_order(from, receiver, Channel::control, ahead);
   if (!parcel.messages.empty()) carry_in_order(from, receiver, Channel::bulk, parcel);
