@@ -14,6 +14,7 @@
 #include "model/internal_topics.hpp"
 #include "model/names.hpp"
 #include "persistence/catalog/applier.hpp"
+#include "persistence/catalog/store.hpp"
 #include "runtime/log.hpp"
 #include "runtime/pinned.hpp"
 #include "runtime/post_ahead.hpp"

@@ -15,12 +15,13 @@
 #include "cluster/directory_actor.hpp"
 #include "persistence/catalog/commands.hpp"
 #include "persistence/catalog/results.hpp"
-#include "persistence/catalog/store.hpp"
 #include "runtime/loop.hpp"
 #include "runtime/memory_budget.hpp"
 #include "runtime/spelling.hpp"
 
 namespace braid {
+
+class CatalogStore;
 
 /// Answer to CreateTopics, DeleteTopics, CreatePartitions and AlterTopicConfig.
 struct TopicsApplied {

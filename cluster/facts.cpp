@@ -162,17 +162,6 @@ Bytes replace_rows(const FactTexts& texts, const char* key, const Json::Array& r
 
 }  // namespace
 
-std::string_view KafkaEndpoints::of(const std::string& listener) const {
-  if (listener == "kafka") return plain;
-  if (listener == "kafka_tls") return tls;
-  return more.contains(listener) ? more.at(listener) : std::string_view();
-}
-
-bool KafkaEndpoints::has_listeners_of(const KafkaEndpoints& other) const {
-  return plain.empty() <= other.plain.empty() && tls.empty() <= other.tls.empty() &&
-         std::ranges::all_of(other.more, [this](const auto& it) { return more.contains(it.first); });
-}
-
 bool is_order_of(const std::set<NodeId>& keepers, const std::vector<NodeId>& nodes) {
   const std::set named(nodes.begin(), nodes.end());
   return named.size() == nodes.size() && named.size() <= keepers.size() + 1 && std::ranges::includes(named, keepers);

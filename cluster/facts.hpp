@@ -6,6 +6,7 @@
 #include <map>
 #include <set>
 
+#include "cluster/kafka_endpoints.hpp"
 #include "cluster/raft/types.hpp"
 #include "cluster/shards/loans.hpp"
 #include "persistence/catalog/results.hpp"
@@ -46,22 +47,6 @@ struct Wishes {
 bool is_order_of(const std::set<NodeId>& keepers, const std::vector<NodeId>& nodes);
 /// That other node.
 std::optional<NodeId> guest_in_order(const std::set<NodeId>& keepers, const std::vector<NodeId>& nodes);
-
-/// Where Kafka's clients find a node.
-struct KafkaEndpoints {
-  NodeId node;
-  LeaderEpoch epoch{0};        ///< of the data node's partitions
-  std::string plain{}, tls{};  ///< "host:port"; empty: it has no such port
-  /// The same for those of `listeners.more` that are advertised, by their names. Older nodes drop it.
-  std::map<std::string, std::string> more{};
-
-  bool listens() const { return !plain.empty() || !tls.empty() || !more.empty(); }
-  /// By the name that `all_listeners` gives it.
-  std::string_view of(const std::string& listener) const;
-  /// So all clients of that node find this one.
-  bool has_listeners_of(const KafkaEndpoints& other) const;
-  friend bool operator==(const KafkaEndpoints&, const KafkaEndpoints&) = default;
-};
 
 /// Of the nodes' certificates, as PEM text.
 struct NodeAuthority {

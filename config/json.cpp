@@ -170,6 +170,36 @@ void write_yaml(const Json& value, std::size_t depth, std::string& out) {
 
 }  // namespace
 
+Json::Json() noexcept : value_(nullptr) {}
+Json::Json(Value value) : value_(std::move(value)) {}
+Json::Json(bool value) : value_(value) {}
+Json::Json(std::int64_t value) : value_(value) {}
+Json::Json(std::int32_t value) : value_(std::int64_t{value}) {}
+Json::Json(std::string value) : value_(std::move(value)) {}
+Json::Json(std::string_view value) : value_(std::string(value)) {}
+Json::Json(const char* value) : value_(std::string(value)) {}
+Json::Json(Array value) : value_(std::move(value)) {}
+Json::Json(Object value) : value_(std::move(value)) {}
+Json::Json(const Json& other) = default;
+Json::Json(Json&& other) noexcept = default;
+Json& Json::operator=(const Json& other) = default;
+Json& Json::operator=(Json&& other) noexcept = default;
+Json::~Json() = default;
+
+bool operator==(const Json& left, const Json& right) {
+  return left.value_ == right.value_;
+}
+
+std::string Json::text(std::string_view name) const {
+  const Json* member = find(name);
+  return member && member->get<std::string>() ? *member->get<std::string>() : std::string();
+}
+
+std::span<const Json> Json::items(std::string_view name) const {
+  const Json* member = find(name);
+  return member && member->get<Array>() ? std::span(*member->get<Array>()) : std::span<const Json>();
+}
+
 const Json* Json::find(std::string_view name) const {
   const auto* object = get<Object>();
   if (!object) return nullptr;

@@ -23,16 +23,22 @@ class Json {
   using Object = std::vector<Member>;  ///< in the order given; parse_json() refuses a name that comes twice
   using Value = std::variant<std::nullptr_t, bool, std::int64_t, double, std::string, Array, Object>;
 
-  Json() = default;
-  Json(Value value) : value_(std::move(value)) {}
-  Json(bool value) : value_(value) {}
-  Json(std::int64_t value) : value_(value) {}
-  Json(std::int32_t value) : value_(std::int64_t{value}) {}
-  Json(std::string value) : value_(std::move(value)) {}
-  Json(std::string_view value) : value_(std::string(value)) {}
-  Json(const char* value) : value_(std::string(value)) {}
-  Json(Array value) : value_(std::move(value)) {}
-  Json(Object value) : value_(std::move(value)) {}
+  // These are not inline, because each source file would compile the variant's code for them again.
+  Json() noexcept;
+  Json(Value value);
+  Json(bool value);
+  Json(std::int64_t value);
+  Json(std::int32_t value);
+  Json(std::string value);
+  Json(std::string_view value);
+  Json(const char* value);
+  Json(Array value);
+  Json(Object value);
+  Json(const Json& other);
+  Json(Json&& other) noexcept;
+  Json& operator=(const Json& other);
+  Json& operator=(Json&& other) noexcept;
+  ~Json();
 
   const Value& value() const { return value_; }
   /// The value when it is one of that type, else nullptr.
@@ -43,21 +49,15 @@ class Json {
   /// The member of that name, or nullptr; also when this is no object.
   const Json* find(std::string_view name) const;
   /// That member if it is a text, else an empty one.
-  std::string text(std::string_view name) const {
-    const Json* member = find(name);
-    return member && member->get<std::string>() ? *member->get<std::string>() : std::string();
-  }
+  std::string text(std::string_view name) const;
   /// That member's items; none unless it is a list.
-  std::span<const Json> items(std::string_view name) const {
-    const Json* member = find(name);
-    return member && member->get<Array>() ? std::span(*member->get<Array>()) : std::span<const Json>();
-  }
-  friend bool operator==(const Json&, const Json&) = default;
+  std::span<const Json> items(std::string_view name) const;
+  friend bool operator==(const Json& left, const Json& right);
   /// "a text", "a number", ... for messages about what was found instead of what was expected.
   std::string_view type_name() const;
 
  private:
-  Value value_ = nullptr;
+  Value value_;
 };
 
 /// The error is part of a sentence: "line 1, column 5: ...". Deeper nesting is refused.

@@ -12,6 +12,21 @@
 
 namespace braid {
 
+Timer& Timer::operator=(Timer&& other) noexcept {
+  cancel();
+  state_ = std::move(other.state_);
+  return *this;
+}
+
+Timer::~Timer() {
+  cancel();
+}
+
+void Timer::cancel() {
+  if (state_) state_->stop();
+  state_.reset();
+}
+
 void Timer::State::link(State** list) {
   head = list;
   next = *list;
@@ -39,6 +54,20 @@ void Timer::State::stop() {
 
 namespace detail {
 
+OpenPromise::OpenPromise() noexcept = default;
+
+OpenPromise::OpenPromise(caf::local_actor& self, OpenPromise** list) : promise_(self.make_response_promise()) {
+  link(list);
+}
+
+OpenPromise::OpenPromise(OpenPromise&& other) noexcept {
+  take(other);
+}
+
+OpenPromise::~OpenPromise() {
+  drop();
+}
+
 OpenPromise& OpenPromise::operator=(OpenPromise&& other) noexcept {
   if (this == &other) return *this;
   drop();
@@ -50,6 +79,11 @@ OpenPromise& OpenPromise::operator=(OpenPromise&& other) noexcept {
 void OpenPromise::drop() {
   if (!head_) return;
   if (promise_.pending()) promise_.deliver(caf::make_error(caf::sec::request_receiver_down));
+  forget();
+}
+
+void OpenPromise::fail(caf::error reason) {
+  if (promise_.pending()) promise_.deliver(std::move(reason));
   forget();
 }
 
@@ -109,6 +143,10 @@ caf::error report_exception(const char* actor, std::uint64_t id, std::exception_
   return caf::make_error(caf::exit_reason::unhandled_exception);
 }
 
+}  // namespace detail
+
+namespace {
+
 void report_failed_allocation(const char* actor, std::uint64_t id) {
   BRAID_LOG_LIMITED(error, "runtime", {{"actor", actor}, {"id", id}}, "no memory for a message: it is dropped");
 }
@@ -143,9 +181,114 @@ void set_handlers(caf::scheduled_actor& self) {
     report_unexpected_error(actor->name(), actor->id(), reason);
   });
   self.set_exception_handler([](caf::scheduled_actor* actor, std::exception_ptr& thrown) -> caf::error {
-    return report_exception(actor->name(), actor->id(), thrown);
+    return detail::report_exception(actor->name(), actor->id(), thrown);
   });
 }
 
-}  // namespace detail
+}  // namespace
+
+PinnedBase::PinnedBase(caf::scheduled_actor& actor, OpenRequests::AtHand& at_hand, Loop& loop)
+    : actor_(actor), at_hand_(at_hand), loop_(loop) {
+  set_handlers(actor);
+}
+
+PinnedBase::~PinnedBase() = default;
+
+PinnedBase::Weak::Weak(PinnedBase& pinned) : pinned_(&pinned), actor_(pinned.actor_.ctrl()) {}
+
+PinnedBase::Weak::Weak(const Weak& other) noexcept = default;
+
+PinnedBase::Weak::~Weak() = default;
+
+void PinnedBase::Weak::enter(CallbackRef callback) const {
+  if (const caf::strong_actor_ptr alive = actor_.lock()) pinned_->run_entered(callback);
+}
+
+void PinnedBase::run_entered(CallbackRef callback) {
+  if (running_) return callback();
+  const caf::strong_actor_ptr alive_meanwhile(actor_.ctrl());
+  if (actor_.getf(caf::abstract_actor::is_cleaned_up_flag) || !actor_.activate(&loop_)) return;
+  actor_.current_mailbox_element(nullptr);
+  running_ = true;
+  try {
+    requests_.arrange(at_hand_);
+    callback();
+  } catch (const std::bad_alloc&) {
+    failed_to_allocate();
+  } catch (...) {
+    actor_.quit(detail::report_exception(actor_.name(), actor_.id(), std::current_exception()));
+  }
+  actor_.finalize();
+  running_ = false;
+  detail::sanitizer_release(&actor_);
+}
+
+Timer PinnedBase::make_timer(std::function<void()> callback) {
+  auto state = std::make_unique<Timer::State>();
+  state->callback = std::move(callback);
+  state->loop = &loop_;
+  state->link(&timers_);
+  return Timer(std::move(state));
+}
+
+void PinnedBase::on_timer(Timer::State& fired) {
+  fired.unlink();
+  // The callback may restart its timer, which destroys the state that it came from.
+  const std::function<void()> call = std::move(fired.callback);
+  enter(call);
+}
+
+void PinnedBase::failed_to_allocate() {
+  report_failed_allocation(actor_.name(), actor_.id());
+}
+
+void PinnedBase::enqueue_on_loop(caf::mailbox_element_ptr element) {
+  detail::sanitizer_release(&actor_);
+  actor_.caf::scheduled_actor::enqueue(std::move(element), &loop_);
+}
+
+void PinnedBase::launch_on_loop(bool hide) {
+  self_ = caf::strong_actor_ptr(actor_.ctrl());
+  actor_.caf::scheduled_actor::launch(&loop_, false, hide);
+}
+
+caf::resumable::resume_result PinnedBase::resume_on_loop(caf::execution_unit* unit, std::size_t throughput) {
+  running_ = true;
+  const auto result = actor_.caf::scheduled_actor::resume(unit, throughput);
+  running_ = false;
+  detail::sanitizer_release(&actor_);
+  return result;
+}
+
+caf::invoke_message_result PinnedBase::consume_on_loop(caf::mailbox_element& element) {
+  detail::sanitizer_acquire(&actor_);
+  try {
+    requests_.arrange(at_hand_, element.mid);
+    return actor_.caf::scheduled_actor::consume(element);
+  } catch (const std::bad_alloc&) {
+    failed_to_allocate();
+    // The requester gets an error. A promise that the handler has made answers by itself.
+    if (element.mid.is_request()) actor_.make_response_promise().deliver(caf::make_error(caf::sec::runtime_error));
+    return caf::invoke_message_result::consumed;
+  }
+}
+
+caf::strong_actor_ptr PinnedBase::leave_loop() {
+  delist_from(loop_);
+  requests_.clear();
+  while (timers_) timers_->stop();
+  while (promises_) promises_->drop();
+  return std::move(self_);
+}
+
+void PinnedBase::kill_pinned() {
+  // On a loop that has stopped, a message ends its receiver, and what `on_exit` releases may send one to this actor.
+  if (std::exchange(killed_, true)) return;
+  const caf::strong_actor_ptr alive_meanwhile(actor_.ctrl());
+  actor_.context(&loop_);
+  actor_.quit(caf::make_error(caf::exit_reason::kill));
+  actor_.finalize();
+  detail::sanitizer_release(&actor_);
+}
+
 }  // namespace braid

@@ -37,16 +37,9 @@ class Timer {
  public:
   Timer() = default;
   Timer(Timer&& other) noexcept = default;
-  Timer& operator=(Timer&& other) noexcept {
-    cancel();
-    state_ = std::move(other.state_);
-    return *this;
-  }
-  ~Timer() { cancel(); }
-  void cancel() {
-    if (state_) state_->stop();
-    state_.reset();
-  }
+  Timer& operator=(Timer&& other) noexcept;
+  ~Timer();
+  void cancel();
   bool running() const { return state_ && state_->running(); }
   explicit operator bool() const { return running(); }
 
@@ -67,60 +60,37 @@ class Timer {
   explicit Timer(std::unique_ptr<State> state) : state_(std::move(state)) {}
 
  private:
+  friend class PinnedBase;
   std::unique_ptr<State> state_;
 };
 
 namespace detail {
-/// How failures of pinned actors reach the log; outside of the template so that every actor does not compile it anew.
+/// Logs the exception that ends an actor, and returns the actor's exit reason.
 caf::error report_exception(const char* actor, std::uint64_t id, std::exception_ptr thrown);
-void report_failed_allocation(const char* actor, std::uint64_t id);
-void report_unexpected_message(const char* actor, std::uint64_t id, const std::string& content);
-void report_unexpected_error(const char* actor, std::uint64_t id, const caf::error& reason);
-caf::result<caf::message> refuse_message(caf::scheduled_actor* self, caf::message_view& content);
-void set_handlers(caf::scheduled_actor& self);
 }  // namespace detail
 
-/// `Base` is caf::event_based_actor, caf::typed_event_based_actor<...> or a typed handle's `base`.
-template <class Base>
-class Pinned : public Base, public PinnedHook {
+/// What all pinned actors have, whatever their interface. Code that works in an actor's context takes a pointer to this
+/// class, so that it is compiled once and not once for each actor.
+class PinnedBase : public PinnedHook {
  public:
-  Pinned(caf::actor_config& config, Loop& loop) : Base(config), loop_(loop) { detail::set_handlers(*this); }
-
   Loop& loop() const { return loop_; }
+  /// The actor as `ask` takes it.
+  caf::scheduled_actor* caf_actor() const { return &actor_; }
 
   /// Runs a callback of the loop as if it were a message handler of this actor. Does nothing when the actor has ended.
   /// From the loop's thread only; may be called from inside a handler of this actor, where it just calls `callback`.
   template <class F>
   void enter(F&& callback) {
-    if (running_) {
-      std::forward<F>(callback)();
-      return;
-    }
-    const caf::strong_actor_ptr alive_meanwhile(this->ctrl());
-    if (this->getf(caf::abstract_actor::is_cleaned_up_flag) || !this->activate(&loop_)) return;
-    this->current_mailbox_element(nullptr);
-    running_ = true;
-    try {
-      requests_.arrange(this->multiplexed_responses_.container());
-      std::forward<F>(callback)();
-    } catch (const std::bad_alloc&) {
-      failed_to_allocate();
-    } catch (...) {
-      this->quit(detail::report_exception(this->name(), this->id(), std::current_exception()));
-    }
-    this->finalize();
-    running_ = false;
-    detail::sanitizer_release(this);
+    run_entered(CallbackRef::to(callback));
   }
 
   /// Wraps a callback that something outside will keep (journal, disk, offload): runs it in `enter`, drops it when the
   /// actor has ended meanwhile. Does not keep the actor alive. The result must be called on this actor's loop.
   template <class F>
   auto guard(F callback) {
-    return [self = caf::weak_actor_ptr(this->ctrl()), callback = std::move(callback)](auto&&... arguments) mutable {
-      const caf::strong_actor_ptr strong = self.lock();
-      if (!strong) return;
-      static_cast<Pinned*>(strong->get())->enter([&] { callback(std::forward<decltype(arguments)>(arguments)...); });
+    return [self = Weak(*this), callback = std::move(callback)](auto&&... arguments) mutable {
+      const auto call = [&] { callback(std::forward<decltype(arguments)>(arguments)...); };
+      self.enter(CallbackRef::to(call));
     };
   }
 
@@ -128,105 +98,117 @@ class Pinned : public Base, public PinnedHook {
   /// A template, since the loop tells kinds of timers apart by the type of what it calls (uv/timer_share.hpp).
   template <class F>
   [[nodiscard]] Timer after(std::int64_t delay_ms, F callback) {
-    auto state = std::make_unique<Timer::State>();
-    state->callback = std::move(callback);
-    state->loop = &loop_;
-    state->link(&timers_);
-    state->id = loop_.after(delay_ms, [this, fired = state.get()] { on_timer(*fired); });
-    return Timer(std::move(state));
+    Timer timer = make_timer(std::move(callback));
+    Timer::State* const state = timer.state_.get();
+    state->id = loop_.after(delay_ms, [this, state] { on_timer(*state); });
+    return timer;
   }
 
   /// For Promise.
   detail::OpenPromise** open_promises() { return &promises_; }
 
-  // What follows overrides CAF; actors have no business with it, except `on_exit`, which they may override and which
-  // runs on the loop.
-
-  void enqueue(caf::strong_actor_ptr from, caf::message_id id, caf::message content, caf::execution_unit*) override {
-    detail::sanitizer_release(this);
-    Base::enqueue(caf::make_mailbox_element(std::move(from), id, {}, std::move(content)), &loop_);
-  }
-  void enqueue(caf::mailbox_element_ptr element, caf::execution_unit*) override {
-    detail::sanitizer_release(this);
-    Base::enqueue(std::move(element), &loop_);
-  }
-  void launch(caf::execution_unit*, bool, bool hide) override {
-    self_ = caf::strong_actor_ptr(this->ctrl());
-    Base::launch(&loop_, false, hide);
-  }
-  caf::resumable::resume_result resume(caf::execution_unit* unit, std::size_t throughput) override {
-    running_ = true;
-    const auto result = Base::resume(unit, throughput);
-    running_ = false;
-    detail::sanitizer_release(this);
-    return result;
-  }
-  caf::invoke_message_result consume(caf::mailbox_element& element) override {
-    detail::sanitizer_acquire(this);
-    try {
-      requests_.arrange(this->multiplexed_responses_.container(), element.mid);
-      return Base::consume(element);
-    } catch (const std::bad_alloc&) {
-      failed_to_allocate();
-      // Whoever asked is told; a promise that the handler made answers by itself.
-      if (element.mid.is_request()) this->make_response_promise().deliver(caf::make_error(caf::sec::runtime_error));
-      return caf::invoke_message_result::consumed;
-    }
-  }
-#ifdef BRAID_THREAD_SANITIZER
-  void intrusive_ptr_release_impl() override {
-    detail::sanitizer_release(this);
-    Base::intrusive_ptr_release_impl();
-  }
-  void on_destroy() override {
-    detail::sanitizer_acquire(this);
-    Base::on_destroy();
-  }
-#endif
-  void initialize() override {
-    this->enlist_at(loop_);
-    Base::initialize();
-  }
-  bool cleanup(caf::error&& reason, caf::execution_unit* unit) override {
-    this->delist_from(loop_);
-    requests_.clear();
-    while (timers_) timers_->stop();
-    while (promises_) promises_->drop();
-    const caf::strong_actor_ptr last = std::move(self_);
-    return Base::cleanup(std::move(reason), unit);
-  }
-  void kill_pinned() final {
-    // On a loop that has stopped a message ends who gets it, and what `on_exit` lets go of may well send one here.
-    if (std::exchange(killed_, true)) return;
-    const caf::strong_actor_ptr alive_meanwhile(this->ctrl());
-    this->context(&loop_);
-    this->quit(caf::make_error(caf::exit_reason::kill));
-    this->finalize();
-    detail::sanitizer_release(this);
-  }
+  void kill_pinned() final;
 
  protected:
+  /// `actor` is this object. `at_hand` is the vector in which CAF keeps its open requests.
+  PinnedBase(caf::scheduled_actor& actor, OpenRequests::AtHand& at_hand, Loop& loop);
+  ~PinnedBase() override;
+
   /// An allocation failed in a handler or callback. Most often it was a large one, made for a client: that client's
   /// session ends (ConnectionActor), while what many depend on goes on with the next message.
-  virtual void failed_to_allocate() {
-    detail::report_failed_allocation(this->name(), this->id());
-  }
+  virtual void failed_to_allocate();
 
  private:
-  void on_timer(Timer::State& fired) {
-    fired.unlink();
-    // The callback may well start its timer anew, which destroys the state that it came from.
-    const std::function<void()> call = std::move(fired.callback);
-    enter(call);
-  }
+  template <class Base>
+  friend class Pinned;
 
+  /// Refers to a callable without owning it.
+  struct CallbackRef {
+    void (*call)(void*);
+    void* callable;
+
+    template <class F>
+    static CallbackRef to(F& callable) {
+      return {[](void* it) { (*static_cast<F*>(it))(); }, const_cast<std::remove_const_t<F>*>(&callable)};
+    }
+    void operator()() const { call(callable); }
+  };
+
+  /// Refers to an actor without keeping it alive.
+  class Weak {
+   public:
+    explicit Weak(PinnedBase& pinned);
+    Weak(const Weak& other) noexcept;
+    Weak(Weak&& other) noexcept = default;
+    ~Weak();
+
+    void enter(CallbackRef callback) const;
+
+   private:
+    PinnedBase* pinned_;
+    caf::weak_actor_ptr actor_;
+  };
+
+  void run_entered(CallbackRef callback);
+  Timer make_timer(std::function<void()> callback);
+  void on_timer(Timer::State& fired);
+
+  // Pinned's overrides of CAF's virtual functions call these.
+  void enqueue_on_loop(caf::mailbox_element_ptr element);
+  void launch_on_loop(bool hide);
+  caf::resumable::resume_result resume_on_loop(caf::execution_unit* unit, std::size_t throughput);
+  caf::invoke_message_result consume_on_loop(caf::mailbox_element& element);
+  /// Stops the timers and fails the open promises. Returns the reference that has kept the actor alive.
+  caf::strong_actor_ptr leave_loop();
+
+  bool running_ = false;  ///< inside a handler or `enter`; the loop's thread only
+  bool killed_ = false;
+  caf::scheduled_actor& actor_;
+  OpenRequests::AtHand& at_hand_;
   Loop& loop_;
   caf::strong_actor_ptr self_;  ///< from launch to cleanup
   Timer::State* timers_ = nullptr;
   detail::OpenPromise* promises_ = nullptr;
   OpenRequests requests_;
-  bool running_ = false;  ///< inside a handler or `enter`; the loop's thread only
-  bool killed_ = false;
+};
+
+/// `Base` is caf::event_based_actor, caf::typed_event_based_actor<...> or a typed handle's `base`.
+template <class Base>
+class Pinned : public Base, public PinnedBase {
+ public:
+  Pinned(caf::actor_config& config, Loop& loop)
+      : Base(config), PinnedBase(*this, this->multiplexed_responses_.container(), loop) {}
+
+  // What follows overrides CAF; actors have no business with it, except `on_exit`, which they may override and which
+  // runs on the loop.
+
+  void enqueue(caf::strong_actor_ptr from, caf::message_id id, caf::message content, caf::execution_unit*) override {
+    enqueue_on_loop(caf::make_mailbox_element(std::move(from), id, {}, std::move(content)));
+  }
+  void enqueue(caf::mailbox_element_ptr element, caf::execution_unit*) override { enqueue_on_loop(std::move(element)); }
+  void launch(caf::execution_unit*, bool, bool hide) override { launch_on_loop(hide); }
+  caf::resumable::resume_result resume(caf::execution_unit* unit, std::size_t throughput) override {
+    return resume_on_loop(unit, throughput);
+  }
+  caf::invoke_message_result consume(caf::mailbox_element& element) override { return consume_on_loop(element); }
+#ifdef BRAID_THREAD_SANITIZER
+  void intrusive_ptr_release_impl() override {
+    detail::sanitizer_release(caf_actor());
+    Base::intrusive_ptr_release_impl();
+  }
+  void on_destroy() override {
+    detail::sanitizer_acquire(caf_actor());
+    Base::on_destroy();
+  }
+#endif
+  void initialize() override {
+    enlist_at(loop_);
+    Base::initialize();
+  }
+  bool cleanup(caf::error&& reason, caf::execution_unit* unit) override {
+    const caf::strong_actor_ptr last = leave_loop();
+    return Base::cleanup(std::move(reason), unit);
+  }
 };
 
 /// Makes an actor on `loop`; its constructor gets (actor_config&, Loop&, arguments...) and runs on the calling thread,

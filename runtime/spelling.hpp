@@ -7,7 +7,6 @@
 
 #include <caf/actor.hpp>
 #include <caf/actor_cast.hpp>
-#include <caf/allowed_unsafe_message_type.hpp>
 #include <caf/error.hpp>
 #include <caf/exit_reason.hpp>
 #include <caf/replies_to.hpp>
@@ -18,8 +17,8 @@
 #include <string>
 #include <utility>
 
-/// Allows a struct as an in-process message; in the global namespace, after the struct.
-#define BRAID_MESSAGE(type) CAF_ALLOW_UNSAFE_MESSAGE_TYPE(type)
+#include "runtime/message_dispatch.hpp"
+#include "runtime/message_storage.hpp"
 
 namespace braid {
 
@@ -37,8 +36,13 @@ using Interface = caf::typed_actor<Lines...>;
 /// reference until the deadline (CAF.md); whoever needs a deadline sets a timer of its loop.
 template <class Self, class Handle, class Request, class Done, class Failed>
 void ask(Self* self, const Handle& receiver, Request request, Done done, Failed failed) {
-  self->request(receiver, caf::infinite, std::move(request))
-      .then(std::move(done), [failed = std::move(failed)](caf::error& reason) mutable { failed(std::move(reason)); });
+  using Reply = caf::response_type_t<typename Handle::signatures, Request>;
+  static_assert(std::is_same_v<Reply, caf::detail::type_list<detail::HandledMessage<Done>>> ||
+                    std::is_same_v<Reply, caf::message>,
+                "`done` must take the reply that the receiver's interface gives to this request");
+  auto element = caf::make_mailbox_element(nullptr, caf::message_id(), {}, std::move(request));
+  auto* const waiting = new detail::ReplyCallbacks<Done, Failed>(std::move(done), std::move(failed));
+  detail::send_request(*self, caf::actor_cast<caf::abstract_actor*>(receiver), std::move(element), waiting);
 }
 
 /// Sends a message that has no answer.
@@ -57,16 +61,18 @@ namespace detail {
 /// in its own hands would never be destroyed: the end answers what is left in the list.
 class OpenPromise {
  public:
-  OpenPromise() = default;
-  OpenPromise(caf::response_promise promise, OpenPromise** list) : promise_(std::move(promise)) { link(list); }
-  OpenPromise(OpenPromise&& other) noexcept { take(other); }
+  OpenPromise() noexcept;
+  /// Makes the promise for the request that `self` is handling.
+  OpenPromise(caf::local_actor& self, OpenPromise** list);
+  OpenPromise(OpenPromise&& other) noexcept;
   OpenPromise& operator=(OpenPromise&& other) noexcept;
-  ~OpenPromise() { drop(); }
+  ~OpenPromise();
 
   caf::response_promise& promise() { return promise_; }
   const caf::response_promise& promise() const { return promise_; }
   /// Answers with an error if nobody has answered yet.
   void drop();
+  void fail(caf::error reason);
   void forget();
 
  private:
@@ -91,7 +97,7 @@ class Promise {
   Promise() = default;
   template <class Self>
   requires requires(Self* self) { self->open_promises(); }
-  explicit Promise(Self* self) : open_(self->make_response_promise(), self->open_promises()) {}
+  explicit Promise(Self* self) : open_(*self, self->open_promises()) {}
 
   /// What the handler returns: tells CAF that the answer comes later.
   caf::result<Reply> later() const { return caf::result<Reply>(open_.promise()); }
@@ -102,10 +108,7 @@ class Promise {
     if (pending()) open_.promise().deliver(std::move(reply));
     open_.forget();
   }
-  void fail(caf::error reason) {
-    if (pending()) open_.promise().deliver(std::move(reason));
-    open_.forget();
-  }
+  void fail(caf::error reason) { open_.fail(std::move(reason)); }
 
  private:
   detail::OpenPromise open_;

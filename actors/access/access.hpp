@@ -6,12 +6,15 @@
 #pragma once
 
 #include "actors/access/quotas.hpp"
-#include "actors/access/services.hpp"
 #include "actors/door/caller.hpp"
+#include "actors/log/services.hpp"
+#include "actors/queues/interface.hpp"
 #include "model/tenant.hpp"
 #include "runtime/pinned.hpp"
 
 namespace braid {
+
+struct Services;
 
 /// A queue's host, for what was delivered already.
 using DeliveryUpkeep = Interface<Takes<Settle>, Takes<GrantCredit>, Answers<StopConsuming, ConsumeStopped>,
@@ -21,7 +24,7 @@ enum class Direction : std::uint8_t { produce, consume };
 
 class ConnectionAccess : public Caller {
  public:
-  ConnectionAccess(Caller caller, Services& services) : Caller(std::move(caller)), services_(services) {}
+  ConnectionAccess(Caller caller, LogServices& services) : Caller(std::move(caller)), services_(services) {}
 
   /// Draws from the quota of a user who has logged in. Past it `is_over_quota` holds until `resume` runs.
   template <class Self, class Resume>
@@ -43,8 +46,6 @@ class ConnectionAccess : public Caller {
   /// Of MQTT names as the client says them, and as they are `whole`.
   security::Decision decide_names(Verb verb, std::string_view names, std::string_view whole) const;
 
-  Services& services_;
-
  private:
   QuotaBucket* find_bucket(Direction direction);
   std::int64_t draw_ms(Direction direction, std::size_t bytes);
@@ -58,6 +59,7 @@ class ConnectionAccess : public Caller {
     });
   }
 
+  LogServices& services_;
   struct Meter {
     SessionQuotas quotas;
     std::array<Timer, 2> pauses;

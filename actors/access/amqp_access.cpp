@@ -5,6 +5,7 @@
 
 #include <set>
 
+#include "actors/access/services.hpp"
 #include "actors/vhosts/bridge_interface.hpp"
 #include "actors/vhosts/definitions/policy.hpp"
 #include "actors/vhosts/topic_names.hpp"
@@ -59,6 +60,9 @@ Refusal check_key_count(const BasicProperties& properties, std::size_t most) {
 }  // namespace
 
 // -- needs ------------------------------------------------------------------------------------------------------------
+
+Access::Access(Caller caller, Services& services)
+    : ConnectionAccess(std::move(caller), services), services_(services) {}
 
 bool Access::need(Verb verb, const Resource& resource, const security::Decision& decision) {
   if (note(verb, resource, decision)) return true;

@@ -5,6 +5,7 @@
 #pragma once
 
 #include "actors/access/access.hpp"
+#include "actors/vhosts/services.hpp"
 #include "actors/vhosts/stream_reader.hpp"
 
 namespace braid::amqp {
@@ -26,13 +27,13 @@ class PublishWays {
 
  private:
   friend class Access;
-  explicit PublishWays(const Services& services) : services_(services) {}
-  const Services& services_;
+  explicit PublishWays(const VhostServices& services) : services_(services) {}
+  const VhostServices& services_;
 };
 
 class Access final : public ConnectionAccess {
  public:
-  using ConnectionAccess::ConnectionAccess;
+  Access(Caller caller, Services& services);
 
   /// For who may anything in it. A tenant's "/" is its own, which `request` then names.
   Granted<DefinitionsActor> open(OpenVhost& request);
@@ -97,6 +98,7 @@ class Access final : public ConnectionAccess {
   bool need_further_ways(std::string_view exchange, const BasicProperties& properties);
   bool check_routed(const Publication& publication, const Routed& routed);
 
+  VhostServices& services_;
   std::string vhost_name_;
   std::shared_ptr<VhostView> vhost_;
   PublishWays ways_{services_};

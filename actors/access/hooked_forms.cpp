@@ -1,6 +1,7 @@
 // Braid, Apache-2.0.
 #include "actors/access/hooked_forms.hpp"
 
+#include "actors/access/services.hpp"
 #include "actors/routing/broker_names.hpp"
 #include "actors/vhosts/bridge_interface.hpp"
 #include "actors/vhosts/topic_names.hpp"

@@ -3,11 +3,13 @@
 // Publications and messages of queues as gates (actors/hooks/) are shown them, and what becomes of their changes.
 #pragma once
 
-#include "actors/access/services.hpp"
 #include "actors/hooks/message.hpp"
+#include "actors/routing/interface.hpp"
 #include "actors/vhosts/message_record.hpp"
 
 namespace braid {
+
+struct Services;
 
 HookedMessage::Parts hooked_mqtt(std::string_view name, std::string_view payload, std::string_view properties,
                                  std::uint8_t qos, bool is_retained);

@@ -3,6 +3,7 @@
 
 #include <fmt/format.h>
 
+#include "actors/access/services.hpp"
 #include "actors/door/caller_view.hpp"
 #include "actors/groups/coordinator_of.hpp"
 #include "actors/log/health/node_health.hpp"
@@ -12,6 +13,9 @@
 #include "model/names.hpp"
 
 namespace braid::kafka {
+
+Access::Access(Caller caller, Services& services)
+    : ConnectionAccess(std::move(caller), services), services_(services) {}
 
 OpenTopic Access::open_limited(Verb verb, std::string_view name) {
   if (!allow(verb, {Kind::topic, name})) return opened(nullptr, ErrorCode::topic_authorization_failed);

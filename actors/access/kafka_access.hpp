@@ -5,6 +5,7 @@
 #pragma once
 
 #include "actors/access/access.hpp"
+#include "actors/access/kafka_services.hpp"
 #include "actors/log/client_topics.hpp"
 #include "actors/log/partition/look_at.hpp"
 
@@ -86,7 +87,7 @@ struct OpenTransaction {
 
 class Access final : public ConnectionAccess {
  public:
-  using ConnectionAccess::ConnectionAccess;
+  Access(Caller caller, Services& services);
   using ConnectionAccess::quotas_for;
 
   OpenTopic open_topic(Verb verb, std::string_view name) {
@@ -243,6 +244,7 @@ class Access final : public ConnectionAccess {
   CreateTopics create_transactions_topic() const;
   bool is_node_leaving() const;
 
+  KafkaServices& services_;
   bool is_owed_notice_ = !is_node_leaving();
   MayDescribeRef topic_filter_;
   std::uint64_t topic_filter_version_ = 0;  ///< of the rights

@@ -3,6 +3,7 @@
 
 #include <utility>
 
+#include "actors/access/services.hpp"
 #include "actors/routing/mapping.hpp"
 #include "codecs/mqtt/topic.hpp"
 #include "model/names.hpp"
@@ -26,6 +27,9 @@ std::vector<std::string_view> topics_keeping(std::string_view filter, const std:
   return topics;
 }
 }  // namespace
+
+Access::Access(Caller caller, Services& services)
+    : ConnectionAccess(std::move(caller), services), services_(services) {}
 
 void Access::connect(std::string_view client_id) {
   assert(is_in());

@@ -7,6 +7,7 @@
 #include "actors/sessions/delayed_publishes.hpp"
 #include "actors/sessions/delivery_queue.hpp"
 #include "actors/sessions/publisher.hpp"
+#include "actors/sessions/services.hpp"
 
 namespace braid::mqtt {
 
@@ -42,7 +43,7 @@ class CheckedDelays : private DelayedPublishes {
 
 class Access final : public ConnectionAccess {
  public:
-  using ConnectionAccess::ConnectionAccess;
+  Access(Caller caller, Services& services);
 
   /// Behind the log-in, and before all that follows.
   void connect(std::string_view client_id);
@@ -113,6 +114,7 @@ class Access final : public ConnectionAccess {
     return services_.clients[services_.loop_of(client_shard(services_, whole_id_))];
   }
 
+  SessionServices& services_;
   std::string whole_id_;
   std::unique_ptr<CheckedPublisher> publisher_;
   std::unique_ptr<CheckedDelays> delays_;

@@ -3,6 +3,7 @@
 
 #include "actors/core/work_elsewhere.hpp"
 #include "actors/log/cold_logs.hpp"
+#include "persistence/journal/shard_log.hpp"
 
 namespace braid {
 

@@ -47,7 +47,7 @@ void Session::consume_stream(Channel& channel, const BasicConsume& method, const
   if (abandoned_readers_ < kMostAbandonedReaders) return start(channel);
   send_what_waits();
   channel.busy = true;
-  waiting_for_readers_.push_back({0, channel.number, channel.serial, start});
+  waiting_for_readers_.push_back({0, channel.number, channel.serial, start, 0});
 }
 
 void Session::start_stream(Channel& channel, const std::string& name, const std::string& tag, StreamOffset begin,

@@ -5,17 +5,21 @@
 //
 // All of it is used from that loop's thread only; what is shared with other loops is immutable, atomic, or a handle to
 // send messages to. The node makes them before any actor runs and destroys them after the last.
+//
+// Nearly every actor includes this header or one built on it, so these headers declare a class where they only point to
+// it. A source file that uses the class includes its header.
 #pragma once
 
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
 #include "actors/core/disk_space.hpp"
 #include "actors/core/metrics.hpp"
 #include "actors/core/session_registry.hpp"
-#include "cluster/facts.hpp"
+#include "cluster/kafka_endpoints.hpp"
 #include "config/settings.hpp"
 #include "runtime/expiry_clock.hpp"
 #include "runtime/loop.hpp"
@@ -27,10 +31,13 @@ namespace braid {
 class Hooks;
 class Json;
 class SpanRecorder;
+namespace cluster {
+struct Loans;
+}
 
 struct LoopServices {
-  LoopServices(Loop& own_loop, std::size_t number_of_loops, const Settings& node_settings, MemoryBudget& memory_budget)
-      : loop(own_loop), loops(number_of_loops), settings(node_settings), budget(memory_budget) {}
+  LoopServices(Loop& own_loop, std::size_t number_of_loops, const Settings& node_settings, MemoryBudget& memory_budget);
+  ~LoopServices();
 
   Loop& loop;
   std::size_t loops;
@@ -40,7 +47,7 @@ struct LoopServices {
   std::shared_ptr<DiskSpace> disk_space = std::make_shared<DiskSpace>();  ///< of all loops
   std::string cluster_id;
   std::optional<cluster::KafkaEndpoints> data_elsewhere;  ///< set until a node of a cluster has residents
-  std::shared_ptr<const cluster::Loans> loans = std::make_shared<const cluster::Loans>();  ///< never null
+  std::shared_ptr<const cluster::Loans> loans;            ///< never null
   /// Open when the subscriptions of stored MQTT sessions are in force again: connections wait for it, since what is
   /// published before would pass them by.
   StartGate clients_may_come;

@@ -9,7 +9,6 @@
 #include <functional>
 
 #include "actors/door/audit.hpp"
-#include "persistence/catalog/store.hpp"
 #include "security/accounts.hpp"
 
 namespace braid {

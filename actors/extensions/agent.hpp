@@ -10,6 +10,7 @@
 #include "actors/access/amqp_access.hpp"
 #include "actors/access/kafka_access.hpp"
 #include "actors/access/mqtt_access.hpp"
+#include "actors/access/services.hpp"
 #include "actors/hooks/hooks.hpp"
 #include "actors/routing/offer.hpp"
 #include "runtime/connection_actor.hpp"

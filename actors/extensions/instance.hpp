@@ -3,6 +3,7 @@
 // An extension on one loop, once on its node, or at one of its shards: what is behind an ext::Host.
 #pragma once
 
+#include "actors/access/services.hpp"
 #include "actors/extensions/agent.hpp"
 #include "actors/extensions/open_http_requests.hpp"
 

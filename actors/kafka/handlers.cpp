@@ -5,6 +5,7 @@
 #include <array>
 
 #include "actors/kafka/handlers/handlers.hpp"
+#include "actors/kafka/old_news.hpp"
 #include "actors/kafka/request_parts.hpp"
 
 namespace braid::kafka {

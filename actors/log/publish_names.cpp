@@ -9,6 +9,7 @@
 #include "model/batch_walker.hpp"
 #include "model/byte_io.hpp"
 #include "model/record_batch.hpp"
+#include "persistence/journal/shard_log.hpp"
 #include "runtime/log.hpp"
 
 namespace braid {
@@ -38,6 +39,10 @@ void keep_grown(std::vector<QueueId>& queues, const ShardLog& log, ByteReader en
 }
 
 }  // namespace
+
+PartitionId PublishNames::Logs::of(const ShardLog& log) const {
+  return queue_partition(session_queue(log.shard(), 0), priority);
+}
 
 std::vector<std::uint64_t> PublishNames::spread(std::span<const std::uint64_t> names, std::span<const QueueId> queues,
                                                 std::size_t most) {

@@ -32,10 +32,13 @@
 #include <unordered_map>
 #include <vector>
 
-#include "persistence/journal/shard_log.hpp"
+#include "model/bytes.hpp"
+#include "model/errors.hpp"
 #include "persistence/queue/types.hpp"
 
 namespace braid {
+
+class ShardLog;
 
 class PublishNames {
  public:
@@ -102,7 +105,7 @@ class PublishNames {
     std::unordered_map<ShardId, Noted> shards = {};
     Timestamp renewed{0};
 
-    PartitionId of(const ShardLog& log) const { return queue_partition(session_queue(log.shard(), 0), priority); }
+    PartitionId of(const ShardLog& log) const;
   };
   struct Owed {
     ShardLog* log = nullptr;

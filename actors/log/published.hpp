@@ -97,10 +97,10 @@ struct InterestNoted {};
 
 }  // namespace braid
 
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(braid::RoutingDelayed)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(braid::PublishBatch)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(braid::MessagesStored)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(braid::InterestChanged)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(braid::InterestNoted)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(braid::Retain)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(braid::Retained)
+BRAID_MESSAGE(braid::RoutingDelayed)
+BRAID_MESSAGE(braid::PublishBatch)
+BRAID_MESSAGE(braid::MessagesStored)
+BRAID_MESSAGE(braid::InterestChanged)
+BRAID_MESSAGE(braid::InterestNoted)
+BRAID_MESSAGE(braid::Retain)
+BRAID_MESSAGE(braid::Retained)

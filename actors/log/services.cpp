@@ -14,6 +14,20 @@ LogServices::LogServices(Loop& own_loop, std::size_t number_of_loops, const Sett
       routes(route_table),
       health(std::make_shared<NodeHealth>(number_of_loops)) {}
 
+LogServices::~LogServices() = default;
+
+LeaderEpoch LogServices::leader_epoch(const PartitionPlacement& partition) const {
+  return std::max(partition.epoch, loans->epoch_of(partition.shard, start_epoch));
+}
+
+bool LogServices::is_led_elsewhere(ShardId shard) const {
+  return loans->of(shard).borrower && !has_borrowed(shard);
+}
+
+bool LogServices::has_borrowed(ShardId shard) const {
+  return loans->of(shard).borrower == NodeId{settings.node_id};
+}
+
 void LogServices::open_shards(std::vector<Journal*> own_journals, std::vector<ShardHome> homes) {
   journals = std::move(own_journals);
   shard_homes = std::move(homes);

@@ -22,12 +22,15 @@
 #include "actors/log/spill/partition_pool.hpp"
 #include "cluster/catalog_service.hpp"
 #include "cluster/directory.hpp"
-#include "persistence/journal/shard_log.hpp"
 
 namespace braid {
 
 class ColdLogs;
+class Journal;
 class NodeHealth;
+class QuotaBuckets;
+class ShardLog;
+struct SharedAppendRequest;
 class TopicSchemas;
 namespace cluster {
 class Lane;
@@ -52,9 +55,11 @@ struct LastingSessions {
 struct LogServices : LoopServices {
   LogServices(Loop& own_loop, std::size_t number_of_loops, const Settings& node_settings, const RouteTable& route_table,
               MemoryBudget& memory_budget);
+  ~LogServices();
 
   const RouteTable& routes;
-  std::shared_ptr<NodeHealth> health;  ///< of all loops
+  std::shared_ptr<NodeHealth> health;           ///< of all loops
+  std::shared_ptr<QuotaBuckets> quota_buckets;  ///< likewise
   /// Called on this loop every few seconds while the disk has too little left: for who can remove something. Each is a
   /// callback that its actor has guarded.
   std::vector<std::function<void()>> when_disk_is_low;
@@ -99,9 +104,7 @@ struct LogServices : LoopServices {
   PartitionPool partition_pool;
 
   /// As clients are told it.
-  LeaderEpoch leader_epoch(const PartitionPlacement& partition) const {
-    return std::max(partition.epoch, loans->epoch_of(partition.shard, start_epoch));
-  }
+  LeaderEpoch leader_epoch(const PartitionPlacement& partition) const;
   /// Before any actor runs. `homes`: of all shards of the node, by their numbers.
   void open_shards(std::vector<Journal*> own_journals, std::vector<ShardHome> homes);
   std::size_t loop_of(ShardId shard) const { return shard_homes.at(shard.value).loop; }
@@ -122,10 +125,10 @@ struct LogServices : LoopServices {
   std::uint32_t tenure_of(ShardId shard) const;
   bool serves(ShardId shard) const;
   /// These two by the catalog, whoever leads the shard by now.
-  bool is_led_elsewhere(ShardId shard) const { return loans->of(shard).borrower && !has_borrowed(shard); }
-  bool has_borrowed(ShardId shard) const { return loans->of(shard).borrower == NodeId{settings.node_id}; }
+  bool is_led_elsewhere(ShardId shard) const;
+  bool has_borrowed(ShardId shard) const;
   /// For logs of that journal, whatever their shards. Where they are replicated each shard commits it by itself.
-  Errc append_shared(Journal& journal, const SharedAppendRequest& request, AppendDone done) const;
+  Errc append_shared(Journal& journal, const SharedAppendRequest& request, std::function<void(Errc)> done) const;
 
   /// Whether a publisher has its answer only when sessions have stored the message.
   bool waits_for_sessions() const {

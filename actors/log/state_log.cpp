@@ -22,6 +22,107 @@ std::vector<Bytes> encode_state(const std::vector<StateChange>& changes, Timesta
   return batches;
 }
 
+void StateLog::recover(PinnedBase* self, Apply apply, Lost lost, Done done) {
+  auto replay = std::make_shared<Replay>(Replay{std::move(apply), std::move(lost), std::move(done)});
+  read_on(self, Offset{0}, std::move(replay));
+}
+
+void StateLog::put(PinnedBase* self, std::vector<StateChange> changes, Timestamp now, Done done) {
+  auto batches = encode_state(changes, now, kPutBytes);
+  for (const Bytes& batch : batches) bytes_since_snapshot_ += batch.size();
+  const std::uint64_t number = next_put_++;
+  in_flight_.push_back({number, std::move(changes)});
+  append(self, std::move(batches), durability_, [this, number, done = std::move(done)](Errc error, Offset first) {
+    finish_put(number, error, first);
+    done(error);
+  });
+}
+
+void StateLog::snapshot(PinnedBase* self, Fill fill) {
+  assert(!snapshot_);
+  snapshot_.emplace();
+  snapshot_->log_bytes = std::exchange(bytes_since_snapshot_, 0);
+  snapshot_->first_put = next_put_;
+  write_slice(self, std::move(fill));
+}
+
+void StateLog::read_on(PinnedBase* self, Offset from, std::shared_ptr<Replay> replay) {
+  const ReadBatches request{.from = from, .max_bytes = portion(limits_.read_bytes, 128)};
+  partitions_.request(self, partition_, request, [this, self, from, replay](const BatchesRead& read) {
+    if (read.error == Errc::offset_out_of_range && from < read.log_start) return read_on(self, read.log_start, replay);
+    if (read.error == Errc::storage_failed) {
+      read_again_ = self->after(kReadAgainMs, [this, self, from, replay] { read_on(self, from, replay); });
+      return;
+    }
+    if (read.error == Errc::damaged) {
+      assert(read.readable_from > from);
+      replay->lost({partition_, from, Offset(read.readable_from.value - 1)});
+      return read_on(self, read.readable_from, replay);
+    }
+    if (read.error != Errc::none) return replay->done(read.error);
+    if (read.batches.empty()) return replay->done(Errc::none);
+    Offset next = from;
+    for (const auto& batches : read.batches) next = apply_records(batches, next, *replay);
+    read_on(self, next, replay);
+  });
+}
+
+void StateLog::write_slice(PinnedBase* self, Fill fill) {
+  StateSlice slice;
+  const bool more = fill(slice);
+  auto batches = encode_state(settled(slice), self->loop().wall_clock(), kPutBytes);
+  if (batches.empty()) {
+    if (!more) return finish_snapshot(self);
+    self->loop().post(self->guard([this, self, fill = std::move(fill)] { write_slice(self, fill); }));
+    return;
+  }
+  for (const Bytes& batch : batches) snapshot_->bytes += batch.size();
+  append(self, std::move(batches), {}, [this, self, more, fill = std::move(fill)](Errc error, Offset first) {
+    if (error != Errc::none || snapshot_->failed) return give_up_snapshot();
+    snapshot_->wrote(first);
+    if (more) return write_slice(self, fill);
+    finish_snapshot(self);
+  });
+}
+
+void StateLog::finish_snapshot(PinnedBase* self) {
+  if (!in_flight_.empty() && in_flight_.front().number < snapshot_->first_put) {
+    finish_later_ = self->after(kFinishLaterMs, [this, self] { finish_snapshot(self); });
+    return;
+  }
+  // Where nothing was live nothing was waited for, and what is on its way is not known to be behind the cut.
+  if (snapshot_->failed || (!in_flight_.empty() && snapshot_->first.value < 0)) return give_up_snapshot();
+  tell_snapshot();
+  snapshot_bytes_ = snapshot_->bytes;
+  try_at_bytes_ = 0;
+  // -1, the whole log, when nothing was live and nothing came meanwhile.
+  partitions_.request(self, partition_, DeleteRecords{snapshot_->first}, [](const RecordsDeleted&) {});
+  snapshot_.reset();
+}
+
+void StateLog::append(PinnedBase* self, std::vector<Bytes> batches, std::optional<Durability> durability,
+                      std::function<void(Errc, Offset)> done) {
+  if (batches.empty()) return done(Errc::none, Offset{-1});
+  struct Progress {
+    std::size_t left;
+    Errc error = Errc::none;
+    Offset first{-1};
+  };
+  auto progress = std::make_shared<Progress>(Progress{batches.size()});
+  for (std::size_t i = 0; i < batches.size(); ++i) {
+    AppendBatch request;
+    request.batch = std::move(batches[i]);
+    request.trusted = true;
+    request.internal = true;
+    request.durability = durability;
+    partitions_.request(self, partition_, std::move(request), [progress, i, done](const Appended& appended) {
+      if (appended.error != Errc::none) progress->error = appended.error;
+      if (i == 0) progress->first = appended.base_offset;
+      if (--progress->left == 0) done(progress->error, progress->first);
+    });
+  }
+}
+
 Offset StateLog::apply_records(const Bytes& batches, Offset next, const Replay& replay) {
   BatchSequence sequence(batches);
   while (sequence.next()) {

@@ -33,7 +33,7 @@
 #include "model/errors.hpp"
 #include "model/portion.hpp"
 #include "model/record_batch.hpp"
-#include "persistence/journal/journal.hpp"
+#include "persistence/journal/damaged_range.hpp"
 #include "runtime/pinned.hpp"
 
 namespace braid {
@@ -102,25 +102,11 @@ class StateLog {
 
   /// Replays the partition from its log start to its end, and passes over what is damaged. What the disk fails to
   /// read is waited for: it may be well again, and the next snapshot would make the loss final.
-  template <class Self>
-  void recover(Self* self, Apply apply, Lost lost, Done done) {
-    auto replay = std::make_shared<Replay>(Replay{std::move(apply), std::move(lost), std::move(done)});
-    read_on(self, Offset{0}, std::move(replay));
-  }
+  void recover(PinnedBase* self, Apply apply, Lost lost, Done done);
 
   /// Appends the changes; `done` when they are durable. The owner applies them to its table when it likes (at once, or
   /// when they are durable); the log has them in the order of these calls.
-  template <class Self>
-  void put(Self* self, std::vector<StateChange> changes, Timestamp now, Done done) {
-    auto batches = encode_state(changes, now, kPutBytes);
-    for (const Bytes& batch : batches) bytes_since_snapshot_ += batch.size();
-    const std::uint64_t number = next_put_++;
-    in_flight_.push_back({number, std::move(changes)});
-    append(self, std::move(batches), durability_, [this, number, done = std::move(done)](Errc error, Offset first) {
-      finish_put(number, error, first);
-      done(error);
-    });
-  }
+  void put(PinnedBase* self, std::vector<StateChange> changes, Timestamp now, Done done);
 
   bool snapshot_due() const {
     return !snapshot_ && bytes_since_snapshot_ > portion(limits_.snapshot_at_least_bytes, 512) &&
@@ -139,14 +125,7 @@ class StateLog {
            bytes_since_snapshot_ + snapshot_bytes_ <= portion(limits_.snapshot_at_least_bytes, 512);
   }
   /// Writes everything that is in the table, slice by slice, and drops the log before it.
-  template <class Self>
-  void snapshot(Self* self, Fill fill) {
-    assert(!snapshot_);
-    snapshot_.emplace();
-    snapshot_->log_bytes = std::exchange(bytes_since_snapshot_, 0);
-    snapshot_->first_put = next_put_;
-    write_slice(self, std::move(fill));
-  }
+  void snapshot(PinnedBase* self, Fill fill);
 
  private:
   /// Batches of one `put`: what it says is durable as a whole, but for what is larger than any read of a client.
@@ -164,64 +143,12 @@ class StateLog {
     std::uint64_t number;
     std::vector<StateChange> changes;
   };
-  template <class Self>
-  void read_on(Self* self, Offset from, std::shared_ptr<Replay> replay) {
-    const ReadBatches request{.from = from, .max_bytes = portion(limits_.read_bytes, 128)};
-    partitions_.request(self, partition_, request, [this, self, from, replay](const BatchesRead& read) {
-      if (read.error == Errc::offset_out_of_range && from < read.log_start)
-        return read_on(self, read.log_start, replay);
-      if (read.error == Errc::storage_failed) {
-        read_again_ = self->after(kReadAgainMs, [this, self, from, replay] { read_on(self, from, replay); });
-        return;
-      }
-      if (read.error == Errc::damaged) {
-        assert(read.readable_from > from);
-        replay->lost({partition_, from, Offset(read.readable_from.value - 1)});
-        return read_on(self, read.readable_from, replay);
-      }
-      if (read.error != Errc::none) return replay->done(read.error);
-      if (read.batches.empty()) return replay->done(Errc::none);
-      Offset next = from;
-      for (const auto& batches : read.batches) next = apply_records(batches, next, *replay);
-      read_on(self, next, replay);
-    });
-  }
+  void read_on(PinnedBase* self, Offset from, std::shared_ptr<Replay> replay);
   /// Applies the records of a run of batches at or behind `next`; returns what comes behind them.
   Offset apply_records(const Bytes& batches, Offset next, const Replay& replay);
 
-  template <class Self>
-  void write_slice(Self* self, Fill fill) {
-    StateSlice slice;
-    const bool more = fill(slice);
-    auto batches = encode_state(settled(slice), self->loop().wall_clock(), kPutBytes);
-    if (batches.empty()) {
-      if (!more) return finish_snapshot(self);
-      self->loop().post(self->guard([this, self, fill = std::move(fill)] { write_slice(self, fill); }));
-      return;
-    }
-    for (const Bytes& batch : batches) snapshot_->bytes += batch.size();
-    append(self, std::move(batches), {}, [this, self, more, fill = std::move(fill)](Errc error, Offset first) {
-      if (error != Errc::none || snapshot_->failed) return give_up_snapshot();
-      snapshot_->wrote(first);
-      if (more) return write_slice(self, fill);
-      finish_snapshot(self);
-    });
-  }
-  template <class Self>
-  void finish_snapshot(Self* self) {
-    if (!in_flight_.empty() && in_flight_.front().number < snapshot_->first_put) {
-      finish_later_ = self->after(kFinishLaterMs, [this, self] { finish_snapshot(self); });
-      return;
-    }
-    // Where nothing was live nothing was waited for, and what is on its way is not known to be behind the cut.
-    if (snapshot_->failed || (!in_flight_.empty() && snapshot_->first.value < 0)) return give_up_snapshot();
-    tell_snapshot();
-    snapshot_bytes_ = snapshot_->bytes;
-    try_at_bytes_ = 0;
-    // -1, the whole log, when nothing was live and nothing came meanwhile.
-    partitions_.request(self, partition_, DeleteRecords{snapshot_->first}, [](const RecordsDeleted&) {});
-    snapshot_.reset();
-  }
+  void write_slice(PinnedBase* self, Fill fill);
+  void finish_snapshot(PinnedBase* self);
   void tell_snapshot() const;
   void give_up_snapshot();
   void finish_put(std::uint64_t number, Errc error, Offset first);
@@ -230,29 +157,8 @@ class StateLog {
 
   /// Appends batch after batch, keeping their order; reports the first one's offset. All are sent at once, so that
   /// nothing of the same owner comes between them.
-  template <class Self>
-  void append(Self* self, std::vector<Bytes> batches, std::optional<Durability> durability,
-              std::function<void(Errc, Offset)> done) {
-    if (batches.empty()) return done(Errc::none, Offset{-1});
-    struct Progress {
-      std::size_t left;
-      Errc error = Errc::none;
-      Offset first{-1};
-    };
-    auto progress = std::make_shared<Progress>(Progress{batches.size()});
-    for (std::size_t i = 0; i < batches.size(); ++i) {
-      AppendBatch request;
-      request.batch = std::move(batches[i]);
-      request.trusted = true;
-      request.internal = true;
-      request.durability = durability;
-      partitions_.request(self, partition_, std::move(request), [progress, i, done](const Appended& appended) {
-        if (appended.error != Errc::none) progress->error = appended.error;
-        if (i == 0) progress->first = appended.base_offset;
-        if (--progress->left == 0) done(progress->error, progress->first);
-      });
-    }
-  }
+  void append(PinnedBase* self, std::vector<Bytes> batches, std::optional<Durability> durability,
+              std::function<void(Errc, Offset)> done);
 
   PartitionClient& partitions_;
   PartitionId partition_;

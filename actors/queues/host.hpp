@@ -34,6 +34,7 @@
 #include "actors/queues/row_table.hpp"
 #include "actors/queues/services.hpp"
 #include "actors/queues/state_codec.hpp"
+#include "persistence/journal/shard_log.hpp"
 #include "persistence/queue/queue.hpp"
 #include "runtime/pinned.hpp"
 #include "runtime/request_gate.hpp"

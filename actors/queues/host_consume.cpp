@@ -402,13 +402,14 @@ void QueueHostActor::route(Row& row, QueueOutput::Dead dead) {
     schedule_pump(*from);
   };
   ++dead_outputs_;
-  request(listeners_[static_cast<std::size_t>(row.queue.owner)], caf::infinite,
-          DeadLetters{row.id, row.queue.name, row.queue.definition, dead.reason, std::move(dead.runs),
-                      row.queue.settings.keep_dead_letters})
-      .then([settled](const DeadLettersRouted& routed) { settled(routed); },
-            [settled](caf::error&) {
-              settled({false, {}});
-            });
+  ask(
+      this, listeners_[static_cast<std::size_t>(row.queue.owner)],
+      DeadLetters{row.id, row.queue.name, row.queue.definition, dead.reason, std::move(dead.runs),
+                  row.queue.settings.keep_dead_letters},
+      [settled](const DeadLettersRouted& routed) { settled(routed); },
+      [settled](const caf::error&) {
+        settled({false, {}});
+      });
 }
 
 }  // namespace braid

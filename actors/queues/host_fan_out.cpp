@@ -45,9 +45,9 @@ bool QueueHostActor::waits_for_copies() {
 }
 
 Errc QueueHostActor::append_copies(Journal& journal, const SharedAppendRequest& request, bool is_paced,
-                                   std::size_t names, AppendDone done) {
+                                   std::size_t names, AppendDone appended) {
   if (!is_paced || request.durability == Durability::memory)
-    return services_.append_shared(journal, request, std::move(done));
+    return services_.append_shared(journal, request, std::move(appended));
   std::uint64_t shards = 0;
   std::optional<ShardId> last;
   for (const auto& target : request.targets)
@@ -59,10 +59,11 @@ Errc QueueHostActor::append_copies(Journal& journal, const SharedAppendRequest& 
     copied_bytes_ -= bytes;
     if (copied_bytes_ < most_copied_bytes(services_)) gate_.release(this);
   });
-  const Errc taken = services_.append_shared(journal, request, [committed, done = std::move(done)](Errc error) mutable {
-    done(error);
-    committed();
-  });
+  const Errc taken =
+      services_.append_shared(journal, request, [committed, then = std::move(appended)](Errc error) mutable {
+        then(error);
+        committed();
+      });
   if (taken != Errc::none) return taken;
   copied_bytes_ += bytes;
   gate_.spend(bytes * RequestGate::steps_per_turn / kCopiedAtOnceBytes);

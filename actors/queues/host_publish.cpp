@@ -213,9 +213,9 @@ void QueueHostActor::refuse(const std::shared_ptr<PublishJob>& job, Row& row, co
   // These were never in the queue: the publisher is told that they were refused, whatever becomes of the copy.
   // But not before that has arrived: nobody else counts it while it waits for the disk.
   ++job->left;
-  this->request(listener, caf::infinite,
-                DeadLetters{row.id, row.queue.name, row.queue.definition, DeadReason::maxlen, {std::move(run)}})
-      .then([job](const DeadLettersRouted&) { job->finish_one(); }, [job](caf::error&) { job->finish_one(); });
+  ask(
+      this, listener, DeadLetters{row.id, row.queue.name, row.queue.definition, DeadReason::maxlen, {std::move(run)}},
+      [job](const DeadLettersRouted&) { job->finish_one(); }, [job](const caf::error&) { job->finish_one(); });
 }
 
 }  // namespace braid

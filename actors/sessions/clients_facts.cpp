@@ -2,6 +2,7 @@
 //
 // What an operator sees of the sessions that outlive their connection.
 #include "actors/sessions/client_registry.hpp"
+#include "persistence/journal/shard_log.hpp"
 
 namespace braid::mqtt {
 

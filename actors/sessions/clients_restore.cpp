@@ -12,6 +12,7 @@
 #include "model/internal_topics.hpp"
 #include "model/portion.hpp"
 #include "model/tenant.hpp"
+#include "persistence/journal/shard_log.hpp"
 #include "runtime/log.hpp"
 #include "runtime/rounds.hpp"
 

@@ -15,6 +15,7 @@
 #include "objects/ahead_object.hpp"
 #include "objects/extents.hpp"
 #include "objects/log_object.hpp"
+#include "persistence/journal/journal.hpp"
 #include "runtime/memory_budget.hpp"
 #include "runtime/waiting_threads.hpp"
 

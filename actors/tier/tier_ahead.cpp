@@ -4,6 +4,7 @@
 // and their logs get references to it. No manifest names it: it stays until the keeper has seen all of that uploaded.
 #include "actors/tier/keeper.hpp"
 #include "actors/tier/tier.hpp"
+#include "persistence/journal/shard_log.hpp"
 
 namespace braid::tier {
 namespace {

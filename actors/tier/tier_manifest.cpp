@@ -7,6 +7,7 @@
 #include "actors/log/health/node_health.hpp"
 #include "actors/tier/records.hpp"
 #include "actors/tier/tier.hpp"
+#include "persistence/journal/shard_log.hpp"
 
 namespace braid::tier {
 

@@ -3,6 +3,7 @@
 // Reading a journal that has references (objects/ahead_object.hpp): the objects that they name are mostly still in
 // memory, and else are fetched side by side.
 #include "actors/tier/tier.hpp"
+#include "persistence/journal/shard_log.hpp"
 
 namespace braid::tier {
 namespace {

@@ -3,6 +3,7 @@
 // What the keeper, a check and a restore ask of a tier.
 #include "actors/tier/records.hpp"
 #include "actors/tier/tier.hpp"
+#include "persistence/journal/shard_log.hpp"
 
 namespace braid::tier {
 namespace {

@@ -6,6 +6,7 @@
 #include "actors/tier/keeper.hpp"
 #include "actors/tier/records.hpp"
 #include "actors/tier/tier.hpp"
+#include "persistence/journal/shard_log.hpp"
 
 namespace braid::tier {
 

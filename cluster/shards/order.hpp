@@ -9,7 +9,7 @@
 #include "cluster/raft/types.hpp"
 #include "cluster/shards/disk_rooms.hpp"
 #include "cluster/shards/loans.hpp"
-#include "persistence/journal/journal.hpp"
+#include "persistence/journal/damaged_range.hpp"
 
 namespace braid::cluster {
 

@@ -65,11 +65,4 @@ Result<Message, DecodeError> decode(Bytes body, std::int16_t version, const Deco
 template <class Message>
 Outcome<EncodeError> encode(FrameWriter&, const Message&, std::int16_t version);
 
-/// One line for logs: the fields of that version, long values and arrays cut short, payloads as their size.
-template <class Message>
-std::string print(const Message&, std::int16_t version);
-
-template <class Message>
-std::vector<FieldSchema> schema_of();
-
 }  // namespace braid::kafka

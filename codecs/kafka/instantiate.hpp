@@ -6,11 +6,7 @@
 
 #include "codecs/kafka/decoder.hpp"
 #include "codecs/kafka/encoder.hpp"
-#include "codecs/kafka/printer.hpp"
-#include "codecs/kafka/schema_lister.hpp"
 
 #define BRAID_KAFKA_INSTANTIATE(Message)                                                                 \
   template Result<Message, DecodeError> decode<Message>(ByteReader&, std::int16_t, const DecodeLimits&); \
-  template Outcome<EncodeError> encode<Message>(FrameWriter&, const Message&, std::int16_t);             \
-  template std::string print<Message>(const Message&, std::int16_t);                                     \
-  template std::vector<FieldSchema> schema_of<Message>()
+  template Outcome<EncodeError> encode<Message>(FrameWriter&, const Message&, std::int16_t)

@@ -88,6 +88,7 @@ class Printer {
   std::string out_;
 };
 
+/// One line: the fields of that version, long values and arrays cut short, payloads as their size.
 template <class Message>
 std::string print(const Message& message, std::int16_t version) {
   Printer printer(version);

@@ -22,6 +22,7 @@
 #include "model/result.hpp"
 #include "model/types.hpp"
 #include "persistence/disk.hpp"
+#include "persistence/journal/damaged_range.hpp"
 #include "persistence/journal/producer_state.hpp"
 
 namespace braid {
@@ -201,14 +202,6 @@ struct BatchPlace {
   std::uint32_t bytes = 0;
   /// Grows along the journal, and is the same in all logs that share the batch. 0: it is in memory only.
   std::uint64_t place = 0;
-};
-
-/// Offsets whose records were acknowledged and cannot be read any more.
-struct DamagedRange {
-  PartitionId partition;
-  Offset first, last;
-
-  bool operator==(const DamagedRange&) const = default;
 };
 
 /// Entries of a shard that later ones prove to have been there.

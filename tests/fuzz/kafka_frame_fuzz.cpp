@@ -10,6 +10,7 @@
 
 #include "codecs/kafka/frame.hpp"
 #include "codecs/kafka/header.hpp"
+#include "codecs/kafka/printer.hpp"
 #include "codecs/kafka/registry.hpp"
 #include "model/receive_buffer.hpp"
 

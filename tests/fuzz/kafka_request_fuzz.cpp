@@ -7,6 +7,7 @@
 #include <string_view>
 
 #include "codecs/kafka/header.hpp"
+#include "codecs/kafka/printer.hpp"
 #include "codecs/kafka/registry.hpp"
 
 namespace {

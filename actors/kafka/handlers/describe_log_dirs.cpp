@@ -10,6 +10,7 @@
 #include "actors/kafka/brokers.hpp"
 #include "actors/kafka/handlers/handlers.hpp"
 #include "actors/kafka/session.hpp"
+#include "persistence/disk.hpp"
 
 namespace braid::kafka {
 

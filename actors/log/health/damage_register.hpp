@@ -19,7 +19,7 @@
 #include <vector>
 
 #include "model/ids.hpp"
-#include "persistence/journal/journal.hpp"
+#include "persistence/journal/damaged_range.hpp"
 
 namespace braid {
 

@@ -13,6 +13,58 @@ constexpr std::size_t kWokenAtOnce = 250;
 constexpr std::size_t kResumedAtOnce = 500;
 }  // namespace
 
+template <class Request>
+void PartitionClient::request(PinnedBase* self, PartitionId partition, Request request, PartitionDone<Request> done) {
+  Slot& slot = slots_[partition];
+  if (slot.actor && claim_ && !renew_claim(slot.shard)) drop_handle(slot);
+  if (slot.actor) return send(self, partition, slot.actor, std::move(request), std::move(done));
+  auto go_on = self->guard([this, self, partition, done = std::move(done)](Errc error, const PartitionActor& actor,
+                                                                           Request& waited, bool& asked) mutable {
+    asked = true;
+    if (actor) return send(self, partition, actor, std::move(waited), std::move(done));
+    PartitionReply<Request> reply;
+    reply.error = error;
+    done(reply);
+  });
+  Waiting& waiting = slot.waiting.emplace_back();
+  if constexpr (std::is_same_v<Request, AppendBatch>)
+    if (claim_) waiting = {std::make_unique<AppendBatch>(request), loop_->now_ms()};
+  waiting.resume = [request = std::move(request), go_on = std::move(go_on)](Errc error,
+                                                                            const PartitionActor& actor) mutable {
+    bool asked = false;
+    go_on(error, actor, request, asked);
+    if constexpr (std::is_same_v<Request, AppendBatch>)
+      if (!asked && actor) tell_from_outside(actor, std::move(request));
+  };
+  if (slot.waiting.size() == 1 && opener_) opener_(partition);
+}
+
+template <class Request>
+void PartitionClient::send(PinnedBase* self, PartitionId partition, const PartitionActor& actor, Request request,
+                           PartitionDone<Request> done) {
+  if constexpr (std::is_same_v<Request, ReadBatches>)
+    if (claim_ && request.park) note_parked(slots_[partition], true);
+  const auto shared_done = std::make_shared<PartitionDone<Request>>(std::move(done));
+  ask(
+      self->caf_actor(), actor, std::move(request),
+      [shared_done](const PartitionReply<Request>& reply) { (*shared_done)(reply); },
+      [this, shared_done, partition, actor](const caf::error&) {
+        if (auto at = slots_.find(partition); at != slots_.end() && at->second.actor == actor) forget(partition);
+        PartitionReply<Request> reply;
+        reply.error = Errc::unknown_outcome;
+        (*shared_done)(reply);
+      });
+}
+
+template void PartitionClient::request(PinnedBase*, PartitionId, AppendBatch, PartitionDone<AppendBatch>);
+template void PartitionClient::request(PinnedBase*, PartitionId, PublishCommitted, PartitionDone<PublishCommitted>);
+template void PartitionClient::request(PinnedBase*, PartitionId, ReadBatches, PartitionDone<ReadBatches>);
+template void PartitionClient::request(PinnedBase*, PartitionId, FindOffset, PartitionDone<FindOffset>);
+template void PartitionClient::request(PinnedBase*, PartitionId, DeleteRecords, PartitionDone<DeleteRecords>);
+template void PartitionClient::request(PinnedBase*, PartitionId, DescribeLog, PartitionDone<DescribeLog>);
+template void PartitionClient::request(PinnedBase*, PartitionId, FindEpochEnd, PartitionDone<FindEpochEnd>);
+template void PartitionClient::request(PinnedBase*, PartitionId, DescribeProducers, PartitionDone<DescribeProducers>);
+
 void PartitionClient::set_opener(Opener opener) {
   opener_ = std::move(opener);
   std::vector<PartitionId> early;

@@ -16,6 +16,11 @@
 
 namespace braid {
 
+class PinnedBase;
+
+template <class Request>
+using PartitionDone = std::function<void(const PartitionReply<Request>&)>;
+
 class PartitionClient {
  public:
   /// Has the owner open a partition and reports to `opened`; set once, by the loop's partition host. Requests that come
@@ -33,31 +38,8 @@ class PartitionClient {
   /// unknown_partition when there is no such partition, and unknown_outcome when it failed while it had the request.
   /// A batch to append arrives even when `self` has ended before the partition was open: its sender may be one that
   /// waits for no answer (Produce with acks=0).
-  template <class Self, class Request, class Done>
-  void request(Self* self, PartitionId partition, Request request, Done done) {
-    Slot& slot = slots_[partition];
-    if (slot.actor && claim_ && !renew_claim(slot.shard)) drop_handle(slot);
-    if (slot.actor) return send(self, partition, slot.actor, std::move(request), std::move(done));
-    auto go_on = self->guard([this, self, partition, done = std::move(done)](Errc error, const PartitionActor& actor,
-                                                                             Request& waited, bool& asked) mutable {
-      asked = true;
-      if (actor) return send(self, partition, actor, std::move(waited), std::move(done));
-      PartitionReply<Request> reply;
-      reply.error = error;
-      done(reply);
-    });
-    Waiting& waiting = slot.waiting.emplace_back();
-    if constexpr (std::is_same_v<Request, AppendBatch>)
-      if (claim_) waiting = {std::make_unique<AppendBatch>(request), loop_->now_ms()};
-    waiting.resume = [request = std::move(request), go_on = std::move(go_on)](Errc error,
-                                                                              const PartitionActor& actor) mutable {
-      bool asked = false;
-      go_on(error, actor, request, asked);
-      if constexpr (std::is_same_v<Request, AppendBatch>)
-        if (!asked && actor) tell_from_outside(actor, std::move(request));
-    };
-    if (slot.waiting.size() == 1 && opener_) opener_(partition);
-  }
+  template <class Request>
+  void request(PinnedBase* self, PartitionId partition, Request request, PartitionDone<Request> done);
 
   /// For messages without a reply; dropped when no actor is known, since there is nothing to tell one that rests.
   template <class Self, class Message>
@@ -83,20 +65,9 @@ class PartitionClient {
   void forget(PartitionId partition);
 
  private:
-  template <class Self, class Request, class Done>
-  void send(Self* self, PartitionId partition, const PartitionActor& actor, Request request, Done done) {
-    if constexpr (std::is_same_v<Request, ReadBatches>)
-      if (claim_ && request.park) note_parked(slots_[partition], true);
-    self->request(actor, caf::infinite, std::move(request))
-        .then([done](const PartitionReply<Request>& reply) mutable { done(reply); },
-              [this, done, partition, actor](caf::error&) mutable {
-                if (auto at = slots_.find(partition); at != slots_.end() && at->second.actor == actor)
-                  forget(partition);
-                PartitionReply<Request> reply;
-                reply.error = Errc::unknown_outcome;
-                done(reply);
-              });
-  }
+  template <class Request>
+  void send(PinnedBase* self, PartitionId partition, const PartitionActor& actor, Request request,
+            PartitionDone<Request> done);
 
   struct Slot {
     PartitionActor actor;  ///< null while the partition is being opened

@@ -130,8 +130,9 @@ void PartitionHostActor::rest_together(const std::vector<PartitionId>& partition
   // The answer about the last one speaks for all.
   for (auto& host : services_.hosts) {
     for (std::size_t i = 0; i + 1 < partitions.size(); ++i) tell_from_outside(host, ForgetPartition{partitions[i]});
-    request(host, caf::infinite, ForgetPartition{partitions.back()})
-        .then([let_go](const PartitionForgotten&) { let_go(); }, [let_go](caf::error&) { let_go(); });
+    ask(
+        this, host, ForgetPartition{partitions.back()}, [let_go](const PartitionForgotten&) { let_go(); },
+        [let_go](const caf::error&) { let_go(); });
   }
 }
 
@@ -207,8 +208,9 @@ void PartitionHostActor::drain(PartitionId first, std::function<void()> drained)
     if (--*left == 0) drain(first, drained);
   };
   for (const auto& actor : actors)
-    request(actor, caf::infinite, DrainPartitions{})
-        .then([one_less](const PartitionsDrained&) { one_less(); }, [one_less](caf::error&) { one_less(); });
+    ask(
+        this, actor, DrainPartitions{}, [one_less](const PartitionsDrained&) { one_less(); },
+        [one_less](const caf::error&) { one_less(); });
 }
 
 void PartitionHostActor::sync_regularly() {

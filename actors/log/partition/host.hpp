@@ -27,6 +27,7 @@
 #include "actors/log/partition/producer_census.hpp"
 #include "actors/log/partition/remote_calls.hpp"
 #include "actors/log/services.hpp"
+#include "persistence/journal/shard_log.hpp"
 #include "runtime/pinned.hpp"
 
 namespace braid {

@@ -6,6 +6,7 @@
 // Such a partition is never opened here: its requests stay among those that wait, in their order, and one call at a
 // time takes the first of them. The first that a borrower cannot do claims the shard.
 #include "actors/log/partition/host.hpp"
+#include "cluster/shards/loans.hpp"
 #include "model/portion.hpp"
 #include "model/record_batch.hpp"
 

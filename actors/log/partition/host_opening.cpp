@@ -5,6 +5,7 @@
 #include "actors/log/cold_logs.hpp"
 #include "actors/log/partition/host.hpp"
 #include "actors/log/partition/partition.hpp"
+#include "cluster/shards/loans.hpp"
 #include "model/portion.hpp"
 
 namespace braid {
@@ -36,11 +37,12 @@ void PartitionHostActor::ask_owner(PartitionClient& client, OpenPartition wish) 
       client.opened(wish.partition, {Errc::not_leader, {}});
       return true;
     }
-    request(services_.hosts[services_.loop_of(shard)], caf::infinite, wish)
-        .then([&client, wish](const PartitionOpened& opened) { client.opened(wish.partition, opened); },
-              [&client, wish](caf::error&) {
-                client.opened(wish.partition, {Errc::shutting_down, {}});
-              });
+    ask(
+        this, services_.hosts[services_.loop_of(shard)], wish,
+        [&client, wish](const PartitionOpened& opened) { client.opened(wish.partition, opened); },
+        [&client, wish](const caf::error&) {
+          client.opened(wish.partition, {Errc::shutting_down, {}});
+        });
     return true;
   });
 }

@@ -15,6 +15,7 @@
 #include "actors/log/partition/interface.hpp"
 #include "actors/log/services.hpp"
 #include "persistence/compaction/run.hpp"
+#include "persistence/journal/journal.hpp"
 #include "runtime/pinned.hpp"
 
 namespace braid {

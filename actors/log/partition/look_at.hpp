@@ -5,6 +5,7 @@
 #pragma once
 
 #include "actors/log/partition/remote_calls.hpp"
+#include "cluster/shards/loans.hpp"
 
 namespace braid {
 

@@ -22,6 +22,7 @@
 #include "actors/log/partition/read_promise.hpp"
 #include "actors/log/services.hpp"
 #include "model/record_batch.hpp"
+#include "persistence/journal/shard_log.hpp"
 #include "runtime/pinned.hpp"
 
 namespace braid {

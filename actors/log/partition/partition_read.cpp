@@ -10,6 +10,7 @@
 #include "actors/log/partition/epoch_search.hpp"
 #include "actors/log/partition/partition.hpp"
 #include "actors/log/partition/time_search.hpp"
+#include "cluster/shards/loans.hpp"
 #include "model/portion.hpp"
 
 namespace braid {

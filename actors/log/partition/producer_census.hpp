@@ -9,6 +9,7 @@
 #include <cstdint>
 #include <utility>
 
+#include "persistence/journal/journal.hpp"
 #include "persistence/journal/producer_state.hpp"
 #include "runtime/memory_budget.hpp"
 

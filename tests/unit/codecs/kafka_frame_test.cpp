@@ -11,6 +11,7 @@
 #include "codecs/kafka/messages/find_coordinator.hpp"
 #include "codecs/kafka/messages/metadata.hpp"
 #include "codecs/kafka/messages/produce.hpp"
+#include "codecs/kafka/printer.hpp"
 
 namespace braid::kafka {
 namespace {

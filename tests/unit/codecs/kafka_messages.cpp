@@ -1,5 +1,7 @@
 // Braid, Apache-2.0.
 #include "unit/codecs/kafka_messages.hpp"
+#include "codecs/kafka/printer.hpp"
+#include "codecs/kafka/schema_lister.hpp"
 
 #include <catch2/catch.hpp>
 

@@ -1,0 +1,18 @@
+// Braid, Apache-2.0.
+#include "actors/core/services.hpp"
+
+#include "cluster/shards/loans.hpp"
+
+namespace braid {
+
+LoopServices::LoopServices(Loop& own_loop, std::size_t number_of_loops, const Settings& node_settings,
+                           MemoryBudget& memory_budget)
+    : loop(own_loop),
+      loops(number_of_loops),
+      settings(node_settings),
+      budget(memory_budget),
+      loans(std::make_shared<const cluster::Loans>()) {}
+
+LoopServices::~LoopServices() = default;
+
+}  // namespace braid
