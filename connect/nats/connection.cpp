@@ -144,7 +144,12 @@ void Connection::open(const clients::Endpoint& endpoint) {
   if (!endpoint.key.empty())
     check(lib().natsOptions_LoadCertificatesChain(to, endpoint.certificate.c_str(), endpoint.key.c_str()));
   natsConnection* made = nullptr;
-  check(lib().natsConnection_Connect(&made, to));
+  natsStatus status = lib().natsConnection_Connect(&made, to);
+  // Older versions of libnats, such as Debian 12's, omit a signature whose first byte is zero. So the server rejects
+  // one in 256 logins with valid credentials. Each connection signs another nonce.
+  int retries = task_.options.text("credentials").empty() ? 0 : 3;
+  while (status == NATS_CONNECTION_AUTH_FAILED && retries-- > 0) status = lib().natsConnection_Connect(&made, to);
+  check(status);
   handle_.reset(made, lib().natsConnection_Destroy);
 }
 

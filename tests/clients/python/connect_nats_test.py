@@ -225,3 +225,5 @@ resolver_preload: {{{account.public}: "{operator.vouch_for(account, "account", l
         (self.folder / "creds").write_text("".join(f"-----BEGIN {what}-----\n{text}\n------END {what}------\n\n" for what, text in (
             ("NATS USER JWT", account.vouch_for(user, "user", **free)), ("USER NKEY SEED", user.seed))))
         self.assertEqual([bool(self.complaint("nats", port, credentials=each)) for each in (str(self.folder / "creds"), None)], [False, True])
+        # One in 256 signatures begins with a zero byte, and some versions of libnats do not send those.
+        self.assertEqual({self.complaint("nats", port, credentials=str(self.folder / "creds")) for _ in range(800)}, {""})
