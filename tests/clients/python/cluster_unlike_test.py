@@ -41,19 +41,21 @@ class Unlike(ShardsCase):
 
     def test_a_successor_lets_retained_messages_expire_by_the_clusters_setting(self):
         first, *_ = nodes = self.with_others("mqtt.retained_expiry=1s")
-        self.paho(first).publish("state", "on", retain=True)
+        self.paho(first).publish("state/lamp", "on", retain=True)
         time.sleep(1)
         _, successor = self.killed(nodes)
 
-        def first_message():
+        def retained():
+            """The end marker has the retain flag, because any other message may overtake the retained ones while the
+            successor still reads them from its log. It is empty, so it is not stored."""
             reader = self.paho(successor)
-            reader.subscribe("state")
-            reader.publish("state", "live")
-            return reader.next()[1]
+            reader.subscribe("state/+")
+            reader.publish("state/end", "", retain=True)
+            return reader.until("")
 
-        self.assertEqual(first_message(), "on")
+        self.assertEqual(retained(), ["on"])
         successor.braid("settings", "set", "mqtt.retained_expiry", "1s")
-        self.assertEqual(first_message(), "live")
+        self.assertEqual(retained(), [])
 
     def test_what_cannot_be_shared_is_compared(self):
         settings = ("extensions=[rules]", "limits.memory_budget_bytes=32MiB", "mqtt.session_durability=os")
