@@ -1,12 +1,12 @@
 #!/usr/bin/env python3
 # Braid, Apache-2.0.
 #
-# Makes a .deb, a tar and a container image of a built broker; `./dev package` calls it. It needs neither root nor a
+# Makes a .deb, a tar, a container image and the symbols of a built broker; `./dev package` calls it. It needs neither root nor a
 # container daemon, and runs nothing of the architecture that it packs for: man pages, completion and the list of Debian's
 # packages come from this machine's own build.
 #
 #   package.py --braid BINARY --into DIRECTORY [--foreign ARCHITECTURE BINARY ROOT] [--revision N] [--compression 1..9]
-#              [deb] [tar] [image]
+#              [deb] [tar] [image] [symbols]
 import argparse
 import gzip
 import hashlib
@@ -75,8 +75,10 @@ class Build:
         self.triplet, self.loader = ARCHITECTURES[architecture]
         self.version = re.search(r"\d+(\.\d+)+", output(native, "version")).group()
         self.binary = scratch / "braid"
-        # Symbols stay: they make a crash report readable.
-        output(f"{self.triplet}-strip", "--strip-debug", "-o", self.binary, binary)
+        # gdb and addr2line find the symbols under this name next to the binary.
+        self.symbols = scratch / "braid.debug"
+        output(f"{self.triplet}-objcopy", "--only-keep-debug", "--compress-debug-sections", binary, self.symbols)
+        output(f"{self.triplet}-objcopy", "--strip-all", f"--add-gnu-debuglink={self.symbols}", binary, self.binary)
 
     def libraries(self):
         """All that it loads, the loader too, by name."""
@@ -226,7 +228,15 @@ def make_image(build, tree, options):
     return made
 
 
-KINDS = {"deb": make_deb, "tar": make_tar, "image": make_image}
+def make_symbols(build, tree, options):
+    """The symbols and line tables that the binary in the other packages was stripped of."""
+    put(tree / build.symbols.name, build.symbols)
+    made = options.into / f"braid-{build.version}-symbols-{build.architecture}.tar.gz"
+    put(made, zipped(archive(tree), options.compression))
+    return made
+
+
+KINDS = {"deb": make_deb, "tar": make_tar, "image": make_image, "symbols": make_symbols}
 
 
 def main():

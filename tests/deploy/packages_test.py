@@ -40,11 +40,11 @@ def package(*arguments):
 
 
 def setUpModule():
-    global scratch, deb, tar, image
+    global scratch, deb, tar, image, symbols
     scratch = pathlib.Path(tempfile.mkdtemp(prefix="braid-packages-"))
     unittest.addModuleCleanup(shutil.rmtree, scratch)
     scratch.chmod(0o755)
-    deb, tar, image = package()
+    deb, tar, image, symbols = package()
     if IS_LONG and IS_ROOT:
         # While there is a network: a fresh Debian, and what the package depends on in its cache.
         run("mmdebstrap", "--variant=minbase", "--skip=cleanup/apt", "bookworm", scratch / "debian")
@@ -106,6 +106,18 @@ class Tar(Case):
         loaded = re.findall(r" (/.*\.so.*)", pathlib.Path(f"/proc/{broker.pid}/maps").read_text())
         self.assertEqual({os.path.dirname(path) for path in loaded}, {str(home / "lib")})
         self.stop(broker)
+
+
+class Symbols(Case):
+    def test_the_binary_is_stripped_and_the_separate_file_names_its_addresses(self):
+        run("dpkg-deb", "--extract", deb, home := scratch / "stripped")
+        binary = home / "usr/bin/braid"
+        self.assertNotRegex(run("readelf", "--sections", "--wide", binary), r"\.symtab|\.debug_")
+        address = re.search(r"^(\w+) T _ZN5braid6Router7publishE", run("nm", BINARY), re.M)[1]
+        name_it = lambda: run("addr2line", "--functions", "--demangle", "--exe", binary, address)
+        self.assertNotIn("Router::publish", name_it())
+        run("tar", "-C", binary.parent, "-xf", symbols)
+        self.assertRegex(name_it(), r"Router::publish(?s:.*)router_delivery\.cpp:\d+")
 
 
 class Image(Case):
