@@ -9,6 +9,9 @@ include(CTest)
 find_package(PkgConfig REQUIRED)
 find_package(Threads REQUIRED)
 
+# What the compiler needs besides the sources. `./dev lint` builds only this.
+add_custom_target(generated_headers)
+
 # Bottom up: a room may use what stands above it in this list, nothing else (DESIGN, section 2).
 add_subdirectory(include)
 add_subdirectory(model)
@@ -28,8 +31,8 @@ add_subdirectory(actors)
 if(NOT BRAID_FUZZ)
   add_subdirectory(apps)
 endif()
-if(CMAKE_CROSSCOMPILING)
-  return()  # nothing of it could be run here
+if(CMAKE_CROSSCOMPILING OR NOT BUILD_TESTING)
+  return()  # The rest needs the libraries of the tests, and has to run on this machine.
 endif()
 if(NOT BRAID_FUZZ)
   add_subdirectory(bench)

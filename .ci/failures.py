@@ -6,7 +6,7 @@
 #   failures.py only-late FILE  ends with 0 when they have failed for nothing but a handler's time. A virtual machine
 #                               that is held up by its host charges that to whichever thread was running: work of a
 #                               millisecond has been seen to take 45. What does take too long does so each time, so
-#                               `./dev test` measures these again. No other failure gets a second try.
+#                               `./dev test all` measures these again. No other failure gets a second try.
 import pathlib
 import re
 import sys
@@ -19,12 +19,13 @@ SEED = re.compile(r"BRAID_TEST_SEED=\d+")
 TOLD_CHARACTERS, MOST_TOLD = 8000, 8
 
 
-def is_only_late(test):
+def is_only_late(test: str) -> bool:
     assertions = ["".join(found) for found in FAILURE.findall(test)]
-    return re.match(r".*\*\*\*Failed", test) and "Sanitizer" not in test and assertions and all(map(TIMED.search, assertions))
+    has_failed = re.match(r".*\*\*\*Failed", test) and "Sanitizer" not in test
+    return bool(has_failed and assertions) and all(map(TIMED.search, assertions))
 
 
-def in_short(test, characters):
+def in_short(test: str, characters: int) -> str:
     """From its first failed assertion on, or else its last words."""
     title, _, words = test.partition("\n")
     words = re.sub(r"^ +Start +\d+: .*\n|^\d+% tests passed(?s:.*)", "", words, flags=re.M)

@@ -63,7 +63,7 @@ def strip_comments_and_strings(text):
 def sources():
     for path in sorted(ROOT.rglob("*")):
         relative = path.relative_to(ROOT)
-        if relative.parts[0] in ("build", ".git", ".cache", "data") or not path.is_file():
+        if relative.parts[0] in ("build", ".git", ".cache", "data") or path.name == "package-lock.json" or not path.is_file():
             continue
         if path.suffix in (".cpp", ".hpp", ".h", ".py", ".sh", ".cmake", ".fbs") or relative.parts[0] in ("dev", ".ci"):
             yield relative, path.read_text(encoding="utf-8", errors="replace")

@@ -4,16 +4,13 @@ pkg_check_modules(HTTPLIB REQUIRED IMPORTED_TARGET cpp-httplib)
 # Everything but main() is a library, so that tests can run the commands.
 braid_room(apps DEPENDS actors simulation clients connect)
 target_link_libraries(braid_apps PRIVATE PkgConfig::HTTPLIB OpenSSL::SSL)
-# Commands wait for a broker: optimizing them further only costs the build its time.
-target_compile_options(braid_apps PRIVATE $<$<CONFIG:Release>:-O1>)
 
 # The broker, with these sources or objects of extensions compiled in.
 function(braid_program name)
   add_executable(${name} ${CMAKE_SOURCE_DIR}/apps/braid/main.cpp ${ARGN})
-  # Of an inline function the linker keeps the first copy, which must not be that of a room with less optimization.
-  get_property(optimized GLOBAL PROPERTY BRAID_ROOMS)
-  list(REMOVE_ITEM optimized braid_registry braid_simulation braid_admin braid_apps braid_extensions braid_clients braid_connect)
-  target_link_libraries(${name} PRIVATE ${optimized} braid_apps)
+  # Of an inline function the linker keeps the first copy, which must not be that of a cold source.
+  get_property(hot_objects GLOBAL PROPERTY BRAID_HOT_OBJECTS)
+  target_link_libraries(${name} PRIVATE ${hot_objects} braid_apps)
   # The loader looks for each symbol in one library after the other, and most are in these: an eighth of a start's time.
   target_link_options(${name} PRIVATE -lcrypto -lcaf_core -lprotobuf -lstdc++ -lsqlite3 -lspdlog)
 endfunction()

@@ -1,9 +1,11 @@
-# braid_batches(variable name root sources...)
+include(BraidOptimization)
+
+# braid_batches(variable name root size sources...)
 #
-# Most of a build goes into headers that the sources of a folder have in common, so up to eight of them are compiled as
+# Most of a build goes into headers that the sources of a folder have in common, so up to `size` of them are compiled as
 # one. A name in an anonymous namespace is therefore one of its whole room. The batches name their sources from `root`, an
 # include directory: the same text in every clone, for the compiler's cache.
-function(braid_batches variable name root)
+function(braid_batches variable name root size)
   set(batches ${ARGN})
   if(BRAID_BATCHES)
     set(batches)
@@ -18,7 +20,7 @@ function(braid_batches variable name root)
       set(number 0)
       while(sources)
         set(content "// The sources of a folder, compiled as one.\n")
-        foreach(i RANGE 1 8)
+        foreach(i RANGE 1 ${size})
           list(POP_FRONT sources source)
           if(source)
             file(RELATIVE_PATH source ${root} ${source})
@@ -52,11 +54,15 @@ function(braid_room name)
   file(GLOB_RECURSE sources CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/${ROOM_FOLDER}/*.cpp)
   list(FILTER sources EXCLUDE REGEX "/main\\.cpp$")  # the room's program
   if(sources)
-    braid_batches(batches ${name} ${CMAKE_SOURCE_DIR} ${sources})
-    add_library(braid_${name} STATIC ${batches})
-    # A twentieth fewer instructions for each message. Tests are quicker built without.
-    target_compile_options(braid_${name} PRIVATE $<$<CONFIG:Release>:-O3 -fno-plt>)
-    set_property(GLOBAL APPEND PROPERTY BRAID_ROOMS braid_${name})
+    braid_split_cold(hot cold ${sources})
+    braid_batches(hot ${name} ${CMAKE_SOURCE_DIR} 8 ${hot})
+    braid_batches(cold ${name}_cold ${CMAKE_SOURCE_DIR} 16 ${cold})
+    add_library(braid_${name} STATIC ${hot} ${cold})
+    target_compile_options(braid_${name} PRIVATE ${BRAID_HOT_OPTIONS} $<$<CONFIG:Release>:-fno-plt>)
+    set_source_files_properties(${cold} PROPERTIES COMPILE_OPTIONS "${BRAID_COLD_OPTIONS}")
+    if(hot)
+      set_property(GLOBAL APPEND PROPERTY BRAID_HOT_OBJECTS "$<FILTER:$<TARGET_OBJECTS:braid_${name}>,EXCLUDE,_cold/|cmake_pch>")
+    endif()
     set(scope PUBLIC)
   else()
     add_library(braid_${name} INTERFACE)
@@ -85,7 +91,8 @@ endfunction()
 
 # braid_headers(room header...)
 #
-# CAF's headers and these, compiled once for the room and those that stand on it. Before the room itself.
+# CAF's headers and these, compiled once for the room and those that stand on it. Before the room itself. A change to
+# one of them compiles all those rooms again, so name only what they all include anyway.
 function(braid_headers room)
   set(source ${CMAKE_CURRENT_BINARY_DIR}/headers.cpp)
   file(CONFIGURE OUTPUT ${source} CONTENT "// Only there to be compiled with the headers.\n")

@@ -13,5 +13,3 @@ find_package(SQLite3 REQUIRED)
 braid_room(connect DEPENDS interface model config rules codecs clients schemas objects)
 target_include_directories(braid_connect SYSTEM PRIVATE ${client_headers})
 target_link_libraries(braid_connect PRIVATE OpenSSL::SSL OpenSSL::Crypto SQLite::SQLite3 ${CMAKE_DL_LIBS})
-# Its time goes into waiting for others, and into libraries.
-target_compile_options(braid_connect PRIVATE $<$<CONFIG:Release>:-O1>)

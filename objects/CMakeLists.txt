@@ -3,5 +3,3 @@ find_path(CURL_INCLUDE_DIR curl/curl.h REQUIRED)  # the library is loaded by the
 braid_room(objects DEPENDS model config)
 target_include_directories(braid_objects SYSTEM PRIVATE ${CURL_INCLUDE_DIR})
 target_link_libraries(braid_objects PRIVATE OpenSSL::Crypto ${CMAKE_DL_LIBS})
-# Its time goes into checksums and copies, which libraries do.
-target_compile_options(braid_objects PRIVATE $<$<CONFIG:Release>:-O1>)

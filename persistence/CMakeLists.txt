@@ -11,5 +11,7 @@ add_custom_command(
   OUTPUT ${generated}/persistence/catalog/commands_generated.h
   COMMAND ${FLATC} --cpp --scoped-enums --cpp-std c++17 -o ${generated}/persistence/catalog ${commands}
   DEPENDS ${commands} VERBATIM)
+add_custom_target(catalog_schema DEPENDS ${generated}/persistence/catalog/commands_generated.h)
+add_dependencies(generated_headers catalog_schema)
 target_sources(braid_persistence PRIVATE ${generated}/persistence/catalog/commands_generated.h)
 target_include_directories(braid_persistence SYSTEM PRIVATE ${generated} ${FLATBUFFERS_INCLUDE_DIR})

@@ -9,7 +9,8 @@ add_library(braid_caf_headers OBJECT ${CMAKE_CURRENT_BINARY_DIR}/caf_headers.cpp
 target_link_libraries(braid_caf_headers PRIVATE CAF::core fmt::fmt Threads::Threads)
 set(caf_headers
   <caf/actor_system.hpp> <caf/event_based_actor.hpp> <caf/send.hpp> <caf/typed_actor.hpp>
-  <caf/typed_event_based_actor.hpp> <fmt/core.h> <functional> <map> <memory> <optional> <string> <unordered_map> <vector>)
+  <caf/typed_event_based_actor.hpp> <fmt/core.h> <algorithm> <deque> <functional> <map> <memory> <optional>
+  <set> <span> <string> <unordered_map> <variant> <vector>)
 set(BRAID_CAF_HEADERS ${caf_headers} PARENT_SCOPE)
 target_precompile_headers(braid_caf_headers PRIVATE ${caf_headers})
 

@@ -1,5 +1,9 @@
 # Unit tests: tests/unit/<room>/*.cpp make one executable per room, linked with that room and what it may use.
 # Fuzz targets: tests/fuzz/<name>.cpp, corpus in tests/fuzz/corpus/<name>/.
+#
+# Labels put a test into a tier. `./dev test` runs those with `quick`. `./dev test all` runs all but `long_only`, and of
+# these it runs those with `timed`, which assert on time, one at a time. A Catch2 test is quick unless it has the tag
+# [timed].
 
 # What tests run is in the rooms; their own code need not be fast, and most of a build is the compiling of tests.
 add_compile_options($<$<CONFIG:Release>:-O1> $<$<CONFIG:Release>:-g0> $<$<CONFIG:Debug>:-O0>)
@@ -8,7 +12,6 @@ if(NOT BRAID_FUZZ)
   find_package(Catch2 2 REQUIRED)
   find_package(CAF REQUIRED)
   find_package(fmt REQUIRED)
-  include(Catch)
 
   # catch.hpp and CAF's headers cost more than most tests that include them. They are compiled once for the tests of pure
   # rooms, once for those of actors, and once with what the tests of actors/ have in common. Catch2's main comes compiled
@@ -36,6 +39,19 @@ if(NOT BRAID_FUZZ)
     target_compile_options(${target} PRIVATE $<TARGET_PROPERTY:${headers},COMPILE_OPTIONS>)
   endfunction()
 
+  # braid_catch_tests(target prefix timeout [label])
+  #
+  # Makes each test case of a Catch2 program a test of ctest, once the program is built.
+  function(braid_catch_tests target prefix timeout)
+    set(tests ${CMAKE_CURRENT_BINARY_DIR}/${target}_tests.cmake)
+    add_custom_command(TARGET ${target} POST_BUILD BYPRODUCTS ${tests} VERBATIM
+      COMMAND ${CMAKE_COMMAND} -DPROGRAM=$<TARGET_FILE:${target}> -DOUTPUT=${tests} -DPREFIX=${prefix}
+        -DTIMEOUT=${timeout} -DLABEL=${ARGN} -P ${CMAKE_SOURCE_DIR}/cmake/DiscoverTests.cmake)
+    set(loader ${CMAKE_CURRENT_BINARY_DIR}/${target}_include.cmake)
+    file(CONFIGURE OUTPUT ${loader} CONTENT "include([==[${tests}]==] OPTIONAL)\n")
+    set_property(DIRECTORY APPEND PROPERTY TEST_INCLUDE_FILES ${loader})
+  endfunction()
+
   configure_file(support/source_tree.cpp.in source_tree.cpp @ONLY)
   add_library(braid_source_tree STATIC ${CMAKE_CURRENT_BINARY_DIR}/source_tree.cpp)
   target_include_directories(braid_source_tree PRIVATE ${CMAKE_CURRENT_SOURCE_DIR})
@@ -45,13 +61,13 @@ if(NOT BRAID_FUZZ)
     file(GLOB_RECURSE sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/unit/${room}/*.cpp)
     if(sources)
       if(NOT room STREQUAL "codecs")
-        braid_batches(sources test_${room} ${CMAKE_CURRENT_SOURCE_DIR} ${sources})
+        braid_batches(sources test_${room} ${CMAKE_CURRENT_SOURCE_DIR} 8 ${sources})
       endif()
       add_executable(test_${room} ${sources})
       target_link_libraries(test_${room} PRIVATE braid_${room} braid_source_tree Catch2::Catch2WithMain)
       braid_use_test_headers(test_${room} ${headers})
       target_include_directories(test_${room} PRIVATE ${CMAKE_CURRENT_SOURCE_DIR})
-      catch_discover_tests(test_${room} TEST_PREFIX "${room}: " DISCOVERY_MODE PRE_TEST)
+      braid_catch_tests(test_${room} ${room} 1500)
     endif()
   endfunction()
   braid_unit_tests(model braid_plain_test_headers)

@@ -8,6 +8,8 @@ function(braid_use_cluster_schema target)
     OUTPUT ${generated}/cluster/wire/cluster_generated.h
     COMMAND ${FLATC} --cpp --scoped-enums --cpp-std c++17 -o ${generated}/cluster/wire ${schema}
     DEPENDS ${schema} VERBATIM)
+  add_custom_target(${target}_schema DEPENDS ${generated}/cluster/wire/cluster_generated.h)
+  add_dependencies(generated_headers ${target}_schema)
   target_sources(${target} PRIVATE ${generated}/cluster/wire/cluster_generated.h)
   target_include_directories(${target} SYSTEM PRIVATE ${generated} ${FLATBUFFERS_INCLUDE_DIR})
 endfunction()

@@ -176,8 +176,17 @@ add_test(NAME "simulation of whole clusters" COMMAND ${python} -B -m unittest -v
   WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR}/python)
 # No run depends on the allocator, and none is asked for its memory: with these it takes about a tenth less.
 set(allocator glibc.malloc.hugetlb=1:glibc.malloc.tcache_count=4000:glibc.malloc.top_pad=67108864)
-set_tests_properties("simulation of whole clusters" PROPERTIES LABELS long TIMEOUT 100000
+set_tests_properties("simulation of whole clusters" PROPERTIES LABELS long TIMEOUT 100000 COST 400
   ENVIRONMENT "BRAID_BINARY=$<TARGET_FILE:braid>;BRAID_OPTIMIZED=$<CONFIG:Release>;GLIBC_TUNABLES=${allocator}")
+# Each mixture of faults with a few seeds, and each scenario that once found a fault.
+add_test(NAME "simulation in short" COMMAND ${python} -B -m unittest -v
+  simulation_test.Simulation.test_no_mixture_of_faults_breaks_a_promise
+  simulation_test.Simulation.test_faults_that_were_found_stay_mended
+  simulation_test.Simulation.test_a_seed_gives_the_same_bytes_and_another_does_not
+  simulation_test.Simulation.test_a_cluster_that_does_lose_is_found_out
+  WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR}/python)
+set_tests_properties("simulation in short" PROPERTIES LABELS quick TIMEOUT 1800 COST 100
+  ENVIRONMENT "BRAID_BINARY=$<TARGET_FILE:braid>;BRAID_SEEDS=2;GLIBC_TUNABLES=${allocator}")
 # Suites of one broker, through a node that keeps nothing; where they kill the broker, the cluster loses its leader.
 braid_python_suite("through an entrance" PACKAGES ${CMAKE_CURRENT_SOURCE_DIR}:${BRAID_CLIENTS_CACHE}/python/packages
   MODULES paho_test pika_publish_test pika_consumer_test transactions_test shares_test schema_registry_test.InterfaceTest
@@ -296,6 +305,16 @@ set_tests_properties("clients: large_targets packages" PROPERTIES LABELS long_on
 # The matrix of docs/protocol-mapping.md.
 braid_python_suite(matrix PACKAGES ${BRAID_CLIENTS_CACHE}/python/packages MODULES matrix_test)
 
+# The tiers (tests/CMakeLists.txt). A quick suite may use only the packages that `./dev test` installs.
+foreach(name packages paho librdkafka "pika messages" proton matrix "cluster Failover")
+  set_property(TEST "clients: python ${name}" APPEND PROPERTY LABELS quick)
+  set_property(TEST "clients: python ${name}" PROPERTY COST 50)
+endforeach()
+foreach(name "greedy clients" "greedy clients at the largest" idle "http crowd" "cluster floods" "cluster crowds"
+    "connect runtime" "tls stream" "proton access" "pika policies")
+  set_property(TEST "clients: python ${name}" APPEND PROPERTY LABELS timed)
+endforeach()
+
 # A module that no suite names could never fail.
 file(GLOB unnamed RELATIVE ${CMAKE_CURRENT_SOURCE_DIR}/python CONFIGURE_DEPENDS python/*_test.py)
 list(TRANSFORM unnamed REPLACE "\\.py$" "")
@@ -309,7 +328,8 @@ endif()
 find_library(PAHO_C paho-mqtt3c REQUIRED)
 file(GLOB sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/paho_c/*.cpp)
 add_executable(clients_paho_c ${sources})
+braid_use_test_headers(clients_paho_c braid_plain_test_headers)
 target_link_libraries(clients_paho_c PRIVATE braid_e2e Catch2::Catch2WithMain ${PAHO_C})
 add_executable(paho_c_puppet paho_c/puppet/main.cpp)
 target_link_libraries(paho_c_puppet PRIVATE ${PAHO_C})
-catch_discover_tests(clients_paho_c TEST_PREFIX "clients: " DISCOVERY_MODE PRE_TEST PROPERTIES LABELS clients TIMEOUT 300)
+braid_catch_tests(clients_paho_c clients 300 clients)

@@ -5,7 +5,14 @@ braid_client_suite("dashboards and alerts" ENVIRONMENT ${environment}
   COMMAND /usr/bin/python3 -m unittest -v monitoring_test)
 
 add_test(NAME "deploy: the compiler's cache" COMMAND /usr/bin/python3 -m unittest -v compiler_cache_test)
-set_tests_properties("deploy: the compiler's cache" PROPERTIES ENVIRONMENT "${environment}")
+set_tests_properties("deploy: the compiler's cache" PROPERTIES LABELS quick ENVIRONMENT "${environment}")
+
+add_test(NAME "deploy: the dev script" COMMAND /usr/bin/python3 -m unittest -v dev_script_test)
+set_tests_properties("deploy: the dev script" PROPERTIES LABELS quick
+  ENVIRONMENT "${environment};BRAID_BUILD=${CMAKE_BINARY_DIR}")
+
+add_test(NAME "deploy: the linters" COMMAND /usr/bin/python3 -m unittest -v lint_test)
+set_tests_properties("deploy: the linters" PROPERTIES ENVIRONMENT "${environment}")
 
 # `./dev test long packages` also fetches a fresh Debian 12 and installs into it.
 if(CMAKE_BUILD_TYPE STREQUAL "Release")

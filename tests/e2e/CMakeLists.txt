@@ -20,10 +20,10 @@ foreach(source ${tests})
   if(name MATCHES "^mqtt_conformance_")
     # Many small tests against one broker: one process for all of them.
     add_test(NAME "e2e: ${name}" COMMAND e2e_${name})
-    set_tests_properties("e2e: ${name}" PROPERTIES LABELS e2e TIMEOUT 600)
+    set_tests_properties("e2e: ${name}" PROPERTIES LABELS "e2e;quick" TIMEOUT 600)
     continue()
   endif()
-  catch_discover_tests(e2e_${name} TEST_PREFIX "e2e: " DISCOVERY_MODE PRE_TEST PROPERTIES LABELS e2e TIMEOUT 600)
+  braid_catch_tests(e2e_${name} e2e 600 e2e)
 endforeach()
 
 # Not a test: what clients see, measured with the same clients (`./dev bench clients`).

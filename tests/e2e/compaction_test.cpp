@@ -104,7 +104,7 @@ std::size_t peak_resident_mib(int pid) {
 }  // namespace
 
 TEST_CASE("a compacted topic has each key's newest value after sudden deaths, and readers on their way never go back",
-          "[long]") {
+          "[long][timed]") {
   const auto seed = braid::test_seed();
   INFO("BRAID_TEST_SEED=" << seed);
   std::mt19937_64 random(seed);
@@ -152,7 +152,7 @@ TEST_CASE("a compacted topic has each key's newest value after sudden deaths, an
 }
 
 TEST_CASE("a log of very many keys, each written twice, is compacted in little memory and without holding up anybody",
-          "[long]") {
+          "[long][timed]") {
   const int keys = braid::how_many(100'000, 10'000'000);
   Broker broker({"limits.memory_budget_bytes=256MiB", "storage.retention_check_interval=1s"});
   broker.create_topic("t", 1, {"cleanup.policy=compact", "min.cleanable.dirty.ratio=0.01"});

@@ -138,7 +138,7 @@ void check_log(const Broker& broker, const Promises& promises) {
 
 TEST_CASE(
     "no acknowledged message is missing or doubled after sudden deaths under load, on a disk that has troubles too",
-    "[long]") {
+    "[long][timed]") {
   const auto seed = braid::test_seed();
   INFO("BRAID_TEST_SEED=" << seed);
   std::mt19937_64 random(seed);

@@ -53,7 +53,7 @@ TEST_CASE("a thousand publishes to 65,536 filters of one client hold up no loop"
   check_canary(broker);
 }
 
-TEST_CASE("sixty kilobytes of publishes for a thousand subscribers hold up no loop") {
+TEST_CASE("sixty kilobytes of publishes for a thousand subscribers hold up no loop", "[timed]") {
   Broker broker({"node.loops=1"});
   std::vector<wire::Client> subscribers;
   for (int i = 0; i < 1000; ++i) {
@@ -67,7 +67,7 @@ TEST_CASE("sixty kilobytes of publishes for a thousand subscribers hold up no lo
   CHECK(long_handlers(broker) == "");
 }
 
-TEST_CASE("a batch that inflates to gigabytes holds up no loop, and subscribers get what comes behind it") {
+TEST_CASE("a batch that inflates to gigabytes holds up no loop, and subscribers get what comes behind it", "[timed]") {
   Broker broker({"node.loops=1"});
   broker.create_topic("t");
   MqttClient subscriber(broker.mqtt());

@@ -16,7 +16,7 @@
 
 using namespace braid::e2e;
 
-TEST_CASE("metrics: loops say how long their turns and handlers took") {
+TEST_CASE("metrics: loops say how long their turns and handlers took", "[timed]") {
   Broker broker;
   const std::string turns = "braid_loop_turn_seconds_count{clock=\"wall\"}";
   const double before = metric(broker, turns);

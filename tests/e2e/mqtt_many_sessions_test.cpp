@@ -25,7 +25,8 @@ bool each(const std::vector<CrowdClient*>& all, std::size_t CrowdClient::*count)
 }
 }  // namespace
 
-TEST_CASE("sessions of very many clients that are away are there after kill -9, and all come back at once", "[long]") {
+TEST_CASE("sessions of very many clients that are away are there after kill -9, and all come back at once",
+          "[long][timed]") {
   const auto sessions = static_cast<std::size_t>(how_many(3000, 50000));
   const auto returning = static_cast<std::size_t>(how_many(1000, 15000));
   constexpr std::size_t at_once = 500;

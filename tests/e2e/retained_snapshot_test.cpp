@@ -13,7 +13,7 @@
 
 using namespace braid::e2e;
 
-TEST_CASE("snapshots of many retained messages stop no event loop, and lose none", "[long]") {
+TEST_CASE("snapshots of many retained messages stop no event loop, and lose none", "[long][timed]") {
   // At its whole length more than any one append may have.
   const int lamps = braid::how_many(30'000, 300'000);
   Broker broker({"log.level=debug"});

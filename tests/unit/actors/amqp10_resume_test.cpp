@@ -250,7 +250,7 @@ TEST_CASE("a sender that has overdrawn a link is listened to again when there is
   CHECK(sender.hears(amqp10::Descriptor::close));
 }
 
-TEST_CASE("very many separate deliveries of AMQP 1.0 get their outcome at once without holding up anybody") {
+TEST_CASE("very many separate deliveries of AMQP 1.0 get their outcome at once without holding up anybody", "[timed]") {
   using amqp10::Descriptor;
   constexpr std::uint32_t kSeparate = 120'000;
   const Descriptor by = GENERATE(Descriptor::disposition, Descriptor::detach, Descriptor::end, Descriptor::close);
@@ -272,7 +272,7 @@ TEST_CASE("very many separate deliveries of AMQP 1.0 get their outcome at once w
   CHECK_FALSE(it.receiver->hears(Descriptor::transfer));
 }
 
-TEST_CASE("very many separate deliveries of AMQP 1.0 are taken back without holding up anybody") {
+TEST_CASE("very many separate deliveries of AMQP 1.0 are taken back without holding up anybody", "[timed]") {
   constexpr std::uint32_t kSeparate = 120'000;
   const bool is_lost = GENERATE(false, true);
   CAPTURE(is_lost);
@@ -309,7 +309,7 @@ TEST_CASE("an ordered stop waits for the rest of a disposition that is done in p
   CHECK(it.accepted() == 2 * kSeparate);
 }
 
-TEST_CASE("a transaction of AMQP 1.0 with very many separate deliveries ends without holding up anybody") {
+TEST_CASE("a transaction of AMQP 1.0 with very many separate deliveries ends without holding up anybody", "[timed]") {
   constexpr std::uint32_t kSeparate = 120'000;
   const bool fails = GENERATE(false, true);
   CAPTURE(fails);

@@ -94,7 +94,8 @@ TEST_CASE("a consumer of a stream does not begin while what is on its way has us
   CHECK(consumer.hears("basic.deliver", 1));
 }
 
-TEST_CASE("the end of a channel with very many consumers holds up nobody, and is answered when they are gone") {
+TEST_CASE("the end of a channel with very many consumers holds up nobody, and is answered when they are gone",
+          "[timed]") {
   enum class Ending { closed, failed, connection_closed, connection_lost };
   const Ending ending = GENERATE(Ending::closed, Ending::failed, Ending::connection_closed, Ending::connection_lost);
   CAPTURE(ending);
@@ -136,7 +137,7 @@ TEST_CASE("the end of a channel with very many consumers holds up nobody, and is
   CHECK(next.hears("basic.consume-ok", 1));
 }
 
-TEST_CASE("very many separate deliveries are settled or given back at once without holding up anybody") {
+TEST_CASE("very many separate deliveries are settled or given back at once without holding up anybody", "[timed]") {
   constexpr std::size_t kSeparate = 120'000, kInWrite = 2000;
   enum class Fate { acknowledged, committed, closed, connection_lost };
   const Fate fate = GENERATE(Fate::acknowledged, Fate::committed, Fate::closed, Fate::connection_lost);
@@ -231,7 +232,7 @@ TEST_CASE("a commit that has begun is finished, though its client goes or the no
   CHECK(AmqpSim(it.world(), it.clients).declare() == 1);
 }
 
-TEST_CASE("a commit of very many messages for many queues in turn holds up nobody") {
+TEST_CASE("a commit of very many messages for many queues in turn holds up nobody", "[timed]") {
   constexpr std::size_t kQueues = 20, kEach = 500;
   CancelWorld it;
   AmqpSim client(it.world(), it.clients);
@@ -306,7 +307,7 @@ TEST_CASE("the deliveries of a channel that has ended are counted until they hav
   CHECK(it.budget().kept_bytes() < before / 10);
 }
 
-TEST_CASE("a connection declares very many exclusive queues, and closes, without holding up anybody") {
+TEST_CASE("a connection declares very many exclusive queues, and closes, without holding up anybody", "[timed]") {
   constexpr std::size_t kRounds = 280, kWatchedRounds = 5;
   CancelWorld it;
   AmqpSim client(it.world(), it.clients);

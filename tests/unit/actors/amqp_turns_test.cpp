@@ -61,7 +61,7 @@ struct ManyQueues {
 
 }  // namespace
 
-TEST_CASE("a message for very many queues, and the end of their virtual host, hold up nobody") {
+TEST_CASE("a message for very many queues, and the end of their virtual host, hold up nobody", "[timed]") {
   ManyQueues many;
   auto& world = many.world;
   const std::string body = "x";
@@ -88,7 +88,7 @@ TEST_CASE("a message for very many queues, and the end of their virtual host, ho
   CHECK(many.ready() == 0);
 }
 
-TEST_CASE("a batch of large messages crosses amq.topic without holding up anybody") {
+TEST_CASE("a batch of large messages crosses amq.topic without holding up anybody", "[timed]") {
   constexpr std::size_t messages = 1000;
   AmqpWorld world;
   REQUIRE(world.queue("q") == "ok");
@@ -109,7 +109,7 @@ TEST_CASE("a batch of large messages crosses amq.topic without holding up anybod
   CHECK(ready == messages);
 }
 
-TEST_CASE("a policy comes into force for very many queues without holding up anybody") {
+TEST_CASE("a policy comes into force for very many queues without holding up anybody", "[timed]") {
   ManyQueues many;
   auto& world = many.world;
   const Bytes rules = AmqpWorld::table([](amqp::TableWriter& table) { table.put("max-length", std::int64_t{5}); });
@@ -124,7 +124,7 @@ TEST_CASE("a policy comes into force for very many queues without holding up any
   CHECK(limited == kQueues);
 }
 
-TEST_CASE("thousands of queues and their bindings come back at a start without holding up anybody") {
+TEST_CASE("thousands of queues and their bindings come back at a start without holding up anybody", "[timed]") {
   constexpr std::size_t queues = 8000, bindings = 2 * queues;
   AmqpWorld world;
   define_all<amqp::QueueDefined>(world, queues,

@@ -136,7 +136,7 @@ struct LargeGroup {
 
 }  // namespace
 
-TEST_CASE("thousands of members join, are assigned, described, and go, without holding up anybody") {
+TEST_CASE("thousands of members join, are assigned, described, and go, without holding up anybody", "[timed]") {
   LargeGroup group;
   auto& machine = group.world.machine();
   group.rebalance();
@@ -167,7 +167,7 @@ TEST_CASE("thousands of members join, are assigned, described, and go, without h
   }
 }
 
-TEST_CASE("ten thousand consumers are restored without holding up anybody") {
+TEST_CASE("ten thousand consumers are restored without holding up anybody", "[timed]") {
   constexpr std::size_t consumers = 10'000, at_once = 500;
   LargeGroup group;
   auto& machine = group.world.machine();

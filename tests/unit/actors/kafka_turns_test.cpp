@@ -57,7 +57,7 @@ struct ManyTopics {
 
 }  // namespace
 
-TEST_CASE("requests that ask about very many things hold up nobody") {
+TEST_CASE("requests that ask about very many things hold up nobody", "[timed]") {
   ManyTopics many;
   MetadataRequest metadata;
   metadata.topics = for_each_name<MetadataRequest::Topic>([](const Text& name) {
@@ -113,7 +113,7 @@ TEST_CASE("requests that ask about very many things hold up nobody") {
   CHECK(many.ask<DescribeGroupsResponse>(groups, 5).groups.size() == kNamed);
 }
 
-TEST_CASE("requests about the offsets of very many partitions and groups hold up nobody") {
+TEST_CASE("requests about the offsets of very many partitions and groups hold up nobody", "[timed]") {
   ManyTopics many;
   OffsetCommitRequest commit;
   commit.group_id = Text("g");
@@ -163,7 +163,7 @@ TEST_CASE("requests about the offsets of very many partitions and groups hold up
   CHECK(many.ask<LeaveGroupResponse>(leave, 4).members.size() == kNamed);
 }
 
-TEST_CASE("requests that change very many topics hold up nobody") {
+TEST_CASE("requests that change very many topics hold up nobody", "[timed]") {
   ManyTopics many;
   AlterConfigsRequest alter;
   alter.resources = for_each_name<AlterConfigsRequest::Resource>([](const Text& name) {
@@ -206,7 +206,7 @@ TEST_CASE("requests that change very many topics hold up nobody") {
   CHECK(removed[kTopics].error_code == ErrorCode::unknown_topic_or_partition);
 }
 
-TEST_CASE("who asks for the offsets of very many partitions of one topic holds up nobody") {
+TEST_CASE("who asks for the offsets of very many partitions of one topic holds up nobody", "[timed]") {
   KafkaWorld world;
   world.world().run_for(500);
   KafkaClient& client = world.client();
@@ -231,7 +231,7 @@ TEST_CASE("who asks for the offsets of very many partitions of one topic holds u
   check_answered(client.call<OffsetFetchResponse>(of_several, 8).groups.at(1).topics);
 }
 
-TEST_CASE("who deletes the offsets of very many partitions of one topic holds up nobody") {
+TEST_CASE("who deletes the offsets of very many partitions of one topic holds up nobody", "[timed]") {
   KafkaWorld world;
   const std::string name(200, 'n');
   world.create_topic(name);
@@ -246,7 +246,8 @@ TEST_CASE("who deletes the offsets of very many partitions of one topic holds up
   check_turns(world.machine());
 }
 
-TEST_CASE("a Produce for very many partitions, numbered batches first and none for the last, holds up nobody") {
+TEST_CASE("a Produce for very many partitions, numbered batches first and none for the last, holds up nobody",
+          "[timed]") {
   constexpr std::int32_t numbered = 25'000, all = numbered + 1000;
   KafkaWorld world;
   world.world().run_for(500);
@@ -262,7 +263,7 @@ TEST_CASE("a Produce for very many partitions, numbered batches first and none f
   CHECK(places.back().error_code == ErrorCode::unknown_topic_or_partition);
 }
 
-TEST_CASE("fetches of very many small batches hold up nobody, and do not wait for what is there") {
+TEST_CASE("fetches of very many small batches hold up nobody, and do not wait for what is there", "[timed]") {
   constexpr std::int64_t batches = 240'000, of_request = 1000;
   const std::int32_t partitions = GENERATE(1, 40);
   const bool is_cached = GENERATE(true, false);
@@ -299,7 +300,7 @@ TEST_CASE("fetches of very many small batches hold up nobody, and do not wait fo
   CHECK(world.node().services(0).metrics.kafka_fetched + world.node().services(1).metrics.kafka_fetched == batches);
 }
 
-TEST_CASE("a Produce that is short for its very many partitions or topics holds up nobody") {
+TEST_CASE("a Produce that is short for its very many partitions or topics holds up nobody", "[timed]") {
   const std::size_t topics = GENERATE(std::size_t{1}, std::size_t{100'000}), partitions = topics == 1 ? 150'000 : 0;
   CAPTURE(topics);
   KafkaWorld world;
@@ -340,7 +341,8 @@ TEST_CASE("a Produce for very many partitions that runs out of time loses its co
   CHECK(produce_one(world.client(), produce_to("t", 0, make_batch({"last"}))).base_offset == 2);
 }
 
-TEST_CASE("very many requests of one connection that wait for the disk, and run out of time, hold up nobody") {
+TEST_CASE("very many requests of one connection that wait for the disk, and run out of time, hold up nobody",
+          "[timed]") {
   constexpr std::int32_t first = 100, last = first + 30'000;
   KafkaWorld world;
   world.create_topic("t");
@@ -406,7 +408,7 @@ TEST_CASE("a very long name goes for a few elements of a request, and not for th
   check_fate(change, 1);
 }
 
-TEST_CASE("who appends thousands of items to a list holds up nobody") {
+TEST_CASE("who appends thousands of items to a list holds up nobody", "[timed]") {
   KafkaWorld world;
   world.create_topic("t");
   KafkaClient& client = world.client();
@@ -426,7 +428,8 @@ TEST_CASE("who appends thousands of items to a list holds up nobody") {
   CHECK(best_us < most_us);
 }
 
-TEST_CASE("a batch that inflates to megabytes is refused for its times, or searched by time, and holds up nobody") {
+TEST_CASE("a batch that inflates to megabytes is refused for its times, or searched by time, and holds up nobody",
+          "[timed]") {
   KafkaWorld world;
   KafkaClient& client = world.client();
   world.create_topic("t");

@@ -44,7 +44,7 @@ Bytes unsubscribe_from(std::size_t first, std::size_t count) {
 
 }  // namespace
 
-TEST_CASE("reads full of retained messages hold up nobody, and each comes once") {
+TEST_CASE("reads full of retained messages hold up nobody, and each comes once", "[timed]") {
   MqttWorld world(test_seed(), allow_many, 64 << 10);
   auto& publisher = world.client({.client_id = "p"});
   auto& before = world.client({.client_id = "before"});
@@ -70,7 +70,7 @@ TEST_CASE("reads full of retained messages hold up nobody, and each comes once")
   check_turns(world.machine());
 }
 
-TEST_CASE("a client subscribes to very much in one packet, and goes, without holding up anybody") {
+TEST_CASE("a client subscribes to very much in one packet, and goes, without holding up anybody", "[timed]") {
   MqttWorld world(test_seed(), allow_many, 64 << 10);
   const std::uint32_t expiry_s = GENERATE(0, 60);
   CAPTURE(expiry_s);
@@ -105,7 +105,7 @@ TEST_CASE("a client subscribes to very much in one packet, and goes, without hol
   }
 }
 
-TEST_CASE("sessions of one shard that end together share entries, unless each is much work for a handler") {
+TEST_CASE("sessions of one shard that end together share entries, unless each is much work for a handler", "[timed]") {
   MqttWorld world(test_seed(), allow_many, 64 << 10);
   const std::size_t sessions = 50, filters = GENERATE(1, 1000);
   CAPTURE(filters);
@@ -154,7 +154,7 @@ TEST_CASE("a client is read no further while thousands of its changes to a sessi
   CHECK(most_unanswered <= 5000);
 }
 
-TEST_CASE("a client that has the whole window in flight comes and goes without holding up anybody") {
+TEST_CASE("a client that has the whole window in flight comes and goes without holding up anybody", "[timed]") {
   MqttWorld world(test_seed(), allow_many);
   constexpr std::size_t messages = 61'440;  // identifiers that follow from offsets (stored_window.hpp)
   auto& client = world.client({.client_id = "c", .clean = false, .expiry_s = 60, .receive_maximum = 65535});

@@ -83,7 +83,7 @@ struct LongQueue {
 
 }  // namespace
 
-TEST_CASE("a long queue is emptied and deleted without holding up anybody") {
+TEST_CASE("a long queue is emptied and deleted without holding up anybody", "[timed]") {
   LongQueue long_queue;
   auto& world = long_queue.world;
   CHECK(world.call<QueueEmptied>(world.own(), 0, PurgeQueue{long_queue.queue}).messages == kMessages);
@@ -91,7 +91,7 @@ TEST_CASE("a long queue is emptied and deleted without holding up anybody") {
   check_turns(world.machine);
 }
 
-TEST_CASE("what a session held comes back in its order when it ends, without holding up anybody") {
+TEST_CASE("what a session held comes back in its order when it ends, without holding up anybody", "[timed]") {
   LongQueue long_queue;
   auto& world = long_queue.world;
   const QueueConsumer first = long_queue.hoard();
@@ -110,7 +110,7 @@ TEST_CASE("what a session held comes back in its order when it ends, without hol
   check_turns(world.machine);
 }
 
-TEST_CASE("a session with thousands of queues and consumers ends without holding up anybody") {
+TEST_CASE("a session with thousands of queues and consumers ends without holding up anybody", "[timed]") {
   constexpr std::size_t queues = 10'000;
   QueueWorld world;
   const QueueConsumer session = world.session(std::make_shared<Noted>());
@@ -126,7 +126,7 @@ TEST_CASE("a session with thousands of queues and consumers ends without holding
   CHECK(world.call<QueuesDescribed>(world.own(), 0, DescribeQueues{}).queues.empty());
 }
 
-TEST_CASE("a session with thousands of consumers of one queue ends without holding up anybody") {
+TEST_CASE("a session with thousands of consumers of one queue ends without holding up anybody", "[timed]") {
   constexpr std::size_t consumers = 10'000;
   QueueSettings settings;
   settings.single_active_consumer = GENERATE(false, true);
@@ -141,7 +141,7 @@ TEST_CASE("a session with thousands of consumers of one queue ends without holdi
   CHECK(world.describe(0, queue).consumers == 0);
 }
 
-TEST_CASE("thousands of consumers are told that their queue is deleted without holding up anybody") {
+TEST_CASE("thousands of consumers are told that their queue is deleted without holding up anybody", "[timed]") {
   constexpr std::size_t consumers = 10'000;
   QueueWorld world;
   DeleteQueue request;
@@ -155,7 +155,7 @@ TEST_CASE("thousands of consumers are told that their queue is deleted without h
   check_turns(world.machine);
 }
 
-TEST_CASE("thousands of queues go with their last consumer without holding up anybody") {
+TEST_CASE("thousands of queues go with their last consumer without holding up anybody", "[timed]") {
   QueueSettings settings;
   settings.auto_delete = true;
   QueueWorld world;
@@ -169,7 +169,7 @@ TEST_CASE("thousands of queues go with their last consumer without holding up an
   CHECK(world.call<QueuesDescribed>(world.own(), 0, DescribeQueues{}).queues.empty());
 }
 
-TEST_CASE("a loop comes to have very many queues without holding up anybody") {
+TEST_CASE("a loop comes to have very many queues without holding up anybody", "[timed]") {
   constexpr std::size_t queues = 180'000, at_once = 50;
   QueueWorld world;
   const std::vector<std::string> names = world.neighbours(queues);
@@ -192,7 +192,7 @@ TEST_CASE("a loop comes to have very many queues without holding up anybody") {
   for (std::size_t i = 0; i < queues; i += 1000) CHECK(world.describe(0, world.find(names[i]).queue).name == names[i]);
 }
 
-TEST_CASE("a million messages are settled at once without holding up anybody") {
+TEST_CASE("a million messages are settled at once without holding up anybody", "[timed]") {
   const auto settlement = GENERATE(Settlement::acknowledge, Settlement::requeue, Settlement::reject);
   CAPTURE(static_cast<int>(settlement));
   LongQueue long_queue;
@@ -216,7 +216,7 @@ TEST_CASE("a million messages are settled at once without holding up anybody") {
   check_turns(world.machine);
 }
 
-TEST_CASE("a million ranges are settled at once without holding up anybody") {
+TEST_CASE("a million ranges are settled at once without holding up anybody", "[timed]") {
   LongQueue long_queue;
   auto& world = long_queue.world;
   const QueueConsumer hoarder = long_queue.hoard();
@@ -230,7 +230,7 @@ TEST_CASE("a million ranges are settled at once without holding up anybody") {
   check_turns(world.machine);
 }
 
-TEST_CASE("a million messages expire, or become too many, without holding up anybody") {
+TEST_CASE("a million messages expire, or become too many, without holding up anybody", "[timed]") {
   LongQueue long_queue;
   auto& world = long_queue.world;
   QueueSettings settings;

@@ -63,7 +63,7 @@ void add_absent_members(MqttWorld& world, std::uint64_t from, std::uint64_t to) 
 
 }  // namespace
 
-TEST_CASE("publishes to 65,536 filters of one client hold up nobody") {
+TEST_CASE("publishes to 65,536 filters of one client hold up nobody", "[timed]") {
   Room room(1, 65536);
   auto& publisher = room.world.client({.client_id = "p"});
   auto& canary = room.world.client({.client_id = "canary"});
@@ -82,7 +82,8 @@ TEST_CASE("publishes to 65,536 filters of one client hold up nobody") {
   REQUIRE(canary.wait_received(10));
 }
 
-TEST_CASE("one read for a thousand subscribers holds up nobody, and its publisher is not read on meanwhile") {
+TEST_CASE("one read for a thousand subscribers holds up nobody, and its publisher is not read on meanwhile",
+          "[timed]") {
   Room room(1000, 1);
   auto& publisher = room.world.client({.client_id = "p"});
   room.check();
@@ -105,7 +106,7 @@ TEST_CASE("one read for a thousand subscribers holds up nobody, and its publishe
   }
 }
 
-TEST_CASE("a batch that inflates to much holds up nobody, and one that inflates to too much is left out") {
+TEST_CASE("a batch that inflates to much holds up nobody, and one that inflates to too much is left out", "[timed]") {
   for (const Compression codec : {Compression::gzip, Compression::lz4, Compression::zstd}) {
     CAPTURE(to_string(codec));
     MqttWorld world(test_seed(), [](Settings& settings) {
@@ -133,7 +134,7 @@ TEST_CASE("a batch that inflates to much holds up nobody, and one that inflates 
   }
 }
 
-TEST_CASE("very many members join one shared subscription, and leave it, without holding up anybody") {
+TEST_CASE("very many members join one shared subscription, and leave it, without holding up anybody", "[timed]") {
   constexpr std::uint64_t members = 100'000, at_once = 500;
   MqttWorld world(test_seed(), Room::allow_many);
   add_absent_members(world, 0, members - at_once);
@@ -164,7 +165,7 @@ TEST_CASE("who has the turn in a shared subscription keeps it when others leave"
   CHECK(groups.leave(kCrowdedFilter, kept).last);
 }
 
-TEST_CASE("very many shared subscriptions, and a message for all of them, hold up nobody") {
+TEST_CASE("very many shared subscriptions, and a message for all of them, hold up nobody", "[timed]") {
   constexpr std::size_t clients = 200, groups_of_each = 500;
   MqttWorld world(test_seed(), Room::allow_many);
   watch_turns(world.machine());
@@ -186,7 +187,7 @@ TEST_CASE("very many shared subscriptions, and a message for all of them, hold u
   for (const auto* one : all) REQUIRE(one->received.size() == groups_of_each);
 }
 
-TEST_CASE("a message for very many shared subscriptions of one session holds up nobody") {
+TEST_CASE("a message for very many shared subscriptions of one session holds up nobody", "[timed]") {
   const std::uint32_t expiry_s = GENERATE(0, 600);
   CAPTURE(expiry_s);
   // As many as it may have; with an expiry, as its window holds.
@@ -215,7 +216,8 @@ TEST_CASE("a message for very many shared subscriptions of one session holds up 
   CHECK(client.received.size() == groups);
 }
 
-TEST_CASE("what a member leaves finds another among thousands that are away, in order and without holding up anybody") {
+TEST_CASE("what a member leaves finds another among thousands that are away, in order and without holding up anybody",
+          "[timed]") {
   constexpr std::size_t messages = 1000;
   MqttWorld world(test_seed(), Room::allow_many);
   auto& lazy = world.client(lasting("lazy"));

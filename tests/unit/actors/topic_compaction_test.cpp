@@ -226,7 +226,7 @@ TEST_CASE("whenever the power fails, each key has the newest value that was ackn
   CHECK(superseded > 10'000);
 }
 
-TEST_CASE("a log with very many small batches is compacted without holding up anybody") {
+TEST_CASE("a log with very many small batches is compacted without holding up anybody", "[timed]") {
   KafkaWorld world([](Settings& settings) { settings.storage.retention_check_interval_ms = 1000; });
   // The first run may come while the log still grows, and must not leave too little for a second one.
   world.create_topic("t", 1, {{"cleanup.policy", "compact"}, {"durability", "os"}, {"min.cleanable.dirty.ratio", "0"}});

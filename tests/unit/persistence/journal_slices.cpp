@@ -99,7 +99,7 @@ class NoDisk final : public Disk {
 
 }  // namespace
 
-TEST_CASE("The partitions of a shard are found without a look at those of others") {
+TEST_CASE("The partitions of a shard are found without a look at those of others", "[timed]") {
   constexpr std::uint32_t shards = 1024, in_one_turn = 16;  // so many replicas may leave at a tick
   Turns turns;
   NoDisk disk(turns);
@@ -116,7 +116,7 @@ TEST_CASE("The partitions of a shard are found without a look at those of others
   CHECK(turns.longest_ms < kLongestMs);
 }
 
-TEST_CASE("However many partitions there are, no turn of the journal's loop takes long") {
+TEST_CASE("However many partitions there are, no turn of the journal's loop takes long", "[timed]") {
   Turns turns;
   NoDisk disk(turns);
   auto opened = Journal::open(disk, {.directory = "/journal", .tail_cache_bytes = 1 << 20});
@@ -175,7 +175,7 @@ TEST_CASE("However many partitions there are, no turn of the journal's loop take
   CHECK(refused == 0);
 }
 
-TEST_CASE("However many producers a partition has, no turn of the journal's loop takes long") {
+TEST_CASE("However many producers a partition has, no turn of the journal's loop takes long", "[timed]") {
   // As in a broker (runtime/freed_memory.cpp). Else one turn pays for the small blocks that all others have freed.
   ::mallopt(M_MXFAST, 0);
   constexpr std::int64_t most = 100'000;

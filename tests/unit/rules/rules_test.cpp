@@ -138,7 +138,7 @@ TEST_CASE("a statement says which part of its conditions was not true") {
   CHECK(refusal_for(kUsualPayload) == "line 2, column 8: item is \"a\" #1\nINCASE item = 'b'\n       ^^^^^^^^^^");
 }
 
-TEST_CASE("whatever is asked of whatever payload, the budget ends it in a few milliseconds") {
+TEST_CASE("whatever is asked of whatever payload, the budget ends it in a few milliseconds", "[timed]") {
   std::string doubling = "SELECT [1, 1] AS a", wide = "{", random_text;
   for (int i = 0; i < 60; ++i) doubling += ", [a, a] AS a";
   for (int i = 0; i < 8000; ++i) wide += (i == 0 ? "\"" : ",\"") + std::to_string(10'000 + i) + "\":1";

@@ -99,7 +99,7 @@ TEST_CASE("A paused listener leaves connections in the queue") {
   CHECK(server.accepted());
 }
 
-TEST_CASE("A listener that has no file left rests, and accepts when there is one again") {
+TEST_CASE("A listener that has no file left rests, and accepts when there is one again", "[timed]") {
   log::configure(log::Level::off, log::Format::text);
   Server server;
   REQUIRE(server.port != 0);

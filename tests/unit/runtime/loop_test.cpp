@@ -184,7 +184,7 @@ TEST_CASE("Posting to a loop that has stopped does nothing") {
   CHECK(held.use_count() == 1);
 }
 
-TEST_CASE("An idle loop sleeps") {
+TEST_CASE("An idle loop sleeps", "[timed]") {
   NodeRuntime runtime(options(2));
   runtime.start();
   runtime.run_on(0, [&] { runtime.loop(0).after(3'600'000, [] {}); });

@@ -88,7 +88,7 @@ TEST_CASE("A client that is always behind costs no memory for what it has taken"
   server.on([&] { CHECK(heap_bytes_in_use() < before + (32u << 20)); });
 }
 
-TEST_CASE("What a stream that gives way sends costs its loop little, and it reads on") {
+TEST_CASE("What a stream that gives way sends costs its loop little, and it reads on", "[timed]") {
   Server server;
   PlainClient client(server.port);
   REQUIRE(server.accepted());

@@ -49,7 +49,7 @@ LoopTimes times_in(NodeRuntime& runtime) {
 
 }  // namespace
 
-TEST_CASE("A loop knows which handler took long, and whether it worked or waited") {
+TEST_CASE("A loop knows which handler took long, and whether it worked or waited", "[timed]") {
   NodeRuntime runtime(options(1));
   runtime.start();
   runtime.run_on(0, [] { work_us(3000); });
@@ -76,7 +76,7 @@ TEST_CASE("A loop knows which handler took long, and whether it worked or waited
   CHECK(idle.long_by_cpu == 0);
 }
 
-TEST_CASE("An actor with many messages lets others in between when they take long") {
+TEST_CASE("An actor with many messages lets others in between when they take long", "[timed]") {
   NodeRuntime runtime(options(1));
   runtime.start();
   const auto worker = spawn_on<Worker>(runtime.loop(0));
@@ -88,7 +88,7 @@ TEST_CASE("An actor with many messages lets others in between when they take lon
   CHECK(times.handlers.at("Worker").longest.cpu_ns < 15 * kMs);
 }
 
-TEST_CASE("Behind one message that has taken long it is the turn of others") {
+TEST_CASE("Behind one message that has taken long it is the turn of others", "[timed]") {
   NodeRuntime runtime(options(1));
   runtime.start();
   const auto worker = spawn_on<Worker>(runtime.loop(0));
@@ -101,7 +101,7 @@ TEST_CASE("Behind one message that has taken long it is the turn of others") {
   }));
 }
 
-TEST_CASE("Actors that take long do not keep a loop from its timers and sockets") {
+TEST_CASE("Actors that take long do not keep a loop from its timers and sockets", "[timed]") {
   NodeRuntime runtime(options(1));
   runtime.start();
   const auto worker = spawn_on<Worker>(runtime.loop(0));
@@ -115,7 +115,7 @@ TEST_CASE("Actors that take long do not keep a loop from its timers and sockets"
   CHECK(*waited_for <= 3);  // one for each round of a turn
 }
 
-TEST_CASE("A loop counts its turns, and sleep is none of them") {
+TEST_CASE("A loop counts its turns, and sleep is none of them", "[timed]") {
   NodeRuntime runtime(options(1));
   runtime.start();
   std::this_thread::sleep_for(std::chrono::milliseconds(50));

@@ -244,7 +244,7 @@ TEST_CASE("a Streams group is described three times at most in one answer") {
   CHECK(thread.client->call<StreamsGroupDescribeResponse>(request, 0).groups.size() == 3);
 }
 
-TEST_CASE("no handler is long for the largest topology") {
+TEST_CASE("no handler is long for the largest topology", "[timed]") {
   KafkaWorld world;
   world.world().run_for(500);
   world.create_topic("t0", 2);

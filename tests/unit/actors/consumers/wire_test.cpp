@@ -224,7 +224,7 @@ TEST_CASE("a classic member that leaves between two changes of protocol is not b
   CHECK(describe_consumers(loaded_client(world)).members.size() == 1);
 }
 
-TEST_CASE("subscriptions that are made to be awkward are no long handler") {
+TEST_CASE("subscriptions that are made to be awkward are no long handler", "[timed]") {
   KafkaWorld world;
   world.create_topic("t", 500);
   auto& client = loaded_client(world);
@@ -244,7 +244,7 @@ TEST_CASE("subscriptions that are made to be awkward are no long handler") {
   check_turns(world.machine());
 }
 
-TEST_CASE("a thousand consumers of twenty thousand partitions are no long handler, at a restart neither") {
+TEST_CASE("a thousand consumers of twenty thousand partitions are no long handler, at a restart neither", "[timed]") {
   KafkaWorld world;
   world.create_topic("t", 20000);
   auto* client = &loaded_client(world);

@@ -23,7 +23,7 @@ void remember_producers(KafkaWorld& world, std::int64_t count) {
 
 }  // namespace
 
-TEST_CASE("very many producers are described without holding up anybody") {
+TEST_CASE("very many producers are described without holding up anybody", "[timed]") {
   constexpr std::int64_t count = 100'000;
   KafkaWorld world([](Settings& settings) { settings.limits.memory_budget_bytes = 1u << 30; });
   world.create_topic("t");
@@ -43,7 +43,7 @@ TEST_CASE("very many producers are described without holding up anybody") {
   CHECK(std::ranges::all_of(producers, [&](const auto& each) { return each.producer_id == next++; }));
 }
 
-TEST_CASE("a compaction among very many producers holds up nobody, and leaves the last one its sequence") {
+TEST_CASE("a compaction among very many producers holds up nobody, and leaves the last one its sequence", "[timed]") {
   constexpr std::int64_t count = 100'000;
   KafkaWorld world([](Settings& settings) {
     settings.limits.memory_budget_bytes = 1u << 30;

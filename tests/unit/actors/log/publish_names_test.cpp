@@ -214,7 +214,7 @@ TEST_CASE("notes do not pile up behind a disk that is slow") {
   CHECK(log.journal->statistics().appended_bytes < 11'000);
 }
 
-TEST_CASE("a start reads many revocations behind many names in one short turn") {
+TEST_CASE("a start reads many revocations behind many names in one short turn", "[timed]") {
   NamedLog log;
   NamedLog::Names stored;
   for (std::uint64_t name = 1; name <= 30'000; ++name) log.names->note_later(*log.shard, stored.emplace_back(name));

@@ -362,7 +362,7 @@ TEST_CASE("while too much is on its way, a share fetch gathers no records that w
   CHECK(member.held.size() == 1);
 }
 
-TEST_CASE("no handler is long for a share session of very many partitions and records") {
+TEST_CASE("no handler is long for a share session of very many partitions and records", "[timed]") {
   ShareWorld world(5000);
   for (std::int32_t p = 0; p < 500; ++p) world.add(p, 100);
   ShareMember member(world, "m");

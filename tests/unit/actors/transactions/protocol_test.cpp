@@ -367,7 +367,7 @@ TEST_CASE("compaction stops at an open transaction, takes aborted records for no
   CHECK(read_committed(world.client(), "t") == Values{"18", "other"});
 }
 
-TEST_CASE("a log with very many aborted transactions is rid of them, and of nothing else") {
+TEST_CASE("a log with very many aborted transactions is rid of them, and of nothing else", "[timed]") {
   KafkaWorld world([](Settings& settings) { settings.kafka_protocol.transaction_durability = DiskDurability::os; });
   world.create_topic("t", 1, {{"durability", "os"}});
   TransactionalClient producer(world, "id", true);
@@ -388,7 +388,8 @@ TEST_CASE("a log with very many aborted transactions is rid of them, and of noth
   CHECK(read_committed(world.client(), "t") == committed);
 }
 
-TEST_CASE("a transaction over thousands of partitions is no long handler, and outlasts a topic that is deleted") {
+TEST_CASE("a transaction over thousands of partitions is no long handler, and outlasts a topic that is deleted",
+          "[timed]") {
   KafkaWorld world;
   constexpr std::int32_t partitions = 5000;
   world.create_topic("t", partitions);

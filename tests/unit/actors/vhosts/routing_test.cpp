@@ -223,7 +223,7 @@ TEST_CASE_METHOD(Fixture, "the keys in CC and BCC have 2,048 dots together") {
   CHECK_FALSE(is_taken(1024, 1025));
 }
 
-TEST_CASE_METHOD(Fixture, "many keys that match many bindings cost their sum, not their product") {
+TEST_CASE_METHOD(Fixture, "many keys that match many bindings cost their sum, not their product", "[timed]") {
   constexpr std::size_t count = 10'000;
   const bool is_topic = GENERATE(false, true);
   declare("x", is_topic ? "topic" : "direct");
@@ -251,7 +251,7 @@ TEST_CASE_METHOD(Fixture, "many keys that match many bindings cost their sum, no
   }
 }
 
-TEST_CASE_METHOD(Fixture, "a large binding and many headers cost their sum, not their product") {
+TEST_CASE_METHOD(Fixture, "a large binding and many headers cost their sum, not their product", "[timed]") {
   declare("x", "headers");
   queue("a");
   TableWriter arguments, headers;
@@ -271,7 +271,7 @@ TEST_CASE_METHOD(Fixture, "a large binding and many headers cost their sum, not 
   CHECK(route("x", "", with(TableWriter().put("7", false).put("7", true))).empty());
 }
 
-TEST_CASE_METHOD(Fixture, "a binding goes in the same time however many ask for the same header") {
+TEST_CASE_METHOD(Fixture, "a binding goes in the same time however many ask for the same header", "[timed]") {
   TableWriter arguments;
   SECTION("for none") {}
   SECTION("for one twice") {

@@ -362,7 +362,8 @@ TEST_CASE_METHOD(Copying, "a log that was dropped and made again is no damage to
   CHECK(piece->log_start == wanted.end);
 }
 
-TEST_CASE_METHOD(Copying, "a copy gets the newest batches of very many producers, and holds up nobody", "[shards]") {
+TEST_CASE_METHOD(Copying, "a copy gets the newest batches of very many producers, and holds up nobody",
+                 "[shards][timed]") {
   constexpr std::int64_t producers = 100'000, end = 5 * producers;
   Keeper& leader = shards.appointed();
   append(1);
