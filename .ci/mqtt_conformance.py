@@ -9,9 +9,9 @@ import re
 import sys
 
 ROOT = pathlib.Path(__file__).resolve().parent.parent
-PAGE = ROOT / "docs/mqtt-conformance.md"
+PAGE = ROOT / "docs/reference/mqtt-conformance.md"
 LIST = ROOT / "tests/e2e/mqtt_statements.txt"
-MANUAL = ROOT / "docs/mqtt.md"
+MANUAL = ROOT / "docs/reference/mqtt.md"
 VERSIONS = ["3.1.1", "5.0"]
 
 INTRODUCTION = """# MQTT: conformance
@@ -123,7 +123,7 @@ def main():
     if "--check" not in sys.argv[1:]:
         PAGE.write_text(wanted, encoding="utf-8")
     elif not PAGE.exists() or PAGE.read_text(encoding="utf-8") != wanted:
-        findings.append("docs/mqtt-conformance.md is old: run .ci/mqtt_conformance.py")
+        findings.append("docs/reference/mqtt-conformance.md is old: run .ci/mqtt_conformance.py")
     for finding in findings:
         print(finding)
     return 1 if findings else 0

@@ -103,8 +103,8 @@ std::vector<Command> CommandRows::make() const {
        simulate,
        "Run a whole cluster in virtual time, with the load and the faults of a file\n"
        "It prints what each client sent and saw, one JSON object a line, and last a verdict on that.\n"
-       "The same seed gives the same bytes. Exit code 1 if a promise was broken. docs/simulation.md has the file's "
-       "form.",
+       "The same seed gives the same bytes. Exit code 1 if a promise was broken. docs/reference/simulation.md has "
+       "the file's form.",
        "braid simulate --nodes 3 --seed 7 scenario.yaml\n"
        "braid simulate --seeds 1..3 --set node.loops=1 scenario.yaml",
        {{"--nodes N", "Instead of as many as the file says"},

@@ -1,6 +1,6 @@
 // Braid, Apache-2.0.
 //
-// A beginning: it drops the messages that have a word in them. docs/extending.md of Braid says what else there is.
+// A beginning: it drops the messages that have a word in them. Braid's docs/reference/extending.md has the rest.
 #include <braid/extension.hpp>
 
 using namespace braid::ext;

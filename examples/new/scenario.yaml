@@ -1,4 +1,4 @@
-# For `braid simulate`; docs/simulation.md of Braid says what else a scenario can have.
+# For `braid simulate`; docs/reference/simulation.md of Braid says what else a scenario can have.
 nodes: 3
 duration: 6s
 topics: {sensors: 1}

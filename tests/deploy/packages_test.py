@@ -126,7 +126,7 @@ class Image(Case):
 
     def assert_client_libraries_load(self):
         """There is no server for them here: each gets as far as saying so."""
-        examples = [(DEPLOY.parent / f"docs/connectors/{each}.yaml").read_text()
+        examples = [(DEPLOY.parent / f"docs/reference/connectors/{each}.yaml").read_text()
                     for each in ("webhook", "postgresql", "mysql", "redis", "mongodb", "nats", "kafka")]
         file = [yaml.safe_load(re.sub(r"\$\{(env|file):.*?\}", "x", each)) | {"name": str(i), "timeout": "1s"} for i, each in enumerate(examples)]
         said = subprocess.run([BINARY, "connect", "probe", "-", "-o", "json"], input=yaml.safe_dump({"connectors": file}), text=True,

@@ -93,7 +93,7 @@ LoadedSettings load_named_settings(Call& call) {
   if (extensions) return std::move(*loaded);
   for (const auto& mistake : extensions.error()) call.err << format_mistake(mistake) << '\n';
   fail(counted(std::ssize(extensions.error()), "mistake") +
-       " in the settings; docs/settings.md or `braid settings reference` has them all");
+       " in the settings; docs/reference/settings.md or `braid settings reference` has them all");
 }
 
 void serve(Call& call) {

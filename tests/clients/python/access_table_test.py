@@ -31,7 +31,7 @@ MADE_BY = {"CreateTopics", "POST /api/v1/topics", "queue.declare of a stream"}
 
 
 def table(protocol):
-    section = (ROOT / "docs/access.md").read_text().split(f"## {protocol}\n")[1].split("\n## ")[0]
+    section = (ROOT / "docs/reference/access.md").read_text().split(f"## {protocol}\n")[1].split("\n## ")[0]
     return {request.strip("`"): Line(re.findall(r"`(\w+ \w+)`", needs), needs.startswith("nothing"), re.findall(r"\d+", otherwise))
             for requests, needs, otherwise in re.findall(r"^\| (.*?) \| (.*?) \|(.*)\|$", section, re.M)[1:]
             for request in requests.split(", ")}

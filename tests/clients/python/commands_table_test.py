@@ -12,7 +12,7 @@ import launch
 from broker import HOST, eventually
 from command_case import BINARY, CommandCase
 
-DOCS = pathlib.Path(__file__).parents[3] / "docs"
+DOCS = pathlib.Path(__file__).parents[3] / "docs/reference"
 
 # What the first example of each command prints, or a later one where the number says so.
 PRINTS = {
@@ -134,7 +134,7 @@ class Table(CommandCase):
                     self.assertRegex(self.sh(example, code), pattern or ".*")
         self.assertEqual(expected, {})
         for page in ("commands.md", "settings.md", "metrics.md"):
-            self.assertEqual((self.here / page).read_text(), (DOCS / page).read_text(), f"docs/{page} is not current")
+            self.assertEqual((self.here / page).read_text(), (DOCS / page).read_text(), f"docs/reference/{page} is not current")
 
     def test_help_and_man_pages_have_every_command_and_option(self):
         self.sh("braid man man1")

@@ -28,7 +28,7 @@ from broker import HOST, eventually
 PATIENCE_S = 60
 LONG = bool(os.environ.get("BRAID_LONG"))
 AWAY_S = 20 if LONG else 2
-EXAMPLES = pathlib.Path(__file__).resolve().parents[3] / "docs/connectors"
+EXAMPLES = pathlib.Path(__file__).resolve().parents[3] / "docs/reference/connectors"
 _held, _free = [], []
 
 

@@ -168,7 +168,7 @@ class Documents(ConnectCase):
 
     def test_the_tables_are_current(self):
         self.assertTrue((EXAMPLES.parent / "connectors.md").read_text().endswith("\n## All connectors\n\n" + self.run_braid("reference").stdout),
-                        "docs/connectors.md: put `braid connect reference` behind its heading 'All connectors'")
+                        "docs/reference/connectors.md: put `braid connect reference` after its heading 'All connectors'")
 
     def test_each_type_has_an_example_that_is_valid_and_that_a_test_names(self):
         types = self.run_braid("plugins", "-o", "name").stdout.split()

@@ -28,7 +28,7 @@ from cluster_case import ClusterCase
 from connect_case import PATIENCE_S
 from secured import PASSWORD, SecuredCase, basic
 
-HOT = (pathlib.Path(__file__).resolve().parents[3] / "docs/rules.md").read_text().split("```yaml\n")[1].split("```")[0]
+HOT = (pathlib.Path(__file__).resolve().parents[3] / "docs/reference/rules.md").read_text().split("```yaml\n")[1].split("```")[0]
 COPY = {"name": "copy", "sql": 'SELECT payload.n AS n FROM "load/#"', "actions": [{"publish": {"topic": "copies"}}, "drop"]}
 
 

@@ -218,7 +218,7 @@ class Lua(ExtensionCase):
         return self.device(subscribed="#")
 
     def test_the_script_of_the_page(self):
-        page = (pathlib.Path(__file__).parents[3] / "docs/extending.md").read_text()
+        page = (pathlib.Path(__file__).parents[3] / "docs/reference/extending.md").read_text()
         device = self.script(page.partition("lua: |\n")[2].partition("```")[0])
         self.assertEqual([device.publish("sensors/1", each) for each in ("nonsense", '{"t": -300}', '{"t": 95}', '{"t": 20}')], [REFUSED, 0, 0, 0])
         self.assertEqual([device.next(), device.next()], [("alarms", '{"t": 95}'), ("sensors/1", '{"t": 20}')])

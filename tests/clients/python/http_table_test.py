@@ -148,7 +148,7 @@ class HttpTableTest(HttpCase):
             lines += [f"### {tag}", "", "| call | |", "|---|---|"]
             lines += [f"| `{method}` " + ", ".join(f"`{path}`" for path in paths) + f" | {summary} |" for (method, summary), paths in rows.items()]
             lines.append("")
-        page = ROOT / "docs/http.md"
+        page = ROOT / "docs/reference/http.md"
         front, mark, _ = page.read_text().partition("<!-- calls: written by tests/clients/python/http_table_test.py -->\n")
         if os.environ.get("BRAID_WRITE_DOCS"):
             page.write_text(front + mark + "\n".join(lines))

@@ -310,7 +310,7 @@ class LoginTest(SecuredCase):
         self.assertEqual(watcher.until("door/last"), [])
 
     def test_the_first_steps_of_the_documentation(self):
-        page = (pathlib.Path(__file__).parents[3] / "docs/security.md").read_text()
+        page = (pathlib.Path(__file__).parents[3] / "docs/secure/first-steps.md").read_text()
         make, serve, *use = re.findall(r"```sh\n(.*?)```", page.split("\n## ")[1], re.S)
         here, ports = self.broker.directory, {"8883": "mqtt", "9093": "kafka", "5671": "amqp", "8443": "http"}
         path = dict(os.environ, PATH=os.path.dirname(os.path.abspath(self.broker.binary)) + ":" + os.environ["PATH"])

@@ -23,7 +23,7 @@ from broker import AMQP, BOOTSTRAP, HOST, MQTT, eventually, unique
 from matrix_amqp10 import read_amqp10, write_amqp10
 from matrix_rows import Seen, Typed, plain, rows
 
-PAGE = pathlib.Path(__file__).resolve().parents[3] / "docs/protocol-mapping.md"
+PAGE = pathlib.Path(__file__).resolve().parents[3] / "docs/reference/protocol-mapping.md"
 BEGIN, END = "<!-- matrix: written by tests/clients/python/matrix_test.py -->\n", "<!-- matrix: end -->\n"
 READERS = ["Kafka", "MQTT 5.0", "MQTT 3.1.1", "AMQP stream", "AMQP queue", "AMQP 1.0"]
 WRITERS = {"MQTT": "MQTT 5.0", "Kafka": "Kafka", "AMQP": "AMQP", "amqp10": "AMQP 1.0"}

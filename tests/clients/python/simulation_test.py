@@ -21,7 +21,7 @@ MIXTURES = {CHAOS.with_stem(name): share for name, share in
              "leftovers": 0.05, "groups": 0.15, "apart": 0.1, "low_disks": 0.1}.items()}
 # These have tests of their own, with more seeds.
 IN_TURN, AT_PROMOTION = CHAOS.with_stem("cut_off_in_turn"), CHAOS.with_stem("cut_off_at_promotion")
-PAGE = (ROOT / "docs/simulation.md").read_text()
+PAGE = (ROOT / "docs/reference/simulation.md").read_text()
 SEEDS = int(os.environ.get("BRAID_SEEDS") or (10000 if os.environ.get("BRAID_LONG") else
                                               200 if os.environ.get("BRAID_OPTIMIZED") == "1" else 10))
 

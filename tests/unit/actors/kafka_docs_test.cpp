@@ -12,8 +12,8 @@
 
 namespace braid::test {
 
-TEST_CASE("docs/kafka.md lists exactly the requests and versions that are served") {
-  std::ifstream file(source_tree() / "docs/kafka.md");
+TEST_CASE("docs/reference/kafka.md lists exactly the requests and versions that are served") {
+  std::ifstream file(source_tree() / "docs/reference/kafka.md");
   REQUIRE(file);
   const std::regex row(R"(\| (\d+) \| (\w+) \| (\d+)-(\d+) \|.*)");
   std::map<int, std::string> documented, served;

@@ -14,7 +14,7 @@ using namespace braid;
 
 namespace {
 
-const auto kafka_table_path = source_tree() / "docs/kafka.md";
+const auto kafka_table_path = source_tree() / "docs/reference/kafka.md";
 const std::string begin = "<!-- settings: written by test_config \"[.docs]\" -->\n", end = "<!-- end of settings -->\n";
 
 std::string read_page() {
@@ -24,7 +24,7 @@ std::string read_page() {
 
 }  // namespace
 
-TEST_CASE("docs/kafka.md lists the settings that clients see: run test_config \"[.docs]\"") {
+TEST_CASE("docs/reference/kafka.md lists the settings that clients see: run test_config \"[.docs]\"") {
   const std::string page = read_page();
   const auto from = page.find(begin), to = page.find(end);
   REQUIRE(from != std::string::npos);
@@ -32,7 +32,7 @@ TEST_CASE("docs/kafka.md lists the settings that clients see: run test_config \"
   CHECK(page.substr(from + begin.size(), to - from - begin.size()) == kafka_config_reference());
 }
 
-TEST_CASE("docs/kafka.md, its settings", "[.docs]") {
+TEST_CASE("docs/reference/kafka.md, its settings", "[.docs]") {
   std::string page = read_page();
   const auto from = page.find(begin) + begin.size();
   page.replace(from, page.find(end) - from, kafka_config_reference());

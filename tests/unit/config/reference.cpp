@@ -12,8 +12,8 @@
 
 using namespace braid;
 
-TEST_CASE("docs/settings.md is what the table says: run braid settings reference > docs/settings.md") {
-  std::ifstream file(source_tree() / "docs/settings.md");
+TEST_CASE("settings.md is what the table says: run braid settings reference > docs/reference/settings.md") {
+  std::ifstream file(source_tree() / "docs/reference/settings.md");
   const std::string page(std::istreambuf_iterator<char>(file), {});
   CHECK(page == settings_reference());
 }

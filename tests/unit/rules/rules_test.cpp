@@ -93,7 +93,7 @@ TEST_CASE("expressions, patterns and statements yield what the table of cases sa
 }
 
 TEST_CASE("each function has an example in the documentation, which yields what is said there") {
-  std::ifstream file(source_tree() / "docs/rules.md");
+  std::ifstream file(source_tree() / "docs/reference/rules.md");
   std::string examples, line;
   while (std::getline(file, line) && line != "## Functions") continue;
   while (std::getline(file, line)) {

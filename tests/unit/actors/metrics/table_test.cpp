@@ -13,8 +13,8 @@
 
 using namespace braid;
 
-TEST_CASE("docs/metrics.md is what the table says: run braid metrics reference > docs/metrics.md") {
-  std::ifstream file(source_tree() / "docs/metrics.md");
+TEST_CASE("metrics.md is what the table says: run braid metrics reference > docs/reference/metrics.md") {
+  std::ifstream file(source_tree() / "docs/reference/metrics.md");
   const std::string page(std::istreambuf_iterator<char>(file), {});
   CHECK(page == metrics_reference() + detail_reference());
 }
