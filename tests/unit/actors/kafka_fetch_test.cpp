@@ -4,6 +4,7 @@
 #include "actors/node/node.hpp"
 #include "model/empty_batch.hpp"
 #include "model/transaction_marker.hpp"
+#include "persistence/journal/shard_log.hpp"
 #include "support/seed.hpp"
 #include "unit/actors/kafka_partition_support.hpp"
 

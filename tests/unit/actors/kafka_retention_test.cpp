@@ -2,6 +2,7 @@
 //
 // What age means, and that nobody's clock can empty the broker.
 #include "actors/node/node.hpp"
+#include "persistence/journal/shard_log.hpp"
 #include "unit/actors/kafka_log.hpp"
 
 namespace braid::test {

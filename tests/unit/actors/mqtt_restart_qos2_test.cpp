@@ -2,6 +2,7 @@
 //
 // A QoS 2 publish comes once to each session, wherever a write fails or the broker ends.
 #include "mqtt_restart_support.hpp"
+#include "persistence/journal/shard_log.hpp"
 #include "persistence/testing/sim_disk.hpp"
 #include "runtime/simulation/sim_loop.hpp"
 #include "support/seed.hpp"

@@ -2,6 +2,7 @@
 //
 // MQTT sessions with an expiry over restarts of the broker: what is there afterwards, what is not, and when it ends.
 #include "mqtt_restart_support.hpp"
+#include "persistence/journal/shard_log.hpp"
 #include "persistence/testing/sim_disk.hpp"
 #include "runtime/simulation/sim_faults.hpp"
 #include "support/seed.hpp"

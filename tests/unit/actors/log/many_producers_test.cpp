@@ -2,6 +2,7 @@
 //
 // A partition may remember very many idempotent producers. Who walks through them all holds up nobody.
 #include "actors/node/node.hpp"
+#include "persistence/journal/shard_log.hpp"
 #include "unit/actors/kafka_log.hpp"
 #include "unit/actors/turns.hpp"
 

@@ -5,6 +5,7 @@
 
 #include <ctime>
 
+#include "persistence/journal/shard_log.hpp"
 #include "support/seed.hpp"
 #include "unit/actors/turns.hpp"
 #include "unit/persistence/journal_fixture.hpp"

@@ -4,6 +4,7 @@
 #include <numeric>
 
 #include "actors/node/node.hpp"
+#include "persistence/journal/shard_log.hpp"
 #include "unit/actors/transactions/producer.hpp"
 #include "unit/actors/turns.hpp"
 

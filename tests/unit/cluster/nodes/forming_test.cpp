@@ -3,6 +3,7 @@
 // How a cluster forms, grows and shrinks, and whom it refuses.
 #include "cluster/nodes/steering.hpp"
 #include "persistence/catalog/disk_vfs.hpp"
+#include "persistence/catalog/store.hpp"
 #include "story.hpp"
 
 namespace braid::cluster::test {
