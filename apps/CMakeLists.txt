@@ -15,6 +15,6 @@ function(braid_program name)
   target_link_options(${name} PRIVATE -lcrypto -lcaf_core -lprotobuf -lstdc++ -lsqlite3 -lspdlog)
 endfunction()
 
-set(BRAID_EXTENSIONS "" CACHE STRING "Sources of extensions to compile in, by whole paths (docs/extending.md)")
+set(BRAID_EXTENSIONS "" CACHE STRING "Sources of extensions to compile in, by whole paths (docs/reference/extending.md)")
 braid_program(braid ${BRAID_EXTENSIONS})
 set_target_properties(braid PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR})

@@ -22,7 +22,8 @@ TEST_CASE("a node that says that it serves when it has been started anew is not 
   const Settings settings{};
   const CatalogState state{};
   cluster::Facts facts;
-  KafkaDues dues({world.add_node("one").loop(), options, settings, status, state, facts, noted, {}, {}});
+  const RoomWatch rooms{};
+  KafkaDues dues({world.add_node("one").loop(), options, settings, status, state, facts, noted, rooms, {}, {}});
 
   auto store = CatalogStore::open({":memory:", {}});
   const auto commit = [&](const Bytes& command) {
