@@ -26,7 +26,12 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
   # The compiler collects its garbage less often, which saves a twentieth of its time for about 50 MB.
   add_compile_options(--param=ggc-min-heapsize=786432)
   # g++ 12 reports these inside libstdc++ and CAF when it inlines; its own bug list has them as false.
-  add_compile_options(-Wno-maybe-uninitialized -Wno-stringop-overflow -Wno-array-bounds -Wno-restrict -Wno-dangling-pointer)
+  add_compile_options(-Wno-maybe-uninitialized -Wno-stringop-overflow -Wno-stringop-overread -Wno-array-bounds
+    -Wno-restrict -Wno-dangling-pointer)
+  if(CMAKE_CXX_COMPILER_VERSION VERSION_GREATER_EQUAL 13)
+    # It takes each view that a temporary handle returns for a reference into that handle.
+    add_compile_options(-Wno-dangling-reference)
+  endif()
 endif()
 if(CMAKE_CXX_COMPILER_ID MATCHES "Clang")
   add_compile_options(-Wno-overloaded-virtual)  # CAF's base classes have virtual functions of common names (enqueue)

@@ -21,6 +21,12 @@ set(BRAID_HOT_SOURCES
 
 set(BRAID_HOT_OPTIONS $<$<CONFIG:Release>:-O3>)
 set(BRAID_COLD_OPTIONS $<$<CONFIG:Release>:-O1> $<$<CONFIG:Release>:-g0>)
+# From version 13, g++ for x86 sets these two at -O2 and above, and rejects a precompiled header that differs in them.
+include(CheckCXXCompilerFlag)
+check_cxx_compiler_flag(-munroll-only-small-loops BRAID_HAS_UNROLL_OPTION)
+if(BRAID_HAS_UNROLL_OPTION)
+  list(APPEND BRAID_COLD_OPTIONS $<$<CONFIG:Release>:-munroll-only-small-loops> $<$<CONFIG:Release>:-mvzeroupper>)
+endif()
 
 # braid_split_cold(hot cold sources...)
 #

@@ -46,7 +46,7 @@ caf::match_case::result ReplyBehavior::invoke(caf::detail::invoke_result_visitor
   return caf::match_case::match;
 }
 
-void send_request(caf::scheduled_actor& self, caf::abstract_actor* receiver, caf::mailbox_element_ptr request,
+void send_request(caf::scheduled_actor& self, caf::actor_control_block* receiver, caf::mailbox_element_ptr request,
                   ReplyBehavior* waiting) {
   caf::behavior behavior;
   behavior.assign(caf::intrusive_ptr<caf::detail::behavior_impl>(waiting, false));
@@ -54,7 +54,7 @@ void send_request(caf::scheduled_actor& self, caf::abstract_actor* receiver, caf
   if (receiver) {
     request->sender = self.ctrl();
     request->mid = id;
-    receiver->enqueue(std::move(request), self.context());
+    receiver->get()->enqueue(std::move(request), self.context());
   } else {
     self.eq_impl(id.response_id(), self.ctrl(), self.context(), caf::make_error(caf::sec::invalid_argument));
   }

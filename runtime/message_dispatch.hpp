@@ -8,7 +8,7 @@
 // classes.
 #pragma once
 
-#include <caf/abstract_actor.hpp>
+#include <caf/actor_control_block.hpp>
 #include <caf/detail/behavior_impl.hpp>
 #include <caf/fwd.hpp>
 #include <span>
@@ -125,7 +125,7 @@ class ReplyCallbacks final : public ReplyBehavior {
 };
 
 /// Sends `request` from `self`, and takes ownership of `waiting`. A request to a null receiver fails.
-void send_request(caf::scheduled_actor& self, caf::abstract_actor* receiver, caf::mailbox_element_ptr request,
+void send_request(caf::scheduled_actor& self, caf::actor_control_block* receiver, caf::mailbox_element_ptr request,
                   ReplyBehavior* waiting);
 
 }  // namespace braid::detail

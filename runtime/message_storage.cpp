@@ -86,8 +86,7 @@ MessageData::MessageData(const std::type_info& type, void* value) : SingleValueT
 MessageData::~MessageData() = default;
 
 caf::message MessageData::copy_to_message() const {
-  const caf::detail::message_data& data = *this;
-  return to_message(static_cast<MessageData*>(data.copy()));
+  return to_message(copy());
 }
 
 MessageElement::MessageElement(caf::strong_actor_ptr&& from, caf::message_id id, forwarding_stack&& next_stages,
@@ -112,7 +111,7 @@ caf::message MessageElement::copy_content_to_message() const {
   return copy_to_message();
 }
 
-caf::message to_message(MessageData* data) {
+caf::message to_message(caf::detail::message_data* data) {
   return caf::message(caf::detail::message_data::cow_ptr(data, false));
 }
 

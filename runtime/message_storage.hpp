@@ -39,6 +39,7 @@ class SingleValueTuple : public Base {
   void* get_mutable(std::size_t position) final;
   /// Returns the name of the type, for log lines about unexpected messages.
   std::string stringify(std::size_t position) const final;
+  using Base::copy;
   caf::type_erased_value_ptr copy(std::size_t position) const final;
   /// Messages are not serializable, so these two return an error.
   caf::error save(std::size_t position, caf::serializer& sink) const final;
@@ -79,7 +80,7 @@ class MessageElement : public caf::mailbox_element, public SingleValueTuple<caf:
 };
 
 /// Takes ownership of a new object.
-caf::message to_message(MessageData* data);
+caf::message to_message(caf::detail::message_data* data);
 
 }  // namespace braid::detail
 
@@ -93,6 +94,7 @@ class tuple_vals<T> final : public braid::detail::MessageData {
   explicit tuple_vals(const T& value) : MessageData(typeid(T), &value_), value_(value) {}
   explicit tuple_vals(T&& value) : MessageData(typeid(T), &value_), value_(std::move(value)) {}
 
+  using MessageData::copy;
   message_data* copy() const override { return new tuple_vals(value_); }
 
  private:

@@ -42,7 +42,7 @@ void ask(Self* self, const Handle& receiver, Request request, Done done, Failed 
                 "`done` must take the reply that the receiver's interface gives to this request");
   auto element = caf::make_mailbox_element(nullptr, caf::message_id(), {}, std::move(request));
   auto* const waiting = new detail::ReplyCallbacks<Done, Failed>(std::move(done), std::move(failed));
-  detail::send_request(*self, caf::actor_cast<caf::abstract_actor*>(receiver), std::move(element), waiting);
+  detail::send_request(*self, caf::actor_cast<caf::actor_control_block*>(receiver), std::move(element), waiting);
 }
 
 /// Sends a message that has no answer.

@@ -75,8 +75,8 @@ def python_checks(files: list[Path], scratch: Path) -> list[Check]:
         if not is_test(path):
             by_folder[path.parent].append(str(path))
     for number, paths in enumerate(by_folder.values()):
-        checks.append(Check(["env", f"PYTHONPATH={tools}", sys.executable, "-m", "mypy", f"--config-file={HERE}/mypy.ini",
-                             f"--cache-dir={scratch}/mypy{number}", *paths]))
+        checks.append(Check(["env", f"PYTHONPATH={tools}", sys.executable, "-m", "mypy",
+                             f"--config-file={HERE}/mypy.ini", f"--cache-dir={scratch}/mypy{number}", *paths]))
     return checks
 
 

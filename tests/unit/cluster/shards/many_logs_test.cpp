@@ -20,7 +20,8 @@ struct ManyLogs : Copying {
     }
   }
   void append_to_each(std::size_t bytes = 200, Durability durability = Durability::sync) {
-    on_each_log([&](PartitionId log, AppendDone done) { submit_record(leader, log, bytes, durability, done); });
+    on_each_log(
+        [&](PartitionId log, AppendDone done) { submit_record(leader, log, bytes, durability, std::move(done)); });
   }
   void catch_up_within(std::int64_t ms) {
     shards.tally.clear();
@@ -43,7 +44,8 @@ TEST_CASE_METHOD(ManyLogs, "a far follower gets many logs in a few round trips",
   append_to_each();
   append_to_each();
   if (have_starts_moved)
-    on_each_log([&](PartitionId log, AppendDone done) { leader.logs.at(0).set_log_start(log, Offset(2), done); });
+    on_each_log(
+        [&](PartitionId log, AppendDone done) { leader.logs.at(0).set_log_start(log, Offset(2), std::move(done)); });
   far.hears_late_ms = 100;
   catch_up_within(15'000);  // one for each log would be 40 s; the simulated disk takes up to five
   const std::size_t lacked = logs * (have_starts_moved ? 1 : is_emptied ? 3 : 2);
