@@ -1,7 +1,11 @@
 // Braid, Apache-2.0.
 #include "actors/lua/lua.hpp"
 
-#include <lua.hpp>
+// Not <lua.hpp>: it declares C linkage, and Debian 13's C++ build of Lua has C++ linkage.
+#include <lauxlib.h>
+#include <lua.h>
+#include <lualib.h>
+
 #include <stdexcept>
 
 #include "actors/lua/sandbox.hpp"

@@ -1,10 +1,14 @@
 // Braid, Apache-2.0.
 #include "actors/lua/sandbox.hpp"
 
+// Not <lua.hpp>: it declares C linkage, and Debian 13's C++ build of Lua has C++ linkage.
+#include <lauxlib.h>
+#include <lua.h>
+#include <lualib.h>
+
 #include <algorithm>
 #include <cstdlib>
 #include <cstring>
-#include <lua.hpp>
 #include <new>
 #include <utility>
 

@@ -2,6 +2,7 @@
 //
 // The extension's one shard: it keeps the rules, and answers under /ext/rules/v1 (docs/rules.md has the calls). A
 // change is answered when it is committed and every loop of the node goes by it.
+#include <algorithm>
 #include <charconv>
 #include <set>
 
