@@ -113,7 +113,7 @@ class Symbols(Case):
         run("dpkg-deb", "--extract", deb, home := scratch / "stripped")
         binary = home / "usr/bin/braid"
         self.assertNotRegex(run("readelf", "--sections", "--wide", binary), r"\.symtab|\.debug_")
-        address = re.search(r"^(\w+) T _ZN5braid6Router7publishE", run("nm", BINARY), re.M)[1]
+        address = re.search(r"^(\w+) [Tt] _ZN5braid6Router7publishE\w+$", run("nm", BINARY), re.M)[1]
         name_it = lambda: run("addr2line", "--functions", "--demangle", "--exe", binary, address)
         self.assertNotIn("Router::publish", name_it())
         run("tar", "-C", binary.parent, "-xf", symbols)
