@@ -270,6 +270,7 @@ struct SourceSettings {
 
 struct SecuritySettings {
   Authentication authentication = Authentication::automatic;
+  bool allow_unauthenticated = false;
   bool allow_anonymous = false;
   std::string admin_password;
   std::uint32_t scram_iterations = 4096;

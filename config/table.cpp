@@ -289,6 +289,7 @@ bool must_not_differ(std::string_view name) {
                                              "mqtt.max_session_expiry_s",
                                              "mqtt.max_offline_sessions"};
   return name != "security.admin_password" && name != "security.core_dumps" &&
+         name != "security.allow_unauthenticated" &&
          std::any_of(std::begin(beginnings), std::end(beginnings), [&](auto each) { return name.starts_with(each); });
 }
 

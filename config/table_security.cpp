@@ -13,6 +13,9 @@ void add_security(std::vector<Setting>& t) {
       enumeration("security.authentication", BRAID_FIELD(security.authentication), {"auto", "required", "off"},
                   "Whether clients have to log in ([security.md](security.md)). `auto`: on every port, as soon as one "
                   "is bound to an address that other machines reach. `off`: nobody has to, and no rule holds."));
+  t.push_back(boolean("security.allow_unauthenticated", BRAID_FIELD(security.allow_unauthenticated),
+                      "Deprecated: use `security.authentication=off`. Under `auto`, this node's addresses do not make "
+                      "clients log in, even if other machines reach them. It never overrides `required`."));
   t.push_back(
       boolean("security.allow_anonymous", BRAID_FIELD(security.allow_anonymous),
               "Where log-in is needed, who does not log in is the user `ANONYMOUS`, and may what the rules allow it."));

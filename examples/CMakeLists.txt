@@ -30,3 +30,13 @@ foreach(name probe fickle past future)
   target_compile_options(extension_${name} PRIVATE $<$<CONFIG:Release>:-O0>)
   add_dependencies(examples extension_${name})
 endforeach()
+
+# One for the last release: built against its frozen header, and against the current one.
+foreach(name released released_rebuilt)
+  add_library(extension_${name} MODULE ${CMAKE_SOURCE_DIR}/tests/extensions/released.cpp)
+  set_target_properties(extension_${name} PROPERTIES PREFIX "" OUTPUT_NAME ${name})
+  target_compile_options(extension_${name} PRIVATE $<$<CONFIG:Release>:-O0>)
+  add_dependencies(examples extension_${name})
+endforeach()
+target_include_directories(extension_released PRIVATE ${CMAKE_SOURCE_DIR}/tests/extensions/45a63ad7)
+target_link_libraries(extension_released_rebuilt PRIVATE braid_interface)

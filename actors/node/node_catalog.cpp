@@ -119,6 +119,11 @@ Outcome<std::string> Node::open_doors() {
     log::warning("access",
                  "security.admin_password is not in use: there was an administrator before; `braid user set` changes a "
                  "password");
+  if (settings.security.allow_unauthenticated)
+    log::warning("access", "security.allow_unauthenticated is deprecated: {}",
+                 settings.security.authentication == Authentication::automatic
+                     ? "replace it with security.authentication=off"
+                     : "remove it, since it has no effect unless security.authentication is auto");
   if (!needs_login(settings) && accounts.ever_had_users())
     log::warning("access",
                  "there are users, but who does not log in may everything; security.authentication=required ends that");

@@ -305,12 +305,17 @@ set_tests_properties("clients: large_targets packages" PROPERTIES LABELS long_on
 # The matrix of docs/protocol-mapping.md.
 braid_python_suite(matrix PACKAGES ${BRAID_CLIENTS_CACHE}/python/packages MODULES matrix_test)
 
+# What was released keeps working.
+braid_python_suite("released interface" PACKAGES ${CMAKE_CURRENT_SOURCE_DIR}:${BRAID_CLIENTS_CACHE}/python/packages
+  MODULES released_interface_test ENVIRONMENT BRAID_EXAMPLES=${CMAKE_BINARY_DIR}/examples)
+braid_python_suite("allow unauthenticated" PACKAGES ${CMAKE_CURRENT_SOURCE_DIR} MODULES allow_unauthenticated_test)
+
 # The code of the quick start, and the README's first five minutes.
 braid_python_suite("quick start" MODULES quick_start_test ENVIRONMENT BRAID_CLIENTS_CACHE=${BRAID_CLIENTS_CACHE})
 set_property(TEST "clients: python quick start" APPEND PROPERTY FIXTURES_REQUIRED clients_java)
 
 # The tiers (tests/CMakeLists.txt). A quick suite may use only the packages that `./dev test` installs.
-foreach(name packages paho librdkafka "pika messages" proton matrix "cluster Failover")
+foreach(name packages paho librdkafka "pika messages" proton matrix "cluster Failover" "released interface")
   set_property(TEST "clients: python ${name}" APPEND PROPERTY LABELS quick)
   set_property(TEST "clients: python ${name}" PROPERTY COST 50)
 endforeach()
