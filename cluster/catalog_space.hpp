@@ -20,7 +20,7 @@ CatalogGrowth growth_by(const CreateTopics&, const Directory&);
 CatalogGrowth growth_by(const AlterTopicConfig&, const Directory&);
 CatalogGrowth growth_by(const AlterResourceConfigs&, const Directory&);
 CatalogGrowth growth_by(const AlterClientQuotas&, const Directory&);
-/// Of users and rules. AMQP's are in force before they are stored, so their keeper refuses them.
+/// For users and ACLs. AMQP's definitions apply before they are stored, so their own actor rejects them.
 CatalogGrowth growth_by(const AlterDefinitions&, const Directory&);
 
 class CatalogSpace {

@@ -38,7 +38,7 @@ class DiskSpace {
   DiskRoom room() const { return room_.load(std::memory_order_relaxed); }
   /// At the last look.
   std::uint64_t free_bytes() const { return free_bytes_.load(std::memory_order_relaxed); }
-  /// The one in force; 0 if it is off.
+  /// Returns the limit that applies now, or 0 if there is none.
   std::uint64_t limit_bytes() const { return limit_bytes_.load(std::memory_order_relaxed); }
 
  private:

@@ -32,7 +32,7 @@ std::uint64_t bytes_of_file(Disk& disk, const std::string& path) {
   return file ? (*file)->size_now().value_or(0) : 0;
 }
 
-/// A node of a cluster writes its catalog's log anew at each start, and from the catalog when it has grown.
+/// A node of a cluster rewrites its catalog's log at each start, and from the catalog when the log has grown.
 std::uint64_t catalog_upkeep_bytes(Disk& disk, const std::string& directory) {
   const std::uint64_t log = bytes_of_file(disk, directory + "/catalog.log");
   return log == 0 ? 0 : std::max(log, bytes_of_file(disk, directory + "/catalog.db"));

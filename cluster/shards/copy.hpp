@@ -91,7 +91,7 @@ class ShardCopy {
   const Lost tell_lost_;
   std::uint64_t next_joint_ = 0;  ///< the piece
   std::size_t current_ = 0;
-  /// So many further logs are asked for: few while answers were of no use, as for logs that have to begin anew.
+  /// How many further logs a fetch asks for. It is low while answers are useless, as for logs that must start over.
   std::size_t further_logs_ = CopyFetch::most_further;
   Offset next_;
   Offset resumed_at_;              ///< the log had the batches before it before this offer
