@@ -126,7 +126,7 @@ void Amqp10Link::write(const Performative& performative, std::string_view payloa
 template <class Performative>
 Performative Amqp10Link::read(const amqp10::Frame& frame) const {
   Performative performative;
-  if (!amqp10::decode(frame.performative, performative)) socket_.fail("the broker's frame makes no sense");
+  if (!amqp10::decode(frame.performative, performative)) socket_.fail("the broker's frame is malformed");
   return performative;
 }
 
@@ -156,7 +156,7 @@ amqp10::Frame Amqp10Link::await(Descriptor kind) {
 void Amqp10Link::exchange_headers(std::string_view header) {
   socket_.outbox().raw(header);
   while (socket_.received().size() < header.size()) socket_.receive_more();
-  if (!socket_.received().starts_with(header)) socket_.fail("what answers there does not speak AMQP 1.0 with SASL");
+  if (!socket_.received().starts_with(header)) socket_.fail("the server does not speak AMQP 1.0 with SASL");
   socket_.take(header.size());
 }
 
@@ -167,14 +167,14 @@ void Amqp10Link::log_in() {
   const std::string mechanism = !endpoint.user.empty()                                          ? "PLAIN"
                                 : !endpoint.certificate.empty() && offered.has_text("EXTERNAL") ? "EXTERNAL"
                                                                                                 : "ANONYMOUS";
-  if (!offered.has_text(mechanism)) socket_.fail("the broker has no log-in by " + mechanism);
+  if (!offered.has_text(mechanism)) socket_.fail("the broker does not support authentication with " + mechanism);
   const std::size_t begun = amqp10::begin_frame(socket_.outbox(), amqp10::FrameType::sasl, 0);
   amqp10::Writer to(socket_.outbox());
   const auto init = to.open_list(Descriptor::sasl_init);
   to.symbol(mechanism).binary(endpoint.user.empty() ? "" : '\0' + endpoint.user + '\0' + endpoint.password).close(init);
   amqp10::end_frame(socket_.outbox(), begun);
   if (amqp10::Fields(await(Descriptor::sasl_outcome).performative).number(1) != 0)
-    socket_.fail("the log-in is refused");
+    socket_.fail("authentication failed");
 }
 
 Amqp10Link::Amqp10Link(const Endpoint& endpoint, Amqp10Node node) : socket_(endpoint), node_(std::move(node)) {
@@ -245,7 +245,7 @@ void Amqp10Link::take_answer() {
   if (outcome == Descriptor::released) refusal = {"the broker has released it: no queue gets it", true};
   if (outcome == Descriptor::rejected) refusal = {error_in(state_in(frame.performative))};
   if (outcome == Descriptor::rejected ? !is_for_good(refusal->reason) : !refusal && outcome != Descriptor::accepted)
-    refusal = Refusal{.reason = "the broker has not taken a message" + (refusal ? ": " + refusal->reason : ""),
+    refusal = Refusal{.reason = "the broker did not accept a message" + (refusal ? ": " + refusal->reason : ""),
                       .is_for_now = true};
   auto& open = sending_.open;
   for (auto each = open.lower_bound(said.first); each != open.end() && each->first <= said.last;) {

@@ -90,7 +90,7 @@ struct AmqpClient::Channel {
   std::optional<std::string> blocked_for;  ///< the broker's reason
 
   const std::string& short_text(const std::string& text) const {
-    if (!fits_short_text(text)) socket.fail("AMQP has no room for a name of more than 255 bytes", Trouble::mistake);
+    if (!fits_short_text(text)) socket.fail("a name must be at most 255 bytes in AMQP", Trouble::mistake);
     return text;
   }
 
@@ -184,7 +184,7 @@ struct AmqpClient::Channel {
   /// Or why it cannot be sent.
   const char* write_publish(const Record& record) {
     const std::string properties = encoded_properties(record);
-    if (!fits_short_text(*record.key)) return "AMQP has no room for a routing key of more than 255 bytes";
+    if (!fits_short_text(*record.key)) return "a routing key must be at most 255 bytes in AMQP";
     if (properties.size() + 12 + amqp::frame_overhead_bytes > frame_max) return "its headers do not fit into a frame";
     FrameWriter out;
     amqp::encode_content(out, kChannel, frame_max, amqp::BasicPublish{0, short_text(record.topic), *record.key, true},

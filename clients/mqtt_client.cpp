@@ -85,7 +85,7 @@ void MqttClient::check(ReasonCode reason, const mqtt::Properties& properties, co
 }
 
 const std::string& MqttClient::checked_text(const std::string& text) const {
-  if (text.size() > UINT16_MAX) socket_.fail("MQTT has no room for a name of more than 65535 bytes", Trouble::mistake);
+  if (text.size() > UINT16_MAX) socket_.fail("a name must be at most 65535 bytes in MQTT", Trouble::mistake);
   return text;
 }
 
@@ -123,13 +123,13 @@ mqtt::Packet MqttClient::next_answer() {
   for (mqtt::Packet packet;; socket_.receive_more()) {
     while (decode(packet))
       if (!take_delivery(packet)) return packet;
-    if (inbox_bytes_ > kMostEarlyBytes) socket_.fail("the broker sends messages without end in place of an answer");
+    if (inbox_bytes_ > kMostEarlyBytes) socket_.fail("the broker keeps sending messages instead of a response");
   }
 }
 
 std::optional<std::string> MqttClient::write_publish(const Record& record, mqtt::Publish message) {
   if (const auto fault = mqtt::check_topic_name(record.topic, UINT16_MAX); fault != mqtt::TopicFault::none)
-    return "'" + record.topic.substr(0, 200) + "' is no name of MQTT: " + std::string(mqtt::to_string(fault));
+    return "'" + record.topic.substr(0, 200) + "' is not a valid MQTT topic: " + std::string(mqtt::to_string(fault));
   mqtt::PropertyWriter properties;
   if (level_ == mqtt::ProtocolLevel::v5) write_headers(properties, record);
   message.topic = record.topic;
@@ -159,7 +159,7 @@ void MqttClient::take_publish_answer() {
   const mqtt::Packet answer = next_answer();
   if (!settle(std::get_if<mqtt::Puback>(&answer), true) && !settle(std::get_if<mqtt::Pubrec>(&answer), false) &&
       !settle(std::get_if<mqtt::Pubcomp>(&answer), true))
-    socket_.fail("the broker answers what nobody has asked");
+    socket_.fail("the broker sent an unexpected response");
 }
 
 Refusals MqttClient::publish(const Records& records, std::uint8_t qos, bool retain) {

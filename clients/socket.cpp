@@ -19,7 +19,7 @@ namespace {
 constexpr std::int64_t kMostDialMs = 5000, kLookAtEndingMs = 100;
 /// Answers that are gathered while a large batch is still being sent.
 constexpr std::size_t kMostReadAheadBytes = 128u << 20;
-constexpr const char* kTakesNothing = " takes nothing more; the broker's log says why";
+constexpr const char* kTakesNothing = " is not accepting more data; the broker's log says why";
 
 /// The alert of the other side, mostly.
 std::string tls_reason() {
@@ -102,7 +102,7 @@ void Socket::prepare_tls() {
   if (!is_ip_address(host))
     ::SSL_ctrl(tls_.get(), SSL_CTRL_SET_TLSEXT_HOSTNAME, TLSEXT_NAMETYPE_host_name, host.data());
   if (!::SSL_set1_host(tls_.get(), host.c_str()) || !::SSL_set_fd(tls_.get(), socket_.number))
-    fail("'" + host + "' is no name for TLS", Trouble::mistake);
+    fail("'" + host + "' is not a valid TLS server name", Trouble::mistake);
 }
 
 void Socket::shake_hands() {

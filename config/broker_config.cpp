@@ -65,7 +65,7 @@ constexpr std::array broker_configs{
     BrokerConfigInfo{"default.replication.factor",
                      ConfigType::int32,
                      {},
-                     "Replication is the cluster's: Metadata tells what is.",
+                     "Replication is set for the whole cluster. The Metadata response shows the actual replicas.",
                      replication_factor},
     BrokerConfigInfo{"delete.topic.enable",
                      ConfigType::boolean,
@@ -187,7 +187,7 @@ constexpr std::array broker_configs{
     BrokerConfigInfo{"offsets.topic.replication.factor",
                      ConfigType::int16,
                      {},
-                     "Replication is the cluster's: Metadata tells what is.",
+                     "Replication is set for the whole cluster. The Metadata response shows the actual replicas.",
                      replication_factor},
     BrokerConfigInfo{"producer.id.expiration.ms",
                      ConfigType::int32,
@@ -226,7 +226,7 @@ std::span<const BrokerConfigInfo> broker_config_table() {
 std::string broker_config_text(const BrokerConfigInfo& info) {
   const Setting* setting = info.setting.empty() ? nullptr : find_setting(info.setting);
   if (!setting) return std::string(info.text);
-  return std::string(setting->text) + " The node's setting " + std::string(setting->name) + ".";
+  return std::string(setting->text) + " Corresponds to the node setting " + std::string(setting->name) + ".";
 }
 
 }  // namespace braid

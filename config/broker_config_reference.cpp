@@ -51,10 +51,10 @@ std::string resource_reference(std::string_view of_what, ResourceKind kind) {
 }  // namespace
 
 std::string kafka_config_reference() {
-  std::string page = "### Of a topic\n\n" + row({"name", "type", "default", "takes", "the cluster's default"}) +
+  std::string page = "### Topic settings\n\n" + row({"name", "type", "default", "takes", "the cluster's default"}) +
                      "|---|---|---|---|---|\n";
-  std::string without_effect = "\n### Of a topic, changing nothing here\n\n" +
-                               row({"name", "type", "default", "takes", "the cluster's default", "of what"}) +
+  std::string without_effect = "\n### Topic settings that have no effect\n\n" +
+                               row({"name", "type", "default", "takes", "the cluster's default", "applies to"}) +
                                "|---|---|---|---|---|---|\n";
   for (const TopicConfigEntry& entry : describe_topic_config({}, TopicDefaults{})) {
     std::vector<std::string> cells{in_backticks(entry.info->name), std::string(type_name(entry.info->type)),
@@ -68,7 +68,7 @@ std::string kafka_config_reference() {
     }
   }
   page += without_effect;
-  page += "\n### Of a broker\n\n" + row({"name", "type", "default", "Braid's setting"}) + "|---|---|---|---|\n";
+  page += "\n### Broker settings\n\n" + row({"name", "type", "default", "Braid's setting"}) + "|---|---|---|---|\n";
   for (const BrokerConfigInfo& info : broker_config_table())
     page += row({in_backticks(info.name), std::string(type_name(info.type)), in_backticks(info.value(Settings{})),
                  info.setting.empty() ? std::string(info.text) : in_backticks(info.setting)});

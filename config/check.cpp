@@ -39,9 +39,9 @@ void check_log_and_traces(const Settings& settings, std::vector<SettingsConflict
   if (!traces.endpoint.empty() && !traces.endpoint.starts_with("http://") && !traces.endpoint.starts_with("https://"))
     conflicts.push_back({"traces.endpoint", "expected https://... or http://..."});
   if (!traces.authorization.empty() && traces.endpoint.empty())
-    conflicts.push_back({"traces.authorization", "it needs traces.endpoint"});
+    conflicts.push_back({"traces.authorization", "requires traces.endpoint"});
   if (!traces.collector_ca.empty() && !traces.endpoint.starts_with("https://"))
-    conflicts.push_back({"traces.ca", "it needs a traces.endpoint with https://"});
+    conflicts.push_back({"traces.ca", "requires a traces.endpoint with https://"});
 }
 
 void check_security(const SecuritySettings& security, std::vector<SettingsConflict>& conflicts) {
@@ -55,15 +55,15 @@ void check_security(const SecuritySettings& security, std::vector<SettingsConfli
   expect("http.url", sources.http_url, has_scheme(sources.http_url, "http"), "expected https://... or http://...");
   expect("ldap.url", sources.ldap_url, has_scheme(sources.ldap_url, "ldap"), "expected ldaps://... or ldap://...");
   expect("ldap.url", sources.ldap_url, sources.ldap_user_dn.find("%u") != std::string::npos,
-         "it needs security.ldap.user_dn, with %u for the user");
-  expect("ldap.user_dn", sources.ldap_user_dn, !sources.ldap_url.empty(), "it needs security.ldap.url");
-  expect("ldap.groups_dn", sources.ldap_groups_dn, !sources.ldap_url.empty(), "it needs security.ldap.url");
+         "requires security.ldap.user_dn, with %u for the user");
+  expect("ldap.user_dn", sources.ldap_user_dn, !sources.ldap_url.empty(), "requires security.ldap.url");
+  expect("ldap.groups_dn", sources.ldap_groups_dn, !sources.ldap_url.empty(), "requires security.ldap.url");
   const JwtSettings& jwt = security.jwt;
   for (const auto& [name, value] : {std::pair{"jwt.issuer", &jwt.issuer},
                                     {"jwt.audience", &jwt.audience},
                                     {"jwt.roles_claim", &jwt.roles_claim},
                                     {"jwt.tenant_claim", &jwt.tenant_claim}})
-    expect(name, *value, !jwt.keys.empty(), "it needs security.jwt.keys");
+    expect(name, *value, !jwt.keys.empty(), "requires security.jwt.keys");
 }
 
 void check_ports(const Settings& settings, std::vector<SettingsConflict>& conflicts) {
@@ -105,24 +105,26 @@ void check_more_listeners(const Settings& settings, std::vector<SettingsConflict
     const auto refuse = [&](bool is_wrong, const std::string& text) {
       if (is_wrong) conflicts.push_back({"listeners.more", "'" + it.name + "' " + text});
     };
-    refuse(!is_plain_name(it.name), "is no name of 1 to 64 letters, digits, '.', '-' and '_'");
+    refuse(!is_plain_name(it.name), "is not a valid name: use 1 to 64 letters, digits, '.', '-' and '_'");
     refuse(!names.insert(it.name).second, "is the name of another listener");
     refuse(it.path.empty() == (it.port == kPortOff), "needs either a port or a path");
     refuse(it.tls && !settings.tls.is_set(), "needs tls.certificate");
     refuse(!is_mqtt(it.protocol) && (it.max_qos != usual.max_qos || !it.retain_available || !it.redirect.empty()),
-           "has settings that only listeners for MQTT have");
+           "has settings that apply only to MQTT listeners");
     refuse(it.protocol != ListenerProtocol::kafka && !it.advertised.empty(),
-           "is advertised, which only listeners for Kafka are");
-    refuse(!is_mqtt_text(it.redirect), "has a redirect that is no UTF-8 of 65535 bytes at most");
+           "has an advertised address, which applies only to Kafka listeners");
+    refuse(!is_mqtt_text(it.redirect), "has a redirect that is not valid UTF-8 or is longer than 65535 bytes");
     refuse(it.path.empty() && it.path_users != usual.path_users, "has path_users without a path");
     if (it.path.empty()) continue;
     refuse(!it.path.starts_with('/') || it.path.size() > longest_socket_path,
-           "needs a whole path of 107 bytes at most");
-    refuse(it.bind != usual.bind, "has a path, and so no address to bind");
-    refuse(it.protocol == ListenerProtocol::kafka, "needs a port: Kafka's clients are told addresses");
+           "needs an absolute path of at most 107 bytes");
+    refuse(it.bind != usual.bind, "has a path, so it cannot have a bind address");
+    refuse(it.protocol == ListenerProtocol::kafka,
+           "needs a port, because Kafka clients cannot be sent to a Unix socket");
   }
   for (const std::string& range : split_config_list(settings.proxies))
-    if (!is_address_range(range)) conflicts.push_back({"listeners.proxies", "'" + range + "' is no address or range"});
+    if (!is_address_range(range))
+      conflicts.push_back({"listeners.proxies", "'" + range + "' is not an IP address or range"});
 }
 
 void check_stores(const Settings& settings, std::vector<SettingsConflict>& conflicts) {
@@ -131,7 +133,7 @@ void check_stores(const Settings& settings, std::vector<SettingsConflict>& confl
     const auto refuse = [&](bool is_wrong, const std::string& text) {
       if (is_wrong) conflicts.push_back({"tier.stores", "'" + it.name + "' " + text});
     };
-    refuse(!is_plain_name(it.name), "is no name of 1 to 64 letters, digits, '.', '-' and '_'");
+    refuse(!is_plain_name(it.name), "is not a valid name: use 1 to 64 letters, digits, '.', '-' and '_'");
     refuse(!names.insert(it.name).second, "is the name of another store");
     refuse(!places.insert(it.url.substr(0, it.url.find_last_not_of('/') + 1) + "/" + it.prefix).second,
            "has the url and the prefix of another store");
@@ -141,10 +143,11 @@ void check_stores(const Settings& settings, std::vector<SettingsConflict>& confl
       is_plain = is_plain && is_plain_name(part) && !part.starts_with('.');
       at += part.size() + 1;
     }
-    refuse(!is_plain, "has a prefix that is not names with '/' between them");
+    refuse(!is_plain, "has an invalid prefix: use names separated by '/'");
     if (it.kind == StoreKind::directory) {
-      refuse(!it.url.starts_with('/'), "needs a whole path for its url");
-      refuse(!it.user.empty() || !it.secret.empty() || !it.ca.empty(), "is a directory, and has no user, secret or ca");
+      refuse(!it.url.starts_with('/'), "needs an absolute path as its url");
+      refuse(!it.user.empty() || !it.secret.empty() || !it.ca.empty(),
+             "is a directory, so it cannot have a user, secret or ca");
     } else {
       refuse((!it.url.starts_with("http://") && !it.url.starts_with("https://")) ||
                  it.url.find_first_of("?#@ ") != std::string::npos,
@@ -152,7 +155,7 @@ void check_stores(const Settings& settings, std::vector<SettingsConflict>& confl
     }
     refuse(it.kind == StoreKind::s3 && (it.user.empty() || it.secret.empty()), "needs a user and a secret");
     refuse(it.kind == StoreKind::s3 ? !is_plain_name(it.region) : it.region != StoreSetting().region,
-           "has a region that is no name, or is not S3");
+           "has an invalid region, or has a region but is not S3");
     refuse(it.kind == StoreKind::azure && (!it.user.empty() || it.secret.empty()),
            "needs a shared access signature for its secret, and no user");
   }
@@ -162,7 +165,7 @@ void check_stores(const Settings& settings, std::vector<SettingsConflict>& confl
 void check_tls(const Settings& settings, std::vector<SettingsConflict>& conflicts) {
   const TlsSettings& tls = settings.tls;
   const auto needs = [&](std::string name, bool is_set, std::string_view other_name, const std::string& other) {
-    if (is_set && other.empty()) conflicts.push_back({std::move(name), "it needs " + std::string(other_name)});
+    if (is_set && other.empty()) conflicts.push_back({std::move(name), "requires " + std::string(other_name)});
   };
   needs("tls.certificate", !tls.certificate.empty(), "tls.key", tls.key);
   needs("tls.key", !tls.key.empty(), "tls.certificate", tls.certificate);
@@ -183,7 +186,7 @@ void check_tls(const Settings& settings, std::vector<SettingsConflict>& conflict
   // The name of a file that is not there is logged, and a key must never be.
   for (const auto& [name, value] : {std::pair{"tls.certificate", &tls.certificate}, std::pair{"tls.key", &tls.key}})
     if (value->find("-----BEGIN") != std::string::npos)
-      conflicts.push_back({name, "expected the name of a file, not what is in it"});
+      conflicts.push_back({name, "expected the name of a file, not its content"});
   const auto certificates = split_config_list(tls.certificate).size(), keys = split_config_list(tls.key).size();
   if (!tls.certificate.empty() && !tls.key.empty() && certificates != keys)
     conflicts.push_back(
@@ -201,26 +204,28 @@ void check_cluster(const Settings& settings, std::vector<SettingsConflict>& conf
     const auto address = parse_host_port(seed);
     refuse(!address || is_wildcard(address->host), "seeds", "expected the HOST:PORT of a node, not '" + seed + "'");
   }
-  refuse(!it.seeds.empty() && !it.service.empty(), "service", "it stands in place of cluster.seeds");
+  refuse(!it.seeds.empty() && !it.service.empty(), "service", "cannot be combined with cluster.seeds");
   refuse(it.service.empty() && it.service_seeds != MemberSettings().service_seeds, "service_seeds",
-         "it needs cluster.service");
+         "requires cluster.service");
   refuse(it.certificate.empty() != it.key.empty() || it.key.empty() != it.ca.empty(), "tls.certificate",
-         "it goes together with cluster.tls.key and cluster.tls.ca");
+         "must be set together with cluster.tls.key and cluster.tls.ca");
   refuse((it.certificate + it.key).find_first_of(",\n") != std::string::npos, "tls.certificate",
-         "it and cluster.tls.key are the name of one file each");
+         "this setting and cluster.tls.key must each name one file");
   refuse(!it.ca.empty() && it.ca == settings.tls.client_ca, "tls.ca",
-         "with the authority of tls.client_ca every client could be a node");
-  refuse(!it.ca.empty() && !it.secret.empty(), "secret", "with cluster.tls only certificates count");
-  refuse(it.seeks_cluster() && (it.secret + it.join_token + it.ca).empty() && !trusts_any_node(settings), "secret",
-         "nodes that are not all on loopback need one, the same on each (`openssl rand -hex 24` makes one)");
+         "must differ from tls.client_ca, or every client could join as a node");
+  refuse(!it.ca.empty() && !it.secret.empty(), "secret",
+         "has no effect with cluster.tls, which authenticates nodes by certificate; remove it");
+  refuse(
+      it.seeks_cluster() && (it.secret + it.join_token + it.ca).empty() && !trusts_any_node(settings), "secret",
+      "required unless all nodes are on loopback; use the same value on each (`openssl rand -hex 24` generates one)");
 
   const auto roles = split_config_list(settings.roles), all = split_config_list(Settings().roles);
   const auto known = std::ranges::count_if(all, [&](const auto& role) { return std::ranges::count(roles, role) == 1; });
   if (roles.empty() || known != std::ssize(roles))
-    conflicts.push_back({"node.roles", "expected some of broker, journal and meta, with commas between them"});
+    conflicts.push_back({"node.roles", "expected a comma-separated list of broker, journal and meta"});
   else if (roles.size() < all.size() && !it.seeks_cluster())
-    conflicts.push_back({"node.roles", "a node without seeds or a join token has to have all of them"});
-  if (settings.rack.size() > 64) conflicts.push_back({"node.rack", "it has 64 bytes at most"});
+    conflicts.push_back({"node.roles", "a node without seeds or a join token must have all roles"});
+  if (settings.rack.size() > 64) conflicts.push_back({"node.rack", "must be at most 64 bytes"});
 }
 
 void check_sizes(const Settings& settings, std::vector<SettingsConflict>& conflicts) {
@@ -245,11 +250,12 @@ void check_routes(const Settings& settings, std::vector<SettingsConflict>& confl
   std::set<std::string_view> filters;
   for (const auto& route : settings.routes) {
     if (const auto problem = topic_filter_problem(route.filter); !problem.empty())
-      conflicts.push_back({"routes", "'" + route.filter + "' is no MQTT topic filter: " + std::string(problem)});
+      conflicts.push_back(
+          {"routes", "'" + route.filter + "' is not a valid MQTT topic filter: " + std::string(problem)});
     else if (!filters.insert(route.filter).second)
       conflicts.push_back({"routes", "two routes for the filter '" + route.filter + "'"});
     if (const auto problem = topic_name_problem(route.topic); !problem.empty())
-      conflicts.push_back({"routes", "'" + route.topic + "' is no topic name: " + std::string(problem)});
+      conflicts.push_back({"routes", "'" + route.topic + "' is not a valid topic name: " + std::string(problem)});
   }
 }
 
@@ -258,13 +264,13 @@ void check_routes(const Settings& settings, std::vector<SettingsConflict>& confl
 std::string_view topic_filter_problem(std::string_view filter) {
   if (filter.empty()) return "it is empty";
   if (filter.size() > 65535) return "it is longer than 65535 bytes";
-  if (filter.find('\0') != std::string_view::npos) return "it holds a zero byte";
+  if (filter.find('\0') != std::string_view::npos) return "it contains a zero byte";
   for (std::size_t start = 0; start <= filter.size();) {
     const auto end = std::min(filter.find('/', start), filter.size());
     const auto level = filter.substr(start, end - start);
     if (level.find('#') != std::string_view::npos && (level != "#" || end != filter.size()))
-      return "'#' stands alone in the last level";
-    if (level.find('+') != std::string_view::npos && level != "+") return "'+' stands alone in a level";
+      return "'#' must be the whole last level";
+    if (level.find('+') != std::string_view::npos && level != "+") return "'+' must be a whole level";
     start = end + 1;
   }
   return {};

@@ -27,8 +27,8 @@ class Complaints {
     if (!holds) conflicts_.push_back({setting_, std::move(text)});
   }
   void of_filter(const std::string& filter) {
-    const std::string problem(is_mqtt_text(filter) ? topic_filter_problem(filter) : "it is no UTF-8");
-    unless(problem.empty(), "'" + filter + "' is no MQTT topic filter: " + problem);
+    const std::string problem(is_mqtt_text(filter) ? topic_filter_problem(filter) : "it is not valid UTF-8");
+    unless(problem.empty(), "'" + filter + "' is not a valid MQTT topic filter: " + problem);
   }
   /// How many groups it has.
   std::size_t of_pattern(const std::string& text) {
@@ -39,7 +39,7 @@ class Complaints {
   void of_template(const std::string& text, std::size_t groups) {
     const std::vector<std::string_view> found(groups, "x");
     const auto filled = fill_template(text, {"x", "x", found});
-    unless(filled.has_value(), "'" + text + "' names something else than ${clientid}, ${username} and groups");
+    unless(filled.has_value(), "'" + text + "' may refer only to ${clientid}, ${username} and groups of the pattern");
     if (filled) of_filter(*filled);
   }
 
@@ -53,7 +53,7 @@ void check_bans(const std::vector<BanSetting>& bans, Complaints complain) {
   for (const BanSetting& ban : bans) {
     complain.unless(!(ban.client + ban.user + ban.address + ban.client_pattern + ban.user_pattern).empty(),
                     "a ban needs a client, a user, an address or a pattern");
-    complain.unless(ban.address.empty() || is_address_range(ban.address), "'" + ban.address + "' is no address");
+    complain.unless(ban.address.empty() || is_address_range(ban.address), "'" + ban.address + "' is not an IP address");
     complain.unless(ban.until.empty() || parse_moment_ms(ban.until),
                     "expected a time such as 2031-05-01T12:00:00Z, not '" + ban.until + "'");
     for (const std::string* pattern : {&ban.client_pattern, &ban.user_pattern})
@@ -66,7 +66,7 @@ void check_rates(const std::vector<RateSetting>& rates, Complaints complain) {
   std::set<std::pair<RatePer, std::string>> seen;
   for (const RateSetting& rate : rates) {
     complain.unless(rate.connections + rate.messages + rate.bytes != 0, "a rate needs connections, messages or bytes");
-    complain.unless(seen.emplace(rate.per, rate.name).second, "two rates for the same: '" + rate.name + "'");
+    complain.unless(seen.emplace(rate.per, rate.name).second, "two rates have the same scope: '" + rate.name + "'");
   }
 }
 
@@ -75,7 +75,8 @@ void check_bridges(const MqttSettings& settings, Complaints complain) {
   for (const BridgeSetting& it : settings.bridges) {
     const std::string bridge = "'" + it.name + "' ";
     const auto addresses = split_config_list(it.address);
-    complain.unless(is_plain_name(it.name), bridge + "is no name of 1 to 64 letters, digits, '.', '-' and '_'");
+    complain.unless(is_plain_name(it.name),
+                    bridge + "is not a valid name: use 1 to 64 letters, digits, '.', '-' and '_'");
     complain.unless(names.insert(it.name).second, bridge + "is the name of two bridges");
     complain.unless(
         !addresses.empty() && std::ranges::all_of(addresses, [](auto& one) { return !!parse_host_port(one); }),
@@ -87,7 +88,7 @@ void check_bridges(const MqttSettings& settings, Complaints complain) {
                         (it.certificate + it.key).find(',') == std::string::npos,
                     bridge + "needs ca, certificate and key together, one file each");
     complain.unless(std::ranges::count(settings.bridge_topics, it.name, &BridgeTopic::bridge) != 0,
-                    bridge + "carries nothing: mqtt.bridge_topics says what");
+                    bridge + "forwards nothing: add an entry to mqtt.bridge_topics");
   }
 }
 
@@ -96,7 +97,7 @@ void check_bridge_topics(const MqttSettings& settings, Complaints complain) {
     complain.unless(std::ranges::count(settings.bridges, it.bridge, &BridgeSetting::name) != 0,
                     "there is no bridge '" + it.bridge + "'");
     complain.unless((it.local_prefix + it.remote_prefix).find_first_of("+#") == std::string::npos,
-                    "a prefix has no wildcard");
+                    "a prefix must not contain wildcards");
     complain.of_filter(it.local_prefix + it.filter);
     if (it.remote_prefix != it.local_prefix) complain.of_filter(it.remote_prefix + it.filter);
   }
@@ -122,7 +123,7 @@ void check_mqtt(const MqttSettings& settings, std::vector<SettingsConflict>& con
     of("auto_subscriptions").of_template(it.filter, 0);
     of("auto_subscriptions")
         .unless(!it.no_local || !(it.filter.starts_with("$share/") || it.filter.starts_with("$queue/")),
-                "there is no no_local on a shared subscription");
+                "a shared subscription cannot have no_local");
   }
   for (const RewriteSetting& it : settings.rewrites) {
     of("rewrites").of_filter(it.filter);
@@ -131,7 +132,7 @@ void check_mqtt(const MqttSettings& settings, std::vector<SettingsConflict>& con
   std::set<std::string> counted;
   for (const CountedFilter& it : settings.topic_metrics) {
     of("topic_metrics").of_filter(it.filter);
-    of("topic_metrics").unless(counted.insert(it.filter).second, "'" + it.filter + "' stands twice");
+    of("topic_metrics").unless(counted.insert(it.filter).second, "'" + it.filter + "' is listed twice");
   }
   check_bans(settings.bans, of("bans"));
   check_rates(settings.rates, of("rates"));

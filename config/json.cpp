@@ -32,12 +32,12 @@ class Builder : public nlohmann::json_sax<nlohmann::json> {
   }
   bool number_float(number_float_t value, const string_t&) override { return add(Json(Json::Value(value))); }
   bool string(string_t& value) override { return add(Json(std::move(value))); }
-  bool binary(binary_t&) override { return fail("binary values have no place here"); }
+  bool binary(binary_t&) override { return fail("binary values are not supported"); }
 
   bool start_object(std::size_t) override { return open(Level{true, {}, {}, {}, {}}); }
   bool start_array(std::size_t) override { return open(Level{false, {}, {}, {}, {}}); }
   bool key(string_t& name) override {
-    if (!levels_.back().names.insert(name).second) return fail("the name '" + name + "' comes twice");
+    if (!levels_.back().names.insert(name).second) return fail("the name '" + name + "' appears twice");
     levels_.back().name = std::move(name);
     return true;
   }

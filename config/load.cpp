@@ -210,7 +210,7 @@ class Loader {
       } else if (const auto meant = with_single_underscore(variable); !meant.empty()) {
         // Other programs may own names such as BRAID_PORT, so only what spells a setting but for the underscores
         // counts.
-        mistake(origin, "no setting; did you mean '" + meant + "'?");
+        mistake(origin, "unknown setting; did you mean '" + meant + "'?");
       }
     }
   }
@@ -329,7 +329,7 @@ class Loader {
       return mistake(origin, name + ": " +
                                  (origin.reference.empty() ? value.error()
                                                            : "expected " + expectation(setting) + ", which " +
-                                                                 origin.reference + " does not hold"));
+                                                                 origin.reference + " does not contain"));
     }
     setting.set(loaded_.settings, *value);
     loaded_.origins.insert_or_assign(name, std::move(origin));

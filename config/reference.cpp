@@ -10,24 +10,24 @@ namespace {
 
 constexpr std::string_view introduction = R"(# Settings
 
-Made from the table in `config/table.cpp` by `braid settings reference`; a test fails when this page is not current.
+Generated from the table in `config/table.cpp` by `braid settings reference`. A test fails when this page is out of date.
 
-Every setting has a default, so that no file is needed. Three sources set them, each over the one before:
+Every setting has a default, so no file is required. There are three sources, and each overrides the one before it:
 
 | source | for example |
 |---|---|
 | a YAML file (`braid serve --config braid.yaml`) | `listeners: {mqtt: {port: 1884}}`, or `listeners.mqtt.port: 1884` |
 | the environment | `BRAID_LISTENERS__MQTT__PORT=1884`: two underscores for a dot |
-| flags, as many as needed | `--set listeners.mqtt.port=1884` |
+| flags, as many as you need | `--set listeners.mqtt.port=1884` |
 
-A mistake stops the start; all of them are listed at once, with file, line, column and what was expected.
-`braid serve --check` only looks for mistakes; `braid settings show` prints every value and where it comes from.
+An invalid setting stops the start. All errors are listed at once, with file, line, column and the expected value.
+`braid serve --check` only validates the settings. `braid settings show` prints every value and its source.
 
-Durations carry a unit: `250ms`, `30s`, `5m`, `12h`, `7d`. Sizes are bytes, or carry one: `64KiB`, `1GiB` (powers of
-1024), `64KB`, `1GB` (powers of 1000). A value may be a reference, `${env:NAME}` or `${file:PATH}`; what it stands for is
-never printed. Changing a setting takes a restart, but for those marked **shared**: `braid settings set NAME VALUE` changes
-them while the broker runs, and what it has set goes before all three sources. In a cluster they are the same on all nodes
-([cluster.md](cluster.md)).
+Durations have a unit: `250ms`, `30s`, `5m`, `12h`, `7d`. Sizes are in bytes, or have a unit: `64KiB`, `1GiB` (powers of
+1024), `64KB`, `1GB` (powers of 1000). A value may be a reference, `${env:NAME}` or `${file:PATH}`, whose content is
+never printed. Changing a setting requires a restart, unless it is marked **shared**. `braid settings set NAME VALUE`
+changes a shared setting while the broker runs, and overrides all three sources. In a cluster, shared settings are the
+same on all nodes ([cluster.md](cluster.md)).
 )";
 
 std::string limits_of(const Setting& setting) {
@@ -82,12 +82,16 @@ std::string settings_reference() {
     for (const Setting& field : setting.fields) page += row_of_field(field);
   }
   page +=
-      "\n## extensions\n\nWhat is loaded, and under `extensions.NAME` the settings of each: "
-      "[extending.md](extending.md#settings).\n"
-      "\n## Settings of a topic\n\nGiven when a topic is created (`braid topic create NAME --config "
-      "retention.ms=3600000`, "
-      "or by a Kafka client).\nThey have Kafka's names and forms; a name that is not here is refused.\n\n"
-      "| name | default | takes | |\n|---|---|---|---|\n";
+      "\n"
+      "## extensions\n\n"
+      "The extensions to load. The settings of each are under `extensions.NAME`: "
+      "[extending.md](extending.md#settings).\n\n"
+      "## Settings of a topic\n\n"
+      "Set them when you create a topic (`braid topic create NAME --config retention.ms=3600000`, or from a Kafka "
+      "client).\n"
+      "They have Kafka's names and formats. A name that is not listed here is rejected.\n\n"
+      "| name | default | takes | |\n"
+      "|---|---|---|---|\n";
   for (const auto& config : topic_config_table())
     page += "| `" + std::string(config.name) + "` | " + std::string(config.default_text) + " | " +
             std::string(config.takes) + " | " + std::string(config.text) + " |\n";

@@ -10,7 +10,8 @@ Result<SettingValue, std::string> parse_shared_setting(std::string_view name, st
   const Setting* setting = find_setting(name);
   if (!setting) return Unexpected{unknown_setting(std::string(name.substr(0, 100)))};
   if (!setting->is_shared)
-    return Unexpected{std::string(name) + " is each node's own: change it in its file, and restart it"};
+    return Unexpected{std::string(name) +
+                      " is a per-node setting: change it in the node's settings file, and restart the node"};
   if (setting->kind == SettingKind::list) {
     const auto loaded = load_settings({{}, {}, {std::string(name) + "=" + std::string(text)}, {}});
     if (!loaded) return Unexpected{loaded.error().front().text};
@@ -60,9 +61,9 @@ std::vector<std::string> overruled_settings(const SharedSettings& shared, const 
   std::vector<std::string> sentences;
   for (const auto& [name, value] : shared)
     if (const Setting& setting = *find_setting(name); setting.get(own) != value)
-      sentences.push_back(name + " is '" + shown_value(setting, value) + "' as the cluster has it, not '" +
+      sentences.push_back(name + " is '" + shown_value(setting, value) + "' in the cluster, not '" +
                           shown_value(setting, setting.get(own)) +
-                          "' as this node does; `braid settings set` changes it");
+                          "' as on this node; change it with `braid settings set`");
   return sentences;
 }
 

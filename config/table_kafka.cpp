@@ -7,94 +7,105 @@ namespace braid::rows {
 
 void add_kafka(std::vector<Setting>& t) {
   t.push_back(with_default_text(
-      row<std::string>("kafka.advertised", SettingKind::host_port, BRAID_FIELD(kafka_protocol.advertised),
-                       "The `host:port` that metadata gives to Kafka clients, for those behind a proxy or NAT."),
-      "the address that the client dialled; in a cluster the listener's, or the node's host there"));
+      row<std::string>(
+          "kafka.advertised", SettingKind::host_port, BRAID_FIELD(kafka_protocol.advertised),
+          "The `host:port` that is advertised to Kafka clients. Set it if the broker is behind a proxy or NAT."),
+      "the address that the client connected to; in a cluster, the listener's address or the node's cluster host"));
   t.push_back(with_default_text(
       row<std::string>("kafka.advertised_tls", SettingKind::host_port, BRAID_FIELD(kafka_protocol.advertised_tls),
-                       "The same for clients of `listeners.kafka.tls_port`; the certificate has to have this host."),
-      "the name (SNI) or else the address that the client dialled; in a cluster the node's host there"));
+                       "The `host:port` that is advertised to clients of `listeners.kafka.tls_port`. The certificate "
+                       "must cover this host."),
+      "the server name (SNI), otherwise the address that the client connected to; in a cluster, the node's cluster "
+      "host"));
   t.push_back(boolean("kafka.auto_create_topics", BRAID_FIELD(kafka_protocol.auto_create_topics),
-                      "Whether a topic that a Kafka client asks for is created when the client allows it."));
+                      "Whether a missing topic is created when a Kafka client requests it and allows auto-creation."));
   t.push_back(integer("kafka.default_partitions", BRAID_FIELD(kafka_protocol.default_partitions), 1, 100000,
-                      "Partitions of a topic that is created without a number."));
+                      "The default number of partitions of a new topic."));
   t.push_back(size("kafka.max_request_bytes", BRAID_FIELD(kafka_protocol.max_request_bytes), 64 * kib, gib,
-                   "The largest request; a larger one closes the connection before it is read."));
+                   "The maximum size of a request. A larger request closes the connection before it is read."));
   t.push_back(size("kafka.max_fetch_bytes", BRAID_FIELD(kafka_protocol.max_fetch_bytes), 64 * kib, gib,
-                   "The most that one fetch answers with, whatever the client asks; the first batch is always whole."));
+                   "The maximum size of a fetch response, regardless of what the client requests. The first batch is "
+                   "always returned whole."));
   t.push_back(integer("kafka.max_described_partitions", BRAID_FIELD(kafka_protocol.max_described_partitions), 1,
-                      1000000, "Partitions in one page of the answer to DescribeTopicPartitions."));
+                      1000000, "The maximum number of partitions in one page of a DescribeTopicPartitions response."));
   t.push_back(integer("kafka.offsets_partitions", BRAID_FIELD(kafka_protocol.offsets_partitions), 1, 1000,
-                      "Partitions of the internal topics that keep groups and offsets, and transactions. Fixed when "
-                      "each is made."));
+                      "The number of partitions of the internal topics for groups, offsets and transactions. It is "
+                      "fixed when each topic is created."));
   t.push_back(duration("kafka.group_initial_rebalance_delay",
                        BRAID_FIELD(kafka_protocol.group_initial_rebalance_delay_ms), 0, 5 * minute,
                        "How long a new group waits for more members before its first rebalance."));
   t.push_back(duration("kafka.group_min_session_timeout", BRAID_FIELD(kafka_protocol.group_min_session_timeout_ms), 1,
-                       day, "The shortest session timeout that a group's member may ask for."));
+                       day, "The minimum session timeout that a group member may request."));
   t.push_back(duration("kafka.group_max_session_timeout", BRAID_FIELD(kafka_protocol.group_max_session_timeout_ms), 1,
-                       day, "The longest session timeout that a group's member may ask for."));
-  t.push_back(
-      integer("kafka.group_max_size", BRAID_FIELD(kafka_protocol.group_max_size), 1, 1000000, "Members of one group."));
+                       day, "The maximum session timeout that a group member may request."));
+  t.push_back(integer("kafka.group_max_size", BRAID_FIELD(kafka_protocol.group_max_size), 1, 1000000,
+                      "The maximum number of members per group."));
   t.push_back(duration("kafka.group_consumer_session_timeout",
                        BRAID_FIELD(kafka_protocol.group_consumer_session_timeout_ms), 100, day,
-                       "A member with `group.protocol=consumer` that says nothing for so long is out of its group."));
+                       "The session timeout of members with `group.protocol=consumer`. A member that is silent for "
+                       "this long is removed."));
   t.push_back(duration("kafka.group_consumer_heartbeat_interval",
                        BRAID_FIELD(kafka_protocol.group_consumer_heartbeat_interval_ms), 10, hour,
-                       "How often such a member is told to ask for its partitions; three times in a session at "
-                       "least."));
-  t.push_back(duration("kafka.group_share_session_timeout", BRAID_FIELD(kafka_protocol.group_share_session_timeout_ms),
-                       100, day, "A member of a share group that says nothing for so long is out of it."));
+                       "The heartbeat interval of members with `group.protocol=consumer`. It is at most a third of the "
+                       "session timeout."));
+  t.push_back(
+      duration("kafka.group_share_session_timeout", BRAID_FIELD(kafka_protocol.group_share_session_timeout_ms), 100,
+               day, "The session timeout of share group members. A member that is silent for this long is removed."));
   t.push_back(duration("kafka.group_share_heartbeat_interval",
                        BRAID_FIELD(kafka_protocol.group_share_heartbeat_interval_ms), 10, hour,
-                       "How often such a member is told to ask for its partitions."));
+                       "The heartbeat interval of share group members."));
   t.push_back(duration("kafka.share_record_lock_duration", BRAID_FIELD(kafka_protocol.share_record_lock_duration_ms),
                        10, day,
-                       "How long a member of a share group has a record to itself before another may get it."));
+                       "How long a record stays locked for one share group member before another may receive it."));
   t.push_back(integer("kafka.share_delivery_count_limit", BRAID_FIELD(kafka_protocol.share_delivery_count_limit), 1,
-                      1000, "How often a share group is given a record that nobody accepts."));
+                      1000, "The maximum number of times that a record is delivered to a share group."));
   t.push_back(integer("kafka.share_max_record_locks", BRAID_FIELD(kafka_protocol.share_max_record_locks), 1, 10000,
-                      "Records of one partition that a share group may have in flight."));
+                      "The maximum number of records that a share group may have in flight per partition."));
   t.push_back(boolean("kafka.group_settings_bounded", BRAID_FIELD(kafka_protocol.group_settings_bounded),
-                      "Whether the times and counts that a group sets for itself have to be in the range that Kafka "
-                      "allows by default; else they may be whatever the settings here may be."));
+                      "Whether a group's own timeouts and limits must be within Kafka's default ranges. If off, the "
+                      "ranges of Braid's settings apply."));
   t.push_back(duration("kafka.transaction_max_timeout", BRAID_FIELD(kafka_protocol.transaction_max_timeout_ms), 1,
-                       24 * day, "The longest `transaction.timeout.ms` that a producer may ask for."));
+                       24 * day, "The maximum `transaction.timeout.ms` that a producer may request."));
   t.push_back(duration("kafka.transactional_id_expiration", BRAID_FIELD(kafka_protocol.transactional_id_expiration_ms),
-                       1000, 3650 * day, "How long a transactional id without a transaction is remembered."));
-  t.push_back(enumeration(
-      "kafka.transaction_durability", BRAID_FIELD(kafka_protocol.transaction_durability), {"os", "sync"},
-      "What holds of each step of a transaction before the next: `os` it is written, and survives the broker; `sync` "
-      "it is synced, and survives the power, after which with `os` a transaction may hang or be half committed."));
+                       1000, 3650 * day, "How long an idle transactional ID is remembered."));
+  t.push_back(enumeration("kafka.transaction_durability", BRAID_FIELD(kafka_protocol.transaction_durability),
+                          {"os", "sync"},
+                          "The durability of each step of a transaction. With `os`, the step is written and survives a "
+                          "broker crash, but a power failure may leave a transaction hanging or partly committed. With "
+                          "`sync`, it is synced and survives a power failure."));
   t.push_back(size("kafka.offset_metadata_max_bytes", BRAID_FIELD(kafka_protocol.offset_metadata_max_bytes), 0, mib,
-                   "What a client may attach to one committed offset."));
+                   "The maximum size of the metadata of one committed offset."));
   t.push_back(duration("kafka.offsets_retention", BRAID_FIELD(kafka_protocol.offsets_retention_ms), minute, 3650 * day,
                        "How long the offsets of a group without members are kept."));
-  t.push_back(duration("kafka.quota_window", BRAID_FIELD(kafka_protocol.quota_window_ms), 0, hour,
-                       "A client that was quiet for so long may use up so much of its rate at once."));
+  t.push_back(duration(
+      "kafka.quota_window", BRAID_FIELD(kafka_protocol.quota_window_ms), 0, hour,
+      "The burst window of quotas: a client that was idle for this long may use this much of its quota at once."));
   t.push_back(duration("kafka.producer_id_expiration", BRAID_FIELD(kafka_protocol.producer_id_expiration_ms), minute,
                        3650 * day,
                        "How long an idle idempotent producer is remembered (Kafka's "
                        "`producer.id.expiration.ms`)."));
   t.push_back(integer("kafka.max_producers_per_partition", BRAID_FIELD(kafka_protocol.max_producers_per_partition), 5,
                       100000000,
-                      "Idempotent producers that a partition remembers; beyond it the ones idle longest are "
-                      "forgotten."));
-  t.push_back(boolean("kafka.check_compressed_batches", BRAID_FIELD(kafka_protocol.check_compressed_batches),
-                      "Whether a compressed batch is inflated when it is produced, and refused when its records are "
-                      "damaged. Costs more than all other work on a produce; without it consumers find the damage."));
-  t.push_back(integer("kafka.fetch_session_slots", BRAID_FIELD(kafka_protocol.fetch_session_slots), 0, 10000000,
-                      "Fetch sessions that are kept (Kafka's `max.incremental.fetch.session.cache.slots`); consumers "
-                      "without one send all their partitions with every fetch."));
+                      "The maximum number of idempotent producers that a partition remembers. Above it, the longest "
+                      "idle ones are forgotten."));
+  t.push_back(boolean(
+      "kafka.check_compressed_batches", BRAID_FIELD(kafka_protocol.check_compressed_batches),
+      "Whether a compressed batch is decompressed when it is produced, and rejected if its records are corrupt. This "
+      "costs more than all other work on a produce request. If off, consumers find the corruption."));
+  t.push_back(
+      integer("kafka.fetch_session_slots", BRAID_FIELD(kafka_protocol.fetch_session_slots), 0, 10000000,
+              "The maximum number of cached fetch sessions (Kafka's `max.incremental.fetch.session.cache.slots`). A "
+              "consumer without a session sends all its partitions with every fetch."));
   t.push_back(integer("kafka.fetch_session_partitions", BRAID_FIELD(kafka_protocol.fetch_session_partitions), 0,
-                      100000000, "Partitions of all fetch sessions together, at about 150 bytes each."));
+                      100000000,
+                      "The maximum number of partitions in all fetch sessions together. Each takes about 150 bytes."));
   t.push_back(duration("kafka.fetch_session_idle_timeout", BRAID_FIELD(kafka_protocol.fetch_session_idle_ms), 0, day,
-                       "How long a fetch session keeps its slot without a fetch when others want it (Kafka's "
+                       "How long a fetch session must be idle before it can be evicted for another (Kafka's "
                        "`min.incremental.fetch.session.eviction.ms`)."));
   t.push_back(with_default_text(
       row<std::string>("kafka.delayed_topics", SettingKind::text, BRAID_FIELD(kafka_protocol.delayed_topics),
-                       "Topics, with commas between them or `*` for all, in which a record waits as many milliseconds "
-                       "as its header `braid.delay` says ([mqtt.md](mqtt.md#delayed-messages))."),
+                       "Comma-separated topics, or `*` for all, in which a record is delayed by the milliseconds in "
+                       "its header `braid.delay` ([mqtt.md](mqtt.md#delayed-messages))."),
       "none"));
 }
 

@@ -123,12 +123,13 @@ class ListOf {
 Setting shared_groups_row() {
   using It = SharedGroupSetting;
   return ListOf<It>("a group", 100)
-      .text("group", &It::group, "What stands behind `$share/`; `$queue` for those subscriptions.")
+      .text("group", &It::group, "The group name after `$share/`, or `$queue` for `$queue/` subscriptions.")
       .needed()
       .choice("strategy", &It::strategy, {kSharedStrategies.begin(), kSharedStrategies.end()},
               "As `mqtt.shared_strategy`.")
       .needed()
-      .row("mqtt.shared_groups", BRAID_FIELD(mqtt_protocol.shared_groups), "Groups with a strategy of their own.");
+      .row("mqtt.shared_groups", BRAID_FIELD(mqtt_protocol.shared_groups),
+           "Strategies for individual shared subscription groups.");
 }
 
 Setting auto_subscriptions_row() {
@@ -136,25 +137,26 @@ Setting auto_subscriptions_row() {
   return ListOf<It>("a subscription", 100)
       .text("filter", &It::filter, "With `${clientid}` and `${username}`.")
       .needed()
-      .number("qos", &It::qos, 0, 2, "The highest that it gets messages at.")
+      .number("qos", &It::qos, 0, 2, "The maximum QoS of the subscription.")
       .usually("0")
-      .flag("no_local", &It::no_local, "The client does not get its own messages.")
+      .flag("no_local", &It::no_local, "The client does not receive its own messages.")
       .row("mqtt.auto_subscriptions", BRAID_FIELD(mqtt_protocol.auto_subscriptions),
-           "Subscriptions that are made for every client when it connects, as far as it may have them.");
+           "Subscriptions that are added for every client when it connects, if it is authorized for them.");
 }
 
 Setting rewrites_row() {
   using It = RewriteSetting;
   return ListOf<It>("a rewrite", 100)
-      .text("filter", &It::filter, "An MQTT filter: the names that it looks at.")
+      .text("filter", &It::filter, "An MQTT filter that selects the MQTT topics to rewrite.")
       .needed()
-      .text("pattern", &It::pattern, "A regular expression (RE2) for the whole name.")
+      .text("pattern", &It::pattern, "A regular expression (RE2) that must match the whole MQTT topic.")
       .needed()
-      .text("to", &It::to, "The new name, with `$1` to `$9`, `${clientid}` and `${username}`.")
+      .text("to", &It::to, "The new MQTT topic. It may contain `$1` to `$9`, `${clientid}` and `${username}`.")
       .needed()
-      .choice("on", &It::on, {"both", "publish", "subscribe"}, "Names that are published to, or filters, or both.")
+      .choice("on", &It::on, {"both", "publish", "subscribe"},
+              "Whether it applies to published topics, to subscription filters, or to both.")
       .row("mqtt.rewrites", BRAID_FIELD(mqtt_protocol.rewrites),
-           "Other names for those that clients say. The first whose filter and pattern match is taken.");
+           "Rewrites the MQTT topics that clients use. The first entry whose filter and pattern match applies.");
 }
 
 Setting topic_metrics_row() {
@@ -162,35 +164,38 @@ Setting topic_metrics_row() {
       .text("filter", &CountedFilter::filter, "An MQTT filter.")
       .needed()
       .row("mqtt.topic_metrics", BRAID_FIELD(mqtt_protocol.topic_metrics),
-           "Filters whose messages and bytes `/metrics` counts, from and to MQTT clients.");
+           "Filters for which `/metrics` counts the messages and bytes from and to MQTT clients.");
 }
 
 Setting bans_row() {
   using It = BanSetting;
   return ListOf<It>("a ban", 500)
       .text("client", &It::client, "A client identifier.")
-      .text("user", &It::user, "A user's name.")
+      .text("user", &It::user, "A user name.")
       .text("address", &It::address, "An address, or a range such as `10.1.0.0/16`.")
-      .text("client_pattern", &It::client_pattern, "A regular expression (RE2) for the whole client identifier.")
-      .text("user_pattern", &It::user_pattern, "The same for the user's name.")
-      .text("until", &It::until, "When it ends, such as `2031-05-01T12:00:00Z`.")
-      .text("reason", &It::reason, "For the log, and for operators.")
+      .text("client_pattern", &It::client_pattern,
+            "A regular expression (RE2) that must match the whole client identifier.")
+      .text("user_pattern", &It::user_pattern, "A regular expression (RE2) that must match the whole user name.")
+      .text("until", &It::until, "When the ban expires, such as `2031-05-01T12:00:00Z`.")
+      .text("reason", &It::reason, "The reason, which is shown in the log and to operators.")
       .row("mqtt.bans", BRAID_FIELD(mqtt_protocol.bans),
-           "Who may not connect: clients of whom all is true that a ban says. `braid ban` keeps the list.");
+           "Clients that may not connect. A client is banned if it matches all fields of an entry. `braid ban` manages "
+           "the list.");
 }
 
 Setting rates_row() {
   using It = RateSetting;
   return ListOf<It>("a rate", 1000)
-      .choice("per", &It::per, {"client", "user", "listener"}, "Whose connections share it.")
+      .choice("per", &It::per, {"client", "user", "listener"}, "The scope whose connections share the limit.")
       .needed()
-      .text("name", &It::name, "Which of them; without it each one that no rate names.")
-      .number("connections", &It::connections, 1, 1000000, "In a second; further ones are refused.")
-      .number("messages", &It::messages, 1, 1000000000, "Publishes in a second; further ones wait.")
-      .number("bytes", &It::bytes, 1, 1ll << 40, "Of their names and payloads, likewise.")
+      .text("name", &It::name,
+            "The name within that scope. If omitted, the limit applies to each one that has no entry of its own.")
+      .number("connections", &It::connections, 1, 1000000, "Connections per second. Further connections are rejected.")
+      .number("messages", &It::messages, 1, 1000000000, "Published messages per second. Further messages wait.")
+      .number("bytes", &It::bytes, 1, 1ll << 40, "Bytes of MQTT topics and payloads per second. Further messages wait.")
       .of_kind(SettingKind::size)
       .row("mqtt.rates", BRAID_FIELD(mqtt_protocol.rates),
-           "How quickly clients may connect and publish. A change holds for connections that come behind it.");
+           "Rate limits for connecting and publishing. A change applies to new connections.");
 }
 
 Setting bridges_row() {
@@ -198,38 +203,39 @@ Setting bridges_row() {
   return ListOf<It>("a bridge", 100)
       .text("name", &It::name, "Letters, digits, `.`, `-` and `_`.")
       .needed()
-      .text("address", &It::address, "`HOST:PORT`; several, with commas between them, are tried in turn.")
+      .text("address", &It::address, "`HOST:PORT`. Several comma-separated addresses are tried in order.")
       .needed()
-      .choice("version", &It::version, {"5", "3.1.1", "3.1"}, "Of MQTT.")
+      .choice("version", &It::version, {"5", "3.1.1", "3.1"}, "The MQTT version.")
       .flag("try_private", &It::try_private,
-            "Before MQTT 5: says that it is a bridge, as Mosquitto does, so that its messages do not come back.")
-      .text("client_id", &It::client_id, "At the other broker.")
+            "Before MQTT 5: identifies the connection as a bridge, as Mosquitto does, so that its messages are not "
+            "sent back.")
+      .text("client_id", &It::client_id, "The client identifier at the remote broker.")
       .usually("braid.NAME")
       .text("user", &It::user, "Likewise.")
-      .text("password", &It::password, "Best given as `${file:PATH}`.")
+      .text("password", &It::password, "The password. Prefer `${file:PATH}`.")
       .secret()
-      .number("keep_alive_s", &It::keep_alive_s, 1, 65535, "In seconds.")
+      .number("keep_alive_s", &It::keep_alive_s, 1, 65535, "The keep alive, in seconds.")
       .usually("60")
-      .text("ca", &It::ca, "A PEM file with who signed the other broker's certificate; it turns TLS on.")
-      .text("certificate", &It::certificate, "A PEM file with the bridge's own.")
-      .text("key", &It::key, "A PEM file with its key.")
+      .text("ca", &It::ca, "A PEM file with the CA certificates for the remote broker. Setting it enables TLS.")
+      .text("certificate", &It::certificate, "A PEM file with the bridge's client certificate.")
+      .text("key", &It::key, "A PEM file with the private key of `cluster.tls.certificate`.")
       .row("mqtt.bridges", BRAID_FIELD(mqtt_protocol.bridges),
-           "Other MQTT brokers that this one connects to ([mqtt.md](mqtt.md#bridges)).");
+           "Remote MQTT brokers that this broker connects to ([mqtt.md](mqtt.md#bridges)).");
 }
 
 Setting bridge_topics_row() {
   using It = BridgeTopic;
   return ListOf<It>("a topic", 1000)
-      .text("bridge", &It::bridge, "Its name.")
+      .text("bridge", &It::bridge, "The bridge's name.")
       .needed()
-      .text("filter", &It::filter, "An MQTT filter, as it stands behind the prefixes.")
+      .text("filter", &It::filter, "An MQTT filter, without the prefixes.")
       .needed()
-      .choice("direction", &It::direction, {"out", "in", "both"}, "To the other broker, or from it.")
-      .number("qos", &It::qos, 0, 1, "The highest that messages travel at.")
+      .choice("direction", &It::direction, {"out", "in", "both"}, "The direction: to the remote broker, or from it.")
+      .number("qos", &It::qos, 0, 1, "The maximum QoS of bridged messages.")
       .usually("1")
-      .text("local_prefix", &It::local_prefix, "What stands before the names here.")
-      .text("remote_prefix", &It::remote_prefix, "And there.")
-      .row("mqtt.bridge_topics", BRAID_FIELD(mqtt_protocol.bridge_topics), "What the bridges carry.");
+      .text("local_prefix", &It::local_prefix, "The prefix of the MQTT topics on this broker.")
+      .text("remote_prefix", &It::remote_prefix, "The prefix of the MQTT topics on the remote broker.")
+      .row("mqtt.bridge_topics", BRAID_FIELD(mqtt_protocol.bridge_topics), "The MQTT topics that the bridges forward.");
 }
 
 }  // namespace
@@ -238,61 +244,61 @@ Setting routes_row() {
   return ListOf<RouteSetting>("a route", 100000)
       .text("filter", &RouteSetting::filter, "An MQTT filter.")
       .needed()
-      .text("topic", &RouteSetting::topic, "A topic's name.")
+      .text("topic", &RouteSetting::topic, "The name of a Braid topic.")
       .needed()
       .row("routes", BRAID_FIELD(routes),
-           "MQTT filters and the topics that store what matches them, beside the rule that a topic stores what is "
-           "published under its name as first level. The first route that matches wins.");
+           "MQTT filters, and the Braid topics that store the matching messages. The first matching route applies. A "
+           "Braid topic also stores the MQTT topics that have its name as their first level.");
 }
 
 Setting more_listeners_row() {
   using It = NamedListener;
   return ListOf<It>("a listener", 100)
-      .text("name", &It::name, "Letters, digits, `.`, `-` and `_`: for the log and for `mqtt.rates`.")
+      .text("name", &It::name, "The name for the log and for `mqtt.rates`: letters, digits, `.`, `-` and `_`.")
       .needed()
       .choice("protocol", &It::protocol, {kListenerProtocols.begin(), kListenerProtocols.end()},
-              "What it serves; `extension`: the protocol of the one that has its name.")
-      .text("bind", &It::bind, "As for the others.")
+              "The protocol to serve. `extension` means the protocol of the extension that has the listener's name.")
+      .text("bind", &It::bind, "The local address to listen on.")
       .of_kind(SettingKind::ip_address)
       .usually("127.0.0.1")
-      .number("port", &It::port, 0, 65535, "0 takes any free one and logs it.")
-      .text("path", &It::path, "Of a Unix socket, in place of address and port. Its clients count as on loopback.")
-      .choice("path_users", &It::path_users, {"owner", "group", "all"}, "Who may open that socket.")
-      .flag("tls", &It::tls, "With the certificates and keys of `tls`.")
-      .flag("proxy_protocol", &It::proxy_protocol, "As for the others.")
+      .number("port", &It::port, 0, 65535, "The port. 0 picks a free port and logs it.")
+      .text("path", &It::path,
+            "The path of a Unix socket, instead of an address and a port. Its clients count as loopback clients.")
+      .choice("path_users", &It::path_users, {"owner", "group", "all"}, "Who may open the Unix socket.")
+      .flag("tls", &It::tls, "Enables TLS, with the certificates and keys of `tls`.")
+      .flag("proxy_protocol", &It::proxy_protocol, "The local address to listen on.")
       .number("max_connections", &It::max_connections, 1, 100000000, "Within `limits.max_connections`.")
       .number("max_qos", &It::max_qos, 0, 2, "Within `mqtt.max_qos`.")
       .usually("2")
       .flag("retain_available", &It::retain_available, "Within `mqtt.retain_available`.")
-      .text("redirect", &It::redirect, "As `mqtt.redirect`, and before it.")
+      .text("redirect", &It::redirect, "Like `mqtt.redirect`, which it overrides.")
       .text("advertised", &It::advertised,
-            "For Kafka: where this listener's clients find this node; other nodes say theirs under the same name. "
-            "Without it these clients are told the same as those of the usual port.")
+            "For Kafka: the address of this node that is advertised to this listener's clients. Other nodes set theirs "
+            "on a listener of the same name. By default, it is the address of the main Kafka listener.")
       .of_kind(SettingKind::host_port)
-      .row("listeners.more", BRAID_FIELD(more_listeners), "Further listeners, each with settings of its own.");
+      .row("listeners.more", BRAID_FIELD(more_listeners), "Additional listeners, each with its own settings.");
 }
 
 Setting stores_row() {
   using It = StoreSetting;
   return ListOf<It>("a store", 16)
-      .text("name", &It::name, "Letters, digits, `.`, `-` and `_`. It stays as long as the store has objects.")
+      .text("name", &It::name, "Letters, digits, `.`, `-` and `_`. Do not change it while the store has objects.")
       .needed()
-      .choice("kind", &It::kind, {"s3", "azure", "webhdfs", "directory"}, "What it speaks.")
+      .choice("kind", &It::kind, {"s3", "azure", "webhdfs", "directory"}, "The type of the store.")
       .text("url", &It::url,
-            "Of the bucket or the container; of the name node; or the path of a directory that all nodes have.")
+            "The URL of the bucket, container or name node, or the path of a directory that all nodes share.")
       .needed()
-      .text("prefix", &It::prefix, "The folder in there that is Braid's: names as above, with `/` between them.")
-      .text("region", &It::region, "That requests to S3 are signed for.")
+      .text("prefix", &It::prefix, "Braid's folder in the store: names separated by `/`.")
+      .text("region", &It::region, "The region for which S3 requests are signed.")
       .usually("us-east-1")
-      .text("user", &It::user, "S3's access key, or WebHDFS's user.")
+      .text("user", &It::user, "The S3 access key, or the WebHDFS user.")
       .text("secret", &It::secret,
-            "S3's secret key, Azure's shared access signature, or Hadoop's delegation token. Best given as "
-            "`${file:PATH}`.")
+            "The S3 secret key, Azure shared access signature, or Hadoop delegation token. Prefer `${file:PATH}`.")
       .secret()
-      .text("ca", &It::ca, "A PEM file with who signed the store's certificate, in place of the system's.")
+      .text("ca", &It::ca, "A PEM file with the CA certificates for the store, instead of the system's.")
       .row("tier.stores", BRAID_FIELD(tier.stores),
-           "Object stores for old records ([storage.md](storage.md)), the same on all nodes. A topic that names none "
-           "has the first.");
+           "Object stores for tiered storage ([storage.md](storage.md)), the same on all nodes. A topic that names no "
+           "store uses the first.");
 }
 
 std::vector<Setting> mqtt_list_rows() {

@@ -9,68 +9,72 @@ void add_security(std::vector<Setting>& t) {
   const auto text = [&t](std::string_view name, auto field, std::string_view what, std::string_view unset = "none") {
     t.push_back(with_default_text(row<std::string>(name, SettingKind::text, field, what), unset));
   };
-  t.push_back(
-      enumeration("security.authentication", BRAID_FIELD(security.authentication), {"auto", "required", "off"},
-                  "Whether clients have to log in ([security.md](security.md)). `auto`: on every port, as soon as one "
-                  "is bound to an address that other machines reach. `off`: nobody has to, and no rule holds."));
+  t.push_back(enumeration(
+      "security.authentication", BRAID_FIELD(security.authentication), {"auto", "required", "off"},
+      "Whether clients must authenticate ([security.md](security.md)). `auto`: on every port, as soon as one is bound "
+      "to an address that other machines can reach. `off`: never, and ACLs are not enforced."));
   t.push_back(boolean("security.allow_unauthenticated", BRAID_FIELD(security.allow_unauthenticated),
-                      "Deprecated: use `security.authentication=off`. Under `auto`, this node's addresses do not make "
-                      "clients log in, even if other machines reach them. It never overrides `required`."));
-  t.push_back(
-      boolean("security.allow_anonymous", BRAID_FIELD(security.allow_anonymous),
-              "Where log-in is needed, who does not log in is the user `ANONYMOUS`, and may what the rules allow it."));
+                      "Deprecated: use `security.authentication=off`. With `auto`, this node's addresses do not turn "
+                      "authentication on, even if other machines can reach them. It never overrides `required`."));
+  t.push_back(boolean("security.allow_anonymous", BRAID_FIELD(security.allow_anonymous),
+                      "When authentication is required, admits clients without credentials as the user `ANONYMOUS`, "
+                      "with the permissions that the ACLs give that user."));
   text("security.admin_password", BRAID_FIELD(security.admin_password),
-       "Of the user `admin`, which a start makes when it finds no administrator. Best given as `${file:PATH}`.",
-       "a random one, shown once");
+       "The password of the user `admin`, which is created at startup if there is no administrator. Prefer "
+       "`${file:PATH}`.",
+       "a random password, shown once");
   t.back().is_secret = true;
+  t.push_back(integer("security.scram_iterations", BRAID_FIELD(security.scram_iterations), 4096, 16384,
+                      "The number of hash iterations for new passwords. Kafka clients accept at most 16384."));
   t.push_back(
-      integer("security.scram_iterations", BRAID_FIELD(security.scram_iterations), 4096, 16384,
-              "Rounds of hashing for passwords that are set from now on. Kafka's clients take no more than 16384."));
-  t.push_back(with_special(
-      duration(
-          "security.failed_login_delay", BRAID_FIELD(security.failed_login_delay_ms), 1, 4 * second,
-          "The longest that a wrong password holds up the next try for that user; a twentieth of it for its address."),
-      "off", 0));
+      with_special(duration("security.failed_login_delay", BRAID_FIELD(security.failed_login_delay_ms), 1, 4 * second,
+                            "The maximum time that a wrong password delays the next attempt for that user. Its address "
+                            "is delayed by a twentieth of this."),
+                   "off", 0));
   t.push_back(with_special(
       duration("security.reauthenticate_after", BRAID_FIELD(security.reauthenticate_after_ms), second, 30 * day,
-               "Kafka's clients have to log in again so often on an open connection (`connections.max.reauth.ms`), and "
-               "always before their token runs out."),
+               "How often Kafka clients must reauthenticate on an open connection (`connections.max.reauth.ms`). They "
+               "always must before their token expires."),
       "off", 0));
-  t.push_back(boolean(
-      "security.core_dumps", BRAID_FIELD(security.core_dumps),
-      "A broker that has secrets may leave a core dump, and debuggers of its user may attach. Either shows them."));
+  t.push_back(boolean("security.core_dumps", BRAID_FIELD(security.core_dumps),
+                      "Allows core dumps, and debuggers of the same user, although the broker holds secrets. Both "
+                      "expose the secrets."));
   text("security.jwt.keys", BRAID_FIELD(security.jwt.keys),
-       "The public keys of who issues tokens, as a JWKS: a file, or an `https://` address.");
+       "The token issuer's public keys, as a JWKS: a file or an `https://` URL.");
   t.push_back(duration("security.jwt.refresh_interval", BRAID_FIELD(security.jwt.refresh_interval_ms), 100, day,
-                       "How old the keys may be before they are read again. An unknown key has them read sooner."));
-  text("security.jwt.issuer", BRAID_FIELD(security.jwt.issuer), "What a token's `iss` has to be.", "any");
+                       "How often the keys are reloaded. A token with an unknown key triggers an earlier reload."));
+  text("security.jwt.issuer", BRAID_FIELD(security.jwt.issuer), "The required value of a token's `iss`.", "any");
   text("security.jwt.audience", BRAID_FIELD(security.jwt.audience),
-       "What a token's `aud` has to have. Without it a token that names an audience is refused.");
+       "The value that a token's `aud` must contain. If it is not set, tokens with an audience are rejected.");
   text("security.jwt.user_claim", BRAID_FIELD(security.jwt.user_claim), "The claim that names the user.", {});
   text("security.jwt.roles_claim", BRAID_FIELD(security.jwt.roles_claim),
-       "The claim with the user's roles: a list, or words. Dots lead into objects (`realm_access.roles`).");
+       "The claim with the user's roles, as a list or as space-separated words. Dots select nested fields "
+       "(`realm_access.roles`).");
   text("security.jwt.tenant_claim", BRAID_FIELD(security.jwt.tenant_claim),
-       "The claim with the user's tenant. A token without it is refused.");
+       "The claim with the user's tenant. A token without this claim is rejected.");
   text("security.http.url", BRAID_FIELD(security.sources.http_url),
-       "A service that is asked about users who have no password here.");
+       "An HTTP service that authenticates users who have no password in Braid.");
   t.back().is_secret = true;
   text("security.ldap.url", BRAID_FIELD(security.sources.ldap_url),
-       "A directory that is asked about them, behind that service: `ldaps://HOST`, or `ldap://HOST`, which shows "
-       "passwords to the network.");
+       "An LDAP directory that authenticates users who have no password in Braid, after the HTTP service: "
+       "`ldaps://HOST`, or `ldap://HOST`, which sends passwords unencrypted.");
   text("security.ldap.user_dn", BRAID_FIELD(security.sources.ldap_user_dn),
-       "As whom to bind, such as `uid=%u,ou=people,dc=example,dc=org`.");
+       "The DN to bind as, such as `uid=%u,ou=people,dc=example,dc=org`.");
   text("security.ldap.groups_dn", BRAID_FIELD(security.sources.ldap_groups_dn),
-       "The `cn` of each entry below it that has the user as `member` or `uniqueMember` is a role.");
+       "The base DN of groups. The `cn` of each entry below it that lists the user as `member` or `uniqueMember` is a "
+       "role.");
   text("security.sources.ca", BRAID_FIELD(security.sources.ca),
-       "A PEM file with who signed the certificates of service, directory and the address of the JWKS.",
-       "the system's authorities");
+       "A PEM file with the CA certificates for the HTTP service, the LDAP directory and the JWKS URL.",
+       "the system's CAs");
   t.push_back(duration("security.sources.timeout", BRAID_FIELD(security.sources.timeout_ms), 10, minute,
-                       "How long each of these may take."));
-  t.push_back(with_special(duration("security.sources.cache", BRAID_FIELD(security.sources.cache_ms), 1, day,
-                                    "For so long a password that service or directory took is taken without asking."),
-                           "off", 0));
+                       "The timeout for requests to the HTTP service, the LDAP directory and the JWKS URL."));
+  t.push_back(
+      with_special(duration("security.sources.cache", BRAID_FIELD(security.sources.cache_ms), 1, day,
+                            "How long a password that the HTTP service or the LDAP directory accepted is cached."),
+                   "off", 0));
   t.push_back(with_special(duration("security.sources.grace", BRAID_FIELD(security.sources.grace_ms), 1, 30 * day,
-                                    "And for so much longer while they are away. Anybody else is refused then."),
+                                    "How much longer a cached password stays valid while the service or directory is "
+                                    "unreachable. Their other users are rejected meanwhile."),
                            "off", 0));
 }
 
@@ -79,34 +83,34 @@ void add_tls(std::vector<Setting>& t) {
     t.push_back(with_default_text(row<std::string>(name, SettingKind::text, field, text), "none"));
   };
   file("tls.certificate", BRAID_FIELD(tls.certificate),
-       "A PEM file with the broker's certificate and, behind it, those of intermediate authorities; it opens the TLS "
-       "ports ([security.md](security.md)). Of several files, with commas between them, a client gets the first that "
-       "has the name it dialled (SNI), else the first.");
+       "A PEM file with the broker's certificate, followed by any intermediate certificates. Setting it opens the TLS "
+       "ports ([security.md](security.md)). With several comma-separated files, a client gets the first that matches "
+       "its server name (SNI), otherwise the first.");
   file("tls.key", BRAID_FIELD(tls.key),
-       "A PEM file with the certificate's private key, without a password; as many as `tls.certificate` has, in their "
-       "order.");
+       "A PEM file with the certificate's unencrypted private key. List one for each file in `tls.certificate`, in the "
+       "same order.");
   file("tls.client_ca", BRAID_FIELD(tls.client_ca),
-       "A PEM file with the authorities that sign the certificates of clients. Without it no client is asked for one.");
-  t.push_back(
-      enumeration("tls.client_certificates", BRAID_FIELD(tls.client_certificates), {"auto", "wanted", "required"},
-                  "`required`: no client gets through a TLS port without a good certificate. `wanted`: one that shows "
-                  "none does, one that shows a bad one does not. `auto`: required when `tls.client_ca` is set."));
+       "A PEM file with the CAs that sign client certificates. Without it, no client certificate is requested.");
+  t.push_back(enumeration("tls.client_certificates", BRAID_FIELD(tls.client_certificates),
+                          {"auto", "wanted", "required"},
+                          "`required`: TLS clients must present a valid certificate. `wanted`: a certificate is "
+                          "optional, but an invalid one is rejected. `auto`: required if `tls.client_ca` is set."));
   t.push_back(enumeration("tls.user_from", BRAID_FIELD(tls.user_from),
                           {"cn", "san_dns", "san_email", "san_uri", "none"},
-                          "What in a client's certificate names its user: the common name, or the first alternative "
-                          "name of a kind. `none`: a certificate logs nobody in."));
+                          "The field of a client certificate that names the user: the common name, or the first "
+                          "alternative name of a type. With `none`, certificates do not authenticate users."));
   t.push_back(boolean("tls.user_as_client_id", BRAID_FIELD(tls.user_as_client_id),
-                      "An MQTT client with a certificate or a pre-shared key has that name as its client identifier, "
-                      "whatever it says."));
+                      "Uses the user name from an MQTT client's certificate or pre-shared key as its client "
+                      "identifier, instead of the one that it sends."));
   file("tls.psk_file", BRAID_FIELD(tls.psk_file),
-       "A file of pre-shared keys, `USER:HEX` in each line; it opens the TLS ports, as a certificate does.");
+       "A file of pre-shared keys, with one `USER:HEX` per line. Setting it opens the TLS ports.");
   file("tls.crl", BRAID_FIELD(tls.crl),
-       "A PEM file with revocation lists: one of each authority above a client's certificate.");
-  t.push_back(duration(
-      "tls.reload_interval", BRAID_FIELD(tls.reload_interval_ms), 10, day,
-      "How often these files are looked at. What has changed in them holds for new connections, without a restart."));
+       "A PEM file with certificate revocation lists, one for each CA in a client certificate's chain.");
+  t.push_back(
+      duration("tls.reload_interval", BRAID_FIELD(tls.reload_interval_ms), 10, day,
+               "How often the TLS files are checked for changes. Changes apply to new connections without a restart."));
   t.push_back(duration("tls.expiry_warning", BRAID_FIELD(tls.expiry_warning_ms), 0, 365 * day,
-                       "How long before a certificate runs out the log begins to say so, once a day."));
+                       "How long before a certificate expires the log starts to warn, once a day."));
 }
 
 }  // namespace braid::rows

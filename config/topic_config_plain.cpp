@@ -20,11 +20,11 @@ constexpr auto largest_int = std::numeric_limits<std::int32_t>::max();
 struct Reason {
   std::string_view of_what, text;
 };
-constexpr Reason files{"files of a partition, which has none of its own here",
-                       "Changes nothing here: how Kafka lays out a partition's files."};
-constexpr Reason replication{"replicas", "Changes nothing here: replication is the cluster's, not a topic's."};
-constexpr Reason flushes{"syncs to the disk, which come as `durability` says",
-                         "Changes nothing here: writes are made durable as the setting durability says."};
+constexpr Reason files{"segment files, which Braid's partitions do not have",
+                       "Has no effect: it controls the layout of Kafka's segment files."};
+constexpr Reason replication{"replicas", "Has no effect: replication is set for the cluster, not per topic."};
+constexpr Reason flushes{"disk syncs, which `durability` controls",
+                         "Has no effect: the setting durability controls when writes are synced."};
 
 template <std::int64_t minimum, std::int64_t maximum>
 std::optional<std::string> whole_number(std::string_view text) {

@@ -38,7 +38,7 @@ class Reader {
         case FYET_DOCUMENT_END:
           break;
         case FYET_DOCUMENT_START:
-          if (seen_document) return at(*event, "a settings file holds one document");
+          if (seen_document) return at(*event, "a settings file must contain only one document");
           seen_document = true;
           break;
         case FYET_STREAM_END:
@@ -73,9 +73,9 @@ class Reader {
     into.line = line_;
     into.column = column_;
     if (event.type == FYET_ALIAS || fy_event_get_anchor_token(&event))
-      return fail("anchors and aliases ('&', '*') have no place in a settings file; quote a text that begins so");
-    if (fy_event_get_tag_token(&event))
-      return fail("tags ('!') have no place in a settings file; quote a text that begins so");
+      return fail(
+          "anchors and aliases ('&', '*') are not supported; quote a value that starts with one of these characters");
+    if (fy_event_get_tag_token(&event)) return fail("tags ('!') are not supported; quote a value that starts with '!'");
     switch (event.type) {
       case FYET_SCALAR:
         return scalar(event, into);
@@ -86,7 +86,7 @@ class Reader {
           if (item->type == FYET_SEQUENCE_END) return true;
           if (!node(*item, into.items.emplace_back(), depth + 1)) return false;
         }
-        return fail("the list does not end");
+        return fail("the list is not closed");
       case FYET_MAPPING_START:
         if (depth == max_depth) return fail("nested too deeply");
         into.kind = YamlNode::Kind::mapping;
@@ -97,7 +97,7 @@ class Reader {
           if (!value) break;
           if (!node(*value, into.values.emplace_back(), depth + 1)) return false;
         }
-        return fail("the mapping does not end");
+        return fail("the mapping is not closed");
       default:
         return fail("not expected here");
     }
@@ -155,15 +155,15 @@ class Reader {
 /// What is refused before libfyaml sees it: bytes that YAML does not allow anyway, and directives. On a directive with
 /// a zero byte in it the library never comes back.
 std::optional<YamlError> refuse_unreadable(std::string_view text) {
-  if (text.size() > max_file_bytes) return YamlError{1, 1, "larger than 1MiB: this is no settings file"};
-  if (!is_utf8(text)) return YamlError{1, 1, "not UTF-8: this is no settings file"};
+  if (text.size() > max_file_bytes) return YamlError{1, 1, "larger than 1MiB, the limit for a settings file"};
+  if (!is_utf8(text)) return YamlError{1, 1, "not UTF-8, which a settings file must be"};
   int line = 1, column = 1;
   for (const char c : text) {
     const auto byte = static_cast<unsigned char>(c);
     if ((byte < 0x20 && c != '\n' && c != '\r' && c != '\t') || byte == 0x7f)
-      return YamlError{line, column, "a control character has no place in a settings file"};
+      return YamlError{line, column, "a control character is not allowed in a settings file"};
     if (c == '%' && column == 1)
-      return YamlError{line, column, "directives ('%') have no place in a settings file; quote a text that begins so"};
+      return YamlError{line, column, "directives ('%') are not supported; quote a value that starts with '%'"};
     if (c == '\n') ++line;
     column = c == '\n' ? 1 : column + ((byte & 0xc0) == 0x80 ? 0 : 1);
   }

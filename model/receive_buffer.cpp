@@ -52,7 +52,7 @@ void ReceiveBuffer::make_room(std::size_t room) {
 }
 
 void ReceiveBuffer::commit(std::size_t n) {
-  assert(n <= offered_ && "more was written than there was room for");
+  assert(n <= offered_ && "more was written than the buffer holds");
   if (n == offered_) {
     next_block_bytes_ = std::min(next_block_bytes_ * 2, kMaxBlockBytes);
     small_reads_ = 0;

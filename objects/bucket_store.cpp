@@ -72,18 +72,19 @@ class BucketStore final : public Store {
       if (const auto whole = done(answer); !whole) return Unexpected{whole.error()};
       std::string_view xml = answer->body.view(), items = xml;
       // Taken for an empty list, a proxy's page would make everything look lost.
-      if (xml.find(words.whole) == xml.npos) return Unexpected{StoreError{"its answer is no list"}};
+      if (xml.find(words.whole) == xml.npos) return Unexpected{StoreError{"its response is not a list"}};
       while (auto item = next_element(items, words.item)) {
         std::string_view again = *item;
         const std::string_view key = next_element(*item, words.key).value_or("");
         const auto bytes = parse_integer(next_element(again, words.size).value_or(""));
-        if (!bytes || *bytes < 0 || !key.starts_with(setting_.prefix)) return Unexpected{StoreError{"its list is odd"}};
+        if (!bytes || *bytes < 0 || !key.starts_with(setting_.prefix))
+          return Unexpected{StoreError{"its list is malformed"}};
         found.push_back({std::string(key.substr(setting_.prefix.size())), static_cast<std::uint64_t>(*bytes)});
       }
       const std::string before = std::exchange(more, next_element(xml, words.more).value_or(""));
       // One that knows only the lists of version 1: what it leaves out would look lost.
       if (more.empty() && answer->body.view().find("<IsTruncated>true<") != xml.npos)
-        return Unexpected{StoreError{"its list is cut short, and does not say how it goes on"}};
+        return Unexpected{StoreError{"its list is truncated, and has no continuation token"}};
       if (!more.empty() && more == before) return Unexpected{StoreError{"its list has no end"}};
     } while (!more.empty());
     return found;

@@ -63,7 +63,7 @@ StoreResult<Bytes> read_file(const std::string& path, std::uint64_t position, st
   for (std::size_t have = 0; have < length; end_step()) {
     const ssize_t got = ::pread(file.number, data + have, step_of(length - have), static_cast<off_t>(position + have));
     if (got < 0 && errno != EINTR) return Unexpected{file_error(path)};
-    if (got == 0) return Unexpected{StoreError{"it has another size than it had", true}};
+    if (got == 0) return Unexpected{StoreError{"its size has changed", true}};
     if (got > 0) have += static_cast<std::size_t>(got);
   }
   return Bytes(std::move(block), data, length);

@@ -138,14 +138,14 @@ bool may_follow(std::string_view from, std::string_view to) {
 
 StoreResult<HttpAnswer> send_http(const HttpTls& tls, Patience patience, const HttpRequest& request) {
   // libcurl would read files, too.
-  if (!may_follow(request.url, request.url)) return Unexpected{StoreError{"its address is not one of HTTP"}};
+  if (!may_follow(request.url, request.url)) return Unexpected{StoreError{"its address is not an HTTP URL"}};
   static const Curl curl;
   if (!curl.works) return Unexpected{StoreError{"libcurl.so.4 cannot be loaded (Debian: libcurl4)"}};
   thread_local const std::unique_ptr<CURL, void (*)(CURL*)> own(curl.curl_easy_init(), curl.curl_easy_cleanup);
   // libcurl never uses or closes a connection that was only made.
   const decltype(own) once(request.method ? nullptr : curl.curl_easy_init(), curl.curl_easy_cleanup);
   CURL* const handle = request.method ? own.get() : once.get();
-  if (!handle) return Unexpected{StoreError{"libcurl has no memory"}};
+  if (!handle) return Unexpected{StoreError{"libcurl is out of memory"}};
   Transfer transfer{.to_send = request.body,
                     .received = ByteWriter(request.expected_bytes + 256),
                     .most_bytes = request.expected_bytes ? request.expected_bytes + (64u << 10) : request.most_bytes,
@@ -188,7 +188,7 @@ StoreResult<Bytes> exactly(StoreResult<HttpAnswer> answer, std::size_t length, l
   if (answer->body.size() == length) return std::move(answer->body);
   const bool is_shorter = answer->status == status_of_part && answer->body.size() < length;
   return Unexpected{
-      StoreError{is_shorter ? "it has another size than it had" : "its answer is no part of an object", is_shorter}};
+      StoreError{is_shorter ? "its size has changed" : "its response is not a range of the object", is_shorter}};
 }
 
 Outcome<StoreError> done(const StoreResult<HttpAnswer>& answer) {

@@ -62,7 +62,7 @@ class TimedStore final : public Store {
   Answer within(std::int64_t limit_ms, const std::string& changed, Work work) {
     const auto answer = std::make_shared<std::optional<Answer>>();
     const char* failure = run(limit_ms, changed, [answer, work](Store& it) { answer->emplace(work(it)); });
-    if (failure || !*answer) return Unexpected{StoreError{failure ? failure : "there is no memory for it"}};
+    if (failure || !*answer) return Unexpected{StoreError{failure ? failure : "not enough memory for the request"}};
     return std::move(**answer);
   }
 
@@ -90,7 +90,7 @@ class TimedStore final : public Store {
     call->is_left_behind = true;
     return "it does not answer";
   } catch (const std::system_error&) {
-    return "there is no thread for it";
+    return "no thread is available for the request";
   }
 
   const std::shared_ptr<Shared> shared_ = std::make_shared<Shared>();

@@ -93,7 +93,7 @@ class WebHdfsStore final : public Store {
     for (const Json& file : files->items("FileStatus")) {
       const std::string key = folder + file.text("pathSuffix");
       const std::int64_t* bytes = file.find("length") ? file.find("length")->get<std::int64_t>() : nullptr;
-      if (!bytes || *bytes < 0) return Unexpected{StoreError{"its list is odd"}};
+      if (!bytes || *bytes < 0) return Unexpected{StoreError{"its list is malformed"}};
       if (file.text("type") == "FILE") found.push_back({key, static_cast<std::uint64_t>(*bytes)});
       if (file.text("type") != "DIRECTORY" || depth == kDeepestFolder) continue;
       if (const auto listed = list_into(found, key + "/", depth + 1); !listed) return listed;
@@ -108,7 +108,7 @@ class WebHdfsStore final : public Store {
   }
   StoreResult<HttpAnswer> send(const HttpRequest& request) const {
     if (!may_follow(setting_.url, request.url))
-      return Unexpected{StoreError{"it sends on to an address of another protocol"}};
+      return Unexpected{StoreError{"it redirects to an address with another protocol"}};
     return send_http(extras_.tls, patience_, request);
   }
 

@@ -15,7 +15,7 @@ constexpr std::uint64_t kStepsOfTerm = 25, kStepsOfThrow = 10'000;
 
 /// From 1 on, or from -1 for the last one back, to a place from 0 on.
 std::int64_t place_in(std::size_t size, Value index) {
-  if (!index.is(Kind::integer)) fail("an index is an integer, not " + kind_name(index));
+  if (!index.is(Kind::integer)) fail("an index must be an integer, not " + kind_name(index));
   return index.integer() < 0 ? static_cast<std::int64_t>(size) + index.integer() : index.integer() - 1;
 }
 
@@ -34,7 +34,7 @@ Value slice_of(Value list, Value first, Value last) {
 }
 
 Value range_of(Value first, Value last, Evaluation& evaluation) {
-  if (!first.is(Kind::integer) || !last.is(Kind::integer)) fail("a range is from an integer to an integer");
+  if (!first.is(Kind::integer) || !last.is(Kind::integer)) fail("the bounds of a range must be integers");
   if (last.integer() < first.integer()) return Value::of_list({});
   const auto span = static_cast<std::uint64_t>(last.integer()) - static_cast<std::uint64_t>(first.integer());
   const std::span<Value> items = evaluation.new_list(std::min<std::uint64_t>(span, INT32_MAX) + 1);
@@ -223,10 +223,10 @@ Value Interpreter::calculate(Op op, Value left, Value right) {
     return TextBuilder(evaluation_).add_plain(left).add_plain(right).value();
   if (!are_numbers) fail("expected a number, not " + kind_name(left.is_number() || right.is_missing() ? right : left));
   if (op >= Op::divided && right.real() == 0) fail("it divides by zero");
-  if (op == Op::quotient && !are_integers) fail("div is for integers");
+  if (op == Op::quotient && !are_integers) fail("div requires integers");
   if (op == Op::divided || !are_integers) return finite(calculate_reals(op, left.real(), right.real()));
   const Value result = calculate_integers(op, left.integer(), right.integer());
-  if (result.is_missing()) fail("the result is beyond 64 bits");
+  if (result.is_missing()) fail("the result does not fit in 64 bits");
   return result;
 }
 

@@ -114,7 +114,7 @@ class JsonReader {
     const Value read = number_in({begin, at_});
     if (double real = 0; read.is_missing() && at_ != begin && at_[-1] != '.')
       if (std::from_chars(begin, at_, real).ptr == at_)
-        fail("a number of the JSON is too great, too small or too long");
+        fail("a number in the JSON is too large, too small or too long");
     return read;
   }
   Value word(std::string_view wanted, Value meaning) {

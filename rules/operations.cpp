@@ -36,7 +36,7 @@ Value number_in(std::string_view text) {
 }
 
 Value finite(double real) {
-  if (!std::isfinite(real)) fail("the result is no number, or too great for one");
+  if (!std::isfinite(real)) fail("the result is not a number, or is too large");
   return Value::of_real(real);
 }
 

@@ -246,7 +246,7 @@ Ref Parser::named() {
   for (const Column& each : to_.columns)
     if (each.is_alias && each.path.size() == 1) known.push_back(each.path.front().text());
   fail_unknown("field", name, in.since(begin), known,
-               "; a part of the payload is payload.NAME, and a text stands in quotes");
+               "; write a payload field as payload.NAME, and put strings in quotes");
 }
 
 Ref Parser::member(Ref of, Value name, std::uint32_t begin) {

@@ -47,7 +47,7 @@ Origin origin_of(std::string_view said, Place place) {
     throw Problem{"it has too many levels", place};
   for (std::size_t at = 0; (at = said.find_first_of("+#", at)) != std::string_view::npos; ++at)
     if ((at > 0 && said[at - 1] != '/') || (at + 1 < said.size() && (said[at] == '#' || said[at + 1] != '/')))
-      throw Problem{"'+' is a whole level of a filter, and '#' the whole last one", place};
+      throw Problem{"'+' must be a whole level of a filter, and '#' the whole last level", place};
   return {kind, std::string(said), place};
 }
 

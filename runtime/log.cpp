@@ -70,7 +70,7 @@ class ErrorOutput final : public spdlog::sinks::base_sink<std::mutex> {
     if (left_out_ > 0) {
       const std::string gap =
           line_in(output_format, "runtime", {},
-                  fmt::format("{} lines are missing here: standard error did not take them", left_out_));
+                  fmt::format("{} log lines were dropped because standard error did not accept them", left_out_));
       if (put({message.logger_name, spdlog::level::warn, gap})) left_out_ = 0;
     }
     if (left_out_ > 0 || !put(message)) ++left_out_;
@@ -292,7 +292,7 @@ void write_limited(RateLimit& limit, Level level, std::string_view component, Fi
   const std::int64_t suppressed = limit.admit();
   if (suppressed < 0) return;
   std::string text = fmt::vformat(format, arguments);
-  if (suppressed > 0) text += fmt::format(" ({} such lines were left out before)", suppressed);
+  if (suppressed > 0) text += fmt::format(" ({} similar lines were suppressed)", suppressed);
   write(level, component, fields, text);
 }
 

@@ -148,7 +148,7 @@ caf::error report_exception(const char* actor, std::uint64_t id, std::exception_
 namespace {
 
 void report_failed_allocation(const char* actor, std::uint64_t id) {
-  BRAID_LOG_LIMITED(error, "runtime", {{"actor", actor}, {"id", id}}, "no memory for a message: it is dropped");
+  BRAID_LOG_LIMITED(error, "runtime", {{"actor", actor}, {"id", id}}, "not enough memory for a message; it is dropped");
 }
 
 void report_unexpected_message(const char* actor, std::uint64_t id, const std::string& content) {

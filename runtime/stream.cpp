@@ -36,7 +36,7 @@ std::string CloseReason::text() const {
     case Kind::stalled:
       return "the peer did not read what was sent to it any more";
     case Kind::over_budget:
-      return "memory was short, and this peer made the broker keep more than others";
+      return "memory budget exceeded, and this peer used more than others";
   }
   return "unknown";
 }

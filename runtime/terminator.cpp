@@ -40,7 +40,7 @@ struct Terminator::State : std::enable_shared_from_this<State> {
     deadline = loop.after(step.deadline_ms, [weak, mine, name = step.name, ms = step.deadline_ms] {
       const auto self = weak.lock();
       if (!self || self->current != mine) return;
-      log::warning("runtime", "shutdown: {} was not done after {} ms, going on without", name, ms);
+      log::warning("runtime", "shutdown: {} was not done after {} ms; continuing", name, ms);
       self->in_time = false;
       self->next();
     });

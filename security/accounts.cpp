@@ -86,11 +86,11 @@ void Accounts::change(const std::string& subject, const std::function<void(Accou
 Outcome<std::string> Accounts::put_user(std::string_view name, User user) {
   if (!is_valid_name(name) || name == kAnonymous)
     return Unexpected{
-        "a user's name has 1 to 255 bytes of UTF-8 without control characters, and is neither * nor ANONYMOUS"};
+        "a user name must be 1 to 255 bytes of UTF-8 without control characters, and cannot be * or ANONYMOUS"};
   if (user.roles.size() > kMostRoles || !std::all_of(user.roles.begin(), user.roles.end(), is_valid_name))
-    return Unexpected{"a user has at most 64 roles, with names such as users have"};
+    return Unexpected{"a user may have at most 64 roles, whose names must also be valid as user names"};
   if (!user.tenant.empty() && !is_valid_tenant(user.tenant))
-    return Unexpected{"a tenant's name has 1 to 64 letters, digits and '-'"};
+    return Unexpected{"a tenant name must be 1 to 64 letters, digits and '-'"};
   change(user_subject(name), [&](Account& account) {
     account.user = std::move(user);
     account.was_bound = false;
@@ -118,7 +118,7 @@ Outcome<std::string> Accounts::add_rule(const std::string& subject, const Rule& 
   if (const auto again = read_rule(to_json_object(subject, rule)); !again) return Unexpected{again.error()};
   if ((is_of_vhost(rule.kind) && rule.vhost != "*" && !is_valid_name(rule.vhost)) ||
       (rule.kind == Kind::routing_key && !is_valid_name(rule.exchange)))
-    return Unexpected{"in a rule the names of vhost and exchange have 1 to 255 bytes of UTF-8"};
+    return Unexpected{"in an ACL, vhost and exchange names must be 1 to 255 bytes of UTF-8"};
   std::size_t others = 0;
   if (const auto account = find(subject); account && rule.names.form() != Pattern::Form::literal)
     account->each_pattern(rule.kind, [&](const Rule& other) { others += other != rule; });

@@ -101,9 +101,9 @@ Pattern Pattern::literal(std::string name) {
 
 Result<Pattern, std::string> Pattern::make(Form form, std::string text) {
   if (text.size() > kMaxPatternBytes || !is_mqtt_utf8(text))
-    return Unexpected{"a pattern has at most 4096 bytes of UTF-8"};
+    return Unexpected{"a pattern must be at most 4096 bytes of UTF-8"};
   if (form == Form::filter && (!mqtt::valid_topic_filter(text) || mqtt::is_shared(text)))
-    return Unexpected{"'" + text + "' is no MQTT topic filter, or a shared one"};
+    return Unexpected{"'" + text + "' is not a valid MQTT topic filter, or is a shared one"};
   Pattern pattern = literal(std::move(text));
   pattern.form_ = form;
   if (form != Form::regex) return pattern;
@@ -112,7 +112,8 @@ Result<Pattern, std::string> Pattern::make(Form form, std::string text) {
   if (!regex->code) {
     PCRE2_UCHAR why[128];
     pcre2_get_error_message(regex->error, why, sizeof why);
-    return Unexpected{"'" + pattern.text_ + "' is no regular expression: " + reinterpret_cast<const char*>(why)};
+    return Unexpected{"'" + pattern.text_ +
+                      "' is not a valid regular expression: " + reinterpret_cast<const char*>(why)};
   }
   if (example == pattern.text_) pattern.regex_ = std::move(regex);
   return pattern;

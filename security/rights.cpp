@@ -30,9 +30,10 @@ Principal complete(Principal principal, const Accounts& accounts) {
 
 std::string Decision::why() const {
   if (rule) return to_string(subject, *rule);
-  if (!subject.empty() && !allowed) return std::string(subject) + " may write only some of its names, over MQTT";
+  if (!subject.empty() && !allowed)
+    return std::string(subject) + " may write only some of its MQTT topics, and only over MQTT";
   if (!subject.empty()) return "the role " + std::string(subject);
-  return allowed ? "no rule limits it" : "no rule allows it";
+  return allowed ? "no ACL limits it" : "no ACL allows it";
 }
 
 Rights::Rights(Principal principal, AddressRange from, const Accounts& accounts)

@@ -63,7 +63,8 @@ Result<Pattern, std::string> parse_names(Kind kind, std::string_view text) {
   for (std::size_t i = 0; i < text.size(); ++i) {
     if (text[i] == '*') {
       if (i + 1 == text.size()) return Pattern::make(Pattern::Form::prefix, plain);
-      return Unexpected{"'*' stands at the end of a name; write ~REGEX for more, \\* for the character"};
+      return Unexpected{
+          "'*' is allowed only at the end of a name; write ~REGEX for other patterns, or \\* for the character"};
     }
     if (text[i] == '\\' && i + 1 < text.size()) ++i;
     plain += text[i];
@@ -131,10 +132,10 @@ Json to_json_object(std::string_view subject, const Rule& rule) {
 
 Result<SubjectRule, std::string> read_rule(const Json& object) {
   const auto* members = object.get<Json::Object>();
-  if (!members) return Unexpected{"a rule is an object"};
+  if (!members) return Unexpected{"an ACL must be an object"};
   for (const auto& [name, value] : *members)
     if (std::count(std::begin(kRuleFields), std::end(kRuleFields), name) == 0 || !value.get<std::string>())
-      return Unexpected{"'" + name + "' is no field of a rule, or no text"};
+      return Unexpected{"'" + name + "' is not a field of an ACL, or is not a string"};
   const auto expected = [&](const std::string& field, const std::string& what) {
     return Unexpected{field + ": expected " + what + ", not '" + object.text(field) + "'"};
   };
@@ -169,7 +170,7 @@ Result<SubjectRule, std::string> read_rule(const Json& object) {
     return Unexpected{"only queues, exchanges and routing keys have a vhost"};
   if (is_of_vhost(*kind) && rule.vhost.empty()) rule.vhost = "/";
   if ((*kind == Kind::routing_key) == rule.exchange.empty())
-    return Unexpected{"a routing key has an exchange, and nothing else has"};
+    return Unexpected{"a routing key requires an exchange, and no other resource may have one"};
   return SubjectRule{subject, std::move(rule)};
 }
 

@@ -89,7 +89,7 @@ Outcome<std::string> restore(Accounts& accounts, std::string_view key, std::stri
     return ok;
   }
   auto user = kind == "user" ? read_stored_user(object) : std::nullopt;
-  if (!user) return Unexpected{"it is neither a user nor a rule"};
+  if (!user) return Unexpected{"it is neither a user nor an ACL"};
   return accounts.put_user(key, std::move(*user));
 }
 

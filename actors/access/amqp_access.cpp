@@ -346,7 +346,7 @@ bool Access::need_further_ways(std::string_view exchange, const BasicProperties&
   }
   const auto need_further = [&, before = security::rules_tried](std::string_view each) {
     if (security::rules_tried - before <= kMostRulesTried) return need_way(exchange, each);
-    refusal_ = {ReplyCode::precondition_failed, "invalid message: too many keys in CC and BCC for this user's rules"};
+    refusal_ = {ReplyCode::precondition_failed, "invalid message: too many keys in CC and BCC for this user's ACLs"};
     return false;
   };
   return all_further_keys(properties, need_further);

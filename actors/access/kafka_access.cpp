@@ -186,13 +186,13 @@ bool Access::has_fewer_in_sync(const Topic& topic, ShardId shard) const {
 }
 
 void Access::direct(cluster::Direction direction, cluster::MemberLink::Done done) {
-  if (!allow(Verb::alter, kCluster)) return done({Errc::invalid_setting, "no rule allows that"});
+  if (!allow(Verb::alter, kCluster)) return done({Errc::invalid_setting, "no ACL allows this operation"});
   services_.member->visit([direction, answered = services_.member->back_to(services_.loop, std::move(done))](
                               cluster::MemberRequests& member) { member.direct(direction, answered); });
 }
 
 void Access::remove_node(NodeId node, cluster::MemberLink::Done done) {
-  if (!allow(Verb::alter, kCluster)) return done({Errc::invalid_setting, "no rule allows that"});
+  if (!allow(Verb::alter, kCluster)) return done({Errc::invalid_setting, "no ACL allows this operation"});
   services_.member->visit([node, answered = services_.member->back_to(services_.loop, std::move(done))](
                               cluster::MemberRequests& member) { member.remove_node(node, false, answered); });
 }

@@ -175,11 +175,11 @@ void change_rules(AdminApi&, const AdminRequest& request, AdminAnswer reply) {
             if (!adds && accounts.remove_rules(read->subject,
                                                [&](const security::Rule& rule) { return rule == read->rule; }) == 0)
               return error_response(404, "unknown_rule",
-                                    "there is no rule '" + to_string(read->subject, read->rule) + "'");
+                                    "there is no ACL '" + to_string(read->subject, read->rule) + "'");
             ++changed;
           }
         return changed != 0 ? counted("rules", changed)
-                            : invalid("expected {\"add\": [RULE, ...]} or {\"remove\": [RULE, ...]}");
+                            : invalid("expected {\"add\": [ACL, ...]} or {\"remove\": [ACL, ...]}");
       },
       std::move(reply));
 }
@@ -192,8 +192,8 @@ void test_rules(AdminApi& api, const AdminRequest& request, AdminAnswer reply) {
   const auto verb = security::parse_verb(body.text("verb"));
   const auto from = security::AddressRange::parse(body.find("from") ? body.text("from") : "127.0.0.1");
   if (!security::is_valid_name(user) || !kind || !verb || !from)
-    return reply(
-        invalid("expected a user, a verb such as read, a resource such as topic:orders, and maybe an address"));
+    return reply(invalid(
+        "expected a user, an operation such as read, a resource such as topic:orders, and optionally an address"));
   security::Rights rights(complete({user}, *request.accounts), *from, *request.accounts);
   rights.set_client(body.text("client_id"));
   const std::string& tenant = rights.principal().tenant;
@@ -209,7 +209,7 @@ void test_rules(AdminApi& api, const AdminRequest& request, AdminAnswer reply) {
                                       : said              ? rights.decide_kept(*verb, name, *said)
                                                           : security::Decision{};
   std::string why = decision.why();
-  if (is_kept) why += "; the topic " + topic + " keeps that name, so its rules count too";
+  if (is_kept) why += "; the topic " + topic + " stores that MQTT topic, so its ACLs apply too";
   if (!request.accounts->find_user(user) && user != security::kAnonymous) why += "; there is no user " + user + " here";
   reply({200, Json::Object{{"allowed", decision.allowed}, {"why", why}}, {}});
 }
@@ -234,7 +234,7 @@ void export_mosquitto(AdminApi&, const AdminRequest& request, AdminAnswer reply)
 
 void begin_session(AdminApi&, const AdminRequest& request, AdminAnswer reply) {
   const std::string& name = request.rights.principal().name;
-  if (name == security::kAnonymous) return reply(invalid("a session is for who has logged in"));
+  if (name == security::kAnonymous) return reply(invalid("a session requires an authenticated user"));
   std::string secret = request.caller->begin_session();
   if (secret.empty()) return reply(invalid("the user has changed meanwhile: log in again"));
   reply({.status = 201, .body = Json::Object{{"user", name}}, .allow = {}, .session = std::move(secret)});

@@ -84,7 +84,7 @@ Result<Bytes, std::string> to_table(const Json& object) {
   if (!members) return Unexpected{"expected an object, not " + std::string(object.type_name())};
   amqp::TableWriter table;
   if (!write_fields(*members, table))
-    return Unexpected{std::string("a name is longer than 255 bytes, or a list in a list")};
+    return Unexpected{std::string("a name is longer than 255 bytes, or lists are nested")};
   const Bytes encoded = Bytes::copy(table.table().encoded());
   if (amqp::check_table(encoded.view(), {})) return Unexpected{std::string("it is too large, or nested too deep")};
   return encoded;

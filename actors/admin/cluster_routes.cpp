@@ -45,7 +45,7 @@ AdminResponse no_such_node(const std::string& name) {
 void node_status(AdminApi& api, const AdminRequest& request, AdminAnswer reply) {
   const auto node = find_node(api, request.names.front());
   if (!node && api.describe_cluster().text("state") == "waiting")
-    return reply(error_response(503, "unavailable", "this node does not serve yet, and may not know all others"));
+    return reply(error_response(503, "unavailable", "this node is not ready yet, and may not know all other nodes"));
   reply(node ? AdminResponse{200, *node, {}} : no_such_node(request.names.front()));
 }
 

@@ -31,7 +31,7 @@ bool names_tag(std::string_view if_match, const std::string& tag) {
 void await_turn(Loop& loop, ConditionalChange asked, std::int64_t until_ms) {
   if (is_turn_taken.test_and_set()) {
     if (loop.now_ms() >= until_ms)
-      return asked.reply(error_at(asked.path, 503, "overloaded", "other changes with If-Match take too long"));
+      return asked.reply(error_at(asked.path, 503, "overloaded", "timed out waiting for other changes with If-Match"));
     loop.after(kTryTurnAgainMs, [&loop, asked = std::move(asked), until_ms] { await_turn(loop, asked, until_ms); });
     return;
   }
@@ -42,8 +42,9 @@ void await_turn(Loop& loop, ConditionalChange asked, std::int64_t until_ms) {
   asked.look([asked, reply](AdminResponse now) {
     if (now.status != 200 && now.status != 404) return reply(std::move(now));
     if (now.status == 200 && names_tag(asked.if_match, now.tag)) return asked.change(reply);
-    reply(error_at(asked.path, 412, "changed_meanwhile",
-                   now.status == 404 ? "it is not there" : "it has been changed since it had that ETag"));
+    reply(error_at(
+        asked.path, 412, "changed_meanwhile",
+        now.status == 404 ? "the resource does not exist" : "the resource has changed since it had that ETag"));
   });
 }
 

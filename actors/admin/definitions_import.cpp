@@ -94,7 +94,7 @@ class Import : public std::enable_shared_from_this<Import> {
     // A large tree takes its time to fall.
     self_->loop().offload([tree = std::move(definitions_)]() mutable { tree.reset(); }, [] {});
     if (failed_) return reply_(Unexpected{*failed_});
-    for (const std::string& each : left_out_) log::warning("admin", "an import has left out {}", each);
+    for (const std::string& each : left_out_) log::warning("admin", "an import skipped {}", each);
     reply_(std::move(left_out_));
   }
   void later() {
@@ -118,7 +118,7 @@ class Import : public std::enable_shared_from_this<Import> {
           one_less();
         },
         [self = shared_from_this(), what, one_less](const caf::error&) {
-          self->fail(what, {Errc::shutting_down, "the broker stops"});
+          self->fail(what, {Errc::shutting_down, "the broker is stopping"});
           one_less();
         });
   }

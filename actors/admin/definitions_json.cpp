@@ -85,7 +85,7 @@ Result<VhostInfo, std::string> read_vhost(const Json& body, const std::string& n
       if (!text) return Unexpected{expected(key, "a text", value)};
       (key == "description" ? vhost.description : vhost.default_queue_type) = *text;
     } else {
-      return Unexpected{"'" + key + "' of a virtual host is not served"};
+      return Unexpected{"'" + key + "' of a virtual host is not supported"};
     }
   }
   vhost.default_queue_type = plain_type(vhost.default_queue_type);

@@ -41,7 +41,8 @@ void list_extensions(AdminApi&, const AdminRequest& request, AdminAnswer reply) 
 }
 
 AdminResponse response_of(ext::Response given) {
-  if (given.status < 200 || given.status > 599) return error_response(500, "extension_failed", "its status is none");
+  if (given.status < 200 || given.status > 599)
+    return error_response(500, "extension_failed", "the extension returned an invalid status");
   return {given.status,
           Json(),
           {},
@@ -82,7 +83,8 @@ void ask_extension(AdminApi&, const AdminRequest& request, AdminAnswer reply) {
     }
   // Behind a start or a change of the data node it reads its state first.
   if (!responder && has_shard)
-    return reply(error_response(503, "unavailable", "the extension's shard takes no requests now", "try again"));
+    return reply(
+        error_response(503, "unavailable", "the extension's shard is not accepting requests now", "try again"));
   if (!responder)
     return reply(error_response(404, "not_found", "no extension of that name answers here now",
                                 "GET /api/v1/extensions lists them"));
@@ -151,13 +153,14 @@ std::string extension_figures(const Hooks* hooks) {
     text.family(name, type, help);
     for (const auto& each : hooks->extensions()) text.sample(value(*each), metric_label("extension", each->name));
   };
-  of_all("braid_extensions_stopped", "gauge", "1 when it has thrown, or was slow again and again",
+  of_all("braid_extensions_stopped", "gauge",
+         "1 if the extension was stopped because it threw an exception or was repeatedly slow",
          [](const Extension& it) -> std::uint64_t { return it.is_stopped(); });
-  of_all("braid_extensions_dropped_total", "counter", "Messages that its hooks have dropped or withheld",
+  of_all("braid_extensions_dropped_total", "counter", "Messages that the extension's hooks dropped or withheld",
          [](const Extension& it) { return it.dropped.load(); });
-  of_all("braid_extensions_refused_total", "counter", "Messages that its hooks have refused",
+  of_all("braid_extensions_refused_total", "counter", "Messages that the extension's hooks rejected",
          [](const Extension& it) { return it.refused.load(); });
-  of_all("braid_extensions_slow_total", "counter", "Calls that took over 10 ms, and answers that never came",
+  of_all("braid_extensions_slow_total", "counter", "Calls that took over 10 ms or were never answered",
          [](const Extension& it) { return it.slow_calls.load(); });
   for (const auto& each : hooks->extensions())
     for (const Extension::Figure& figure : each->figures) {

@@ -13,7 +13,7 @@ namespace braid {
 namespace {
 
 Unexpected<AdminError> groups_not_there() {
-  return {{Errc::overloaded, "groups are still being read, or the broker stops"}};
+  return {{Errc::overloaded, "groups are still being loaded, or the broker is stopping"}};
 }
 
 class LagSurvey : public std::enable_shared_from_this<LagSurvey> {

@@ -83,17 +83,18 @@ std::optional<AdminResponse> HttpSession::check_head(std::optional<Login> login)
   if (path_.size() > kMaxPathBytes)
     return refused(414, "path_too_long", "the path is longer than " + std::to_string(kMaxPathBytes) + " bytes");
   if (!is_addressed_to_us(head.field("host")))
-    return refused(421, "wrong_host", "this port answers to an address or to localhost, not to other names");
+    return refused(421, "wrong_host", "this port accepts only an IP address or localhost as the host name");
   if (const std::string own = std::to_string(services_.settings.node_id);
       !head.field("braid-node").empty() && head.field("braid-node") != own)
-    return refused(421, "wrong_node", "it is meant for another node, and has come to node " + own);
+    return refused(421, "wrong_node", "the request is for another node, but reached node " + own);
   // A link to the page may stand anywhere.
-  if (is_cross_site(head) && path_ != "/")
-    return refused(403, "cross_site", "a page of another site has no business here");
+  if (is_cross_site(head) && path_ != "/") return refused(403, "cross_site", "cross-site requests are not allowed");
   if (login != Login::accepted && !(route_.route && route_.route->need.of == Need::Of::nothing && !head.has_body)) {
-    if (login == Login::unavailable) return refused(503, "login_unavailable", "the log-in cannot be checked now");
+    if (login == Login::unavailable)
+      return refused(503, "login_unavailable", "authentication is temporarily unavailable; try again later");
     if (!login) caller_.note_unnamed();
-    auto refusal = refused(401, "not_authorized", login ? "the log-in is refused" : "this broker needs a log-in");
+    auto refusal =
+        refused(401, "not_authorized", login ? "authentication failed" : "this broker requires authentication");
     // Or a browser would come with it for ever, also to a broker that asks for none.
     if (!session_.empty()) refusal.session = "";
     return refusal;
@@ -103,7 +104,7 @@ std::optional<AdminResponse> HttpSession::check_head(std::optional<Login> login)
     return denied(need.verb, kCluster);
   if (route_.route->body == AdminRoute::Body::none) return {};
   if (!head.has_body && !head.length && route_.route->body == AdminRoute::Body::needed)
-    return refused(411, "length_required", "the request has no length");
+    return refused(411, "length_required", "the request has no Content-Length");
   if (!head.has_body) return {};
   if (!is_json(head.field("content-type")) || !head.field("content-encoding").empty())
     return refused(415, "wrong_content_type", "the content type has to be application/json, uncompressed");
@@ -134,7 +135,7 @@ AdminResponse HttpSession::denied(Verb verb, const Resource& resource) const {
 }
 
 AdminResponse HttpSession::overloaded() const {
-  return error_at(path_, 503, "overloaded", "the broker's memory is taken; try again later");
+  return error_at(path_, 503, "overloaded", "the broker's memory budget is exceeded; try again later");
 }
 
 /// When memory is short the longest body is not waited for.
@@ -160,7 +161,7 @@ void HttpSession::finish_request() {
   memory_.set(body_bytes_);
   if (refusal_) return respond(std::move(*refusal_));
   auto query = parse_query(query_);
-  if (!query) return respond(error_at(path_, 400, "bad_request", "the query is not in percent form"));
+  if (!query) return respond(error_at(path_, 400, "bad_request", "the query is not correctly percent-encoded"));
   query_values_ = std::move(*query);
   // From a browser that has lost its stream of events.
   if (const auto last = parser_.head().field("last-event-id"); !last.empty()) query_values_["after"] = last;
@@ -172,7 +173,7 @@ void HttpSession::finish_request() {
     // The news may be that it has to log in.
     if (caller_.is_unlimited() ? caller_.needs_login()
                                : caller_.principal().name == security::kAnonymous && !caller_.takes_anonymous())
-      return respond(error_at(path_, 401, "not_authorized", "this broker needs a log-in"));
+      return respond(error_at(path_, 401, "not_authorized", "this broker requires authentication"));
     if (!caught) return respond(error_at(path_, 503, "unavailable", caught.error().text));
     if (!caller_.has_changed()) return parse_body();
     // Or that its password or its token is another by now.
@@ -257,8 +258,8 @@ void HttpSession::call(const FoundRoute& found, std::map<std::string, std::strin
 
 void HttpSession::run_if_matches(const std::shared_ptr<const Json>& body, const AdminAnswer& reply) {
   if (!has_entity_tag(route_.route->path))
-    return respond(error_at(path_, 412, "no_tag", "this path has no ETag", "leave If-Match out"));
-  if (port_.is_entrance()) return respond(error_at(path_, 503, "not_leader", "the data node is not in reach"));
+    return respond(error_at(path_, 412, "no_tag", "this path has no ETag", "omit If-Match"));
+  if (port_.is_entrance()) return respond(error_at(path_, 503, "not_leader", "the data node is unreachable"));
   const FoundRoute getter = find_route("GET", path_);
   if (!meets(getter.route->need, getter.names.empty() ? "" : getter.names.front())) return;
   const auto look = guard([this, getter, number = answers_](AdminAnswer to) {

@@ -60,9 +60,9 @@ HttpSession::behavior_type HttpSession::make_behavior() {
 /// Told a second time: the node waits no more.
 void HttpSession::give_up() {
   if (phase_ == Phase::answering)
-    respond(error_at(path_, 504, "timed_out", "this node stops or starts anew, and cannot wait for the outcome"));
+    respond(error_at(path_, 504, "timed_out", "this node is stopping or restarting, so the outcome is unknown"));
   else if (phase_ != Phase::ended && spoke_)
-    refuse(error_at(path_, 503, "unavailable", "this node stops or starts anew"));
+    refuse(error_at(path_, 503, "unavailable", "this node is stopping or restarting"));
   phase_ = Phase::ended;
   quit();
 }

@@ -30,13 +30,14 @@ constexpr DetailMetric<PartitionInfo> kOfTopics[] = {
 };
 
 constexpr DetailMetric<GroupLag> kOfGroups[] = {
-    {"braid_group_committed_offset", "What the group reads next",
+    {"braid_group_committed_offset", "The group's committed offset",
      [](auto& text, const auto& part, auto labels) {
        text.sample(static_cast<std::uint64_t>(part.committed.value), labels);
      }},
-    {"braid_group_lag_records", "Records behind the group's committed offset",
+    {"braid_group_lag_records", "The group's lag: records after its committed offset",
      [](auto& text, const auto& part, auto labels) { text.sample(part.records, labels); }},
-    {"braid_group_lag_seconds", "The age of the batch that the group has to read next, by its own time; 0: of none",
+    {"braid_group_lag_seconds",
+     "The age of the next batch that the group has to read, by its timestamp; 0 if there is none",
      [](auto& text, const auto& part, auto labels) {
        text.sample_seconds(static_cast<std::uint64_t>(part.age_ms) * 1'000'000, labels);
      }},
@@ -84,10 +85,12 @@ std::string exposition(const GroupLags& lags) {
 
 std::string detail_reference() {
   std::string page =
-      "\n## Of topics, and of consumer groups\n\n"
-      "`GET /metrics/detail` with `?topic=NAME` or `?group=NAME`; `*` stands for all. Each partition is a gauge of\n"
-      "its own, with the labels `topic` and `partition`, those of groups with `group` as well.\n\n"
-      "| name | asked for by | meaning |\n|---|---|---|\n";
+      "\n"
+      "## Topic and consumer group metrics\n\n"
+      "`GET /metrics/detail` with `?topic=NAME` or `?group=NAME`, or `*` for all. Each partition has its own gauge,\n"
+      "with the labels `topic` and `partition`. Group metrics also have the label `group`.\n\n"
+      "| name | parameter | meaning |\n"
+      "|---|---|---|\n";
   add_rows(page, "`topic`", kOfTopics);
   add_rows(page, "`group`", kOfGroups);
   return page + figures_reference();

@@ -14,9 +14,9 @@ struct DetailName {
   std::string_view name, meaning;
 };
 inline constexpr DetailName kFirstOffsetMetric{"braid_partition_first_offset",
-                                               "The first record that the partition still has"};
-inline constexpr DetailName kNextOffsetMetric{"braid_partition_next_offset", "What the next record gets"};
-inline constexpr DetailName kPartitionBytesMetric{"braid_partition_bytes", "What the partition takes on the disk"};
+                                               "The offset of the partition's oldest record"};
+inline constexpr DetailName kNextOffsetMetric{"braid_partition_next_offset", "Offset of the next record"};
+inline constexpr DetailName kPartitionBytesMetric{"braid_partition_bytes", "The partition's size on disk"};
 
 std::string exposition(const TopicDescription& topic);
 std::string exposition(const GroupLags& lags);

@@ -36,7 +36,7 @@ void detail(AdminApi& api, const AdminRequest& request, AdminAnswer reply) {
     return rights.decide(Verb::describe, {kind, name}).is_forbidden();
   };
   if (topic != none && is_forbidden(Kind::topic, topic->second))
-    return reply(error_response(403, "denied", "a rule denies to describe that topic"));
+    return reply(error_response(403, "denied", "an ACL denies describing that topic"));
   if (topic != none)
     return api.describe_topic(topic->second, [reply](Result<TopicDescription, AdminError> found) {
       reply(found ? figures(std::move(*found)) : error_response(found.error()));

@@ -17,7 +17,7 @@ void serve_page(AdminApi&, const AdminRequest& request, AdminAnswer reply) {
   std::string path = request.names.empty() ? "index.html" : request.names.front();
   if (request.names.size() > 1) path += '/' + request.names.back();
   const std::string_view file = page_file(path);
-  if (file.empty()) return reply(error_response(404, "not_found", "the page has no such file"));
+  if (file.empty()) return reply(error_response(404, "not_found", "the console has no such file"));
   reply({200, Json(), {}, std::string(file), media_type_of(path)});
 }
 

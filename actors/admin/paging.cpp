@@ -18,7 +18,8 @@ std::string to_cursor(std::string_view key) {
 Result<PageWish, AdminResponse> page_wish_of(const CallArguments& given) {
   const auto after_key = security::from_base64(given.text("after"));
   if (!after_key)
-    return Unexpected{error_response(400, "bad_request", "'after' is no cursor", "give the 'next' of the page before")};
+    return Unexpected{
+        error_response(400, "bad_request", "'after' is not a valid cursor", "use the 'next' of the previous page")};
   return PageWish{*after_key, static_cast<std::size_t>(given.number("limit", 100)), given.text("search"),
                   given.text("prefix")};
 }

@@ -61,17 +61,17 @@ constexpr RouteTableOf kRouteTables[] = {
 
 constexpr std::pair<std::string_view, std::string_view> kUsualHints[] = {
     {"not_authorized", "send a user and its password (Basic), or a token (Bearer)"},
-    {"denied", "`braid acl test` says which rule decides"},
-    {"unknown_topic", "GET /api/v1/topics lists those that there are"},
+    {"denied", "`braid acl test` shows which ACL decides"},
+    {"unknown_topic", "GET /api/v1/topics lists the topics"},
     {"topic_exists", "PATCH /api/v1/topics/NAME changes it"},
-    {"unknown_queue", "GET /api/v1/queues lists those that there are"},
+    {"unknown_queue", "GET /api/v1/queues lists the queues"},
     {"unknown_vhost", "the virtual host / is written %2F"},
-    {"unknown_group", "GET /api/v1/groups lists those that there are"},
-    {"unknown_session", "only a session with an expiry is kept; GET /api/v1/clients lists who is connected"},
+    {"unknown_group", "GET /api/v1/groups lists the groups"},
+    {"unknown_session", "only persistent sessions are listed; GET /api/v1/clients lists the connected clients"},
     {"group_not_empty", "stop its consumers first"},
-    {"changed_meanwhile", "GET it again: its ETag goes into If-Match"},
+    {"changed_meanwhile", "GET it again, and send the new ETag in If-Match"},
     {"wrong_content_type", "with curl: -H 'Content-Type: application/json'"},
-    {"not_leader", "GET /api/v1/nodes says which node leads the shards"},
+    {"not_leader", "GET /api/v1/nodes shows the data node"},
     {"timed_out", "it may or may not have been done"},
     {"unknown_outcome", "it may or may not have been done"},
 };
@@ -106,7 +106,7 @@ AdminResponse no_such_path(std::string_view path) {
     if (route->path.find('*') == std::string_view::npos) known.push_back(route->path);
   const std::string_view near = nearest_name(path.substr(0, 64), known);
   return error_response(404, "not_found", "there is no such path",
-                        near.empty() ? "/api/openapi.json has them all" : fmt::format("did you mean {}?", near));
+                        near.empty() ? "/api/openapi.json lists all paths" : fmt::format("did you mean {}?", near));
 }
 
 AdminResponse wrong_method(std::string_view path, std::string allow) {

@@ -81,7 +81,7 @@ Result<NewTopicRequest, std::string> read_new_topic(const Json& body) {
   }
   if (!named) return Unexpected{std::string("the field 'name' is missing")};
   if (const auto problem = topic_name_problem(request.name); !problem.empty())
-    return Unexpected{"'" + request.name + "' is no topic name: " + std::string(problem)};
+    return Unexpected{"'" + request.name + "' is not a valid topic name: " + std::string(problem)};
   return request;
 }
 
@@ -116,7 +116,7 @@ void list_topics(AdminApi& api, const AdminRequest& request, AdminAnswer reply) 
 /// The topic that the path names; false when it has been refused.
 bool is_topic_name(const std::string& name, const AdminAnswer& reply) {
   const auto problem = topic_name_problem(name);
-  if (!problem.empty()) reply(bad_request("'" + name + "' is no topic name: " + std::string(problem)));
+  if (!problem.empty()) reply(bad_request("'" + name + "' is not a valid topic name: " + std::string(problem)));
   return problem.empty();
 }
 

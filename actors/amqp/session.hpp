@@ -212,7 +212,7 @@ class Session : public ConnectionActor<SessionActor::base>, public ConnectedClie
         [this, number = channel.number, serial = channel.serial](caf::error) {
           turn([&] {
             answered(number, serial,
-                     [&](Channel& there) { fail(there, ReplyCode::internal_error, "the node stops", {}); });
+                     [&](Channel& there) { fail(there, ReplyCode::internal_error, "the node is stopping", {}); });
           });
         });
   }

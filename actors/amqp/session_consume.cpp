@@ -58,7 +58,7 @@ void Session::handle(Channel& channel, const BasicConsume& method) {
   if (const auto priority = method.arguments.find("x-priority")) {
     if (!priority->is_integer() || priority->as_integer() < INT32_MIN || priority->as_integer() > INT32_MAX)
       return fail(channel, ReplyCode::precondition_failed,
-                  fmt::format("invalid arg 'x-priority' for queue '{}' in vhost '{}': it is no 32-bit integer", *name,
+                  fmt::format("invalid arg 'x-priority' for queue '{}' in vhost '{}': expected a 32-bit integer", *name,
                               vhost_->name()),
                   id_of_method);
     request.priority = static_cast<std::int32_t>(priority->as_integer());
@@ -66,11 +66,12 @@ void Session::handle(Channel& channel, const BasicConsume& method) {
   std::int64_t timeout_ms = settle_timeout_ms(*place, settings());
   if (const auto own = method.arguments.find("x-consumer-timeout")) {
     if (!own->is_integer() || own->as_integer() <= 0)
-      return fail(channel, ReplyCode::precondition_failed,
-                  fmt::format("invalid arg 'x-consumer-timeout' for queue '{}' in vhost '{}': it is no number of "
-                              "milliseconds",
-                              *name, vhost_->name()),
-                  id_of_method);
+      return fail(
+          channel, ReplyCode::precondition_failed,
+          fmt::format(
+              "invalid arg 'x-consumer-timeout' for queue '{}' in vhost '{}': expected a number of milliseconds", *name,
+              vhost_->name()),
+          id_of_method);
     timeout_ms = own->as_integer();
   }
   auto made = std::make_unique<Consumer>();
@@ -127,7 +128,7 @@ void Session::started(Channel& channel, std::uint64_t number, const ConsumeStart
     return fail(channel, ReplyCode::access_refused,
                 fmt::format("queue '{}' in vhost '{}' in exclusive use", name, vhost_->name()), method);
   if (reply.error == QueueErrc::unknown_queue) return fail(channel, vhost_->no_queue(name), method);
-  fail(channel, ReplyCode::resource_error, fmt::format("queue '{}' takes no more consumers", name), method);
+  fail(channel, ReplyCode::resource_error, fmt::format("queue '{}' accepts no more consumers", name), method);
 }
 
 void Session::handle(Channel& channel, const BasicCancel& method) {

@@ -122,7 +122,7 @@ void Session::handle(const ConnectionOpen& method) {
       this, **definitions, request,
       [this, name = request.name](const Defined& reply) { turn([&] { opened(name, reply); }); },
       [this](caf::error) {
-        turn([&] { fail_connection(ReplyCode::internal_error, "the node stops", ConnectionOpen::info.id); });
+        turn([&] { fail_connection(ReplyCode::internal_error, "the node is stopping", ConnectionOpen::info.id); });
       });
 }
 

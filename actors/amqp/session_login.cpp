@@ -68,7 +68,7 @@ void Session::verified(Login login) {
     return say_tune();
   }
   if (login == Login::unavailable)
-    return fail_connection(ReplyCode::connection_forced, "the log-in cannot be checked now");
+    return fail_connection(ReplyCode::connection_forced, "authentication is temporarily unavailable; try again later");
   BRAID_LOG_LIMITED(warning, "amqp", {{"peer", peer_}, {"client", client_name_}},
                     "refused: login was refused using mechanism {}", mechanism_);
   // Clients without the capability take the closed socket for the answer (RabbitMQ's authentication_failure_close).

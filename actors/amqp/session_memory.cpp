@@ -45,7 +45,7 @@ void Session::count_kept() {
   for (const Returning& held : returning_) all_bytes += held.memory_bytes();
   kept_.set(this, all_bytes, [this] {
     turn([this] {
-      fail_connection(ReplyCode::resource_error, "the node is short of memory, and this connection keeps most of it");
+      fail_connection(ReplyCode::resource_error, "memory budget exceeded: this connection uses the most memory");
     });
   });
 }

@@ -61,7 +61,7 @@ void Session::end_with_vhost() {
 Idling Session::idling() const {
   ByteWriter notice, heartbeat, farewell;
   if (wants_blocked_notice_) {
-    encode_method(notice, 0, ConnectionBlocked{"the node has no majority"});
+    encode_method(notice, 0, ConnectionBlocked{"the node has no quorum"});
     encode_method(farewell, 0, ConnectionUnblocked{});
   }
   encode_heartbeat(heartbeat);

@@ -329,7 +329,7 @@ void Connection::put_back_pressure() {
   if (commit_) kept += commit_->transaction.memory_bytes();
   kept_.set(this, kept, [this] {
     turn([this] {
-      fail({condition::resource_limit_exceeded, "the node is short of memory, and this connection keeps most of it"});
+      fail({condition::resource_limit_exceeded, "memory budget exceeded: this connection uses the most memory"});
       end();
     });
   });

@@ -86,7 +86,7 @@ class Connection : public ConnectionActor<ConnectionHandle::base>, public Connec
         this, receiver, std::move(request),
         [this, then = std::move(then)](const Reply& reply) { go_on([&] { then(reply); }); },
         [this](const caf::error&) { go_on([this] {
-                                      fail({condition::connection_forced, "the node stops"});
+                                      fail({condition::connection_forced, "the node is stopping"});
                                     }); });
   }
   /// The same, and no frame is taken until then.

@@ -28,7 +28,7 @@ constexpr std::uint64_t kStepsOfTurn = rules::Budget{}.steps;
 /// A browser is no consumer and is told of nothing: it looks again when it gets credit, and this often.
 constexpr std::int64_t kBrowseMs = 1000;
 
-const Error kShut{condition::not_allowed, "an extension that has to see each message is stopped"};
+const Error kShut{condition::not_allowed, "an extension that must check each message is stopped"};
 
 amqp::Held held_of(const Link& link, const MessageRun& run, Offset first, std::uint32_t count) {
   const Outbound& out = link.out;
@@ -175,7 +175,8 @@ void Connection::write_run(Link& link) {
   out.parked_count -= walked;
   if (rest.count == 0) out.parked_bytes -= run.records.pinned() + run.amendment.size();
   rest.count == 0 ? out.parked.pop_front() : void(run = std::move(rest));
-  if (is_too_large) fail(link, {condition::message_size_exceeded, "a message is larger than this link takes"});
+  if (is_too_large)
+    fail(link, {condition::message_size_exceeded, "a message is larger than this link's max-message-size"});
   if (is_shut) fail(link, kShut);
 }
 

@@ -125,7 +125,8 @@ void Connection::take_attach(Session& session, const Value& performative) {
   attaching_.reset(new Attaching{link, std::move(frame), attach});
   // Who resumes a link that it has stolen has to find all that this has held.
   if (names_.size() <= kMostLinks) return after_portions([this] { attach_terminus(); });
-  refuse_attach({condition::resource_limit_exceeded, fmt::format("a connection has {} links at most", kMostLinks)});
+  refuse_attach(
+      {condition::resource_limit_exceeded, fmt::format("a connection may have at most {} links", kMostLinks)});
 }
 
 /// Answered when what it published has arrived, and a subscription that it has closed is gone.

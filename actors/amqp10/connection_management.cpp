@@ -130,7 +130,7 @@ void Connection::manage(const CallRef& call) {
   if (route == "GET /bindings") return list_bindings(call, target.substr(std::min(path.size() + 1, target.size())));
   if (route == "DELETE /bindings/*") return unbind(call, parts[2]);
   if (parts.size() > 2 && (name.empty() || name.size() > amqp::max_short_string_bytes))
-    return refuse(*call, 400, "a name has 1 to 255 bytes, in percent form");
+    return refuse(*call, 400, "a name must be 1 to 255 bytes, percent-encoded");
   if (route == "GET /queues/*" || route == "PUT /queues/*") return declare_queue(call, name, call->method == "GET");
   if (route == "DELETE /queues/*")
     return define<amqp::QueueDropped>(amqp::DropQueue{vhost_->name(), name, false, false, who}, with_count);
@@ -194,7 +194,7 @@ void Connection::bind(const CallRef& call) {
                               arguments_in(body),
                               amqp::connection_number(id())};
   if (std::max({request.source.size(), request.destination.size(), request.key.size()}) > amqp::max_short_string_bytes)
-    return refuse(*call, 400, "a name or a key has up to 255 bytes");
+    return refuse(*call, 400, "a name or a key must be at most 255 bytes");
   define<amqp::Defined>(std::move(request), reply_when_done(call));
 }
 
@@ -241,7 +241,8 @@ void Connection::list_bindings(const CallRef& call, std::string_view query) {
 /// For a connection that came in with a token, a newer one of the same user. Where nobody is asked, any is as good.
 void Connection::renew_token(const CallRef& call, std::string_view token) {
   if (access_.is_unlimited()) return reply(*call, 204);
-  if (access_.principal().expires_ms == 0) return refuse(*call, 401, "this connection did not log in with a token");
+  if (access_.principal().expires_ms == 0)
+    return refuse(*call, 401, "this connection did not authenticate with a token");
   ++waits_;
   access_.log_in(this, {security::Claim::By::token, {}, std::string(token.substr(0, security::kLoginFrameBytes))},
                  [this, call](Login login) {

@@ -47,7 +47,7 @@ void Connection::take_header(std::string_view header) {
   } else {
     if (header == amqp_header) access_.note_unnamed();
     out().bytes().raw(is_first ? sasl_header : amqp_header);
-    fail({condition::not_allowed, "not the protocol header that is needed here"});
+    fail({condition::not_allowed, "unexpected protocol header"});
   }
 }
 
@@ -70,7 +70,7 @@ void Connection::take_sasl(const Frame& frame) {
   const std::string_view response = fields.typed(Type::binary).bytes();
   if (fields.failed() ||
       frame.performative.descriptor() != (is_init ? Descriptor::sasl_init : Descriptor::sasl_response))
-    return fail({condition::decode_error, "not the frame of SASL that comes next"});
+    return fail({condition::decode_error, "unexpected SASL frame"});
   if (mechanism == "PLAIN" && is_init && response.empty()) {
     phase_ = Phase::sasl_response;
     return write_sasl(Descriptor::sasl_challenge, [](Writer& to) { to.binary({}); });
@@ -108,8 +108,8 @@ void Connection::verified(Login login) {
   write_sasl(Descriptor::sasl_outcome, [code](Writer& to) { to.ubyte(static_cast<std::uint8_t>(code)); });
   phase_ = Phase::second_header;
   if (code == SaslCode::ok) return;
-  BRAID_LOG_LIMITED(warning, "amqp", {{"peer", peer_}}, "refused: the log-in {}",
-                    code == SaslCode::auth ? "was refused" : "cannot be checked now");
+  BRAID_LOG_LIMITED(warning, "amqp", {{"peer", peer_}}, "refused: authentication {}",
+                    code == SaslCode::auth ? "failed" : "is temporarily unavailable");
   end();
 }
 
@@ -136,9 +136,9 @@ void Connection::take_open(const Open& open) {
   container_ = open.container_id.substr(0, kMostContainerBytes);
   software_ = open.properties.find("product").text().substr(0, kMostFactBytes);
   if (open.max_frame_bytes < least_max_frame_bytes)
-    return fail({condition::invalid_field, "max-frame-size is 512 at least"});
+    return fail({condition::invalid_field, "max-frame-size must be at least 512"});
   if (open.idle_timeout_ms != 0 && open.idle_timeout_ms < kLeastIdleMs)
-    return fail({condition::not_allowed, "idle-time-out is 100 ms at least"});
+    return fail({condition::not_allowed, "idle-time-out must be at least 100 ms"});
   max_frame_bytes_ = std::min(open.max_frame_bytes, settings().max_frame_bytes);
   peer_idle_ms_ = open.idle_timeout_ms;
   constexpr std::string_view prefix = "vhost:";
@@ -263,7 +263,7 @@ void Connection::drain() {
   // disposition or commit.
   send_what_waits();
   if (flights_ == 0 && tasks_.empty() && !commit_ && !is_commit_followed_)
-    fail({condition::connection_forced, "the broker shuts down"});
+    fail({condition::connection_forced, "the broker is shutting down"});
 }
 
 void Connection::give_no_answer(std::string why) {

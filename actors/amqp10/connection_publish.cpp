@@ -117,7 +117,7 @@ void Connection::publish(Link& link, const Arrival& arrival, std::string_view en
 
 void Connection::publish_batch(Link& link, const Arrival& arrival, const Message& batch) {
   if (batch.body.size() > kMostBatchBytes)
-    return reject(link, arrival, {condition::message_size_exceeded, "a batch has 1 MiB at most"});
+    return reject(link, arrival, {condition::message_size_exceeded, "a batch must be at most 1 MiB"});
   if (services_.store_hooks) return publish_hooked(link, arrival, *link.in.node, batch.body, true);
   std::size_t parts = 0;
   std::optional<Error> error;

@@ -186,7 +186,8 @@ void Connection::coordinate(Link& link, const Arrival& arrival, const Message& r
   Fields fields(body);
   if (arrival.settled) return fail(link, {condition::illegal_state, "a coordinator answers by outcomes: not settled"});
   if (body.descriptor() == Descriptor::declare) {
-    if (!fields.any().is_null()) return reject(link, arrival, {condition::not_implemented, "transactions are local"});
+    if (!fields.any().is_null())
+      return reject(link, arrival, {condition::not_implemented, "only local transactions are supported"});
     if (transactions_.size() >= kMostTransactions)
       return reject(link, arrival, {condition::resource_limit_exceeded, "too many open transactions"});
     const std::string name = std::to_string(next_number_++);
@@ -211,7 +212,7 @@ void Connection::coordinate(Link& link, const Arrival& arrival, const Message& r
     if (fails) return answer(link, arrival, {Descriptor::accepted});
     reject(
         link, arrival,
-        {condition::transaction_rollback, "a message of the transaction was rejected, is not whole, or has gone back"});
+        {condition::transaction_rollback, "a message of the transaction was rejected, is incomplete, or was requeued"});
   });
 }
 
@@ -222,7 +223,7 @@ void Connection::commit_publishes() {
     if (!commit_->transaction.batches.empty()) return commit_publishes();
     if (!commit_failed_) return commit_outcomes();
     static const Error refused{condition::resource_limit_exceeded,
-                               "a queue did not take a message; others may be stored, and no outcome is applied"};
+                               "a queue did not accept a message; others may be stored, and no outcome is applied"};
     roll_back(std::exchange(commit_->transaction, {}));
     after_portions([this] { finish_commit(&refused); });
   });

@@ -36,7 +36,7 @@ void Connection::attach_terminus() {
   if (own.is_null() && link.is_outbound) return find_subscription();
   if (!link.is_outbound && own.descriptor() == Descriptor::coordinator) return accept_attach(Link::Kind::coordinator);
   if (own.descriptor() != (link.is_outbound ? Descriptor::source : Descriptor::target) || !decode(own, terminus))
-    return refuse_attach({condition::invalid_field, "the broker's end of the link is no source or target"});
+    return refuse_attach({condition::invalid_field, "the broker's end of the link is not a source or target"});
   if (terminus.address == "/management") return accept_attach(Link::Kind::management);
   if (terminus.address == "$cbs") return accept_attach(Link::Kind::tokens);
   auto parsed = parse_filters(terminus.filters);
@@ -204,7 +204,8 @@ void Connection::consume(const std::string& queue) {
   if (const auto refused = vhost_->check_access(queue, *place, amqp::connection_number(id())))
     return refuse_attach(error_of(*refused));
   if (!attaching_->filters.stream_offset.is_null())
-    return refuse_attach({condition::invalid_field, fmt::format("queue '{}' is no stream, and has no offsets", queue)});
+    return refuse_attach(
+        {condition::invalid_field, fmt::format("queue '{}' is not a stream, so it has no offsets", queue)});
   out.queue = place->queue;
   out.loop = place->loop;
   if (out.scans()) out.scan.next.resize(place->max_priority + std::size_t{1}, Offset(0));
@@ -223,7 +224,7 @@ void Connection::consume(const std::string& queue) {
     if (started.error == QueueErrc::none) return resume_receiver();
     if (started.error == QueueErrc::unknown_queue) return refuse_attach(error_of(vhost_->no_queue(queue)));
     refuse_attach({started.error == QueueErrc::in_use ? condition::resource_locked : condition::resource_limit_exceeded,
-                   fmt::format("queue '{}' takes no more consumers{}", queue, which)});
+                   fmt::format("queue '{}' accepts no more consumers{}", queue, which)});
   });
 }
 
@@ -232,7 +233,8 @@ void Connection::consume_stream(const std::string& queue) {
   if (!topic) return refuse_attach(error_of(vhost_->no_queue(queue)));
   const auto begin = stream_offset_of(attaching_->filters.stream_offset, loop().wall_clock());
   if (!begin)
-    return refuse_attach({condition::invalid_field, "an offset is first, last, next, a number, a time or an interval"});
+    return refuse_attach(
+        {condition::invalid_field, "an offset must be first, last, next, a number, a time or an interval"});
   Link& link = attaching_->link;
   link.out.reads = Outbound::Reads::stream;
   link.out.stream = access_.read_stream(queue, {nullptr, *begin, as_consumer(), link.number, 0});

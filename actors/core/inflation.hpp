@@ -41,7 +41,8 @@ void inflate_elsewhere(Self* self, const Bytes& batch, const BatchHeader& header
   work_elsewhere(
       self, [=] { *records = batch_records(batch, header, max_bytes); }, [=] { done(std::move(**records)); },
       [=] {
-        BRAID_LOG_LIMITED(warning, "runtime", {{"actor", self->name()}}, "no memory to inflate a batch: it waits");
+        BRAID_LOG_LIMITED(warning, "runtime", {{"actor", self->name()}},
+                          "not enough memory to decompress a batch; it is delayed");
         self->loop().after(1000, self->guard([=] { inflate_elsewhere(self, batch, header, max_bytes, done); }));
       });
 }

@@ -35,7 +35,8 @@ void ProtocolListener::open_or_close() {
   constexpr std::int64_t open_again_ms = 100, most_failed_binds = 50;
   if (is_to_be_closed_()) {
     if (std::exchange(listener_, nullptr) && loop().index().value == 0)
-      log::warning("cluster", "the listener {} is closed while this node cannot say who leads", terms_.settings.name);
+      log::warning("cluster", "the listener {} is closed while this node does not know the leaders",
+                   terms_.settings.name);
   } else if (!listener_) {
     const auto bound = bind(port_);
     if (!bound)
@@ -50,7 +51,7 @@ void ProtocolListener::accept_from_proxy(std::unique_ptr<Stream> stream) {
   const Address peer = stream->peer();
   if (!terms_.is_proxy(peer.ip)) {
     ++services_.metrics.proxy_headers_refused;
-    return void(refuse(peer, "it is none of listeners.proxies"));
+    return void(refuse(peer, "the peer is not in listeners.proxies"));
   }
   // With its port, so that the limit for one address is not for all of a proxy's clients together.
   if (auto meanwhile = admit(peer, peer.text()))
@@ -66,23 +67,24 @@ std::optional<Admission> ProtocolListener::admit(const Address& peer, const std:
   // Journals, the catalog and other nodes need them. Who steers the broker gets in when clients do not.
   const bool is_admin = terms_.settings.protocol == ListenerProtocol::http;
   if (!has_spare_descriptors(is_admin ? 2 : 1))
-    return refuse(peer, "the node has as many connections as its limit of open files allows");
+    return refuse(peer, "the node has reached its limit on open files; raise it (LimitNOFILE, ulimit -Hn)");
   const ConnectionGate::Verdict verdict = terms_.gate.admit(counted_as);
   if (is_admin && verdict != ConnectionGate::Verdict::admitted)  // its gate goes by no setting
-    return refuse(peer, "the admin port has as many connections as it takes, or half of them from this address");
+    return refuse(peer,
+                  "the admin port has reached its connection limit, or half of its connections are from this address");
   switch (verdict) {
     case ConnectionGate::Verdict::admitted:
       break;
     case ConnectionGate::Verdict::node_full:
-      return refuse(peer,
-                    "the node has as many connections as limits.max_connections and limits.memory_budget_bytes allow");
+      return refuse(
+          peer, "the node has reached the connection limit from limits.max_connections and limits.memory_budget_bytes");
     case ConnectionGate::Verdict::address_full:
-      return refuse(peer, "the address has as many connections as limits.max_connections_per_address allows");
+      return refuse(peer, "the address has reached limits.max_connections_per_address");
   }
   Admission admission(terms_.gate, counted_as);
   if (const std::uint32_t most = terms_.settings.max_connections;
       most != 0 && !admission.count_among(terms_.connections, most))
-    return refuse(peer, "the listener has as many connections as its max_connections allows");
+    return refuse(peer, "the listener has reached its max_connections");
   return admission;
 }
 

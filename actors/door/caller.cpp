@@ -104,7 +104,7 @@ bool Caller::enter_again(const std::optional<security::Principal>& proved) {
 
 void Caller::note_unnamed() {
   ++loop_services().metrics.logins_refused;
-  door_.audit().note({{}, address().text(), protocol_, "login_refused", "log in", "the client does not say who it is"});
+  door_.audit().note({{}, address().text(), protocol_, "login_refused", "log in", "the client sent no credentials"});
 }
 
 std::unique_ptr<security::SaslExchange> Caller::begin_sasl(security::Mechanism mechanism) const {

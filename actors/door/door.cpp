@@ -173,7 +173,7 @@ void Door::judge(const Attempt& attempt) {
   if (is_throttled(attempt, &Door::judge)) return;
   Verdict& verdict = *attempt->verdict;
   if (verdict.principal.name == "guest" && !attempt->from.is_loopback())
-    verdict = {Verdict::Is::refused, "guest may only come from this machine"};
+    verdict = {Verdict::Is::refused, "the user guest may connect only from this machine"};
   if (verdict.is == Verdict::Is::refused)
     return take_later(attempt, house_.throttle.failed(attempt->keys, services_.loop.now_ms()), &Door::answer);
   if (verdict.is == Verdict::Is::accepted) house_.throttle.succeeded(attempt->keys);

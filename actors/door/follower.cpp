@@ -29,7 +29,7 @@ class AccountFollower : public Pinned<DirectoryActor::base> {
       return news_.back().seen.later();
     }};
   }
-  void failed_to_allocate() override { give_up("no memory for users and rules"); }
+  void failed_to_allocate() override { give_up("not enough memory for users and ACLs"); }
 
  private:
   struct News {
@@ -89,7 +89,7 @@ Outcome<std::string> follow_accounts(security::Accounts& accounts, const Catalog
   if (change.is_whole) accounts = {};
   for (const DefinitionChange& each : change.accounts)
     if (const auto restored = restore(accounts, each.key.view(), each.value.view(), each.is_gone); !restored)
-      return Unexpected{"the catalog has a user or a rule that this version cannot read: " + restored.error()};
+      return Unexpected{"the catalog has a user or an ACL that this version cannot read: " + restored.error()};
   return ok;
 } catch (const std::bad_alloc&) {
   return Unexpected{"no memory"};

@@ -43,7 +43,7 @@ struct EditBatch {
       Accounts tried = *after;
       Outcome<std::string> done = change.edit(tried);
       if (done && needs_administrator && loses_last_administrator(*after, tried))
-        done = Unexpected{"the last administrator stays; make another one first"};
+        done = Unexpected{"the last administrator cannot be removed; create another one first"};
       errors.push_back(done ? std::string() : done.error());
       if (!done) continue;
       change.by.event = "changed";
@@ -68,7 +68,7 @@ class Keeper : public Pinned<AccountKeeper::base> {
     refresh_keys();
     return {[this](ChangeAccounts& change) {
               if (waiting_.size() >= kMostEditsWaiting)
-                return answer(change, Errc::overloaded, "too many changes wait");
+                return answer(change, Errc::overloaded, "too many changes are pending; try again later");
               waiting_.push_back(std::move(change));
               if (!batch_) begin_batch();
             },
@@ -107,7 +107,7 @@ class Keeper : public Pinned<AccountKeeper::base> {
             send(house_.audit_writer, WriteAudit{batch_->audit.finish()});
           finish_batch(altered.error, altered.reason);
         },
-        [this](const caf::error&) { finish_batch(Errc::shutting_down, "the broker stops"); });
+        [this](const caf::error&) { finish_batch(Errc::shutting_down, "the broker is stopping"); });
   }
 
   /// Another node was quicker. One of all gets on each time.
@@ -136,7 +136,7 @@ class Keeper : public Pinned<AccountKeeper::base> {
     });
     house_.waiting_threads.run([verifier = house_.verifier.load(), &home = loop(), again] {
       if (const auto read = verifier->refresh_keys(); !read)
-        log::error("access", "{}; the keys of before stay in use, if there were any", read.error());
+        log::error("access", "{}; the previous keys, if any, stay in use", read.error());
       home.post(again);
     });
   }

@@ -30,7 +30,7 @@ ext::Status status_from(Errc error) {
 }
 
 ext::Status status_from(const kafka::OpenTopic& missing, std::string_view name) {
-  if (missing.is_denied()) return {Code::denied, fmt::format("no rule allows that of topic '{}'", name)};
+  if (missing.is_denied()) return {Code::denied, fmt::format("no ACL allows this operation on topic '{}'", name)};
   return {Code::not_found, fmt::format("there is no topic '{}', or no such partition of it", name)};
 }
 
@@ -108,8 +108,8 @@ void ExtensionAgent::when_ready(std::function<void()> work) {
 
 void ExtensionAgent::if_ready(const ext::Done& then, std::function<void()> work) {
   if (mqtt_ && services.has_residents) return when_ready(std::move(work));
-  const ext::Status status = mqtt_ ? ext::Status{Code::unavailable, "this node does not lead the shards"}
-                                   : ext::Status{Code::denied, "it has not logged in"};
+  const ext::Status status = mqtt_ ? ext::Status{Code::unavailable, "this node is not the data node"}
+                                   : ext::Status{Code::denied, "the client is not authenticated"};
   soon([this, then, status] { finish(then, status); });
 }
 
@@ -142,7 +142,7 @@ void ExtensionAgent::create_topic(const std::string& topic, std::int32_t partiti
   when_ready([=, this] {
     if (count_partitions(topic) != 0) return finish(then, {});
     const CatalogActor* catalog = kafka_->create_topic(topic);
-    if (!catalog) return finish(then, {Code::denied, fmt::format("no rule allows to create topic '{}'", topic)});
+    if (!catalog) return finish(then, {Code::denied, fmt::format("no ACL allows creating topic '{}'", topic)});
     CreateTopics request;
     request.topics.emplace_back().name = kafka_->whole_topic(topic);
     request.topics.back().partitions = partitions;
@@ -161,7 +161,7 @@ void ExtensionAgent::create_queue(const std::string& queue, const std::vector<st
   const auto failed = [this, then](const caf::error&) { finish(then, status_from(Errc::shutting_down)); };
   when_ready([=, this] {
     if (queue.empty() || queue.size() > amqp::max_short_string_bytes)
-      return finish(then, {Code::invalid, "the name of a queue has 1 to 255 bytes"});
+      return finish(then, {Code::invalid, "a queue name must be 1 to 255 bytes"});
     const auto access = std::make_shared<amqp::Access>(caller_.deputy(), services);
     amqp::OpenVhost open{std::string(amqp::default_vhost)};
     const auto definitions = access->open(open);
@@ -188,7 +188,7 @@ void ExtensionAgent::bind_queue(const std::shared_ptr<amqp::Access>& access, amq
   binding.key = keys.back();
   keys.pop_back();
   if (binding.key.size() > amqp::max_short_string_bytes)
-    return finish(then, {Code::invalid, "a key has 255 bytes at most"});
+    return finish(then, {Code::invalid, "a key must be at most 255 bytes"});
   const auto definitions = access->define(binding);
   if (!definitions) return finish(then, {Code::denied, definitions.error().text});
   const auto defined = [=, this](const amqp::Defined& reply) {

@@ -57,7 +57,7 @@ void decode_read(const BatchesRead& read, std::string_view topic, std::int32_t p
         return;
       }
       if (!records) {
-        BRAID_LOG_LIMITED(warning, "extension", {{"topic", topic}}, "the batch at {} is passed over: {}",
+        BRAID_LOG_LIMITED(warning, "extension", {{"topic", topic}}, "skipping the batch at offset {}: {}",
                           header.base_offset.value, to_string(records.error()));
         continue;
       }
@@ -93,8 +93,9 @@ void ExtensionAgent::subscribe_now(std::uint64_t number, const ext::Done& then) 
                         subscriptions_.size() <= limits.max_subscriptions;
   if (!is_valid || !mqtt_->subscribe(it.filter)) {
     subscriptions_.erase(found);
-    return finish(then, is_valid ? ext::Status{ext::Status::Code::denied, "no rule allows that subscription"}
-                                 : ext::Status{ext::Status::Code::invalid, "that is no MQTT filter, or one too many"});
+    return finish(then,
+                  is_valid ? ext::Status{ext::Status::Code::denied, "no ACL allows that subscription"}
+                           : ext::Status{ext::Status::Code::invalid, "invalid MQTT filter, or too many subscriptions"});
   }
   if (!mqtt_->gather_for(mqtt_->whole_filter(it.filter).view())) {
     subscriptions_.erase(found);
@@ -186,7 +187,9 @@ void ExtensionAgent::read_topic(std::string topic, std::int32_t partition, Offse
   };
   // It would not pass the hooks that its subscriptions do.
   if (!kafka_ || (has_stream() && services.delivery_hooks))
-    return soon([fail] { fail({ext::Status::Code::denied, "it has not logged in, or hooks watch what clients get"}); });
+    return soon([fail] {
+      fail({ext::Status::Code::denied, "the client is not authenticated, or delivery hooks are active"});
+    });
   when_ready([=, this] {
     const kafka::OpenTopic open = kafka_->open_topic(Verb::read, topic);
     open.partition(partition) ? read_on({open.ref(), topic, partition, from, true, then})

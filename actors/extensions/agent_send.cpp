@@ -111,7 +111,8 @@ bool ExtensionAgent::pass_hooks(Sending& sending) {
 }
 
 void ExtensionAgent::send_now(const Sending& sending) {
-  if (services.disk_space->low()) return sending.then({ext::Status::Code::unavailable, "the disk has too little room"});
+  if (services.disk_space->low())
+    return sending.then({ext::Status::Code::unavailable, "the broker is low on disk space"});
   if (const ext::Status begun = sending.way == Way::by_name ? publish_now(sending) : append_now(sending); !begun)
     sending.then(begun);
 }
@@ -121,9 +122,9 @@ ext::Status ExtensionAgent::publish_now(const Sending& sending) {
   const ext::Outgoing& message = sending.message;
   if (check_topic_name(message.topic, services.settings.mqtt_protocol.max_topic_levels) != TopicFault::none ||
       !is_open_to_clients(message.topic) || message.topic.starts_with(kDelayedPrefix))
-    return {ext::Status::Code::invalid, "that is no MQTT name to publish under"};
+    return {ext::Status::Code::invalid, "invalid MQTT topic for publishing"};
   if (std::string_view whole = message.topic; !mqtt_->allow_publish(whole))
-    return {ext::Status::Code::denied, fmt::format("no rule allows to publish under '{}'", message.topic)};
+    return {ext::Status::Code::denied, fmt::format("no ACL allows publishing to '{}'", message.topic)};
   PropertyWriter block;
   for (const auto& [header, value] : message.headers) block.user(header, value);
   Publish publish;

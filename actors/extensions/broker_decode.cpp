@@ -27,7 +27,7 @@ ext::Decoded BrokerVerbs::decode(const ext::Encoded& encoded, std::function<void
   }
   const std::string_view of = encoded.subject.empty() ? encoded.topic : schemas::topic_of(encoded.subject);
   if (!it_.caller().may(Verb::describe, {Kind::topic, of}))
-    return {ext::Decoded::Is::failed, fmt::format("no rule allows to describe the topic '{}'", of)};
+    return {ext::Decoded::Is::failed, fmt::format("no ACL allows describing topic '{}'", of)};
   if (!it_.services.schemas) return {ext::Decoded::Is::failed, "this node does not have the Schema Registry now"};
   if (auto reading = it_.services.schemas->read_now(question)) return decoded_from(*reading);
   it_.services.schemas->read_later(question, it_.guard([this, later = std::move(later)](schemas::Reading& reading) {

@@ -125,7 +125,8 @@ std::vector<std::string> BrokerVerbs::topics_storing(std::string_view filter) {
 // -- shards -----------------------------------------------------------------------------------------------------------
 
 void BrokerVerbs::watch_state(std::size_t shard, Watcher each) {
-  if (shard >= std::max(shards(), it_.extension.shards)) throw std::logic_error("it watches a shard that it has not");
+  if (shard >= std::max(shards(), it_.extension.shards))
+    throw std::logic_error("the extension watches a shard that it does not have");
   it_.when_ready([=, this] { read_state(static_cast<std::int32_t>(shard), Offset(0), false, each); });
 }
 
@@ -179,7 +180,7 @@ std::shared_ptr<ext::Metric> BrokerVerbs::gauge(std::string_view what, std::stri
 std::shared_ptr<ext::Metric> BrokerVerbs::figure(Extension::LabelledFigure wanted) {
   if (!is_metric_word(wanted.what) ||
       !std::ranges::all_of(wanted.labels, [](const auto& label) { return is_metric_word(label.first); }))
-    throw std::logic_error("the name of a metric or label has small letters, digits and '_'");
+    throw std::logic_error("a metric or label name may contain only lowercase letters, digits and '_'");
   return it_.extension.find_or_add(std::move(wanted));
 }
 

@@ -48,7 +48,7 @@ class ExtensionSession final : public ExtensionAgent, public ConnectedClient {
     void log_in(std::string user, std::string password, std::string client_id, ext::Done then) override {
       const bool is_again = it_.mqtt_ || std::exchange(it_.is_logging_in_, true);
       it_.soon([=, this] {
-        is_again ? it_.finish(then, {ext::Status::Code::invalid, "it has logged in before"})
+        is_again ? it_.finish(then, {ext::Status::Code::invalid, "the client is already authenticated"})
                  : it_.log_in({security::Claim::By::password, user, password}, client_id, then);
       });
     }
@@ -74,7 +74,7 @@ class ExtensionSession final : public ExtensionAgent, public ConnectedClient {
     ++services.metrics.connections_accepted;
     stream().set_marks(limits().max_send_buffer_bytes / 8, limits().max_send_buffer_bytes / 2);
     wait_for_peer(this, deadline_, limits().handshake_timeout_ms,
-                  [this] { cut_off("no log-in within limits.handshake_timeout"); });
+                  [this] { cut_off("no authentication within limits.handshake_timeout"); });
     run([this] { accepted_(face_); });
   }
 
@@ -84,8 +84,9 @@ class ExtensionSession final : public ExtensionAgent, public ConnectedClient {
       if (login == Login::accepted) come_in(client_id);
       finish(then, login == Login::accepted ? ext::Status{}
                    : login == Login::refused
-                       ? ext::Status{ext::Status::Code::denied, "the log-in is refused"}
-                       : ext::Status{ext::Status::Code::unavailable, "the log-in cannot be checked now"});
+                       ? ext::Status{ext::Status::Code::denied, "authentication failed"}
+                       : ext::Status{ext::Status::Code::unavailable,
+                                     "authentication is temporarily unavailable; try again later"});
       reconsider_flow();
     };
     if (!claim.user.empty() || !claim.secret.empty()) return caller_.log_in(this, claim, answered);
@@ -99,7 +100,7 @@ class ExtensionSession final : public ExtensionAgent, public ConnectedClient {
     open_access(client_id);
     caller_.announce(client_id);
     caller_.watch(this, [this] {
-      if (caller_.rights().is_revoked()) cut_off("its user is no more, or its token has run out");
+      if (caller_.rights().is_revoked()) cut_off("its user was deleted, or its token has expired");
     });
   }
 
@@ -144,7 +145,7 @@ class ExtensionSession final : public ExtensionAgent, public ConnectedClient {
     // Nothing waits anywhere for a subscriber of this kind.
     if (unsent_bytes() > limits().max_send_buffer_bytes) return cut_off("it does not keep up");
     kept_.set(this, filter_bytes_ + unsent_bytes() - stream().unsent_bytes(),
-              [this] { cut_off("memory is short, and it makes the broker keep much"); });
+              [this] { cut_off("memory budget exceeded, and this client uses a large share"); });
     if (const bool pauses = has_enough(); std::exchange(is_paused_, pauses) != pauses)
       pauses ? stream().pause_reading() : stream().resume_reading();
   }

@@ -30,7 +30,7 @@ Result<const ext::Entry*, std::string> open_file(const std::string& file) {
   void* const library = ::dlopen((file.find('/') == std::string::npos ? "./" + file : file).c_str(), RTLD_NOW);
   if (!library) return Unexpected{fmt::format("cannot be loaded: {}", ::dlerror())};
   const auto find = reinterpret_cast<const ext::Entry* (*)()>(::dlsym(library, "braid_extension"));
-  if (!find) return Unexpected{"is no extension: it has no BRAID_EXTENSION"};
+  if (!find) return Unexpected{"is not an extension: it has no BRAID_EXTENSION"};
   const ext::Entry* const entry = find();
   if (entry->version == 0 || entry->version > ext::kVersion)
     return Unexpected{fmt::format(
@@ -127,8 +127,9 @@ class Defining final : public ext::Definition {
     if (has(key) && parsed) value = *parsed;
     // What a reference stands for is never printed.
     if (has(key) && !parsed)
-      mistake(key, reference.empty() ? parsed.error()
-                                     : "expected " + expectation(setting) + ", which " + reference + " does not hold");
+      mistake(key, reference.empty()
+                       ? parsed.error()
+                       : "expected " + expectation(setting) + ", which " + reference + " does not contain");
     extension_.settings.push_back(
         {std::string(key), reference.empty() ? format_setting(setting, value) : reference, std::string(about)});
     return value;
@@ -136,13 +137,16 @@ class Defining final : public ext::Definition {
 
   ext::Metric& figure(std::string_view what, std::string_view about, bool counts) {
     if (!is_plain_word(what) || std::ranges::count(extension_.figures, what, &Extension::Figure::what) != 0)
-      mistake({}, fmt::format("its metric '{}' is there twice, or has more than small letters, digits and '_'", what));
+      mistake({},
+              fmt::format(
+                  "its metric '{}' is declared twice, or has characters other than lowercase letters, digits and '_'",
+                  what));
     return extension_.figures.emplace_back(what, about, counts).value;
   }
 
   template <class Function>
   void set_once(Function& place, Function& function) {
-    if (place) mistake({}, "it says twice what runs in one place");
+    if (place) mistake({}, "it registers two factories for the same place");
     place = std::move(function);
   }
 
@@ -191,7 +195,7 @@ class ExtensionLoader {
     extension.name = name;
     extension.origin = file;
     Defining it(extension, settings_.extensions, mistakes_);
-    if (!is_plain_word(name)) return it.mistake({}, "a name has 1 to 64 small letters, digits and '_'");
+    if (!is_plain_word(name)) return it.mistake({}, "a name must be 1 to 64 lowercase letters, digits and '_'");
     const bool is_lua = !entry && it.has("lua");
     if (!entry && !is_lua && !(entry = find_entry(extension, it, named_at))) return;
     extension.role = it.take("role");

@@ -56,7 +56,7 @@ struct OwnThread::Shared : std::enable_shared_from_this<Shared> {
       living.were_any = true;
       is_started = true;
     } catch (const std::system_error& refusal) {
-      owner->say(log::Level::warning, std::string("the system gives it no thread: ") + refusal.what());
+      owner->say(log::Level::warning, std::string("cannot create its thread: ") + refusal.what());
       loop->after(kStartThreadAgainMs, [self = shared_from_this()] { self->wake_thread(); });
     }
   }

@@ -221,7 +221,7 @@ void ShardState::commit_next() {
 
 void ShardState::check_schemas(const std::shared_ptr<Draft>& draft) {
   if (draft->status && !draft->unchecked.empty()) {
-    if (!it_.services.schemas) return give_up("the node stops");
+    if (!it_.services.schemas) return give_up("the node is stopping");
     Draft::Unchecked& next = draft->unchecked.begin()->second;
     const Bytes batch = next.records.finish();
     return it_.services.schemas->sift(
@@ -237,7 +237,8 @@ void ShardState::check_schemas(const std::shared_ptr<Draft>& draft) {
         }));
   }
   draft->seal();
-  if (it_.services.disk_space->low()) draft->status = {ext::Status::Code::unavailable, "the disk has too little room"};
+  if (it_.services.disk_space->low())
+    draft->status = {ext::Status::Code::unavailable, "the broker is low on disk space"};
   draft->status && !draft->batches.empty() ? write(draft) : conclude(draft->status);
 }
 

@@ -86,7 +86,7 @@ void ShardState::work_through(Followed& followed, const Records& read, std::size
 }
 
 void ShardState::try_again(Followed& followed, std::int32_t partition, const ext::Status& status) {
-  it_.extension.say(log::Level::warning, fmt::format("it cannot go on in '{}': {}", followed.topic, status.text));
+  it_.extension.say(log::Level::warning, fmt::format("cannot continue reading '{}': {}", followed.topic, status.text));
   it_.start_timer(kFollowAgainMs, [this, &followed, partition] {
     followed.partitions.erase(partition);
     find_partitions(followed);

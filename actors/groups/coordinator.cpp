@@ -247,7 +247,7 @@ caf::result<ConsumerTold> GroupCoordinatorActor::heartbeat(const ConsumerHeartbe
     // not there, members would give up; told this, they join again.
     if (ErrorCode none = ErrorCode::none; !shard_of(request.group, none)->table.find(request.group))
       return ConsumerTold{ErrorCode::unknown_member_id};
-    refused.reason = "the name is that of a group of another kind";
+    refused.reason = "the name belongs to a group of another type";
   }
   if (!shard) return refused;
   Entry* entry = joins ? &open(request.group, *shard) : occupied(request.group, *shard);

@@ -77,7 +77,7 @@ void GroupCoordinatorActor::loaded(Shard& shard, Errc error) {
   }
   if (shard.strange_records != 0)
     log::error("group", {{"partition", shard.partition.value}},
-               "{} records of committed offsets are not in a format that this version knows; they are left alone",
+               "{} records of committed offsets have a format that this version does not know; they are left unchanged",
                shard.strange_records);
   shard.state = Shard::State::ready;
   log::debug("group", {{"partition", shard.partition.value}}, "{} groups read", shard.table.groups().size());
@@ -87,7 +87,7 @@ void GroupCoordinatorActor::loaded(Shard& shard, Errc error) {
       [&home = loop(), restore = guard([this, &shard] { restore_groups(shard); })] { home.post(restore); });
   if (shard.old_records != 0) {
     log::info("group", {{"partition", shard.partition.value}},
-              "{} records of an older version of Braid are written anew, as Kafka has them", shard.old_records);
+              "rewriting {} records from an older version of Braid in Kafka's format", shard.old_records);
     snapshot(shard);
   }
   // Topics may have gone, or come again under the same name, while nobody was here to notice.
@@ -117,8 +117,8 @@ void GroupCoordinatorActor::put(Shard& shard, std::vector<StateChange> changes) 
   if (changes.empty()) return;
   shard.log->put(this, std::move(changes), loop().wall_clock(), [&shard](Errc error) {
     if (error != Errc::none)
-      BRAID_LOG_LIMITED(warning, "group", {{"partition", shard.partition.value}}, "upkeep was not written: {}",
-                        to_string(error));
+      BRAID_LOG_LIMITED(warning, "group", {{"partition", shard.partition.value}},
+                        "group maintenance records could not be written: {}", to_string(error));
   });
 }
 

@@ -370,9 +370,10 @@ void GroupActor::give_up_memory() {
   GroupSnapshot slow_to_free = before < kSlowToFreeBytes ? GroupSnapshot{} : group_.members_to_take_over();
   GroupAnswers answers;
   consumers_ ? consumers_->shrink(before / 2) : group_.shrink(before / 2, loop().now_ms(), answers);
-  BRAID_LOG_LIMITED(warning, "group", {{"group", id_}},
-                    "memory is short and this group kept {} bytes, more than others: members are put out, {} are left",
-                    before, consumers_ ? consumers_->members() : group_.members());
+  BRAID_LOG_LIMITED(
+      warning, "group", {{"group", id_}},
+      "memory budget exceeded: this group used {} bytes, more than others, so members were removed; {} are left",
+      before, consumers_ ? consumers_->members() : group_.members());
   settle(answers);
   for (GroupSnapshot::Member& member : slow_to_free.members)
     for (GroupProtocol& protocol : member.protocols) let_go_of(loop(), std::move(protocol.metadata));
@@ -387,7 +388,7 @@ void GroupActor::tell_owner() {
     return;
   if (occupied != told_.occupied)
     log::debug("group", {{"group", id_}, {"generation", group_.generation()}}, "{}",
-               occupied ? "the first member has come" : "the last member has gone");
+               occupied ? "the first member has joined" : "the last member has left");
   told_.group = id_;
   told_.state = group_.state();
   told_.protocol_type = group_.protocol_type().value_or("");

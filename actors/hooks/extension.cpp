@@ -19,7 +19,7 @@ void count_slow(Extension& it, std::atomic<std::int32_t>& debt, std::int32_t bef
   do {
     if (found > before) return;
   } while (!debt.compare_exchange_weak(found, found + kDebtOfSlowCall));
-  if (found + kDebtOfSlowCall > kMostDebt) it.stop("it is slow again and again; last it " + what);
+  if (found + kDebtOfSlowCall > kMostDebt) it.stop("it is repeatedly slow; most recently it " + what);
 }
 
 std::string has_taken(std::int64_t took_us) {
@@ -65,9 +65,9 @@ void Extension::stop_after_exception() {
   try {
     throw;
   } catch (const std::exception& thrown) {
-    stop(std::string("it has thrown: ") + thrown.what());
+    stop(std::string("it threw an exception: ") + thrown.what());
   } catch (...) {
-    stop("it has thrown");
+    stop("it threw an exception");
   }
 }
 

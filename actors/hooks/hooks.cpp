@@ -167,7 +167,7 @@ bool Hooks::assign(ext::Assignment& assignment) const {
              std::ranges::binary_search(question.readers, answer.member);
     };
     if (!std::ranges::equal(asked, assignment.partitions, is_answer))
-      throw std::logic_error("its assignor has changed the list of partitions, or chosen a member that is no reader");
+      throw std::logic_error("its assignor changed the list of partitions, or chose a member that is not subscribed");
   });
 }
 

@@ -75,7 +75,7 @@ NextStep HookedRead::open_next() {
     if (records) return;
     (*opened)->take_out();
     BRAID_LOG_LIMITED(warning, "extension", {{"topic", terms.topic}},
-                      "the batch at {} is withheld, since no hook can look at it: {}", header.base_offset.value,
+                      "the batch at {} is withheld, because hooks cannot inspect it: {}", header.base_offset.value,
                       to_string(records.error()));
   };
   return here_or_elsewhere(is_quickly_opened(sequence_.batch(), sequence_.header()), work);

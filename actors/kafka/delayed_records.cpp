@@ -57,7 +57,7 @@ BatchRefusal take_out_delayed(const DelayTerms& terms, Bytes& batch, std::vector
     const std::int64_t asked_ms = delay_of(record, headers), delay_ms = rounded_delay_ms(asked_ms);
     if (asked_ms < 0 || asked_ms > terms.max_delay_ms)
       return {ErrorCode::invalid_record,
-              "braid.delay is no number of milliseconds within limits.max_delay",
+              "braid.delay must be a number of milliseconds within limits.max_delay",
               {record.offset_delta}};
     if (asked_ms != 0 && header.is_transactional())
       return {ErrorCode::invalid_record, "a record of a transaction cannot be delayed", {record.offset_delta}};

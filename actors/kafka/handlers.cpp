@@ -82,7 +82,7 @@ template <class Request, void (*Work)(Session&, const Call&, Request)>
 void when_led(Session& session, const Call& call, Request request) {
   const auto answer = [&session, call](Request asked) {
     if (may_be_out_of_date(session) && !needs_any_coordinator(session, call.key, call.version))
-      return session.disconnect("this node may be behind with the catalog");
+      return session.disconnect("this node's catalog may be out of date");
     Work(session, call, std::move(asked));
   };
   if (!is_leader_changing(session) || needs_any_coordinator(session, call.key, call.version))
@@ -110,7 +110,8 @@ void with_confirmed_rights(Session& session, const Call& call, Request request) 
   const auto held = std::make_shared<Request>(std::move(request));
   session.access().confirm_rights(session.guard([&session, call, held](const cluster::MemberAnswer& answer) {
     if (session.is_ended()) return;
-    if (answer.error != Errc::none) return session.disconnect("no majority confirms what it may change");
+    if (answer.error != Errc::none)
+      return session.disconnect("cannot verify the client's permissions without a metadata quorum");
     Work(session, call, std::move(*held));
     session.release_requests();
   }));

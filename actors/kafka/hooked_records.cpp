@@ -76,7 +76,7 @@ Next HookedProduce::judge_record() {
     if ((is_asking_ = fate == Fate::open)) return {.waits_at = producer_.gate.get()};
     if (fate == Fate::refused) return refuse(ErrorCode::invalid_record, reason_ = message.reason()), Next{};
     if (fate == Fate::kept)
-      return void(opening_->refusal = {ErrorCode::kafka_storage_error, "a hook cannot judge a record now"}), Next{};
+      return void(opening_->refusal = {ErrorCode::kafka_storage_error, "a hook cannot check a record now"}), Next{};
     if (fate == Fate::passed && message.is_routed()) route(message);
     fate == Fate::passed && !message.is_routed() ? batch_->keep(message) : batch_->take_out();
     if (message.is_changed()) break;
@@ -90,13 +90,13 @@ void HookedProduce::route(const HookedMessage& message) {
   const OpenTopic to = producer_.open_to_write(message.topic());
   const auto key = batch_->record().key;
   if (!to || to->internal || (!key && to->settings.compacts()))
-    return refuse(ErrorCode::invalid_record, "an extension routes the record to a topic that does not take it");
+    return refuse(ErrorCode::invalid_record, "an extension routed the record to a topic that does not accept it");
   const auto count = static_cast<std::int32_t>(to->partitions.size());
   const OpenPartition partition = *to.partition(key ? partition_for_key(*key, count).value : partition_ % count);
   BatchBuilder empty(static_cast<std::size_t>(to->settings.max_message_bytes));
   Routed& others = routed.try_emplace(partition.id, Routed{partition, std::move(empty)}).first->second;
   if (!others.records.add(batch_->timestamp(), key, batch_->value_of(message), message.kafka_headers()))
-    refuse(ErrorCode::message_too_large, "an extension routes more to a topic than that takes in a batch");
+    refuse(ErrorCode::message_too_large, "an extension routed more to a topic than fits in one of its batches");
 }
 
 void HookedProduce::refuse(ErrorCode error, std::string_view reason) {

@@ -55,7 +55,7 @@ bool ends_for_old_news(Session& session, const std::vector<Topic>& topics, Parti
       if (partition.error_code != ErrorCode::not_leader_or_follower) return false;
   const auto status = session.access().member_status();
   if (!may_be_out_of_date(session) && !knows_no_leader(*status, data->node)) return false;
-  session.disconnect("this node does not lead, and may not know who does");
+  session.disconnect("this node is not the leader, and may not know which node is");
   return true;
 }
 

@@ -21,7 +21,7 @@ BatchRefusal check_form(const Bytes& batch, std::int16_t version, bool has_trans
   if (batch.empty()) return {ErrorCode::invalid_record, "no record batch for a partition"};
   const auto header = peek_batch_header(batch.span());
   if (!header && header.error() == BatchError::unsupported_magic)
-    return {ErrorCode::invalid_record, "only record batches of message format 2 are taken"};
+    return {ErrorCode::invalid_record, "only record batches of message format 2 are supported"};
   // Anything else that is wrong with the length may have happened on the way.
   if (!header) return {ErrorCode::corrupt_message, to_string(header.error())};
   if (header->size() > batch.size()) return {ErrorCode::corrupt_message, to_string(BatchError::incomplete)};
@@ -84,7 +84,7 @@ std::optional<BatchRefusal> check_keys(const Bytes& batch, std::size_t max_bytes
     if (!record.key) refusal.records.push_back(index);
   if (!refusal.records.empty()) {
     refusal.error = ErrorCode::invalid_record;
-    refusal.reason = "a topic that is compacted takes no record without a key";
+    refusal.reason = "a compacted topic requires a key in every record";
   }
   return refusal;
 }

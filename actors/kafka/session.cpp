@@ -174,7 +174,7 @@ bool Session::take_frames(ReceiveBuffer& buffer) {
         break;
       case FrameProbe::Kind::too_large:
         if (!is_in) {
-          end_after_protocol_error(fmt::format("a request of {} bytes before the log-in", probe.bytes));
+          end_after_protocol_error(fmt::format("a request of {} bytes before authentication", probe.bytes));
           break;
         }
         end_after_protocol_error(
@@ -182,7 +182,7 @@ bool Session::take_frames(ReceiveBuffer& buffer) {
                         probe.bytes, limit));
         break;
       case FrameProbe::Kind::invalid:
-        end_after_protocol_error("not a Kafka request: its length is less than the least possible");
+        end_after_protocol_error("not a Kafka request: its length is below the minimum");
         break;
     }
   }
@@ -249,12 +249,12 @@ bool Session::points_to_data(ApiKey key, std::int16_t version) {
     return true;
   }
   if (status->cannot_start) {
-    disconnect("this node has to start again, and cannot yet");
+    disconnect("this node must restart, but cannot yet");
     return false;
   }
   const bool asks_who_leads = key == ApiKey::find_coordinator || (key == ApiKey::metadata && !takes_old_news());
   if (asks_who_leads && knows_no_leader(*status, data.node)) {
-    disconnect("this node reaches no majority, and does not know who leads");
+    disconnect("this node has no quorum, and does not know the leaders");
     return false;
   }
   // Its ports are closed, and with one connection left kafkajs would take it for alive and wait for the other.
@@ -266,8 +266,8 @@ bool Session::points_to_data(ApiKey key, std::int16_t version) {
   if (there && (needs_only_catalog(key) || is_for_coordinator(key, version) ||
                 (is_for_leader(key) && status->leads_in_reach(data.node))))
     return true;
-  end_after_protocol_error(fmt::format("{} is for node {}, which leads the shards{}", to_string(key), data.node.value,
-                                       there ? "" : " and has no such port as this"));
+  end_after_protocol_error(fmt::format("{} must be sent to node {}, which is the data node{}", to_string(key),
+                                       data.node.value, there ? "" : " but has no matching listener"));
   return false;
 }
 
@@ -281,7 +281,7 @@ void Session::start(Bytes frame) {
   const ServedApi* served = find_served(call.key);
   if (!served)
     return end_after_protocol_error(
-        fmt::format("request {} ({}) is not served", header.request_api_key, to_string(call.key)));
+        fmt::format("request {} ({}) is not supported", header.request_api_key, to_string(call.key)));
   if (call.key == ApiKey::metadata) has_early_metadata_ = call.version < kFirstMetadataWithEpochs;
   if (!admits(call.key) || (services_.data_elsewhere && !points_to_data(call.key, call.version))) return;
   is_of_member_ |= call.key == ApiKey::heartbeat || call.key == ApiKey::offset_commit;
@@ -290,7 +290,7 @@ void Session::start(Bytes frame) {
   services_.metrics.kafka_bytes_received += bytes + frame_prefix_bytes;
   if (request->support != Request::Support::supported || !served->versions.contains(call.version)) {
     if (call.key != ApiKey::api_versions)
-      return end_after_protocol_error(fmt::format("{} version {} is not served", to_string(call.key), call.version));
+      return end_after_protocol_error(fmt::format("{} version {} is not supported", to_string(call.key), call.version));
     call.number = queue_.open(bytes);
     first_frame_ = false;
     return respond(call, unknown_api_versions(), 0);
@@ -451,7 +451,7 @@ void Session::end_after_decode_error(const Call& call, const DecodeError& error)
 void Session::end_after_encode_error(const Call& call, const EncodeError& error) {
   log::error("kafka", {{"peer", peer_}}, "an answer to {} version {} cannot be written: {}", to_string(call.key),
              call.version, to_string(error));
-  disconnect("its request has no answer that can be written");
+  disconnect("the response to its request cannot be encoded");
 }
 
 void Session::closed(CloseReason reason) {

@@ -40,8 +40,8 @@ void Session::count_fetch(const FetchWork* fetch) {
 void Session::count_kept() {
   kept_.set(this, fetch_bytes_ + client_id_.size() + standing_bytes_, [this] {
     if (standing_bytes_ > std::max(fetch_bytes_, client_id_.size()))
-      return disconnect("memory is short, and much stands with a request that waits");
-    if (client_id_.size() > fetch_bytes_) return disconnect("memory is short, and its client id is very long");
+      return disconnect("memory budget exceeded, and a pending request of this client uses a large share");
+    if (client_id_.size() > fetch_bytes_) return disconnect("memory budget exceeded, and the client id is very long");
     quiet_fetch_.reset();
     if (fetching_)
       fetches_.front()->give_up();

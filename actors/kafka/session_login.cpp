@@ -35,13 +35,14 @@ bool Session::admits(ApiKey key) {
   };
   if (key == ApiKey::api_versions || key == ApiKey::sasl_handshake || key == ApiKey::sasl_authenticate)
     return (access_.is_in() && !access_.has_run_out()) || ++login_.requests_outside <= kMostRequestsOutside ||
-           refuse("it does not log in");
+           refuse("the client did not authenticate");
   login_.is_fixed = true;
   if (access_.is_unlimited() && !login_.exchange) return true;
   if (!access_.is_in()) access_.note_unnamed();
   if (!access_.is_in() || login_.exchange)
-    return refuse("a request before the log-in; this broker needs SASL or a certificate");
-  if (access_.rights().is_revoked() || loop().now_ms() >= login_.ends_ms) return refuse("its log-in holds no longer");
+    return refuse("a request before authentication; this broker requires SASL or a certificate");
+  if (access_.rights().is_revoked() || loop().now_ms() >= login_.ends_ms)
+    return refuse("its authentication has expired");
   return true;
 }
 
@@ -65,7 +66,7 @@ bool Session::take_bare_frame(ReceiveBuffer& buffer) {
   if (buffer.size() < frame_prefix_bytes) return false;
   const std::size_t bytes =
       frame_prefix_bytes + load_big<std::uint32_t>(reinterpret_cast<const std::uint8_t*>(buffer.readable().data()));
-  if (bytes > security::kLoginFrameBytes) end_after_protocol_error("a message of SASL that is too long");
+  if (bytes > security::kLoginFrameBytes) end_after_protocol_error("a SASL message is too long");
   if (ended_ || buffer.size() < bytes) return false;
   const Call call{ApiKey::sasl_authenticate, 0, 0, queue_.open(bytes), bytes, turn_began_us};
   step_sasl(call, buffer.take(bytes).view().substr(frame_prefix_bytes));
@@ -81,7 +82,7 @@ void Session::step_sasl(const Call& call, std::string_view message) {
   set_patient(call, message.size());  // behind a fleet, or behind somebody's wrong passwords
   access_.log_in(this, std::move(*step.claim), [this, call, reply = std::move(step.reply)](Login login) {
     // Clients give up for good when they are told that it failed, and try again when the connection just ends.
-    if (login == Login::unavailable) return disconnect("its log-in cannot be checked now");
+    if (login == Login::unavailable) return disconnect("authentication is temporarily unavailable; try again later");
     if (login == Login::refused)
       return refuse_sasl(call, ErrorCode::sasl_authentication_failed, "Authentication failed: invalid credentials");
     std::int64_t lifetime_ms = access_.is_unlimited() ? 0 : services_.settings.security.reauthenticate_after_ms;
@@ -111,7 +112,7 @@ void Session::refuse_sasl(const Call& call, ErrorCode error, std::string_view re
 
 void Session::rights_changed() {
   // One that was idle while its token ran out may still come with the next.
-  if (access_.rights().is_revoked() && !access_.has_run_out()) return disconnect("its user is no more");
+  if (access_.rights().is_revoked() && !access_.has_run_out()) return disconnect("its user was deleted");
   // What waits was allowed when it began to.
   if (fetching_) fetches_.front()->hurry();
 }

@@ -25,7 +25,7 @@ void Session::charge_connection() {
   } else {
     hold_requests();
     mute_timer_ = after(QuotaBuckets::kLongestConnectionWaitUs / 1000,
-                        [this] { disconnect("its address is past its connection_creation_rate"); });
+                        [this] { disconnect("its address has exceeded its connection_creation_rate"); });
   }
   loop().post(guard([this] {  // its stream has not begun yet
     if (!ended_ && has_stream()) put_back_pressure();

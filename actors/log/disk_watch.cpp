@@ -100,12 +100,12 @@ class DiskWatch : public Pinned<DiskWatchActor::base> {
     const auto answered = [this](IoResult<VolumeSize> volume) {
       const bool is_gone = !volume && volume.error().code == IoErrc::not_found;
       all_.front()->health->journals_are_gone(is_gone);
-      if (is_gone && all_.front()->lane) all_.front()->lane->distrust_disk("the journals' folder is gone");
+      if (is_gone && all_.front()->lane) all_.front()->lane->distrust_disk("the journal directory is missing");
       std::int64_t wait_ms = kSeldomMs;
       if (volume)
         wait_ms = measured(*volume);
       else
-        BRAID_LOG_LIMITED(warning, "disk", {}, "the space that is left cannot be told: {}", volume.error().what);
+        BRAID_LOG_LIMITED(warning, "disk", {}, "cannot determine the free disk space: {}", volume.error().what);
       next_ = after(until_next_round(loop(), wait_ms), [this] { measure(); });
     };
     loop().disk().measure_volume(directory_ + "/journal", guard(answered));
@@ -160,10 +160,12 @@ class DiskWatch : public Pinned<DiskWatchActor::base> {
     all_.front()->disk_space->count_low(low);
     all_.front()->health->disk_is_low(low);
     if (low)
-      log::warning("disk", "{} bytes are left, less than limits.disk_free_bytes ({}{}): publishers wait", left, limit_,
-                   limit_ > least_limit_ ? ", raised for checkpoints and the catalog" : "");
+      log::warning("disk",
+                   "{} bytes are left, less than limits.disk_free_bytes ({}{}): publishers are blocked until you free "
+                   "disk space",
+                   left, limit_, limit_ > least_limit_ ? ", raised for checkpoints and the catalog" : "");
     else
-      log::info("disk", "{} bytes are left: publishers go on", left);
+      log::info("disk", "{} bytes are left: publishers are unblocked", left);
   }
 
   void make_room() {
@@ -188,7 +190,7 @@ class DiskWatch : public Pinned<DiskWatchActor::base> {
                              }));
     } else if (parts_ > 0 && left < std::min(limit_, part_bytes_ / 2 + upkeep_bytes_) &&
                loop().now_ms() - quiet_since_ms_ >= kQuietMs) {
-      log::warning("disk", "{} bytes are left: a part of the reserve is given up, {} bytes", left, part_bytes_);
+      log::warning("disk", "{} bytes are left: releasing {} bytes of the reserve", left, part_bytes_);
       loop().disk().remove_later(part_path(directory_, --parts_), [](const Outcome<IoError>&) {});
     }
   }

@@ -79,7 +79,7 @@ class Lending {
   /// `done(true)` on this loop as soon as `gather_for` is, or `done(false)` when a resident's patience is over.
   void await_gathered(std::string filter, std::function<void(bool)> done, std::int64_t left_ms = kAwaitHomecomingMs);
   static constexpr const char* kNotGathered =
-      "partitions that this needs are being copied to the data node; try again later";
+      "the required partitions are being transferred to the data node; try again later";
 
  private:
   /// A look at all topics, in parts.

@@ -172,9 +172,9 @@ namespace braid {
 
 void define_lua(ext::Definition& it, const std::string& text, bool fails_closed) {
   const lua::Sandbox::Limits limits{
-      it.size_bytes("lua_memory", 16 << 20, 256 << 10, 1 << 30, "Of the script on each loop."),
-      it.integer("lua_instructions", 100'000, 1000, 10'000'000, "Of each call.")};
-  ext::Metric& errors = it.counter("errors", "Calls that have failed, or met a limit.");
+      it.size_bytes("lua_memory", 16 << 20, 256 << 10, 1 << 30, "The script's memory limit on each event loop."),
+      it.integer("lua_instructions", 100'000, 1000, 10'000'000, "The instruction limit of each call.")};
+  ext::Metric& errors = it.counter("errors", "Calls that failed or exceeded a limit.");
   lua::Script trial(limits, nullptr);
   if (const auto error = trial.load(text)) return it.mistake("lua", *error);
   if (!trial.has("before_store") && !trial.has("before_delivery") && !trial.has("on_event"))

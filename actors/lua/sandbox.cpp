@@ -80,7 +80,7 @@ Json top_as_json(lua_State* state, int depth, std::int64_t& room_bytes) {
   }
   std::vector<std::pair<std::string, Json>> members;
   for (lua_pushnil(state); lua_next(state, -2) != 0; lua_pop(state, 1)) {
-    if (lua_type(state, -2) != LUA_TSTRING) luaL_error(state, "a name in JSON is a string");
+    if (lua_type(state, -2) != LUA_TSTRING) luaL_error(state, "a JSON key must be a string");
     room_bytes -= std::ssize(text_at(state, -2));
     members.emplace_back(text_at(state, -2), Json());
     members.back().second = top_as_json(state, depth + 1, room_bytes);
@@ -166,7 +166,7 @@ std::optional<std::string> Sandbox::protect(const std::function<void(lua_State*)
   lua_pushlightuserdata(state_, const_cast<void*>(static_cast<const void*>(&work)));
   if (lua_pcall(state_, 1, 0, 0) == LUA_OK) return std::nullopt;
   std::string error(lua_type(state_, -1) == LUA_TSTRING ? text_at(state_, -1).substr(0, 500)
-                                                        : "an error without a text");
+                                                        : "an error without a message");
   lua_settop(state_, 0);
   return error;
 }

@@ -224,7 +224,7 @@ void Session::flush_publisher() {
 
 void Session::handle_packet(const Packet& packet) {
   if (phase_ == Phase::handshake && type_of(packet) != PacketType::connect && type_of(packet) != PacketType::auth)
-    return refuse(ReasonCode::protocol_error, "another packet than AUTH before the CONNACK [MQTT-3.1.2-30]");
+    return refuse(ReasonCode::protocol_error, "a packet other than AUTH before the CONNACK [MQTT-3.1.2-30]");
   if (is_stranded_ && !is_taken_while_stranded(type_of(packet))) [[unlikely]]
     return;
   if (wants_answer(packet)) ++services_.metrics.mqtt_packets_sent;
@@ -267,7 +267,7 @@ void Session::count_kept() {
     const std::uint64_t before = kept_.bytes();
     if (state_.shares_memory(before)) count_kept();
     if (kept_.bytes() <= before / 2) return;
-    end(ReasonCode::quota_exceeded, "memory is short, and this client makes the broker keep more than others");
+    end(ReasonCode::quota_exceeded, "memory budget exceeded, and this client uses more than others");
   });
 }
 

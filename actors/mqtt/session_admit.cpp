@@ -12,7 +12,8 @@ std::optional<Session::Refusal> Session::check_arrival(const Connect& connect) {
   if (!listener_) return std::nullopt;
   if (const auto refusal = check_redirect()) return refusal;
   if (client_id_.starts_with(kBridgeClientPrefix))
-    return Refusal{ReasonCode::client_identifier_not_valid, "identifiers that begin with $bridge/ are the broker's"};
+    return Refusal{ReasonCode::client_identifier_not_valid,
+                   "client identifiers that start with $bridge/ are reserved for the broker"};
   if (const auto refusal = check_rate({RatePer::listener, listener_->name})) return refusal;
   return connect.will ? check_flags(connect.will->qos, connect.will->retain) : std::nullopt;
 }
@@ -42,7 +43,7 @@ std::optional<Session::Refusal> Session::check_redirect() {
   ++services_.metrics.mqtt_redirected;
   const bool is_permanent = services_.settings.mqtt_protocol.redirect_is_permanent;
   return Refusal{is_permanent ? ReasonCode::server_moved : ReasonCode::use_another_server,
-                 "clients are served elsewhere"};
+                 "clients are redirected to another server"};
 }
 
 std::optional<Session::Refusal> Session::check_bans() {
@@ -68,7 +69,7 @@ std::optional<Session::Refusal> Session::check_flags(QoS qos, bool retain) {
   if (qos <= max_qos() && (!retain || takes_retained())) return std::nullopt;
   ++services_.metrics.mqtt_unsupported;
   if (qos > max_qos()) return Refusal{ReasonCode::qos_not_supported, "a QoS above Maximum QoS [MQTT-3.2.2-11]"};
-  return Refusal{ReasonCode::retain_not_supported, "nothing is retained here [MQTT-3.2.2-14]"};
+  return Refusal{ReasonCode::retain_not_supported, "retained messages are disabled [MQTT-3.2.2-14]"};
 }
 
 void Session::reconsider() {

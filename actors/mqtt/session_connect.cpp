@@ -86,7 +86,7 @@ void Session::handle(const Connect& connect) {
     const auto& will = *connect.will;
     if (!is_open_to_clients(will.topic)) return refuse(ReasonCode::not_authorized, "a will under $SYS or $events");
     if (will.topic.starts_with(kDelayedPrefix))
-      return refuse(ReasonCode::topic_name_invalid, "a will under $delayed: it has a delay of its own");
+      return refuse(ReasonCode::topic_name_invalid, "a will under $delayed; use the Will Delay Interval instead");
     will_ = std::make_shared<WillMessage>(WillMessage{Bytes::copy(will.topic), Bytes::copy(will.payload),
                                                       Bytes::copy(will.properties.block), will.qos, will.retain,
                                                       will.properties.will_delay_interval_s});
@@ -140,7 +140,7 @@ void Session::claim_with_will(bool is_rewritten) {
   // What the client has to know does not fit what it takes [MQTT-3.1.2-24]. Found out before the client identifier is
   // claimed, so that neither its connection of now nor its session notices.
   if (packet_bytes(kConnackBytes + property_block_bytes(connack_properties().size())) > client_max_packet_bytes_)
-    return refuse(ReasonCode::packet_too_large, "the Maximum Packet Size has no room for a CONNACK");
+    return refuse(ReasonCode::packet_too_large, "the Maximum Packet Size is too small for a CONNACK");
 
   phase_ = Phase::claiming;
   claimed_ = true;
@@ -244,7 +244,7 @@ void Session::watch_keep_alive() {
   const std::int64_t limit_ms = std::int64_t{keep_alive_s_} * 1500;
   const std::int64_t left_ms = last_received_ms_ + limit_ms - loop().now_ms();
   if (left_ms <= 0 && !paused_ && catching_up_ms(loop()) == 0)
-    return end(ReasonCode::keep_alive_timeout, "nothing came for 1.5 times the keep alive");
+    return end(ReasonCode::keep_alive_timeout, "no packet was received within 1.5 times the keep alive");
   timer_ = after(std::max<std::int64_t>(left_ms, 100), [this] { watch_keep_alive(); });
 }
 

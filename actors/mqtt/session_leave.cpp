@@ -104,7 +104,7 @@ void Session::end_after_protocol_error(ReasonCode reason, std::string_view sente
 
 void Session::taken_over(const TakenOver& by) {
   if (by.memory_is_short)
-    return end(ReasonCode::quota_exceeded, "memory is short, and this client makes the broker keep more than others");
+    return end(ReasonCode::quota_exceeded, "memory budget exceeded, and this client uses more than others");
   constexpr std::int64_t longest_ms = 250;
   ++services_.metrics.mqtt_takeovers;
   discarded_ = discarded_ || by.clean_start;
@@ -130,7 +130,7 @@ void Session::drain() {
     timer_ = after(20, [this] { drain(); });
     return put_back_pressure();
   }
-  end(ReasonCode::server_shutting_down, "the broker stops");
+  end(ReasonCode::server_shutting_down, "the broker is stopping");
   if (phase_ != Phase::claiming) return;
   // Thousands may stand in line, and each would be let in before it ends. One that ends for another reason keeps its
   // place: so the line is never longer than there are connections.

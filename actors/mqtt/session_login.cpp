@@ -16,7 +16,7 @@ void Session::log_in(const Connect& connect) {
     const auto mechanism = security::parse_mechanism(*method);
     if (!mechanism)
       return refuse(ReasonCode::bad_authentication_method,
-                    "there are SCRAM-SHA-256, SCRAM-SHA-512, OAUTHBEARER and PLAIN");
+                    "the supported methods are SCRAM-SHA-256, SCRAM-SHA-512, OAUTHBEARER and PLAIN");
     enhanced_ = std::make_unique<Enhanced>(Enhanced{*mechanism, access_.begin_sasl(*mechanism)});
     const auto data = connect.properties.text(PropertyId::authentication_data);
     return data ? step_sasl(*data) : write_auth(ReasonCode::continue_authentication, {});
@@ -27,7 +27,7 @@ void Session::log_in(const Connect& connect) {
     return verify({security::Claim::By::password, std::string(user), std::string(password)});
   if (access_.enter_unnamed()) return claim_client();
   access_.note_unnamed();
-  refuse(ReasonCode::not_authorized, "this broker needs a log-in");
+  refuse(ReasonCode::not_authorized, "this broker requires authentication");
 }
 
 void Session::handle(const Auth& auth) {
@@ -36,7 +36,7 @@ void Session::handle(const Auth& auth) {
     return end_after_protocol_error(ReasonCode::protocol_error,
                                     "AUTH without the authentication method of CONNECT [MQTT-4.12.1-1]");
   if (access_.is_logging_in() || (auth.reason == ReasonCode::reauthenticate) == (enhanced_->exchange != nullptr))
-    return end_after_protocol_error(ReasonCode::protocol_error, "an AUTH out of its turn [MQTT-4.12.0-3]");
+    return end_after_protocol_error(ReasonCode::protocol_error, "an unexpected AUTH [MQTT-4.12.0-3]");
   if (!enhanced_->exchange) enhanced_->exchange = access_.begin_sasl(enhanced_->mechanism);
   step_sasl(auth.properties.text(PropertyId::authentication_data).value_or(""));
 }
@@ -59,7 +59,7 @@ void Session::write_auth(ReasonCode reason, std::string_view data) {
   PropertyWriter properties;
   add_authentication(properties, data);
   if (packet_bytes(1 + property_block_bytes(properties.size())) > client_max_packet_bytes_)
-    return end(ReasonCode::packet_too_large, "the Maximum Packet Size has no room for an AUTH");
+    return end(ReasonCode::packet_too_large, "the Maximum Packet Size is too small for an AUTH");
   Auth auth;
   auth.reason = reason;
   auth.properties.block = properties.view();
@@ -76,7 +76,7 @@ void Session::verify(security::Claim claim) {
 
 void Session::verified(Login login) {
   if (phase_ == Phase::connected) {
-    if (login != Login::accepted) return end(ReasonCode::not_authorized, "the new log-in is refused [MQTT-4.12.1-2]");
+    if (login != Login::accepted) return end(ReasonCode::not_authorized, "reauthentication failed [MQTT-4.12.1-2]");
     write_auth(ReasonCode::success, enhanced_->last_words);
     flush();
     brief_connection();
@@ -84,16 +84,17 @@ void Session::verified(Login login) {
   }
   if (phase_ != Phase::verifying) return;
   if (login == Login::accepted) return claim_client();
-  if (login == Login::unavailable) return refuse(ReasonCode::server_unavailable, "the log-in cannot be checked now");
-  refuse(ReasonCode::not_authorized, "the log-in is refused");
+  if (login == Login::unavailable)
+    return refuse(ReasonCode::server_unavailable, "authentication is temporarily unavailable; try again later");
+  refuse(ReasonCode::not_authorized, "authentication failed");
 }
 
 void Session::rights_changed() {
   if (access_.is_unlimited()) return;
-  if (access_.has_run_out()) return end(ReasonCode::maximum_connect_time, "the token has run out");
+  if (access_.has_run_out()) return end(ReasonCode::maximum_connect_time, "the token has expired");
   // Before, a hook may have it, under the name that the client has said.
   if (accepted_) judge_will();
-  if (is_revoked()) return end(ReasonCode::not_authorized, "the user is no more");
+  if (is_revoked()) return end(ReasonCode::not_authorized, "the user was deleted");
   if (phase_ == Phase::connected) judge_shares();
 }
 

@@ -42,7 +42,7 @@ void Session::judge_shares() {
 
 void Session::leave_share(const Bytes& filter, const SubscribeOptions& options) {
   BRAID_LOG_LIMITED(warning, "mqtt", {{"client", access_.whole_id()}, {"topic", filter.view()}},
-                    "a shared subscription ends: the rules allow it no more");
+                    "a shared subscription is removed: the ACLs no longer allow it");
   shares_.erase(filter.view());
   // An exclusive one is free for others now.
   if (!is_exclusive(filter.view())) put_share(resting_shares_, filter.view(), options, loop().random());

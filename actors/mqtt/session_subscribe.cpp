@@ -276,7 +276,7 @@ void Session::subscribed(Subscribing& work) {
   if (!is_stranded_)
     for (auto& cursor : work.retained) state_.retained.push_back(std::move(cursor));
   if (packet_bytes(3 + work.reasons.size()) > client_max_packet_bytes_)
-    return end(ReasonCode::packet_too_large, "the Maximum Packet Size has no room for the SUBACK [MQTT-3.1.2-24]");
+    return end(ReasonCode::packet_too_large, "the Maximum Packet Size is too small for the SUBACK [MQTT-3.1.2-24]");
   Suback suback;
   suback.packet_id = work.packet_id;
   suback.reasons.encoded = work.reasons;
@@ -390,7 +390,7 @@ void Session::unsubscribed(Subscribing& work) {
   if (--work.missing != 0 || phase_ != Phase::connected) return;
   --unsubscribing_;
   if (packet_bytes(3 + work.reasons.size()) > client_max_packet_bytes_)
-    return end(ReasonCode::packet_too_large, "the Maximum Packet Size has no room for the UNSUBACK");
+    return end(ReasonCode::packet_too_large, "the Maximum Packet Size is too small for the UNSUBACK");
   Unsuback unsuback;
   unsuback.packet_id = work.packet_id;
   unsuback.reasons.encoded = work.reasons;

@@ -216,7 +216,7 @@ class Bridge : public Pinned<caf::event_based_actor> {
       tick();
       if ((local_ && !local_->keep_alive(remote_.get())) || (remote_ && !remote_->keep_alive(local_.get())))
         fail("no answer in time");
-      if (refused_here_.is_any_open() || refused_there_.is_any_open()) fail("a message is beyond a quota");
+      if (refused_here_.is_any_open() || refused_there_.is_any_open()) fail("a message exceeds a quota");
       if (put_off_ && phase_ == Phase::carrying) subscribe_behind_backlog();
     });
   }
@@ -290,7 +290,7 @@ class Bridge : public Pinned<caf::event_based_actor> {
       ++(is_out ? services_.metrics.bridge_out : services_.metrics.bridge_in);
       if (is_out && put_off_) ++put_off_->sent;
     } else {
-      drop(name ? "it is too large" : "mqtt.bridge_topics has no name for it");
+      drop(name ? "it is too large" : "mqtt.bridge_topics has no mapping for its MQTT topic");
       to->pass_over(message.packet_id);
     }
     acknowledge_finished(*to, *from);
@@ -314,7 +314,7 @@ class Bridge : public Pinned<caf::event_based_actor> {
       drop(to_string(puback.reason));
     } else {
       refusals.note_taken();
-      if (refusals.is_any_open()) return fail("a message is beyond a quota");
+      if (refusals.is_any_open()) return fail("a message exceeds a quota");
     }
     by->note_acknowledged(puback.packet_id);
     if (const Side& source = opposite(by)) acknowledge_finished(*by, *source);

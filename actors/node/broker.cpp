@@ -166,8 +166,9 @@ class Broker {
   void check_directory(Disk& disk) {
     const std::string journals = settings_.storage.path + "/journal";
     if (const auto volume = disk.measure_volume_now(journals); !volume && volume.error().code == IoErrc::not_found)
-      fail("go on",
-           journals + " was removed while the node ran; start it again, and it gets its copies from the others");
+      fail("continue",
+           journals +
+               " was removed while the node was running; restart the node to fetch its replicas from the other nodes");
   }
 
   bool fail(std::string_view what, const std::string& why) {
@@ -178,12 +179,12 @@ class Broker {
 
   bool open_directory(Disk& disk) {
     if (auto made = disk.make_directories(settings_.storage.path); !made)
-      return fail("make the data directory", made.error().what);
+      return fail("create the data directory", made.error().what);
     auto locked = DataDirectory::open(disk, settings_, process_.lock(settings_.storage.path));
     if (!locked) return fail("open the data directory", locked.error());
     directory_.emplace(std::move(*locked));
     if (disk.open(settings_.storage.path + "/" + std::string(kUnfinishedRestore), Disk::Open::existing))
-      return fail("open the data directory", "a restore of it was cut off; run `braid restore` again");
+      return fail("open the data directory", "a restore was interrupted; run `braid restore` again");
     make_room_to_start(disk, settings_.storage.path, settings_.limits.disk_free_bytes);
     if (!settings_.cluster.seeks_cluster() && !directory_->address()) return true;
     if (auto placed = place_member(directory_->address().value_or("")); !placed)
@@ -225,7 +226,7 @@ class Broker {
   void watch_signals_on(Loop& loop, std::unique_ptr<Signals>& signals) {
     run_on_loop(process_, loop, [&] {
       signals = process_.watch(loop, [this](int signal) {
-        log::info("broker", "signal {}: stopping; a second one ends at once", signal);
+        log::info("broker", "signal {}: stopping; a second signal exits immediately", signal);
         process_.notify("STOPPING=1");
         if (stage_.exchange(Stage::signalled) == Stage::reading) return end_while_reading();
         chores_.add([this] { is_stopping_ = true; });
@@ -268,8 +269,7 @@ class Broker {
     if (const auto status = link_->status(); running_->node->services(0).duty == Duty::catalog) {
       if (!status->awaited.empty()) return;
       if (!status->lacks_data)
-        log::info("broker",
-                  "node {} leads the shards: Kafka's clients are sent there, the others' connections are passed on",
+        log::info("broker", "node {} is the data node: Kafka clients are sent there, and other connections are proxied",
                   status->data_node().value_or(NodeId{}).value);
     }
     owes_readiness_ = false;
@@ -283,7 +283,7 @@ class Broker {
                [&](auto gone) { run_on()(i, [&] { running_->node->relay_of(i).dismiss_understudies(gone); }); });
     const auto run_alone = std::bind_front(&Loops::run_alone, running_->loops.get());
     if (!running_->node->promote(std::move(promotion.contents), run_on(), run_alone)) return;
-    log::info("broker", "this node leads the shards, and serves every protocol");
+    log::info("broker", "this node is the data node, and serves every protocol");
     tell_readiness();
   }
 
@@ -313,7 +313,7 @@ class Broker {
     log::info("broker", "cluster on {}, as node {} at {}", Address{place.bind, place.port}.text(), place.node.value,
               place.address);
     if (const std::string& secret = settings_.cluster.secret; !secret.empty() && secret.size() < kShortSecretBytes)
-      log::warning("cluster", "cluster.secret is short enough to be guessed");
+      log::warning("cluster", "cluster.secret is short enough to be guessed; generate one with `openssl rand -hex 24`");
     Loop& loop = member_->loops->first();
     // The node's loops go whenever it starts anew, and a signal that nobody watches for kills.
     watch_signals_on(loop, member_->signals);
@@ -323,7 +323,7 @@ class Broker {
     member::MemberOptions options{place, duty, link_, reset.value_or(std::nullopt), {}, {}, {}, {}, {}};
     options.setup = member::setup_of(settings_, memory_budget_bytes(settings_));
     options.make_way = [this] {
-      log::info("broker", "another node is to lead the shards: this one stops in order, and starts anew");
+      log::info("broker", "another node is becoming the data node: this node stops cleanly and restarts");
       chores_.add([this] { makes_way_ = true; });
     };
     options.promote = [this](member::Handover promotion) {
@@ -350,10 +350,10 @@ class Broker {
     const std::string wanted = host.empty() ? "" : Address{host, settings_.cluster.port}.text();
     const std::string& settled = member_ ? member_->place.address : settings_.cluster.advertised;
     if (!host.empty() && (!parse_host_port(wanted) || process_.machine().resolve(host).empty()))
-      return {Errc::invalid_setting, "'" + host + "' is no name or address of a host"};
+      return {Errc::invalid_setting, "'" + host + "' is not a valid host name or address"};
     if (!host.empty() && !settled.empty() && wanted != settled)
       return {Errc::invalid_setting,
-              "this node has its address already: " + settled + "; `braid cluster recover` takes it back"};
+              "this node already has an address: " + settled + "; `braid cluster recover` resets it"};
     if (member_) return {};
     if (auto placed = place_member(wanted); !placed) return {Errc::invalid_setting, placed.error()};
     wait_for(process_, [this](auto closed) { run_on()(0, [&] { running_->node->give_up_store(closed); }); });

@@ -25,7 +25,8 @@ Result<DataDirectory, std::string> lock_stopped(Disk& disk, const Settings& sett
     return std::filesystem::exists(settings.storage.path + name, error);
   };
   if (!has("/catalog.db") && !has("/catalog.log"))
-    return Unexpected{"no broker's data can be found in " + settings.storage.path + "; name it as for `braid serve`"};
+    return Unexpected{"no broker data was found in " + settings.storage.path +
+                      "; pass the same settings as for `braid serve`"};
   return DataDirectory::open(disk, settings, lock_directory(settings.storage.path));
 }
 
@@ -104,7 +105,7 @@ Outcome<std::string> leave_lost_cluster(const Settings& settings) {
   Disk& disk = runtime.loop(0).disk();
   const auto directory = lock_stopped(disk, settings);
   if (!directory) return Unexpected{directory.error()};
-  if (!directory->address()) return Unexpected{settings.storage.path + " is in no cluster"};
+  if (!directory->address()) return Unexpected{settings.storage.path + " is not in a cluster"};
   const auto reset = directory->noted_reset(disk);
   if (!reset) return Unexpected{reset.error()};
   if (const auto left = cluster::ReplicaFiles(disk, settings.storage.path, {}).secede(); !left)
@@ -133,8 +134,8 @@ std::optional<std::string> find_lack_of_messages(const Settings& settings) {
   if (const auto count = std::ranges::count_if(facts.loans().apart, lacks);
       count > 0 && data && data->in_sync.contains(own))
     return fmt::format(
-        "as far as it knows, node {} lacks {} of the shards that were kept apart: their partitions will be "
-        "empty, or end early. Only the cluster as it was can read them from the other nodes' directories",
+        "as far as it knows, node {} lacks {} of the shards that have their own replica sets: their partitions will be "
+        "empty or truncated. Only the original cluster can read them from the other nodes' directories",
         own.value, count);
   if (!data || data->replica.node == own || data->in_sync.contains(own)) return std::nullopt;
   std::set<std::int32_t> others{data->replica.node.value};
@@ -166,7 +167,7 @@ Outcome<std::string> try_catalog(const std::string& directory, std::uint64_t ind
   if (!catalog) return Unexpected{catalog.error().what};
   const auto whole = (*catalog)->load_whole();
   if (!whole) return Unexpected{whole.error().what};
-  if (!whole->facts.empty()) return Unexpected{"it is a cluster's, and catalog.log is missing"};
+  if (!whole->facts.empty()) return Unexpected{"it belongs to a cluster, but catalog.log is missing"};
   if (whole->version < std::max<std::uint64_t>(index, 1))
     return Unexpected{"it lacks changes, so catalog.db or catalog.db-wal is missing or damaged"};
   return ok;

@@ -324,9 +324,9 @@ void Node::spawn_actors() {
   gatehouse_.keeper = spawn_account_keeper(*all.front(), *doors_.front());
   if (doors_.front()->needs_login())
     tell_from_outside(gatehouse_.audit_writer, WriteAudit{});  // readers find the topic
-  guard_against_failure("the writer of the audit", gatehouse_.audit_writer);
-  guard_against_failure("the keeper of users and rules", gatehouse_.keeper);
-  guard_against_failure("the follower of users and rules", accounts);
+  guard_against_failure("the audit writer", gatehouse_.audit_writer);
+  guard_against_failure("the store of users and ACLs", gatehouse_.keeper);
+  guard_against_failure("the follower of users and ACLs", accounts);
   guard_against_failure("the catalog service", catalog);
 }
 
@@ -386,8 +386,8 @@ void Node::spawn_residents() {
   topic_bridge_ = bridge.address();
   const auto definitions = amqp::spawn_definitions({all.begin(), all.end()}, bridge, std::move(start_.contents.amqp),
                                                    {member::tenure_mark_in(start_.contents.whole)});
-  guard_against_failure("the keeper of AMQP's definitions", definitions);
-  guard_against_failure("the keeper of retained messages", retained);
+  guard_against_failure("the store of AMQP definitions", definitions);
+  guard_against_failure("the store of retained messages", retained);
   guard_against_failure("the pool of partitions for queues", pool);
   for (auto& services : services_) {
     services->partition_pool = pool;
@@ -462,7 +462,7 @@ void Node::take_from_admin_port(Services& services, const std::string& listener,
   const auto peer = stream->peer();
   if (gate.admit(peer.ip) != ConnectionGate::Verdict::admitted) {
     BRAID_LOG_LIMITED(warning, "http", {{"peer", peer.text()}},
-                      "refused: as many connections as limits.max_connections or its limit per address allow");
+                      "refused: limits.max_connections or the limit per address is reached");
     ++services.metrics.connections_refused;
     return;
   }

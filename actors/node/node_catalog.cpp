@@ -95,8 +95,8 @@ void Node::report_heir() {
   const auto noted = views_.front().facts.data_node();
   if (!noted || !noted->is_heir) return;
   const std::string text =
-      "this node has taken the place of a majority that was given up: the messages, queues, sessions and offsets that "
-      "its own journals lack are lost";
+      "this node was recovered after quorum was lost: messages, queues, sessions and offsets that are not in its own "
+      "journals are lost";
   if (services_.front()->health->damage.report("heir " + std::to_string(noted->generation),
                                                {.text = text, .since_ms = loops_.front()->now_ms()}))
     log::error("damage", "{}", text);
@@ -117,8 +117,8 @@ Outcome<std::string> Node::open_doors() {
   if (const auto* admin = accounts.find_user("admin");
       accounts.ever_had_users() && !chosen.empty() && !(admin && admin->password.matches(chosen)))
     log::warning("access",
-                 "security.admin_password is not in use: there was an administrator before; `braid user set` changes a "
-                 "password");
+                 "security.admin_password is ignored because an administrator already exists; change a password with "
+                 "`braid user set`");
   if (settings.security.allow_unauthenticated)
     log::warning("access", "security.allow_unauthenticated is deprecated: {}",
                  settings.security.authentication == Authentication::automatic
@@ -126,7 +126,8 @@ Outcome<std::string> Node::open_doors() {
                      : "remove it, since it has no effect unless security.authentication is auto");
   if (!needs_login(settings) && accounts.ever_had_users())
     log::warning("access",
-                 "there are users, but who does not log in may everything; security.authentication=required ends that");
+                 "users exist, but unauthenticated clients have full access; set security.authentication=required to "
+                 "prevent that");
   const auto shared = std::make_shared<const security::Accounts>(std::move(accounts));
   for (auto& services : services_) doors_.push_back(std::make_unique<Door>(*services, gatehouse_, shared));
   return ok;

@@ -62,20 +62,20 @@ Outcome<std::string> Node::open_journals() {
   for (std::size_t number = 0; number < *count; ++number) {
     RecoveryReport report;
     auto& services = *services_[number % loops_.size()];
-    auto journal = Journal::open(services.loop.disk(),
-                                 {.directory = journal_directory(settings_, number),
-                                  .owner = owner,
-                                  .term = Term(static_cast<std::uint64_t>(services.start_epoch.value)),
-                                  .is_in_cluster = !store_,
-                                  .file_bytes = file_bytes,
-                                  .tail_cache_bytes = std::min(settings_.storage.tail_cache_bytes, memory_bytes),
-                                  .memory_bytes = std::min(JournalOptions().memory_bytes, memory_bytes),
-                                  .disk_refused =
-                                      [number](const IoError& error) {
-                                        BRAID_LOG_LIMITED(error, "journal", {}, "journal {}: the disk refused: {}",
-                                                          number, error.what);
-                                      }},
-                                 &report);
+    auto journal =
+        Journal::open(services.loop.disk(),
+                      {.directory = journal_directory(settings_, number),
+                       .owner = owner,
+                       .term = Term(static_cast<std::uint64_t>(services.start_epoch.value)),
+                       .is_in_cluster = !store_,
+                       .file_bytes = file_bytes,
+                       .tail_cache_bytes = std::min(settings_.storage.tail_cache_bytes, memory_bytes),
+                       .memory_bytes = std::min(JournalOptions().memory_bytes, memory_bytes),
+                       .disk_refused =
+                           [number](const IoError& error) {
+                             BRAID_LOG_LIMITED(error, "journal", {}, "journal {}: disk error: {}", number, error.what);
+                           }},
+                      &report);
     if (!journal) return Unexpected{journal.error()};
     log::info("journal", "journal {}: {} files, {} entries scanned in {} ms, {} torn bytes cut", number, report.files,
               report.entries_scanned, report.took_us / 1000, report.torn_bytes);
@@ -139,7 +139,7 @@ Outcome<std::string> Node::place_shards() {
       if (place.value_or(i) != i)
         return Unexpected{"both " + journal_directory(settings_, *place) + " and " + journal_directory(settings_, i) +
                           " hold records of shard " + std::to_string(shard->value) +
-                          ", so one of them is of another time or broker: restore the whole data directory"};
+                          ", so one of them is from another time or broker: restore the whole data directory"};
       place = i;
     }
   }
@@ -194,8 +194,9 @@ void Node::open_lanes() {
       const bool was_low = space->low();
       space->count_uncommitted(more_bytes);
       if (!was_low && space->low())
-        BRAID_LOG_LIMITED(warning, "disk", {},
-                          "the other nodes may have no room for more than is on its way to them: publishers wait");
+        BRAID_LOG_LIMITED(
+            warning, "disk", {},
+            "the other nodes may not have free space for more than the data in flight: publishers are blocked");
     };
     options.lost = [&own = *services](const DamagedRange& range) { report_loss(own, range); };
     options.scrub_interval_ms = services->settings.storage.scrub_interval_ms;

@@ -80,7 +80,7 @@ Result<Address, std::string> Node::open_listener(const NamedListener& listener, 
       if (!bound) return caf::anon_send(actor, StopListening{});
       // Without its port the node would go on leading partitions, which no client could reach.
       const auto lost = [this, name = listener.name] {
-        log::error("node", "cannot go on: the listener {} does not get its port back", name);
+        log::error("node", "cannot continue: the listener {} cannot reopen its port", name);
         if (broken_) broken_(name);
       };
       if (listener.protocol == ListenerProtocol::kafka)
@@ -147,7 +147,7 @@ void Node::spawn_bridges() {
     const auto dial = [this, tls](const HostPort& to, Network::Connected connected) {
       // The other broker would take its session away from the bridge of the next data node.
       if (!services_.front()->has_residents)
-        return loops_.front()->post([connected] { connected(Unexpected{std::string("this node has no majority")}); });
+        return loops_.front()->post([connected] { connected(Unexpected{std::string("this node has no quorum")}); });
       loops_.front()->network().connect(to.host, to.port, kBridgeDialMs, [=, this](auto tcp) {
         if (!tcp || !tls) return connected(std::move(tcp));
         (*tcp)->limit_backlog(budget_, settings_.limits.send_timeout_ms);
@@ -159,9 +159,9 @@ void Node::spawn_bridges() {
 }
 
 Result<std::unique_ptr<Stream>, std::string> Node::connect_to_itself() {
-  if (terminator_) return Unexpected{std::string("this node stops")};
+  if (terminator_) return Unexpected{std::string("this node is stopping")};
   Services& services = *services_.front();
-  if (!services.has_residents) return Unexpected{std::string("this node has no majority")};
+  if (!services.has_residents) return Unexpected{std::string("this node has no quorum")};
   auto ends = services.loop.network().open_pair();
   if (!ends) return Unexpected{ends.error()};
   auto& [brokers, bridges] = *ends;

@@ -87,13 +87,13 @@ void Node::stop(std::function<void(bool)> done) {
     };
   };
   terminator_ = std::make_unique<Terminator>(home);
-  terminator_->add("give up loans", 2 * kGiveUpLoansMs,
+  terminator_->add("hand over partition leadership", 2 * kGiveUpLoansMs,
                    everywhere([](Services& services, std::function<void()> finished) {
                      await_return_of_loans(services, services.loop.now_ms() + kGiveUpLoansMs, finished);
                    }));
   const bool hands_over = services_.front()->has_residents && services_.front()->is_replicated();
   if (hands_over)
-    terminator_->add("give notice to groups", kDrainSessionsMs,
+    terminator_->add("notify groups", kDrainSessionsMs,
                      everywhere([this](Services& services, std::function<void()> finished) {
                        await_group_members(services, has_lost_term_, services.loop.now_ms() + kNoticeMs, finished);
                      }));

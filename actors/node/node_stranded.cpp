@@ -65,9 +65,11 @@ void Node::await_new_start(Services& services) {
   if (!keeps_clients || (services.has_residents && !cluster::reaches_both_majorities(*status))) {
     log::warning(
         "cluster", "{}",
-        keeps_clients ? "no majority is in reach: this node leads no more, and its clients are promised nothing"
-        : status->replica.phase == cluster::Phase::member ? "reading the catalog takes long: clients are let go"
-                                                          : "this node is no member for now: clients are let go");
+        keeps_clients
+            ? "no quorum is reachable: this node is no longer the leader, and acknowledges nothing to its clients"
+        : status->replica.phase == cluster::Phase::member
+            ? "reading the catalog is taking too long: disconnecting clients"
+            : "this node is currently not a cluster member: disconnecting clients");
     give_up_residents(services);
     for (const auto& each : services_)
       post_ahead(each->loop, [this, &its = *each, keeps_clients] {  // not within the lane's report

@@ -236,7 +236,7 @@ void QueueHostActor::amend(Row& row, const Settle& settle, const Settle::Range& 
   // An older leader would take the queue's state for damaged.
   if (services_.lane && services_.lane->options().version.is_before(cluster::version_of_amendments)) {
     BRAID_LOG_LIMITED(warning, "queues", {{"queue", row.queue.name}},
-                      "the annotations that a message was given back with are not kept: first upgrade all nodes");
+                      "the annotations of a returned message are not stored: upgrade all nodes first");
     return;
   }
   Queue& queue = row.active->queue;
@@ -244,7 +244,7 @@ void QueueHostActor::amend(Row& row, const Settle& settle, const Settle::Range& 
   if (!queue.amend({settle.session, part.consumer}, part.priority, part.first, part.count, settle.amendment,
                    most - std::min(most, amended_bytes_)))
     BRAID_LOG_LIMITED(warning, "queues", {{"queue", row.queue.name}},
-                      "there is no room for the annotations that a message was given back with");
+                      "there is no capacity to store the annotations of a returned message");
   count_amendments(row, queue.amended_bytes());
 }
 
@@ -376,9 +376,8 @@ void QueueHostActor::read(Row& row, const QueueOutput::Read& wanted) {
           mark_dirty(*reader);
         } else if (result.batches.empty()) {
           BRAID_LOG_LIMITED(error, "queues", {{"queue", reader->queue.name}},
-                            "message {} of priority {} cannot be read any more and is passed "
-                            "over: {}",
-                            wanted.from.value, wanted.priority, to_string(result.error));
+                            "message {} of priority {} can no longer be read and is skipped: {}", wanted.from.value,
+                            wanted.priority, to_string(result.error));
           mark_dirty(*reader);
         }
         schedule_pump(*reader);

@@ -35,8 +35,9 @@ void QueueHostActor::go_on_ending(const QueueId& queue) {
   const Row* row = find(queue);
   if (row && ending->second.waits_for(*row) && ending->second.patience.running()) return;
   if (row && row->has_letters_leaving()) {
-    BRAID_LOG_LIMITED(warning, "queues", {{"queue", row->queue.name}},
-                      "the end of a queue waits no longer for its dead letters: those that have not left go with it");
+    BRAID_LOG_LIMITED(
+        warning, "queues", {{"queue", row->queue.name}},
+        "a queue is being deleted without waiting longer for its dead letters: those not yet sent are lost");
   }
   const auto waiting = std::move(ending->second.waiting);
   endings_.erase(ending);

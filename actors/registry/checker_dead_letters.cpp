@@ -36,8 +36,8 @@ void SchemaChecker::append_dead_letter(const std::string& to, Bytes batch, std::
   const TopicRef topic = services_.directory.find(to);
   if (!topic) return then(Errc::overloaded, "its topic has just been deleted");
   if (topic->settings.schemas.any() || topic->settings.compacts())
-    return then(Errc::invalid_setting, "its topic is compacted, or asks for schemas itself");
-  if (services_.disk_space->low()) return then(Errc::storage_failed, "the disk has too little room");
+    return then(Errc::invalid_setting, "its topic is compacted, or has schema validation itself");
+  if (services_.disk_space->low()) return then(Errc::storage_failed, "the broker is low on disk space");
   AppendBatch request;
   request.batch = std::move(batch);
   request.trusted = true;
@@ -70,7 +70,7 @@ void SchemaChecker::create_dead_letter_topic(const std::string& to, std::int32_t
         const Errc error = applied.topics.at(0).error;
         tell_all(error == Errc::topic_exists ? Errc::none : error, applied.topics[0].reason);
       },
-      [tell_all](const caf::error&) { tell_all(Errc::shutting_down, "the broker stops"); });
+      [tell_all](const caf::error&) { tell_all(Errc::shutting_down, "the broker is stopping"); });
 }
 
 }  // namespace braid

@@ -93,7 +93,7 @@ void SchemaChecker::ask_registry(std::pair<std::uint64_t, schemas::Wanted> key) 
       this, registry_, AskRegistry{request},
       [answer](const RegistryAnswered& it) { answer(*it.reply, it.reply->status < 500); },
       [answer](const caf::error&) {
-        answer(schemas::error_reply(schemas::Code::store_failed, "The broker stops"), true);
+        answer(schemas::error_reply(schemas::Code::store_failed, "The broker is stopping"), true);
       });
 }
 
@@ -171,7 +171,7 @@ void SchemaChecker::work_off_line() {
   is_working_ = true;
   const std::shared_ptr<Job> job = line_.pop().job;
   const auto reading =
-      std::make_shared<Reading>(Reading{Reading::Is::too_much, "there is no memory to read the value"});
+      std::make_shared<Reading>(Reading{Reading::Is::too_much, "not enough memory to decode the value"});
   const auto read = [job, reading] {
     schemas::Work work = schemas::work_for(job->question);
     *reading = schemas::read_payload(job->question, job->known ? *job->known : schemas::Known(), work);

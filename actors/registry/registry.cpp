@@ -161,7 +161,7 @@ class RegistryKeeper final : public Pinned<SchemaRegistry::base> {
     lost_records_ += applied.lost_records;
     memory_->set(tables_->bytes());
     if (applied.strange_records != 0)
-      BRAID_LOG_LIMITED(warning, "schemas", {}, "{} records of {} before offset {} are not understood, and passed over",
+      BRAID_LOG_LIMITED(warning, "schemas", {}, "{} records of {} before offset {} are not understood and are skipped",
                         applied.strange_records, kSchemasTopic, next_.value);
   }
 
@@ -226,10 +226,10 @@ class RegistryKeeper final : public Pinned<SchemaRegistry::base> {
         [this, worked](const TopicsApplied& applied) {
           if (applied.error == Errc::none && applied.topics.at(0).error == Errc::none)
             return append(worked, applied.topics[0].topic->id);
-          finish(writer_, failure("The topic _schemas cannot be made: " +
+          finish(writer_, failure("The topic _schemas cannot be created: " +
                                   (applied.error == Errc::none ? applied.topics[0].reason : applied.reason)));
         },
-        [this](const caf::error&) { finish(writer_, failure("The broker stops")); });
+        [this](const caf::error&) { finish(writer_, failure("The broker is stopping")); });
   }
 
   /// `seen`: the topic that the request was checked against.

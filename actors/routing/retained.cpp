@@ -111,7 +111,7 @@ void RetainedKeeper::replay(const Bytes& topic, const std::optional<Bytes>& valu
   auto walker = BatchWalker::open(batch, batch.size());
   RecordView record;
   if (!walker || !walker->next(record) || !record.key) {
-    log::error("retained", {{"topic", topic.view()}}, "a retained message in the log is malformed; it is left out");
+    log::error("retained", {{"topic", topic.view()}}, "a retained message in the log is malformed and is skipped");
     return;
   }
   put(mqtt::to_publication(topic, *walker, record, (*value)[0], 0), 0);
@@ -183,7 +183,7 @@ void RetainedKeeper::keep(const Bytes& topic, const BatchWalker& walker, const R
     return;
   }
   if (const char* setting = limit_in_the_way(topic.view(), record.value->size(), !before)) {
-    BRAID_LOG_LIMITED(warning, "retained", {{"topic", topic.view()}}, "not retained: it is beyond {}", setting);
+    BRAID_LOG_LIMITED(warning, "retained", {{"topic", topic.view()}}, "not retained: the message exceeds {}", setting);
     ++services_.metrics.mqtt_retained_refused;
     add_error(unstored.refused, Errc::batch_too_large);  // of which a client knows that trying again does not help
     return;
@@ -195,8 +195,8 @@ void RetainedKeeper::keep(const Bytes& topic, const BatchWalker& walker, const R
       (index_.bytes() - bytes_before + bytes > services_.settings.mqtt_protocol.max_retained_bytes ||
        memory_.is_full())) {
     BRAID_LOG_LIMITED(warning, "retained", {},
-                      "refused: retained messages take as much as mqtt.max_retained_bytes and "
-                      "limits.memory_budget_bytes allow");
+                      "refused: retained messages have reached the limit from mqtt.max_retained_bytes and "
+                      "limits.memory_budget_bytes");
     ++services_.metrics.mqtt_retained_refused;
     add_error(unstored.refused, Errc::overloaded);
     return;

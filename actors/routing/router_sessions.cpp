@@ -155,10 +155,10 @@ void Router::count_refused(std::uint64_t messages, bool tells) {
   if (tells)
     services_.publish_event("message/dropped",
                             Json::Object{{"reason", "queue_full"}, {"count", static_cast<std::int64_t>(messages)}});
-  BRAID_LOG_LIMITED(warning, "mqtt", {},
-                    "{} messages are dropped for sessions that have as much waiting as mqtt.max_queued_bytes "
-                    "or mqtt.max_queued_messages allows",
-                    messages);
+  BRAID_LOG_LIMITED(
+      warning, "mqtt", {},
+      "{} messages are dropped for sessions that have reached mqtt.max_queued_bytes or mqtt.max_queued_messages",
+      messages);
 }
 
 void Router::finish_one(Storage& storage) {

@@ -346,8 +346,8 @@ void Registry::bury(std::shared_ptr<SessionState> state) {
   // can say whether it has them [MQTT-4.8.2-5].
   for (const auto id : state->outbound.publishes()) redispatch(state->number, state->outbound.kept(id));
   if (state->dropped != 0)
-    BRAID_LOG_LIMITED(warning, "mqtt", {},
-                      "a session ended; {} messages were not delivered: there was no room for them", state->dropped);
+    BRAID_LOG_LIMITED(warning, "mqtt", {}, "a session ended; {} messages were not delivered because its queue was full",
+                      state->dropped);
   if (!state->queue) return;
   buried_.emplace(state->number, state->queue);
   dispose(state->number);

@@ -236,7 +236,7 @@ void Registry::end_for_memory(Entry& entry) {
   if (client.is_connected()) return send(client.presence->owner, TakenOver{false, true});
   if (client.is_opening()) return;
   BRAID_LOG_LIMITED(warning, "mqtt", {{"client", entry.first}},
-                    "a session whose client is away ends: memory is short, and it takes more than others");
+                    "memory budget exceeded: ending an offline session that uses more than others");
   ++services_.metrics.mqtt_sessions_ended;
   end(entry);
   go_on(entry);

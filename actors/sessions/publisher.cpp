@@ -63,8 +63,9 @@ void Publisher::add(std::string_view topic, const Publish& publish, Acknowledger
     return;
   }
   if (!way.topic) return acknowledger.finish(receipt, ReasonCode::quota_exceeded);
-  BRAID_LOG_LIMITED(warning, "mqtt", {{"topic", topic}}, "a message of {} bytes is refused: topic '{}' takes {}",
-                    publish.payload.size(), way.topic->name, way.topic->settings.max_message_bytes);
+  BRAID_LOG_LIMITED(warning, "mqtt", {{"topic", topic}},
+                    "a message of {} bytes is refused: the limit of topic '{}' is {}", publish.payload.size(),
+                    way.topic->name, way.topic->settings.max_message_bytes);
   ++services_.metrics.mqtt_dropped;
   acknowledger.finish(receipt, ReasonCode::packet_too_large);
 }

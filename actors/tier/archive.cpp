@@ -88,7 +88,8 @@ std::vector<std::string> Archive::note_holdings(std::size_t loop, Holdings holdi
   std::vector<std::string> problems = stores.problems(now_ms);
   for (const HoldText& text : kHoldTexts)
     if ((holds() & text.hold) && !(text.hold == kInheriting && is_restoring))
-      problems.push_back(std::string(text.sentence) + "; no object is deleted until `braid storage check --mend`");
+      problems.push_back(std::string(text.sentence) +
+                         "; no object is deleted until you run `braid storage check --repair`");
   const std::lock_guard lock(mutex_);
   std::swap(holdings_[loop], holdings);
   holdings_[loop].are_counted = true;
@@ -104,11 +105,11 @@ std::string Archive::outlook(std::uint64_t waiting_bytes, std::int64_t now_ms) {
   if (!at_outage_) at_outage_.emplace(now_ms, waiting_bytes);
   const auto [then_ms, then_bytes] = *at_outage_;
   const std::uint64_t free_bytes = loops.front()->disk_space->free_bytes();
-  std::string sentence = fmt::format("{} MiB wait on the disk for their upload", waiting_bytes >> 20);
+  std::string sentence = fmt::format("{} MiB on the disk are waiting for upload", waiting_bytes >> 20);
   if (waiting_bytes <= then_bytes || now_ms <= then_ms || free_bytes == 0) return sentence;
   const double bytes_a_minute =
       static_cast<double>(waiting_bytes - then_bytes) / static_cast<double>(now_ms - then_ms) * 60e3;
-  return sentence + fmt::format("; at this rate it is full in {:.0f} minutes, and publishers wait from then on",
+  return sentence + fmt::format("; at this rate the disk is full in {:.0f} minutes, and publishers are then blocked",
                                 static_cast<double>(free_bytes) / bytes_a_minute);
 }
 

@@ -33,12 +33,12 @@ struct HoldText {
   const char *problem, *sentence, *remedy;  ///< the first is its key in the manifest, too
 };
 inline constexpr HoldText kHoldTexts[] = {
-    {kDamaged, "damaged_manifest", "a manifest is damaged: readers wait before what it may have lost",
+    {kDamaged, "damaged_manifest", "a manifest is damaged: readers stop before the records that it may have lost",
      "let readers pass what no store has"},
-    {kInheriting, "unfinished_restore", "a restore from a store has broken off, and is to be run again",
+    {kInheriting, "unfinished_restore", "a restore from an object store was interrupted; run it again",
      "give up what it has not restored"},
     {kCopy, "copy_of_a_cluster",
-     "this cluster was started from a backup, and only reads the objects, which may be those of one that still runs",
+     "this cluster was started from a backup, so it only reads the objects, which may belong to a running cluster",
      "take the objects over: the cluster that was backed up must be gone"}};
 
 /// What a person has asked for: its answer, or a sentence.

@@ -17,7 +17,7 @@ void ask_tier(Archive& archive, std::size_t loop, std::function<void(Tier&, Tier
     waiting->is_done = true;
     waiting->changed.notify_one();
   };
-  if (archive.stopping) throw StepFailed("the node stops");
+  if (archive.stopping) throw StepFailed("the node is stopping");
   LogServices& services = *archive.loops[loop];
   services.loop.post([&services, work = std::move(work), done] {
     Tier& tier = static_cast<Tier&>(*services.cold);
@@ -25,7 +25,7 @@ void ask_tier(Archive& archive, std::size_t loop, std::function<void(Tier&, Tier
   });
   std::unique_lock lock(waiting->mutex);
   while (!waiting->changed.wait_for(lock, std::chrono::milliseconds(100), [&] { return waiting->is_done; }))
-    if (archive.stopping) throw StepFailed("the node stops");
+    if (archive.stopping) throw StepFailed("the node is stopping");
 }
 
 std::optional<std::vector<Extent>> fetch_pack_table(Archive& archive, const std::string& store,

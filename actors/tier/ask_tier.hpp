@@ -42,7 +42,7 @@ Reply ask_actor(Archive& archive, Whom whom, Request request) {
         &tier, whom(tier), request, [reply, done](const Reply& got) { *reply = got, done(); },
         [done](const caf::error&) { done(); });
   });
-  if (!*reply) throw StepFailed("the node stops");
+  if (!*reply) throw StepFailed("the node is stopping");
   return std::move(**reply);
 }
 

@@ -161,7 +161,7 @@ void BlockCache::bring(const PartWish& wish, const std::string& name) {
     if (is_fetched) stored = fetch(wish);
     part = stored && wish.block && wish.is_inherited ? without_epochs(*stored) : stored;
   } catch (const std::bad_alloc&) {
-    BRAID_LOG_LIMITED(warning, "tier", {{"topic", wish.topic}}, "there is no memory for a block of an object");
+    BRAID_LOG_LIMITED(warning, "tier", {{"topic", wish.topic}}, "not enough memory for a block of an object");
   }
   std::list<Recent::Entry> gone;
   std::unique_lock lock(mutex_);

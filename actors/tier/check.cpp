@@ -248,7 +248,7 @@ class Check {
   }
 
   void note(const Extent& extent, const char* problem, const char* remedy, const std::string& key) {
-    if (mends_) log::warning("tier", {{"store", extent.store}}, "{} is {}; a check is to {}", key, problem, remedy);
+    if (mends_) log::warning("tier", {{"store", extent.store}}, "{} is {}; repair: {}", key, problem, remedy);
     ++found_;
     if (findings_.size() == kFindingsShown) return;
     const TopicRef topic =

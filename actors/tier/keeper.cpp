@@ -71,7 +71,7 @@ void Keeper::work(std::int64_t now_ms) {
     is_described = !describes || describe();
     is_retired = !(archive_.holds() & kDamaged) && retire_ahead_objects(retires);
   } catch (const std::exception& failure) {
-    log::debug("tier", "a round of the keeper has failed: {}", failure.what());
+    log::debug("tier", "object store maintenance failed: {}", failure.what());
   }
   lock.lock();
   is_stale_ = is_stale_ || !is_described;
@@ -101,7 +101,7 @@ objects::Folder Keeper::make_folder() {
     error.text += ", made by a client through an older node: delete it";
   for (const std::string& store : archive_.stores.names())
     archive_.stores.note_outcome(store, "has no manifests", &error);
-  throw StepFailed("the manifests cannot be made: " + error.text);
+  throw StepFailed("the manifests cannot be created: " + error.text);
 }
 
 bool Keeper::describe() {
@@ -158,7 +158,7 @@ void Keeper::describe_groups(std::map<std::string, Description>& descriptions) {
   for (const GroupCoordinator& coordinator : archive_.coordinators) {
     const auto whom = [coordinator](Tier&) { return coordinator; };
     const auto listed = ask_actor<GroupsListed>(archive_, whom, ListGroups{});
-    if (listed.error != kafka::ErrorCode::none) throw StepFailed("the groups are still being read");
+    if (listed.error != kafka::ErrorCode::none) throw StepFailed("the groups are still being loaded");
     for (const ListedGroup& group : listed.groups) {
       const bool is_share_group = group.kind == GroupKind::share;
       const auto fetched =

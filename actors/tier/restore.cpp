@@ -59,7 +59,7 @@ class Restore {
     for (const Description::Topic& topic : description_.topics) restore_topic(topic);
     for (const Description::Group& group : description_.groups) restore_group(group);
     if (!archive_.keeper->describe())
-      throw StepFailed("all is restored, but a store does not take the new description");
+      throw StepFailed("everything is restored, but a store did not accept the new description");
     for (const auto& [address, is_needed] : packs_)
       if (!is_needed) needless_.push_back(address);
     std::ranges::sort(serial_names_);  // the newest description last
@@ -103,8 +103,7 @@ class Restore {
       choices += fmt::format("; {} (cluster {}, {} topics)", objects::hex_of(folder), description_.cluster_id,
                              description_.topics.size());
     }
-    if (newest.size() > 1)
-      throw StepFailed("several clusters have a folder there, of which one has to be named" + choices);
+    if (newest.size() > 1) throw StepFailed("several clusters have a folder there; select one with --folder" + choices);
     for (const Description::Topic& topic : description_.topics) {
       partition_counts_[topic.id] = topic.partition_count;
       for (const auto& [index, partition] : topic.partitions)
@@ -131,7 +130,7 @@ class Restore {
       const auto pack = objects::parse_pack_key(object.key);
       if (!pack || (pack->folder != folder_ && !ancestors_.contains(pack->folder))) continue;
       const auto sections = fetch_pack_table(archive_, store, *pack, object.bytes);
-      if (!sections) throw StepFailed(object.key + " is damaged; remove it to go on without its records");
+      if (!sections) throw StepFailed(object.key + " is damaged; remove it to continue without its records");
       packs_[{store, object.key}] = pack->folder != folder_;
       for (const Extent& section : *sections) take_extent(section);
     }
@@ -165,7 +164,7 @@ class Restore {
       serial_names_.push_back(*name);
       if (name->kind != SerialName::Kind::ahead) continue;
       const auto pieces = objects::read_ahead_object(get(object));
-      if (!pieces) throw StepFailed(object.key + " is damaged; remove it to go on without its records");
+      if (!pieces) throw StepFailed(object.key + " is damaged; remove it to continue without its records");
       for (const objects::AheadPiece& piece : *pieces) {
         Log* log = find_log(piece.topic, piece.partition);
         for (BatchSequence each(piece.batches); log && each.next();)
@@ -237,7 +236,7 @@ class Restore {
     const TopicRef topic = find_topic(described.name);
     if (!topic || topic->id != described.id)
       throw StepFailed("the topic '" + described.name +
-                       "' cannot be made: " + (made.topics.empty() ? made.reason : made.topics.front().reason));
+                       "' cannot be created: " + (made.topics.empty() ? made.reason : made.topics.front().reason));
     for (auto at = logs_.lower_bound({topic->id, {}}); at != logs_.end() && at->first.first == topic->id; ++at) {
       if (!at->second.ahead.empty()) upload_ahead_batches(*topic, at->first.second, at->second);
       if (const PartitionPlacement* partition = topic->partition(at->first.second))
@@ -294,7 +293,7 @@ class Restore {
     for (const kafka::ErrorCode error : ask_actor<OffsetsCommitted>(archive_, whom, commit).errors)
       if (error != kafka::ErrorCode::none)
         throw StepFailed(
-            fmt::format("the group '{}' does not take its offsets (Kafka's error {}): has it members already?",
+            fmt::format("the offsets of group '{}' cannot be restored (Kafka error {}); check that it has no members",
                         group.name, static_cast<int>(error)));
   }
 

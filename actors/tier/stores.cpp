@@ -52,7 +52,8 @@ Outcome<StoreError> Stores::put(const Errand& errand, const std::string& key, st
     const Bytes end = parts.back().slice(parts.back().size() - std::min(kReadBackBytes, parts.back().size()));
     const auto again = store.get(key, bytes - end.size(), end.size());
     if (!again || *again != end)
-      outcome = Unexpected{StoreError{"what it took does not come back" + (again ? "" : ": " + again.error().text)}};
+      outcome =
+          Unexpected{StoreError{"does not return what was written to it" + (again ? "" : ": " + again.error().text)}};
     // Not all stores replace what they have.
     is_removed = !outcome && (again || again.error().is_lost);
     if (is_removed) static_cast<void>(store.remove(key));

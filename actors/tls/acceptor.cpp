@@ -86,7 +86,7 @@ class Acceptor::Handshake final : public StreamHandler, public std::enable_share
     tcp_->write(engine.take_output());
     has_failed_ = engine.state() == Engine::State::failed;
     if (has_failed_) return refuse(engine.failure());
-    if (taken_bytes_ > kMaxHandshakeBytes) return refuse("the client's part of it is too long");
+    if (taken_bytes_ > kMaxHandshakeBytes) return refuse("the client's handshake is too long");
     kept_.set(acceptor_.loop_, kHandshakeMemoryBytes + taken_bytes_, [this] {
       shared_from_this()->refuse(CloseReason{CloseReason::Kind::over_budget, 0}.text());
     });

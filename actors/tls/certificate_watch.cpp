@@ -23,8 +23,8 @@ std::string date_of(std::time_t seconds) {
 
 /// Empty while it holds.
 std::string why_invalid(const Validity& validity, std::int64_t now_s) {
-  if (now_s >= validity.until_s) return validity.what + " ran out on " + date_of(validity.until_s);
-  if (now_s < validity.from_s) return validity.what + " does not hold before " + date_of(validity.from_s);
+  if (now_s >= validity.until_s) return validity.what + " expired on " + date_of(validity.until_s);
+  if (now_s < validity.from_s) return validity.what + " is not valid before " + date_of(validity.from_s);
   return {};
 }
 
@@ -80,7 +80,7 @@ void CertificateWatch::report(const Look& look) {
   if (look.replaced) {
     ++metrics_.tls_reloads_done;
     next_warning_s_ = 0;
-    log::info("tls", "the files have changed; new connections get what is in them now");
+    log::info("tls", "the TLS files have changed; new connections use the new files");
   } else if (!look.refusal.empty()) {
     ++metrics_.tls_reloads_failed;
     if (look.refusal != last_refusal_) log::error("tls", "the old files stay in use: {}", look.refusal);
@@ -102,7 +102,7 @@ void CertificateWatch::warn_of_expiry() {
     if (const auto why = why_invalid(each, now_s); !why.empty())
       log::error("tls", "{}; handshakes that need it fail", why);
     else if (now_s >= warn_from_s)
-      log::warning("tls", "{} runs out on {}", each.what, date_of(each.until_s));
+      log::warning("tls", "{} expires on {}", each.what, date_of(each.until_s));
     for (const std::int64_t news_s : {warn_from_s, each.until_s})
       if (news_s > now_s) next_warning_s_ = std::min(next_warning_s_, news_s);
   }

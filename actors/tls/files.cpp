@@ -18,7 +18,7 @@ Result<PemFile, std::string> read_pem(const std::string& setting, const std::str
   const auto unreadable = [&](const std::string& why) { return Unexpected{file.name + " cannot be read: " + why}; };
   // At a pipe the thread would wait for ever.
   if (std::error_code error; !std::filesystem::is_regular_file(path, error))
-    return unreadable(error ? error.message() : "it is no regular file");
+    return unreadable(error ? error.message() : "it is not a regular file");
   std::ifstream in(path, std::ios::binary | std::ios::ate);
   if (!in) return unreadable(std::generic_category().message(errno));
   // Of what was opened: the path may lead to its replacement by now.

@@ -263,7 +263,7 @@ class Bridge : public Pinned<TopicBridge::base> {
           if (passing(appended.error))
             unit->failed.insert(partition);
           else if (appended.error != Errc::none)
-            log::warning("amqp", "a topic refused messages of AMQP: {}", to_string(appended.error));
+            log::warning("amqp", "a topic refused AMQP messages: {}", to_string(appended.error));
           one_finished(unit);
         });
   }
@@ -436,7 +436,7 @@ class Bridge : public Pinned<TopicBridge::base> {
           this, services_.queues[at], std::move(request),
           [this, arriving](const Published& published) {
             if (published.error != QueueErrc::none)
-              log::warning("amqp", "messages of MQTT did not reach their queues: error {}",
+              log::warning("amqp", "MQTT messages did not reach their queues: error {}",
                            static_cast<int>(published.error));
             // What no queue can ever take would be sent again for ever.
             const bool is_over = published.error == QueueErrc::none || published.error == QueueErrc::invalid_batch;

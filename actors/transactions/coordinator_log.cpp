@@ -51,7 +51,7 @@ void TransactionCoordinatorActor::load(Shard& shard) {
     auto record = id ? decode_transaction(*value) : std::nullopt;
     if (!record) {
       BRAID_LOG_LIMITED(error, "transactions", {{"partition", shard.placement.id.value}},
-                        "a record is not in a format that this version knows, and is passed over");
+                        "a record has a format that this version does not know, and is skipped");
       return;
     }
     EntryRef& entry = shard.entries[*id];

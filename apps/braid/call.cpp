@@ -82,7 +82,7 @@ const Place& Call::place() {
   chosen.certificate = text("certificate", chosen.certificate);
   chosen.key = text("key", chosen.key);
   if (const std::string user = from_environment("BRAID_USER"); !user.empty()) chosen.user = user;
-  if (chosen.certificate.empty() != chosen.key.empty()) fail_usage("--certificate and --key go together");
+  if (chosen.certificate.empty() != chosen.key.empty()) fail_usage("--certificate and --key must be used together");
   return place_.emplace(std::move(chosen));
 }
 

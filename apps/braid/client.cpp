@@ -37,7 +37,7 @@ void fail_refused(const AdminClient::Answer& answer) {
   const Json said = parse_json(answer.body).value_or({});
   // As RabbitMQ's management API says it.
   if (said.find("reason") && answer.status == 404)
-    fail("there is no such thing, or no such virtual host", exit_code::not_found);
+    fail("the resource or its virtual host does not exist", exit_code::not_found);
   const Json& error = member_of(said, "error");
   std::string message = said.find("detail") ? said.text("detail") : said.text("reason") + error.text("message");
   for (const Json& problem : said.items("problems")) message += (message.empty() ? "" : "; ") + text_of(problem);
@@ -82,13 +82,13 @@ void AdminClient::fail_without_answer(int library_error) const {
   if (error == httplib::Error::SSLLoadingCerts) fail_usage("--ca: expected certificates in PEM form");
   if (error == httplib::Error::SSLServerVerification)
     fail("the certificate of " + address_ +
-         " is not for that host, has run out, or is signed by an unknown authority; --ca names one");
+         " does not match that host, has expired, or is signed by an unknown CA; name the CA with --ca");
   if (is_encrypted_ && error != httplib::Error::Connection)
     fail("no answer over TLS from " + address_ +
-             ": is it a TLS port, and does it ask for a --certificate? The broker's log says",
+             ": check that it is a TLS port, and whether it requires --certificate. The broker's log has the reason",
          exit_code::unhealthy);
   fail("no broker answers at " + address_ + " (" + httplib::to_string(error) +
-           "); `braid serve` starts one, --broker names another",
+           "); start one with `braid serve`, or select another with --broker",
        exit_code::unhealthy);
 }
 
@@ -112,7 +112,8 @@ AdminClient::Answer AdminClient::exchange(const std::string& method, const std::
       if (result && result->status != 503) break;
     }
   if (method != "GET" && result.error() == httplib::Error::Read && !is_encrypted_)
-    fail("the request was interrupted: " + address_ + " has not answered, and may have done what it was asked",
+    fail("the request was interrupted: " + address_ +
+             " did not answer; the request may or may not have been carried out",
          exit_code::unhealthy);
   if (!result) fail_without_answer(static_cast<int>(result.error()));
   return {result->status, std::move(result->body), result->get_header_value("ETag")};
@@ -126,7 +127,7 @@ Json AdminClient::ask(const std::string& method, const std::string& path, const 
   const Answer answer = accepted(exchange(method, path, body));
   if (answer.body.empty() && answer.status != 200) return Json::Object{};
   auto json = parse_json(answer.body);
-  if (!json) fail("what answers at " + address_ + " is no Braid broker");
+  if (!json) fail("the server at " + address_ + " is not a Braid broker");
   return std::move(*json);
 }
 

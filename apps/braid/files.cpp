@@ -68,7 +68,7 @@ void make_directories(const std::string& path, unsigned mode) {
   const std::string whole = absolute_path(path.substr(0, path.find_last_not_of('/') + 1));
   const std::string outer = std::filesystem::path(whole).parent_path();
   make_directories(outer, mode);
-  if (::mkdir(whole.c_str(), mode) != 0 && errno != EEXIST) cannot("make the directory", path);
+  if (::mkdir(whole.c_str(), mode) != 0 && errno != EEXIST) cannot("create the directory", path);
   sync_directory(outer);
 }
 

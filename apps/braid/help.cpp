@@ -10,15 +10,15 @@
 namespace braid::cli {
 namespace {
 
-constexpr std::string_view what_braid_is = "one broker that MQTT, Kafka and AMQP clients share";
+constexpr std::string_view what_braid_is = "one broker for MQTT, Kafka and AMQP clients";
 constexpr std::string_view first_examples =
     "braid serve\nbraid topic create sensors --partitions 3\nbraid mqtt pub sensors/room1/temp 21.5\n"
     "braid consume sensors -o start:end";
 constexpr std::string_view for_all_commands =
-    "Commands ask the broker that --broker names, else BRAID_BROKER, else the context in use, else 127.0.0.1:8080.\n"
-    "They log in with BRAID_USER and BRAID_PASSWORD; on the admin port also with BRAID_TOKEN.\n"
-    "`ls` stands for `list`, `rm` for `delete` or `remove`. On a terminal what destroys asks first, unless -y is "
-    "said.\n"
+    "Commands connect to the first of: --broker, BRAID_BROKER, the current context, 127.0.0.1:8080.\n"
+    "They authenticate with BRAID_USER and BRAID_PASSWORD, or on the admin port with BRAID_TOKEN.\n"
+    "`ls` is short for `list`, and `rm` for `delete` or `remove`.\n"
+    "On a terminal, destructive commands ask for confirmation unless you pass -y.\n"
     "Exit codes: 0 ok, 1 error, 2 usage, 3 unhealthy, 4 not found.";
 
 std::string_view summary_of(std::string_view first_word) {

@@ -44,7 +44,7 @@ void take_option(Call& call, const Option* option, std::string value) {
       offset && option->name == "output" && !is_among(option->value, value))
     option = offset;
   const std::string dashed = "--" + std::string(option->name);
-  if (call.has(option->name) && !option->repeats) fail_usage(dashed + " comes twice");
+  if (call.has(option->name) && !option->repeats) fail_usage(dashed + " is given twice");
   check_choice(dashed + ": ", option->value, value);
   if ((option->name == "ca" || option->name == "certificate" || option->name == "key") && !exists(value))
     fail_usage(dashed + ": there is no file '" + value + "'");

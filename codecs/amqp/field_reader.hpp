@@ -61,7 +61,7 @@ class FieldReader {
   Check finish() const {
     if (bad_table_) return bad_table_;
     if (reader_.failed()) return DecodeError{ReplyCode::syntax_error, "fields that end before their last one does", {}};
-    if (reader_.remaining() > 0) return DecodeError{ReplyCode::syntax_error, "bytes behind the last field", {}};
+    if (reader_.remaining() > 0) return DecodeError{ReplyCode::syntax_error, "bytes after the last field", {}};
     return {};
   }
 

@@ -25,7 +25,7 @@ void require_match(rules::Selector& to, const rules::Property& field, const Valu
 }
 
 std::string add_property_filter(rules::Selector& to, const Value& map, bool of_application) {
-  if (map.type() != Type::map) return "it is no map";
+  if (map.type() != Type::map) return "it is not a map";
   std::size_t count = 0;
   for (Items items(map); !items.empty();) {
     const Value key = items.next(), reference = items.next();
@@ -42,7 +42,8 @@ std::string add_stream_filter(rules::Selector& to, const Value& values, bool wit
   std::vector<rules::Value> wanted;
   for (Items items(values); wanted.empty() || !items.empty();) {
     const Value value = values.is_text() ? values : items.next();
-    if (!value.is_text() || wanted.size() == kMostFilterValues) return "it is a text, or a list of up to 64";
+    if (!value.is_text() || wanted.size() == kMostFilterValues)
+      return "it must be a string, or a list of up to 64 strings";
     wanted.push_back(selected_value(value));
   }
   to.require_one_of(*selected_by(rules::Dialect::amqp, "message_annotations", "x-stream-filter-value"), wanted,
@@ -51,7 +52,7 @@ std::string add_stream_filter(rules::Selector& to, const Value& values, bool wit
 }
 
 std::string add_sql_filter(rules::Selector& to, const Value& sql, rules::Dialect dialect) {
-  if (!sql.is_text()) return "it is no text";
+  if (!sql.is_text()) return "it is not a string";
   const auto problem = to.require_sql(sql.text(), dialect, selected_by);
   return problem ? rules::describe(*problem, sql.text()) : "";
 }
@@ -98,7 +99,7 @@ Result<Filters, Error> parse_filters(const Value& set) {
     const Value name = items.next(), filter = items.next();
     // JMS clients do not look whether it is in force.
     if (filter.descriptor() == Descriptor::no_local_filter)
-      return Unexpected{Error{condition::not_implemented, "messages do not remember their connection: no no-local"}};
+      return Unexpected{Error{condition::not_implemented, "no-local is not supported"}};
     const auto problem = count < kMostFilters ? add_filter(filters, filter, set) : "there are more than 16";
     if (!problem) continue;
     if (!problem->empty())

@@ -101,7 +101,7 @@ RequestParser::Event RequestParser::advance(std::string_view& bytes) {
   bytes.remove_prefix(std::min(taken, bytes.size()));
   if (event_ == Event::need_more && HTTP_PARSER_ERRNO(&parser) != HPE_OK)
     fail(400, "bad_request",
-         std::string("this is no HTTP request: ") + http_errno_description(HTTP_PARSER_ERRNO(&parser)));
+         std::string("this is not an HTTP request: ") + http_errno_description(HTTP_PARSER_ERRNO(&parser)));
   if (!in_body_ || event_ == Event::head) head_bytes_ += taken;
   if (head_bytes_ > kMaxHeadBytes && event_ != Event::failed)
     fail(431, "head_too_large",

@@ -175,7 +175,7 @@ Check Decoder::decode(std::uint8_t first, std::string_view body, Packet& into) {
   }
   if (error) return error;
   if (reader.failed()) return malformed("a packet that ends before its fields do");
-  if (reader.remaining() > 0) return malformed("a packet with bytes behind its last field");
+  if (reader.remaining() > 0) return malformed("a packet with bytes after its last field");
   if (type == PacketType::connect || type == PacketType::connack) connected_ = true;
   return {};
 }

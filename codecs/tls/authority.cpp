@@ -49,7 +49,7 @@ Result<IdentityFiles, std::string> make_identity(const std::string& name, std::i
       X509_sign(made, signer ? signing_key : key.get(), EVP_sha256()) > 0 &&
       PEM_write_bio_X509(public_text.get(), made) &&
       PEM_write_bio_PrivateKey(private_text.get(), key.get(), nullptr, nullptr, 0, nullptr, nullptr);
-  if (!is_made) return Unexpected{"no certificate can be made for " + name + " (" + take_error() + ")"};
+  if (!is_made) return Unexpected{"no certificate can be created for " + name + " (" + take_error() + ")"};
   return IdentityFiles{{"the certificate of " + name, written_to(public_text)},
                        {"the key of " + name, written_to(private_text)}};
 }

@@ -120,8 +120,7 @@ struct Context::Parts {
       has_root = has_root || X509_self_signed(each.get(), 0) == 1;
       validities.push_back(validity_of(*each, file));
     }
-    if (!has_root)
-      return Unexpected{file.name + " has no root authority, so every client's certificate would be refused"};
+    if (!has_root) return Unexpected{file.name + " has no root CA, so every client's certificate would be refused"};
     SSL_CTX_set_verify(common.get(), SSL_VERIFY_PEER | (required ? SSL_VERIFY_FAIL_IF_NO_PEER_CERT : 0), nullptr);
     return ok;
   }

@@ -80,7 +80,7 @@ void Engine::shake_hands(std::string_view& input) try {
     SSL_set_bio(ssl_, wire, wire);
     if (context_->shared_keys()) SSL_set_psk_server_callback(ssl_, find_shared_key);
     if (dials_ && !user_.empty()) SSL_set_psk_client_callback(ssl_, offer_shared_key);
-    if (dials_ && !server_name_.empty() && !expect_host(ssl_, server_name_)) return fail("the host's name is unfit");
+    if (dials_ && !server_name_.empty() && !expect_host(ssl_, server_name_)) return fail("the host name is invalid");
     if (dials_) note_stop(SSL_do_handshake(ssl_));
   }
   while (state_ == State::handshake && next_record(input)) {

@@ -103,7 +103,7 @@ std::string_view parse(std::string_view head, Request& request) {
       return "a header's name has characters it cannot have";
     if (std::any_of(value.begin(), value.end(), [](char c) { return (c >= 0 && c < ' ' && c != '\t') || c == 0x7f; }))
       return "a header has control characters";
-    if (!take_header(request, name, value)) return "a header stands twice that may stand once";
+    if (!take_header(request, name, value)) return "a header that is allowed once appears twice";
   }
   return {};
 }
@@ -165,7 +165,7 @@ Refusal check(const Request& request, const Policy& policy) {
             "Upgrade: websocket\r\nSec-WebSocket-Version: 13\r\n"};
   if (!request.key || !is_key(*request.key)) return {"400 Bad Request", "Sec-WebSocket-Key is not 16 bytes in base64"};
   if (request.origin && !origin_allowed(*request.origin, *request.host, policy))
-    return {"403 Forbidden", "a page of another site: mqtt.websocket_origins may allow it"};
+    return {"403 Forbidden", "cross-site connections are not allowed; add the origin to mqtt.websocket_origins"};
   if (subprotocol(request, policy).empty())
     return {"400 Bad Request", policy.carries_amqp ? "the client has to offer the subprotocol amqp"
                                                    : "the client has to offer the subprotocol mqtt [MQTT-6.0.0-3]"};

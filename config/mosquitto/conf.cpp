@@ -96,7 +96,7 @@ class Reader {
     if (const auto verdict = take_of_listener(option, value)) return *verdict;
     if (const auto verdict = take_of_tls(option, value)) return *verdict;
     if (const auto verdict = take_of_bridge(option, value)) return *verdict;
-    return {left_out, "there is nothing like it here"};
+    return {left_out, "Braid has no equivalent"};
   }
 
   Verdict set(std::string_view name, const std::string& text) {
@@ -116,7 +116,7 @@ class Reader {
   }
 
   static Verdict take_file(std::string& known, const std::string& file, std::string as) {
-    if (!known.empty() && known != file) return {left_out, "there is one for all listeners, and that is " + known};
+    if (!known.empty() && known != file) return {left_out, "Braid has one value for all listeners: " + known};
     known = file;
     return {taken, std::move(as)};
   }
@@ -150,7 +150,7 @@ class Reader {
   Verdict bind_to_interface() {
     const auto bound = listener().find("bind");
     if (bound != listener().end() && (bound->second == "0.0.0.0" || bound->second == "::")) bound->second = "127.0.0.1";
-    return {left_out, "a listener is bound to an address: to 127.0.0.1 here, unless it names one"};
+    return {left_out, "a listener needs an address; it is bound to 127.0.0.1 unless it names one"};
   }
 
   Verdict add_listener(const std::vector<std::string>& words) {
@@ -202,7 +202,8 @@ class Reader {
     }
     if (option == "require_certificate" && means_true(value))
       return client_checks_.back().is_required = true, Verdict{taken, "tls.client_ca, for all listeners with TLS"};
-    if (option == "require_certificate") return Verdict{needless, "unless another listener requires one: then all do"};
+    if (option == "require_certificate")
+      return Verdict{needless, "unless another listener requires a certificate, in which case all do"};
     if (option != "use_identity_as_username") return std::nullopt;
     names_user_ = names_user_ || means_true(value);
     return Verdict{taken, "tls.user_from"};
@@ -257,8 +258,7 @@ class Reader {
     if (option == "bridge_capath" || option == "bridge_psk" ||
         (option == "bridge_tls_use_os_certs" && means_true(value))) {
       bridges_.back().try_emplace("ca", "to-be-named.pem");  // without any its password would go in the clear
-      return Verdict{left_out,
-                     "a bridge's TLS needs one file of authorities as its `ca`, or the broker does not start"};
+      return Verdict{left_out, "a bridge with TLS needs one CA file as its `ca`, or the broker does not start"};
     }
     if (option == "topic") return add_topic(words_of(value));
     if (option == "bridge_protocol_version")
@@ -277,7 +277,7 @@ class Reader {
   Verdict add_topic(std::vector<std::string> words) {
     constexpr std::string_view fields[] = {"filter", "direction", "qos", "local_prefix", "remote_prefix"};
     if (words.empty() || words.size() > std::size(fields))
-      return {left_out, "expected a pattern and four more at most"};
+      return {left_out, "expected a pattern and at most four more fields"};
     const bool is_lowered = words.size() > 2 && words[2] == "2";
     if (is_lowered) words[2] = "1";
     SettingItem topic{{"bridge", bridges_.back()["name"]}, {"qos", "0"}};
@@ -285,7 +285,8 @@ class Reader {
       if (Verdict verdict = set_field("mqtt.bridge_topics", topic, fields[i], words[i]); verdict.outcome != taken)
         return verdict;
     topics_.push_back(std::move(topic));
-    return {taken, is_lowered ? "mqtt.bridge_topics, at QoS 1: a message may come twice" : "mqtt.bridge_topics"};
+    return {taken,
+            is_lowered ? "mqtt.bridge_topics, at QoS 1: a message may be delivered twice" : "mqtt.bridge_topics"};
   }
 
   const IncludedFiles& included_;

@@ -43,13 +43,13 @@ struct OtherOption {
   std::string_view option, harmless_value, why;
 };
 
-inline constexpr std::string_view kAlwaysStored = "all that is acknowledged is on the disk, in storage.path",
-                                  kByServiceManager = "the service manager's affair",
+inline constexpr std::string_view kAlwaysStored = "acknowledged data is always stored, in storage.path",
+                                  kByServiceManager = "configure this in the service manager",
                                   kOneLog = "the log goes to the standard error; see log.level and log.format",
                                   kNoPlugins =
                                       "there are no plugins; see security.http.url, security.ldap, security.jwt",
-                                  kFixedTls = "TLS is 1.2 and 1.3, with ciphers that are not to be chosen",
-                                  kOneFile = "authorities have to be in one file";
+                                  kFixedTls = "Braid uses TLS 1.2 and 1.3 with a fixed set of ciphers",
+                                  kOneFile = "CA certificates must be in one file";
 
 inline constexpr OtherOption kOtherOptions[] = {
     {"persistence", "*", kAlwaysStored},
@@ -66,10 +66,10 @@ inline constexpr OtherOption kOtherOptions[] = {
     {"connection_messages", "*", "see mqtt.events.client"},
     {"set_tcp_nodelay", "*", "it is always set"},
     {"allow_zero_length_clientid", "true", "such clients are always given an identifier"},
-    {"allow_duplicate_messages", "false", "overlapping subscriptions always bring one copy"},
+    {"allow_duplicate_messages", "false", "overlapping subscriptions always deliver one copy"},
     {"upgrade_outgoing_qos", "false", "a message is never sent above its own QoS"},
-    {"per_listener_settings", "false", "users and rules are the same on all listeners"},
-    {"use_username_as_clientid", "false", "only a certificate's user can be made that: tls.user_as_client_id"},
+    {"per_listener_settings", "false", "users and ACLs are the same on all listeners"},
+    {"use_username_as_clientid", "false", "supported only for users from certificates: see tls.user_as_client_id"},
     {"mount_point", "", "give these clients a tenant, or see mqtt.rewrites"},
     {"message_size_limit", "0", "the limit is on whole packets: mqtt.max_packet_bytes"},
     {"clientid_prefixes", "", "see mqtt.bans, which says who may not connect"},
@@ -78,11 +78,11 @@ inline constexpr OtherOption kOtherOptions[] = {
     {"ciphers", "", kFixedTls},
     {"tls_version", "tlsv1.2", kFixedTls},
     {"capath", "", kOneFile},
-    {"bridge_insecure", "false", "the other broker's certificate always has to have its name"},
+    {"bridge_insecure", "false", "the remote broker's certificate must always match its host name"},
     {"cleansession", "false", "a bridge always keeps its sessions"},
     {"start_type", "automatic", "a bridge is always connected"},
     {"restart_timeout", "*", "a bridge tries again after 0.2 to 10 seconds"},
-    {"round_robin", "true", "addresses are always tried in turn"},
+    {"round_robin", "true", "addresses are always tried in order"},
     {"notifications", "false", "a bridge's state is published on this broker only"},
     {"notifications_local_only", "true", "a bridge's state is published on this broker only"},
 };

@@ -19,24 +19,24 @@ using enum Option::Kind;
 constexpr std::uint16_t kHeartbeatS = 60;
 
 constexpr Option kOfSinks[] = {
-    {"unroutable", choice, "dead_letter", "What becomes of a message that no queue gets.", "dead_letter drop"},
+    {"unroutable", choice, "dead_letter", "What happens to an unroutable message.", "dead_letter drop"},
     peer::kMaxSize};
 constexpr Option kOfSources[] = {
-    {"prefetch", integer, "2000", "Messages that wait for their acknowledgement, at most.", {}, 1, 65535},
-    peer::kMaxSize};
+    {"prefetch", integer, "2000", "The maximum number of unacknowledged messages.", {}, 1, 65535}, peer::kMaxSize};
 
 // -- 0-9-1 ------------------------------------------------------------------------------------------------------------
 
 constexpr Option kVhost{"vhost", text, "/", "The virtual host."};
-constexpr Option kOfPublisher[] = {kVhost,
-                                   {"exchange", text, "", "It has to be there. Empty: the routing key names a queue."},
-                                   {"routing_key", pattern, "${topic}", "Of each message."}};
+constexpr Option kOfPublisher[] = {
+    kVhost,
+    {"exchange", text, "", "The exchange, which must exist. Empty: the routing key names a queue."},
+    {"routing_key", pattern, "${topic}", "The routing key of each message."}};
 constexpr Option kOfConsumer[] = {
     kVhost,
-    {"queue", text, nullptr, "The queue to take from. Several tasks share it, and then keep no order."},
+    {"queue", text, nullptr, "The queue to consume from. Several tasks share it, and then do not preserve order."},
     {"exchange", text, "",
-     "With it the queue is declared, durable, and bound there. Empty: the queue has to be there."},
-    {"binding_keys", text, "#", "The keys of those bindings."}};
+     "If set, the queue is declared as durable and bound to this exchange. Empty: the queue must exist."},
+    {"binding_keys", text, "#", "The routing keys of those bindings."}};
 
 class Publisher final : public peer::RecordSink {
  public:
@@ -85,10 +85,12 @@ class Consumer final : public Source {
 // -- 1.0 --------------------------------------------------------------------------------------------------------------
 
 constexpr Option kOfLinks[] = {
-    {"address", text, nullptr, "Of the queue or topic, in the other broker's words."},
-    {"capability", choice, "none", "What the address is, for brokers that would guess.", "none queue topic"},
-    {"hostname", text, "", "Said when the connection opens; RabbitMQ takes vhost:NAME. Empty: the server's."}};
-constexpr Option kOfSender[] = {{"subject", pattern, "", "Of each message. Empty: its key."}};
+    {"address", text, nullptr, "The address of the queue or topic, in the remote broker's syntax."},
+    {"capability", choice, "none", "The type of the address, for brokers that would otherwise guess.",
+     "none queue topic"},
+    {"hostname", text, "",
+     "The host name sent when the connection opens. RabbitMQ accepts vhost:NAME. Empty: the server's name."}};
+constexpr Option kOfSender[] = {{"subject", pattern, "", "The subject of each message. Empty: its key."}};
 
 void open_link(std::optional<Amqp10Link>& link, const Endpoint& endpoint, const Task& task, std::int64_t prefetch) {
   const Options& options = task.options;
@@ -159,7 +161,7 @@ std::vector<Preset> amqp_presets() {
   const Driver* const publisher =
       driver_of<Publisher>("AMQP", "Publishes over AMQP 0-9-1, with confirms.", options_with({kOfPublisher, kOfSinks}));
   const Driver* const consumer =
-      driver_of<Consumer>("AMQP", "Takes from a queue over AMQP 0-9-1.", options_with({kOfConsumer, kOfSources}));
+      driver_of<Consumer>("AMQP", "Consumes from a queue over AMQP 0-9-1.", options_with({kOfConsumer, kOfSources}));
   const Driver* const sender =
       driver_of<Sender>("AMQP", "Sends over AMQP 1.0.", options_with({kOfLinks, kOfSender, kOfSinks}));
   const Driver* const receiver =
@@ -168,11 +170,11 @@ std::vector<Preset> amqp_presets() {
       // It sends no heartbeats more often than each minute, and takes back what is not settled within one.
       from_bus{{"tls.enabled", "true"}, {"timeout", "2m"}, {"prefetch", "200"}};
   constexpr std::string_view rabbitmq = "RabbitMQ (long suite), else Braid";
-  return {{"rabbitmq", "RabbitMQ, and any broker of AMQP 0-9-1", publisher, {}, {}, itself, rabbitmq},
-          {"rabbitmq-source", "RabbitMQ, and any broker of AMQP 0-9-1", consumer, {}, {}, itself, rabbitmq},
+  return {{"rabbitmq", "RabbitMQ, and any AMQP 0-9-1 broker", publisher, {}, {}, itself, rabbitmq},
+          {"rabbitmq-source", "RabbitMQ, and any AMQP 0-9-1 broker", consumer, {}, {}, itself, rabbitmq},
           {"lavinmq", "LavinMQ", publisher, {}, {}, stand_in, rabbitmq},
-          {"amqp10", "Any broker of AMQP 1.0", sender, {}, {}, itself, rabbitmq},
-          {"amqp10-source", "Any broker of AMQP 1.0", receiver, {}, {}, itself, rabbitmq},
+          {"amqp10", "Any AMQP 1.0 broker", sender, {}, {}, itself, rabbitmq},
+          {"amqp10-source", "Any AMQP 1.0 broker", receiver, {}, {}, itself, rabbitmq},
           {"artemis", "ActiveMQ Artemis", sender, queue, {}, stand_in, "Braid"},
           {"artemis-source", "ActiveMQ Artemis", receiver, queue, {}, stand_in, "Braid"},
           {"azure-service-bus", "Azure Service Bus, with a shared access key", sender, bus, {}, stand_in, "Braid"},

@@ -8,9 +8,9 @@ namespace braid::connect::database {
 std::vector<Option> around_tls_options(std::initializer_list<Option> before, std::initializer_list<Option> behind) {
   using Kind = Option::Kind;
   static constexpr Option kTls[] = {
-      {"tls.enabled", Kind::flag, "false", "encrypts, and checks the server's certificate and name"},
-      {"tls.ca", Kind::text, "", "a PEM file of the authorities to trust; else the system's"},
-      {"tls.certificate", Kind::text, "", "a PEM file to log in with"},
+      {"tls.enabled", Kind::flag, "false", "Enables TLS, and verifies the server's certificate and name."},
+      {"tls.ca", Kind::text, "", "A PEM file with the trusted CAs. Empty: the system's CAs."},
+      {"tls.certificate", Kind::text, "", "A PEM file with the client certificate."},
   };
   std::vector<Option> all = before;
   all.insert(all.end(), std::begin(kTls), std::end(kTls));
@@ -21,20 +21,21 @@ std::vector<Option> around_tls_options(std::initializer_list<Option> before, std
 std::vector<Option> sql_server_options(const char* usual_port, std::initializer_list<Option> behind) {
   using Kind = Option::Kind;
   std::vector<Option> all = around_tls_options(
-      {{"host", Kind::text, "localhost", "the server"},
-       {"port", Kind::integer, usual_port, "its port", {}, 1, 65535},
-       {"database", Kind::text, nullptr, "its name"},
-       {"user", Kind::text, nullptr, "who logs in"},
-       {"password", Kind::secret, "", "the user's"}},
-      {{"tls.key", Kind::text, "", "the file of its key, which only its owner may read"},
-       {"tls.verify", Kind::flag, "true", "false takes any certificate, and so anybody for the server"}});
+      {{"host", Kind::text, "localhost", "The server's host."},
+       {"port", Kind::integer, usual_port, "The server's port.", {}, 1, 65535},
+       {"database", Kind::text, nullptr, "The name of the database."},
+       {"user", Kind::text, nullptr, "The user name."},
+       {"password", Kind::secret, "", "The user's password."}},
+      {{"tls.key", Kind::text, "", "The client certificate's key file, which only its owner may read."},
+       {"tls.verify", Kind::flag, "true",
+        "If false, any certificate is accepted, so anyone can impersonate the server."}});
   all.insert(all.end(), behind.begin(), behind.end());
   return all;
 }
 
 Complaint check_tls_options(const Options& options) {
   for (const char* name : {"tls.ca", "tls.certificate"})
-    if (!options.flag("tls.enabled") && !options.text(name).empty()) return {{name, "it needs tls.enabled: true"}};
+    if (!options.flag("tls.enabled") && !options.text(name).empty()) return {{name, "requires tls.enabled: true"}};
   return {};
 }
 

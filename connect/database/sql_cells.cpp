@@ -12,7 +12,7 @@ namespace {
 
 std::string time_text(std::int64_t ms, Dialect dialect) {
   constexpr std::int64_t kYear10000 = 253'402'300'800'000;
-  if (ms < 0 || ms >= kYear10000) throw Refused(std::to_string(ms) + " is no time in milliseconds since 1970");
+  if (ms < 0 || ms >= kYear10000) throw Refused(std::to_string(ms) + " is not a time in milliseconds since 1970");
   const std::time_t seconds = ms / 1000;
   std::tm parts{};
   ::gmtime_r(&seconds, &parts);
@@ -77,7 +77,7 @@ Cell cell_of(const Json& value, Origin origin, const Column& column, Dialect dia
   if (value.get<std::nullptr_t>()) return std::nullopt;
   std::string cell = plain_cell(value, origin, column, dialect);
   if (dialect == Dialect::postgresql && cell.find('\0') != cell.npos)
-    throw Refused("'" + column.name + "' has a zero byte, which no text of PostgreSQL can have");
+    throw Refused("'" + column.name + "' contains a zero byte, which PostgreSQL text cannot hold");
   return cell;
 }
 

@@ -143,7 +143,7 @@ class SqlSink final : public Sink {
     const std::size_t written = row.position.count_written(items);
     for (; !changes.empty() && changes.front().index < written; changes = changes.subspan(1))
       if (std::count(row.refused.begin(), row.refused.end(), items[changes.front().index].offset))
-        rejections_.push_back({changes.front().index, "the server refused it, at a try that was interrupted"});
+        rejections_.push_back({changes.front().index, "the server refused it during an interrupted attempt"});
     const std::size_t known = rejections_.size();
     if (!changes.empty()) write_what_is_taken(changes, checks_deferred);
     for (const Rejection& each : std::span(rejections_).subspan(known)) row.refused.push_back(items[each.index].offset);
@@ -179,14 +179,16 @@ class SqlSink final : public Sink {
 std::vector<Option> with_sql_options(std::vector<Option> own) {
   using Kind = Option::Kind;
   static constexpr Option kOptions[] = {
-      {"table", Kind::text, "", "`table` or `schema.table`, which has to be there; or give `statement`"},
+      {"table", Kind::text, "", "An existing `table` or `schema.table`. Alternatively, set `statement`."},
       {"columns.*", Kind::pattern, "",
-       "a column's value; with none of these, the payload's fields go into their columns"},
-      {"row", Kind::pattern, "", "an object whose fields go into their columns, as `${payload.after}`; none deletes"},
-      {"keys", Kind::text, "",
-       "the columns of a unique index: a row with these is updated, and deleted by a tombstone"},
-      {"statement", Kind::pattern, "", "run for each message, with its placeholders bound as values"},
-      {"positions", Kind::text, "", "a table, made if need be, that keeps offsets with the rows: each is written once"},
+       "A column's value. If none is set, the payload's fields go into the columns of the same name."},
+      {"row", Kind::pattern, "",
+       "An object whose fields go into the columns of the same name, such as `${payload.after}`. If it is absent, the "
+       "row is deleted."},
+      {"keys", Kind::text, "", "The columns of a unique index. A matching row is updated, or deleted by a tombstone."},
+      {"statement", Kind::pattern, "", "A statement to run for each message. Its placeholders are bound as values."},
+      {"positions", Kind::text, "",
+       "A table, created if missing, that stores offsets together with the rows, so that each row is written once."},
   };
   own.insert(own.end(), std::begin(kOptions), std::end(kOptions));
   return own;

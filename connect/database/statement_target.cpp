@@ -17,7 +17,7 @@ class StatementTarget final : public SqlTarget {
     for (std::size_t i = 1; i < literals.size(); ++i) (text_ += placeholder(dialect_, i)) += literals[i];
     parameters_ = session.parameters_of(text_);
     if (parameters_.size() != literals.size() - 1)
-      throw Unavailable("a placeholder of the statement stands in quotes or in a comment, or is not written ${...}");
+      throw Unavailable("a placeholder of the statement is in quotes or in a comment, or is not written ${...}");
     for (std::size_t i = 0; i < parameters_.size(); ++i) parameters_[i].name = "placeholder " + std::to_string(i + 1);
   }
 

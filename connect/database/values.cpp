@@ -35,7 +35,7 @@ Json row_of(const Pattern& pattern, const ItemView& view) {
   constexpr std::size_t kDeepest = 128;
   const auto payload = parse_json(*view.item().value, kDeepest);
   if (!payload || !(payload->get<Json::Object>() || payload->get<std::nullptr_t>()))
-    throw Refused("it is no JSON object");
+    throw Refused("it is not a JSON object");
   return row;
 }
 
@@ -48,7 +48,7 @@ void expect_exact_key(const Json& key) {
 
 void expect_own_key(const Pattern& key, const ItemView& view) {
   for (const Json& part : key.placeholders(view)) {
-    if (part.get<std::nullptr_t>()) throw Refused("it lacks a part of its key; coalesce() can stand in for that");
+    if (part.get<std::nullptr_t>()) throw Refused("a part of its key is missing; use coalesce() to supply a default");
     expect_exact_key(part);
   }
 }

@@ -14,7 +14,7 @@ const std::string& Options::text(std::string_view name) const {
 
 std::int64_t Options::number(std::string_view name) const {
   const auto number = parse_integer(text(name));
-  if (!number) throw std::logic_error("the option '" + std::string(name) + "' is no number");
+  if (!number) throw std::logic_error("the option '" + std::string(name) + "' is not a number");
   return *number;
 }
 

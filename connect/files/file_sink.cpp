@@ -160,7 +160,7 @@ const Driver& file_driver() {
                             {"rotate",
                              Option::Kind::size,
                              "128MiB",
-                             "A file that has this much gets no further batch. One of Parquet has one batch.",
+                             "A file is rotated when it reaches this size. A Parquet file holds one batch.",
                              {},
                              1}});
   static const Driver driver{

@@ -26,7 +26,7 @@ constexpr const char* kOfBrokers[] = {"catalog.db", "catalog.votes"};
 Complaint check_directory(const Options& options) {
   const std::string& directory = options.text("directory");
   if (directory.starts_with('/') || ('/' + directory + '/').find("/../") != std::string::npos)
-    return {{"directory", "it is relative to `extensions.connect.files`, and has no '..'"}};
+    return {{"directory", "must be relative to `extensions.connect.files`, without '..'"}};
   return {};
 }
 
@@ -106,7 +106,7 @@ File File::file(const std::string& name, int flags) const {
   const int opened = ::openat(descriptor_, name.c_str(), flags | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC, 0640);
   if (opened < 0 && (errno != ENOENT || (flags & O_CREAT))) fail(name);
   File file(opened, path_ + '/' + name);
-  if (file && !S_ISREG(file.facts().st_mode)) throw Unavailable(file.path_ + " is no plain file");
+  if (file && !S_ISREG(file.facts().st_mode)) throw Unavailable(file.path_ + " is not a regular file");
   return file;
 }
 
@@ -134,8 +134,7 @@ void File::remove(const std::string& name) const {
 File open_directory(const Task& task) {
   if (the_root.empty())
     throw Unavailable(
-        "connectors may not use files: the broker's setting `extensions.connect.files` says below which folder they "
-        "may");
+        "connectors may not use files: set `extensions.connect.files` on the broker to the folder that they may use");
   const std::unique_ptr<char, void (*)(void*)> real(::realpath(the_root.c_str(), nullptr), ::free);
   const int opened = real ? ::open(real.get(), O_RDONLY | O_DIRECTORY | O_CLOEXEC) : -1;
   if (opened < 0) throw Unavailable(the_root + ": " + std::generic_category().message(errno));
@@ -145,7 +144,7 @@ File open_directory(const Task& task) {
       if (struct stat facts{}; ::stat((above + '/' + each).c_str(), &facts) == 0 && S_ISREG(facts.st_mode))
         refuse_data_directory(above);
   File directory = root.folder(task.options.text("directory"));
-  if (!directory) throw Unavailable(root.path() + '/' + task.options.text("directory") + " is not there");
+  if (!directory) throw Unavailable(root.path() + '/' + task.options.text("directory") + " does not exist");
   return directory;
 }
 

@@ -12,9 +12,8 @@
 
 namespace braid::connect::files {
 
-inline constexpr Option kDirectoryOption{
-    "directory", Option::Kind::text, "",
-    "Below `extensions.connect.files` of the broker's settings. It has to be there."};
+inline constexpr Option kDirectoryOption{"directory", Option::Kind::text, "",
+                                         "An existing directory below the broker's `extensions.connect.files`."};
 Complaint check_directory(const Options& options);
 
 /// An open file or folder.

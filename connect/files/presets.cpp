@@ -21,7 +21,7 @@ std::vector<Preset> files_presets() {
        {"batch.time", "1m"}},
       "a directory, read by DuckDB");
   add("sqlite", "Rows in an SQLite file", files::sqlite_driver(), {}, "SQLite");
-  add("sftp", "Files on a server of SFTP", files::sftp_driver(),
+  add("sftp", "Files on an SFTP server", files::sftp_driver(),
       {{"batch.count", "100000"}, {"batch.bytes", "16MiB"}, {"batch.time", "1m"}, {"timeout", "2m"}},
       "AsyncSSH's server");
   add("file-source", "The lines of files, as they grow and are rotated", files::tail_driver(), {}, "a directory");

@@ -143,7 +143,8 @@ class SftpSink final : public Sink {
     set(CURLOPT_INFILESIZE_LARGE, static_cast<curl_off_t>(content.size()));
     has_close_failed_ = false;
     expect_done(perform(Way::up, unnamed_file));
-    if (has_close_failed_) throw Unavailable("the file cannot be closed: the server has no room for it, or is gone");
+    if (has_close_failed_)
+      throw Unavailable("the file cannot be closed: the server is out of space or has disconnected");
     CURLcode result = perform(Way::neither, directory_, {rename});
     // SFTP renames onto nothing that is there.
     if (result == CURLE_QUOTE_ERROR) {
@@ -180,9 +181,9 @@ class SftpSink final : public Sink {
 Complaint check_sftp(const Options& options) {
   const std::string& url = options.text("url");
   if (!url.starts_with(kScheme) || url.find('/', kScheme.size()) < url.size() - 1)
-    return {{"url", "it is sftp://HOST or sftp://HOST:PORT"}};
-  if (!options.text("directory").starts_with('/')) return {{"directory", "it begins with /"}};
-  if (!options.text("host_key").starts_with(kFingerprint)) return {{"host_key", "it begins with SHA256:"}};
+    return {{"url", "expected sftp://HOST or sftp://HOST:PORT"}};
+  if (!options.text("directory").starts_with('/')) return {{"directory", "must start with /"}};
+  if (!options.text("host_key").starts_with(kFingerprint)) return {{"host_key", "must start with SHA256:"}};
   return formats::Layout::check(options);
 }
 
@@ -192,14 +193,14 @@ const Driver& sftp_driver() {
   using enum Option::Kind;
   static const std::vector<Option> options = formats::Layout::options_with(
       {{"url", text, nullptr, "sftp://HOST:PORT"},
-       {"directory", text, nullptr, "Over there, from its root. It has to be there."},
+       {"directory", text, nullptr, "An existing directory on the server, as an absolute path."},
        {"host_key", text, nullptr, "The server's fingerprint, as `ssh-keygen -l` shows it."},
-       {"user", text, nullptr, "Who logs in."},
-       {"password", secret, "", "The user's, or the key's."},
-       {"key", text, "", "The file of a private key to log in with."}});
+       {"user", text, nullptr, "The user name."},
+       {"password", secret, "", "The password of the user or of the key."},
+       {"key", text, "", "A private key file to authenticate with."}});
   static const Driver driver{
       .family = "Files",
-      .about = "Files on a server of SFTP, one for each batch and folder",
+      .about = "Files on an SFTP server, one for each batch and folder",
       .options = options,
       .open_sink = [](const Task& task) -> std::unique_ptr<Sink> { return std::make_unique<SftpSink>(task); },
       .check = check_sftp,

@@ -130,7 +130,7 @@ class SqliteSink final : public Sink {
 Complaint check_sqlite(const Options& options) try {
   const std::string& file = options.text("file");
   if (file.empty() || file.starts_with('.') || file.find('/') != file.npos || file.starts_with("catalog."))
-    return {{"file", "it is a plain name, and not like those of the broker's catalog"}};
+    return {{"file", "must be a plain file name that differs from those of the broker's catalog"}};
   formats::parse_columns(options.text("columns"));
   return check_directory(options);
 } catch (const std::invalid_argument& wrong) {
@@ -143,11 +143,11 @@ const Driver& sqlite_driver() {
   using enum Option::Kind;
   static constexpr Option kOptions[] = {
       kDirectoryOption,
-      {"file", text, nullptr, "In that directory. It is made if need be."},
+      {"file", text, nullptr, "The database file in that directory. It is created if missing."},
       {"table", text, "messages",
-       "It is made if need be, with `_topic`, `_partition`, `_offset` and `_time` as a key."},
+       "The table. It is created if missing, with `_topic`, `_partition`, `_offset` and `_time` as its key."},
       {"columns", text, "",
-       "Such as `id, n long, t double, ok boolean, at timestamp, more json`. Empty: all is in `value`."},
+       "The columns, such as `id, n long, t double, ok boolean, at timestamp, more json`. Empty: one column, `value`."},
       formats::kValueOption,
       formats::kFieldsOption};
   static constexpr Driver kDriver{

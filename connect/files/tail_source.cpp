@@ -173,7 +173,7 @@ Complaint check_tail(const Options& options) {
   if (options.number("tasks") > 1) return {{"tasks", "one task reads all files"}};
   const std::string& files = options.text("files");
   if (files.empty() || files.starts_with('/') || files.find("..") != files.npos || files.find("**") != files.npos)
-    return {{"files", "it is relative to `directory`, and has no '..' or '**'"}};
+    return {{"files", "must be relative to `directory`, without '..' or '**'"}};
   return check_directory(options);
 }
 
@@ -182,8 +182,8 @@ Complaint check_tail(const Options& options) {
 const Driver& tail_driver() {
   static constexpr Option kOptions[] = {
       kDirectoryOption,
-      {"files", Option::Kind::text, nullptr, "In that directory, with wildcards: `*/access.log`."},
-      {"start", Option::Kind::choice, "beginning", "In the files that are there at first.", "beginning end"}};
+      {"files", Option::Kind::text, nullptr, "The files in that directory, with wildcards, such as `*/access.log`."},
+      {"start", Option::Kind::choice, "beginning", "Where to start in the files that already exist.", "beginning end"}};
   static constexpr Driver kDriver{
       .family = "Files",
       .about = "The lines of files that grow",

@@ -34,7 +34,7 @@ std::vector<Column> parse_columns(std::string_view text) {
       throw std::invalid_argument("'" + std::string(each) +
                                   "' is not a name with string, boolean, long, double, timestamp or json");
     for (const Column& other : columns)
-      if (other.name == words[0]) throw std::invalid_argument("'" + other.name + "' comes twice");
+      if (other.name == words[0]) throw std::invalid_argument("'" + other.name + "' appears twice");
     columns.push_back({std::string(words[0]), static_cast<Type>(type - kTypeNames)});
   }
   return columns;

@@ -60,12 +60,13 @@ Layout::Layout(const Options& options)
 std::vector<Option> Layout::options_with(std::vector<Option> own) {
   using enum Option::Kind;
   static constexpr Option kOptions[] = {
-      {"path", pattern, "${topic}", "The folder of a message. %Y, %m, %d, %H and %M are of its time, in UTC."},
-      {"format", choice, "jsonl", "With `text` a message is a line, as it is.", "jsonl csv text parquet"},
-      {"compression", choice, "none", "Snappy is for Parquet only.", "none gzip zstd snappy"},
+      {"path", pattern, "${topic}", "The folder for a message. %Y, %m, %d, %H and %M come from its timestamp, in UTC."},
+      {"format", choice, "jsonl", "The file format. With `text`, each message is one unchanged line.",
+       "jsonl csv text parquet"},
+      {"compression", choice, "none", "The compression codec. Snappy is for Parquet only.", "none gzip zstd snappy"},
       {"columns", text, "",
-       "Of CSV and Parquet: `id, n long, t double, ok boolean, at timestamp, more json`. Parquet finds them by "
-       "itself."},
+       "The columns for CSV and Parquet, such as `id, n long, t double, ok boolean, at timestamp, more json`. Parquet "
+       "can infer them."},
       kValueOption,
       kFieldsOption};
   own.insert(own.end(), std::begin(kOptions), std::end(kOptions));
@@ -75,8 +76,8 @@ std::vector<Option> Layout::options_with(std::vector<Option> own) {
 Complaint Layout::check(const Options& options) try {
   const std::string& format = options.text("format");
   const bool has_columns = !parse_columns(options.text("columns")).empty();
-  if (format == "csv" && !has_columns) return {{"columns", "CSV needs them"}};
-  if (has_columns && format != "csv" && format != "parquet") return {{"columns", "only CSV and Parquet have them"}};
+  if (format == "csv" && !has_columns) return {{"columns", "required for CSV"}};
+  if (has_columns && format != "csv" && format != "parquet") return {{"columns", "applies only to CSV and Parquet"}};
   if (options.text("compression") == "snappy" && format != "parquet")
     return {{"compression", "snappy is for Parquet only"}};
   const std::string& path = options.text("path");

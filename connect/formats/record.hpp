@@ -17,9 +17,9 @@ std::vector<std::pair<std::string, Pattern>> patterns_below(const Options& optio
 namespace braid::connect::formats {
 
 inline constexpr Option kValueOption{"value", Option::Kind::pattern, "${payload}",
-                                     "What is written of a message. Empty: only `fields`."};
+                                     "The value to write for each message. Empty: only `fields`."};
 inline constexpr Option kFieldsOption{"fields.*", Option::Kind::pattern, "",
-                                      "Members that are added to `value`, which then has to be a JSON object."};
+                                      "Fields to add to `value`, which must then be a JSON object."};
 
 /// All three throw Refused.
 class Record {

@@ -24,11 +24,12 @@ bool blames_document(std::int64_t status, const Json& error) {
 /// Elasticsearch's and OpenSearch's _bulk.
 Leftover read_bulk(const HttpAnswer& answer, std::size_t count) {
   const Json said = json_of(answer);
-  if (said.items("items").size() != count) throw Unavailable("its answer is not one of _bulk: " + summary_of(answer));
+  if (said.items("items").size() != count)
+    throw Unavailable("its response is not a _bulk response: " + summary_of(answer));
   Leftover left;
   for (std::size_t i = 0; i < count && left.put_off.empty(); ++i) {
     const Json::Object* item = said.items("items")[i].get<Json::Object>();
-    if (!item || item->size() != 1) throw Unavailable("its answer is not one of _bulk");
+    if (!item || item->size() != 1) throw Unavailable("its response is not a _bulk response");
     const auto& [action, result] = item->front();
     const std::int64_t status = number_in(result, "status");
     if (status / 100 == 2 || (status == 409 && action == "create")) continue;  // an earlier try has made it
@@ -47,11 +48,11 @@ Leftover read_bulk(const HttpAnswer& answer, std::size_t count) {
 /// tabledata.insertAll.
 Leftover read_bigquery(const HttpAnswer& answer, std::size_t count) {
   const Json said = json_of(answer);
-  if (!said.get<Json::Object>()) throw Unavailable("its answer is not one of insertAll: " + summary_of(answer));
+  if (!said.get<Json::Object>()) throw Unavailable("its response is not an insertAll response: " + summary_of(answer));
   Leftover left;
   for (const Json& row : said.items("insertErrors")) {
     const auto place = static_cast<std::size_t>(number_in(row, "index"));
-    if (place >= count || row.items("errors").empty()) throw Unavailable("its answer is not one of insertAll");
+    if (place >= count || row.items("errors").empty()) throw Unavailable("its response is not an insertAll response");
     const Json& error = row.items("errors")[0];
     left.why = error.text("reason") + ": " + error.text("message").substr(0, 400);
     if (error.text("reason") == "invalid")
@@ -121,9 +122,9 @@ std::optional<Leftover> read_answer(std::string_view dialect, const HttpAnswer& 
     if (dialect == "clickhouse" || dialect == "empty") expect_silence(answer);
     // Not only 0: with others it warns that its queue is nearly full.
     if (dialect == "splunk" && number_in(json_of(answer), "code") < 0)
-      throw Unavailable("its answer is not one of the collector: " + summary_of(answer));
+      throw Unavailable("its response is not a collector response: " + summary_of(answer));
     if (dialect == "pubsub" && !json_of(answer).find("messageIds"))
-      throw Unavailable("its answer is not one of publish: " + summary_of(answer));
+      throw Unavailable("its response is not a publish response: " + summary_of(answer));
   }
   if (dialect == "pubsub" && answer.status == 400) expect_blame_on_messages(answer);
   if (dialect == "splunk" && answer.status == 400) return read_splunk(answer, count);
@@ -131,7 +132,8 @@ std::optional<Leftover> read_answer(std::string_view dialect, const HttpAnswer& 
 }
 
 void expect_silence(const HttpAnswer& answer) {
-  if (!expect_done(answer).body.empty()) throw Unavailable("its answer is not one to a write: " + summary_of(answer));
+  if (!expect_done(answer).body.empty())
+    throw Unavailable("its response is not a write response: " + summary_of(answer));
 }
 
 }  // namespace braid::connect::http

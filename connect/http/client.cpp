@@ -14,20 +14,21 @@ namespace braid::connect::http {
 std::vector<Option> with_tls_options(std::vector<Option> own) {
   using enum Option::Kind;
   static constexpr Option kOptions[] = {
-      {"tls.ca", text, "", "A PEM file of the authorities to trust. Empty: the system's."},
-      {"tls.certificate", text, "", "A PEM file to log in with."},
-      {"tls.key", text, "", "The file of its key."},
-      {"tls.verify", flag, "true", "Whether the server has to prove its name."}};
+      {"tls.ca", text, "", "A PEM file with the trusted CAs. Empty: the system's CAs."},
+      {"tls.certificate", text, "", "A PEM file with the client certificate."},
+      {"tls.key", text, "", "The client certificate's key file."},
+      {"tls.verify", flag, "true", "Whether the server's certificate is verified."}};
   own.insert(own.end(), std::begin(kOptions), std::end(kOptions));
   return own;
 }
 
 std::vector<Option> with_login_options(std::vector<Option> own) {
   using enum Option::Kind;
-  static constexpr Option kOptions[] = {{"user", text, "", "For basic authentication."},
-                                        {"password", secret, "", "The user's."},
-                                        {"token", secret, "", "For the header Authorization, in the place of a user."},
-                                        {"token_scheme", text, "Bearer", "The word before the token, such as ApiKey."}};
+  static constexpr Option kOptions[] = {
+      {"user", text, "", "The user for basic authentication."},
+      {"password", secret, "", "The user's password."},
+      {"token", secret, "", "A token for the Authorization header, instead of a user."},
+      {"token_scheme", text, "Bearer", "The scheme before the token, such as ApiKey."}};
   own.insert(own.end(), std::begin(kOptions), std::end(kOptions));
   return with_tls_options(std::move(own));
 }
@@ -45,15 +46,16 @@ objects::Patience patience_of(const Task& task) {
 
 Complaint check_address(const Options& options) {
   const std::string& url = options.text("url");
-  if (!url.empty() && !objects::may_follow(url, url)) return {{"url", "it begins with http:// or https://"}};
+  if (!url.empty() && !objects::may_follow(url, url)) return {{"url", "must start with http:// or https://"}};
   if (options.text("tls.certificate").empty() != options.text("tls.key").empty())
-    return {{"tls.key", "it goes with tls.certificate"}};
+    return {{"tls.key", "must be set together with tls.certificate"}};
   return {};
 }
 
 Complaint check_plain_login(const Options& options) {
-  if (!options.text("token").empty() && !options.text("user").empty()) return {{"token", "either this or a user"}};
-  if (!options.text("password").empty() && options.text("user").empty()) return {{"password", "it needs a user"}};
+  if (!options.text("token").empty() && !options.text("user").empty())
+    return {{"token", "cannot be combined with a user"}};
+  if (!options.text("password").empty() && options.text("user").empty()) return {{"password", "requires a user"}};
   return check_address(options);
 }
 

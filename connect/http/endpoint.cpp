@@ -70,10 +70,10 @@ std::string snowflake_says(const HttpAnswer& answer, std::string_view name) {
 std::vector<Option> Endpoint::options_with(std::vector<Option> own) {
   using enum Option::Kind;
   static constexpr Option kOptions[] = {
-      {"redirects", flag, "false", "Whether 307 and 308 are followed, with the log-in."},
-      {"oauth2.url", text, "", "Where tokens come from, for the client whose id and secret are `user` and `password`."},
-      {"oauth2.scope", text, "", "What these are asked for."},
-      {"service_account", secret, "", "The JSON key of one at Google, for its tokens."},
+      {"redirects", flag, "false", "Whether 307 and 308 redirects are followed, with the credentials."},
+      {"oauth2.url", text, "", "The OAuth 2 token endpoint. `user` and `password` are the client ID and secret."},
+      {"oauth2.scope", text, "", "The scope to request tokens for."},
+      {"service_account", secret, "", "The JSON key of a Google service account, used to get tokens."},
       {"snowflake_key", secret, "", "The RSA key, as PEM, of the `user` ACCOUNT.NAME, for Snowpipe Streaming."}};
   own.insert(own.end(), std::begin(kOptions), std::end(kOptions));
   return with_login_options(std::move(own));
@@ -83,16 +83,16 @@ Complaint Endpoint::check(const Options& options) {
   const auto has = [&](const char* name) { return !options.text(name).empty(); };
   if (!has("url")) return {{"url", "it is empty"}};
   for (const char* name : {"oauth2.url", "snowflake_key"})
-    if (has(name) && !has("user")) return {{name, "it needs a user"}};
-  if (has("oauth2.scope") && !has("oauth2.url")) return {{"oauth2.scope", "it needs oauth2.url"}};
+    if (has(name) && !has("user")) return {{name, "requires a user"}};
+  if (has("oauth2.scope") && !has("oauth2.url")) return {{"oauth2.scope", "requires oauth2.url"}};
   if (has("snowflake_key") && (has("oauth2.url") || has("password")))
-    return {{"snowflake_key", "either this or a password"}};
+    return {{"snowflake_key", "cannot be combined with a password"}};
   if (has("snowflake_key") && !read_key(options.text("snowflake_key")))
-    return {{"snowflake_key", "it is no RSA key as PEM, without a password"}};
+    return {{"snowflake_key", "expected an unencrypted RSA key in PEM format"}};
   if (has("service_account") && (has("user") || has("token")))
-    return {{"service_account", "either this, a user or a token"}};
+    return {{"service_account", "cannot be combined with a user or a token"}};
   if (has("service_account") && !read_key(parse_json(options.text("service_account")).value_or({}).text("private_key")))
-    return {{"service_account", "it is no JSON with a private_key"}};
+    return {{"service_account", "expected JSON with a private_key"}};
   return check_plain_login(options);
 }
 
@@ -115,9 +115,9 @@ void Endpoint::log_in() {
 }
 
 void Endpoint::take_token(const HttpAnswer& answer) {
-  if (!answer.is_done()) throw Unavailable("it gets no token: " + summary_of(answer));
+  if (!answer.is_done()) throw Unavailable("cannot get a token: " + summary_of(answer));
   const Json said = json_of(answer);
-  if (said.text("access_token").empty()) throw Unavailable("it gets no token: the answer has no access_token");
+  if (said.text("access_token").empty()) throw Unavailable("cannot get a token: the response has no access_token");
   authorization_ = "Bearer " + said.text("access_token");
   const std::int64_t life_s = formats::number_in(said, "expires_in");
   good_until_ms_ = steady_ms() + (life_s < 0 ? kUsualTokenLifeS : std::min(life_s, kLongestTokenLifeS)) * 1000 / 2;

@@ -20,7 +20,7 @@ Preset search_preset(std::string_view name, std::string_view about, Preset::Trie
            {"probe", "/"}},
           {{"index", pattern, "${topic}", "The index or data stream."},
            {"id", pattern, "${topic}+${partition}+${offset}+${coalesce(timestamp, '')}",
-            "Of a document. With `${key}` it is the latest of each key."},
+            "The document ID. With `${key}`, the index holds the latest document of each key."},
            {"document", pattern, "${payload}", "JSON on one line, with placeholders."},
            {"action", choice, "index", "A data stream needs `create`.", "index create"}},
           tried,
@@ -33,9 +33,10 @@ std::vector<Preset> http_presets() {
   using enum Option::Kind;
   using enum Preset::Tried;
   const Driver* const sink = &http::sink_driver();
-  constexpr std::string_view kOurs = "a server of ours that checks the documented format";
-  constexpr Option kDatabase{"database", text, nullptr, "The table's."},
-      kTable{"table", text, nullptr, "It has to be there."}, kProject{"project", text, nullptr, "Its id."};
+  constexpr std::string_view kOurs = "a test server that checks the documented format";
+  constexpr Option kDatabase{"database", text, nullptr, "The table's database."},
+      kTable{"table", text, nullptr, "The table, which must exist."},
+      kProject{"project", text, nullptr, "The project ID."};
   std::vector<Preset> presets;
   presets.push_back({"webhook",
                      "A request for each message, or for many",
@@ -57,7 +58,7 @@ std::vector<Preset> http_presets() {
                       {"batch.count", "100000"},
                       {"batch.bytes", "8MiB"},
                       {"batch.time", "1s"}},
-                     {{"table", text, nullptr, "With its database, if that is not `default`."}},
+                     {{"table", text, nullptr, "The table, with its database if that is not `default`."}},
                      itself,
                      "ClickHouse 18.16"});
   presets.push_back({"doris",
@@ -91,7 +92,8 @@ std::vector<Preset> http_presets() {
         {"body",
          R"({"time":${timestamp / 1000},"source":"{{source}}","sourcetype":"{{sourcetype}}","event":${payload}})"},
         {"probe", "/services/collector/health"}},
-       {{"source", pattern, "${topic}", "Of an event."}, {"sourcetype", pattern, "_json", "Of an event."}},
+       {{"source", pattern, "${topic}", "The source of each event."},
+        {"sourcetype", pattern, "_json", "The source type of each event."}},
        stand_in,
        kOurs});
   // Loki takes equal lines of the same time for one.
@@ -105,17 +107,18 @@ std::vector<Preset> http_presets() {
         {"answers", "empty"},
         {"most_bytes", "2MiB"},
         {"body", R"({"stream":{{labels}},"values":[["${timestamp * 1000000 + offset mod 1000000}","{{line}}"]]})"}},
-       {{"labels", pattern, R"({"topic":"${topic}"})", "A JSON object of texts."},
-        {"line", pattern, "${payload}", "What is logged."}},
+       {{"labels", pattern, R"({"topic":"${topic}"})", "The labels, as a JSON object of strings."},
+        {"line", pattern, "${payload}", "The log line."}},
        stand_in,
        kOurs});
-  presets.push_back({"slack",
-                     "Posts to an incoming webhook of Slack",
-                     sink,
-                     {{"url", "{{webhook}}"}, {"body", R"({"text":"{{text}}"})"}, {"batch.count", "1"}},
-                     {{"webhook", secret, nullptr, "Its URL."}, {"text", pattern, "${payload}", "What is posted."}},
-                     stand_in,
-                     kOurs});
+  presets.push_back(
+      {"slack",
+       "Posts to a Slack incoming webhook",
+       sink,
+       {{"url", "{{webhook}}"}, {"body", R"({"text":"{{text}}"})"}, {"batch.count", "1"}},
+       {{"webhook", secret, nullptr, "The webhook's URL."}, {"text", pattern, "${payload}", "The text to post."}},
+       stand_in,
+       kOurs});
   presets.push_back({"bigquery",
                      "Rows in Google BigQuery, by insertAll",
                      sink,
@@ -127,7 +130,7 @@ std::vector<Preset> http_presets() {
                       {"body", R"({"insertId":"${md5(topic)}+${partition}+${offset}+${timestamp}","json":${payload}})"},
                       {"answers", "bigquery"},
                       {"most_messages", "500"}},
-                     {kProject, {"dataset", text, nullptr, "The table's."}, kTable},
+                     {kProject, {"dataset", text, nullptr, "The table's dataset."}, kTable},
                      stand_in,
                      kOurs});
   presets.push_back({"pubsub",
@@ -141,8 +144,8 @@ std::vector<Preset> http_presets() {
                       {"most_messages", "1000"},
                       {"body", R"({"data":"${base64_encode(payload)}","attributes":{{attributes}}})"}},
                      {kProject,
-                      {"topic", text, nullptr, "Over there."},
-                      {"attributes", pattern, R"({"key":"${key}"})", "A JSON object of texts."}},
+                      {"topic", text, nullptr, "The Pub/Sub topic."},
+                      {"attributes", pattern, R"({"key":"${key}"})", "The labels, as a JSON object of strings."}},
                      stand_in,
                      kOurs});
   presets.push_back({"snowpipe",
@@ -156,18 +159,18 @@ std::vector<Preset> http_presets() {
                       {"batch.count", "10000"},
                       {"batch.bytes", "3MiB"},
                       {"batch.time", "1s"}},
-                     {kDatabase, {"schema", text, "PUBLIC", "The table's."}, kTable},
+                     {kDatabase, {"schema", text, "PUBLIC", "The table's schema."}, kTable},
                      stand_in,
                      kOurs});
   presets.push_back({"http-source",
-                     "What a URL answers, polled with a cursor",
+                     "The responses of a URL, polled with a cursor",
                      &http::poll_driver(),
                      {},
                      {},
                      itself,
                      "Python's HTTP server"});
   presets.push_back({"webhook-source",
-                     "Calls of webhooks, answered when they are durable",
+                     "Webhook calls, acknowledged when they are durable",
                      &http::webhook_driver(),
                      {},
                      {},

@@ -85,10 +85,11 @@ class HttpSink final : public BulkSink {
 };
 
 Complaint check_sink(const Options& options) {
-  if (options.text("envelope").find(kMessagesMark) == std::string::npos) return {{"envelope", "it has no $messages"}};
+  if (options.text("envelope").find(kMessagesMark) == std::string::npos)
+    return {{"envelope", "must contain $messages"}};
   for (const std::string_view word : formats::parts_of(options.text("dead_statuses"), " ,"))
     if (const std::int64_t status = parse_integer(word).value_or(0); status < 300 || status > 599)
-      return {{"dead_statuses", "'" + std::string(word) + "' is no status from 300 to 599"}};
+      return {{"dead_statuses", "'" + std::string(word) + "' is not a status from 300 to 599"}};
   return Endpoint::check(options);
 }
 
@@ -97,23 +98,25 @@ Complaint check_sink(const Options& options) {
 const Driver& sink_driver() {
   using enum Option::Kind;
   static constexpr Option kOwn[] = {
-      {"url", text, nullptr, "Of the server. No message can change it."},
-      {"path", pattern, "", "Behind `url`, with a query if need be."},
-      {"method", choice, "POST", "Of every request.", "POST PUT PATCH DELETE"},
-      {"headers.*", pattern, "", "Headers of a request."},
-      {"content_type", text, "application/json", "If it has `json` in it, the values in `body` are escaped for that."},
-      {"body", pattern, "${payload}", "What a message becomes."},
-      {"identity", pattern, "", "The key that `body` gives it. One that lacks a part of that is a dead letter."},
-      {"request", choice, "each", "One for each message, or one with many: as lines, or as a JSON array.",
+      {"url", text, nullptr, "The server's URL. Messages cannot change it."},
+      {"path", pattern, "", "The path after `url`, with an optional query."},
+      {"method", choice, "POST", "The HTTP method.", "POST PUT PATCH DELETE"},
+      {"headers.*", pattern, "", "The request headers."},
+      {"content_type", text, "application/json",
+       "The content type. If it contains `json`, the values in `body` are JSON-escaped."},
+      {"body", pattern, "${payload}", "The template for each message."},
+      {"identity", pattern, "",
+       "The key that `body` gives the message. A message that lacks a part of it becomes a dead letter."},
+      {"request", choice, "each", "One request per message, or many messages per request: as lines or as a JSON array.",
        "each lines array"},
-      {"envelope", text, "$messages", "The whole body, with `$messages` where those stand."},
-      {"most_messages", integer, "10000", "In a request with many.", {}, 1},
-      {"most_bytes", size, "8MiB", "Of the messages in such a request, before compression.", {}, 1},
-      {"compression", choice, "none", "Of the body.", "none gzip"},
-      {"dead_statuses", text, "400 413 422", "These make dead letters. All others but 2xx are tried again."},
-      {"answers", choice, "status", "Whose answers say more than their status. `empty`: they have no body.",
+      {"envelope", text, "$messages", "The template for the whole body. `$messages` stands for the messages."},
+      {"most_messages", integer, "10000", "The maximum number of messages per request.", {}, 1},
+      {"most_bytes", size, "8MiB", "The maximum size of the messages in a request, before compression.", {}, 1},
+      {"compression", choice, "none", "The compression of the body.", "none gzip"},
+      {"dead_statuses", text, "400 413 422", "Statuses that produce dead letters. All others except 2xx are retried."},
+      {"answers", choice, "status", "How response bodies are checked for errors. `empty`: they must have no body.",
        "status empty elasticsearch clickhouse doris splunk bigquery pubsub"},
-      {"probe", text, "", "A path that has to answer a GET with 2xx. Empty: it only connects."}};
+      {"probe", text, "", "A path that must answer a GET with 2xx. Empty: the probe only connects."}};
   static const std::vector<Option> options = Endpoint::options_with({std::begin(kOwn), std::end(kOwn)});
   static const Driver driver{
       .family = "HTTP",

@@ -14,10 +14,10 @@ namespace braid::connect::http {
 namespace {
 
 constexpr Option kSplitOption{"split", Option::Kind::choice, "none",
-                              "A body is one message, or one for each line, or for each element of `list`.",
+                              "How a body is split: not at all, into lines, or into the elements of `list`.",
                               "none lines list"};
 constexpr Option kListOption{"list", Option::Kind::pattern, "${payload}",
-                             "Where a body has its JSON array, such as `${payload.data}`."};
+                             "The location of the JSON array in a body, such as `${payload.data}`."};
 constexpr Option kKeyOption{"key", Option::Kind::pattern, "", "The key of each message."};
 constexpr std::string_view kCursorMark = "$cursor";
 /// Each has the call's path and headers, and a line may have two bytes.
@@ -56,7 +56,7 @@ std::vector<Item> items_in(const Options& options, const Item& whole) {
 
 Complaint check_split(const Options& options) {
   if (options.text("list") != kListOption.usual && options.text("split") != "list")
-    return {{"list", "it needs `split: list`"}};
+    return {{"list", "requires `split: list`"}};
   return {};
 }
 
@@ -112,7 +112,7 @@ class PollSource final : public Source {
     if (options_.text("split") == "none" && leads_on()) taken_ = 0;
     has_page_ = true;
   } catch (const Refused& why) {
-    throw Unavailable(std::string("its answer is of no use: ") + why.what());
+    throw Unavailable(std::string("its response cannot be used: ") + why.what());
   }
 
   /// True if there is another cursor now.
@@ -137,9 +137,9 @@ class PollSource final : public Source {
 };
 
 Complaint check_poll(const Options& options) {
-  if (options.number("tasks") > 1) return {{"tasks", "one URL is one task"}};
+  if (options.number("tasks") > 1) return {{"tasks", "a URL is polled by only one task"}};
   if (options.text("cursor").empty() != (options.text("path").find(kCursorMark) == std::string::npos))
-    return {{"cursor", "it goes with $cursor in `path`"}};
+    return {{"cursor", "must be used together with $cursor in `path`"}};
   if (const Complaint complaint = check_split(options)) return complaint;
   return Endpoint::check(options);
 }
@@ -183,13 +183,21 @@ std::vector<Item> take_webhook(const Task& task, const Call& call) {
 const Driver& poll_driver() {
   using enum Option::Kind;
   static constexpr Option kOwn[] = {
-      {"url", text, nullptr, "Of the server."},
-      {"path", text, "", "Behind `url`, with `$cursor` where that stands."},
-      {"headers.*", text, "", "Headers of a request."},
-      {"interval", duration, "10s", "Between requests, while there is nothing new.", {}, 10, 366LL * 86'400'000},
-      {"cursor", pattern, "", "What to ask for next, such as `${payload.id}`. Empty: every answer is new."},
-      {"cursor_of", choice, "last", "Where that is read: in the last message, or in the whole answer.", "last answer"},
-      {"first_cursor", text, "", "For the first request."},
+      {"url", text, nullptr, "The server's URL."},
+      {"path", text, "", "The path after `url`. `$cursor` stands for the cursor."},
+      {"headers.*", text, "", "The request headers."},
+      {"interval",
+       duration,
+       "10s",
+       "The time between requests while there is nothing new.",
+       {},
+       10,
+       366LL * 86'400'000},
+      {"cursor", pattern, "",
+       "The cursor for the next request, such as `${payload.id}`. Empty: every response counts as new."},
+      {"cursor_of", choice, "last", "Where the cursor is read: from the last message, or from the whole response.",
+       "last answer"},
+      {"first_cursor", text, "", "The cursor for the first request."},
       kSplitOption,
       kListOption,
       kKeyOption};
@@ -207,14 +215,15 @@ const Driver& poll_driver() {
 const Driver& webhook_driver() {
   using enum Option::Kind;
   static constexpr Option kOptions[] = {
-      {"keep_headers", text, "", "Those of a call that its messages get, in small letters."},
-      {"signature.secret", secret, "", "If given, a call needs the HMAC-SHA256 of its body by it: hex or base64."},
-      {"signature.header", text, "X-Hub-Signature-256", "Where it has that."},
+      {"keep_headers", text, "", "The request headers to copy to the messages, in lowercase."},
+      {"signature.secret", secret, "",
+       "If set, a call must carry the HMAC-SHA256 of its body with this secret, in hex or base64."},
+      {"signature.header", text, "X-Hub-Signature-256", "The header that carries the signature."},
       kSplitOption,
       kListOption,
       kKeyOption};
   static constexpr Driver kDriver{.family = "HTTP",
-                                  .about = "Webhooks that are taken in",
+                                  .about = "Incoming webhooks",
                                   .options = kOptions,
                                   .check = check_split,
                                   .take_call = take_webhook};

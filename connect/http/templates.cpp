@@ -21,7 +21,7 @@ struct JsonText {
   }
   void add_value(const Json& value) {
     if (value.get<std::string>() && !is_utf8(*value.get<std::string>()))
-      throw Refused("it is not UTF-8, as JSON has to be; base64_encode() takes any bytes");
+      throw Refused("it is not UTF-8, which JSON requires; use base64_encode() for binary data");
     const std::string json = is_in_quotes ? to_json(formats::plain_text_of(value)) : to_json(value);
     text += is_in_quotes ? std::string_view(json).substr(1, json.size() - 2) : std::string_view(json);
   }
@@ -60,7 +60,8 @@ std::string path_of(const Pattern& pattern, const ItemView& item) {
   std::vector<std::size_t> places;
   for (const Json& value : pattern.placeholders(item)) {
     if (path.find('?') == path.npos) {
-      if (value.get<std::nullptr_t>()) throw Refused("it lacks a part of its path; coalesce() can stand in for that");
+      if (value.get<std::nullptr_t>())
+        throw Refused("a part of its path is missing; use coalesce() to supply a default");
       database::expect_exact_key(value);
     }
     const std::string text = formats::plain_text_of(value);

@@ -103,7 +103,7 @@ std::int64_t LineWriter::nanoseconds_of(const ItemView& item) const {
     return times(static_cast<std::int64_t>(*real) + 1, unit_ns) -
            std::llround((std::trunc(*real) + 1 - *real) * static_cast<double>(unit_ns));
   if (const auto ms = formats::parse_time_ms(formats::plain_text_of(time))) return times(*ms, kNsInMs);
-  throw Refused("its time is no number, and none of RFC 3339");
+  throw Refused("its time is neither a number nor in RFC 3339 format");
 }
 
 }  // namespace braid::connect::influx

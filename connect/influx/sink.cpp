@@ -45,16 +45,16 @@ class InfluxSink final : public http::BulkSink {
 const Driver& driver() {
   using enum Option::Kind;
   static constexpr Option kOwn[] = {
-      {"url", text, nullptr, "Of the server."},
-      {"path", text, "/write", "Behind `url`. Times are in nanoseconds."},
-      {"measurement", pattern, "${topic}", "Or table."},
-      {"tags.*", pattern, "", "Those that are empty are left out."},
+      {"url", text, nullptr, "The server's URL."},
+      {"path", text, "/write", "The path after `url`. Times are in nanoseconds."},
+      {"measurement", pattern, "${topic}", "The measurement or table."},
+      {"tags.*", pattern, "", "The tags. Empty tags are omitted."},
       {"fields.*", pattern, "",
-       "Without any: the payload's members but for tags and `time`, or the payload as `value`."},
-      {"integers", text, "", "The fields that are. All other numbers are floats."},
-      {"time", pattern, "", "A number, or as RFC 3339 has it. Empty: the message's."},
-      {"time_unit", choice, "ms", "Of that number.", "s ms us ns"},
-      {"compression", choice, "none", "Of a request.", "none gzip"}};
+       "The fields. If none is set: the payload's fields except tags and `time`, or the payload as `value`."},
+      {"integers", text, "", "The fields that are integers. All other numbers are floats."},
+      {"time", pattern, "", "The time, as a number or in RFC 3339 format. Empty: the message's timestamp."},
+      {"time_unit", choice, "ms", "The unit of a numeric time.", "s ms us ns"},
+      {"compression", choice, "none", "The compression of requests.", "none gzip"}};
   static const std::vector<Option> options = http::with_login_options({std::begin(kOwn), std::end(kOwn)});
   static const Driver driver{
       .family = "Influx line protocol",
@@ -73,7 +73,7 @@ namespace braid::connect {
 std::vector<Preset> influx_presets() {
   using enum Preset::Tried;
   const Driver* const driver = &influx::driver();
-  constexpr Option kDatabase{"database", Option::Kind::text, nullptr, "Where the points go."};
+  constexpr Option kDatabase{"database", Option::Kind::text, nullptr, "The destination of the points."};
   constexpr std::string_view kBehindOurs = "InfluxDB 1.6, behind a check of path and token";
   std::vector<Preset> presets;
   presets.push_back({"influxdb",
@@ -87,8 +87,8 @@ std::vector<Preset> influx_presets() {
                      "Points in InfluxDB 2 or Cloud",
                      driver,
                      {{"path", "/api/v2/write?org={{org}}&bucket={{bucket}}&precision=ns"}, {"token_scheme", "Token"}},
-                     {{"org", Option::Kind::text, nullptr, "The bucket's."},
-                      {"bucket", Option::Kind::text, nullptr, "Where the points go."}},
+                     {{"org", Option::Kind::text, nullptr, "The bucket's organization."},
+                      {"bucket", Option::Kind::text, nullptr, "The destination of the points."}},
                      stand_in,
                      kBehindOurs});
   presets.push_back({"influxdb3",

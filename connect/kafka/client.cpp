@@ -7,10 +7,11 @@ namespace braid::connect::over_kafka {
 namespace {
 
 constexpr Option kOfClient[] = {
-    {"mechanism", Option::Kind::choice, "PLAIN", "Of SASL, when there is a user.", "PLAIN SCRAM-SHA-256 SCRAM-SHA-512"},
-    {"properties.*", Option::Kind::text, "", "Further properties of librdkafka, such as properties.client.rack."},
+    {"mechanism", Option::Kind::choice, "PLAIN", "The SASL mechanism, if a user is set.",
+     "PLAIN SCRAM-SHA-256 SCRAM-SHA-512"},
+    {"properties.*", Option::Kind::text, "", "Additional librdkafka properties, such as properties.client.rack."},
     {"secrets.*", Option::Kind::secret, "",
-     "The same for those that are never shown, such as secrets.ssl.key.password."}};
+     "Secret librdkafka properties, which are never shown, such as secrets.ssl.key.password."}};
 
 /// Beginnings of properties that would run somebody's code in the broker, or take back what a connector promises.
 constexpr std::string_view kNotToBeSet[] = {
@@ -61,7 +62,7 @@ peer::Mistake check_client(const Options& options) {
   for (const std::string prefix : {"properties", "secrets"})
     for (const auto& each : options.below(prefix))
       for (const std::string_view beginning : kNotToBeSet)
-        if (each.first.starts_with(beginning)) return {{prefix + '.' + each.first, "is not for a connector to set"}};
+        if (each.first.starts_with(beginning)) return {{prefix + '.' + each.first, "cannot be set by a connector"}};
   return peer::check_reach(options);
 }
 

@@ -9,8 +9,8 @@ namespace braid::connect::over_kafka {
 namespace {
 
 constexpr Option kOfConsumer[] = {
-    {"topics", Option::Kind::text, nullptr, "The topics over there."},
-    {"start", Option::Kind::choice, "earliest", "Where it begins at first.", "earliest latest"}};
+    {"topics", Option::Kind::text, nullptr, "The remote topics."},
+    {"start", Option::Kind::choice, "earliest", "Where a new connector starts.", "earliest latest"}};
 
 /// New partitions are found after this time at most.
 constexpr std::int64_t kMostUnaskedMs = 10000;
@@ -131,10 +131,10 @@ peer::Mistake check_consumer(const Options& options) {
   const auto names = peer::list_in(options.text("topics"));
   if (names.empty()) return {{"topics", "expected the name of a topic"}};
   for (const std::string& name : names)
-    if (!is_valid_topic_name(name)) return {{"topics", "'" + name + "' is no name of a topic"}};
+    if (!is_valid_topic_name(name)) return {{"topics", "'" + name + "' is not a valid topic name"}};
   // With another number of tasks partitions would come to one that does not have their offsets.
   if (options.number("tasks") > 1)
-    return {{"tasks", "one task reads all partitions; share topics out among connectors"}};
+    return {{"tasks", "one task reads all partitions; divide the topics among several connectors"}};
   return check_client(options);
 }
 
@@ -143,7 +143,7 @@ peer::Mistake check_consumer(const Options& options) {
 const Driver* source() {
   static const auto options = options_with(kOfConsumer);
   static const Driver driver{"Kafka",
-                             "Reads topics of a cluster of Kafka, each record once.",
+                             "Reads topics from a Kafka cluster, each record once.",
                              options,
                              nullptr,
                              [](const Task& task, std::string_view position) -> std::unique_ptr<Source> {

@@ -9,11 +9,11 @@ namespace braid::connect::over_kafka {
 namespace {
 
 constexpr Option kOfProducer[] = {
-    {"topic", Option::Kind::pattern, "${topic}", "The topic over there."},
-    {"key", Option::Kind::pattern, "", "Empty: as it is."},
-    {"partition", Option::Kind::choice, "by_key", "As Java's client chooses it, or the number that it has here.",
-     "by_key same"},
-    {"compression", Option::Kind::choice, "lz4", "Of batches.", "none gzip snappy lz4 zstd"}};
+    {"topic", Option::Kind::pattern, "${topic}", "The remote topic."},
+    {"key", Option::Kind::pattern, "", "The record's key. Empty: unchanged."},
+    {"partition", Option::Kind::choice, "by_key",
+     "How the partition is chosen: by key as in the Java client, or the same number as in Braid.", "by_key same"},
+    {"compression", Option::Kind::choice, "lz4", "The compression codec of batches.", "none gzip snappy lz4 zstd"}};
 
 /// It is a record that is wrong, not the moment. All of its batch get the same answer.
 bool is_for_good(rd_kafka_resp_err_t error) {
@@ -80,7 +80,8 @@ class Producer final : public Sink {
   void produce(const Item& item, Sent& sent) try {
     const ItemView view(item);
     sent.topic = topic_.text(view);
-    if (!is_valid_topic_name(sent.topic)) throw Refused("'" + sent.topic.substr(0, 300) + "' is no name of a topic");
+    if (!is_valid_topic_name(sent.topic))
+      throw Refused("'" + sent.topic.substr(0, 300) + "' is not a valid topic name");
     const std::optional<std::string> key = key_ ? key_->text(view) : item.key;
     rd_kafka_headers_t* const headers = rd().rd_kafka_headers_new(item.headers.size());
     for (const auto& [name, value] : item.headers)
@@ -129,7 +130,7 @@ class Producer final : public Sink {
 const Driver* sink() {
   static const auto options = options_with(kOfProducer);
   static const Driver driver{
-      "Kafka", "Produces to a cluster of Kafka.",
+      "Kafka", "Produces to a Kafka cluster.",
       options, [](const Task& task) -> std::unique_ptr<Sink> { return std::make_unique<Producer>(task); },
       nullptr, check_client};
   return &driver;

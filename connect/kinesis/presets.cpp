@@ -16,23 +16,25 @@ Complaint check(const Options& options) {
   const std::string& service = options.text("service");
   const bool has_keys =
       service == "kinesis" || ((service == "sqs" || service == "sns") && options.text("target").ends_with(".fifo"));
-  if (!has_keys && !options.text("key").empty()) return {{"key", "only Kinesis and FIFO queues and topics take one"}};
+  if (!has_keys && !options.text("key").empty())
+    return {{"key", "applies only to Kinesis and to FIFO queues and topics"}};
   if (options.text("region").find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789-") != std::string::npos)
-    return {{"region", "it is like eu-west-1"}};
+    return {{"region", "expected a region such as eu-west-1"}};
   return http::check_address(options);
 }
 
 const Driver& driver() {
   using enum Option::Kind;
   static constexpr Option kOwn[] = {
-      {"service", choice, nullptr, "Which one it is.", "kinesis firehose sqs sns dynamodb"},
+      {"service", choice, nullptr, "The AWS service.", "kinesis firehose sqs sns dynamodb"},
       {"target", text, nullptr, "The name of the stream or table, the URL of the queue, or the ARN of the topic."},
-      {"region", text, nullptr, "Such as eu-west-1."},
-      {"url", text, "", "Of the service. Empty: Amazon's in that region."},
-      {"access_key", text, nullptr, "Its id."},
-      {"secret_key", secret, nullptr, "Its secret."},
-      {"session_token", secret, "", "Of temporary keys."},
-      {"key", pattern, "", "Kinesis' partition key, or a FIFO's group. Empty: the message's key, else its partition."},
+      {"region", text, nullptr, "The region, such as eu-west-1."},
+      {"url", text, "", "The service's URL. Empty: Amazon's endpoint in that region."},
+      {"access_key", text, nullptr, "The access key ID."},
+      {"secret_key", secret, nullptr, "The secret key."},
+      {"session_token", secret, "", "The session token of temporary credentials."},
+      {"key", pattern, "",
+       "The Kinesis partition key, or the FIFO message group. Empty: the message's key, otherwise its partition."},
       formats::kValueOption,
       formats::kFieldsOption};
   static const std::vector<Option> options = http::with_tls_options({std::begin(kOwn), std::end(kOwn)});

@@ -24,7 +24,7 @@ class QueueSink final : public ServiceSink {
   /// Its text has a line for each field, as the service takes it. A request numbers them.
   http::Piece piece_of(const ItemView& item) override {
     const std::string body = record_.text(item);
-    if (body.empty() || !is_utf8(body)) throw Refused("it is empty or not UTF-8; base64_encode() takes any bytes");
+    if (body.empty() || !is_utf8(body)) throw Refused("it is empty or not UTF-8; use base64_encode() for binary data");
     http::Piece piece{field(&service_ == &kSqs ? "MessageBody" : "Message", body)};
     if (!is_fifo_) return piece;
     const Item& it = item.item();
@@ -52,7 +52,7 @@ class QueueSink final : public ServiceSink {
     if (!answer.is_done()) return failure_of(answer, pieces.size());
     const Json said = http::json_of(answer);
     if (said.items("Successful").size() + said.items("Failed").size() != pieces.size())
-      throw Unavailable("its answer is not one for these messages: " + http::summary_of(answer));
+      throw Unavailable("its response does not match these messages: " + http::summary_of(answer));
     http::Leftover left;
     for (const Json& failed : said.items("Failed"))
       note_failure(left, place_of(failed.text("Id"), pieces), failed.text("Code"), failed.text("Message"));
@@ -69,7 +69,7 @@ class QueueSink final : public ServiceSink {
     const auto answer = call("PublishBatch", form);
     if (!answer.is_done()) return failure_of(answer, pieces.size());
     if (element(answer.body.view(), "PublishBatchResult").empty())
-      throw Unavailable("its answer is not one for these messages: " + http::summary_of(answer));
+      throw Unavailable("its response does not match these messages: " + http::summary_of(answer));
     http::Leftover left;
     std::string_view failures = element(answer.body.view(), "Failed");
     while (const auto failed = objects::next_element(failures, "member"))

@@ -32,7 +32,7 @@ class StreamSink final : public ServiceSink {
     const Json said = http::json_of(answer);
     const auto results = said.items(is_firehose() ? "RequestResponses" : "Records");
     if (results.size() != pieces.size())
-      throw Unavailable("its answer is not one for these records: " + http::summary_of(answer));
+      throw Unavailable("its response does not match these records: " + http::summary_of(answer));
     http::Leftover left;
     for (std::size_t i = 0; i < results.size(); ++i)
       if (const std::string code = results[i].text("ErrorCode"); !code.empty())

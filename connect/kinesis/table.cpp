@@ -50,7 +50,7 @@ class TableSink final : public ServiceSink {
     const Json row = record_.object(item);
     http::Piece piece{R"({"PutRequest":{"Item":)" + attributes_of(*row.get<Json::Object>()) + "}}"};
     for (const std::string& name : key_names_) {
-      if (!row.find(name)) throw Refused("it has no '" + name + "', which is of the table's key");
+      if (!row.find(name)) throw Refused("it has no '" + name + "', which is part of the table's key");
       database::expect_exact_key(*row.find(name));
       piece.key += attribute_of(*row.find(name));
     }
@@ -64,7 +64,7 @@ class TableSink final : public ServiceSink {
     if (!answer.is_done()) return failure_of(answer, pieces.size());
     const Json said = parse_json(answer.body.view(), 128).value_or({});
     if (!said.get<Json::Object>())
-      throw Unavailable("its answer is not one for these items: " + http::summary_of(answer));
+      throw Unavailable("its response does not match these items: " + http::summary_of(answer));
     http::Leftover left{.why = "the table has left items unprocessed"};
     for (const Json& unprocessed : member_of(said, "UnprocessedItems").items(table)) {
       std::string key;

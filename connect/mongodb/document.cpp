@@ -40,7 +40,7 @@ bool append_value(bson_t* to, std::string_view name, const Json& value) {
 }  // namespace
 
 void Document::add(std::string_view name, const Json& value) {
-  if (!append_value(get(), name, value)) throw Refused("the name of a field has a zero byte, or is no text");
+  if (!append_value(get(), name, value)) throw Refused("a field name contains a zero byte, or is not valid text");
 }
 
 void Document::add_date(std::string_view name, std::int64_t time_ms) {

@@ -16,7 +16,7 @@ Owned<mongoc_client_t> client_for(const Options& options) {
   bson_error_t error;
   const Owned<mongoc_uri_t> uri(it.mongoc_uri_new_with_error(options.text("uri").c_str(), &error),
                                 it.mongoc_uri_destroy);
-  if (!uri) throw Unavailable("`uri` is no connection string of MongoDB");  // its own words would show the password
+  if (!uri) throw Unavailable("`uri` is not a MongoDB connection string");  // its own words would show the password
   const auto timeout_ms = static_cast<std::int32_t>(std::min<std::int64_t>(options.number("timeout"), INT32_MAX));
   for (const char* name : {"connectTimeoutMS", "socketTimeoutMS", "serverSelectionTimeoutMS"})
     it.mongoc_uri_set_option_as_int32(uri.get(), name, timeout_ms);
@@ -151,7 +151,7 @@ class MongoSink final : public Sink {
       if (name == "_id" && !id_) throw Refused("it has an _id of its own: name that in `id`");
       if (!is_set_by_options(name)) document.add(name, value);
     }
-    if (document.get()->len > kMostDocumentBytes) throw Refused("a document has 16 MiB at most");
+    if (document.get()->len > kMostDocumentBytes) throw Refused("a document must be at most 16 MiB");
     return write;
   }
 

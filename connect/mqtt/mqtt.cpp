@@ -17,22 +17,28 @@ using clients::MqttClient;
 using enum Option::Kind;
 
 constexpr Option kBoth[] = {
-    {"version", choice, "5", "Headers need 5.", "3.1.1 5"},
-    {"client_id", text, "", "Empty: braid-NAME. With several tasks each has its number behind it."},
-    {"qos", integer, "1", "At 0 what is on its way when a connection ends is lost.", {}, 0, 2},
-    {"keep_alive", duration, "60s", "After so long a silence the other broker takes us for dead.", {}, 1000, 65535000},
-    {"in_flight", integer, "1000", "Messages that wait for their acknowledgement, at most.", {}, 1, 65535},
+    {"version", choice, "5", "The MQTT version. Headers require 5.", "3.1.1 5"},
+    {"client_id", text, "", "The client ID. Empty: braid-NAME. With several tasks, each appends its number."},
+    {"qos", integer, "1", "The QoS. At 0, messages in flight are lost when a connection ends.", {}, 0, 2},
+    {"keep_alive",
+     duration,
+     "60s",
+     "The remote broker closes the connection after this long without traffic.",
+     {},
+     1000,
+     65535000},
+    {"in_flight", integer, "1000", "The maximum number of unacknowledged messages.", {}, 1, 65535},
     peer::kMaxSize};
-constexpr Option kOfSink[] = {
-    {"topic", pattern, "",
-     "The name to publish under. Empty: the key if it is a name below the topic, else the topic."},
-    {"retain", flag, "false", "Each message becomes the retained one of its name."}};
+constexpr Option kOfSink[] = {{"topic", pattern, "",
+                               "The MQTT topic to publish to. Empty: the key if it is an MQTT topic below the Braid "
+                               "topic, otherwise the Braid topic."},
+                              {"retain", flag, "false", "Publishes each message as a retained message."}};
 constexpr Option kOfSource[] = {
     {"topics", text, nullptr, "The filters to subscribe to. Several tasks share the subscriptions."},
     {"session_expiry",
      duration,
      "7d",
-     "How long the other broker keeps messages for us. In 3.1.1 it decides itself.",
+     "How long the remote broker keeps the session. With MQTT 3.1.1, the remote broker decides.",
      {},
      1000,
      std::int64_t{UINT32_MAX} * 1000}};
@@ -102,7 +108,7 @@ class Subscriber final : public Source {
                             peer::Named::by_topic, most_items, most_bytes)};
     for (Item& item : fetched.items) item.key = item.topic;
     if (client_->granted_qos() == 0 && qos_of(task_) > 0)
-      throw Unavailable("the broker grants only QoS 0, at which messages get lost: if that will do, set qos to 0");
+      throw Unavailable("the broker grants only QoS 0, which can lose messages; set qos to 0 to accept that");
     if (client_->granted_qos()) fetched.position = wanted_;
     return fetched;
   }
@@ -147,7 +153,7 @@ peer::Mistake check_source(const Options& options) {
 const Driver* sink() {
   static const auto options = peer::options_with({kBoth, kOfSink});
   static const Driver driver{
-      "MQTT",  "Publishes to a broker of MQTT.",
+      "MQTT",  "Publishes to an MQTT broker.",
       options, [](const Task& task) -> std::unique_ptr<Sink> { return std::make_unique<Publisher>(task); },
       nullptr, peer::check_reach};
   return &driver;
@@ -156,7 +162,7 @@ const Driver* sink() {
 const Driver* source() {
   static const auto options = peer::options_with({kBoth, kOfSource});
   static const Driver driver{"MQTT",
-                             "Subscribes at a broker of MQTT, in a lasting session.",
+                             "Subscribes to an MQTT broker, with a persistent session.",
                              options,
                              nullptr,
                              [](const Task& task, std::string_view position) -> std::unique_ptr<Source> {
@@ -173,8 +179,8 @@ std::vector<Preset> mqtt_presets() {
   using enum Preset::Tried;
   const Driver *const sink = over_mqtt::sink(), *const source = over_mqtt::source();
   const decltype(Preset::usual) aws{{"tls.enabled", "true"}, {"max_size", "128KiB"}, {"in_flight", "100"}};
-  return {{"mqtt", "Any broker of MQTT", sink, {}, {}, itself, "Mosquitto"},
-          {"mqtt-source", "Any broker of MQTT", source, {}, {}, itself, "Mosquitto"},
+  return {{"mqtt", "Any MQTT broker", sink, {}, {}, itself, "Mosquitto"},
+          {"mqtt-source", "Any MQTT broker", source, {}, {}, itself, "Mosquitto"},
           {"mosquitto", "Eclipse Mosquitto", sink, {}, {}, itself, "Mosquitto"},
           {"emqx", "EMQX", sink, {{"max_size", "1MiB"}}, {}, stand_in, "Mosquitto"},
           {"hivemq", "HiveMQ and HiveMQ Cloud", sink, {{"tls.enabled", "true"}}, {}, stand_in, "Mosquitto"},

@@ -66,7 +66,7 @@ constexpr unsigned kNoSuchTable = 1146, kMixedCollations = 1267, kOutOfRange = 1
 [[noreturn]] void throw_failure(unsigned number, std::string_view state, const char* message) {
   const std::string reason = std::string(message) + " (error " + std::to_string(number) + ")";
   if (number == kOutOfRange && reason.find("'cot(") != reason.npos && reason.find("<=>") != reason.npos)
-    throw Refused("the row of another key has the same in a unique index");  // mysql_update of table_target.cpp
+    throw Refused("a row with another key has the same value in a unique index");  // mysql_update of table_target.cpp
   bool blames_row = state.starts_with("22") || state.starts_with("23") || state.starts_with("45");
   for (const unsigned each : {1265, 1364, 1366, 1411, 1526, 1906, 3105, 3819, 3854, 3988, 1416, 1118, 1300})
     blames_row |= number == each;

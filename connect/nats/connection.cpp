@@ -12,8 +12,8 @@ namespace braid::connect::over_nats {
 namespace {
 
 constexpr Option kOfConnection[] = {
-    {"token", Option::Kind::secret, "", "To log in with, in place of user and password."},
-    {"credentials", Option::Kind::text, "", "A .creds file with a JWT and its seed, in place of those."},
+    {"token", Option::Kind::secret, "", "A token to authenticate with, instead of a user and password."},
+    {"credentials", Option::Kind::text, "", "A .creds file with a JWT and its seed, instead of a token or password."},
     peer::kMaxSize};
 
 /// What the library holds for a subscription before it drops.

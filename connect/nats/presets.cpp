@@ -10,12 +10,12 @@ std::vector<Preset> nats_presets() {
   const auto preset = [](std::string_view name, std::string_view about, const Driver* driver) {
     return Preset{name, about, driver, {}, {}, Preset::Tried::itself, "nats-server"};
   };
-  return {preset("nats", "Subjects of NATS", sink(Kind::core)),
-          preset("nats-source", "Subjects of NATS", source(Kind::core)),
-          preset("nats-jetstream", "Streams of NATS JetStream", sink(Kind::stream)),
-          preset("nats-jetstream-source", "A stream of NATS JetStream", source(Kind::stream)),
-          preset("nats-kv", "A bucket of NATS", sink(Kind::bucket)),
-          preset("nats-kv-source", "A bucket of NATS", source(Kind::bucket))};
+  return {preset("nats", "NATS subjects", sink(Kind::core)),
+          preset("nats-source", "NATS subjects", source(Kind::core)),
+          preset("nats-jetstream", "NATS JetStream streams", sink(Kind::stream)),
+          preset("nats-jetstream-source", "A NATS JetStream stream", source(Kind::stream)),
+          preset("nats-kv", "A NATS key-value bucket", sink(Kind::bucket)),
+          preset("nats-kv-source", "A NATS key-value bucket", source(Kind::bucket))};
 }
 
 }  // namespace braid::connect

@@ -10,10 +10,10 @@
 namespace braid::connect::over_nats {
 namespace {
 
-constexpr Option kToSubject[] = {{"subject", Option::Kind::pattern, "${topic}", "Of each message."}};
+constexpr Option kToSubject[] = {{"subject", Option::Kind::pattern, "${topic}", "The subject of each message."}};
 constexpr Option kToBucket[] = {
-    {"bucket", Option::Kind::text, nullptr, "It has to be there."},
-    {"key", Option::Kind::pattern, "${key}", "Of each value. A record without a value deletes it."}};
+    {"bucket", Option::Kind::text, nullptr, "The bucket, which must exist."},
+    {"key", Option::Kind::pattern, "${key}", "The key of each value. A record without a value deletes the key."}};
 
 /// JetStream's codes for a message, or its headers, that the stream finds too large.
 constexpr std::int64_t kMessageTooLarge = 10054, kHeadersTooLarge = 10097;
@@ -72,7 +72,7 @@ class Publisher final : public Sink {
       throw Refused("'" + message.topic.substr(0, 200) + "' is no " + (kind_ == Kind::bucket ? "key" : "subject") +
                     " of NATS");
     // A name that comes from a message must not reach the server's own interfaces.
-    if (message.topic.starts_with('$')) throw Refused("subjects that begin with $ are the server's");
+    if (message.topic.starts_with('$')) throw Refused("subjects that start with $ are reserved for the server");
     if (kind_ == Kind::bucket) database::expect_own_key(name_, view);
     if (kind_ == Kind::bucket) message.topic = "$KV." + task_.options.text("bucket") + '.' + message.topic;
     for (const auto& header : item.headers)
@@ -140,10 +140,10 @@ peer::Mistake check_bucket(const Options& options) {
 const Driver* sink(Kind kind) {
   static const auto to_subject = options_with(kToSubject), to_bucket = options_with(kToBucket);
   static const Driver drivers[] = {
-      {"NATS", "Publishes to subjects of NATS, which keeps nothing.", to_subject, open_publisher<Kind::core>, nullptr,
+      {"NATS", "Publishes to NATS subjects, which store nothing.", to_subject, open_publisher<Kind::core>, nullptr,
        peer::check_reach},
-      {"NATS", "Publishes to streams of JetStream, each message once.", to_subject, open_publisher<Kind::stream>,
-       nullptr, peer::check_reach},
+      {"NATS", "Publishes to JetStream streams, each message once.", to_subject, open_publisher<Kind::stream>, nullptr,
+       peer::check_reach},
       {"NATS", "Puts and deletes keys of a bucket.", to_bucket, open_publisher<Kind::bucket>, nullptr, check_bucket}};
   return &drivers[static_cast<int>(kind)];
 }

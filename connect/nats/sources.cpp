@@ -12,16 +12,17 @@ namespace braid::connect::over_nats {
 namespace {
 
 constexpr Option kFromSubject[] = {
-    {"subject", Option::Kind::text, nullptr, "May have * and >."},
-    {"group", Option::Kind::text, "", "A queue group to be in. Several tasks are in one anyway."}};
+    {"subject", Option::Kind::text, nullptr, "The subjects, which may contain * and >."},
+    {"group", Option::Kind::text, "", "The queue group to join. Several tasks always share one."}};
 constexpr Option kFromStream[] = {
-    {"stream", Option::Kind::text, nullptr, "It has to be there."},
-    {"subject", Option::Kind::text, "", "Only these of its subjects; may have * and >."},
-    {"start", Option::Kind::choice, "earliest", "Where it begins at first.", "earliest latest"},
+    {"stream", Option::Kind::text, nullptr, "The stream, which must exist."},
+    {"subject", Option::Kind::text, "", "Only these subjects of the stream. They may contain * and >."},
+    {"start", Option::Kind::choice, "earliest", "Where a new connector starts.", "earliest latest"},
     {"consumer", Option::Kind::text, "",
-     "A durable consumer, made if it is not there: for work queues, and for several tasks. Empty: each message once."}};
-constexpr Option kFromBucket[] = {{"bucket", Option::Kind::text, nullptr, "It has to be there."},
-                                  {"keys", Option::Kind::text, ">", "Only these; may have * and >."}};
+     "A durable consumer, created if missing, for work queues and for several tasks. Empty: each message is read "
+     "once."}};
+constexpr Option kFromBucket[] = {{"bucket", Option::Kind::text, nullptr, "The bucket, which must exist."},
+                                  {"keys", Option::Kind::text, ">", "Only these keys. They may contain * and >."}};
 
 constexpr std::int64_t kMs = 1'000'000;  // JetStream counts nanoseconds
 constexpr std::int64_t kNoSuchConsumer = 10014;
@@ -64,7 +65,7 @@ Place place_of(const std::string& reply) {
   // $JS.ACK.[domain.account.]stream.consumer.deliveries.in_stream.in_consumer.time.pending
   const auto tokens = peer::list_in(reply, '.');
   if (tokens.size() < 9 || tokens.size() == 10 || !reply.starts_with("$JS.ACK."))
-    throw Unavailable("what comes is not of a stream");
+    throw Unavailable("received a message that is not from a stream");
   const std::size_t first = tokens.size() == 9 ? 5 : 7;
   return {std::stoll(tokens[first]), std::stoll(tokens[first + 1]), std::stoll(tokens[first + 2])};
 }
@@ -161,7 +162,7 @@ class Puller final : public Source {
           Json::Object{{"stream_name", stream_}, {"config", std::move(settings)}});
     }
     consumer_ = checked(answer, "stream '" + stream_ + "'").text("name");
-    if (!is_name(consumer_)) throw Unavailable("JetStream has made no consumer");
+    if (!is_name(consumer_)) throw Unavailable("JetStream did not create a consumer");
     deliveries_ = connection_.subscribe(inbox_);
   }
 
@@ -231,12 +232,13 @@ peer::Mistake check_source(const Options& options) {
 const Driver* source(Kind kind) {
   static const auto from_subject = options_with(kFromSubject), from_stream = options_with(kFromStream),
                     from_bucket = options_with(kFromBucket);
-  static const Driver drivers[] = {{"NATS", "Listens to subjects of NATS. What is sent while it does not is lost.",
-                                    from_subject, nullptr, open_source<Kind::core>, check_source<Kind::core>},
-                                   {"NATS", "Reads a stream of JetStream.", from_stream, nullptr,
-                                    open_source<Kind::stream>, check_source<Kind::stream>},
-                                   {"NATS", "Reads the values of a bucket, then its changes.", from_bucket, nullptr,
-                                    open_source<Kind::bucket>, check_source<Kind::bucket>}};
+  static const Driver drivers[] = {
+      {"NATS", "Subscribes to NATS subjects. Messages sent while it is disconnected are lost.", from_subject, nullptr,
+       open_source<Kind::core>, check_source<Kind::core>},
+      {"NATS", "Reads a JetStream stream.", from_stream, nullptr, open_source<Kind::stream>,
+       check_source<Kind::stream>},
+      {"NATS", "Reads the values of a bucket, then its changes.", from_bucket, nullptr, open_source<Kind::bucket>,
+       check_source<Kind::bucket>}};
   return &drivers[static_cast<int>(kind)];
 }
 

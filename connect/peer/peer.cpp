@@ -11,13 +11,13 @@ constexpr std::int64_t kMostIdleMs = 30000;
 constexpr std::size_t kEnvelopeBytes = 1024;
 
 constexpr Option kReach[] = {
-    {"servers", text, nullptr, "HOST:PORT, or a list of them: the first that answers is taken."},
-    {"user", text, "", "Empty: no log-in by password."},
-    {"password", secret, "", "Of that user."},
-    {"tls.enabled", flag, "false", "Encrypts, and checks the server's certificate and name."},
-    {"tls.ca", text, "", "A file with the authorities to believe, in PEM form. Empty: the system's."},
-    {"tls.certificate", text, "", "A file with a certificate to log in with."},
-    {"tls.key", text, "", "The file with its key."}};
+    {"servers", text, nullptr, "HOST:PORT, or a list of them. The first that answers is used."},
+    {"user", text, "", "The user name. Empty: no password authentication."},
+    {"password", secret, "", "The user's password."},
+    {"tls.enabled", flag, "false", "Enables TLS, and verifies the server's certificate and name."},
+    {"tls.ca", text, "", "A PEM file with the trusted CAs. Empty: the system's CAs."},
+    {"tls.certificate", text, "", "A file with the client certificate."},
+    {"tls.key", text, "", "The client certificate's key file."}};
 
 std::size_t bytes_of(const Item& item) {
   std::size_t bytes = item.topic.size() + (item.key ? item.key->size() : 0) + (item.value ? item.value->size() : 0);
@@ -40,9 +40,9 @@ Mistake check_reach(const Options& options) {
   for (const std::string& each : servers)
     if (!parse_host_port(each)) return {{"servers", "expected HOST:PORT, not '" + each + "'"}};
   for (const char* name : {"tls.ca", "tls.certificate", "tls.key"})
-    if (!options.text(name).empty() && !options.flag("tls.enabled")) return {{name, "is of use only with tls.enabled"}};
+    if (!options.text(name).empty() && !options.flag("tls.enabled")) return {{name, "requires tls.enabled"}};
   if (options.text("tls.certificate").empty() != options.text("tls.key").empty())
-    return {{"tls.key", "tls.certificate and tls.key go together"}};
+    return {{"tls.key", "tls.certificate and tls.key must be set together"}};
   if (options.text("user").empty() && !options.text("password").empty()) return {{"user", "a password needs a user"}};
   return std::nullopt;
 }

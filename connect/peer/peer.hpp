@@ -22,7 +22,7 @@ std::vector<Option> options_with(std::initializer_list<std::span<const Option>> 
 Mistake check_reach(const Options& options);
 inline constexpr Option kMaxSize{
     "max_size", Option::Kind::size,
-    "16MiB",    "The largest message. A sink makes a dead letter of a larger one; a source stops at it.",
+    "16MiB",    "The maximum message size. A sink dead-letters a larger message, and a source stops at it.",
     {},         1024,
     256 << 20};
 

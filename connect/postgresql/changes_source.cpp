@@ -21,7 +21,7 @@ constexpr std::chrono::seconds kIdlePositionsEach{1};
 std::uint64_t lsn_of(const std::string& text) {
   std::uint32_t high = 0, low = 0;
   if (std::sscanf(text.c_str(), "%" SCNx32 "/%" SCNx32, &high, &low) != 2)
-    throw Unavailable("'" + text + "' is no LSN");
+    throw Unavailable("'" + text + "' is not an LSN");
   return std::uint64_t{high} << 32 | low;
 }
 
@@ -102,7 +102,7 @@ class ChangesSource final : public Source {
   void go_on_from(StreamPosition stored) {
     if (!slot_lsn_) throw Unavailable("the slot '" + slot_ + "' is gone, and changes with it: reset the connector");
     if (!stored.server.empty() && (stored.server != server_ || stored.lsn < *slot_lsn_))
-      throw Unavailable("the slot '" + slot_ + "' was made anew or moved by somebody else, and changes may be " +
+      throw Unavailable("the slot '" + slot_ + "' was recreated or moved by someone else, and changes may be " +
                         "missing: reset the connector, to earliest or, to do without them, to the position '" +
                         StreamPosition{.lsn = *slot_lsn_, .server = server_}.text() + "'");
     durable_lsn_ = stored.lsn;
@@ -115,8 +115,8 @@ class ChangesSource final : public Source {
                          " FROM pg_replication_slots WHERE slot_name = '" +
                          slot_ + "'"});
     if (rows.empty()) return std::nullopt;
-    if (rows[0].at(1) != "t") throw Unavailable("the slot '" + slot_ + "' is not one of pgoutput in this database");
-    if (!rows[0][0]) throw Unavailable("the slot '" + slot_ + "' is still being made");
+    if (rows[0].at(1) != "t") throw Unavailable("the slot '" + slot_ + "' is not a pgoutput slot in this database");
+    if (!rows[0][0]) throw Unavailable("the slot '" + slot_ + "' is still being created");
     return lsn_of(*rows[0][0]);
   }
 
@@ -169,7 +169,8 @@ class ChangesSource final : public Source {
       return !task_.is_ending;
     }
     const bool wants_reply = reader.u8();
-    if (kind != 'k' || reader.failed()) throw Unavailable("the server has sent what is no part of replication");
+    if (kind != 'k' || reader.failed())
+      throw Unavailable("the server sent a message that is not part of the replication protocol");
     // Up to there the log has nothing for us. Without this an idle table would make the server keep all of it.
     if (!events_.transaction()) position_->lsn = std::max(position_->lsn, lsn);
     if (wants_reply) report();

@@ -20,14 +20,14 @@ database::Complaint check_changes(const Options& options) {
     const std::string& text = options.text(name);
     if (text.empty() || text.size() > 63 ||
         text.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789_") != text.npos)
-      return {{name, "expected up to 63 small letters, digits and underscores"}};
+      return {{name, "expected up to 63 lowercase letters, digits and underscores"}};
   }
   return database::check_tls_options(options);
 }
 
 const Driver* sink_driver() {
   static const std::vector<Option> options = database::with_sql_options(database::sql_server_options(
-      "5432", {{"copy", Kind::flag, "true", "rows without `keys` go by COPY, which is quicker than INSERT"}}));
+      "5432", {{"copy", Kind::flag, "true", "Inserts rows without `keys` by COPY, which is faster than INSERT."}}));
   static const Driver driver{"PostgreSQL", "rows of a table, or a statement for each message",
                              options,      open_sink,
                              nullptr,      database::check_sql_options};
@@ -37,11 +37,12 @@ const Driver* sink_driver() {
 const Driver* changes_driver() {
   static const std::vector<Option> options = database::sql_server_options(
       "5432",
-      {{"slot", Kind::text, nullptr, "the replication slot, which is made if need be; one for each connector"},
-       {"publication", Kind::text, nullptr, "says which tables; it is made if need be"},
-       {"tables", Kind::text, "", "those that the publication is made with, or has to have at first"},
-       {"snapshot", Kind::flag, "true", "begins with the rows that are there"},
-       {"tombstones", Kind::flag, "true", "a deletion is followed by its key without a value, for compaction"}});
+      {{"slot", Kind::text, nullptr, "The replication slot, created if missing. Each connector needs its own."},
+       {"publication", Kind::text, nullptr, "The publication that selects the tables. It is created if missing."},
+       {"tables", Kind::text, "",
+        "The tables for a new publication. An existing one must contain them at the first start."},
+       {"snapshot", Kind::flag, "true", "Starts with a snapshot of the existing rows."},
+       {"tombstones", Kind::flag, "true", "Follows each deletion with a tombstone, for compaction."}});
   static const Driver driver{"PostgreSQL", "changes by logical replication", options, nullptr, open_changes,
                              check_changes};
   return &driver;

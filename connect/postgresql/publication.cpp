@@ -68,7 +68,7 @@ std::optional<Statement> statement_to_publish(Connection& connection, const Opti
     database::add_part(tables, ", ", table);
   }
   if (exists) return std::nullopt;
-  if (tables.empty()) throw Unavailable("there is no publication '" + name + "': make it, or give `tables`");
+  if (tables.empty()) throw Unavailable("there is no publication '" + name + "': create it, or set `tables`");
   return Statement{"CREATE PUBLICATION " + database::quoted_name(connection.dialect, name) + " FOR TABLE " + tables +
                    " WITH (publish_via_partition_root = true)"};
 }

@@ -14,8 +14,9 @@ database::Complaint check_options(const Options& options) {
     if (!options.text("value").empty()) return {{"value", "give either `value` or `fields`"}};
   }
   if (options.number("max_length") > 0 && into != "stream" && into != "list")
-    return {{"max_length", "it is for a stream or a list"}};
-  if (options.number("ttl") > 0 && into == "channel") return {{"ttl", "a channel keeps nothing"}};
+    return {{"max_length", "applies only to a stream or a list"}};
+  if (options.number("ttl") > 0 && into == "channel")
+    return {{"ttl", "does not apply to a channel, which stores nothing"}};
   return database::check_tls_options(options);
 }
 
@@ -28,28 +29,37 @@ std::vector<Preset> redis_presets() {
   using Kind = Option::Kind;
   constexpr std::int64_t kTenYearsMs = 315'360'000'000;
   static const std::vector<Option> options = database::around_tls_options(
-      {{"host", Kind::text, "localhost", "the server"},
-       {"port", Kind::integer, "6379", "its port", {}, 1, 65535},
-       {"database", Kind::integer, "0", "its number"},
-       {"user", Kind::text, "", "of its ACL; else the default one"},
-       {"password", Kind::secret, "", "the user's"}},
-      {{"tls.key", Kind::text, "", "the file of its key"},
-       {"into", Kind::choice, "stream", "by XADD, RPUSH, HSET, SET, SADD or PUBLISH",
+      {{"host", Kind::text, "localhost", "The server's host."},
+       {"port", Kind::integer, "6379", "The server's port.", {}, 1, 65535},
+       {"database", Kind::integer, "0", "The database number."},
+       {"user", Kind::text, "", "The Redis ACL user. Empty: the default user."},
+       {"password", Kind::secret, "", "The user's password."}},
+      {{"tls.key", Kind::text, "", "The client certificate's key file."},
+       {"into", Kind::choice, "stream", "The data type, written by XADD, RPUSH, HSET, SET, SADD or PUBLISH.",
         "stream list hash string set channel"},
-       {"key", Kind::pattern, "${topic}", "the key, or the channel"},
-       {"value", Kind::pattern, "", "else the payload; a stream has it in the field `value`, a hash gets its fields"},
-       {"fields.*", Kind::pattern, "", "a field of a stream's entry, or of a hash"},
-       {"max_length", Kind::integer, "0", "a stream or list keeps the newest so many; 0: all"},
-       {"ttl", Kind::duration, "0s", "the key ends that long after its last message; 0: never", {}, 0, kTenYearsMs},
-       {"positions", Kind::text, "", "the start of keys that keep offsets with the messages: each is written once"}});
+       {"key", Kind::pattern, "${topic}", "The key or channel."},
+       {"value", Kind::pattern, "",
+        "The value. Empty: the payload. A stream stores it in the field `value`, and a hash stores its fields."},
+       {"fields.*", Kind::pattern, "", "A field of a stream entry or hash."},
+       {"max_length", Kind::integer, "0",
+        "The maximum length of a stream or list; the newest entries stay. 0: unlimited."},
+       {"ttl", Kind::duration, "0s", "The key expires this long after its last message. 0: never.", {}, 0, kTenYearsMs},
+       {"positions", Kind::text, "",
+        "The prefix of keys that store offsets together with the messages, so that each is written once."}});
   static const Driver driver{"Redis", "streams, lists, hashes, strings, sets, channels",
                              options, redis::open_sink,
                              nullptr, redis::check_options};
   using Tried = Preset::Tried;
   return {
-      {"redis", "Streams, lists, hashes or channels of Redis", &driver, {}, {}, Tried::itself, "Redis 7.0"},
-      {"valkey", "The same in Valkey", &driver, {}, {}, Tried::itself, "Valkey 9 (long suite), Redis 7.0"},
-      {"dragonfly", "The same in Dragonfly", &driver, {}, {}, Tried::stand_in, "Redis 7.0"},
+      {"redis", "Redis streams, lists, hashes or channels", &driver, {}, {}, Tried::itself, "Redis 7.0"},
+      {"valkey",
+       "Valkey streams, lists, hashes or channels",
+       &driver,
+       {},
+       {},
+       Tried::itself,
+       "Valkey 9 (long suite), Redis 7.0"},
+      {"dragonfly", "Dragonfly streams, lists, hashes or channels", &driver, {}, {}, Tried::stand_in, "Redis 7.0"},
   };
 }
 

@@ -29,7 +29,7 @@ void Figures::count(Of what, ext::Broker& broker) {
     if (places_.use_count() > kMostShown) return;
     place_ = places_.lock();
     const ext::Broker::Labels labels{{"rule", rule_}};
-    metrics_[passed] = broker.counter("passed", "Messages and events that a rule has made rows of.", labels);
+    metrics_[passed] = broker.counter("passed", "Messages and events for which a rule produced rows.", labels);
     metrics_[failed] = broker.counter("failed", "Times that a rule's SQL or one of its actions has failed.", labels);
     metrics_[sent] = broker.counter("sent", "Messages that a rule's actions have stored or published.", labels);
   });

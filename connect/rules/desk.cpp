@@ -94,7 +94,7 @@ class Desk {
     if (book && (stored == shard_.state().end() || book->generation >= number_or<std::int64_t>(stored->second, 0)))
       return then(book);
     if (waited_ms >= kLongestLookMs)
-      return respond(refusal_of(503, "unavailable", "the rules that are stored are not in force yet"));
+      return respond(refusal_of(503, "unavailable", "the stored rules have not been applied yet"));
     shard_.after(kLookAgainMs, [=, this] { when_in_force(respond, then, waited_ms + kLookAgainMs); });
   }
 
@@ -183,7 +183,7 @@ class Desk {
       const auto stored = book->entries.find(read->body.text("name"));
       const bool is_by_name = path == "/v1/test" && read->body.find("name");
       if (!read->body.get<Json::Object>())
-        return void(read->refusal = refusal_of(400, "invalid_request", "expected an object of JSON"));
+        return void(read->refusal = refusal_of(400, "invalid_request", "expected a JSON object"));
       if (is_by_name && stored == book->entries.end()) return void(read->refusal = no_such_rule());
       if (path == "/v1/explain") return;
       auto found = read_rules(is_by_name ? std::string(stored->second.text()) : read->body.text("text"));
@@ -273,7 +273,7 @@ class Desk {
         [this, file](ext::Transaction& transaction) {
           std::size_t count = shard_.state().size() - shard_.state().count(kGenerationKey);
           for (const Rule& rule : file->rules) count += 1 - shard_.state().count(std::string(kRulePrefix) + rule.name);
-          if (count > kMostRules) return refusal_of(400, "refused", "there are 10,000 rules at most");
+          if (count > kMostRules) return refusal_of(400, "refused", "there may be at most 10,000 rules");
           Json::Array changes;
           for (const Rule& rule : file->rules) {
             const std::string key = std::string(kRulePrefix) + rule.name;
@@ -314,7 +314,7 @@ class Desk {
 }  // namespace braid::connect::ruling
 
 void braid::connect::define_rules(ext::Definition& it) {
-  it.describe("Runs rules in SQL on what is published");
+  it.describe("Runs SQL rules on published messages");
   it.go_on_when_slow();
   it.fail_closed();
   const auto shelf = std::make_shared<ruling::Shelf>();

@@ -16,9 +16,9 @@ constexpr std::uint64_t kStepsOfSending = 1500;
 /// Here, so that the rule does nothing at all, and a test bench shows it.
 void check_target(Action::Kind kind, std::string_view name) {
   if (kind == Action::Kind::publish && mqtt::check_topic_name(name, UINT32_MAX) != mqtt::TopicFault::none)
-    rules::fail("its name is empty, too long or no UTF-8, or has a '+' or '#'");
+    rules::fail("its MQTT topic is empty, too long or not UTF-8, or contains '+' or '#'");
   if (kind == Action::Kind::append && !is_valid_topic_name(name))
-    rules::fail("its topic is empty or too long, or has other than letters, digits, '.', '_' and '-'");
+    rules::fail("its topic is empty or too long, or has characters other than letters, digits, '.', '_' and '-'");
 }
 
 /// Throws a Problem.

@@ -46,7 +46,7 @@ class RuleReader {
   RuleReader(std::string_view text, int lines_before) : text_(text), lines_before_(lines_before) {}
 
   std::optional<Rule> read() {
-    if (text_.size() > kMostRuleBytes) fail(0, 0, "a rule has 64 KiB at most");
+    if (text_.size() > kMostRuleBytes) fail(0, 0, "a rule must be at most 64 KiB");
     const auto root = parse_yaml(text_);
     if (!root) fail(offset_of(root.error().line, root.error().column), 0, root.error().text);
     if (root->kind == Is::null) return std::nullopt;
@@ -56,16 +56,16 @@ class RuleReader {
     if (!statement) fail_within(sql, statement.error());
     Rule rule{.statement = std::move(*statement), .name = scalar(name), .text = std::string(text_)};
     if (!is_connector_name(rule.name) || rule.name.starts_with('.'))
-      fail(name, "a name has 1 to 64 letters, digits, '-', '_' and '.'");
+      fail(name, "a name must be 1 to 64 letters, digits, '-', '_' and '.'");
     if (const YamlNode* it = member_named(*root, "about")) rule.about = scalar(*it);
     if (const YamlNode* it = member_named(*root, "tenant"); it && !is_valid_tenant(rule.tenant = scalar(*it)))
-      fail(*it, "a tenant has 1 to 64 letters, digits and '-'");
+      fail(*it, "a tenant must be 1 to 64 letters, digits and '-'");
     if (const YamlNode* it = member_named(*root, "enabled")) rule.enabled = is_second(*it, "false", "true");
     if (const YamlNode* it = member_named(*root, "on_failure"))
       rule.refuses_on_failure = is_second(*it, "pass", "refuse");
     names_ = rule.statement.names();
     for (const YamlNode& each : list(*root, "actions")) {
-      if (rule.actions.size() == kMostActions) fail(each, "a rule has 32 actions at most");
+      if (rule.actions.size() == kMostActions) fail(each, "a rule may have at most 32 actions");
       const bool changes = rule.actions.emplace_back(action(each)).kind >= Action::Kind::set_headers;
       for (const rules::Origin& origin : rule.statement.origins())
         if (changes && origin.kind == rules::Origin::Kind::event) fail(each, "an event cannot be changed or dropped");
@@ -103,14 +103,15 @@ class RuleReader {
 
   Action publishing(const YamlNode& how) {
     const YamlNode *const name = member_named(how, "name"), *const topic = member_named(how, "topic");
-    if (!name == !topic) fail(how, "expected either 'name', one of MQTT's, or 'topic'");
+    if (!name == !topic) fail(how, "expected either 'name' (an MQTT topic) or 'topic' (a Braid topic)");
     check_keys(how, name ? Words{"name", "payload", "headers", "retain"} : Words{"topic", "key", "payload", "headers"});
     const rules::Pattern target = pattern(name ? *name : *topic);
     for (const std::string& each : target.literals()) {
       if (name && (name->text.empty() || each.find_first_of("+#") != std::string::npos))
-        fail(*name, "an MQTT name is not empty, and has no '+' or '#'");
+        fail(*name, "an MQTT topic must not be empty or contain '+' or '#'");
       if (topic && !is_valid_topic_name(is_fixed(target) ? each : "x" + each))
-        fail(*topic, "a topic has letters, digits, '.', '_' and '-'; an MQTT name goes under 'name'");
+        fail(*topic,
+             "a Braid topic may contain only letters, digits, '.', '_' and '-'; put an MQTT topic under 'name'");
     }
     return {name ? Action::Kind::publish : Action::Kind::append, target};
   }
@@ -169,7 +170,7 @@ class RuleReader {
     return *compiled;
   }
   const std::string& scalar(const YamlNode& node) const {
-    if (node.kind != Is::scalar) fail(node, "expected a text; one with '{', ':' or '#' stands in quotes");
+    if (node.kind != Is::scalar) fail(node, "expected a string; quote it if it contains '{', ':' or '#'");
     return node.text;
   }
   bool is_second(const YamlNode& node, const std::string& first, const std::string& second) const {
@@ -192,7 +193,7 @@ class RuleReader {
     if (map.kind != Is::mapping) fail(map, "expected a mapping with " + all);
     for (std::size_t i = 0; i < map.keys.size(); ++i) {
       const YamlNode& key = map.keys[i];
-      if (member_named(map, key.text) != &map.values[i]) fail(key, "it comes twice");
+      if (member_named(map, key.text) != &map.values[i]) fail(key, "it appears twice");
       if (std::find(known.begin(), known.end(), key.text) != known.end()) continue;
       const std::string near(nearest_name(key.text.substr(0, 64), known));
       fail(key, near.empty() ? "expected one of " + all : "there is no such key; did you mean '" + near + "'?");
@@ -250,7 +251,7 @@ Result<std::vector<Rule>, FileMistake> read_rules(std::string_view file) {
         const std::string_view part = file.substr(begin, (is_border ? at : end) - begin);
         RuleReader reader(part, lines_before);
         if (auto rule = reader.read(); rule && !names.insert(found.emplace_back(std::move(*rule)).name).second)
-          reader.fail(0, 0, "a rule before it has the same name");
+          reader.fail(0, 0, "an earlier rule has the same name");
         lines_before += static_cast<int>(std::count(part.begin(), part.end(), '\n')) + 1;
         begin = end + 1;
       }

@@ -183,7 +183,7 @@ Runner::WaitingRef Runner::postpone(ext::Message& message) {
   const auto waiting = std::make_shared<Waiting>(Waiting{message.postpone()});
   waiting->timer = host_.after(kLongestWaitMs, [this, waiting] {
     ext::Message& late = waiting->postponed->message();
-    late.hold()({ext::Status::Code::unavailable, "rules have not got to it in time"});
+    late.hold()({ext::Status::Code::unavailable, "the rules did not process the message in time"});
     answer(waiting, late.is_will() ? Verdict::refuse : Verdict::drop);
     while (!waiting_.empty() && !waiting_.front()->postponed) waiting_.pop_front();
   });

@@ -147,7 +147,7 @@ Json::Array explain(const Book& book, const Written& message, bool has_payload, 
     for (const Action& each : entry.rule->actions)
       deeds.append(deeds.empty() ? "; then " : ", ").append(kActionNames[static_cast<int>(each.kind)]);
     bool gets = entry.is_enabled();
-    std::string why = gets ? "its FROM has it, and its WHERE decides" : "it is disabled";
+    std::string why = gets ? "its FROM matches, so its WHERE decides" : "it is disabled";
     if (gets && has_payload) {
       const Json result = try_rule(*entry.rule, message, circumstances);
       gets = result.text("outcome") == "passed";

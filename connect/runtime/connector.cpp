@@ -33,7 +33,8 @@ Settings Connector::settings() const {
 // -- one change after the other ---------------------------------------------------------------------------------------
 
 void Connector::change(Change wanted) {
-  if (changes_.size() >= kMostChanges) return wanted.respond(problem(503, "overloaded", "too many changes of it wait"));
+  if (changes_.size() >= kMostChanges)
+    return wanted.respond(problem(503, "overloaded", "too many changes to the connector are pending"));
   changes_.push_back(std::move(wanted));
   if (changes_.size() == 1) ground_.shard.after(0, alive([this] { change_next(); }));
 }

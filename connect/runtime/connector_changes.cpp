@@ -34,7 +34,7 @@ void Connector::apply(Settings given, bool must_be_new, std::string wanted_at_fi
     if (hides_secret(text)) {
       if (!exists()) gone_();
       return respond(
-          refusal_of(std::vector{Mistake{name, "what is hidden is kept only while the option is unchanged"}}));
+          refusal_of(std::vector{Mistake{name, "a hidden value can be kept only while the option is unchanged"}}));
     }
   if (exists() && must_be_new)
     return respond(problem(409, "exists", "there is a connector '" + ground_.name + "' already"));
@@ -50,17 +50,17 @@ void Connector::apply(Settings given, bool must_be_new, std::string wanted_at_fi
 void Connector::apply_plan(const PlanRef& plan, bool must_be_new, const std::string& wanted_at_first,
                            const Decide& decide) {
   const bool is_new = !exists();
-  if (plan->name != ground_.name) return decide({}, problem(400, "mistakes", "name: it is not that of the path"));
+  if (plan->name != ground_.name) return decide({}, problem(400, "mistakes", "name: it does not match the path"));
   if (!is_new && must_be_new) return decide({}, problem(409, "exists", "there is a connector of that name already"));
   if (plan_ && plan_->preset->driver != plan->preset->driver && !(is_sink(*plan_->preset) && is_sink(*plan->preset)))
     return decide(
-        {}, problem(409, "other_type", "its positions mean nothing to a connector of that type: delete it first"));
+        {}, problem(409, "other_type", "its positions are not valid for a connector of that type: delete it first"));
   // Over there each task of a source may have something of its own, such as a session in which messages wait.
   for (std::int64_t task = plan->options.number("tasks"); plan_ && task < plan_->options.number("tasks"); ++task)
     if (ground_.stored(std::string(Ground::kPosition) + std::to_string(task)))
       return decide({}, problem(409, "fewer_tasks",
-                                "nobody would go on from the position of task " + std::to_string(task) +
-                                    ": to give it up, pause the connector and reset that task"));
+                                "no task would continue from the position of task " + std::to_string(task) +
+                                    ": to discard it, pause the connector and reset that task"));
   const Fill fill = [=, this](ext::Transaction& transaction) {
     transaction.put(ground_.key(Ground::kSettings), to_json(settings_json(plan->given)));
     if (is_new) transaction.put(ground_.key(Ground::kWanted), wanted_at_first);
@@ -86,7 +86,7 @@ void Connector::apply_plan(const PlanRef& plan, bool must_be_new, const std::str
   if (!plan->topics.empty() || !plan->names.empty() || plan->topic_pattern) return begin();
   ground_.shard.create_topic(
       inbox_of(plan->name), kInboxPartitions, alive([begin, decide](const ext::Status& status) {
-        status ? begin() : decide({}, problem(503, "not_changed", "its inbox cannot be made: " + status.text));
+        status ? begin() : decide({}, problem(503, "not_changed", "its inbox cannot be created: " + status.text));
       }));
 }
 
@@ -146,7 +146,7 @@ void Connector::aim_at(std::vector<Aim> given, std::string_view kind, Fill more,
 
 void Connector::reset(Json where, Respond respond) {
   const auto prepare = [this, where](const Decide& decide) {
-    if (!plan_) return decide({}, problem(409, "failed", "its settings have mistakes"));
+    if (!plan_) return decide({}, problem(409, "failed", "its settings have errors"));
     const std::span<const Json> places = where.find("places") ? where.items("places") : std::span(&where, 1);
     const Decide said = [this, decide](const Fill& fill, const ext::Response& answer) {
       if (fill) ground_.say("its positions are reset");
@@ -222,7 +222,7 @@ void Connector::replay_dead_letters(Respond respond) {
 // -- what changes nothing ---------------------------------------------------------------------------------------------
 
 void Connector::probe_target(Respond respond) {
-  if (!plan_) return respond(problem(409, "failed", "it has not started, or its settings have mistakes"));
+  if (!plan_) return respond(problem(409, "failed", "it has not started, or its settings have errors"));
   probe(ground_.shard, plan_, [respond, name = ground_.name](const std::string& error) {
     respond(json_answer(Json::Object{{"connectors", Json::Array{Json::Object{{"name", name}, {"error", error}}}}}));
   });
@@ -230,7 +230,7 @@ void Connector::probe_target(Respond respond) {
 
 void Connector::take_call(const ext::Request& request, std::string path, Respond respond) {
   if (plan_ && !plan_->preset->driver->take_call) return respond(no_such_connector(ground_.name));
-  if (tasks_.empty()) return respond(problem(503, "unavailable", "the connector does not run now"));
+  if (tasks_.empty()) return respond(problem(503, "unavailable", "the connector is not running"));
   give_call(*tasks_[calls_++ % tasks_.size()], request, std::move(path), std::move(respond));
 }
 

@@ -79,7 +79,7 @@ std::vector<std::string> Connector::missing_topics() const {
     if (!is_there(each)) missing.push_back("there is no topic " + each);
   for (const std::string& each : plan_->names)
     if (std::ranges::none_of(ground_.broker.topics_storing(each), is_there))
-      missing.push_back("no topic stores " + each + ": create one that is named as its first level, or add a route");
+      missing.push_back("no topic stores " + each + ": create a topic named after its first level, or add a route");
   return missing;
 }
 

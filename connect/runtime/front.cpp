@@ -31,11 +31,11 @@ ext::Response plugins_answer(std::span<const std::string> path) {
 }  // namespace
 
 void define_connect(ext::Definition& it) {
-  it.describe("Connectors: from topics into other systems, and out of those");
-  const auto shards =
-      it.integer("shards", 8, 1, 256, "Over how many the connectors are spread. The first start fixes it.");
-  const auto memory =
-      it.size_bytes("memory", 0, 0, INT64_MAX, "What all tasks of a node may hold. 0: an eighth of the budget.");
+  it.describe("Connectors between topics and other systems");
+  const auto shards = it.integer(
+      "shards", 8, 1, 256, "The number of shards that the connectors are spread over. It is fixed at the first start.");
+  const auto memory = it.size_bytes("memory", 0, 0, INT64_MAX,
+                                    "The memory limit for all tasks of a node. 0: an eighth of the memory budget.");
   set_files_root(it.text("files", "", "The folder below which connectors may read and write files. Empty: none."));
   set_secrets_folder(it.text("secrets", "/run/secrets", "The folder below which ${file:PATH} may read. Empty: none."));
   it.go_on_when_slow();

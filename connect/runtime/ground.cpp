@@ -47,12 +47,12 @@ Ground::Ground(ext::Shard& its_shard, NodeShare& its_node, std::string its_name)
       node(its_node),
       name(std::move(its_name)),
       messages(broker.counter("messages", "Messages that were delivered and committed.", {{"connector", name}})),
-      bytes(broker.counter("bytes", "Their keys and values.", {{"connector", name}})),
-      filtered(broker.counter("filtered", "Messages that were passed over.", {{"connector", name}})),
+      bytes(broker.counter("bytes", "Bytes in the keys and values of delivered messages.", {{"connector", name}})),
+      filtered(broker.counter("filtered", "Messages that were skipped.", {{"connector", name}})),
       dead_letters(broker.counter("dead_letters", "Messages that became dead letters.", {{"connector", name}})),
-      failures(broker.counter("failures", "Attempts that were made again.", {{"connector", name}})),
+      failures(broker.counter("failures", "Retried attempts.", {{"connector", name}})),
       missed(broker.counter("missed", "Offsets that were deleted before they were read.", {{"connector", name}})),
-      lag(broker.gauge("lag", "Offsets behind the committed positions of a sink.", {{"connector", name}})),
+      lag(broker.gauge("lag", "A sink's lag: offsets after its committed positions.", {{"connector", name}})),
       failing(broker.gauge("failing", "Tasks whose last attempt has failed.", {{"connector", name}})) {}
 
 std::optional<std::string> Ground::stored(std::string_view what) const {

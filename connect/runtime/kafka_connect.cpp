@@ -174,7 +174,7 @@ Json definition_of(const Preset& preset, const Option& option, std::int64_t orde
 
 ext::Response validation_of(const Preset& preset, Settings config) {
   config.try_emplace("connector.class", preset.name);
-  if (config["connector.class"] != preset.name) return their_error(400, "connector.class is not that of the path");
+  if (config["connector.class"] != preset.name) return their_error(400, "connector.class does not match the path");
   const Settings given = our_settings(std::move(config)), shown = shown_settings(given);
   const auto plan = make_plan(given);
   const std::vector<Mistake> mistakes = plan ? std::vector<Mistake>() : plan.error();

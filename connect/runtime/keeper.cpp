@@ -88,9 +88,9 @@ void Keeper::put(const std::string& name, const ext::Request& request, const Res
   if (!settings || !is_connector_name(name) || (wanted != "running" && wanted != "paused" && wanted != "stopped"))
     return respond(problem(400, "bad_request", "expected a connector's name, and its settings as an object of texts"));
   if (shard_of(name, shard_.count()) != shard_.index())
-    return respond(problem(400, "bad_request", "it is not of this shard"));
+    return respond(problem(400, "bad_request", "it belongs to another shard"));
   if (!connectors_.contains(name) && connectors_.size() >= kMostOfShard)
-    return respond(problem(409, "too_many", "its shard has 250 connectors, and takes no more"));
+    return respond(problem(409, "too_many", "its shard has reached the limit of 250 connectors"));
   add(name).apply(*settings, request.query.contains("new"), wanted, respond);
 }
 

@@ -29,7 +29,7 @@ std::string read_reference(const std::string& reference) {
   const std::size_t begin = reference.find(':') + 1;
   const std::string name = reference.substr(begin, reference.size() - begin - 1);
   if (reference.starts_with("${env:")) {
-    if (name.starts_with("BRAID_")) throw Unavailable("variables that begin with BRAID_ are the broker's own");
+    if (name.starts_with("BRAID_")) throw Unavailable("variables that start with BRAID_ are reserved for the broker");
     const char* const value = std::getenv(name.c_str());
     if (!value) throw Unavailable("the broker's environment has no variable '" + name + "'");
     return value;
@@ -153,7 +153,7 @@ class Filling {
     if (const auto usual = usual_of(preset_, option))
       values.emplace(option.name, *usual);
     else
-      mistakes.push_back({std::string(option.name), "it has to be given. " + std::string(option.about)});
+      mistakes.push_back({std::string(option.name), "this option is required. " + std::string(option.about)});
   }
 
   /// Puts other options in the place of their "{{name}}".
@@ -214,7 +214,7 @@ class Filling {
 
 void check_topic(const char* option, const std::string& topic, std::vector<Mistake>& mistakes) {
   if (const std::string problem(topic_name_problem(topic)); !problem.empty())
-    mistakes.push_back({option, "'" + topic + "' is no name of a topic: " + problem});
+    mistakes.push_back({option, "'" + topic + "' is not a valid topic name: " + problem});
 }
 
 void plan_sink(Plan& plan, std::vector<Mistake>& mistakes) {
@@ -245,7 +245,7 @@ void plan_source(Plan& plan, std::vector<Mistake>& mistakes) {
   plan.to.emplace(plan.is_to_name ? name : topic);
   if (plan.to->literals().size() > 1) return;
   if (!plan.is_to_name) return check_topic("to.topic", topic, mistakes);
-  if (!mqtt::valid_topic_name(name)) mistakes.push_back({"to.name", "expected an MQTT name, without wildcards"});
+  if (!mqtt::valid_topic_name(name)) mistakes.push_back({"to.name", "expected an MQTT topic, without wildcards"});
 }
 
 void plan_common(Plan& plan, std::vector<Mistake>& mistakes) {
@@ -267,13 +267,14 @@ std::optional<Mistake> check_whole(const Settings& given) {
   std::size_t bytes = 0;
   for (const auto& [name, text] : given) bytes += name.size() + text.size();
   if (given.size() > kMostSettings || bytes > kMostSettingsBytes)
-    return Mistake{"", "a connector has 500 settings and 64KiB of them at most"};
+    return Mistake{"", "a connector may have at most 500 settings and 64KiB of them"};
   const auto type = given.find("type");
-  if (type == given.end()) return Mistake{"type", "it has to be given: one of `braid connect plugins`"};
+  if (type == given.end()) return Mistake{"type", "this option is required; `braid connect plugins` lists the types"};
   if (find_preset(type->second)) return std::nullopt;
   std::vector<std::string_view> known;
   for (const Preset& each : presets()) known.push_back(each.name);
-  return Mistake{"type", "'" + type->second + "' is none of `braid connect plugins`" + suggestion(type->second, known)};
+  return Mistake{"type",
+                 "'" + type->second + "' is not a type in `braid connect plugins`" + suggestion(type->second, known)};
 }
 
 }  // namespace

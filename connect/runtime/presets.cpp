@@ -32,38 +32,64 @@ const std::vector<std::vector<Preset> (*)()> kFamilies = {
 constexpr std::int64_t kHourMs = 3'600'000;
 
 constexpr Option kOptionsOfAll[] = {
-    {"name", Kind::text, nullptr, "Letters, digits, `-`, `_` and `.`; 64 at most."},
-    {"type", Kind::text, nullptr, "One of `braid connect plugins`."},
-    {"tasks", Kind::integer, "1", "How many work side by side, each with a thread and a connection.", {}, 1, 64},
-    {"timeout", Kind::duration, "30s", "A call that hears nothing for so long has failed.", {}, 100, kHourMs},
-    {"filter", Kind::text, "", "An expression: messages of which it is not true are passed over."},
-    {"transform", Kind::pattern, "", "What the value becomes."},
-    {"dead_letters", Kind::text, "", "The topic for what is never taken. Empty: `connect-dead-NAME`."},
+    {"name", Kind::text, nullptr, "Up to 64 letters, digits, `-`, `_` and `.`."},
+    {"type", Kind::text, nullptr, "A type from `braid connect plugins`."},
+    {"tasks", Kind::integer, "1", "The number of parallel tasks, each with its own thread and connection.", {}, 1, 64},
+    {"timeout", Kind::duration, "30s", "A call fails if it gets no response for this long.", {}, 100, kHourMs},
+    {"filter", Kind::text, "", "A condition. Messages that do not match it are skipped."},
+    {"transform", Kind::pattern, "", "A template that transforms the value."},
+    {"dead_letters", Kind::text, "", "The topic for dead letters. Empty: `connect-dead-NAME`."},
     {"retry.first",
      Kind::duration,
      "100ms",
-     "The pause behind a failure; it doubles with each, and halves with one that has got further.",
+     "The delay after a failure. It doubles with each failure, and halves when an attempt makes progress.",
      {},
      1,
      kHourMs},
-    {"retry.most", Kind::duration, "10s", "The longest such pause.", {}, 1, kHourMs},
+    {"retry.most", Kind::duration, "10s", "The maximum delay after a failure.", {}, 1, kHourMs},
 };
 constexpr Option kOptionsOfSinks[] = {
-    {"from.topics", Kind::text, "", "Topics, all of whose records it gets."},
-    {"from.pattern", Kind::text, "", "A regular expression for whole names of topics, also of those that come later."},
-    {"from.names", Kind::text, "", "MQTT filters, of names that topics store."},
-    {"from.start", Kind::choice, "earliest", "Where a new connector begins.", "earliest latest"},
-    {"from.decode", Kind::flag, "false", "Values that have a schema in the registry become JSON, before all else."},
-    {"batch.count", Kind::integer, "1000", "A batch is written when it has so many messages,", {}, 1, 1'000'000},
-    {"batch.bytes", Kind::size, "1MiB", "or so many bytes,", {}, 1, 1 << 30},
-    {"batch.time", Kind::duration, "50ms", "or when its first one has waited so long.", {}, 0, 24 * kHourMs},
+    {"from.topics", Kind::text, "", "The topics to read."},
+    {"from.pattern", Kind::text, "",
+     "A regular expression that matches whole topic names, including topics created later."},
+    {"from.names", Kind::text, "", "MQTT filters. The matching messages must be stored in Braid topics."},
+    {"from.start", Kind::choice, "earliest", "Where a new connector starts.", "earliest latest"},
+    {"from.decode", Kind::flag, "false",
+     "Decodes values that have a registered schema to JSON, before any other step."},
+    {"batch.count", Kind::integer, "1000", "A batch is written when it has this many messages.", {}, 1, 1'000'000},
+    {"batch.bytes", Kind::size, "1MiB", "A batch is written when it has this many bytes.", {}, 1, 1 << 30},
+    {"batch.time",
+     Kind::duration,
+     "50ms",
+     "A batch is written when its first message has waited this long.",
+     {},
+     0,
+     24 * kHourMs},
 };
 constexpr Option kOptionsOfSources[] = {
-    {"to.topic", Kind::pattern, "", "The topic, which is made if it is not there; or"},
-    {"to.name", Kind::pattern, "", "the MQTT name to publish under."},
-    {"to.partitions", Kind::integer, "1", "Of a topic that it makes.", {}, 1, 10'000},
-    {"batch.count", Kind::integer, "1000", "So many messages are fetched and committed at once,", {}, 1, 5000},
-    {"batch.bytes", Kind::size, "1MiB", "or so many bytes.", {}, 1, 4 << 20},
+    {"to.topic", Kind::pattern, "", "The Braid topic to write to, created if missing. Alternatively, set `to.name`."},
+    {"to.name", Kind::pattern, "", "The MQTT topic to publish to."},
+    {"to.partitions",
+     Kind::integer,
+     "1",
+     "The number of partitions, if the connector creates the topic.",
+     {},
+     1,
+     10'000},
+    {"batch.count",
+     Kind::integer,
+     "1000",
+     "The maximum number of messages that are fetched and committed at once.",
+     {},
+     1,
+     5000},
+    {"batch.bytes",
+     Kind::size,
+     "1MiB",
+     "The maximum number of bytes that are fetched and committed at once.",
+     {},
+     1,
+     4 << 20},
 };
 
 std::string range_of(const Option& option, std::string (*format)(std::int64_t)) {
@@ -89,7 +115,7 @@ std::string as_code(std::string_view text) {
 }
 
 std::string table_of(std::span<const Option> options) {
-  std::string table = "| option | is | unless given | |\n|---|---|---|---|\n";
+  std::string table = "| option | type | default | description |\n|---|---|---|---|\n";
   for (const Option& each : options)
     table += "| " + as_code(each.name) + " | " + expectation_of(each) + " | " +
              (each.usual                 ? as_code(each.usual)

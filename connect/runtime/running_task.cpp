@@ -129,7 +129,7 @@ void RunningTask::prepare_dead_letters(bool are_any, std::function<void()> then)
   ground_.shard.create_topic(plan_->dead_letters, 1, alive([this, then](const ext::Status& status) {
                                const auto again = [this, then] { prepare_dead_letters(true, then); };
                                if (ground_.broker.find_topic(plan_->dead_letters)) return again();
-                               fail("the topic of its dead letters cannot be made: " + status.text, again);
+                               fail("its dead-letter topic cannot be created: " + status.text, again);
                              }));
 }
 

@@ -20,7 +20,8 @@ void route(Haul& haul, const Worker& worker, Item given, std::size_t call = 0) {
     if (plan.transform && routed.item.value) routed.transformed = plan.transform->text(view);
     routed.to = plan.to->text(view);
     if (plan.is_to_name ? !mqtt::valid_topic_name(routed.to) : !is_valid_topic_name(routed.to))
-      throw Refused("'" + routed.to + (plan.is_to_name ? "' is no MQTT name" : "' is no name of a topic"));
+      throw Refused("'" + routed.to +
+                    (plan.is_to_name ? "' is not a valid MQTT topic" : "' is not a valid topic name"));
   } catch (const Refused& refusal) {
     routed.refusal = worker.harmless(refusal.what());
   }

@@ -34,9 +34,9 @@ class SourceTask final : public RunningTask {
 
   void take_call(const ext::Request& request, std::string path, Respond respond) {
     if (is_ending() || !error().empty())
-      return respond(problem(503, "unavailable", "the connector cannot take it now"));
+      return respond(problem(503, "unavailable", "the connector cannot accept it now"));
     if (held_bytes() >= ground_.node.bytes_of_task(ground_.broker))
-      return respond(problem(503, "overloaded", "too many calls wait; try again later"));
+      return respond(problem(503, "overloaded", "too many calls are pending; try again later"));
     Haul::Called called{
         {std::move(path), request.query, request.headers, request.body}, request.may_append, request.may_publish};
     count_memory(bytes_of(called));
@@ -66,7 +66,7 @@ class SourceTask final : public RunningTask {
                    if (haul_->error.empty()) return then();
                    const std::string error = haul_->error;
                    for (Haul::Called& each : haul_->calls)
-                     each.answer = problem(503, "unavailable", "the connector cannot take it now");
+                     each.answer = problem(503, "unavailable", "the connector cannot accept it now");
                    answer_calls();
                    spent_ = std::move(haul_);
                    fail(error, [this] { open(); });
@@ -125,7 +125,7 @@ class SourceTask final : public RunningTask {
       Haul::Called& called = haul_->calls[each.call];
       if (plan_->is_to_name ? !called.may_publish(each.to, ground_.broker.topic_storing(each.to))
                             : !called.may_append(each.to))
-        called.answer = problem(403, "forbidden", "no rule allows its sender to write to '" + each.to + "'");
+        called.answer = problem(403, "forbidden", "no ACL allows its sender to write to '" + each.to + "'");
     }
     if (end < haul_->items.size()) return void(ground_.shard.after(0, alive([this, end] { check_rights(end); })));
     std::erase_if(haul_->items,
@@ -206,7 +206,7 @@ class SourceTask final : public RunningTask {
   void make_topic(const std::string& topic, std::size_t first) {
     const auto made = [this, topic, first](const ext::Status& status) {
       if (ground_.broker.find_topic(topic)) return store_from(first);
-      const std::string why = "the topic " + topic + " cannot be made: " + status.text;
+      const std::string why = "the topic " + topic + " cannot be created: " + status.text;
       // One name for all is a mistake of the settings, and not of a message.
       if (status.code != ext::Status::Code::invalid || plan_->to->literals().size() == 1)
         return fail(why, [this, first] { store_from(first); });

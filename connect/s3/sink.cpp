@@ -52,9 +52,9 @@ class ObjectSink final : public Sink {
 Complaint check(const Options& options) {
   const std::string& store = options.text("store");
   if (store == "s3" && options.text("user").empty()) return {{"user", "S3 needs an access key"}};
-  if (store != "webhdfs" && options.text("secret").empty()) return {{"secret", "it has to be given"}};
+  if (store != "webhdfs" && options.text("secret").empty()) return {{"secret", "this option is required"}};
   if (store == "azure" && !options.text("user").empty()) return {{"user", "Azure needs only `secret`"}};
-  if (store != "s3" && !options.text("session_token").empty()) return {{"session_token", "only S3 has one"}};
+  if (store != "s3" && !options.text("session_token").empty()) return {{"session_token", "applies only to S3"}};
   if (const Complaint complaint = http::check_address(options)) return complaint;
   return formats::Layout::check(options);
 }
@@ -62,12 +62,12 @@ Complaint check(const Options& options) {
 const Driver& driver() {
   using enum Option::Kind;
   static constexpr Option kOwn[] = {
-      {"url", text, nullptr, "Of the bucket, the container or the name node."},
-      {"store", choice, "s3", "What it speaks.", "s3 azure webhdfs"},
-      {"region", text, "us-east-1", "Of S3."},
-      {"user", text, "", "S3's access key, or Hadoop's user."},
-      {"secret", secret, "", "S3's secret key, Azure's shared access signature, or Hadoop's delegation token."},
-      {"session_token", secret, "", "Of S3's temporary keys."}};
+      {"url", text, nullptr, "The URL of the bucket, container or name node."},
+      {"store", choice, "s3", "The type of the store.", "s3 azure webhdfs"},
+      {"region", text, "us-east-1", "The S3 region."},
+      {"user", text, "", "The S3 access key, or the Hadoop user."},
+      {"secret", secret, "", "The S3 secret key, Azure shared access signature, or Hadoop delegation token."},
+      {"session_token", secret, "", "The session token of temporary S3 credentials."}};
   static const std::vector<Option> options =
       http::with_tls_options(formats::Layout::options_with({std::begin(kOwn), std::end(kOwn)}));
   static const Driver driver{

@@ -198,7 +198,7 @@ TopicOutcome Applier::create(const catalog_wire::NewTopic& wanted) {
   if (outcome.id.is_zero() || topics_.find(outcome.id))
     return refused(std::move(outcome), Errc::topic_exists, "the topic id is not a new one");
   if (wanted.partitions() < 1)
-    return refused(std::move(outcome), Errc::invalid_partitions, "a topic has at least one partition");
+    return refused(std::move(outcome), Errc::invalid_partitions, "a topic must have at least one partition");
   if (state_.topics >= settings_.max_topics)
     return refused(std::move(outcome), Errc::invalid_partitions,
                    "the cluster may have at most " + std::to_string(settings_.max_topics) + " topics");

@@ -174,7 +174,7 @@ bool Applier::is_as_expected(const Command& command, ApplyResult& result) {
     const auto* value = expected->value();
     if (found ? value && std::ranges::equal(found->span(), span(*value)) : !value) continue;
     result.error = Errc::overloaded;
-    result.reason = "somebody else has changed that at the same time; try again";
+    result.reason = "it was changed concurrently; try again";
     return false;
   }
   return true;

@@ -14,11 +14,11 @@ namespace {
 constexpr std::size_t max_name_bytes = 1024;
 
 constexpr std::array quota_rows{
-    QuotaInfo{"connection_creation_rate", "connections a second", true},
-    QuotaInfo{"consumer_byte_rate", "bytes a second that Fetch answers with"},
-    QuotaInfo{"controller_mutation_rate", "partitions a second that are created and deleted"},
-    QuotaInfo{"producer_byte_rate", "bytes a second that Produce brings"},
-    QuotaInfo{"request_percentage", "hundredths of one loop's time that requests take"},
+    QuotaInfo{"connection_creation_rate", "connections per second", true},
+    QuotaInfo{"consumer_byte_rate", "bytes per second in Fetch responses"},
+    QuotaInfo{"controller_mutation_rate", "partitions created and deleted per second"},
+    QuotaInfo{"producer_byte_rate", "bytes per second in Produce requests"},
+    QuotaInfo{"request_percentage", "percent of one event loop's time spent on requests"},
 };
 
 bool is_plain(char c) {
@@ -65,13 +65,13 @@ std::span<const QuotaInfo> quota_table() {
 }
 
 std::string quota_entity_problem(const QuotaEntity& entity) {
-  if (entity.empty()) return "a quota is for somebody";
+  if (entity.empty()) return "a quota requires an entity";
   for (const auto& [type, name] : entity) {
     if (type != kQuotaUser && type != kQuotaClientId && type != kQuotaIp)
-      return "there are no quotas for \"" + type.substr(0, 100) + "\", but those of a user, a client-id and an ip";
-    if (type == kQuotaIp && entity.size() > 1) return "an ip has its quota alone";
-    if (type == kQuotaIp && name && plain_address(*name) != name) return "an ip is an address in numbers";
-    if (name && name->empty()) return "the name of a " + type + " is not empty";
+      return "there are no quotas for \"" + type.substr(0, 100) + "\", only for a user, a client-id and an ip";
+    if (type == kQuotaIp && entity.size() > 1) return "an ip cannot be combined with other entity types";
+    if (type == kQuotaIp && name && plain_address(*name) != name) return "an ip must be a numeric address";
+    if (name && name->empty()) return "the name of a " + type + " must not be empty";
     if (name && name->size() > max_name_bytes) return "the name of a " + type + " is too long";
   }
   return {};

@@ -17,9 +17,9 @@ constexpr std::array cluster_settings{
     ClusterSettingInfo{"catalog.max_partitions_per_topic", &ClusterSettings::max_partitions_per_topic, 1, 1'000'000,
                        "partitions of one topic"},
     ClusterSettingInfo{"catalog.max_client_quotas", &ClusterSettings::max_client_quotas, 1, 1'000'000,
-                       "quotas of Kafka clients"},
+                       "Kafka client quotas"},
     ClusterSettingInfo{"catalog.max_configured_groups", &ClusterSettings::max_configured_groups, 1, 100'000,
-                       "groups of Kafka with settings of their own"},
+                       "Kafka groups with their own settings"},
 };
 
 Outcome<std::string> set_shared(SharedSettings& shared, const std::string& name, std::optional<std::string_view> text) {

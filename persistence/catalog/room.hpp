@@ -20,6 +20,6 @@ constexpr std::uint64_t room_in_catalog(std::uint64_t memory_budget_bytes) {
   return std::min<std::uint64_t>(memory_budget_bytes / 8, 256 << 20);
 }
 inline constexpr char kCatalogRoomTaken[] =
-    " take all of the catalog that they may: an eighth of limits.memory_budget_bytes, and 256 MiB at most";
+    " have reached their limit in the catalog: an eighth of limits.memory_budget_bytes, and at most 256 MiB";
 
 }  // namespace braid

@@ -60,7 +60,7 @@ Result<std::unique_ptr<CatalogStore>, CatalogError> CatalogStore::write_anew_if_
 
   const auto failure = [&](const std::string& why) {
     return Unexpected{
-        CatalogError{Errc::storage_failed, "the catalog " + path + " was removed, and cannot be written anew: " + why}};
+        CatalogError{Errc::storage_failed, "the catalog " + path + " was removed, and cannot be rewritten: " + why}};
   };
   auto copied = copy_database(database_, fresh);
   if (copied) copied = check_copy(fresh, state_);
@@ -69,7 +69,7 @@ Result<std::unique_ptr<CatalogStore>, CatalogError> CatalogStore::write_anew_if_
     return failure(copied.error());
   }
   if (has_moved && !is_gone(path))
-    return failure("another file has its name. Take that away before the broker stops; the right one is " + fresh);
+    return failure("another file has its name. Remove that file before the broker stops; the correct one is " + fresh);
   const std::string directory = std::filesystem::path(path).replace_filename(".");
   if (std::rename(fresh.c_str(), path.c_str()) != 0 || !open_and_sync(directory, O_RDONLY) ||
       (::unlink(log.c_str()) != 0 && errno != ENOENT))

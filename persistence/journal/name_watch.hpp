@@ -43,7 +43,7 @@ class NameWatch {
       if (!directory || !file) return;
       file->is_to_be_saved = directory->usable_bytes / kRoomFactor >= file->live_bytes;
       const char* const fate =
-          file->is_to_be_saved ? "what lives in it is being written anew" : "there is no room to write it anew";
+          file->is_to_be_saved ? "its live data is being rewritten" : "there is not enough free space to rewrite it";
       if (store_.options.disk_refused)
         store_.options.disk_refused({IoErrc::not_found, ENOENT, file->path + " was removed; " + fate});
     };

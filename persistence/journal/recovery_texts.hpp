@@ -17,12 +17,13 @@ inline std::string later_version_text(const std::string& path) {
   return path + " was written by a later version of this program: start that one, or restore the data directory";
 }
 inline std::string unreadable_text(const std::string& path) {
-  return path + " cannot be read, and nothing was given up: start again when the disk is well. If it stays so, put " +
+  return path +
+         " cannot be read, and no data was discarded: restart when the disk is healthy. If the error persists, put " +
          "a copy of what can be read in its place (ddrescue), or start a node of a cluster with an empty directory";
 }
 inline std::string unnoted_loss_text(const IoError& error) {
-  return "a journal has lost entries and cannot note that (" + to_text(error) +
-         "): start again when the disk takes a new file";
+  return "a journal has lost entries and cannot record the loss (" + to_text(error) +
+         "): restart when the disk accepts a new file";
 }
 /// No file is reclaimed before there is a checkpoint.
 inline std::string no_checkpoint_text(std::uint32_t gone) {

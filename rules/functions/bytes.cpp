@@ -159,7 +159,7 @@ Value some_bits(const Call& call) {
     for (std::size_t at = 0; at < count; at += 8) call.evaluation.spend(16), to.add(static_cast<char>(read(at, 8)));
     return to.value();
   }
-  if (count > 64) fail("a number has 64 bits at most");
+  if (count > 64) fail("a number must be at most 64 bits");
   std::uint64_t bits = is_little ? 0 : read(0, count);
   for (std::size_t at = 0; is_little && at < count; at += 8)
     bits |= read(at, std::min<std::size_t>(8, count - at)) << at;

@@ -34,7 +34,7 @@ Value flags_of_message(const Call& call) {
 
 std::uint64_t dice(const Call& call) {
   const auto number = call.evaluation.surroundings().roll_dice();
-  if (!number) fail("there is no chance here");
+  if (!number) fail("random values are not available here");
   return *number;
 }
 

@@ -16,7 +16,7 @@ Value of_real(const Call& call) {
 }
 
 Value whole(double real) {
-  if (!(real >= -0x1p63 && real < 0x1p63)) fail("the result is beyond 64 bits");
+  if (!(real >= -0x1p63 && real < 0x1p63)) fail("the result does not fit in 64 bits");
   return Value::of_integer(static_cast<std::int64_t>(real));
 }
 
@@ -60,7 +60,7 @@ Value to_boolean(const Call& call) {
 
 Value shifted_left(const Call& call) {
   const std::int64_t number = call.integer(0), by = call.integer(1, 0, 63), result = number << by;
-  if (result >> by != number) fail("the result is beyond 64 bits");
+  if (result >> by != number) fail("the result does not fit in 64 bits");
   return Value::of_integer(result);
 }
 

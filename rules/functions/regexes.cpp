@@ -104,7 +104,7 @@ std::shared_ptr<const RE2> compile_regex(std::string_view pattern, std::uint64_t
   RE2::Options options(RE2::Quiet);
   options.set_max_mem(regex_memory_bytes);
   auto regex = std::make_shared<const RE2>(re2::StringPiece(pattern.data(), pattern.size()), options);
-  if (!regex->ok()) throw Problem{"this is no regular expression of RE2: " + regex->error(), place};
+  if (!regex->ok()) throw Problem{"invalid RE2 regular expression: " + regex->error(), place};
   steps += kStepsOfInstruction * static_cast<std::uint64_t>(regex->ProgramSize());
   return regex;
 }

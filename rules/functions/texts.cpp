@@ -214,7 +214,7 @@ Value unescaped(const Call& call) {
     std::uint32_t code = 0;
     if (rest.starts_with('x')) {
       const auto read = std::from_chars(rest.data() + 1, rest.data() + rest.size(), code, 16);
-      if (read.ec != std::errc() || code > 0x10ffff || code >> 11 == 0x1b) fail("behind \\x is no character's number");
+      if (read.ec != std::errc() || code > 0x10ffff || code >> 11 == 0x1b) fail("expected a character code after \\x");
       rest = {read.ptr, rest.data() + rest.size()};
     } else {
       const std::size_t which = rest.empty() ? kNowhere : said.find(rest.front());
@@ -267,14 +267,14 @@ Value printed(const Call& call, std::span<const Value> values) {
     if (const Control control(rest); control.letter == 'n' || control.letter == '~') {
       to.add(control.letter == 'n' ? '\n' : '~');
     } else {
-      if (values.empty()) fail("the format wants more values");
+      if (values.empty()) fail("the format needs more values");
       call.evaluation.spend(300 + 4 * values.front().text().size());
       add_padded(to, formatted(control, values.front(), call.evaluation),
                  static_cast<std::size_t>(std::abs(control.width)), control.width < 0 ? 0 : 1, {&control.padding, 1});
       values = values.subspan(1);
     }
   }
-  if (!values.empty()) fail("the format wants fewer values");
+  if (!values.empty()) fail("the format needs fewer values");
   return to.value();
 }
 

@@ -34,13 +34,13 @@ Value count_of(Instant instant, std::size_t unit) {
   std::int64_t count = 0;
   if (__builtin_mul_overflow(instant.seconds, kPerSecond[unit], &count) ||
       __builtin_add_overflow(count, instant.nanoseconds / (kNanoseconds / kPerSecond[unit]), &count))
-    fail("the result is beyond 64 bits");
+    fail("the result does not fit in 64 bits");
   return Value::of_integer(count);
 }
 
 Instant present(const Call& call) {
   const auto now_ms = call.evaluation.surroundings().time_ms();
-  if (!now_ms) fail("there is no clock here");
+  if (!now_ms) fail("the current time is not available here");
   return instant_of(*now_ms, 1);
 }
 
@@ -94,7 +94,7 @@ struct Placeholder {
     digits = text.take('3') ? 3 : text.take('6') ? 6 : 9;
     while (colons < 2 && text.take(':')) ++colons;
     if (text.rest.empty() || std::string_view("YmdHMSNz%").find(text.rest.front()) == std::string_view::npos)
-      fail("behind % stands one of Y m d H M S N 3N 6N z :z ::z %");
+      fail("expected one of Y m d H M S N 3N 6N z :z ::z % after %");
     letter = text.rest.front();
     format = text.rest.substr(1);
   }

@@ -201,7 +201,7 @@ void SimLoop::run_turn(const std::function<void()>& work) {
   const Turn turn(*this);
   call(work);
   while (!turn_end_.empty())
-    for (const auto& each : std::exchange(turn_end_, {})) measure("turn's end", [&] { call(each); });
+    for (const auto& each : std::exchange(turn_end_, {})) measure("end of an iteration", [&] { call(each); });
   perhaps_lag();
 }
 

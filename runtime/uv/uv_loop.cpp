@@ -49,7 +49,8 @@ std::int64_t monotonic_us() {
 UvLoop::UvLoop(caf::actor_system& system, LoopIndex index, std::uint64_t seed, std::shared_ptr<ListenTable> listening,
                std::uint64_t page_cache_bytes_per_second)
     : Loop(&system), index_(index), seed_(seed), wheel_(monotonic_us() / 1000), clock_(index) {
-  if (uv_loop_init(&uv_) != 0) throw std::runtime_error("no event loop: libuv cannot start one (open files?)");
+  if (uv_loop_init(&uv_) != 0)
+    throw std::runtime_error("libuv cannot start an event loop; check the limit on open files");
   bell_.start(uv_);
   uv_timer_init(&uv_, &next_timer_);
   network_ = std::make_unique<UvNetwork>(*this, std::move(listening));
@@ -295,7 +296,7 @@ void UvLoop::resume_jobs(std::int64_t until_ms) {
 void UvLoop::end_turn() {
   for (int round = 0; round < kEndRounds && !turn_end_.empty(); ++round) {
     ending_.swap(turn_end_);
-    for (const auto& work : ending_) call(work, "turn's end");
+    for (const auto& work : ending_) call(work, "end of an iteration");
     ending_.clear();
   }
 }

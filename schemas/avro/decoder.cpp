@@ -25,7 +25,7 @@ class Decoding {
   void read_all(const Type& type, Json* into) {
     read(type, nullptr, into);
     if (!input_.rest().empty())
-      mismatch(nullptr, std::to_string(input_.rest().size()) + " bytes are left behind its end");
+      mismatch(nullptr, std::to_string(input_.rest().size()) + " bytes are left after its end");
   }
 
  private:

@@ -21,7 +21,7 @@ void check_name(std::string_view name) {
   const auto is_letter = [](char c) { return ((c | 32) >= 'a' && (c | 32) <= 'z') || c == '_' || (c & 0x80) != 0; };
   if (name.empty() || name.size() > kMaxNameBytes || !is_letter(name.front()) ||
       !std::all_of(name.begin(), name.end(), [&](char c) { return is_letter(c) || (c >= '0' && c <= '9'); }))
-    invalid(in_quotes(name) + " is no name");
+    invalid(in_quotes(name) + " is not a valid name");
 }
 
 std::string full_name(const std::string& name, const std::string& space) {
@@ -103,7 +103,7 @@ class AvroSchema final : public Schema {
     work.spend((given.get<std::string>() ? 10 : 50) + space.size() / 8);
     if (const auto* name = given.get<std::string>()) return read_name(*name, space, spelled);
     if (const auto* branches = given.get<Json::Array>()) return read_union(*branches, space, spelled, work);
-    if (!given.get<Json::Object>()) invalid(std::string(given.type_name()) + " is no type");
+    if (!given.get<Json::Object>()) invalid(std::string(given.type_name()) + " is not a type");
     const auto& sort = needed<std::string>(given, "type", given.find("name") ? given.text("name") : "an object");
     Json::Object members{{"type", sort}};
     const Type* type = nullptr;

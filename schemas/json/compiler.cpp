@@ -86,7 +86,7 @@ class JsonReader final : public PayloadReader {
 
   void read_rule(const Json& value, Rule& rule) {
     if (const bool* all = value.get<bool>()) return void(rule.types = *all ? kAnyType : 0);
-    if (!value.get<Json::Object>()) invalid(std::string(value.type_name()) + " is no schema");
+    if (!value.get<Json::Object>()) invalid(std::string(value.type_name()) + " is not a schema");
     const Documents::Resource& home = documents_.home_of(value);
     if (!home.dynamic_anchors.empty()) {
       const auto [at, is_new] = anchors_.try_emplace(&home);
@@ -204,7 +204,7 @@ class JsonReader final : public PayloadReader {
       if (compiled->error_code() != RE2::ErrorPatternTooLarge) break;
     }
     if (!compiled->ok())
-      invalid("RE2 does not take the pattern " + in_quotes(pattern) + ": " + compiled->error().substr(0, 100));
+      invalid("RE2 does not accept the pattern " + in_quotes(pattern) + ": " + compiled->error().substr(0, 100));
     return compiled.get();
   }
 

@@ -62,7 +62,7 @@ class JsonSchema final : public Schema {
       node.types = *all ? kAnyType : 0;
       return;
     }
-    if (!value.get<Json::Object>()) invalid(std::string(value.type_name()) + " is no schema");
+    if (!value.get<Json::Object>()) invalid(std::string(value.type_name()) + " is not a schema");
     node.is = Node::Is::all_of;
     node.has_default = value.find("default") != nullptr;
     if (const Node* own = read_own(value)) node.parts.push_back(own);

@@ -149,7 +149,7 @@ class Validation {
                     [&] { return "it breaks " + std::string(bound.limit->keyword) + ' ' + to_json(*bound.number); });
     }
     if (rule.multiple_of && (type & kNumber) != 0 && !is_multiple(value, *rule.multiple_of))
-      return fail(at, [&] { return "it is no multiple of " + to_json(*rule.multiple_of); });
+      return fail(at, [&] { return "it is not a multiple of " + to_json(*rule.multiple_of); });
     if (rule.pattern && type == kString && !matches(*rule.pattern, *value.get<std::string>()))
       return fail(at, [&] { return "it does not match " + in_quotes(rule.pattern->pattern()); });
     return true;
@@ -167,14 +167,14 @@ class Validation {
       const Rule* its = i < rule.first_items.size() ? rule.first_items[i] : rule.other_items;
       if (its && !holds(*its, item, &step)) return false;
       if (rule.unique_items && (work_.spend(5), !met.insert(canonical(item, work_)).second))
-        return fail_with(&step, "it is there twice");
+        return fail_with(&step, "it is a duplicate");
       const bool is_contained = rule.contains && tried(*rule.contains, item, &step);
       contained += is_contained ? 1 : 0;
       if (seen && (its || is_contained)) (*seen)[i] = true;
     }
     if (!rule.contains || (contained >= rule.least_contained && contained <= rule.most_contained)) return true;
-    return fail_with(at, contained < rule.least_contained ? "too few items are as `contains` says"
-                                                          : "too many items are as `contains` says");
+    return fail_with(
+        at, contained < rule.least_contained ? "too few items match `contains`" : "too many items match `contains`");
   }
 
   bool holds_of_object(const Rule& rule, const Json& value, const Step* at, Seen* seen) {
@@ -200,7 +200,7 @@ class Validation {
     const auto apply = [&](const Rule& its) { return is_seen = true, holds(its, member.second, &step); };
     work_.spend(1 + member.first.size() / 32);
     if (rule.property_names && !tried(*rule.property_names, member.first, &step))
-      return fail_with(&step, "the name is not as `propertyNames` says");
+      return fail_with(&step, "the name does not match `propertyNames`");
     if (const auto named = rule.properties.find(member.first); named != rule.properties.end() && !apply(*named->second))
       return false;
     for (const auto& [pattern, its] : rule.pattern_properties)

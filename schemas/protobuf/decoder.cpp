@@ -110,7 +110,7 @@ class Decoding {
     else if (wire == OnWire::group)
       piece.bytes = take_group(input, number, at);
     else
-      mismatch(at, "it is no Protobuf: field " + std::to_string(number) + " has no wire type");
+      mismatch(at, "it is not valid Protobuf: field " + std::to_string(number) + " has no wire type");
     return piece;
   }
 
@@ -129,7 +129,8 @@ class Decoding {
     std::vector<Piece> pieces;
     for (Input input(bytes); !input.rest().empty();) {
       const std::uint64_t tag = input.varint(at);
-      if (tag >> 3 == 0 || tag >> 3 > FieldOf::kMaxNumber) mismatch(at, "it is no Protobuf: a field has no number");
+      if (tag >> 3 == 0 || tag >> 3 > FieldOf::kMaxNumber)
+        mismatch(at, "it is not valid Protobuf: a field has no number");
       const auto number = static_cast<int>(tag >> 3);
       Piece piece = take(input, static_cast<OnWire>(tag & 7), tag >> 3, at);
       if (!(piece.field = type.FindFieldByNumber(number))) {

@@ -38,7 +38,7 @@ void check_tokens(std::string_view text, Work& work) {
   bool is_optional = false;
   while (tokens.Next()) {
     work.spend(8);
-    if (++count > kMaxTokens) throw Refusal{Code::too_large, "The schema has more than 200000 words and signs"};
+    if (++count > kMaxTokens) throw Refusal{Code::too_large, "The schema has more than 200000 tokens"};
     const std::string &token = tokens.current().text, &before = tokens.previous().text;
     is_optional |= token == "optional" && (before == ";" || before == "{" || before == "}");
     if (tokens.current().type != pb::io::Tokenizer::TYPE_SYMBOL) continue;
@@ -46,7 +46,7 @@ void check_tokens(std::string_view text, Work& work) {
     if (symbol == '=' && std::exchange(is_optional, false)) {
       std::string name = before;  // that of a group is made small
       for (char& c : name) c |= 32;
-      if (++blocks.back()[name] > 8) invalid(in_quotes(before) + " is defined again and again");
+      if (++blocks.back()[name] > 8) invalid(in_quotes(before) + " is defined too many times");
     }
     if (symbol == '{') blocks.emplace_back();
     if (symbol == '}' && blocks.size() > 1) blocks.pop_back();
@@ -56,7 +56,7 @@ void check_tokens(std::string_view text, Work& work) {
     if (blocks.size() - 1 + angles > kMaxNesting || lists > kMaxNesting || dots > 2 * kMaxNesting)
       invalid("it is nested too deeply");
     // Within the value of an option this begins a comment, which would hide brackets from the count.
-    if (symbol == '#') invalid("'#' has no place in it");
+    if (symbol == '#') invalid("'#' is not allowed");
   }
 }
 
@@ -104,7 +104,7 @@ bool read_file(std::string_view text, pb::FileDescriptorProto& file, Work& work)
     pb::io::Tokenizer tokens(&stream, &errors);
     pb::compiler::Parser parser;
     parser.RecordErrorsTo(&errors);
-    if (!parser.Parse(&tokens, &file)) invalid("it is no .proto file");
+    if (!parser.Parse(&tokens, &file)) invalid("it is not a .proto file");
   }
   file.clear_name();
   file.clear_source_code_info();

@@ -91,7 +91,7 @@ bool Call::flag(const std::string& name) const {
 std::pair<std::ptrdiff_t, std::ptrdiff_t> Call::page_of(std::size_t count) const {
   const auto number = [&](const std::string& name, std::int64_t usual) {
     const auto value = parameter(name).empty() ? usual : parse_integer(parameter(name));
-    if (!value) throw Refusal{Code::bad_request, in_quotes(name) + " is no number"};
+    if (!value) throw Refusal{Code::bad_request, in_quotes(name) + " is not a number"};
     return *value;
   };
   const auto all = static_cast<std::int64_t>(count);
@@ -171,7 +171,7 @@ void Call::demand_writable() const {
 }
 
 void Call::demand_room() const {
-  if (!request.has_room) throw Refusal{Code::store_failed, "The broker has no room for more, in memory or on its disk"};
+  if (!request.has_room) throw Refusal{Code::store_failed, "The broker is low on memory or disk space"};
 }
 
 void Call::add_imports(const Content& content, std::vector<Import>& imports, std::set<std::string_view>& names,
@@ -182,7 +182,7 @@ void Call::add_imports(const Content& content, std::vector<Import>& imports, std
     if (!names.insert(name).second) continue;
     if (names.size() > kMaxImports) throw Refusal{Code::too_large, "The schema refers to more than 1000 others"};
     const Version* version = tables.find(to);
-    if (!version) invalid("the reference " + in_quotes(name) + " leads nowhere");
+    if (!version) invalid("the reference " + in_quotes(name) + " cannot be resolved");
     const Content& other = tables.entry(*version).content;
     if (other.language != content.language) invalid("the reference " + in_quotes(name) + " is of another schemaType");
     add_imports(other, imports, names, depth + 1);

@@ -133,7 +133,8 @@ std::vector<std::string> objections_of(Call& call, const Offer& offer) {
 }
 
 std::int32_t one_behind(std::int32_t number) {
-  if (number == std::numeric_limits<std::int32_t>::max()) throw Refusal{Code::not_permitted, "The numbers are used up"};
+  if (number == std::numeric_limits<std::int32_t>::max())
+    throw Refusal{Code::not_permitted, "No schema IDs or versions are left"};
   return number + 1;
 }
 

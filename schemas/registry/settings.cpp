@@ -40,7 +40,7 @@ Json get_config(Call& call) {
 
 Json set_config(Call& call) {
   const auto* members = call.request.body->get<Json::Object>();
-  if (!members) throw Refusal{Code::invalid_level, "The body is no object"};
+  if (!members) throw Refusal{Code::invalid_level, "The body is not a JSON object"};
   Config given;
   for (const auto& [name, value] : *members) {
     if (value.get<std::nullptr_t>()) continue;

@@ -26,7 +26,7 @@ bool is_spelled(std::string_view given, std::string_view capitals) {
 
 std::string object_text(const Json& object, std::string_view name) {
   const Json* member = member_of(object, name);
-  if (member && !member->get<Json::Object>()) invalid(in_quotes(name) + " is no object");
+  if (member && !member->get<Json::Object>()) invalid(in_quotes(name) + " is not an object");
   return member ? to_json(sorted(*member)) : "";
 }
 
@@ -41,13 +41,13 @@ std::int32_t number_in(const Json& object, std::string_view name) {
   const Json* member = member_of(object, name);
   if (!member) return 0;
   const auto* number = member->get<std::int64_t>();
-  if (!number || !std::in_range<std::int32_t>(*number)) invalid(in_quotes(name) + " is no number of 32 bits");
+  if (!number || !std::in_range<std::int32_t>(*number)) invalid(in_quotes(name) + " is not a 32-bit integer");
   return static_cast<std::int32_t>(*number);
 }
 
 Content read_content(const Json& object) {
   const auto language = member_of(object, "schemaType") ? language_named(object.text("schemaType")) : Language::avro;
-  if (!language) invalid("the schemaType is none of AVRO, JSON and PROTOBUF");
+  if (!language) invalid("the schemaType must be AVRO, JSON or PROTOBUF");
   Content content{
       *language, object.text("schema"), {}, object_text(object, "metadata"), object_text(object, "ruleSet")};
   if (content.text.empty()) invalid("it is empty");

@@ -58,8 +58,8 @@ std::optional<double> time_claim_ms(const Json& claims, std::string_view name) {
 
 Result<Principal, std::string> read_claims(const Json& claims, const JwtSettings& settings, double now_ms) {
   const double expires_ms = time_claim_ms(claims, "exp").value_or(0);
-  if (expires_ms <= now_ms) return Unexpected{"the token has run out, or has no exp"};
-  if (time_claim_ms(claims, "nbf").value_or(0) > now_ms + kSkewMs) return Unexpected{"the token does not hold yet"};
+  if (expires_ms <= now_ms) return Unexpected{"the token has expired, or has no exp"};
+  if (time_claim_ms(claims, "nbf").value_or(0) > now_ms + kSkewMs) return Unexpected{"the token is not valid yet"};
   if (!settings.issuer.empty() && claims.text("iss") != settings.issuer)
     return Unexpected{"the token has another issuer"};
   const auto audiences = claims.items("aud");

@@ -20,7 +20,7 @@ Verdict refused(std::string why) {
 }
 
 Verdict accepted(Principal principal, const Accounts& accounts) {
-  if (!is_valid_name(principal.name) || principal.name == kAnonymous) return refused("that is no name of a user");
+  if (!is_valid_name(principal.name) || principal.name == kAnonymous) return refused("the user name is invalid");
   if (const auto account = accounts.find(user_subject(principal.name));
       account && account->was_bound && principal.tenant.empty())
     return refused("that user of a tenant was deleted");
@@ -64,9 +64,9 @@ bool is_within(std::int64_t span_ms, std::int64_t since_ms, std::int64_t now_ms)
 /// Where people choose their own names one will choose `admin`.
 Verdict vouched(Principal principal, const Accounts& accounts) {
   const User* user = accounts.find_user(principal.name);
-  if (user && user->password.is_set()) return refused("a user of that name has a password here");
+  if (user && user->password.is_set()) return refused("a local user of that name has a password");
   if (!principal.tenant.empty() && (!is_valid_tenant(principal.tenant) || (user && user->tenant != principal.tenant)))
-    return refused("the tenant is none, or not that user's");
+    return refused("the tenant is invalid, or is not that user's");
   return accepted(std::move(principal), accounts);
 }
 
@@ -87,7 +87,7 @@ std::optional<Verdict> Verifier::recall(const Question& question) {
   const Password* password = password_of(claim.user, *accounts);
   switch (claim.by) {
     case Claim::By::nothing:
-      return refused(claim.user.empty() ? "what it sent makes no sense"
+      return refused(claim.user.empty() ? "the client's authentication message is malformed"
                                         : "wrong password, or no keys for that mechanism");
     case Claim::By::transport:
       return accepted({claim.user}, *accounts);
@@ -98,7 +98,7 @@ std::optional<Verdict> Verifier::recall(const Question& question) {
       const auto session = sessions_.find(claim.secret);
       if (!session || now_ms >= session->principal.expires_ms ||
           session->stamp != stamp_of(session->principal.name, *accounts))
-        return refused("the session is over");
+        return refused("the session has expired");
       return accepted(session->principal, *accounts);
     }
     case Claim::By::password:
@@ -109,7 +109,8 @@ std::optional<Verdict> Verifier::recall(const Question& question) {
     return accepted({*owner}, *accounts);
   if (is_jwt(claim)) return std::nullopt;
   if (claim.by == Claim::By::token) return refused("no such token");
-  if (claim.secret.empty() || !is_valid_name(claim.user)) return refused("no password, or no name of a user");
+  if (claim.secret.empty() || !is_valid_name(claim.user))
+    return refused("the password is missing, or the user name is invalid");
   const auto known = passwords_.find(both_of(claim));
   if (known && password && known->stamp == password->stamp()) return accepted({claim.user}, *accounts);
   if (known && !password && is_of_source(*known, settings_.sources) &&
@@ -156,7 +157,7 @@ Verdict Verifier::consult(const Question& question, const Clock& present_ms) {
 Verdict Verifier::ask_sources(const Question& question, const Clock& present_ms) {
   const auto& [claim, accounts, now_ms] = question;
   if (auto meanwhile = recall(question)) return *meanwhile;
-  if (!is_utf8(claim.secret)) return refused("the password is no text");
+  if (!is_utf8(claim.secret)) return refused("the password is not valid text");
   const SourceSettings& sources = settings_.sources;
   const std::pair<const std::string&, decltype(&ask_directory)> all[] = {{sources.http_url, ask_http_service},
                                                                          {sources.ldap_url, ask_directory}};
@@ -165,7 +166,7 @@ Verdict Verifier::ask_sources(const Question& question, const Clock& present_ms)
     if (all[i].first.empty()) continue;
     // All that have queued up behind one that hung get by here meanwhile, and do not wait their own time as well.
     if (is_within(kLeftAloneMs, failed_ms_[i], present_ms())) {
-      away = "a source did not answer a moment ago";
+      away = "an authentication source did not answer a moment ago";
       continue;
     }
     const SourceAnswer answer = all[i].second(sources, claim.user, claim.secret);
@@ -180,7 +181,7 @@ Verdict Verifier::ask_sources(const Question& question, const Clock& present_ms)
       passwords_.forget(both_of(claim));  // it has taken its yes back, whether or not the other is there
     }
   }
-  if (away.empty()) return refused("no source knows that user with that password");
+  if (away.empty()) return refused("no authentication source accepts that user and password");
   const auto known = passwords_.find(both_of(claim));
   if (known && is_of_source(*known, sources) && is_within(sources.cache_ms + sources.grace_ms, known->since_ms, now_ms))
     return vouched(known->principal, *accounts);
@@ -209,7 +210,7 @@ Verdict Verifier::check_jwt(const Question& question) const {
   if (!principal) return refused(principal.error());
   // Beside a password clients have to send some name, and send any.
   if (claim.by == Claim::By::token && !claim.user.empty() && claim.user != principal->name)
-    return refused("the token is another user's");
+    return refused("the token belongs to another user");
   return vouched(std::move(*principal), *accounts);
 }
 

@@ -108,7 +108,7 @@ std::string export_mosquitto_acl(const Accounts& accounts) {
     const auto filter = subject == kEverybody ? rule.names.text() : plain_filter(rule.names.text());
     if (access == std::end(kAccessWords) || !filter || trimmed(*filter) != *filter ||
         filter->find('\n') != std::string::npos || rule.from.bits != 0 || subject.starts_with("role:")) {
-      comments += "# Mosquitto has no words for: " + to_json(to_string(subject, rule)) + '\n';
+      comments += "# Not expressible in Mosquitto's format: " + to_json(to_string(subject, rule)) + '\n';
       return;
     }
     const bool is_general = subject == kEverybody || subject == user_subject(kAnonymous);

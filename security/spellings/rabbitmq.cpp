@@ -47,16 +47,16 @@ Json rabbitmq_user(std::string_view name, const User& user, bool with_keys) {
 
 Outcome<std::string> put_rabbitmq_user(Accounts& accounts, std::string_view name, const Json& body,
                                        std::uint32_t iterations) {
-  if (!body.get<Json::Object>()) return Unexpected{"a user is an object"};
+  if (!body.get<Json::Object>()) return Unexpected{"a user must be an object"};
   const User* known = accounts.find_user(name);
   std::optional<User> user = body.find("braid") ? read_stored_user(*body.find("braid")) : known ? *known : User();
-  if (!user) return Unexpected{"'braid' is not what an export has there"};
+  if (!user) return Unexpected{"'braid' does not have the format of an export"};
   if (body.find("tags")) user->roles = read_roles(body.find("tags"));
   if (const std::string password = body.text("password"); !password.empty()) {
     user->password = Password::of(password, iterations);
   } else if (!body.find("braid") && (body.find("password_hash") || body.find("password"))) {
     const auto hash = hash_of(body);
-    if (!hash) return Unexpected{"'password_hash' is none of 'hashing_algorithm'"};
+    if (!hash) return Unexpected{"'password_hash' does not match 'hashing_algorithm'"};
     user->password = *hash;
   }
   return accounts.put_user(name, std::move(*user));
@@ -93,7 +93,7 @@ Result<bool, std::string> put_rabbitmq_permission(Accounts& accounts, Permission
   for (const Verb verb : verbs_of(place)) {
     const Json* regex = body.find(to_string(verb));
     if (!regex || !regex->get<std::string>())
-      return Unexpected{"'" + std::string(to_string(verb)) + "' is missing, or no text"};
+      return Unexpected{"'" + std::string(to_string(verb)) + "' is missing, or is not a string"};
     const auto names = Pattern::make(Pattern::Form::regex, *regex->get<std::string>());
     if (!names) return Unexpected{names.error()};
     for (const Kind kind : place.of_topics ? std::vector{Kind::routing_key} : std::vector{Kind::queue, Kind::exchange})
@@ -128,7 +128,7 @@ Outcome<std::string> import_accounts(Accounts& accounts, const Json& from, std::
   for (Json user : from.items("users")) {
     const std::string name = user.text("name"), what = "user '" + name + "'";
     if (!hash_of(user)) {
-      left_out.push_back("the password of " + what + ": its hash is of no known kind");
+      left_out.push_back("the password of " + what + ": its hash type is unknown");
       user = Json::Object{{"tags", user.find("tags") ? *user.find("tags") : Json()}};
     }
     if (const auto put = put_rabbitmq_user(accounts, name, user, iterations); !put)

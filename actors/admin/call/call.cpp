@@ -65,7 +65,8 @@ void AdminCall::on_exit() {
 bool AdminCall::count_memory(std::uint64_t bytes) {
   memory_.set(bytes);
   if (bytes <= AdminRoute::kUsualBodyBytes || !services.budget.exceeded()) return true;
-  fail(503, "overloaded", "the broker has no memory for so long an answer now", "ask for a page");
+  fail(503, "overloaded", "the broker does not have enough memory for a response of this size",
+       "request a smaller page");
   return false;
 }
 
@@ -87,7 +88,7 @@ bool AdminCall::has_room_to_publish() {
   }
   const bool disk_is_low = services.disk_space->low();
   if (!disk_is_low && !services.budget.exceeded()) return true;
-  fail(503, "overloaded", disk_is_low ? "the broker's disk has too little room" : "the broker's memory is taken",
+  fail(503, "overloaded", disk_is_low ? "the broker is low on disk space" : "the broker's memory budget is exceeded",
        "try again later");
   return false;
 }

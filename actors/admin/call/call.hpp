@@ -66,7 +66,7 @@ class AdminCall final : public AdminAgent {
   void inquire(const Handle& whom, Request question, std::function<void(Reply&)> then) {
     ask(
         this, whom, std::move(question), [then = std::move(then)](Reply& reply) { then(reply); },
-        [this](const caf::error&) { fail(Errc::shutting_down, "the broker stops"); });
+        [this](const caf::error&) { fail(Errc::shutting_down, "the broker is stopping"); });
   }
   template <class Request>
   void inquire_partition(PartitionId partition, Request question,

@@ -43,7 +43,7 @@ void find_client(AdminCall& call, std::uint64_t id, bool kicks,
         *found = std::make_shared<ClientFacts>(std::move(facts));
         if (!kicks) return false;
         ++there.metrics.connections_kicked;
-        at->second.client->kick("an operator has ended the connection");
+        at->second.client->kick("an operator closed the connection");
         return false;
       },
       [found, then = std::move(then)] { then(*found); });

@@ -12,7 +12,7 @@ using GroupThen = std::function<void(GroupFacts&)>;
 
 bool is_answered(AdminCall& call, kafka::ErrorCode error) {
   if (error == kafka::ErrorCode::none || error == kafka::ErrorCode::group_id_not_found) return true;
-  call.fail(Errc::overloaded, "groups are still being read");
+  call.fail(Errc::overloaded, "groups are still being loaded");
   return false;
 }
 
@@ -51,7 +51,7 @@ void try_kind(AdminCall& call, const GroupCoordinator& coordinator, const std::s
 
 void describe_group(AdminCall& call, const std::string& name, GroupThen then) {
   const auto coordinator = coordinator_of(call.services, call.services.coordinators, name);
-  if (!coordinator) return call.fail(Errc::overloaded, "groups are still being read");
+  if (!coordinator) return call.fail(Errc::overloaded, "groups are still being loaded");
   call.inquire<GroupDescription>(*coordinator, DescribeGroup{name}, [=, &call](const GroupDescription& found) {
     if (!is_answered(call, found.error)) return;
     if (found.state == GroupState::dead) return try_kind(call, *coordinator, name, GroupKind::consumer, then);

@@ -11,7 +11,7 @@ Gate& gate_of(AdminCall& call, Gate::Way way) {
 }
 
 void fail_as_shut(AdminCall& call) {
-  call.fail(503, "withheld", "an extension that has to see each message is stopped", "see 'braid extension list'");
+  call.fail(503, "withheld", "an extension that must check each message is stopped", "see 'braid extension list'");
 }
 
 void run_steps(AdminCall& call, const std::shared_ptr<std::function<NextStep()>>& step) {
@@ -59,7 +59,7 @@ void judge_publish(AdminCall& call, const HookedMessage::Parts& parts, AdminResp
 void after_holds(AdminCall& call, AdminAgent::Then then) {
   if (!call.held) return then();
   std::exchange(call.held, nullptr)->then([&call, then](const ext::Status& status) {
-    status ? then() : call.fail(503, "not_stored", status.text, "it may be stored all the same; try again");
+    status ? then() : call.fail(503, "not_stored", status.text, "the message may have been stored anyway; try again");
   });
 }
 

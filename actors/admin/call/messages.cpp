@@ -103,7 +103,7 @@ Json decoded_json(const schemas::Reading& decoded, std::size_t most_bytes) {
   if (decoded.json.size() <= most_bytes)
     object.emplace_back("json", decoded.json);
   else
-    object.emplace_back("error", "decoded it is longer than max_value_bytes");
+    object.emplace_back("error", "the decoded value is longer than max_value_bytes");
   return object;
 }
 
@@ -124,7 +124,7 @@ std::optional<MessageFilter> MessageFilter::of(AdminCall& call) {
     filter.where = std::move(*compiled);
   }
   if (filter.name_is_filter || !mqtt::has_wildcard(name)) return filter;
-  call.invalid(fmt::format("'name' is no filter: {}", to_string(mqtt::check_topic_filter(name))));
+  call.invalid(fmt::format("'name' is not a valid MQTT filter: {}", to_string(mqtt::check_topic_filter(name))));
   return std::nullopt;
 }
 
@@ -257,7 +257,7 @@ void ShownMessages::work_elsewhere(AdminCall& call, const std::shared_ptr<ShownM
       self->spent_ns_ = 0;
       return then();
     }
-    if (!call.services.schemas) return call.fail(Errc::shutting_down, "the broker stops");
+    if (!call.services.schemas) return call.fail(Errc::shutting_down, "the broker is stopping");
     call.services.schemas->learn(topic->name, self->known_[topic->name], self->wanted_,
                                  call.guard([=, &call](TopicSchemas::KnownRef known) {
                                    self->known_[topic->name] = std::move(known);

@@ -21,7 +21,7 @@ std::optional<LogPosition> LogPosition::of(AdminCall& call, std::string_view nam
                                                                  : Is::offset;
   const auto value = parse_integer(std::string_view(text).substr(is == Is::offset ? 0 : 1));
   if (value && *value >= 0) return LogPosition{is, std::min<std::int64_t>(*value, INT64_MAX / 2)};
-  call.invalid(fmt::format("'{}' is no position", name),
+  call.invalid(fmt::format("'{}' is not a valid position", name),
                "start, end, an offset, -N, +N, or @ and milliseconds since 1970");
   return std::nullopt;
 }
@@ -38,7 +38,7 @@ std::optional<std::vector<TopicPlace>> places_of(AdminCall& call, const TopicRef
   for (const Json& each : call.given.body().items("partitions")) named.insert(*each.get<std::int64_t>());
   // A script whose list came out empty does not mean all.
   if (named.empty() && call.given.has("partitions")) {
-    call.invalid("'partitions' is empty", "leave it out for all of them");
+    call.invalid("'partitions' is empty", "omit it to select all partitions");
     return std::nullopt;
   }
   const auto count = static_cast<std::int64_t>(topic->partitions.size());
@@ -47,7 +47,7 @@ std::optional<std::vector<TopicPlace>> places_of(AdminCall& call, const TopicRef
     return std::nullopt;
   }
   if (named.empty() && topic->partitions.size() > most) {
-    call.invalid(fmt::format("the topic has more than {} partitions", most), "name those that you mean");
+    call.invalid(fmt::format("the topic has more than {} partitions", most), "list the partitions that you need");
     return std::nullopt;
   }
   std::vector<TopicPlace> places;
@@ -73,7 +73,7 @@ void locate(AdminCall& call, std::vector<TopicPlace>& places, LogPosition positi
   call.measure_logs(std::move(wanted), [=, &call, &places](const std::vector<AdminAgent::LogFigures>& logs) {
     for (std::size_t i = 0; i < places.size(); ++i) {
       TopicPlace& place = places[i];
-      if (!logs[i].is_known) return call.fail(Errc::not_leader, "a partition has no leader in reach");
+      if (!logs[i].is_known) return call.fail(Errc::not_leader, "a partition has no reachable leader");
       place.start = logs[i].start;
       place.end = logs[i].end;
       const auto from = [&](Offset otherwise) {

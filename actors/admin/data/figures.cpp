@@ -108,77 +108,85 @@ constexpr Family kOurPartitions[] = {
 };
 
 constexpr Family kOurQueues[] = {
-    {"braid_queue_ready_messages", "Messages that wait for a consumer", kOfQueue, BRAID_FIGURE((*it.queues)[i].ready)},
-    {"braid_queue_ready_bytes", "Their bodies", kOfQueue, BRAID_FIGURE((*it.queues)[i].ready_bytes)},
-    {"braid_queue_unacknowledged_messages", "Messages that consumers hold", kOfQueue,
+    {"braid_queue_ready_messages", "Messages that are ready for delivery", kOfQueue,
+     BRAID_FIGURE((*it.queues)[i].ready)},
+    {"braid_queue_ready_bytes", "Size of the bodies of ready messages", kOfQueue,
+     BRAID_FIGURE((*it.queues)[i].ready_bytes)},
+    {"braid_queue_unacknowledged_messages", "Messages that are delivered but not yet acknowledged", kOfQueue,
      BRAID_FIGURE((*it.queues)[i].unacknowledged)},
-    {"braid_queue_consumers", "Its consumers", kOfQueue, BRAID_FIGURE((*it.queues)[i].consumers)},
-    {"braid_queue_arrived_total", "Messages that it has got since it was declared", kOfQueue,
+    {"braid_queue_consumers", "Consumers of the queue", kOfQueue, BRAID_FIGURE((*it.queues)[i].consumers)},
+    {"braid_queue_arrived_total", "Messages that the queue has received since it was declared", kOfQueue,
      BRAID_FIGURE((*it.queues)[i].arrived)},
 };
 
 constexpr Family kKafkaExporter[] = {
-    {"kafka_brokers", "Nodes that are in reach", kOfNode, BRAID_FIGURE(it.node.nodes - it.node.nodes_unreachable)},
-    {"kafka_topic_partitions", "How many it has", kOfTopic, BRAID_FIGURE(it.topics[i]->partitions.size())},
-    {"kafka_topic_partition_current_offset", "What the next record gets", kOfPartition,
+    {"kafka_brokers", "Reachable nodes", kOfNode, BRAID_FIGURE(it.node.nodes - it.node.nodes_unreachable)},
+    {"kafka_topic_partitions", "Partitions of the topic", kOfTopic, BRAID_FIGURE(it.topics[i]->partitions.size())},
+    {"kafka_topic_partition_current_offset", "Offset of the next record", kOfPartition,
      BRAID_FIGURE(it.partitions[i].log.end.value)},
-    {"kafka_topic_partition_oldest_offset", "The first record that it still has", kOfPartition,
+    {"kafka_topic_partition_oldest_offset", "Offset of the oldest record", kOfPartition,
      BRAID_FIGURE(it.partitions[i].log.start.value)},
-    {"kafka_topic_partition_leader", "The node that leads it", kOfPartition,
+    {"kafka_topic_partition_leader", "ID of the leader node", kOfPartition,
      BRAID_FIGURE(it.loans->of(it.partitions[i].log.shard).borrower.value_or(it.node_id).value)},
-    {"kafka_topic_partition_replicas", "Nodes that keep it", kOfPartition, BRAID_FIGURE(it.replicas_of(i))},
-    {"kafka_topic_partition_in_sync_replica", "Those of them that are in sync", kOfPartition,
+    {"kafka_topic_partition_replicas", "Replicas of the partition", kOfPartition, BRAID_FIGURE(it.replicas_of(i))},
+    {"kafka_topic_partition_in_sync_replica", "In-sync replicas of the partition", kOfPartition,
      BRAID_FIGURE(it.in_sync_of(i))},
-    {"kafka_topic_partition_under_replicated_partition", "1 while not all are", kOfPartition,
+    {"kafka_topic_partition_under_replicated_partition", "1 while the partition is under-replicated", kOfPartition,
      BRAID_FIGURE(it.in_sync_of(i) < it.replicas_of(i))},
-    {"kafka_consumergroup_members", "How many it has", kOfGroup, BRAID_FIGURE(it.members[i].second)},
-    {"kafka_consumergroup_current_offset", "What the group has committed", kOfOffset,
+    {"kafka_consumergroup_members", "Members of the group", kOfGroup, BRAID_FIGURE(it.members[i].second)},
+    {"kafka_consumergroup_current_offset", "Committed offset of the group", kOfOffset,
      BRAID_FIGURE(it.lags[i].committed.value)},
-    {"kafka_consumergroup_current_offset_sum", "That of all partitions of a topic", kOfSum,
+    {"kafka_consumergroup_current_offset_sum", "Sum of the group's committed offsets in a topic", kOfSum,
      BRAID_FIGURE(it.sums[i].committed)},
-    {"kafka_consumergroup_lag", "Records that it has yet to read", kOfOffset, BRAID_FIGURE(it.lags[i].records)},
-    {"kafka_consumergroup_lag_sum", "Those of all partitions of a topic", kOfSum, BRAID_FIGURE(it.sums[i].lag)},
+    {"kafka_consumergroup_lag", "Lag of the group, in records", kOfOffset, BRAID_FIGURE(it.lags[i].records)},
+    {"kafka_consumergroup_lag_sum", "Sum of the group's lag in a topic", kOfSum, BRAID_FIGURE(it.sums[i].lag)},
 };
 
 constexpr Family kRabbitmq[] = {
     {"rabbitmq_identity_info", "Always 1; dashboards join with it", kOfIdentity, BRAID_FIGURE(1)},
-    {"rabbitmq_connections", "Of AMQP", kOfNode, BRAID_FIGURE(it.counted.amqp_connections)},
-    {"rabbitmq_channels", "Those that are open", kOfNode, BRAID_FIGURE(it.counted.amqp_channels)},
-    {"rabbitmq_consumers", "Of queues and streams", kOfNode, BRAID_FIGURE(it.counted.amqp_consumers)},
-    {"rabbitmq_queues", "Of all virtual hosts", kOfNode, BRAID_FIGURE(it.node.queues)},
-    {"rabbitmq_process_resident_memory_bytes", "What counts against the memory budget, not all of the process", kOfNode,
+    {"rabbitmq_connections", "AMQP connections", kOfNode, BRAID_FIGURE(it.counted.amqp_connections)},
+    {"rabbitmq_channels", "Open channels", kOfNode, BRAID_FIGURE(it.counted.amqp_channels)},
+    {"rabbitmq_consumers", "Consumers of queues and streams", kOfNode, BRAID_FIGURE(it.counted.amqp_consumers)},
+    {"rabbitmq_queues", "Queues in all virtual hosts", kOfNode, BRAID_FIGURE(it.node.queues)},
+    {"rabbitmq_process_resident_memory_bytes",
+     "Memory that counts against the memory budget, not that of the whole process", kOfNode,
      BRAID_FIGURE(it.node.memory_used_bytes)},
-    {"rabbitmq_resident_memory_limit_bytes", "That budget: past it publishers wait", kOfNode,
+    {"rabbitmq_resident_memory_limit_bytes", "The memory budget; above it, publishers are blocked", kOfNode,
      BRAID_FIGURE(it.node.memory_budget_bytes)},
-    {"rabbitmq_disk_space_available_bytes", "Left on the volume of the data", kOfNode,
+    {"rabbitmq_disk_space_available_bytes", "Free space on the data volume", kOfNode,
      BRAID_FIGURE(it.node.disk_free_bytes)},
-    {"rabbitmq_disk_space_available_limit_bytes", "With less publishers wait", kOfNode,
+    {"rabbitmq_disk_space_available_limit_bytes", "The minimum free space; below it, publishers are blocked", kOfNode,
      BRAID_FIGURE(it.least_disk_bytes)},
-    {"rabbitmq_alarms_memory_used_watermark", "1 while they wait for memory", kOfNode,
+    {"rabbitmq_alarms_memory_used_watermark", "1 while publishers are blocked by low memory", kOfNode,
      BRAID_FIGURE(it.memory_is_short)},
-    {"rabbitmq_alarms_free_disk_space_watermark", "1 while they wait for the disk", kOfNode,
+    {"rabbitmq_alarms_free_disk_space_watermark", "1 while publishers are blocked by low disk space", kOfNode,
      BRAID_FIGURE(it.disk_is_low)},
     {"rabbitmq_global_messages_received_total", "Published", kOfAmqp, BRAID_FIGURE(it.counted.amqp_published)},
-    {"rabbitmq_global_messages_delivered_total", "Sent to consumers", kOfAmqp, BRAID_FIGURE(it.counted.amqp_delivered)},
-    {"rabbitmq_global_messages_redelivered_total", "Sent again", kOfAmqp, BRAID_FIGURE(it.counted.amqp_redelivered)},
-    {"rabbitmq_global_messages_acknowledged_total", "By consumers", kOfAmqp,
+    {"rabbitmq_global_messages_delivered_total", "Messages delivered to consumers", kOfAmqp,
+     BRAID_FIGURE(it.counted.amqp_delivered)},
+    {"rabbitmq_global_messages_redelivered_total", "Messages redelivered", kOfAmqp,
+     BRAID_FIGURE(it.counted.amqp_redelivered)},
+    {"rabbitmq_global_messages_acknowledged_total", "Messages acknowledged by consumers", kOfAmqp,
      BRAID_FIGURE(it.counted.amqp_acknowledged)},
-    {"rabbitmq_global_messages_unroutable_dropped_total", "For which no queue was bound", kOfAmqp,
+    {"rabbitmq_global_messages_unroutable_dropped_total", "Messages dropped as unroutable", kOfAmqp,
      BRAID_FIGURE(it.counted.amqp_unroutable)},
-    {"rabbitmq_global_messages_dead_lettered_rejected_total", "By consumers", kOfNode,
-     BRAID_FIGURE(it.counted.amqp_dead_rejected)},
-    {"rabbitmq_global_messages_dead_lettered_expired_total", "By their age", kOfNode,
+    {"rabbitmq_global_messages_dead_lettered_rejected_total", "Messages dead-lettered because consumers rejected them",
+     kOfNode, BRAID_FIGURE(it.counted.amqp_dead_rejected)},
+    {"rabbitmq_global_messages_dead_lettered_expired_total", "Messages dead-lettered because they expired", kOfNode,
      BRAID_FIGURE(it.counted.amqp_dead_expired)},
-    {"rabbitmq_global_messages_dead_lettered_maxlen_total", "By a queue's length", kOfNode,
+    {"rabbitmq_global_messages_dead_lettered_maxlen_total", "Messages dead-lettered by a queue's length limit", kOfNode,
      BRAID_FIGURE(it.counted.amqp_dead_maxlen)},
-    {"rabbitmq_global_messages_dead_lettered_delivery_limit_total", "By their returns", kOfNode,
-     BRAID_FIGURE(it.counted.amqp_dead_delivery_limit)},
-    {"rabbitmq_queue_messages", "Ready or held", kOfQueue,
+    {"rabbitmq_global_messages_dead_lettered_delivery_limit_total", "Messages dead-lettered by the delivery limit",
+     kOfNode, BRAID_FIGURE(it.counted.amqp_dead_delivery_limit)},
+    {"rabbitmq_queue_messages", "Ready and unacknowledged messages", kOfQueue,
      BRAID_FIGURE((*it.queues)[i].ready + (*it.queues)[i].unacknowledged)},
-    {"rabbitmq_queue_messages_ready", "That wait for a consumer", kOfQueue, BRAID_FIGURE((*it.queues)[i].ready)},
-    {"rabbitmq_queue_messages_ready_bytes", "Their bodies", kOfQueue, BRAID_FIGURE((*it.queues)[i].ready_bytes)},
-    {"rabbitmq_queue_messages_unacked", "That consumers hold", kOfQueue, BRAID_FIGURE((*it.queues)[i].unacknowledged)},
-    {"rabbitmq_queue_consumers", "Its consumers", kOfQueue, BRAID_FIGURE((*it.queues)[i].consumers)},
+    {"rabbitmq_queue_messages_ready", "Messages that are ready for delivery", kOfQueue,
+     BRAID_FIGURE((*it.queues)[i].ready)},
+    {"rabbitmq_queue_messages_ready_bytes", "Size of the bodies of ready messages", kOfQueue,
+     BRAID_FIGURE((*it.queues)[i].ready_bytes)},
+    {"rabbitmq_queue_messages_unacked", "Messages that are delivered but not yet acknowledged", kOfQueue,
+     BRAID_FIGURE((*it.queues)[i].unacknowledged)},
+    {"rabbitmq_queue_consumers", "Consumers of the queue", kOfQueue, BRAID_FIGURE((*it.queues)[i].consumers)},
 };
 #undef BRAID_FIGURE
 
@@ -326,15 +334,18 @@ void compatible_figures(AdminCall& call) {
 
 std::string figures_reference() {
   std::string page =
-      "\n## Of queues\n\n`GET /metrics/detail?queue=NAME`, or `?queue=*` for all; `&vhost=` names their virtual "
-      "host.\n";
+      "\n"
+      "## Queue metrics\n\n"
+      "`GET /metrics/detail?queue=NAME`, or `?queue=*` for all. `&vhost=` selects the virtual host.\n";
   add_families(page, kOurQueues);
   page +=
-      "\n## Under the names of others\n\nFor dashboards and alerts that are there already. In a cluster the node that "
-      "leads the "
-      "shards answers these, and the\ndetails above.\n\n`GET /metrics/compat?as=kafka_exporter`:\n";
+      "\n"
+      "## Compatible metric names\n\n"
+      "These names let existing dashboards and alerts work. In a cluster, the data node serves these metrics and the\n"
+      "details above.\n\n"
+      "`GET /metrics/compat?as=kafka_exporter`:\n";
   add_families(page, kKafkaExporter);
-  page += "\n`GET /metrics/compat?as=rabbitmq`, as its Prometheus plugin names them for each queue:\n";
+  page += "\n`GET /metrics/compat?as=rabbitmq`, with the per-queue names of RabbitMQ's Prometheus plugin:\n";
   add_families(page, kRabbitmq);
   return page;
 }

@@ -144,9 +144,9 @@ bool open_group(AdminCall& call, Verb verb, kafka::OpenGroup& group) {
   if (group.is_denied())
     call.deny(verb, {Kind::group, call.names[0]});
   else if (call.names[0].empty())
-    call.invalid("a group has a name");
+    call.invalid("the group name must not be empty");
   else if (!group.coordinator)
-    call.fail(Errc::overloaded, "groups are still being read");
+    call.fail(Errc::overloaded, "groups are still being loaded");
   else
     return true;
   return false;
@@ -300,7 +300,7 @@ void seek_group(AdminCall& call) {
     seek->places = std::move(*places);
     for (const TopicPlace& place : seek->places) fetch.keys.push_back({topic->name, place.partition});
   } else if (call.given.has("partitions")) {
-    return call.invalid("partitions are of a topic", "name it");
+    return call.invalid("'partitions' requires a topic", "set 'topic'");
   }
   describe_group(call, seek->group.name, [=, &call](const GroupFacts& facts) mutable {
     if (!facts.members.empty() && !call.given.flag("dry_run")) return refuse_group(call, ErrorCode::non_empty_group);

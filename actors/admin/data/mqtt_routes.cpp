@@ -27,7 +27,7 @@ mqtt::Access* open_filter(AdminCall& call, const std::string& filter) {
   const auto fault = mqtt::check_topic_filter(filter, call.services.settings.mqtt_protocol.max_topic_levels);
   if (fault != mqtt::TopicFault::none || mqtt::is_shared(filter)) {
     call.invalid(fault == mqtt::TopicFault::none ? "a shared subscription would take messages from its members"
-                                                 : fmt::format("that is no filter: {}", to_string(fault)));
+                                                 : fmt::format("invalid MQTT filter: {}", to_string(fault)));
     return nullptr;
   }
   mqtt::Access& access = connect_over_mqtt(call);
@@ -137,7 +137,7 @@ void gather_names(AdminCall& call, mqtt::Access& access, const PageWish& wish,
 void list_names(AdminCall& call) {
   const auto level = call.share<NameLevel>();
   if (call.given.has("under")) level->front = call.given.text("under") + '/';
-  if (mqtt::has_wildcard(level->front)) return call.invalid("'under' is a name: it has no wildcards");
+  if (mqtt::has_wildcard(level->front)) return call.invalid("'under' must be an MQTT topic without wildcards");
   const auto wish = call.page_wish();
   mqtt::Access* access = wish ? open_filter(call, level->front + '#') : nullptr;
   if (!access) return;
@@ -190,7 +190,7 @@ void gather_retained(AdminCall& call, mqtt::Access& access, FindRetained request
       if (more && !shown->is_full() && call.age_ms() < search_ms)
         return gather_retained(call, access, request, shown, next);
       if (more && next.empty())
-        return call.fail(504, "timed_out", "two seconds were not enough to find a name that you may read",
+        return call.fail(504, "timed_out", "no MQTT topic that you may read was found within two seconds",
                          "give a narrower filter as 'name'");
       Json::Object rest;
       if (more) rest.emplace_back("next", to_cursor(next));
@@ -305,10 +305,11 @@ bool write_property(mqtt::PropertyWriter& to, const std::string& name, const std
 void answer_publish(AdminCall& call, mqtt::Access& access, const std::string& name, mqtt::ReasonCode reason,
                     std::size_t bytes) {
   using enum mqtt::ReasonCode;
-  if (reason == packet_too_large) return call.fail(413, "too_large", "the message is larger than its topic takes");
+  if (reason == packet_too_large)
+    return call.fail(413, "too_large", "the message is larger than its topic's max.message.bytes");
   if (is_failure(reason))
     return call.fail(503, "not_stored", fmt::format("the message was not confirmed: {}", to_string(reason)),
-                     "it may be stored all the same; try again");
+                     "the message may have been stored anyway; try again");
   const TopicRef topic =
       call.services.routes.topic_for(whole_mqtt_name(access.tenant(), name), call.services.directory);
   Json::Object said{{"name", name}, {"reached", reason != no_matching_subscribers}, {"topic", Json()}};
@@ -326,7 +327,7 @@ void store_named(AdminCall& call, mqtt::Access& access, const HookedMessage& jud
   if (!is_routable_name(name, call.services.settings.mqtt_protocol) ||
       parse_properties(properties.view(), place(mqtt::PacketType::publish), mqtt::Sender::client, UINT16_MAX,
                        message.properties))
-    return call.fail(422, "refused", "MQTT cannot carry what an extension has made of the message");
+    return call.fail(422, "refused", "an extension changed the message so that MQTT cannot carry it");
   auto& acknowledger = call.keep<mqtt::Acknowledger>();
   const auto receipt = acknowledger.open(PacketId{1}, message.qos);
   if (!access.publish(name, message, acknowledger, receipt, call.loop().wall_clock(), {}))
@@ -347,9 +348,10 @@ void publish_to_name(AdminCall& call) {
   const MqttSettings& settings = call.services.settings.mqtt_protocol;
   const std::string name = call.given.text("name");
   if (const auto fault = mqtt::check_topic_name(name, settings.max_topic_levels); fault != mqtt::TopicFault::none)
-    return call.invalid(fmt::format("'name' is no name of MQTT: {}", to_string(fault)));
-  if (!mqtt::is_open_to_clients(name)) return call.invalid("names under $SYS and $events are the broker's");
-  if (name.starts_with(mqtt::kDelayedPrefix)) return call.invalid("only clients of MQTT can publish to $delayed");
+    return call.invalid(fmt::format("'name' is not a valid MQTT topic: {}", to_string(fault)));
+  if (!mqtt::is_open_to_clients(name))
+    return call.invalid("MQTT topics under $SYS and $events are reserved for the broker");
+  if (name.starts_with(mqtt::kDelayedPrefix)) return call.invalid("only MQTT clients can publish to $delayed");
   const auto value = read_bytes(call.given.body(), "value", "value_encoding");
   if (!value) return call.invalid(value.error());
   mqtt::PropertyWriter properties;
@@ -364,7 +366,7 @@ void publish_to_name(AdminCall& call) {
   message.retain = call.given.flag("retain");
   if (parse_properties(properties.view(), place(mqtt::PacketType::publish), mqtt::Sender::client,
                        settings.max_user_properties, message.properties))
-    return call.invalid("MQTT cannot carry these headers: they are too many, or a property comes twice");
+    return call.invalid("MQTT cannot carry these headers: there are too many, or a property appears twice");
   const std::size_t bytes = name.size() + properties.size() + message.payload.size();
   if (bytes > settings.max_packet_bytes)
     return call.fail(413, "too_large", "the message is larger than mqtt.max_packet_bytes");

@@ -63,7 +63,7 @@ void trim_topic(AdminCall& call) {
   if (!topic) return;
   if (topic->internal) return call.invalid("the topic belongs to the broker");
   if (topic->settings.compacts() && !topic->settings.deletes_old())
-    return call.invalid("records of this topic go by their keys only", "add delete to its cleanup.policy");
+    return call.invalid("records of this topic are removed only by compaction", "add delete to its cleanup.policy");
   auto wanted = places_of(call, topic, most_partitions);
   if (!wanted) return;
   const auto places = call.share<std::vector<TopicPlace>>(std::move(*wanted));

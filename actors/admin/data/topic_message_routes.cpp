@@ -242,7 +242,7 @@ void read_topic(AdminCall& call) {
   if (!places) return;
   if (const std::string cursor = call.given.text("after"); !cursor.empty()) {
     if (!take_cursor(cursor, *places))
-      return call.invalid("'after' is no cursor", "give the 'next' of the page before");
+      return call.invalid("'after' is not a valid cursor", "use the 'next' of the previous page");
     position = {LogPosition::Is::forward, 0};
   }
   const auto scan = call.share<TopicScan>();
@@ -263,7 +263,7 @@ void store_record(AdminCall& call, TopicRef topic, const HookedMessage& message,
   const std::string name(message.topic());
   if (message.is_routed() && (!call.allow(Verb::write, {Kind::topic, name}) || !(topic = find_topic(call, name))))
     return;
-  if (topic->internal) return call.invalid("an extension routes it to a topic of the broker's");
+  if (topic->internal) return call.invalid("an extension routed the message to an internal topic");
   auto& access = call.access<kafka::Access>();
   if (access.has_fewer_in_sync(*topic))
     return call.fail(503, "not_enough_replicas", "fewer replicas are in sync than min.insync.replicas");

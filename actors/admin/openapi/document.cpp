@@ -87,15 +87,15 @@ Json responses_of(const AdminRoute& route, const CallText& text) {
     else if (!text.answer.empty() && status != "204")
       response.emplace_back("content", content_of(json, schema_of(text.answer)));
     if (route.method == "GET" && has_entity_tag(path))
-      response.emplace_back("headers",
-                            Json::Object{{"ETag", Json::Object{{"description", "Of what can be changed here"},
-                                                               {"schema", schema_of("text")}}}});
+      response.emplace_back(
+          "headers", Json::Object{{"ETag", Json::Object{{"description", "The version of the resource, for If-Match"},
+                                                        {"schema", schema_of("text")}}}});
     all.emplace_back(status, std::move(response));
   }
   const Json error = is_registry_path(path)   ? content_of(json, schema_of("RegistryError"))
                      : is_rabbitmq_path(path) ? content_of(json, schema_of("RabbitmqError"))
                                               : content_of("application/problem+json", schema_of("Problem"));
-  all.emplace_back("default", Json::Object{{"description", "It was refused, or has failed"}, {"content", error}});
+  all.emplace_back("default", Json::Object{{"description", "The request was rejected or failed"}, {"content", error}});
   return all;
 }
 
@@ -117,7 +117,7 @@ Json operation_of(const AdminRoute& route, const FoundCall& call) {
   if (route.method != "GET" && has_entity_tag(route.path))
     parameters.push_back(
         with_meaning(Json::Object{{"name", "If-Match"}, {"in", "header"}, {"schema", schema_of("text")}},
-                     "The ETag of this path's GET: 412 if it has another by now"));
+                     "The ETag from this path's GET. The response is 412 if it has changed"));
   if (!parameters.empty()) operation.emplace_back("parameters", std::move(parameters));
   if (route.body != AdminRoute::Body::none)
     operation.emplace_back("requestBody", body_of(text.body, route.body == AdminRoute::Body::needed));
@@ -157,15 +157,13 @@ Json openapi_document() {
   for (const auto& [name, way] : ways) security.push_back(Json::Object{{name, Json::Array()}});
   return Json::Object{
       {"openapi", "3.1.0"},
-      {"info",
-       Json::Object{
-           {"title", "Braid"},
-           {"version", version},
-           {"description",
-            "The admin port. Times are milliseconds since 1970 unless a name says otherwise. What is not known is null "
-            "or left "
-            "out. Under /api/v1 a parameter or field that is not named here is refused; answers may gain fields."},
-           {"license", Json::Object{{"name", "Apache License 2.0"}, {"identifier", "Apache-2.0"}}}}},
+      {"info", Json::Object{{"title", "Braid"},
+                            {"version", version},
+                            {"description",
+                             "The admin API. Times are milliseconds since 1970 unless a field's name says otherwise. "
+                             "Unknown values are null or omitted. Under /api/v1, parameters and fields that are not "
+                             "listed here are rejected. Responses may gain fields."},
+                            {"license", Json::Object{{"name", "Apache License 2.0"}, {"identifier", "Apache-2.0"}}}}},
       {"tags", std::move(tags)},
       {"security", std::move(security)},
       {"paths", std::move(paths)},

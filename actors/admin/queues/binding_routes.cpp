@@ -218,7 +218,7 @@ void post_binding(AdminCall& call) {
     if (!arguments) return;
     const amqp::DefineBinding request{
         vhost.name(), *ends.to_exchange, *ends.source, *ends.destination, call.given.text("routing_key"), *arguments};
-    if (request.key.size() > UINT8_MAX) return call.invalid("a routing key has at most 255 bytes");
+    if (request.key.size() > UINT8_MAX) return call.invalid("a routing key must be at most 255 bytes");
     define(call, access, request, [&call, request] {
       const std::string key = properties_key(request.key, amqp::in_order(amqp::Table(request.arguments.view())));
       call.answer(

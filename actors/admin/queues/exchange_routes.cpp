@@ -107,7 +107,7 @@ void put_exchange(AdminCall& call) {
   open_vhost(call, [&call](amqp::Access& access, amqp::VhostView& vhost) {
     const auto arguments = arguments_of(call);
     if (!arguments) return;
-    if (call.names[1].size() > UINT8_MAX) return call.invalid("an exchange's name has at most 255 bytes");
+    if (call.names[1].size() > UINT8_MAX) return call.invalid("an exchange name must be at most 255 bytes");
     const amqp::DefineExchange request{vhost.name(),
                                        exchange_named(call.names[1]),
                                        call.given.text("type"),
@@ -153,12 +153,12 @@ struct PropertiesOfJson {
     } else if constexpr (std::is_integral_v<Value>) {
       const auto number = parse_integer(text ? *text : to_json(*given));
       if (!number || !std::in_range<Value>(*number))
-        problem = "the property '" + name + "' is a number that AMQP can carry";
+        problem = "the property '" + name + "' must be a number that AMQP can carry";
       properties.*field = static_cast<Value>(number.value_or(0));
     } else if (text && text->size() <= UINT8_MAX) {
       properties.*field = *text;
     } else {
-      problem = "the property '" + name + "' is a text of at most 255 bytes";
+      problem = "the property '" + name + "' must be a string of at most 255 bytes";
     }
   }
 };
@@ -232,7 +232,7 @@ std::string publish_problem(const AdminCall& call, const PropertiesOfJson& read,
                             std::size_t bytes) {
   const amqp::BasicProperties& properties = read.properties;
   if (!read.problem.empty()) return read.problem;
-  if (key.size() > UINT8_MAX) return "a routing key has at most 255 bytes";
+  if (key.size() > UINT8_MAX) return "a routing key must be at most 255 bytes";
   if (bytes > call.services.settings.amqp_protocol.max_message_bytes)
     return "the message is larger than amqp.max_message_bytes";
   if (properties.has(amqp::PropertyFlag::user_id) && !call.caller.is_unlimited() &&

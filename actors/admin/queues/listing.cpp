@@ -47,7 +47,7 @@ class ListWriter {
     std::optional<NamePattern> pattern;
     if (given_.flag("use_regex")) {
       auto made = NamePattern::compile("(?is).*(?:" + name + ").*");
-      if (!made) return Unexpected{"'name' is no regular expression"};
+      if (!made) return Unexpected{"'name' is not a valid regular expression"};
       pattern = std::move(*made);
     }
     for (std::size_t i = 0; i < listing_.count; ++i)

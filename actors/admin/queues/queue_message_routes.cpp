@@ -115,7 +115,7 @@ void look_at_queue(AdminCall& call) {
     const std::string after = call.given.text("after");
     const auto from = after.empty() ? std::pair(place->max_priority, Offset(0)) : parse_message_id(after);
     from ? look.read_page(from->first, from->second)
-         : call.invalid("'after' is no cursor", "give the 'next' of the page before");
+         : call.invalid("'after' is not a valid cursor", "use the 'next' of the previous page");
   });
 }
 
@@ -157,7 +157,7 @@ void settle_taken(AdminCall& call, const amqp::QueuePlace& place, const std::sha
   if (how == Settlement::acknowledge) call.services.metrics.amqp_acknowledged += taken->got.size();
   const QueueHost& host = call.services.queues[place.loop];
   tell(&call, host, std::move(settle));
-  if (stops) return call.fail(Errc::shutting_down, "the node stops: no message was taken");
+  if (stops) return call.fail(Errc::shutting_down, "the node is stopping; no message was removed");
   // Whether or not that is on the disk, they are gone here; so the client gets them.
   call.inquire<SettlementsSynced>(host, SyncSettlements{}, [&call, taken](const SettlementsSynced&) {
     call.answer(made_elsewhere([taken, given = call.given] {

@@ -158,7 +158,7 @@ void show_queue(AdminCall& call) {
 }
 
 void put_queue(AdminCall& call) {
-  if (call.names[1].empty()) return call.invalid("a queue has a name");
+  if (call.names[1].empty()) return call.invalid("the queue name must not be empty");
   if (call.given.flag("exclusive")) return call.invalid("an exclusive queue belongs to a connection");
   open_vhost(call, [&call](amqp::Access& access, const amqp::VhostView& vhost) {
     auto arguments = arguments_of(call);

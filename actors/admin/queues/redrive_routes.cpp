@@ -40,7 +40,7 @@ class Redrive {
     std::set<std::pair<std::uint8_t, Offset>> named;
     for (const Json& id : call_.given.body().items("ids")) {
       const auto one = parse_message_id(*id.get<std::string>());
-      if (!one) return call_.invalid("'" + id.get<std::string>()->substr(0, 100) + "' is no id of a message");
+      if (!one) return call_.invalid("'" + id.get<std::string>()->substr(0, 100) + "' is not a valid message ID");
       if (named.insert(*one).second)
         stretches_.push_back({one->first, one->second, Offset(one->second.value + 1), true});
     }
@@ -146,7 +146,7 @@ class Redrive {
       return next();
     }
     // It would hold the stop up, and then be cut off between the two halves of a move.
-    if (call_.services.health->is_stopping()) return fail("the node stops", Errc::shutting_down);
+    if (call_.services.health->is_stopping()) return fail("the node is stopping", Errc::shutting_down);
     if (!call_.has_room_to_publish()) return;
     const PublishToQueues request{parcel.batch.finish(), {parcel.place.queue}, parcel.priority, true, true};
     call_.inquire<Published>(host_of(parcel.place), request, [this, &parcel, next](const Published& published) {
@@ -162,7 +162,9 @@ class Redrive {
       call_.services.metrics.amqp_redriven += taken;
       call_.inquire<QueueEmptied>(
           host_of(source_), RemoveMessages{source_.queue, parcel.runs}, [this, next](const QueueEmptied& removed) {
-            removed.error == QueueErrc::none ? next() : fail("they have arrived, and may still be here as well");
+            removed.error == QueueErrc::none
+                ? next()
+                : fail("the messages reached their destination, but may also still be in this queue");
           });
     });
   }

@@ -28,8 +28,8 @@ void watch_backup(Loop& loop, const std::shared_ptr<Backups>& backups, const std
 void begin_backup(AdminCall& call) {
   if (!call.services.loans->apart.empty())
     return call.fail(
-        409, "kept_apart", "shards are kept apart, so no node has all that a backup needs",
-        "if the keepers have room for all, set cluster.spread_replicas to false and wait until they have it");
+        409, "kept_apart", "replicas are spread over the nodes, so no node has all the data for a backup",
+        "if the voters have capacity for all data, set cluster.spread_replicas to false and wait until they have it");
   // Of a shard that is lent the data node may lack what was acknowledged last.
   if (call.services.has_residents && !call.services.lending.claim_all())
     return void(call.loop().after(Lending::kAskAgainMs, call.guard([&call] { begin_backup(call); })));
@@ -43,7 +43,7 @@ void begin_backup(AdminCall& call) {
       if (file.changed_ns != 0) entry.emplace_back("changed_ns", file.changed_ns);
       files.push_back(std::move(entry));
     }
-    log::info("admin", "a backup of {} files begins", files.size());
+    log::info("admin", "starting a backup of {} files", files.size());
     call.answer(Json::Object{{"id", (**held)->id},
                              {"cluster_id", call.services.cluster_id},
                              {"version", version},
@@ -63,7 +63,8 @@ void begin_backup(AdminCall& call) {
 
 std::shared_ptr<const HeldFiles> find_backup(AdminCall& call) {
   auto held = call.services.backups->find(call.names[0]);
-  if (!held) call.fail(404, "backup_ended", "that backup has ended: another has begun, or the node has started anew");
+  if (!held)
+    call.fail(404, "backup_ended", "that backup has ended: another one has started, or the node has restarted");
   return held;
 }
 

@@ -182,12 +182,12 @@ Result<std::string, std::string> HeldFiles::read_block(const File& file, std::ui
 Result<std::shared_ptr<const HeldFiles>, std::string> Backups::hold() try {
   constexpr int kTriesBesideLoops = 3, kTries = 8;
   const std::unique_lock alone(holding_, std::try_to_lock);
-  if (!alone) return Unexpected{"another backup is just beginning"};
+  if (!alone) return Unexpected{"another backup is starting"};
   const auto made = std::make_shared<HeldFiles>();
   made->id = security::random_word();
   for (int i = 0; i < kTries && made->files.empty(); ++i)
     made->files = try_to_hold(directory_, loops_, i >= kTriesBesideLoops);
-  if (made->files.empty()) return Unexpected{"the node has not come to rest for a moment"};
+  if (made->files.empty()) return Unexpected{"the node was too busy to take a consistent snapshot; try again"};
   std::shared_ptr<const HeldFiles> before = made;
   const std::lock_guard lock(mutex_);
   held_.swap(before);

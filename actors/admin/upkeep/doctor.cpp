@@ -24,7 +24,7 @@ Finding examine_open_files(const Settings& settings, const MachineFacts& facts) 
   if (facts.most_open_files < kBesideConnections || facts.open_files > facts.most_open_files / 10 * 9)
     return {"open files", Verdict::problem, are + ": " + raise};
   if (facts.most_open_files < wanted)
-    return {"open files", Verdict::warning, are + ", too few for limits.max_connections: " + raise};
+    return {"open files", Verdict::warning, are + ", and the limit is too low for limits.max_connections: " + raise};
   return {"open files", Verdict::fine, are};
 }
 
@@ -42,9 +42,10 @@ Finding examine_memory(const Settings& settings, const MachineFacts& facts) {
 
 Finding examine_clock(const MachineFacts& facts) {
   if (!facts.has_synchronized_clock)
-    return {"clock", Verdict::fine, "the system does not tell whether it is synchronized"};
+    return {"clock", Verdict::fine, "the system does not report whether it is synchronized"};
   if (*facts.has_synchronized_clock) return {"clock", Verdict::fine, "is synchronized"};
-  return {"clock", Verdict::warning, "is not synchronized, and retention, expiry and certificates go by it: run NTP"};
+  return {"clock", Verdict::warning,
+          "is not synchronized, but retention, expiry and certificates depend on it: run NTP"};
 }
 
 void examine_disk(const Settings& settings, std::vector<Finding>& findings) {
@@ -69,7 +70,8 @@ void examine_disk(const Settings& settings, std::vector<Finding>& findings) {
     findings.push_back({"disk", Verdict::fine, takes});
   const std::string left = fmt::format("{} of {} are left", in_mib(disk->usable_bytes), in_mib(disk->total_bytes));
   if (disk->usable_bytes < settings.limits.disk_free_bytes)
-    findings.push_back({"disk space", Verdict::problem, left + ", less than limits.disk_free_bytes: publishers wait"});
+    findings.push_back(
+        {"disk space", Verdict::problem, left + ", less than limits.disk_free_bytes: publishers are blocked"});
   else
     findings.push_back(
         {"disk space", disk->usable_bytes < disk->total_bytes / 10 ? Verdict::warning : Verdict::fine, left});
@@ -84,10 +86,10 @@ void examine_certificates(const TlsSettings& files, std::int64_t now_ms, std::ve
     const std::int64_t warning_s = each.is_revocation_list ? 24 * 3600 : files.expiry_warning_ms / 1000;
     if (left_s <= 0 || each.from_s > now_ms / 1000)
       findings.push_back(
-          {"certificate", Verdict::problem, each.what + (left_s <= 0 ? " has run out" : " does not hold yet")});
+          {"certificate", Verdict::problem, each.what + (left_s <= 0 ? " has expired" : " is not valid yet")});
     else
       findings.push_back({"certificate", left_s < warning_s ? Verdict::warning : Verdict::fine,
-                          fmt::format("{} runs out in {} days", each.what, left_s / (24 * 3600))});
+                          fmt::format("{} expires in {} days", each.what, left_s / (24 * 3600))});
   }
 }
 

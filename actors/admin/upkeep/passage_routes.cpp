@@ -109,7 +109,7 @@ void send_steps(AdminCall& call, const std::shared_ptr<StepWatch>& watch) {
 
 void follow_steps(AdminCall& call) {
   const std::string filter = call.given.has("name") ? call.given.text("name") : "#";
-  if (!mqtt::valid_topic_filter(filter)) return call.invalid("'name' is no filter");
+  if (!mqtt::valid_topic_filter(filter)) return call.invalid("'name' is not a valid MQTT filter");
   const auto watch = call.share<StepWatch>(filter, call.given.text("client_id"));
   // Recorders forget them when the call has ended.
   const auto watchers = call.share<std::vector<std::shared_ptr<SpanRecorder::Watcher>>>();

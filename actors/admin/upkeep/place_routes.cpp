@@ -8,7 +8,7 @@ namespace {
 
 void direct_cluster(AdminCall& call, cluster::Direction direction, Json answer) {
   const auto& link = call.services.member;
-  if (!link->status()) return call.invalid("this node is in no cluster");
+  if (!link->status()) return call.invalid("this node is not in a cluster");
   const auto answered = link->back_to(call.loop(), call.guard([&call, answer](const cluster::MemberAnswer& said) {
     said.error == Errc::none ? call.answer(answer) : call.fail(said.error, said.text);
   }));
@@ -18,7 +18,7 @@ void direct_cluster(AdminCall& call, cluster::Direction direction, Json answer) 
 template <bool names_nodes>
 void place_replicas(AdminCall& call) {
   const auto given = call.given.body().items("nodes");
-  if (names_nodes && given.empty()) return call.invalid("'nodes' is empty", "DELETE leaves the choice to the cluster");
+  if (names_nodes && given.empty()) return call.invalid("'nodes' is empty", "DELETE restores automatic placement");
   cluster::Direction direction{cluster::Direction::Kind::place, {}};
   for (const Json& node : given) direction.nodes.emplace_back(static_cast<std::int32_t>(*node.get<std::int64_t>()));
   direct_cluster(call, std::move(direction), Json::Object{{"wished", Json::Array(given.begin(), given.end())}});
@@ -29,7 +29,7 @@ void appoint_leader(AdminCall& call) {
   // The shards would come back at once, with a second break for every client.
   if (const auto status = call.services.member->status();
       status && !status->wishes.replicas.empty() && std::ranges::count(status->wishes.replicas, node) == 0)
-    return call.invalid("they were moved to other nodes than that", "`braid cluster rebalance` takes that back");
+    return call.invalid("the partitions were moved to other nodes", "`braid cluster rebalance` undoes the move");
   direct_cluster(call, {cluster::Direction::Kind::lead, {node}}, Json::Object{{"appointed", node.value}});
 }
 

@@ -32,11 +32,11 @@ class MessageTrace {
     name_ = name;
     if (!is_from_amqp_) for_rules_["topic"] = name;
     if (!mqtt::is_open_to_clients(name))
-      step("name", name, false, "clients may not publish under $SYS; this is for the broker's own");
+      step("name", name, false, "clients may not publish under $SYS, which is reserved for the broker");
     const TopicRef topic = call_.services.routes.topic_for(name, call_.services.directory);
     if (!topic) {
       step("topic", std::string(amqp::first_level(name)), false,
-           "there is none of that name, and no route leads to one: it is not stored");
+           "no topic has that name and no route matches, so the message is not stored");
       return ask_routers();
     }
     const std::int32_t partition = partition_for_key(name, static_cast<std::int32_t>(topic->partitions.size())).value;
@@ -57,10 +57,10 @@ class MessageTrace {
     for_rules_ = {{"topic", key}, {"exchange", exchange}};
     if (!through_exchange(vhost, exchange, key)) return ask_rules();
     if (const auto name = amqp::to_topic_name(key)) {
-      step("name", *name, true, "is what amq.topic makes of it for topics and MQTT");
+      step("name", *name, true, "is the MQTT topic that amq.topic maps the routing key to");
       return from_mqtt(*name);
     }
-    step("name", key, false, "stands for no name of MQTT, so it stays within AMQP");
+    step("name", key, false, "maps to no MQTT topic, so the message stays within AMQP");
     ask_rules();
   }
 
@@ -145,7 +145,7 @@ class MessageTrace {
   void name_subscription(const SubscribersListed::Match& match) {
     if (!match.shared.empty())
       return step("shared_subscription", match.shared, true,
-                  match.connected ? "one of its members gets it" : "no member is connected: it waits for one");
+                  match.connected ? "one of its members gets it" : "no member is connected: the message waits for one");
     // Who is in no registry is the broker's own: a tail of the admin port.
     if (!client_ids_.contains(match.client)) return;
     const std::string& id = client_ids_[match.client];
@@ -153,9 +153,9 @@ class MessageTrace {
       return step("subscription", id, true, fmt::format("is connected, and gets it at QoS {} at most", match.qos));
     const bool keeps_all = call_.services.settings.mqtt_protocol.queue_qos0;
     step("subscription", id, keeps_all || match.qos != 0,
-         keeps_all        ? "is away: it waits in its session"
-         : match.qos != 0 ? "is away: it waits in its session, unless it is sent at QoS 0"
-                          : "is away, and has subscribed at QoS 0, which is not kept (mqtt.queue_qos0)");
+         keeps_all        ? "is offline: the message is queued in its session"
+         : match.qos != 0 ? "is offline: the message is queued in its session, unless it is sent at QoS 0"
+                          : "is offline, and has subscribed at QoS 0, which is not queued (mqtt.queue_qos0)");
   }
 
   void finish() {
@@ -165,7 +165,7 @@ class MessageTrace {
     if (const auto key = amqp::to_routing_key(name_); !is_from_amqp_ && key)
       through_exchange(std::string(amqp::default_vhost), std::string(amqp::bridge_exchange), *key);
     else if (!is_from_amqp_)
-      step("exchange", std::string(amqp::bridge_exchange), false, "the name is too long for a routing key");
+      step("exchange", std::string(amqp::bridge_exchange), false, "the MQTT topic is too long for a routing key");
     ask_rules();
   }
 
@@ -188,8 +188,7 @@ class MessageTrace {
         is_complete_ = false;
       else if (!is_hidden({Kind::queue, name, vhost_name}))
         step("queue", name, true,
-             exchange.empty() ? "has the routing key for its name"
-                              : fmt::format("{} leads there with '{}'", exchange, key));
+             exchange.empty() ? "is named by the routing key" : fmt::format("{} leads there with '{}'", exchange, key));
     }
     for (const amqp::ExchangeNumber waiting : routed.delayed)
       step("exchange", std::string(topology.exchange_name(waiting)), true, "holds it for its x-delay");
@@ -232,7 +231,7 @@ void trace_message(AdminCall& call) {
     return call.invalid("expected either 'name', or 'exchange' with 'routing_key' and 'vhost'");
   const auto fault = mqtt::check_topic_name(given.text("name"), call.services.settings.mqtt_protocol.max_topic_levels);
   if (given.has("name") && fault != mqtt::TopicFault::none)
-    return call.invalid(fmt::format("'name' is no name of MQTT: {}", to_string(fault)));
+    return call.invalid(fmt::format("'name' is not a valid MQTT topic: {}", to_string(fault)));
   // Answered when what is stored of AMQP has been read.
   call.inquire<amqp::Defined>(call.services.amqp_definitions, amqp::OpenVhost{std::string(amqp::default_vhost)},
                               [&call, &given](amqp::Defined&) {

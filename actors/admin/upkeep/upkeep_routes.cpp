@@ -40,7 +40,7 @@ void change_log_levels(AdminCall& call) {
                                      levels.components.erase(name);
                                }));
   // Whatever they are now: who reads the log has to know why it says less.
-  log::write(log::Level::info, "admin", {}, "the levels of the log are " + to_json(now));
+  log::write(log::Level::info, "admin", {}, "the log levels are " + to_json(now));
   call.answer(now);
 }
 

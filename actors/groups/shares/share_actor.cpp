@@ -271,7 +271,7 @@ void ShareActor::written(const std::vector<SharedKey>& keys, const std::vector<E
       continue;
     }
     BRAID_LOG_LIMITED(warning, "group", {{"group", group_}},
-                      "the state of a share group was not kept: {}; trying again", to_string(errors[i]));
+                      "the state of a share group could not be stored: {}; trying again", to_string(errors[i]));
     if (shared->is_new) {  // perhaps for want of memory, which is no reason to hold the others up
       shared->expiry = after(kWriteAgainMs, [this, shared] { changed(*shared, {}); });
       continue;
@@ -305,8 +305,9 @@ void ShareActor::count(Session& session) {
 void ShareActor::count_memory(std::size_t& counted, std::size_t now) {
   bytes_ += now - std::exchange(counted, now);
   memory_.set(this, bytes_, [this] {
-    BRAID_LOG_LIMITED(warning, "group", {{"group", group_}},
-                      "memory is short and this share group kept {} bytes, more than others: its sessions end", bytes_);
+    BRAID_LOG_LIMITED(
+        warning, "group", {{"group", group_}},
+        "memory budget exceeded: this share group used {} bytes, more than others, so its sessions are closed", bytes_);
     quit();
   });
 }

@@ -61,7 +61,7 @@ ConsumerTold StreamsGroup::heartbeat(ConsumerGroup& group, ConsumerHeartbeat req
   }
   if (StreamsTasks owned; said.active) {
     if (!add_tasks(*said.active, topology, owned.active) || !add_tasks(*said.standby, topology, owned.standby))
-      return {ErrorCode::invalid_request, "the member has tasks of a subtopology that there is not"};
+      return {ErrorCode::invalid_request, "the member has tasks of an unknown subtopology"};
     request.owned = std::make_shared<const PartitionSet>(as_partitions(owned, process));
   } else if (before && before->epoch == request.epoch && revokes_only_untold(*before, group)) {
     request.owned = before->assigned;  // it names its tasks only when they change, so it would never say so

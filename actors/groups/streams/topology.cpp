@@ -80,7 +80,7 @@ std::string check_part(const Part& part, std::set<std::string>& read) {
   if (std::ranges::any_of(part.repartition_source_topics, [](const auto& each) { return each.partitions < 0; }))
     return "a repartition topic has a negative number of partitions";
   if (std::ranges::any_of(part.state_changelog_topics, [](const auto& each) { return each.partitions != 0; }))
-    return "a changelog topic says how many partitions it has";
+    return "a changelog topic must not specify its number of partitions";
   const auto are_within = [](const std::vector<std::int16_t>& indexes, std::size_t size) {
     return indexes.size() <= size &&
            std::ranges::all_of(indexes, [&](std::int16_t index) { return index >= 0 && std::cmp_less(index, size); });
@@ -117,7 +117,7 @@ StreamsWire decode_streams(const Bytes& encoded) {
 }
 
 Result<StreamsTopologyRef, std::string> StreamsTopology::read(Bytes encoded) {
-  if (encoded.size() > kMostBytes) return Unexpected{std::string("a topology has 1 MiB at most")};
+  if (encoded.size() > kMostBytes) return Unexpected{std::string("a topology must be at most 1 MiB")};
   auto said = decode_streams(encoded).topology;
   if (!said) return Unexpected{std::string("the topology cannot be read")};
   StreamsTopology topology{std::move(encoded), said->epoch, std::move(said->subtopologies), {}, {}};
@@ -136,12 +136,12 @@ Result<StreamsTopologyRef, std::string> StreamsTopology::read(Bytes encoded) {
     for (const auto& changelog : part.state_changelog_topics) topics.insert(changelog.name.str());
   }
   if (std::max(named, topics.size()) > kMostTopics)
-    return Unexpected{std::string("a topology has 2,000 topics at most")};
+    return Unexpected{std::string("a topology may have at most 2,000 topics")};
   for (const std::string& name : topics)
     if (!is_valid_topic_name(name) || name == kOffsetsTopic || name == kTransactionsTopic)
-      return Unexpected{std::string("it names a topic that is the broker's own, or cannot be one")};
+      return Unexpected{std::string("the topology names an internal or invalid topic")};
   if (!count_repartitions(topology.parts, counts))
-    return Unexpected{std::string("it does not follow how many partitions a repartition topic has")};
+    return Unexpected{std::string("the number of partitions of a repartition topic cannot be determined")};
   topology.topics = std::make_shared<const std::set<std::string>>(std::move(topics));
   return StreamsTopologyRef(std::make_shared<const StreamsTopology>(std::move(topology)));
 }

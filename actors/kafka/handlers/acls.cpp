@@ -41,18 +41,19 @@ Outcome<std::string> add_acl(security::Accounts& accounts, const CreateAclsReque
   const auto verb = static_cast<Verb>(acl.operation);
   const bool literal = acl.resource_pattern_type == kLiteralPattern;
   if (kind < Kind::topic || kind > Kind::transactional_id)
-    return Unexpected{"there are rules for topics, groups, transactional ids and the cluster"};
+    return Unexpected{"ACLs are supported for topics, groups, transactional ids and the cluster"};
   if (verb < Verb::all || verb > Verb::idempotent_write) return Unexpected{"there is no such operation"};
-  if (acl.permission_type != kAllowAcl && acl.permission_type != kDenyAcl) return Unexpected{"a rule allows or denies"};
+  if (acl.permission_type != kAllowAcl && acl.permission_type != kDenyAcl)
+    return Unexpected{"the permission type must be ALLOW or DENY"};
   if (acl.resource_name.empty() || (!literal && acl.resource_pattern_type != kPrefixedPattern))
-    return Unexpected{"a rule has a name or a prefix"};
+    return Unexpected{"the pattern type must be LITERAL or PREFIXED"};
   if (kind == Kind::cluster && acl.resource_name != kClusterName)
-    return Unexpected{"the cluster's name is kafka-cluster"};
+    return Unexpected{"the cluster's name must be kafka-cluster"};
   std::string_view name = acl.principal.view();
   const std::string_view type = security::take_until(name, ':');
-  if (type != "User" && type != "Role") return Unexpected{"a principal is User:NAME, User:* or Role:NAME"};
+  if (type != "User" && type != "Role") return Unexpected{"a principal must be User:NAME, User:* or Role:NAME"};
   const auto from = security::AddressRange::parse(acl.host.view());
-  if (!from) return Unexpected{"a host is *, an IP address or a range of them"};
+  if (!from) return Unexpected{"a host must be *, an IP address or an address range"};
   const auto names =
       kind == Kind::cluster || (literal && acl.resource_name == "*")
           ? Pattern()

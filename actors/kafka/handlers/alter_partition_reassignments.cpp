@@ -99,7 +99,7 @@ void reassign(Session& session, const Call& call, const std::shared_ptr<Reassign
                "some of these partitions are in one shard, and cannot have different leaders or replicas");
   if (work->crosses_a_move)
     return end(ErrorCode::reassignment_in_progress,
-               "the shard of one of these partitions is on its way elsewhere: cancel that first");
+               "the shard of one of these partitions is already being reassigned: cancel that first");
   if (!work->moves_all) return direct({cluster::Direction::Kind::order, {}, work->orders});
   if (work->has_other_wishes)
     return end(ErrorCode::invalid_replica_assignment,
@@ -113,7 +113,7 @@ void reassign(Session& session, const Call& call, const std::shared_ptr<Reassign
   if (wish == wished_before) return end(ErrorCode::none, "");
   if (wish && brokers.is_reassigning)
     return end(ErrorCode::reassignment_in_progress,
-               "this partition moves along with others that were wished elsewhere");
+               "this partition is moving together with others that are being reassigned");
   cluster::Direction direction{cluster::Direction::Kind::place, {}, work->orders};
   for (const std::int32_t id : wish.value_or(std::vector<std::int32_t>())) direction.nodes.emplace_back(id);
   direct(direction);
@@ -152,7 +152,8 @@ void alter_partition_reassignments(Session& session, const Call& call, AlterPart
         if (place.error_code == ErrorCode::invalid_replica_assignment) place.error_message = sentence;
         if (place.error_code == ErrorCode::no_reassignment_in_progress && partition &&
             !brokers->own_move_of(partition->shard).empty())
-          place.error_message = Text(std::string_view("the cluster moves it by itself, as for a drain or a new rack"));
+          place.error_message = Text(std::string_view(
+              "the cluster is moving this partition automatically, such as for a drain or a new rack"));
         if (place.error_code != ErrorCode::none) return;
         work->note(*brokers, partition, asked.replicas);
       },

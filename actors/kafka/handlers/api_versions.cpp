@@ -72,9 +72,9 @@ void update_features(Session& session, const Call& call, UpdateFeaturesRequest r
     }
     response.results.clear();
     response.error_code = ErrorCode::invalid_update_version;
-    response.error_message = Text(
-        std::string(update.feature.view().substr(0, 100)) +
-        (level == 0 ? " is no feature of Braid" : " is " + std::to_string(level) + " in Braid, and cannot be changed"));
+    response.error_message = Text(std::string(update.feature.view().substr(0, 100)) +
+                                  (level == 0 ? " is not a feature of Braid"
+                                              : " is " + std::to_string(level) + " in Braid, and cannot be changed"));
     break;
   }
   session.respond(call, response);

@@ -146,10 +146,11 @@ void change_configs(Session& session, std::vector<ConfigChange> changes, bool va
     if (!is_whole_cluster(change.resource_type, change.resource_name)) {
       if (only_takes_back(change)) continue;
       const bool broker = change.resource_type == static_cast<std::int8_t>(ConfigResource::broker);
-      refusal = {ErrorCode::invalid_request,
-                 broker ? "a broker's settings are its node's; what can be changed here are the defaults of the whole "
-                          "cluster (a broker without a name)"
-                        : "this kind of resource has no settings here"};
+      refusal = {
+          ErrorCode::invalid_request,
+          broker
+              ? "per-broker settings cannot be changed here, only the cluster-wide defaults (a broker without a name)"
+              : "this kind of resource has no settings here"};
       continue;
     }
     SetClusterSettings settings;

@@ -40,14 +40,14 @@ OpenResource open_config_resource(Session& session, Verb verb, std::int8_t type,
   Access& access = session.access();
   if (type == static_cast<std::int8_t>(ConfigResource::topic)) {
     const OpenTopic topic = access.open_topic(verb, name);
-    if (!topic) return {{topic.error(), topic.is_denied() ? "no rule allows that" : "there is no such topic"}};
+    if (!topic) return {{topic.error(), topic.is_denied() ? "no ACL allows this operation" : "there is no such topic"}};
     return {{}, topic, access.change(topic)};
   }
   const bool of_group = type == static_cast<std::int8_t>(ConfigResource::group);
   const CatalogActor* catalog = access.change(verb, of_group ? Resource{Kind::group, name} : kCluster);
   if (!catalog)
     return {{of_group ? ErrorCode::group_authorization_failed : ErrorCode::cluster_authorization_failed,
-             "no rule allows that"}};
+             "no ACL allows this operation"}};
   if (of_group) return {{}, {}, catalog, ResourceKind::group, whole_name(access.tenant(), name)};
   if (type == static_cast<std::int8_t>(ConfigResource::client_metrics))
     return {{}, {}, catalog, ResourceKind::client_metrics, std::string(name)};

@@ -48,18 +48,19 @@ std::string_view fault_of(const ConsumerGroupHeartbeatRequest& request, std::int
   if (is_empty(request.instance_id) || is_empty(request.rack_id)) return "an instance id or a rack id is empty";
   if (request.member_epoch < ConsumerHeartbeat::kLeavesForAWhile) return "there is no such member epoch";
   if (request.member_epoch == ConsumerHeartbeat::kLeavesForAWhile && !request.instance_id)
-    return "only a static member leaves for a while";
+    return "only a static member can leave temporarily";
   if (request.subscribed_topic_names && request.subscribed_topic_names->size() > kMostSubscribedNames)
-    return "a member names 20,000 topics at most";
+    return "a member may subscribe to at most 20,000 topics";
   if (!joins) return {};
   if (kind == GroupKind::share)
     return request.subscribed_topic_names && !request.subscribed_topic_names->empty()
                ? ""
-               : "who joins says what it subscribes to";
-  if (request.rebalance_timeout_ms < 0) return "who joins says its rebalance timeout";
+               : "a joining member must state its subscription";
+  if (request.rebalance_timeout_ms < 0) return "a joining member must state its rebalance timeout";
   if (!request.topic_partitions || !request.topic_partitions->empty())
-    return "who joins says that it has no partitions";
-  if (!request.subscribed_topic_names && !request.subscribed_topic_regex) return "who joins says what it subscribes to";
+    return "a joining member must state that it owns no partitions";
+  if (!request.subscribed_topic_names && !request.subscribed_topic_regex)
+    return "a joining member must state its subscription";
   return {};
 }
 
@@ -151,7 +152,8 @@ void take_heartbeat(Session& session, const Call& call, ConsumerGroupHeartbeatRe
   if (request.server_assignor && !(plugged && request.server_assignor->view() == plugged->assignor_name)) {
     const auto known = std::ranges::find(kAssignorNames, request.server_assignor->view());
     if (known == std::end(kAssignorNames))
-      return tell_consumer(session, call, {ErrorCode::unsupported_assignor, "the assignors are uniform and range"});
+      return tell_consumer(session, call,
+                           {ErrorCode::unsupported_assignor, "the supported assignors are uniform and range"});
     heartbeat.assignor = static_cast<Assignor>(known - kAssignorNames);
   }
   in_slices(session, [work = ConsumerHeartbeatWork(session, call, std::move(group), std::move(heartbeat),

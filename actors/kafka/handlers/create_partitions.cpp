@@ -82,8 +82,9 @@ void create_partitions(Session& session, const Call& call, CreatePartitionsReque
   if (create.topics.empty()) return session.respond(call, work->response);
 
   if (request.timeout_ms > 0)
-    session.set_deadline(call, request.timeout_ms,
-                         [work] { work->refuse_all(ErrorCode::request_timed_out, "it may still be done later"); });
+    session.set_deadline(call, request.timeout_ms, [work] {
+      work->refuse_all(ErrorCode::request_timed_out, "the operation may still complete later");
+    });
   ask(
       &session, *catalog, std::move(create),
       [work](const TopicsApplied& applied) {

@@ -28,7 +28,7 @@ struct Refusal {
 Refusal check_assignments(const CreateTopicsRequest::Topic& wanted, const Brokers& brokers) {
   if (wanted.num_partitions != kDefault || wanted.replication_factor != kDefault)
     return {ErrorCode::invalid_request,
-            "a topic has either assignments, or a number of partitions and a replication factor"};
+            "a topic must have either assignments, or a number of partitions and a replication factor"};
   std::set<std::int32_t> indexes;
   for (const CreateTopicsRequest::Assignment& assignment : wanted.assignments) {
     if (!brokers.can_hold(assignment.broker_ids)) return {ErrorCode::invalid_replica_assignment, brokers.sentence()};
@@ -45,13 +45,13 @@ Refusal check(const CreateTopicsRequest::Topic& wanted, const Brokers& brokers) 
     if (!config.value) return {ErrorCode::invalid_config, "setting \"" + config.name.str() + "\" has no value"};
   if (!wanted.assignments.empty()) return check_assignments(wanted, brokers);
   if (wanted.num_partitions < 1 && wanted.num_partitions != kDefault)
-    return {ErrorCode::invalid_partitions, "a topic has at least one partition"};
+    return {ErrorCode::invalid_partitions, "a topic must have at least one partition"};
   if (wanted.replication_factor != kDefault &&
       (wanted.replication_factor < 1 || wanted.replication_factor > std::ssize(brokers.all)))
     return {ErrorCode::invalid_replication_factor,
-            brokers.all.size() == 1
-                ? "there is one broker, so the replication factor is 1"
-                : "the replication factor is 1 to " + std::to_string(brokers.all.size()) + ": " + brokers.sentence()};
+            brokers.all.size() == 1 ? "there is one broker, so the replication factor must be 1"
+                                    : "the replication factor must be 1 to " + std::to_string(brokers.all.size()) +
+                                          ": " + brokers.sentence()};
   return {};
 }
 
@@ -173,8 +173,9 @@ void create(const std::shared_ptr<CreateWork>& work) {
   std::vector<std::int32_t> partitions;
   for (const NewTopic& topic : work->create.topics) partitions.push_back(topic.partitions);
   if (work->request.timeout_ms > 0)
-    session.set_deadline(work->call, work->request.timeout_ms,
-                         [work] { work->refuse_all(ErrorCode::request_timed_out, "it may still be done later"); });
+    session.set_deadline(work->call, work->request.timeout_ms, [work] {
+      work->refuse_all(ErrorCode::request_timed_out, "the operation may still complete later");
+    });
   ask(
       &session, *work->catalog, std::move(work->create),
       [work, partitions = std::move(partitions)](const TopicsApplied& applied) { respond(work, partitions, applied); },

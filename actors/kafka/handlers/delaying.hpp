@@ -39,7 +39,7 @@ struct Delaying : std::enable_shared_from_this<Delaying> {
     (is_taken ? session.services().metrics.delayed_taken : session.services().metrics.delayed_refused) += count;
     if (!is_taken) {
       appended.error = Errc::storage_failed;  // which every client tries again
-      appended.reason = "delayed records cannot be stored now, or as many wait as limits.max_delayed_bytes allows";
+      appended.reason = "delayed records cannot be stored now, or limits.max_delayed_bytes is reached";
     }
     ++answered;
     go_on();

@@ -54,7 +54,7 @@ void delete_topics(Session& session, const Call& call, DeleteTopicsRequest reque
     place.topic_id = wanted[i].topic_id;
     const bool by_id = !wanted[i].topic_id.is_zero();
     if (by_id == wanted[i].name.has_value()) {
-      work->refuse(i, ErrorCode::invalid_request, "a topic is named either by its name or by its id");
+      work->refuse(i, ErrorCode::invalid_request, "a topic must be given either by name or by id");
       continue;
     }
     const OpenTopic topic = by_id ? access.open_topic(Verb::remove, wanted[i].topic_id)
@@ -80,8 +80,9 @@ void delete_topics(Session& session, const Call& call, DeleteTopicsRequest reque
   if (remove.topics.empty()) return session.respond(call, work->response);
 
   if (request.timeout_ms > 0)
-    session.set_deadline(call, request.timeout_ms,
-                         [work] { work->refuse_all(ErrorCode::request_timed_out, "it may still be done later"); });
+    session.set_deadline(call, request.timeout_ms, [work] {
+      work->refuse_all(ErrorCode::request_timed_out, "the operation may still complete later");
+    });
   ask(
       &session, *catalog, std::move(remove),
       [work](const TopicsApplied& applied) {

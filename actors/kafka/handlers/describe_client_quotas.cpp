@@ -25,12 +25,12 @@ std::pair<ErrorCode, std::string_view> check(const DescribeClientQuotasRequest& 
       return {ErrorCode::invalid_request, "two components have the same type"};
     const auto match = static_cast<Match>(component.match_type);
     if (match != Match::exact && match != Match::everybody && match != Match::any)
-      return {ErrorCode::invalid_request, "there is no such way to match"};
+      return {ErrorCode::invalid_request, "unknown match type"};
     if ((match == Match::exact) != component.match.has_value())
-      return {ErrorCode::invalid_request, "a name is given for an exact match, and for no other"};
+      return {ErrorCode::invalid_request, "a name is required for an exact match, and not allowed otherwise"};
   }
   if (components.count(kQuotaIp) > 0 && components.size() > 1)
-    return {ErrorCode::invalid_request, "an ip has no user and no client id"};
+    return {ErrorCode::invalid_request, "an ip cannot be combined with a user or a client id"};
   return {ErrorCode::none, {}};
 }
 

@@ -33,7 +33,7 @@ class Describer {
     if (call.part * kNamedInPart <= kMostDescribedOfAnyName) return;
     for (OpenResource& found : found_)
       if (found.kind)
-        found.refusal = {ErrorCode::invalid_request, "one request describes 10000 such resources at most"};
+        found.refusal = {ErrorCode::invalid_request, "one request may describe at most 10000 such resources"};
   }
 
   DescribedConfigs describe() const {

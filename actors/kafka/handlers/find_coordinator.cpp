@@ -26,7 +26,7 @@ FindCoordinatorResponse::Coordinator find(Session& session, const Call& call, st
   } else if (session.access().misses_coordinator() && !needs_any_coordinator(session, call.key, call.version)) {
     // librdkafka waits for a coordinator that it was told of, also when Metadata has long since named another.
     found.error_code = ErrorCode::coordinator_not_available;
-    found.error_message = Text::literal("no node that leads the shards is in reach");
+    found.error_message = Text::literal("the data node is unreachable");
   } else {
     found.node_id = session.node_id();
     found.host = Text(session.endpoint().host);

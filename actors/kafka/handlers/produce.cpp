@@ -107,7 +107,7 @@ struct ProduceWork : std::enable_shared_from_this<ProduceWork> {
   void refused(ProduceResponse::Partition& place, const PartitionPlacement& partition, const Appended& appended) {
     const NumberedBatch* behind_gap = appended.error == Errc::out_of_order_sequence ? numbered_at(place) : nullptr;
     if (behind_gap && (would_overtake(behind_gap) || may_gap_close(*behind_gap)))
-      answer_with(place, ErrorCode::kafka_storage_error, "the batch before it has not come yet");
+      answer_with(place, ErrorCode::kafka_storage_error, "the previous batch has not arrived yet");
     else
       fail(place, to_error_code(appended.error), appended.reason);
     place.log_append_time_ms = -1;
@@ -128,11 +128,11 @@ struct ProduceWork : std::enable_shared_from_this<ProduceWork> {
   void answer_late() {
     held = session.hold_beyond_answer(call);
     // A vast answer would have to be written on the loop, where replies still change it.
-    may_not_be_late || is_vast ? have_sent_again("it is not finished in time") : session.respond(call, response);
+    may_not_be_late || is_vast ? have_sent_again("it did not finish in time") : session.respond(call, response);
   }
   /// For an idempotent producer, in the place of an error of which its partition knows nothing. The next batch could
   /// succeed, which librdkafka takes for an acknowledgement of all before it.
-  void have_sent_again(std::string_view why) { session.disconnect("a batch has to come again: " + std::string(why)); }
+  void have_sent_again(std::string_view why) { session.disconnect("a batch must be resent: " + std::string(why)); }
   void count_growth(std::size_t bytes) { growth.bytes += session.hold_bytes(bytes).bytes; }
   void release_growth() {
     if (growth.bytes > 0) session.release_held(std::exchange(growth, {}));
@@ -198,7 +198,7 @@ class Appender {
     if (lacks_residents_ && !work_->session.borrows()) return;
     // Every client tries this one again, for as long as it was told to (delivery.timeout.ms).
     refused_ = ErrorCode::kafka_storage_error;
-    reason_ = "the broker's disk has too little room";
+    reason_ = "the broker is low on disk space";
     work_->session.hold_back_producer();
   }
 

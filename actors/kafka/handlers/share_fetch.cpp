@@ -63,10 +63,10 @@ class ShareWork : public std::enable_shared_from_this<ShareWork<Request, Respons
     work->group_ = session.access().open_group(Verb::read, asked.group_id->view());
     if (!work->group_.coordinator) return work->refuse(work->group_.error, {});
     if (!asked.member_id || asked.member_id->empty()) fault = "the member has no id";
-    if (is_too_much(asked)) fault = "it names more partitions or records than a session has";
+    if (is_too_much(asked)) fault = "the request names more partitions or records than a session may have";
     if (!fault.empty()) return work->refuse(ErrorCode::invalid_request, fault);
     if (!kFetches && asked.share_session_epoch == ShareRecords::kOpens)
-      return work->refuse(ErrorCode::invalid_share_session_epoch, "a session begins with a fetch");
+      return work->refuse(ErrorCode::invalid_share_session_epoch, "a session must start with a fetch");
     in_slices(session, [work] { return work->step(); });
   }
 
@@ -88,7 +88,7 @@ class ShareWork : public std::enable_shared_from_this<ShareWork<Request, Respons
     if (kFetches && !known_.partition(key.partition)) place->second.error = known_.error();
     if (asked.acknowledgement_batches.empty() && kFetches) return {};
     if (request_.share_session_epoch == ShareRecords::kOpens)
-      return refuse(ErrorCode::invalid_request, "a session that begins has nothing to acknowledge"),
+      return refuse(ErrorCode::invalid_request, "the first request of a session cannot acknowledge records"),
              Next{.more = false};
     auto verdicts = verdicts_of(asked.acknowledgement_batches, request_.is_renew_ack);
     if (!known_.partition(key.partition))
@@ -152,7 +152,7 @@ class ShareWork : public std::enable_shared_from_this<ShareWork<Request, Respons
     // Clients do not know that a coordinator is asked. Without a session they begin anew.
     if (shared.error == ErrorCode::coordinator_not_available || shared.error == ErrorCode::not_coordinator ||
         shared.error == ErrorCode::coordinator_load_in_progress || shared.error == ErrorCode::group_id_not_found)
-      return refuse(ErrorCode::share_session_not_found, "the group is not there, or not ready");
+      return refuse(ErrorCode::share_session_not_found, "the group does not exist or is not ready");
     if (shared.error != ErrorCode::none) return refuse(shared.error, {});
     kFetches&& session_.services().delivery_hooks ? pass_hooks(shared.lock_ms) : respond(shared.lock_ms);
   }
@@ -230,23 +230,23 @@ void share_fetch(Session& session, const Call& call, ShareFetchRequest request) 
     for (const auto& asked : request.topics)
       if (const OpenTopic topic = session.access().open_topic(Verb::read, asked.topic_id))
         session.access().send_home(topic);
-    return session.disconnect("share groups are served by the data node, which gets these partitions now");
+    return session.disconnect("share groups are served by the data node, which is taking over these partitions now");
   }
   // Before it acquires records, which would be passed over for good.
   if (const Hooks* hooks = session.services().delivery_hooks; hooks && hooks->withholds_all())
-    return session.disconnect("an extension that has to see each record is stopped");
+    return session.disconnect("an extension that must check each record is stopped");
   ShareRecords wish;
   std::string_view fault;
   wish.wanted = {request.max_records, std::min<std::int64_t>(request.max_bytes, session.most_fetched_bytes()),
                  request.share_acquire_mode == kExactNumber};
   wish.wait_ms = request.max_wait_ms;
   if (request.share_acquire_mode != kWholeBatches && request.share_acquire_mode != kExactNumber)
-    fault = "there is no such mode of acquiring";
+    fault = "unknown acquire mode";
   if (request.is_renew_ack && (request.max_records | request.max_bytes | request.min_bytes | request.max_wait_ms) != 0)
-    fault = "a fetch that renews locks asks for no records, and does not wait";
+    fault = "a fetch that renews locks must not request records or wait";
   for (const auto& topic : request.forgotten_topics_data) {
     if (wish.forgotten.size() + topic.partitions.size() > ShareRecords::kMostPartitions) {
-      fault = "it forgets more partitions than a session has";
+      fault = "the request forgets more partitions than a session may have";
       break;
     }
     for (const std::int32_t partition : topic.partitions) wish.forgotten.push_back({topic.topic_id, partition});

@@ -28,16 +28,17 @@ std::string_view fault_of(const StreamsWire& request) {
   if (request.instance_id || request.member_epoch < ConsumerHeartbeat::kLeaves)
     return "static members are not supported";
   if (has_some(request.warmup_tasks) || has_some(request.task_offsets) || has_some(request.task_end_offsets))
-    return "tasks that warm up are not supported";
+    return "warm-up tasks are not supported";
   if (request.active_tasks.has_value() != request.standby_tasks.has_value())
-    return "a member names all kinds of its tasks or none";
+    return "a member must list all kinds of its tasks, or none";
   std::size_t owned = 0;
   for (const auto* role : {&request.active_tasks, &request.standby_tasks})
     for (std::size_t i = 0; *role && i < (*role)->size(); ++i)
-      if ((owned += 1 + (**role)[i].partitions.size()) > kMostOwnedTasks) return "a member has 20,000 tasks at most";
-  if (joins != request.topology.has_value()) return "the topology is said by who joins, and by nobody else";
-  if (joins && request.rebalance_timeout_ms < 0) return "who joins says its rebalance timeout";
-  if (joins && (!request.active_tasks || owned > 0)) return "who joins says that it has no tasks";
+      if ((owned += 1 + (**role)[i].partitions.size()) > kMostOwnedTasks)
+        return "a member may have at most 20,000 tasks";
+  if (joins != request.topology.has_value()) return "only a joining member may send the topology, and it must do so";
+  if (joins && request.rebalance_timeout_ms < 0) return "a joining member must state its rebalance timeout";
+  if (joins && (!request.active_tasks || owned > 0)) return "a joining member must state that it has no tasks";
   return {};
 }
 
@@ -94,7 +95,7 @@ StreamsAnswer answer_of(const ConsumerTold& told, const std::string& trouble) {
   if (shuts_down)
     response.status->push_back(
         {static_cast<std::int8_t>(StreamsStatus::shutdown_application),
-         Text::literal("a member has met a fatal error, and asks the whole application to end")});
+         Text::literal("a member had a fatal error, and requests that the whole application shut down")});
   if (tasks) {
     response.active_tasks = named_tasks(tasks->active, *topology);
     response.standby_tasks = named_tasks(tasks->standby, *topology);
@@ -182,7 +183,7 @@ class StreamsHeartbeatWork {
       about.client_tags = std::move(request_.client_tags);
       if (!about.client_tags || about.client_tags->size() < kMostAboutBytes) said.about = encode_streams(about);
       if (said.about.empty() || said.about.size() > kMostAboutBytes)
-        return refuse({ErrorCode::invalid_request, "process id, endpoint and tags have 4 KiB at most"});
+        return refuse({ErrorCode::invalid_request, "process id, endpoint and tags must be at most 4 KiB"});
       said.process = process_key(request_.process_id->view());
     }
     ConsumerHeartbeat heartbeat;

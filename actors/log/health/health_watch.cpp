@@ -20,14 +20,16 @@ constexpr std::int64_t kLookMs = 1000;
 /// What the records of a topic mean to clients, when some are lost.
 std::string_view loss_of(std::string_view topic) {
   if (topic == kOffsetsTopic) return "committed offsets of consumer groups may be older than they were, or missing";
-  if (topic == kTransactionsTopic) return "transactions may hang or end otherwise than their producers were told";
-  if (topic == kSchemasTopic) return "schemas may be missing, and the ids of the newest be given to others";
+  if (topic == kTransactionsTopic)
+    return "transactions may hang, or end differently from what their producers were told";
+  if (topic == kSchemasTopic) return "schemas may be missing, and the ids of the newest may be reused";
   if (topic == kRetainedTopic) return "retained messages may be older than they were, or missing";
-  if (topic == kQueuesTopic) return "acknowledged messages of queues may come again, and queues may be missing";
-  if (topic == kTierTopic) return "what object stores have may be unknown until `braid storage check --mend`";
+  if (topic == kQueuesTopic) return "acknowledged messages of queues may be redelivered, and queues may be missing";
+  if (topic == kTierTopic)
+    return "the contents of object stores may be unknown until you run `braid storage check --repair`";
   if (topic == kSessionsTopic)
-    return "MQTT sessions may lack subscriptions or be missing, with what waits in them, and QoS 2 messages may come "
-           "twice";
+    return "MQTT sessions may lack subscriptions or be missing, with their queued messages, and QoS 2 messages may be "
+           "delivered twice";
   return "these records are lost";
 }
 
@@ -82,18 +84,17 @@ class HealthWatch : public Pinned<HealthWatchActor::base> {
 
   caf::result<DamageAccepted> accept() {
     const DamageRegister::Accepted accepted = services_.health->damage.accept();
-    log::warning("health", "an operator has accepted {} damages", accepted.damages);
+    log::warning("health", "an operator has accepted the loss of {} damaged ranges", accepted.damages);
     auto promise = std::make_shared<Promise<DamageAccepted>>(this);
     auto later = promise->later();
-    save_accepted_damage(loop().disk(), services_.settings.storage.path + "/" + std::string(kAcceptedDamageFile),
-                         accepted.places, guard([promise, damages = accepted.damages](const Outcome<IoError>& saved) {
-                           if (!saved)
-                             log::warning("health",
-                                          "what was accepted cannot be stored, and is an alarm again after a "
-                                          "restart: {}",
-                                          saved.error().what);
-                           promise->deliver({damages, saved.has_value()});
-                         }));
+    save_accepted_damage(
+        loop().disk(), services_.settings.storage.path + "/" + std::string(kAcceptedDamageFile), accepted.places,
+        guard([promise, damages = accepted.damages](const Outcome<IoError>& saved) {
+          if (!saved)
+            log::warning("health", "the accepted loss cannot be stored, so the alarm returns after a restart: {}",
+                         saved.error().what);
+          promise->deliver({damages, saved.has_value()});
+        }));
     return later;
   }
 

@@ -19,7 +19,7 @@ HealthReport NodeHealth::report(Probe probe, std::int64_t now_ms) const {
   if (probe != Probe::ready) report.checks.push_back(loops_turn(now_ms));
   if (probe == Probe::live) return report;
   HealthCheck listening{"listening", {}}, caught_up{"caught up", {}}, staying{"not stopping", {}};
-  if (!listening_) listening.problems.emplace_back("the broker does not listen yet");
+  if (!listening_) listening.problems.emplace_back("the broker is not listening yet");
   for (const auto& [what, parts] : reading_) caught_up.problems.push_back(what + " are still being read from the log");
   if (stopping_) staying.problems.emplace_back("the broker is stopping");
   report.checks.push_back(std::move(listening));
@@ -30,7 +30,7 @@ HealthReport NodeHealth::report(Probe probe, std::int64_t now_ms) const {
   HealthCheck space{"disk space", {}};
   if (disk_low_)
     space.problems.emplace_back(
-        "the disk has less left than limits.disk_free_bytes: publishers wait until it has more");
+        "free disk space is below limits.disk_free_bytes: publishers are blocked until you free space");
   report.checks.push_back(std::move(space));
   report.checks.push_back(data_is_whole(now_ms));
   if (stores_) report.checks.push_back(*stores_);
@@ -41,7 +41,7 @@ HealthCheck NodeHealth::loops_turn(std::int64_t now_ms) const {
   HealthCheck check{"loops turn", {}};
   for (std::size_t i = 0; i < loops_.size(); ++i)
     if (loops_[i].turned_ms >= 0 && now_ms - loops_[i].turned_ms > kStuckMs)
-      check.problems.push_back("loop " + std::to_string(i) + " has not turned for " +
+      check.problems.push_back("loop " + std::to_string(i) + " has been stuck for " +
                                std::to_string((now_ms - loops_[i].turned_ms) / 1000) + " s");
   return check;
 }
@@ -60,13 +60,14 @@ HealthCheck NodeHealth::data_is_whole(std::int64_t now_ms) const {
   HealthCheck check{"stored data", {}};
   if (journals_gone_)
     check.problems.emplace_back(
-        "the folder journal of the data directory is gone: the next start will find no message");
+        "the journal folder of the data directory is missing: the next start will find no messages");
   if (!catalog_trouble_.empty()) check.problems.push_back(catalog_trouble_);
   const DamageRegister::Open open = damage.open(kDamagesShown);
   for (const DamageRegister::Damage& each : open.shown)
     check.problems.push_back(each.text + " (found " + std::to_string((now_ms - each.since_ms) / 1000) + " s ago)");
   if (open.damages > open.shown.size())
-    check.problems.push_back(std::to_string(open.damages - open.shown.size()) + " more damages are in the log");
+    check.problems.push_back(std::to_string(open.damages - open.shown.size()) +
+                             " more damaged ranges are listed in the log");
   return check;
 }
 

@@ -210,11 +210,10 @@ void Compactor::report() {
       log::warning("compaction", {{"topic", topic}}, "{} batches cannot be read and stay as they are",
                    taken.unreadable);
     if (taken.records == 0 || ++lines > kLines) continue;
-    log::info(
-        "compaction", {{"topic", topic}},
-        "{} records of {} partitions had newer ones of their keys, or none, or were aborted, and are gone: {} of {} "
-        "bytes are left",
-        taken.records, taken.partitions, taken.bytes_after, taken.bytes_before);
+    log::info("compaction", {{"topic", topic}},
+              "compaction removed {} records from {} partitions (superseded, without a key, or aborted): {} of {} "
+              "bytes are left",
+              taken.records, taken.partitions, taken.bytes_after, taken.bytes_before);
   }
   if (lines > kLines) log::info("compaction", "the same in {} further topics", lines - kLines);
 }

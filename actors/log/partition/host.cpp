@@ -294,9 +294,10 @@ void PartitionHostActor::retain(PartitionId partition, Timestamp now,
     journal.expire_producers(partition, now, services_.settings.kafka_protocol.producer_id_expiration_ms,
                              producers_.most());
   if (producers > producers_.most())
-    BRAID_LOG_LIMITED(warning, "partition", {{"topic", place->topic->name}},
-                      "producers take all of limits.memory_budget_bytes that they may: a partition with {} keeps {}",
-                      producers, producers_.most());
+    BRAID_LOG_LIMITED(
+        warning, "partition", {{"topic", place->topic->name}},
+        "producer state has reached its share of limits.memory_budget_bytes: a partition with {} keeps {}", producers,
+        producers_.most());
   const auto& settings = place->topic->settings;
   // State in the broker's own topics goes by snapshots, never by age; these are kept as their settings say.
   if (const std::string& name = place->topic->name;
@@ -339,8 +340,8 @@ void PartitionHostActor::report_removed() {
   std::size_t lines = 0;
   for (const auto& [topic, removed] : std::exchange(removed_, {})) {
     if (++lines > kLines) continue;
-    log::info("retention", {{"topic", topic}}, "{} records of {} partitions were past the topic's limits and are gone",
-              removed.records, removed.partitions);
+    log::info("retention", {{"topic", topic}}, "retention removed {} records from {} partitions", removed.records,
+              removed.partitions);
   }
   if (lines > kLines) log::info("retention", "the same in {} further topics", lines - kLines);
 }

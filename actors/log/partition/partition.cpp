@@ -138,7 +138,7 @@ bool Partition::answer_unless_new(const AppendBatch& request, const BatchHeader&
   if (header.has_producer()) {
     const auto verdict = judge(header, request);
     if (put_off_.would_overtake(NumberedBatch(header), loop().now_ms()) && !verdict.duplicate)
-      return refuse(promise, Errc::unknown_outcome, "the batch before it could not be stored"), true;
+      return refuse(promise, Errc::unknown_outcome, "the previous batch could not be stored"), true;
     if (verdict.error != Errc::none) return refuse(promise, verdict.error, to_string(verdict.error)), true;
     if (verdict.duplicate) return answer_duplicate(request, header, verdict.original, promise), true;
     Errc error = Errc::none;
@@ -384,7 +384,7 @@ void Partition::stored(const MessagesStored& message) {
   if (message.error != Errc::none) {
     routed_from_ = std::max(routed_from_, Offset(at->second.answer.base_offset.value + 1));
     at->second.answer.error = Errc::unknown_outcome;
-    at->second.answer.reason = "not every session or queue that it is for could store it";
+    at->second.answer.reason = "not every destination session or queue could store it";
     if (const OnceNames once = std::exchange(at->second.once, {}); !once.names.empty())
       services_.publish_names.know(names_here(once), services_.expiry_clock.now());
   }

@@ -82,7 +82,7 @@ void Partition::end_round(std::span<const Bytes> entries) {
   if (staged_.empty()) return tell_if_drained();
   // All, so that none overtakes one that is sent again. A restore may yet find them.
   if (loop().now_ms() - staged_.front().since_ms > services_.settings.tier.timeout_ms || !drained_.empty())
-    return refuse_staged(Errc::unknown_outcome, "the object store has not taken it");
+    return refuse_staged(Errc::unknown_outcome, "the object store did not accept it");
   ask_for_round();
 }
 

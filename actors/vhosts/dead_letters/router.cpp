@@ -96,7 +96,9 @@ class DeadLetterRouter : public Pinned<QueueListener::base> {
     // Each queue's letter is a copy of its own. They are turned away as by a journal that has too much to write, and do
     // not wait here: what is on its way may be refused, and then waits for its own dead letter.
     if (on_their_way_.bytes() > services_.budget.cache_bytes(services_.loops) && services_.budget.exceeded()) {
-      BRAID_LOG_LIMITED(warning, "amqp", {}, "dead letters are put off, those of refused messages lost: low on memory");
+      BRAID_LOG_LIMITED(warning, "amqp", {},
+                        "memory budget exceeded: dead-lettering is delayed, and dead letters of rejected messages are "
+                        "dropped; raise limits.memory_budget_bytes");
       return DeadLettersRouted{false, {}};
     }
     auto routing = std::make_shared<Routing>();
@@ -203,7 +205,7 @@ class DeadLetterRouter : public Pinned<QueueListener::base> {
     } else if (targets.empty()) {
       letter.kept = true;
       BRAID_LOG_LIMITED(warning, "amqp", {{"queue", queue}},
-                        "dead letters stay in their queue: no queue is there for them");
+                        "dead letters stay in their queue, because no queue is bound to receive them");
     } else if (targets.size() > 1 && part_arrivals_.has_any(routing.from) &&
                part_arrivals_.bytes() > services_.budget.cache_bytes(services_.loops) / 4) {
       // There is no room to remember who takes it. Queues whose letters all arrive are not held up.
@@ -263,7 +265,7 @@ class DeadLetterRouter : public Pinned<QueueListener::base> {
       } else {
         std::erase_if(targets, [](const Target& each) { return each.passes_on; });
         BRAID_LOG_LIMITED(warning, "amqp", {{"queue", name->queue}},
-                          "dead letters go no further: their message has been copied too often on its way");
+                          "dead letters are not routed further, because their message has been copied too often");
       }
       if (letters.keep && targets.size() == 1 && targets.front().is_bridge) {
         const std::optional<bool> arrives = leads_on(*routing, publish.routing_key);
@@ -389,7 +391,9 @@ class DeadLetterRouter : public Pinned<QueueListener::base> {
   /// must not take the room, and then the reserve, that deletes and restarts need.
   bool has_room_on_disk() const {
     if (services_.disk_space->room() != DiskRoom::exhausted) return true;
-    BRAID_LOG_LIMITED(warning, "amqp", {}, "dead letters are put off, those of refused messages lost: low on disk");
+    BRAID_LOG_LIMITED(
+        warning, "amqp", {},
+        "low on disk: dead-lettering is delayed, and dead letters of rejected messages are dropped; free disk space");
     return false;
   }
 

@@ -249,7 +249,7 @@ Refusal DefinitionsKeeper::check_memory(std::string_view verb, std::string_view 
   if (!memory_.is_full()) return {};
   return TopologyError{ReplyCode::precondition_failed,
                        "cannot " + std::string(verb) + " " + std::string(kind) + " '" + name +
-                           "': definitions take all of limits.memory_budget_bytes that they may"};
+                           "': definitions have reached their share of limits.memory_budget_bytes"};
 }
 
 void DefinitionsKeeper::count_room() {
@@ -344,8 +344,8 @@ void DefinitionsKeeper::drop(const DropExchange& request, Promise<Defined> promi
 
 void DefinitionsKeeper::define(const DefineVhost& request, Promise<Defined> promise) {
   if (request.name.empty() || request.name.size() > kMaxVhostNameBytes || request.name.find('\0') != std::string::npos)
-    return promise.deliver({TopologyError{ReplyCode::precondition_failed,
-                                          "the name of a vhost has 1 to 255 bytes and no zero among them"}});
+    return promise.deliver(
+        {TopologyError{ReplyCode::precondition_failed, "a vhost name must be 1 to 255 bytes, without zero bytes"}});
   if (auto refused = check_sizes({}, amqp::store(request).value->size())) return promise.deliver({std::move(refused)});
   const auto there = services_.amqp.find(request.name);
   if (const auto ending = stream_ends_.find(stream_topic(request.name, "")); !there && ending != stream_ends_.end())
@@ -405,8 +405,8 @@ void DefinitionsKeeper::drop(const DropVhost& request, Promise<Defined> promise)
     return answer_later(std::move(promise), Defined{no_vhost(request.name)},
                         amqp::store(DefineVhost{request.name}).key);
   if (request.name == default_vhost)
-    return promise.deliver(
-        {TopologyError{ReplyCode::precondition_failed, "vhost '/' stays: there AMQP meets topics and MQTT"}});
+    return promise.deliver({TopologyError{ReplyCode::precondition_failed,
+                                          "vhost '/' cannot be deleted, because it connects AMQP to topics and MQTT"}});
   for (const bool of_operator : {false, true})
     for (const auto& [name, policy] : view->policies(of_operator))
       next_.edits.push_back(forget(amqp::store(policy->definition())));

@@ -219,7 +219,7 @@ void DefinitionsKeeper::change_queues_at(std::uint32_t at, const std::shared_ptr
           [one_less, text = queue.name](const QueueChanged& changed) {
             // In force nevertheless, and set right again at the next start.
             if (changed.error == QueueErrc::storage_failed)
-              BRAID_LOG_LIMITED(error, "amqp", {}, "new rules of queue {} could not be stored", text);
+              BRAID_LOG_LIMITED(error, "amqp", {}, "the new policy settings of queue {} could not be stored", text);
             one_less();
           },
           [one_less](const caf::error&) { one_less(); });

@@ -21,8 +21,8 @@ std::string named(std::string_view queue, std::string_view vhost) {
 
 TopologyError storage_problem(QueueErrc error) {
   if (error == QueueErrc::overloaded) return {ReplyCode::resource_error, "too many queues"};
-  return {ReplyCode::internal_error, error == QueueErrc::unknown_outcome ? "it is not known whether it has happened"
-                                                                         : "the queue's storage failed"};
+  return {ReplyCode::internal_error,
+          error == QueueErrc::unknown_outcome ? "the outcome is unknown" : "the queue's storage failed"};
 }
 TopologyError host_is_gone() {
   return {ReplyCode::internal_error, "the node is shutting down"};
@@ -76,7 +76,7 @@ void DefinitionsKeeper::declare(const DefineQueue& given, Promise<QueueDefined> 
     return refuse({ReplyCode::access_refused, "queue name '" + request.name + "' contains reserved prefix '" +
                                                   std::string(reserved_prefix) + "*'"});
   if (request.name.size() > kMaxQueueNameBytes)
-    return refuse({ReplyCode::precondition_failed, "a queue's name has at most 255 bytes"});
+    return refuse({ReplyCode::precondition_failed, "a queue name must be at most 255 bytes"});
 
   if (!server_named) add_default_type(*view, request);
   Declaration declaration{request,
@@ -176,7 +176,7 @@ void DefinitionsKeeper::declared(const Declaration& declaration, const QueueDecl
   if (!answer.created) {
     const auto current = QueueDefinition::decode(answer.definition);
     if (answer.owner != QueueOwner::amqp || !current)
-      return refuse({ReplyCode::internal_error, "the queue is not one of AMQP"});
+      return refuse({ReplyCode::internal_error, "the queue is not an AMQP queue"});
     // Who declares an exclusive queue as a shared one is refused, even its owner.
     if (answer.exclusive_to != (request.exclusive && request.session ? request.session.id() : 0))
       return refuse(view->locked(request.name));

@@ -174,7 +174,7 @@ Policy::~Policy() = default;
 
 Result<std::shared_ptr<const Policy>, std::string> Policy::make(const DefinePolicy& definition) {
   if (definition.name.empty() || definition.name.size() > 255)
-    return Unexpected{std::string("the name of a policy has 1 to 255 bytes")};
+    return Unexpected{std::string("a policy name must be 1 to 255 bytes")};
   if (definition.pattern.size() > kMaxPatternBytes)
     return Unexpected{"the pattern is longer than " + std::to_string(kMaxPatternBytes) + " bytes"};
   std::shared_ptr<Policy> policy(new Policy(definition));

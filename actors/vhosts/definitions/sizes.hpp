@@ -11,7 +11,7 @@ namespace braid::amqp {
 
 /// `name`: of an exchange. `other_bytes`: of arguments, key or description.
 inline Refusal check_sizes(std::string_view name, std::size_t other_bytes) {
-  if (name.size() > 255) return TopologyError{ReplyCode::precondition_failed, "a name has up to 255 bytes"};
+  if (name.size() > 255) return TopologyError{ReplyCode::precondition_failed, "a name must be at most 255 bytes"};
   if (other_bytes > TableLimits{}.max_bytes)
     return TopologyError{ReplyCode::precondition_failed, "the definition is too large"};
   return {};

@@ -52,7 +52,7 @@ void acl_test(Call& call) {
 
 void mosquitto_import(Call& call) {
   const std::string text = read_input(call.operands[0]);
-  if (!is_mqtt_utf8(text)) fail("'" + call.operands[0] + "' is no text in UTF-8");
+  if (!is_mqtt_utf8(text)) fail("'" + call.operands[0] + "' is not valid UTF-8");
   const Json answer =
       call.ask("POST", api_mosquitto, Json::Object{{call.command.noun() == "user" ? "passwords" : "acl", text}});
   call.say(answer, "took " + text_of(answer, "lines") + " lines");

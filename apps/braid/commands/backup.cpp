@@ -33,14 +33,15 @@ class BackupDirectory {
     if (!exists(manifest_path())) return {};
     const auto manifest = parse_json(read_input(manifest_path(), 1 << 30));
     if (!manifest || manifest->items("files").empty()) fail(manifest_path() + " is damaged");
-    if (number_of(*manifest, "format") != manifest_format) fail(manifest_path() + " is of another version of Braid");
+    if (number_of(*manifest, "format") != manifest_format)
+      fail(manifest_path() + " was written by another version of Braid");
     return *manifest;
   }
 
   std::string read_block(const std::string& hash) const {
     std::string bytes = read_input(block_path(hash));
     if (block_hash(bytes) != hash)
-      fail(block_path(hash) + " is damaged; remove it, and the next backup brings it again");
+      fail(block_path(hash) + " is damaged; remove it, and the next backup fetches it again");
     return bytes;
   }
 
@@ -108,7 +109,8 @@ void check_catalog(const BackupDirectory& directory, const Json::Array& files, s
     if (file.text("name").starts_with("catalog.")) restore_file(directory, file, trial);
   const auto tried = try_catalog(trial, static_cast<std::uint64_t>(index));
   remove_path(trial);
-  if (!tried) fail("no broker could start from this one's catalog, so the backup stays as it was: " + tried.error());
+  if (!tried)
+    fail("the backup was not updated, because no broker could start from this broker's catalog: " + tried.error());
 }
 
 }  // namespace
@@ -167,9 +169,9 @@ void backup(Call& call) {
 }
 
 void restore(Call& call) {
-  if (call.has("store") != call.operands.empty()) fail("either DIR or --store is needed", exit_code::usage);
+  if (call.has("store") != call.operands.empty()) fail("expected either DIR or --store", exit_code::usage);
   if (call.has("store")) return restore_from_store(call);
-  if (call.has("folder") || call.has("dry-run")) fail("--folder and --dry-run go with --store", exit_code::usage);
+  if (call.has("folder") || call.has("dry-run")) fail("--folder and --dry-run require --store", exit_code::usage);
   const Settings settings = load_named_settings(call).settings;
   const std::string &data = settings.storage.path, mark = data + "/" + std::string(kUnfinishedRestore);
   const BackupDirectory directory(call.operands[0]);
@@ -179,7 +181,7 @@ void restore(Call& call) {
   {
     const auto held = lock_or_fail(data);
     if (!exists(mark) && !content_of(data).empty())
-      fail("'" + data + "' is not empty; storage.path names another directory");
+      fail("'" + data + "' is not empty; set storage.path to an empty directory");
     NewFile(mark).sync();
     sync_directory(data);
     for (const std::string& name : content_of(data))

@@ -97,7 +97,7 @@ void trace_start(Call& call) {
         if (event == "problem") fail(data.text("detail"));
         if (event == "ready") call.err << "waiting for messages" << std::endl;
         if (event == "dropped")
-          call.err << counted(number_of(data, "messages"), "step") << " left out: too many at once\n";
+          call.err << counted(number_of(data, "messages"), "step") << " skipped: too many at once\n";
         if (!event.empty()) return true;
         if (call.form() == OutputForm::json)
           call.out << to_json(data) << '\n';

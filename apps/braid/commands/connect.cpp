@@ -30,7 +30,7 @@ Json ask_connect(Call& call, const std::string& method, const std::string& path,
   const Json said = parse_json(answer.body).value_or({});
   if (answer.status == 200) return said;
   if (answer.status == 404 && said.text("code") == "not_found")
-    fail("the extension 'connect' does not run there; start the broker with --set 'extensions=[connect]'");
+    fail("connectors are disabled; restart the broker with --set 'extensions=[connect]'");
   std::vector<connect::Mistake> mistakes;
   for (const Json& each : said.items("mistakes"))
     mistakes.push_back({each.text("option"), each.text("text"), static_cast<int>(number_of(each, "line")),
@@ -135,7 +135,7 @@ void connect_reset(Call& call) {
     where.emplace_back("to", to);
   for (const char* option : {"partition", "task"})
     if (call.has(option)) where.emplace_back(option, call.number(option, 0, 0));
-  call.confirm("Move the position of " + call.operands[0] + "? Messages will be repeated or passed over.");
+  call.confirm("Move the position of " + call.operands[0] + "? Messages will be repeated or skipped.");
   say_result(call, ask_connect(call, "POST", connector_path(call, "/reset"), where));
 }
 
@@ -184,13 +184,13 @@ void connect_discard(Call& call) {
   const Json all = ask_connect(call, "GET", "connectors");
   for (const Json& each : all.items("connectors"))
     if (!path.empty() && each.text("dead_letter_topic") == topic && each.text("name") != call.operands[0])
-      fail(topic + " has those of " + each.text("name") + " too; `braid topic trim " + topic +
+      fail(topic + " also holds the dead letters of " + each.text("name") + "; `braid topic trim " + topic +
            " --before end` deletes all");
   const Json replaying = member_of(ask_connect(call, "GET", connector_path(call)), "replaying");
   if (const auto* left = replaying.get<std::int64_t>(); left && *left > 0)
     fail("some of them are still being replayed: try again later; `braid topic trim " + topic +
          " --before end` deletes them too");
-  call.confirm("Delete all in the topic of the dead letters of " + call.operands[0] + "?");
+  call.confirm("Delete all records in the dead-letter topic of " + call.operands[0] + "?");
   const Json answer = path.empty() ? Json::Object{} : call.ask("POST", path + "/trim", Json::Object{{"before", "end"}});
   call.say(answer, "the dead letters of " + call.operands[0] + " are deleted");
 }
@@ -214,52 +214,53 @@ std::vector<Command> connect_commands(const Options& asking, const Options& list
   for (const Option& each : listing)
     if (each.name == "output" || each.name == "no-headers") printing.push_back(each);
   return {
-      {"connect plugins", "[TYPE]", connect_plugins, "List the types of connectors, or the options of one",
+      {"connect plugins", "[TYPE]", connect_plugins, "List the connector types, or the options of one type",
        "braid connect plugins\n"
        "braid connect plugins postgresql",
        printing},
-      {"connect validate", "FILE", connect_validate, "Check a file of connectors; no broker is asked",
+      {"connect validate", "FILE", connect_validate, "Validate a connector file, without contacting a broker",
        "braid connect validate archive.yaml", printing},
       {"connect probe", "WHAT", connect_probe,
-       "Have the broker connect and log in at the other side, and change nothing\n"
-       "WHAT is a file, or else a connector that it has. The exit code is 1 when that fails.",
+       "Test the connection and authentication to the remote system, without changing anything\n"
+       "WHAT is a file, or the name of an existing connector. The exit code is 1 if the test fails.",
        "braid connect probe archive.yaml", listing},
       {"connect apply", "FILE", connect_apply,
-       "Create or change the connectors of a file\n"
-       "One that is there keeps its positions. The broker needs the extension `connect`.",
+       "Create or update the connectors in a file\n"
+       "An existing connector keeps its positions. The broker needs the extension `connect`.",
        "braid connect apply archive.yaml", listing},
       {"connect list", "", connect_list, "List the connectors, with their state and lag", "braid connect list",
        listing},
       {"connect describe", "CONNECTOR", connect_describe, "Show a connector's settings, tasks and positions",
        "braid connect describe archive", asking},
-      {"connect pause", "CONNECTOR", connect_order, "End its tasks; what comes meanwhile waits",
+      {"connect pause", "CONNECTOR", connect_order, "Stop a connector's tasks; new messages wait",
        "braid connect pause archive", asking},
-      {"connect reset", "CONNECTOR", connect_reset, "Move its positions",
+      {"connect reset", "CONNECTOR", connect_reset, "Move a connector's positions",
        "braid connect reset archive --to earliest --yes\n"
        "braid connect reset archive --to -1h --topic sensors --partition 0 --yes",
        beside(destroying,
               {{"--to WHERE", "earliest, latest, an offset, -1h, or 2031-05-01T12:00:00Z; for a source only earliest"},
-               {"--topic TOPIC", "Only in this one"},
-               {"-p, --partition N", "Only in this one"},
-               {"--position TEXT", "For a source: one that `describe` has shown"},
-               {"--task N", "Of a source: whose position"}})},
-      {"connect resume", "CONNECTOR", connect_order, "Go on from its positions", "braid connect resume archive",
-       asking},
-      {"connect restart", "CONNECTOR", connect_order, "Start its tasks anew, and read its secrets again",
+               {"--topic TOPIC", "Only this topic"},
+               {"-p, --partition N", "Only this topic"},
+               {"--position TEXT", "For a source: a position from `braid connect describe`"},
+               {"--task N", "For a source: the task whose position to move"}})},
+      {"connect resume", "CONNECTOR", connect_order, "Resume a connector from its positions",
+       "braid connect resume archive", asking},
+      {"connect restart", "CONNECTOR", connect_order, "Restart a connector's tasks, and reload its secrets",
        "braid connect restart archive", asking},
-      {"connect logs", "CONNECTOR", connect_logs, "Show the last hundred things that have happened to it",
-       "braid connect logs archive", beside(asking, {{"-f, --follow", "And those that happen from now on"}})},
-      {"connect letters", "CONNECTOR", connect_letters, "Show its dead letters, the oldest first, each with its reason",
-       "braid connect letters archive", beside(listing, {{"-n, --count N", "So many (default 100)"}})},
+      {"connect logs", "CONNECTOR", connect_logs, "Show a connector's last 100 events", "braid connect logs archive",
+       beside(asking, {{"-f, --follow", "Keep printing new events"}})},
+      {"connect dead-letters", "CONNECTOR", connect_letters,
+       "Show a connector's dead letters with their reasons, oldest first", "braid connect dead-letters archive",
+       beside(listing, {{"-n, --count N", "Maximum number to show (default 100)"}})},
       {"connect replay", "CONNECTOR", connect_order,
-       "Try those of its dead letters again that have not been replayed\n"
-       "One that fails again becomes a new dead letter.",
+       "Retry the dead letters that have not been replayed yet\n"
+       "A message that fails again becomes a new dead letter.",
        "braid connect replay archive", asking},
-      {"connect discard", "CONNECTOR", connect_discard, "Delete its dead letters",
+      {"connect discard", "CONNECTOR", connect_discard, "Delete a connector's dead letters",
        "braid connect discard archive --yes", destroying},
-      {"connect delete", "CONNECTOR", connect_delete, "Delete a connector and its positions; its topics stay",
+      {"connect delete", "CONNECTOR", connect_delete, "Delete a connector and its positions, but not its topics",
        "braid connect delete archive --yes", destroying},
-      {"connect reference", "", connect_reference, "Print the tables of all types and options",
+      {"connect reference", "", connect_reference, "Print the reference tables of all types and options",
        "braid connect reference"},
   };
 }

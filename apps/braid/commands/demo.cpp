@@ -57,7 +57,7 @@ void run_plant(Call& call, const std::stop_token& stop) {
   analyst.open_topic("sensors", false);
   auto read = analyst.offsets_at(KafkaClient::earliest);
   printer.consume("invoices");
-  call.out << "\nSensors publish over MQTT, a shop produces over Kafka, an office has queues of AMQP. Look at\n\n"
+  call.out << "\nSensors publish over MQTT, a shop produces over Kafka, and an office uses AMQP queues. Try:\n\n"
            << "  http://" << call.place().broker << "/\n  braid tail 'sensors/#'\n  braid consume sensors\n"
            << "  braid trace start\n  braid queue redrive alarms.dead\n\nCtrl-C ends it, and nothing is kept."
            << std::endl;
@@ -85,7 +85,7 @@ void demo(Call& call) {
   const Settings named = load_named_settings(call).settings;
   for (const ListenerSettings* listener : {&named.mqtt, &named.kafka, &named.amqp, &named.http})
     if (!listener->enabled || !is_loopback(listener->bind) || named.http.port <= 0 || needs_login(named))
-      fail_usage("a demo needs all its listeners on loopback, a number for listeners.http.port, and no log-in");
+      fail_usage("a demo requires all listeners on loopback, a fixed listeners.http.port, and no authentication");
   call.options.emplace("broker", Address{named.http.bind, static_cast<std::uint16_t>(named.http.port)}.text());
   // Its clients are nobody, whoever the user is elsewhere.
   for (const char* name : {"BRAID_USER", "BRAID_TOKEN"}) ::unsetenv(name);
@@ -101,7 +101,7 @@ void demo(Call& call) {
         } catch (const Failure& failure) {
           // Unless it is the broker's end.
           for (int beats = 0; beats < 20 && !stop.stop_requested(); ++beats) std::this_thread::sleep_for(kBeat);
-          if (!stop.stop_requested()) call.err << "the plant has stopped: " << failure.text << std::endl;
+          if (!stop.stop_requested()) call.err << "the demo traffic has stopped: " << failure.text << std::endl;
           return;
         }
     });

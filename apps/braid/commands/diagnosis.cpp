@@ -20,13 +20,13 @@ Finding compare_clocks(std::int64_t before_ms, std::int64_t theirs_ms, std::int6
   if (apart_ms < 2000) return {"clock here", Verdict::fine, "agrees with the broker's"};
   return {"clock here", Verdict::warning,
           "is " + std::to_string(apart_ms / 1000) +
-              " s from the broker's: times of records, and with them retention, will be off"};
+              " s from the broker's: record timestamps and retention will be off; run NTP"};
 }
 
 Finding follow_advertised(const Endpoint& dialled, const KafkaClient::Cluster& cluster, std::int32_t node) {
   const HostPort& address = cluster.advertised.at(node);
   const Endpoint told = dialled.at(address);
-  const std::string says = "Kafka's clients are sent to " + told.text() + " for node " + std::to_string(node);
+  const std::string says = "Kafka clients are sent to " + told.text() + " for node " + std::to_string(node);
   for (const auto& [other, its] : cluster.advertised)
     if (other != node && dialled.at(its).text() == told.text())
       return {"advertised address", Verdict::problem,
@@ -37,13 +37,13 @@ Finding follow_advertised(const Endpoint& dialled, const KafkaClient::Cluster& c
     return {"advertised address", Verdict::problem, says + ", but " + failure.text + ": change kafka.advertised"};
   }
   if (is_loopback(address.host) && is_ip_address(dialled.address.host) && !is_loopback(dialled.address.host))
-    return {"advertised address", Verdict::warning, says + ", which other machines take for themselves"};
-  return {"advertised address", Verdict::fine, says + ", which leads back"};
+    return {"advertised address", Verdict::warning, says + ", a loopback address that other machines cannot use"};
+  return {"advertised address", Verdict::fine, says + ", which reaches this broker"};
 }
 
 void examine_from_outside(Call& call, const std::function<void(const Finding&)>& note) {
   const Json health = parse_json(call.admin().exchange("GET", "/healthz").body).value_or({});
-  if (health.items("problems").empty()) note({"health", Verdict::fine, "the broker says that it is well"});
+  if (health.items("problems").empty()) note({"health", Verdict::fine, "the broker reports that it is healthy"});
   for (const Json& problem : health.items("problems")) note({"health", Verdict::problem, text_of(problem)});
   if (!call.ask("GET", "/api/v1/ports").find(call.place().is_encrypted() ? "kafka_tls" : "kafka")) return;
   try {
@@ -51,14 +51,15 @@ void examine_from_outside(Call& call, const std::function<void(const Finding&)>&
     const auto cluster = KafkaClient(dialled).describe_cluster();
     for (const auto& each : cluster.advertised) note(follow_advertised(dialled, cluster, each.first));
   } catch (const Failure& failure) {
-    note({"advertised address", Verdict::warning, "could not be asked for: " + failure.text});
+    note({"advertised address", Verdict::warning, "could not be fetched: " + failure.text});
   }
 }
 
 Json::Array examine(Call& call) {
   Json::Array findings;
   const auto note = [&](const Finding& finding) { findings.push_back(finding.as_json()); };
-  std::string absence = call.has("config") || call.has("set") ? "it was not asked, since settings are named" : "";
+  std::string absence =
+      call.has("config") || call.has("set") ? "the broker was not contacted, because settings were given" : "";
   try {
     if (absence.empty()) call.admin().exchange("GET", "/livez");
   } catch (const Failure& failure) {
@@ -66,7 +67,7 @@ Json::Array examine(Call& call) {
     absence = failure.text;
   }
   if (!absence.empty()) {
-    note({"broker", Verdict::fine, "this machine is looked at in its place: " + absence});
+    note({"broker", Verdict::fine, "checking this machine instead: " + absence});
     for (const Finding& finding : examine_machine(load_named_settings(call).settings, wall_clock_ms())) note(finding);
     return findings;
   }
@@ -136,11 +137,11 @@ void debug_bundle(Call& call) {
   }
   tar.append(1024, '\0');
   ByteWriter packed;
-  if (!compress(Compression::gzip, tar, packed)) fail("there is no memory to compress it");
+  if (!compress(Compression::gzip, tar, packed)) fail("not enough memory to compress the bundle");
   const std::string file = call.operands.empty() ? "braid-bundle.tar.gz" : call.operands[0];
   NewFile(file).append(packed.view());
   call.say(Json::Object{{"file", file}, {"refused", missing}},
-           "wrote " + file + "; it has names of topics, queues and users, and clients' addresses" +
+           "wrote " + file + "; it contains the names of topics, queues and users, and client addresses" +
                (missing.empty() ? "" : "; the broker refused " + text_of(missing)));
 }
 

@@ -140,7 +140,7 @@ void tail(Call& call) {
     if (event == "problem") fail(data.text("detail"));
     if (event == "ready") call.err << "waiting for messages" << std::endl;
     if (event == "dropped")
-      call.err << counted(number_of(data, "messages"), "message") << " left out: too many at once\n";
+      call.err << counted(number_of(data, "messages"), "message") << " skipped: too many at once\n";
     if (event.empty() || event == "message") printer.print(record_in(data, call.has("queue") ? "exchange" : "name"));
     return printer.flush();
   });

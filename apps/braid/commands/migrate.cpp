@@ -25,7 +25,7 @@ std::vector<SettingsFile> included_files(const std::string& directory) {
 
 std::string read_text(const std::string& file, std::string_view without_one) {
   const std::string text = file.empty() ? std::string(without_one) : read_input(file);
-  if (!is_mqtt_utf8(text)) fail("'" + file + "' is no text in UTF-8");
+  if (!is_mqtt_utf8(text)) fail("'" + file + "' is not valid UTF-8");
   return text;
 }
 
@@ -54,7 +54,7 @@ void migrate_mosquitto(Call& call) {
   for (const auto& finding : migration.findings) findings.push_back(finding_json(finding));
   for (const auto& [setting, text] : check_settings(migration.settings)) conflicts.push_back(setting + ": " + text);
   if (call.has("write")) {
-    if (exists(call.text("write"))) fail("'" + call.text("write") + "' is there already");
+    if (exists(call.text("write"))) fail("'" + call.text("write") + "' already exists");
     replace_file(call.text("write"), mosquitto::to_settings_file(migration.settings));
   }
   if (call.has("import")) call.ask("POST", "/api/v1/mosquitto", Json::Object{{"passwords", passwords}, {"acl", acl}});
@@ -65,14 +65,14 @@ void migrate_mosquitto(Call& call) {
       [&] {
         print_items(call.out, findings, {"place", "option", "outcome", "detail"});
         call.out << '\n';
-        for (const Json& conflict : conflicts) print_table(call.out, {{"to be mended by hand: " + text_of(conflict)}});
+        for (const Json& conflict : conflicts) print_table(call.out, {{"fix by hand: " + text_of(conflict)}});
         call.out << (call.has("write") ? "wrote the settings to " + call.text("write")
                                        : "--write FILE writes the settings")
                  << '\n'
-                 << (call.has("import") ? "imported " : "--import gives a running broker ")
-                 << counted(user_count, "user") << " and " << counted(line_count, "line") << " of rules"
-                 << (has_rules && migration.acl_file.empty() ? ", by which all may everything" : "")
-                 << "\nsessions and retained messages stay with Mosquitto\n";
+                 << (call.has("import") ? "imported " : "--import would import ") << counted(user_count, "user")
+                 << " and " << counted(line_count, "line") << " of ACLs"
+                 << (has_rules && migration.acl_file.empty() ? ", which allow everything to everyone" : "")
+                 << "\nsessions and retained messages are not migrated\n";
       });
 }
 

@@ -104,7 +104,7 @@ void queue_redrive(Call& call) {
   call.say(Json::Object{{"moved", moved}, {"skipped", skipped}, {"to", to}, {"applied", !call.has("dry-run")}},
            (call.has("dry-run") ? "would move " : "moved ") + counted(moved, "message") +
                (moved > 0 ? ": " + text_of(to) : "") + (skipped > 0 ? "; " + std::to_string(skipped) + " stay" : "") +
-               (is_unfinished ? "; time was up before the rest was looked at" : ""));
+               (is_unfinished ? "; timed out before the rest was examined" : ""));
 }
 
 void queue_delete(Call& call) {

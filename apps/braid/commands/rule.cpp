@@ -26,7 +26,7 @@ Json ask_rules(Call& call, const std::string& method, const std::string& path, c
   if (answer.status == 200) return said;
   const std::string code = said.text("code"), detail = said.text("detail");
   if (answer.status == 404 && code == "not_found")
-    fail("the extension 'rules' does not run there; start the broker with --set 'extensions=[rules]'");
+    fail("SQL rules are disabled; restart the broker with --set 'extensions=[rules]'");
   if (said.find("excerpt")) print_lines(call.err, said.text("excerpt"), "");
   if (code == "invalid_rule" && call.has("sql")) fail(detail.substr(detail.find(": ") + 2));  // its line is ours
   if (code == "invalid_rule" || code == "failed_test") fail((file.empty() ? "" : file + ", ") + detail);
@@ -97,7 +97,7 @@ void rule_test(Call& call) {
   if (call.operands.size() + call.options.count("rule") + call.options.count("sql") != 1)
     fail_usage("expected one of FILE, --rule and --sql");
   if (!call.has("topic") && (call.has("payload") || call.has("header") || call.has("field") || call.has("sql")))
-    fail_usage("a message needs its --topic");
+    fail_usage("a message requires --topic");
   Json::Object body;
   if (call.has("rule")) body.emplace_back("name", call.text("rule"));
   if (!call.operands.empty()) body.emplace_back("text", read_input(call.operands[0]));
@@ -109,7 +109,7 @@ void rule_test(Call& call) {
   if (call.has("topic")) body.emplace_back("message", message_of_options(call, call.text("topic")));
   const Json answer = ask_rules(call, "POST", "test", body, call.operands.empty() ? "" : call.operands[0]);
   if (!call.has("topic") && answer.items("tests").empty())
-    fail("there are no 'tests' in it; --topic and --payload give a message");
+    fail("the file has no 'tests'; give a message with --topic and --payload");
   for (const Json& each : answer.items(call.has("topic") ? "results" : "tests"))
     if (each.text("outcome") == "failed" || member_of(each, "passed") == Json(false)) call.exit_code = exit_code::error;
   if (!call.has("topic")) return call.show_list(answer, answer.items("tests"), {"rule", "line", "passed", "why"});
@@ -132,35 +132,36 @@ std::vector<Command> rule_commands(const Options& asking, const Options& listing
   const auto beside = [](const Options& shared, Options own) {
     return own.insert(own.end(), shared.begin(), shared.end()), own;
   };
-  const Options of_message =
-      beside(listing, {{"--payload TEXT", "Of the message"},
-                       {"-H, --header NAME=VALUE...", "Of the message"},
-                       {"--field NAME=VALUE...", "Another field of it, such as clientid, qos, exchange or queue"}});
+  const Options of_message = beside(
+      listing, {{"--payload TEXT", "The message's payload"},
+                {"-H, --header NAME=VALUE...", "The message's payload"},
+                {"--field NAME=VALUE...", "Another field of the message, such as clientid, qos, exchange or queue"}});
   return {
       {"rule apply", "FILE", rule_apply,
-       "Create or replace the rules of a file, if their tests pass\n"
-       "All of them or none. It ends when they are in force. The broker needs the extension `rules`.",
+       "Create or replace the rules in a file, if their tests pass\n"
+       "All rules are applied, or none. The command waits until they are active. The broker needs the extension "
+       "`rules`.",
        "braid rule apply hot.yaml", listing},
-      {"rule list", "", rule_list, "List the rules, with what they have done on this node", "braid rule list",
-       beside(listing, {{"--search TEXT", "Only those with this in their name"}})},
-      {"rule show", "RULE", rule_show, "Show a rule's file, its figures and its last failure", "braid rule show hot",
+      {"rule list", "", rule_list, "List the rules, with their statistics on this node", "braid rule list",
+       beside(listing, {{"--search TEXT", "Only names that contain this text"}})},
+      {"rule show", "RULE", rule_show, "Show a rule's definition, statistics and last failure", "braid rule show hot",
        asking},
       {"rule test", "[FILE]", rule_test,
-       "Run the tests in a rule's file, or show what it makes of a message; nothing is sent\n"
-       "The exit code is 1 when a test or the rule fails.",
+       "Run the tests in a rule file, or try a rule on a message without sending anything\n"
+       "The exit code is 1 if a test or the rule fails.",
        "braid rule test hot.yaml\n"
        "braid rule test --rule hot --topic sensors/7 --payload '{\"t\": 21}'\n"
        "braid rule test --sql 'SELECT upper(payload) AS loud FROM \"#\"' --topic a --payload hello",
-       beside(of_message, {{"--rule RULE", "One that the broker has, instead of a file"},
-                           {"--sql TEXT", "Only a statement, instead of a file"},
-                           {"--topic NAME", "Of the message: an MQTT name, a topic or a routing key"}})},
+       beside(of_message, {{"--rule RULE", "An existing rule, instead of a file"},
+                           {"--sql TEXT", "A SQL statement, instead of a file"},
+                           {"--topic NAME", "The message's MQTT topic, Braid topic or routing key"}})},
       {"rule explain", "NAME", rule_explain,
-       "Say which rules a message would meet, and what each would say\n"
-       "NAME is an MQTT name, a topic or a routing key. Without --payload only their FROM is asked.",
+       "Show which rules a message would match, and the result of each\n"
+       "NAME is an MQTT topic, a Braid topic or a routing key. Without --payload, only FROM is evaluated.",
        "braid rule explain sensors/7 --payload '{\"t\": 35}'",
-       beside(of_message, {{"--tenant NAME", "That its client belongs to"}})},
-      {"rule disable", "RULE", rule_change, "Let messages pass a rule by", "braid rule disable hot", asking},
-      {"rule enable", "RULE", rule_change, "Put a rule in force again", "braid rule enable hot", asking},
+       beside(of_message, {{"--tenant NAME", "The tenant of the publishing client"}})},
+      {"rule disable", "RULE", rule_change, "Disable a rule", "braid rule disable hot", asking},
+      {"rule enable", "RULE", rule_change, "Enable a disabled rule", "braid rule enable hot", asking},
       {"rule delete", "RULE", rule_change, "Delete a rule", "braid rule delete hot --yes", destroying},
   };
 }

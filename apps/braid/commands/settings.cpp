@@ -58,9 +58,7 @@ std::vector<Extension::Setting> settings_of_extensions(const Settings& settings)
 void explain_of_extension(Call& call) {
   const auto all = settings_of_extensions(load_named_settings(call).settings);
   const auto found = std::ranges::find(all, call.operands[0], &Extension::Setting::key);
-  if (found == all.end())
-    fail("no extension that --extension or the settings name asks for '" + call.operands[0] + "'",
-         exit_code::not_found);
+  if (found == all.end()) fail("no loaded extension has the setting '" + call.operands[0] + "'", exit_code::not_found);
   const Json explained = Json::Object{{"setting", found->key},
                                       {"says", found->about},
                                       {"value", found->value},
@@ -93,7 +91,7 @@ LoadedSettings load_named_settings(Call& call) {
   if (extensions) return std::move(*loaded);
   for (const auto& mistake : extensions.error()) call.err << format_mistake(mistake) << '\n';
   fail(counted(std::ssize(extensions.error()), "mistake") +
-       " in the settings; docs/reference/settings.md or `braid settings reference` has them all");
+       " in the settings; see docs/reference/settings.md or `braid settings reference`");
 }
 
 void serve(Call& call) {
@@ -112,7 +110,7 @@ void run_passing_broker(Call& call, Settings settings, const std::function<void(
   const std::string temporary = from_environment("TMPDIR");
   settings.storage.path = (temporary.empty() ? "/tmp" : temporary) + "/braid-dev-XXXXXX";
   if (!::mkdtemp(settings.storage.path.data()))
-    fail("cannot make '" + settings.storage.path + "': " + std::strerror(errno));
+    fail("cannot create '" + settings.storage.path + "': " + std::strerror(errno));
   if (std::signal(SIGHUP, SIG_IGN) != SIG_IGN) std::signal(SIGHUP, stop_at_hangup);  // but not under nohup
   beside(settings);
   call.exit_code = run_broker(settings);

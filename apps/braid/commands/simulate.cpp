@@ -18,7 +18,7 @@ using simulation::Scenario;
 Json verdict_of_child(const Scenario& scenario) {
   int ends[2];
   const pid_t child = ::pipe(ends) == 0 ? ::fork() : -1;
-  if (child < 0) fail(std::string("no process can be started: ") + std::strerror(errno));
+  if (child < 0) fail(std::string("cannot start a process: ") + std::strerror(errno));
   if (child == 0) {
     const std::string verdict = to_json(simulation::simulate(scenario, nullptr));
     std::_Exit(::write(ends[1], verdict.data(), verdict.size()) == std::ssize(verdict) ? 0 : 1);
@@ -30,7 +30,8 @@ Json verdict_of_child(const Scenario& scenario) {
   ::close(ends[0]);
   int status = 0;
   ::waitpid(child, &status, 0);
-  const std::string how = WIFSIGNALED(status) ? ::strsignal(WTERMSIG(status)) : "it has given no verdict";
+  const std::string how =
+      WIFSIGNALED(status) ? ::strsignal(WTERMSIG(status)) : "the simulation ended without a verdict";
   return parse_json(told).value_or(Json::Object{{"event", "verdict"},
                                                 {"seed", static_cast<std::int64_t>(scenario.seed)},
                                                 {"passed", false},

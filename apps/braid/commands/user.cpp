@@ -20,7 +20,7 @@ std::string read_password(const std::string& file) {
   std::string text = read_input(file);
   if (text.starts_with("\xEF\xBB\xBF")) text.erase(0, 3);
   text.resize(std::min(text.size(), text.find_first_of("\r\n")));
-  if (text.empty() || !is_mqtt_utf8(text)) fail("the first line of '" + file + "' is empty, or no text in UTF-8");
+  if (text.empty() || !is_mqtt_utf8(text)) fail("the first line of '" + file + "' is empty or not valid UTF-8");
   return text;
 }
 
@@ -37,7 +37,7 @@ void user_put(Call& call) {
   else if (call.has("no-password"))
     body.emplace_back("password", Json());
   else if (is_new)
-    fail_usage("expected --password-file FILE, or --no-password for who has a certificate or a token");
+    fail_usage("expected --password-file FILE, or --no-password for a user with a certificate or a token");
   if (const auto roles = call.all("role"); !roles.empty() || call.has("no-roles"))
     body.emplace_back("roles", Json::Array(roles.begin(), roles.end()));
   if (call.has("tenant") || call.has("no-tenant")) body.emplace_back("tenant", call.text("tenant"));
@@ -59,8 +59,8 @@ void user_list(Call& call) {
 }
 
 void user_delete(Call& call) {
-  call.confirm("Delete the user " + call.operands[0] + " and its rules?");
-  call.say(call.ask("DELETE", path_of_user(call)), "deleted user " + call.operands[0] + " and its rules");
+  call.confirm("Delete the user " + call.operands[0] + " and its ACLs?");
+  call.say(call.ask("DELETE", path_of_user(call)), "deleted user " + call.operands[0] + " and its ACLs");
 }
 
 void user_token(Call& call) {

@@ -27,7 +27,7 @@ Endpoint find_endpoint(Call& call, const std::string& protocol) {
   const std::string listener = protocol + (endpoint.is_encrypted ? "_tls" : "");
   const std::int64_t port = number_of(call.ask("GET", "/api/v1/ports"), listener);
   if (port == 0)
-    fail("that node has no port open for " + listener + "; in a cluster let --broker name one with the role broker",
+    fail("that node has no port open for " + listener + "; in a cluster, point --broker at a node with the role broker",
          exit_code::unhealthy);
   endpoint.address.port = static_cast<std::uint16_t>(port);
   return endpoint;

@@ -32,11 +32,11 @@ Response ask_kafka(Socket& socket, const Request& request, std::int16_t version)
   for (const Bytes& part : *frame) socket.outbox().raw(part);
   while (socket.received().size() < 4) socket.receive_more();
   const std::size_t size = ByteReader(Bytes::literal(socket.received())).u32();
-  if (size > largest_kafka_answer_bytes) fail("what answers there does not speak Kafka's protocol");
+  if (size > largest_kafka_answer_bytes) fail("the server does not speak the Kafka protocol");
   while (socket.received().size() < 4 + size) socket.receive_more();
   auto response = kafka::decode_response<Response>(Bytes::copy(socket.received().substr(4, size)), version);
   socket.take(4 + size);
-  if (!response) fail("the broker's answer makes no sense: " + kafka::to_string(response.error()));
+  if (!response) fail("the broker's response is malformed: " + kafka::to_string(response.error()));
   return std::move(response->body);
 }
 

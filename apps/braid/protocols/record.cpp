@@ -120,7 +120,7 @@ std::string letter_of(char letter, const Record& record) {
     case '%':
       return "%";
     default:
-      fail_usage("--format: expected one of t k K v V s S p o d T h % behind a %");
+      fail_usage("--format: expected one of t k K v V s S p o d T h % after a %");
   }
 }
 
@@ -157,7 +157,7 @@ std::int64_t read_records(Call& call, Record model, const std::function<void(Rec
     records.clear();
     return count;
   };
-  if (call.has("file") && call.operands.size() > 1) fail_usage("--file excludes values");
+  if (call.has("file") && call.operands.size() > 1) fail_usage("--file cannot be combined with values");
   if (call.has("file")) add(read_input(call.text("file")));
   std::for_each(call.operands.begin() + 1, call.operands.end(), add);
   if (!records.empty()) return flush();
