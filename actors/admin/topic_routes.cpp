@@ -100,7 +100,8 @@ void list_topics(AdminApi& api, const AdminRequest& request, AdminAnswer reply) 
   if (!query) return reply(query.error());
   const PageWish wish{query->text("after"), static_cast<std::size_t>(query->number("limit", default_page)),
                       query->text("search"), query->text("prefix")};
-  api.list_topics(request.rights, wish, query->flag("figures"), [reply](Result<TopicPage, AdminError> found) {
+  const bool with_stats = query->flag("stats") || query->flag("figures");
+  api.list_topics(request.rights, wish, with_stats, [reply](Result<TopicPage, AdminError> found) {
     if (!found) return reply(error_response(found.error()));
     reply(made_elsewhere([page = std::move(*found)] {
       Json::Array list;

@@ -21,6 +21,23 @@ constexpr std::string_view for_all_commands =
     "On a terminal, destructive commands ask for confirmation unless you pass -y.\n"
     "Exit codes: 0 ok, 1 error, 2 usage, 3 unhealthy, 4 not found.";
 
+struct HelpSubject {
+  std::string_view title, words;
+};
+
+/// The sections of `braid --help`. A first word that none of them names comes last, under "Other".
+constexpr HelpSubject kHelpSubjects[] = {
+    {"Run a broker", "serve dev demo"},
+    {"Send and read messages", "produce consume tail mqtt amqp"},
+    {"Topics and queues", "topic group queue exchange binding policy vhost"},
+    {"Clients and security", "client session user acl quota ban"},
+    {"Integration", "connect rule extension migrate"},
+    {"Settings and data", "settings backup restore storage"},
+    {"Monitoring and troubleshooting", "health check doctor trace log metrics debug"},
+    {"Cluster", "cluster node partition"},
+    {"Testing", "bench simulate"},
+};
+
 std::string_view summary_of(std::string_view first_word) {
   for (const Noun& noun : nouns())
     if (noun.name == first_word) return noun.text;
@@ -64,7 +81,9 @@ std::string roff_examples(std::string_view examples) {
 }
 
 std::string markdown_row(const Option& option) {
-  return "| `" + replaced(option.form, '|', "\\|") + "` | " + replaced(option.text, '|', "\\|") + " |\n";
+  const std::string older =
+      option.older_name.empty() ? "" : " (older name: `--" + std::string(option.older_name) + "`)";
+  return "| `" + replaced(option.form, '|', "\\|") + "`" + older + " | " + replaced(option.text, '|', "\\|") + " |\n";
 }
 
 /// So many commands have it that the page names it once.
@@ -84,10 +103,23 @@ std::vector<std::string_view> first_words() {
 }
 
 std::string help_of_all() {
-  std::vector<Row> rows;
-  for (const std::string_view word : first_words()) rows.push_back({std::string(word), std::string(summary_of(word))});
-  return "Braid: " + std::string(what_braid_is) + ".\n\nUsage: braid COMMAND [--help]\n\nCommands:\n" + aligned(rows) +
-         "\nExamples:\n" + lines_behind("  ", first_examples) + "\n" + lines_behind("", for_all_commands);
+  std::vector<std::string_view> others = first_words();
+  std::size_t width = 0;
+  for (const std::string_view word : others) width = std::max(width, word.size());
+  std::string sections;
+  const auto add_section = [&](std::string_view title, const std::vector<std::string_view>& words) {
+    sections.append("\n").append(title).append(":\n");
+    for (const std::string_view word : words)
+      sections.append("  ").append(word).append(width + 2 - word.size(), ' ').append(summary_of(word)).append("\n");
+  };
+  for (const HelpSubject& subject : kHelpSubjects) {
+    const auto words = split(subject.words, ' ');
+    add_section(subject.title, words);
+    for (const std::string_view word : words) std::erase(others, word);
+  }
+  add_section("Other", others);
+  return "Braid: " + std::string(what_braid_is) + ".\n\nUsage: braid COMMAND [--help]\n" + sections + "\nExamples:\n" +
+         lines_behind("  ", first_examples) + "\n" + lines_behind("", for_all_commands);
 }
 
 std::string help_of_noun(std::string_view noun) {
@@ -147,11 +179,13 @@ std::string commands_reference() {
       if (common.find(markdown_row(option)) == std::string::npos) common += markdown_row(option);
       named += (named.empty() ? "`--" : ", `--") + std::string(option.name) + "`";
     }
+    const std::string options =
+        (own.empty() ? "" : "\n| option | |\n|---|---|\n" + own) + (named.empty() ? "" : "\nIt takes " + named + ".\n");
     each += "\n## " + std::string(command.name) + "\n\n`" + usage_of(command) + "`\n\n" +
             std::string(command.summary()) + "." + std::string(command.text.substr(command.summary().size())) +
-            "\n\n```sh\n" + lines_behind("", command.examples) + "```\n" +
-            (own.empty() ? "" : "\n| option | |\n|---|---|\n" + own) +
-            (named.empty() ? "" : "\nIt takes " + named + ".\n");
+            "\n\n```sh\n" + lines_behind("", command.examples) + "```\n" + options;
+    if (const std::string older(older_name_of(command)); !older.empty())
+      each += "\n## " + older + "\n\nAn older name for `braid " + std::string(command.name) + "`.\n" + options;
   }
   return "# Commands\n\nWritten by `braid reference`. A test runs the examples.\n\n" +
          lines_behind("", for_all_commands) + "\n| option of many commands | |\n|---|---|\n" + common + each;

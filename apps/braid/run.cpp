@@ -75,7 +75,7 @@ bool read_words(Call& call, std::span<const std::string> words) {
     }
     const Option* option = find_option(call.command, *word);
     if (!option) fail_unknown_option(call.command, *word);
-    const std::size_t value_at = word->starts_with("--") ? option->name.size() + 3 : 2;
+    const std::size_t value_at = word->starts_with("--") ? std::min(word->find('='), word->size()) + 1 : 2;
     const bool has_value = word->size() > (value_at == 2 ? 2 : value_at - 1);
     if (option->value.empty() && has_value) fail_usage("--" + std::string(option->name) + " takes no value");
     if (!option->value.empty() && !has_value && word + 1 == words.end())

@@ -115,8 +115,8 @@ std::vector<Command> CommandRows::make() const {
         {"--set NAME=VALUE...", "Set a setting on all nodes, overriding the file"}}},
       {"topic list", "", topic_list, "List the topics",
        "braid topic list\n"
-       "braid topic list --figures --search sens -o yaml",
-       with(listing, {search, {"--figures", "Include record counts and sizes"}})},
+       "braid topic list --stats --search sens -o yaml",
+       with(listing, {search, Option("--stats", "Include record counts and sizes").formerly("figures")})},
       {"topic create", "NAME", topic_create, "Create a topic",
        "braid topic create orders --partitions 6 --config retention.ms=3600000",
        with(asking, {{"-p, --partitions N", "Number of partitions (default: kafka.default_partitions)"},
@@ -385,7 +385,7 @@ std::vector<Command> CommandRows::make() const {
       {"storage check", "", storage_check,
        "Compare the manifests with the object stores\n"
        "It reports what --repair would do. The exit code is 3 if there is anything to repair.",
-       "braid storage check", with(destroying, {{"--mend", "Repair the differences"}})},
+       "braid storage check", with(destroying, {Option("--repair", "Repair the differences").formerly("mend")})},
       {"cluster status", "", cluster_status, "Show the leader, nodes and problems, as the queried node sees them",
        "braid cluster status -o json", asking},
       {"cluster rebalance", "", cluster_rebalance,

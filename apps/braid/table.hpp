@@ -17,9 +17,12 @@ struct Option {
   /// `form` as help shows it: "-p, --partitions N". "..." behind the value: it may come several times. A value such as
   /// "a|b" lists all that it takes; TOPIC, GROUP, QUEUE, EXCHANGE, SETTING and CONTEXT are completed.
   Option(std::string_view shown_as, std::string_view about, bool needed = false);
+  /// The same option, which also answers to the name that an earlier release gave it.
+  Option formerly(std::string_view released_name) const;
 
   std::string_view form, text;
   std::string_view name, value;  ///< "partitions", "N"; a flag has no value
+  std::string_view older_name;   ///< still accepted, but only the reference shows it
   char letter = 0;
   bool repeats = false, is_needed = false;
 };
@@ -49,8 +52,10 @@ struct Noun {
 std::span<const Command> commands();
 std::span<const Noun> nouns();
 
-/// Null when there is none.
+/// Null when there is none. It also finds a command by its older name.
 const Command* find_command(std::string_view name);
+/// The name that an earlier release gave the command, or nothing. It still works, but only the reference shows it.
+std::string_view older_name_of(const Command& command);
 /// Those that begin with this word.
 std::vector<const Command*> commands_of(std::string_view noun);
 

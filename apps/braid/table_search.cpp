@@ -13,15 +13,25 @@ Option::Option(std::string_view shown_as, std::string_view about, bool needed)
   if (repeats) value.remove_suffix(3);
 }
 
+Option Option::formerly(std::string_view released_name) const {
+  Option renamed = *this;
+  renamed.older_name = released_name;
+  return renamed;
+}
+
 const Option* Command::option(std::string_view option_name) const {
   for (const Option& each : options)
-    if (each.name == option_name) return &each;
+    if (each.name == option_name || (!option_name.empty() && each.older_name == option_name)) return &each;
   return nullptr;
+}
+
+std::string_view older_name_of(const Command& command) {
+  return command.name == "connect dead-letters" ? "connect letters" : "";
 }
 
 const Command* find_command(std::string_view name) {
   for (const Command& command : commands())
-    if (command.name == name) return &command;
+    if (command.name == name || (!name.empty() && older_name_of(command) == name)) return &command;
   return nullptr;
 }
 

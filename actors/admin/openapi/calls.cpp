@@ -95,7 +95,8 @@ constexpr std::pair<std::string_view, std::string_view> kMeanings[] = {
     {"limit", "Maximum number of items"},
     {"search", "Text that the name must contain"},
     {"prefix", "A prefix of the name"},
-    {"figures", "Include record counts and sizes"},
+    {"stats", "Include record counts and sizes"},
+    {"figures", "An older name for stats"},
     {"sort",
      "The sort order. A list that is sorted by a number is descending and has one page, except in the "
      "RabbitMQ-compatible API"},
@@ -140,7 +141,7 @@ constexpr CallText kNodeCalls[] = {
 
 constexpr CallText kTopicsCalls[] = {
     {"GET /api/v1/topics", "A page of topics, by name", "{topics:[Topic] ..Page}",
-     "{limit?:int(1..10000) after?:text search?:text prefix?:text figures?:bool}"},
+     "{limit?:int(1..10000) after?:text search?:text prefix?:text stats?:bool figures?:bool}"},
     {"POST /api/v1/topics", "Creates a topic", "Topic", "",
      "{name:text partitions?:int(1..2147483647) config?:map(text|int)}", "201"},
     {"GET /api/v1/topics/{topic}", "A topic, its partitions and its settings",
@@ -424,7 +425,7 @@ constexpr CallText kUpkeepCalls[] = {
      "{objects:int bytes:int found:int mended:bool findings:[{problem:'missing'|'wrong_size'|'unlisted'|'stray'|"
      "'unreadable'|'damaged_manifest'|'unfinished_restore'|'copy_of_a_cluster' "
      "topic:text partition:int first:int end:int remedy:text store:text key:text}]}",
-     "", "{mend?:bool}"},
+     "", "{repair?:bool mend?:bool}"},
     {"POST /api/v1/storage/restore", "Restores the topics and groups of a lost cluster from an object store",
      "{cluster_id:text folder:text restored:bool groups:int topics:[{topic:text partitions:int offsets:int objects:int "
      "bytes:int}]}",

@@ -54,7 +54,7 @@ void run_storage_job(AdminCall& call, std::function<tier::Report(tier::Archive&)
 }
 
 void check_storage(AdminCall& call) {
-  const bool mends = call.given.flag("mend");
+  const bool mends = call.given.flag("repair") || call.given.flag("mend");
   if (call.services.archive) return run_storage_job(call, [mends](tier::Archive& it) { return it.check(mends); });
   call.answer(Json::Object{{"objects", 0}, {"bytes", 0}, {"found", 0}, {"mended", mends}, {"findings", Json::Array()}});
 }

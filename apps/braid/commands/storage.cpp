@@ -34,15 +34,15 @@ void storage_status(Call& call) {
 
 void storage_check(Call& call) {
   Json report = call.ask("POST", "/api/v1/storage/check", Json::Object{{"mend", false}});
-  const bool has_findings = number_of(report, "found") > 0, mends = has_findings && call.has("mend");
+  const bool has_findings = number_of(report, "found") > 0, mends = has_findings && call.has("repair");
   if (call.form() == OutputForm::table) print_findings(call, report);
   if (mends) {
-    call.confirm("Mend " + counted(number_of(report, "found"), "finding") + "?");
+    call.confirm("Repair " + counted(number_of(report, "found"), "finding") + "?");
     report = call.ask("POST", "/api/v1/storage/check", Json::Object{{"mend", true}});
   }
   if (has_findings && !mends) call.exit_code = exit_code::unhealthy;
   call.show(report, [&] {
-    if (mends) call.out << "\nmended " << counted(number_of(report, "found"), "finding") << '\n';
+    if (mends) call.out << "\nrepaired " << counted(number_of(report, "found"), "finding") << '\n';
   });
 }
 

@@ -56,7 +56,7 @@ void topic_alter(Call& call) {
 }
 
 void topic_list(Call& call) {
-  const bool figures = call.has("figures");
+  const bool figures = call.has("stats");
   const std::string path = with_query(api_topics, "search", call.text("search"));
   call.show_list(call.ask_all(with_query(path, "figures", figures ? "true" : ""), "topics"),
                  figures ? Columns{"TOPIC=name", "partitions", "records", "bytes", "config"}

@@ -49,15 +49,15 @@ PRINTS = {
     "check ready": "^ok\n$", "check queue": r"^ok \| messages=\d", "check group": "^ok",
     "health accept": "accepted 0", "doctor": "advertised address +ok", ("doctor", 1): "disk space",
     "trace message": "topic +sensors +true", ("trace message", 1): "queue +jobs +true", "log show": r"\* +info",
-    "log set": r"\* +warn\nkafka +debug", "debug bundle": "clients' addresses\n$", "backup": "backed up", "restore": "restored",
+    "log set": r"\* +warn\nkafka +debug", "debug bundle": "client addresses\n$", "backup": "backed up", "restore": "restored",
     "storage status": "names no object store", "storage check": "^0 objects",
     "cluster status": '"alone"', "cluster join-token": r"^\S{20,}\n$", "node list": "^NODE", "node status": "\n1 ",
     "context add": "added", "context use": "using", "context list": "plant +true", "context delete": "deleted",
     "complete": "^sensors\n$", ("reference", 1): "\ntopic create\n", "version": "^braid ",
 }
 # These need other nodes, which the tests of the cluster have. Here they get as far as being refused.
-REFUSED = {"cluster recover": (1, "is in no cluster"), "node drain": (4, "no node 3"), "node undrain": (4, "no node 3"),
-           "node remove": (4, "no node 3"), "cluster rebalance": (1, "in no cluster"),
+REFUSED = {"cluster recover": (1, "is not in a cluster"), "node drain": (4, "no node 3"), "node undrain": (4, "no node 3"),
+           "node remove": (4, "no node 3"), "cluster rebalance": (1, "not in a cluster"),
            "partition move": (1, "not founded|replicas"), "partition transfer": (1, "not founded|no node 2")}
 
 
@@ -167,6 +167,29 @@ class Table(CommandCase):
         self.broker.freeze()
         self.addCleanup(self.broker.process.send_signal, signal.SIGCONT)
         self.assertEqual(self.sh("timeout 4 braid complete -- consume se"), "")
+
+    def test_older_names_work_but_only_the_reference_shows_them(self):
+        self.start("extensions=[connect]", f"extensions.connect.files={self.here}")
+        (self.here / "archive.yaml").write_text("{name: archive, type: file, from: {topics: [sensors]}}")
+        self.sh("braid topic create sensors; braid connect apply archive.yaml")
+        reference = self.sh("braid reference")
+        for command, name, older in (("topic list --search sensors {}", "--stats", "--figures"),
+                                     ("storage check {}", "--repair", "--mend"),
+                                     ("connect {} archive", "dead-letters", "letters")):
+            with self.subTest(name):
+                self.assertEqual(self.sh("braid " + command.format(older)), self.sh("braid " + command.format(name)))
+                self.assertIn(name, self.sh(f"braid {command.format(older)} --help"))
+        self.assertIn("RECORDS", self.sh("braid topic list --figures"))
+        self.assertNotIn("--mend", self.sh("braid storage check --help"))
+        self.assertIn("takes no value", self.sh("braid storage check --mend=1", 2))
+        for older in ("`--figures`", "`--mend`", "## connect letters"):
+            self.assertIn(older, reference)
+
+    def test_help_is_grouped_by_subject(self):
+        overview = self.sh("braid --help")
+        self.assertRegex(overview, r"\nCluster:\n  cluster .*\n  node .*\n  partition .*\n\n")
+        for word in {command["name"].split()[0] for command in self.commands()}:
+            self.assertEqual(overview.count(f"\n  {word} "), 1, word)
 
     def test_forms_aliases_contexts_and_mistakes(self):
         self.start()

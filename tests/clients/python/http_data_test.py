@@ -43,7 +43,8 @@ class Topics(HttpCase):
         self.assertEqual(values(self.get(read + "from=2&partition=1&limit=2")["messages"]), ["7", "10"])
         self.assertEqual(values(self.pages(read + "contains=k9&header=parity=1&limit=2", "messages")), ["9", "91", "93", "95", "97", "99"])
         self.assertEqual(values(self.get(read + "from=-100&name=k42")["messages"]), ["42"])
-        topic, = self.get("/api/v1/topics?figures=true&prefix=t")["topics"]
+        topic, = self.get("/api/v1/topics?stats=true&prefix=t")["topics"]
+        self.assertEqual(self.get("/api/v1/topics?figures=true&prefix=t")["topics"], [topic])
         self.assertEqual((topic["records"], topic["appended"]), (100, 100))
 
     def test_a_message_says_by_which_protocol_it_came(self):
