@@ -38,7 +38,7 @@ const SECTIONS = [
   { name: 'access', title: 'Access', view: access, isOfCluster: true },
   { name: 'diagnosis', title: 'Diagnosis', view: diagnosis, isOfCluster: true },
 ];
-const NOWHERE = { title: 'Not found', view: () => heading('Not found', 'This address leads nowhere.') };
+const NOWHERE = { title: 'Not found', view: () => heading('Not found', 'The console has no page at this address.') };
 
 const menu = h('nav.menu', { 'aria-label': 'Sections' });
 const main = h('main', { tabindex: -1 });
@@ -70,7 +70,7 @@ const health = () =>
   live(
     () =>
       pulse().then(
-        ({ healthy }) => (healthy ? state('All is well', 'good') : state('Needs you', 'bad')),
+        ({ healthy }) => (healthy ? state('Healthy', 'good') : state('Unhealthy', 'bad')),
         () => state('No answer', 'warn'),
       ),
     (word) => h('a', { href: addressOf('overview') }, word),
@@ -95,7 +95,7 @@ function showFrame() {
       session.needsLogin &&
         h(
           'div.actions',
-          h('span.minor', session.user, session.isReader && ', reading only'),
+          h('span.minor', session.user, session.isReader && ', read-only'),
           session.isAnonymous ? button('Log in', showLogin) : button('Log out', () => logOut().then(start, start)),
         ),
     ),

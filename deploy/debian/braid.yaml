@@ -1,35 +1,35 @@
-# Braid's settings. Nothing has to be set; below is what people change first, ready to have its '#' taken away.
+# Braid's settings. All are optional. To use one of the common settings below, remove its '#'.
 #
-#   braid settings reference                              all of them
-#   braid serve --config /etc/braid/braid.yaml --check    looks for mistakes
-#   systemctl restart braid                               puts changes in force
+#   braid settings reference                              lists all settings
+#   braid serve --config /etc/braid/braid.yaml --check    validates this file
+#   systemctl restart braid                               applies changes
 #
 # Everybody on this machine can read this file. A secret goes into a file of its own that only the group braid reads:
 #   install -m 640 -g braid /dev/null /etc/braid/admin-password
 
 storage.path: /var/lib/braid
 
-# Braid listens on loopback only. With an address that other machines reach every client has to log in.
+# Braid listens on loopback only. If other machines can reach an address, every client must authenticate.
 #listeners.mqtt.bind: 0.0.0.0
 #listeners.kafka.bind: 0.0.0.0
 #listeners.amqp.bind: 0.0.0.0
-# The page, the admin API and /metrics, on port 8080.
+# The console, the admin API and /metrics, on port 8080.
 #listeners.http.bind: 0.0.0.0
 
-# Of the user admin. Without it the first start that needs one makes one up, and shows it once: `journalctl -u braid`.
+# The password of the user admin. By default, Braid generates one when needed and shows it once: `journalctl -u braid`.
 #security.admin_password: ${file:/etc/braid/admin-password}
 
-# Behind NAT or a proxy: where Kafka's clients find this node.
+# Behind NAT or a proxy: the address that is advertised to Kafka clients.
 #kafka.advertised: broker.example.org:9092
 
-# These two open a TLS port beside each plain one. Renewed files are taken without a restart.
+# These two open a TLS port beside each plain one. Renewed files are loaded without a restart.
 #tls.certificate: /etc/braid/broker.pem
 #tls.key: /etc/braid/broker.key
 
 # How long topics keep their records, unless they say otherwise.
 #topic_defaults.retention: 7d
 
-# What all clients together may make the broker hold; half of the machine's memory, or of MemoryMax, unless it is set.
+# The memory budget for all clients together. The default is half of the machine's memory, or of MemoryMax.
 #limits.memory_budget_bytes: 4GiB
 
 # A cluster: the same seeds and secret on each node, and an id of its own.

@@ -104,7 +104,7 @@ spec:
             httpGet: {path: /livez, port: http}
             periodSeconds: 2
             failureThreshold: 300
-          # Ten minutes for reading journals, with the port closed. A node does that behind its first answer, when it has
+          # Ten minutes for reading journals, with the port closed. A node does that after its first answer, when it has
           # found the others, and again whenever it has lost the shards.
           livenessProbe:
             httpGet: {path: /livez, port: http}

@@ -1,4 +1,4 @@
-# What the dashboards and the alerts expect. Where clients have to log in, give each job a user with the role monitoring:
+# What the dashboards and the alerts expect. Where clients must authenticate, give each job a user with the role monitoring:
 #   basic_auth: {username: prometheus, password_file: /etc/prometheus/braid-password}
 global:
   scrape_interval: 15s

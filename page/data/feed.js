@@ -73,14 +73,14 @@ export function feed(way, filter, position, onChoice) {
   async function readOn(after) {
     let page = { next: after };
     for (let found = 0, scanned = 0; found < PAGE && !page.isLast; found += page.messages.length) {
-      say(scanned > 0 ? `Searching, ${number(scanned)} looked at …` : 'Reading …');
+      say(scanned > 0 ? `Searching, ${number(scanned)} scanned …` : 'Reading …');
       page = await way.read({ ...filter, after: page.next }, ending.signal, position);
       rows.append(...page.messages.map(rowOf));
       scanned += page.scanned ?? 0;
     }
     say(
       rows.children.length > 0 ? count(rows.children.length, 'message') : 'No messages.',
-      !page.isLast && button('Read on', () => readOn(page.next).catch(fail)),
+      !page.isLast && button('Load more', () => readOn(page.next).catch(fail)),
     );
   }
 

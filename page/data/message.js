@@ -47,7 +47,7 @@ const LANGUAGES = { AVRO: 'Avro', JSON: 'JSON Schema', PROTOBUF: 'Protobuf' };
 const schemaOf = ({ schema_type, schema_id }) => `${LANGUAGES[schema_type]}, schema ${schema_id} of the registry.`;
 
 function decodedValue({ value, value_encoding, value_bytes, truncated, decoded }) {
-  if (value == null) return [h('h2', 'Value'), note('None: in a compacted topic it deletes its key.')];
+  if (value == null) return [h('h2', 'Value'), note('No value. In a compacted topic, this tombstone deletes its key.')];
   const isBinary = value_encoding === 'base64';
   const octets = isBinary
     ? Uint8Array.from(atob(value), (letter) => letter.charCodeAt(0))
@@ -78,15 +78,15 @@ const part = (title, pairs) => pairs.length > 0 && [h('h2', title), facts(pairs)
 
 const origin = (message) =>
   facts({
-    'Came by': protocol(message.protocol),
+    'Protocol': protocol(message.protocol),
     Time: moment(message.timestamp),
-    'MQTT name': message.name,
+    'MQTT topic': message.name,
     Key: message.key !== message.name && encoded(message.key, message.key_encoding),
     QoS: message.qos,
     Retained: message.retain && 'yes',
     Exchange: message.exchange === '' ? 'the default' : message.exchange,
     'Routing key': message.routing_key,
-    'Kept in': message.topic && link(message.topic, 'data', { topic: message.topic }),
+    'Stored in': message.topic && link(message.topic, 'data', { topic: message.topic }),
     Partition: message.partition,
     Offset: message.offset != null && number(message.offset),
     Delivered: message.deliveries > 0 && count(message.deliveries, 'time'),
@@ -94,7 +94,7 @@ const origin = (message) =>
 
 const death = ({ queue, reason, count: times, time }) => [
   h('h2', 'Dead letter'),
-  facts({ 'Died in': queue, Why: times > 1 ? `${reason}, ${times} times` : reason, When: time && moment(time) }),
+  facts({ 'Original queue': queue, Why: times > 1 ? `${reason}, ${times} times` : reason, When: time && moment(time) }),
 ];
 
 export const describeMessage = (message) => [

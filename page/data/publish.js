@@ -52,7 +52,7 @@ export function publishToMqtt(suggested, like) {
     ),
     checkbox('Retain it; an empty value clears what is retained', 'retain', like?.retain),
   ];
-  return askToPublish('an MQTT name', like, fields, async (content, { name, qos, retain }) => {
+  return askToPublish('an MQTT topic', like, fields, async (content, { name, qos, retain }) => {
     const { topic, reached } = await post('api/v1/mqtt/messages', {
       ...content,
       value: content.value ?? '',
@@ -60,8 +60,8 @@ export function publishToMqtt(suggested, like) {
       qos: Number(qos),
       retain: Boolean(retain),
     });
-    if (topic) return `Published, and kept in ${topic}.`;
-    return reached || retain ? 'Published.' : 'Published, but nobody listens and no topic keeps it.';
+    if (topic) return `Published, and stored in ${topic}.`;
+    return reached || retain ? 'Published.' : 'Published, but there is no subscriber and no topic stores it.';
   });
 }
 

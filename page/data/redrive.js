@@ -6,14 +6,15 @@ import { ask, field } from '../lib/dialog.js';
 import { note, table } from '../lib/parts.js';
 import { count, number } from '../lib/words.js';
 
-const skippedText = (skipped) => `${count(skipped, 'message')} left: no dead letter, or its queue is gone or full.`;
+const skippedText = (skipped) =>
+  `${count(skipped, 'message')} skipped: not a dead letter, or its queue is missing or full.`;
 
 export function redrive({ vhost, name }, message) {
   const request = async ({ to }, dry_run) =>
     post(path`api/v1/queues/${vhost}/${name}/redrive`, { ids: message && [message.id], to: to || undefined, dry_run });
   return ask({
     title: message ? 'Redrive this message' : `Redrive all of ${name}`,
-    fields: field('To the queue', 'to', { placeholder: 'where each one died' }),
+    fields: field('To the queue', 'to', { placeholder: 'the original queue of each' }),
     async preview(values) {
       const { to, skipped, more } = await request(values, true);
       return [
@@ -36,7 +37,7 @@ export function redrive({ vhost, name }, message) {
       return [
         `Moved ${count(moved, 'message')}.`,
         skipped > 0 && skippedText(skipped),
-        more && 'Time was up: redrive again for the rest.',
+        more && 'Timed out. Redrive again for the rest.',
       ]
         .filter(Boolean)
         .join(' ');

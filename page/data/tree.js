@@ -1,6 +1,6 @@
 // Braid, Apache-2.0.
 //
-// Topics, MQTT names and queues as one tree. Of each branch only a few are fetched; the field narrows them down.
+// Topics, MQTT topics and queues as one tree. Of each branch only a few are fetched; the field narrows them down.
 import { addressOf } from '../lib/address.js';
 import { get } from '../lib/api.js';
 import { arrowsAmong, h, settled } from '../lib/dom.js';
@@ -83,7 +83,7 @@ export function tree() {
         below > 0 &&
           name &&
           h('button.twig', {
-            'aria-label': `Names below ${name}`,
+            'aria-label': `MQTT topics below ${name}`,
             'aria-expanded': String(Boolean(inside)),
             onclick: () => toggle(name),
           }),
@@ -112,7 +112,7 @@ export function tree() {
   ];
   const element = h(
     'nav.tree',
-    { 'aria-label': 'Topics, MQTT names and queues', onkeydown: arrowsAmong('input, a') },
+    { 'aria-label': 'Topics, MQTT topics and queues', onkeydown: arrowsAmong('input, a') },
     search,
     h(
       'div',

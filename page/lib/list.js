@@ -10,16 +10,17 @@ const PAGE = 50;
 
 /**
  * `load({ search, sort, after, limit })` answers `{ [things]: rows, total, next }`.
+ * `called` is what users call the rows, where that differs from `things`.
  * `shape` is that of `table`, `orders` is `{ sort: title }`; `title` and `aside` are those of a `panel`.
  */
-export function list({ things, load, shape, whenEmpty, orders, title, aside }) {
+export function list({ things, called = things, load, shape, whenEmpty, orders, title, aside }) {
   let cursors = []; // of the pages that led here
   const turnTo = (way) => {
     cursors = way;
     rows.refresh();
   };
   const beginAnew = settled(() => turnTo([]));
-  const search = searchField(`Find ${things}`, beginAnew);
+  const search = searchField(`Find ${called}`, beginAnew);
   const order = orders && select('Order', orders, beginAnew.now);
 
   function pager({ [things]: shown, total, next }) {
@@ -46,7 +47,7 @@ export function list({ things, load, shape, whenEmpty, orders, title, aside }) {
   const rows = live(
     () => load({ search: search.value, sort: order?.value, after: cursors.at(-1), limit: PAGE }),
     (page) => [
-      table(shape, page[things], search.value ? `No ${things} have “${search.value}” in their name.` : whenEmpty),
+      table(shape, page[things], search.value ? `No ${called} have “${search.value}” in their name.` : whenEmpty),
       pager(page),
     ],
   );

@@ -32,11 +32,11 @@ const editUser = (user) =>
       field('Password', 'password', {
         type: 'password',
         autocomplete: 'new-password',
-        help: user && 'Empty: it stays as it is.',
+        help: user && 'Leave empty to keep the current one.',
       }),
       field('Roles', 'roles', {
         value: user?.roles.join(', '),
-        help: 'administrator may do all, monitoring may look; others are for rules to name.',
+        help: 'administrator has full access, and monitoring is read-only. ACLs can name other roles.',
       }),
       field('Tenant', 'tenant', { value: user?.tenant }),
     ],
@@ -56,27 +56,27 @@ const editUser = (user) =>
   });
 
 const deleteUser = ({ name }) =>
-  askToDestroy('Delete', name, 'The rules that name this user go too.', async () => {
+  askToDestroy('Delete', name, 'The ACLs of this user are deleted too.', async () => {
     await remove(path`api/v1/users/${name}`);
     return `Deleted ${name}.`;
   });
 
 const addRule = () =>
   ask({
-    title: 'New rule',
+    title: 'New ACL',
     fields: [
       field('Effect', 'effect', { choices: choicesOf('allow', 'deny') }),
       field('Who', 'subject', { required: true, help: 'user:ada, role:devices, or * for everybody' }),
-      field('Verb', 'verb', { choices: VERBS }),
+      field('Operation', 'verb', { choices: VERBS }),
       field('Resource', 'resource', { required: true, help: RESOURCES }),
     ],
     verb: 'Add',
-    run: (rule) => post('api/v1/rules', { add: [rule] }).then(() => 'Added the rule.'),
+    run: (rule) => post('api/v1/rules', { add: [rule] }).then(() => 'Added the ACL.'),
   });
 
 const removeRule = (rule) =>
-  askToDestroy('Remove', 'this rule', code(Object.values(rule).join(' ')), () =>
-    post('api/v1/rules', { remove: [rule] }).then(() => 'Removed the rule.'),
+  askToDestroy('Remove', 'this ACL', code(Object.values(rule).join(' ')), () =>
+    post('api/v1/rules', { remove: [rule] }).then(() => 'Removed the ACL.'),
   );
 
 const users = () =>
@@ -88,7 +88,7 @@ const users = () =>
       ['Roles', ({ roles }) => roles.join(', ') || null],
       ['Tenant', ({ tenant }) => tenant || null, 'narrow minor'],
       [
-        'Logs in by',
+        'Authentication',
         ({ password, token }) =>
           [password !== 'none' && 'password', token && 'token'].filter(Boolean).join(', ') || null,
         'minor',
@@ -105,6 +105,7 @@ const limitsOf = ({ vhost, exchange, from }) =>
 const rules = () =>
   list({
     things: 'rules',
+    called: 'ACLs',
     load: (query) => get('api/v1/rules', query),
     shape: [
       ['Who', ({ subject }) => subject],
@@ -113,7 +114,7 @@ const rules = () =>
       ['Only', (rule) => limitsOf(rule) || null, 'minor'],
       session.administers && ['Remove', (rule) => adminAction('Remove', () => removeRule(rule), 'quiet'), 'buttons'],
     ],
-    whenEmpty: 'There are no rules. What no rule allows is denied to all but administrators.',
+    whenEmpty: 'There are no ACLs. Anything that no ACL allows is denied, except to administrators.',
   });
 
 function question() {
@@ -124,14 +125,14 @@ function question() {
     fill(answer, h('p', allowed ? state('Allowed.', 'good') : state('Denied.', 'bad'), ' ', sentence(why)));
   }
   return panel(
-    'May they?',
+    'Test access',
     null,
     form(
       decide,
       h(
         'div.row',
         field('User', 'user', { required: true }),
-        field('Verb', 'verb', { choices: VERBS }),
+        field('Operation', 'verb', { choices: VERBS }),
         field('Resource', 'resource', { required: true, placeholder: 'topic:orders' }),
         h('button', 'Ask'),
       ),
@@ -143,14 +144,14 @@ function question() {
 export const access = ({ view }) => [
   heading(
     'Access',
-    'One set of users and rules for all protocols.',
+    'One set of users and ACLs for all protocols.',
     view === 'rules'
-      ? adminAction('New rule', addRule, 'primary')
+      ? adminAction('New ACL', addRule, 'primary')
       : adminAction('New user', () => editUser(), 'primary'),
   ),
   !session.needsLogin &&
-    note('This broker asks nobody to log in, so no rule holds yet. The setting security.authentication decides that.'),
-  tabs('access', { '': 'Users', rules: 'Rules' }, view),
+    note('Authentication is off, so ACLs are not enforced. See the setting security.authentication.'),
+  tabs('access', { '': 'Users', rules: 'ACLs' }, view),
   view === 'rules' ? rules() : users(),
   question(),
 ];

@@ -27,7 +27,7 @@ const nameOf = (client) => client.client_id || client.peer;
 export const clientLink = (client) => link(nameOf(client), 'clients', { id: client.id });
 
 const kick = (client) =>
-  askToDestroy('Disconnect', nameOf(client), 'Nothing keeps it from coming back.', async () => {
+  askToDestroy('Disconnect', nameOf(client), 'The client can reconnect.', async () => {
     await remove(path`api/v1/clients/${client.id}`);
     go('clients');
     return `Disconnected ${nameOf(client)}.`;
@@ -37,7 +37,7 @@ const endSession = (name, tenant) =>
   askToDestroy(
     'Delete',
     `the session of ${name}`,
-    'Its subscriptions and all that waits for it go with it.',
+    'Its subscriptions and queued messages are deleted too.',
     async () => {
       await remove(path`api/v1/sessions/${name}`, { tenant });
       go('clients', { view: 'sessions' });
@@ -97,7 +97,7 @@ const oneClient = (id) =>
   );
 
 const presence = ({ connected, away_since }) =>
-  connected ? state('connected', 'good') : state(away_since ? `left ${ago(away_since)}` : 'away');
+  connected ? state('connected', 'good') : state(away_since ? `left ${ago(away_since)}` : 'offline');
 const expiry = ({ expiry_seconds }) => (expiry_seconds == null ? 'ever' : duration(expiry_seconds));
 
 const oneSession = (name, tenant) => [
@@ -111,8 +111,8 @@ const oneSession = (name, tenant) => [
     (kept) => [
       figures({
         Waiting: number(kept.waiting),
-        Client: kept.connected ? 'connected' : 'away',
-        'Kept for': expiry(kept),
+        Client: kept.connected ? 'connected' : 'offline',
+        'Expiry': expiry(kept),
         Will: yesNo(kept.will),
       }),
       panel(
@@ -156,16 +156,16 @@ const allSessions = () =>
       ['State', presence, 'minor'],
       ['Subscriptions', ({ subscriptions }) => number(subscriptions), 'figure minor'],
       ['Waiting', ({ waiting }) => number(waiting), 'figure'],
-      ['Kept for', expiry, 'figure minor'],
+      ['Expiry', expiry, 'figure minor'],
     ],
-    whenEmpty: 'No MQTT client has asked for a session that outlasts its connection.',
+    whenEmpty: 'There are no persistent MQTT sessions.',
   });
 
 export function clients({ id, session, tenant, view }) {
   if (id) return oneClient(id);
   if (session) return oneSession(session, tenant);
   return [
-    heading('Clients', 'Who is connected, and what is kept for those who are away.'),
+    heading('Clients', 'Connected clients and persistent sessions.'),
     tabs('clients', { '': 'Connected', sessions: 'MQTT sessions' }, view),
     view === 'sessions' ? allSessions() : allClients(),
   ];

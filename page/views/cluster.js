@@ -11,7 +11,7 @@ import { number, sentence } from '../lib/words.js';
 import { objectStores } from './storage.js';
 
 const removeNode = ({ id }) =>
-  askToDestroy('Remove', `node ${id}`, 'It can come back only empty, as a new node.', async () => {
+  askToDestroy('Remove', `node ${id}`, 'It can rejoin only as a new node, with an empty data directory.', async () => {
     await remove(path`api/v1/nodes/${id}`);
     return `Removed node ${id}.`;
   });
@@ -19,16 +19,16 @@ const removeNode = ({ id }) =>
 const drain = ({ id }) =>
   ask({
     title: `Drain node ${id}?`,
-    text: 'It hands what it leads and keeps to the others, so that it can be stopped.',
+    text: 'Its leadership and replicas move to the other nodes, so that it can be stopped.',
     verb: 'Drain',
     run: () => put(path`api/v1/nodes/${id}/drain`, {}).then(() => `Draining node ${id}.`),
   });
 
 const undrain = ({ id }) =>
   ask({
-    title: `Give node ${id} work again?`,
+    title: `Return node ${id} to service?`,
     verb: 'Undrain',
-    run: () => remove(path`api/v1/nodes/${id}/drain`).then(() => `Node ${id} takes work again.`),
+    run: () => remove(path`api/v1/nodes/${id}/drain`).then(() => `Node ${id} is back in service.`),
   });
 
 const drainButton = (node) =>
@@ -48,13 +48,13 @@ function describe({ cluster_id, state: word, asked, leader, nodes, problems }) {
       State: word,
       Nodes: number(nodes.length),
       Up: number(nodes.filter((node) => node.state === 'up').length),
-      'Catalog led by': leader == null ? 'nobody' : `node ${leader}`,
+      'Catalog leader': leader == null ? 'nobody' : `node ${leader}`,
     }),
     h(
       'div.alarms',
       problems.length > 0 &&
         panel(
-          'What needs you',
+          'Problems',
           null,
           h(
             'ul',
@@ -82,13 +82,13 @@ function describe({ cluster_id, state: word, asked, leader, nodes, problems }) {
         nodes,
       ),
       isAlone &&
-        note('This node is alone. ', code('braid cluster join-token'), ' lets others join it while it serves.'),
+        note('This is a standalone node. ', code('braid cluster join-token'), ' lets others join without a restart.'),
     ),
   ];
 }
 
 export const cluster = () => [
-  heading('Cluster', 'The nodes, and who leads what.'),
+  heading('Cluster', 'The nodes and their roles.'),
   live(() => get('api/v1/cluster'), describe),
   objectStores(),
 ];

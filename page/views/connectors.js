@@ -16,7 +16,7 @@ const pathOf = (name) => path`ext/connect/v1/connectors/${name}`;
 const TONES = { running: 'good', retrying: 'bad', failed: 'bad', paused: 'warn', stopped: 'warn' };
 const stateOf = (it) => state(it.state, TONES[it.state]);
 const ifOff = (error) =>
-  error.status === 404 ? note('Connectors run with the setting extensions: [connect].') : problem(error);
+  error.status === 404 ? note('Connectors are disabled. Set extensions: [connect] and restart.') : problem(error);
 
 /** What `promise` yields, when it is there. */
 function later(promise) {
@@ -32,7 +32,7 @@ const asYaml = ({ name, type, ...rest }) =>
 
 const OPTIONS = [
   ['Option', ({ option }) => option],
-  ['Unless given', ({ needed, usual }) => (needed ? h('b', 'needed') : usual)],
+  ['Default', ({ needed, usual }) => (needed ? h('b', 'required') : usual)],
   ['About', ({ about }) => about, 'minor'],
 ];
 
@@ -48,8 +48,8 @@ function editor(settings, options) {
   }
   const apply = () =>
     ask({
-      title: 'Put it in force?',
-      text: 'It takes the place of a connector of the same name, and goes on from its positions.',
+      title: 'Apply this connector?',
+      text: 'It replaces any connector of the same name, and continues from its positions.',
       verb: 'Apply',
       async run() {
         const [{ name, result }] = (await post(`${API}/apply`, { text: text() })).connectors;
@@ -84,7 +84,7 @@ const OF_SOURCE = [
 ];
 const LINES = [
   ['Time', ({ time }) => time, 'minor'],
-  ['What has happened', ({ text }) => text],
+  ['Events', ({ text }) => text],
 ];
 
 function describe([it, { lines }]) {
@@ -93,7 +93,7 @@ function describe([it, { lines }]) {
   const behind = [...it.positions].sort((a, b) => b.lag - a.lag).slice(0, 20);
   const orders = [
     order(name, it.state === 'paused' || it.state === 'stopped' ? 'Resume' : 'Pause'),
-    order(name, 'Reset', 'Messages will be repeated or passed over.', () => field('To', 'to', { choices: ends })),
+    order(name, 'Reset', 'Messages will be repeated or skipped.', () => field('To', 'to', { choices: ends })),
     order(name, 'Replay', 'Its dead letters are tried again.'),
   ];
   const how = facts({
@@ -104,7 +104,7 @@ function describe([it, { lines }]) {
     Node: it.node,
     Lag: it.lag != null && number(it.lag),
     Messages: number(it.messages),
-    'Passed over': number(it.filtered),
+    'Skipped': number(it.filtered),
     'Dead letters': link(number(it.dead_letters), 'data', { topic }),
   });
   return [
@@ -117,7 +117,7 @@ function describe([it, { lines }]) {
 }
 
 const destroy = (name) =>
-  askToDestroy('Delete', name, 'Its positions go with it; its topics stay.', async () => {
+  askToDestroy('Delete', name, 'Its positions are deleted too, but not its topics.', async () => {
     await remove(pathOf(name));
     go('connectors');
     return `Deleted ${name}.`;
@@ -171,7 +171,7 @@ export function connectors({ name, view, type }) {
     ];
   const add = session.administers && buttonTo('New connector', 'connectors', { view: 'new' });
   return [
-    heading('Connectors', 'From topics into other systems, and out of those.', add),
+    heading('Connectors', 'Move messages between topics and other systems.', add),
     later(get(`${API}/plugins`).then(allConnectors)),
   ];
 }

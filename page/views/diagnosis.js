@@ -36,7 +36,7 @@ function trace() {
       follow,
       h(
         'div.row',
-        field('MQTT name or routing key', 'name', { required: true, placeholder: 'sensors/kitchen/temperature' }),
+        field('MQTT topic or routing key', 'name', { required: true, placeholder: 'sensors/kitchen/temperature' }),
         field('Exchange', 'exchange', { placeholder: 'none: by MQTT' }),
         field('Virtual host', 'vhost', { placeholder: '/' }),
         h('button', 'Trace'),
@@ -55,13 +55,13 @@ const slowClients = ({ clients }) =>
       ['Waiting', ({ waiting }) => number(waiting), 'figure minor'],
     ],
     clients.filter((client) => client.unsent_bytes > 0 || client.waiting > 0),
-    'All clients take what they are sent.',
+    'There are no slow clients.',
   );
 
 const setLevel = (node) =>
   ask({
     title: 'Change what is logged',
-    text: `On node ${node}, until it starts again.`,
+    text: `On node ${node}, until it restarts.`,
     fields: [
       field('Level', 'level', { choices: choicesOf('trace', 'debug', 'info', 'warn', 'error', 'off'), value: 'info' }),
       field('Component', 'component', { placeholder: 'all' }),
@@ -98,7 +98,7 @@ const tools = () => [
 const set = ({ setting, value }) =>
   ask({
     title: `Change ${setting}`,
-    text: 'It holds at once, on all nodes.',
+    text: 'The change applies immediately, on all nodes.',
     fields: field('Value', 'text', { value, help: 'Empty: the default.' }),
     verb: 'Change',
     async run({ text }) {
@@ -120,7 +120,7 @@ const settings = () =>
   });
 
 export const diagnosis = ({ view }) => [
-  heading('Diagnosis', 'For when something does not arrive.'),
+  heading('Diagnosis', 'Find out why a message does not arrive.'),
   tabs('diagnosis', { '': 'Tools', settings: 'Shared settings' }, view),
   view === 'settings' ? settings() : tools(),
 ];

@@ -21,7 +21,7 @@ const create = () =>
       field('Virtual host', 'vhost', { required: true, value: '/' }),
       field('Type', 'type', { choices: choicesOf('direct', 'topic', 'fanout', 'headers') }),
       field('Arguments', 'more', { rows: 2, placeholder: 'alternate-exchange=unrouted' }),
-      checkbox('Durable: it outlives a restart', 'durable', true),
+      checkbox('Durable: survives a restart', 'durable', true),
     ],
     verb: 'Create',
     async run({ type, more, durable, ...exchange }) {
@@ -31,7 +31,7 @@ const create = () =>
   });
 
 const destroy = (exchange) =>
-  askToDestroy('Delete', exchange.name, 'Its bindings go with it. Queues stay.', async () => {
+  askToDestroy('Delete', exchange.name, 'Its bindings are deleted too, but not the queues.', async () => {
     await remove(pathOf(exchange));
     go('exchanges');
     return `Deleted ${exchange.name}.`;
@@ -65,7 +65,7 @@ const oneExchange = (exchange) => [
 const allExchanges = () => [
   heading(
     'Exchanges',
-    'Where AMQP clients publish, and by which bindings it goes on.',
+    'Exchanges route AMQP messages to queues by their bindings.',
     action('New exchange', create, 'primary'),
   ),
   list({

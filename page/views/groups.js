@@ -39,7 +39,7 @@ function seek(name) {
           ['Partition', (each) => `${each.topic} / ${each.partition}`],
           ['Now', (each) => number(each.from), 'figure'],
           ['Then', (each) => number(each.to), 'figure'],
-          ['Lag then', (each) => number(each.lag), 'figure minor'],
+          ['New lag', (each) => number(each.lag), 'figure minor'],
         ],
         await request(true),
         'It has no offsets yet: name a topic.',
@@ -51,7 +51,7 @@ function seek(name) {
 }
 
 const destroy = (name) =>
-  askToDestroy('Delete', name, 'It forgets how far it has read. The records stay.', async () => {
+  askToDestroy('Delete', name, 'Its committed offsets are deleted, but not the records.', async () => {
     await remove(pathOf(name));
     go('groups');
     return `Deleted ${name}.`;
@@ -96,7 +96,7 @@ const describe = ({ group, members, offsets }) => [
         ],
       ],
       members,
-      'Nobody is in it now.',
+      'It has no members.',
     ),
   ),
 ];
@@ -112,7 +112,7 @@ const oneGroup = (name) => [
 ];
 
 const allGroups = () => [
-  heading('Groups', 'Consumers that share topics, and how far behind they are.'),
+  heading('Groups', 'Consumer groups and their lag.'),
   list({
     things: 'groups',
     load: (query) => get('api/v1/groups', query),

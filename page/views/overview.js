@@ -61,21 +61,21 @@ function gauge(title, used, all) {
 const acceptDamage = () =>
   ask({
     title: 'Accept the loss?',
-    text: 'Damage to stored data that is known now is no alarm any more. Other problems stay until they are mended.',
+    text: 'This clears the alarm for all known damage to stored data. Other problems remain until they are fixed.',
     verb: 'Accept',
-    run: async () => `Accepted ${count((await post('api/v1/health/accept')).accepted, 'damaged place')}.`,
+    run: async () => `Accepted ${count((await post('api/v1/health/accept')).accepted, 'damaged range')}.`,
   });
 
 const summary = ({ healthy, problems, counts, protocols, history }) => [
   heading(
     'Overview',
-    `${count(counts.topics, 'topic')}, ${count(counts.queues, 'queue')}. ${healthy ? 'Nothing needs you.' : ''}`,
+    `${count(counts.topics, 'topic')}, ${count(counts.queues, 'queue')}. ${healthy ? 'No problems.' : ''}`,
   ),
   h(
     'div.alarms',
     !healthy &&
       panel(
-        'What needs you',
+        'Problems',
         adminAction('Accept damage', acceptDamage),
         h(
           'ul',
@@ -116,7 +116,7 @@ const room = ({ memory, disk }) => [
 const node = ({ version, node: id, uptime_seconds, counts }) =>
   facts({
     Node: `${id}, version ${version}, up for ${duration(uptime_seconds)}`,
-    MQTT: `${count(counts.subscriptions, 'subscription')}, ${count(counts.sessions, 'kept session')}, ${number(counts.retained)} retained`,
+    MQTT: `${count(counts.subscriptions, 'subscription')}, ${count(counts.sessions, 'persistent session')}, ${number(counts.retained)} retained`,
     AMQP: `${count(counts.exchanges, 'exchange')} in ${count(counts.vhosts, 'virtual host')}`,
   });
 
@@ -134,5 +134,5 @@ export const overview = () => [
       live(() => get('api/v1/queues', { sort: 'messages', limit: 5 }), backlogs),
     ),
   ),
-  columns(panel('Room', null, live(pulse, room)), panel('This broker', null, live(pulse, node))),
+  columns(panel('Capacity', null, live(pulse, room)), panel('This broker', null, live(pulse, node))),
 ];

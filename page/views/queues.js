@@ -26,7 +26,7 @@ const create = () =>
       field('Name', 'name', { required: true }),
       field('Virtual host', 'vhost', { required: true, value: '/' }),
       field('Arguments', 'more', { rows: 2, placeholder: 'x-message-ttl=60000' }),
-      checkbox('Durable: it outlives a restart', 'durable', true),
+      checkbox('Durable: survives a restart', 'durable', true),
     ],
     verb: 'Create',
     async run({ more, durable, ...queue }) {
@@ -42,7 +42,7 @@ const purge = (queue) =>
   });
 
 const destroy = (queue) =>
-  askToDestroy('Delete', queue.name, 'Its messages and bindings go with it.', async () => {
+  askToDestroy('Delete', queue.name, 'Its messages and bindings are deleted too.', async () => {
     await remove(pathOf(queue));
     go('queues');
     return `Deleted ${queue.name}.`;
@@ -66,7 +66,7 @@ const describe = (queue) => [
           ['Prefetch', ({ prefetch_count }) => (prefetch_count ? number(prefetch_count) : 'any'), 'figure'],
         ],
         queue.consumer_details ?? [],
-        'Nobody consumes it.',
+        'It has no consumers.',
       ),
     ),
     panel(
@@ -101,7 +101,7 @@ const oneQueue = (queue) => [
 function allQueues() {
   const speedOf = speedometer();
   return [
-    heading('Queues', 'Messages that wait for one consumer each.', action('New queue', create, 'primary')),
+    heading('Queues', 'AMQP queues deliver each message to one consumer.', action('New queue', create, 'primary')),
     list({
       things: 'queues',
       load: (query) => get('api/v1/queues', query),

@@ -60,8 +60,8 @@ function editor(text) {
   }
   const apply = () =>
     ask({
-      title: 'Put it in force?',
-      text: 'It takes the place of a rule of the same name. Its tests have to pass.',
+      title: 'Apply this rule?',
+      text: 'It replaces any rule of the same name. Its tests must pass.',
       verb: 'Apply',
       async run() {
         const [{ name, change }] = (await post(`${API}/apply`, { text: area.value })).rules;
@@ -141,7 +141,7 @@ const oneRule = (name) => [
 const allRules = () => [
   heading(
     'Rules',
-    'SQL on what is published: select, reshape, pass on, drop.',
+    'SQL rules filter, transform, forward or drop published messages.',
     session.administers && buttonTo('New rule', 'rules', { view: 'new' }),
   ),
   later(
@@ -159,7 +159,8 @@ const allRules = () => [
         whenEmpty: 'There are no rules.',
       }),
     ),
-    (error) => (error.status === 404 ? note('Rules run with the setting extensions: [rules].') : problem(error)),
+    (error) =>
+      error.status === 404 ? note('SQL rules are disabled. Set extensions: [rules] and restart.') : problem(error),
   ),
 ];
 

@@ -32,7 +32,7 @@ function describe({ stores, topics }) {
       'The largest topics in them',
       null,
       table(TOPICS, largest, 'No topic is tiered.'),
-      note('Requests and their bytes are those of 30 days, at the rate so far.'),
+      note('Requests and their bytes are projected over 30 days, at the rate so far.'),
     ),
   ];
 }

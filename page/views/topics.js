@@ -19,7 +19,7 @@ const create = () =>
   ask({
     title: 'New topic',
     fields: [
-      field('Name', 'name', { required: true, help: 'It also keeps the MQTT messages whose name begins with it.' }),
+      field('Name', 'name', { required: true, help: 'It also stores MQTT topics with this first level.' }),
       field('Partitions', 'partitions', { type: 'number', min: 1, value: 1, required: true }),
       field('Settings', 'config', { rows: 2, placeholder: 'retention.ms=3600000' }),
     ],
@@ -35,7 +35,7 @@ const create = () =>
   });
 
 const destroy = (name) =>
-  askToDestroy('Delete', name, 'All its records go with it.', async () => {
+  askToDestroy('Delete', name, 'All its records are deleted too.', async () => {
     await remove(pathOf(name));
     go('topics');
     return `Deleted ${name}.`;
@@ -44,7 +44,7 @@ const destroy = (name) =>
 const grow = (name, partitions) =>
   ask({
     title: `More partitions for ${name}`,
-    text: 'Keys go to other partitions from then on, and there is no way back.',
+    text: 'Keys then map to different partitions. This cannot be undone.',
     fields: field('Partitions', 'wanted', {
       type: 'number',
       min: partitions + 1,
@@ -152,7 +152,7 @@ function oneTopic(name) {
 function allTopics() {
   const speedOf = speedometer();
   return [
-    heading('Topics', 'Logs that keep what came, by whatever protocol.', action('New topic', create, 'primary')),
+    heading('Topics', 'Logs that store messages from all protocols.', action('New topic', create, 'primary')),
     list({
       things: 'topics',
       load: (query) => get('api/v1/topics', { ...query, figures: true }),
@@ -163,7 +163,7 @@ function allTopics() {
         ['Records/s', ({ name, appended }) => rate(speedOf(name, appended)), 'figure minor'],
         ['Stored', (topic) => bytes(topic.bytes), 'figure minor'],
       ],
-      whenEmpty: 'There are no topics. Without one, MQTT messages pass through and are not kept.',
+      whenEmpty: 'There are no topics. Without one, MQTT messages are delivered but not stored.',
     }),
   ];
 }

@@ -63,11 +63,11 @@ describe('the page', { timeout: IS_LONG ? 850_000 : 280_000 }, () => {
       undefined,
       'the browser would open a dialog of its own',
     );
-    await tab.sees('log-in is refused');
+    await tab.sees('authentication failed');
     await tab.isAccessible('login');
     await tab.logIn('admin');
     await tab.reload();
-    await tab.sees('All is well');
+    await tab.sees(/\bHealthy/);
   });
 
   test('each section of an empty broker', async () => {
@@ -102,7 +102,7 @@ describe('the page', { timeout: IS_LONG ? 850_000 : 280_000 }, () => {
     });
     await choose('sensors/oven');
     assert.deepEqual(await tab.texts('.message pre'), ['{\n  "id": 9007199254740993\n}']);
-    assert.match((await tab.texts('.message'))[0], /Came byKafka.*shiftlate/s);
+    assert.match((await tab.texts('.message'))[0], /ProtocolKafka.*shiftlate/s);
     await tab.enter({ 'Shown as': { choice: 'Hex' } });
     await tab.sees('7b 22 69 64');
 
@@ -152,7 +152,7 @@ describe('the page', { timeout: IS_LONG ? 850_000 : 280_000 }, () => {
     await tab.visit('data?topic=orders');
     await tab.enter({ 'Which messages': { choice: 'From the start' } });
     await tab.sees('50 messages');
-    await tab.press('Read on');
+    await tab.press('Load more');
     await tab.sees('100 messages');
     assert.match((await rows())[99], /order-99/);
     await tab.enter({ 'Which messages': { choice: 'From …' }, Position: '118' });
@@ -161,14 +161,14 @@ describe('the page', { timeout: IS_LONG ? 850_000 : 280_000 }, () => {
 
   test('the tree leads down to an MQTT name, and what is published there reaches a subscriber as it was', async () => {
     await tab.visit('data');
-    await tab.press('Names below sensors');
+    await tab.press('MQTT topics below sensors');
     await tab.page.getByRole('link', { name: 'cellar' }).click();
     await tab.sees('sensors/cellar/#', '.messages h2');
     await clients.sensor.subscribeAsync('sensors/cellar/lamp');
     const next = () => once(clients.sensor, 'message').then(([, payload]) => payload.toString('hex'));
 
     let arrived = next();
-    await tab.act('Publish', { Name: 'sensors/cellar/lamp', Value: 'on' }, 'Publish', 'kept in sensors');
+    await tab.act('Publish', { Name: 'sensors/cellar/lamp', Value: 'on' }, 'Publish', 'stored in sensors');
     assert.equal(await arrived, '6f6e');
     for (const [hex, shown] of [
       ['ff00fe', '3 B, binary'],
@@ -265,13 +265,13 @@ describe('the page', { timeout: IS_LONG ? 850_000 : 280_000 }, () => {
     await tab.act('New user', { Name: 'ada', Password: 'Größe', Roles: 'devices' }, 'Create', 'Created ada.');
     await (await device('ada', { username: 'ada', password: 'Größe' })).endAsync();
     await tab.visit('access?view=rules');
-    await tab.act('New rule', { Who: 'role:devices', Resource: 'topic:sensors' }, 'Add', 'Added the rule.');
+    await tab.act('New ACL', { Who: 'role:devices', Resource: 'topic:sensors' }, 'Add', 'Added the ACL.');
     await tab.enter({ User: 'ada', Resource: 'topic:sensors' });
     await tab.press('Ask');
     await tab.sees('Allowed.');
 
     await tab.visit('diagnosis');
-    await tab.enter({ 'MQTT name or routing key': 'sensors/hall/lamp' });
+    await tab.enter({ 'MQTT topic or routing key': 'sensors/hall/lamp' });
     await tab.press('Trace');
     await tab.sees('sensors', 'form table');
     await tab.isSound('trace');
@@ -461,7 +461,7 @@ describe('the page', { timeout: IS_LONG ? 850_000 : 280_000 }, () => {
     await tab.sees('no topic', '[role=alert]');
     await tab.isAccessible('an error');
     await tab.visit('nowhere');
-    await tab.sees('leads nowhere');
+    await tab.sees('no page at this address');
 
     await tab.visit('groups');
     await tab.page.context().setOffline(true);
@@ -490,10 +490,10 @@ describe('the page', { timeout: IS_LONG ? 850_000 : 280_000 }, () => {
       await tab.sees(outcome);
     };
     await pressForLast('Drain', /^drain(ing|ed)$/);
-    await pressForLast('Undrain', 'takes work again');
+    await pressForLast('Undrain', 'is back in service');
     nodes.killLast();
-    await tab.sees('What needs you');
-    await tab.sees('Needs you', '.top');
+    await tab.sees(/Problems/);
+    await tab.sees('Unhealthy', '.top');
     await tab.isAccessible('a cluster that is not well');
     await eventually(async () => /unreachable/.test(await tab.texts('tbody')), 'a node is missed');
     await tab.isSound('three nodes');
