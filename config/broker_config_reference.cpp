@@ -38,8 +38,8 @@ std::string in_backticks(std::string_view text) {
 }
 
 std::string resource_reference(std::string_view of_what, ResourceKind kind) {
-  std::string page = "\n### Of " + std::string(of_what) + "\n\n" + row({"name", "type", "default", "takes", ""}) +
-                     "|---|---|---|---|---|\n";
+  std::string page = "\n### Settings of " + std::string(of_what) + "\n\n" +
+                     row({"name", "type", "default", "takes", ""}) + "|---|---|---|---|---|\n";
   for (const ResourceConfigInfo& info : resource_config_table(kind)) {
     const std::string range = std::to_string(info.usual.lowest) + " to " + std::to_string(info.usual.highest);
     page += row({in_backticks(info.name), std::string(type_name(info.type)), in_backticks(info.built_in),
@@ -51,8 +51,8 @@ std::string resource_reference(std::string_view of_what, ResourceKind kind) {
 }  // namespace
 
 std::string kafka_config_reference() {
-  std::string page = "### Topic settings\n\n" + row({"name", "type", "default", "takes", "the cluster's default"}) +
-                     "|---|---|---|---|---|\n";
+  std::string page = "### Settings of a topic\n\n" +
+                     row({"name", "type", "default", "takes", "the cluster's default"}) + "|---|---|---|---|---|\n";
   std::string without_effect = "\n### Topic settings that have no effect\n\n" +
                                row({"name", "type", "default", "takes", "the cluster's default", "applies to"}) +
                                "|---|---|---|---|---|---|\n";
@@ -68,7 +68,8 @@ std::string kafka_config_reference() {
     }
   }
   page += without_effect;
-  page += "\n### Broker settings\n\n" + row({"name", "type", "default", "Braid's setting"}) + "|---|---|---|---|\n";
+  page +=
+      "\n### Settings of a broker\n\n" + row({"name", "type", "default", "Braid's setting"}) + "|---|---|---|---|\n";
   for (const BrokerConfigInfo& info : broker_config_table())
     page += row({in_backticks(info.name), std::string(type_name(info.type)), in_backticks(info.value(Settings{})),
                  info.setting.empty() ? std::string(info.text) : in_backticks(info.setting)});

@@ -10,7 +10,7 @@ namespace {
 
 constexpr std::string_view introduction = R"(# Settings
 
-Generated from the table in `config/table.cpp` by `braid settings reference`. A test fails when this page is out of date.
+Generated from the table in `config/table.cpp` by `braid settings reference`. A test fails if it is out of date.
 
 Every setting has a default, so no file is required. There are three sources, and each overrides the one before it:
 

@@ -120,7 +120,7 @@ std::string table_of(std::span<const Option> options) {
     table += "| " + as_code(each.name) + " | " + expectation_of(each) + " | " +
              (each.usual                 ? as_code(each.usual)
               : each.name.ends_with('*') ? ""
-                                         : "**needed**") +
+                                         : "**required**") +
              " | " + in_cell(each.about) + " |\n";
   return table + '\n';
 }

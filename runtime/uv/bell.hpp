@@ -21,7 +21,7 @@ class Bell {
 
   void start(uv_loop_t& loop) {
     if (descriptor_ < 0 || uv_poll_init(&loop, &poll_, descriptor_) != 0)
-      throw std::runtime_error("cannot create the event loop's wake-up descriptor; check the limit on open files");
+      throw std::runtime_error("no event loop: cannot create its wake-up descriptor; check the limit on open files");
     poll_.data = this;
     uv_poll_start(&poll_, UV_READABLE, [](uv_poll_t* poll, int, int) {
       eventfd_t rings = 0;

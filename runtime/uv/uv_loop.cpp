@@ -50,7 +50,7 @@ UvLoop::UvLoop(caf::actor_system& system, LoopIndex index, std::uint64_t seed, s
                std::uint64_t page_cache_bytes_per_second)
     : Loop(&system), index_(index), seed_(seed), wheel_(monotonic_us() / 1000), clock_(index) {
   if (uv_loop_init(&uv_) != 0)
-    throw std::runtime_error("libuv cannot start an event loop; check the limit on open files");
+    throw std::runtime_error("no event loop: libuv cannot start one; check the limit on open files");
   bell_.start(uv_);
   uv_timer_init(&uv_, &next_timer_);
   network_ = std::make_unique<UvNetwork>(*this, std::move(listening));

@@ -39,7 +39,7 @@ void acl_list(Call& call) {
   call.show_list(answer, answer.items("rules"),
                  call.form() == OutputForm::name
                      ? Columns{"subject"}
-                     : Columns{"effect", "subject", "verb", "resource", "vhost", "exchange", "from"});
+                     : Columns{"effect", "subject", "OPERATION=verb", "resource", "vhost", "exchange", "from"});
 }
 
 void acl_test(Call& call) {

@@ -22,7 +22,7 @@ constexpr std::chrono::milliseconds follow_logs_every(500);
   for (const connect::Mistake& each : mistakes)
     print_table(call.err, {{call.operands[0] + ':' + std::to_string(each.line) + ':' + std::to_string(each.column) +
                             ": " + (each.option.empty() ? "" : each.option + ": ") + each.text}});
-  fail(counted(std::ssize(mistakes), "mistake") + "; `braid connect plugins TYPE` lists the options");
+  fail(counted(std::ssize(mistakes), "error") + "; `braid connect plugins TYPE` lists the options");
 }
 
 Json ask_connect(Call& call, const std::string& method, const std::string& path, const Json& body = {}) {
@@ -64,7 +64,7 @@ void connect_plugins(Call& call) {
     fail("there is no type '" + call.operands[0] + (near.empty() ? "'" : "'; did you mean '" + near + "'?"),
          exit_code::not_found);
   const Json it = connect::preset_json(*preset, true);
-  call.show_list(it, it.items("options"), {"option", "kind", "needed", "usual", "about"});
+  call.show_list(it, it.items("options"), {"option", "kind", "REQUIRED=needed", "DEFAULT=usual", "about"});
 }
 
 void connect_validate(Call& call) {

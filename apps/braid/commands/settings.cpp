@@ -90,7 +90,7 @@ LoadedSettings load_named_settings(Call& call) {
   const auto extensions = loaded ? load_extensions(loaded->settings) : Unexpected{loaded.error()};
   if (extensions) return std::move(*loaded);
   for (const auto& mistake : extensions.error()) call.err << format_mistake(mistake) << '\n';
-  fail(counted(std::ssize(extensions.error()), "mistake") +
+  fail(counted(std::ssize(extensions.error()), "error") +
        " in the settings; see docs/reference/settings.md or `braid settings reference`");
 }
 

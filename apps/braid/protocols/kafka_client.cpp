@@ -79,10 +79,10 @@ std::unique_ptr<Socket> KafkaClient::log_in(const Endpoint& endpoint) {
   auto socket = std::make_unique<Socket>(endpoint);
   if (endpoint.user.empty()) return socket;
   check_kafka(ask_kafka<kafka::SaslHandshakeResponse>(*socket, kafka::SaslHandshakeRequest{"PLAIN"}, 1).error_code,
-              "log-in");
+              "authentication");
   const kafka::SaslAuthenticateRequest request{Bytes::copy('\0' + endpoint.user + '\0' + endpoint.password)};
   const auto answer = ask_kafka<kafka::SaslAuthenticateResponse>(*socket, request, 1);
-  check_kafka(answer.error_code, "log-in", answer.error_message);
+  check_kafka(answer.error_code, "authentication", answer.error_message);
   return socket;
 }
 
