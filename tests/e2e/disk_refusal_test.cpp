@@ -55,7 +55,7 @@ TEST_CASE("nothing acknowledged is missing when every file may grow to 8 MiB onl
     CHECK(producer.failed() == 0);
   }
   for (auto& device : devices) device.join();
-  CHECK(broker.logs("the disk refused: writing"));
+  CHECK(broker.logs("disk error: writing"));
 
   for (const bool restarted : {false, true}) {
     CAPTURE(restarted);

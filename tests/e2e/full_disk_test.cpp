@@ -55,7 +55,7 @@ TEST_CASE("publishers of all protocols wait while the disk is full, and go on wh
   std::set<std::string> acknowledged;
   KafkaProducer producer(broker.bootstrap(), {{"enable.idempotence", "true"}, {"message.timeout.ms", "300000"}});
   fill(producer, "orders", acknowledged);
-  REQUIRE(broker.logs("publishers wait"));
+  REQUIRE(broker.logs("publishers are blocked"));
   CHECK(acknowledged.size() > 500);
 
   // Publishers wait, and their connections live on; everybody else goes on.

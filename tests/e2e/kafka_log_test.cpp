@@ -276,7 +276,7 @@ TEST_CASE("records that are old when they come are not past their retention, als
     REQUIRE(producer.flush());
     Client client(broker);
     CHECK(eventually([&] { return client.watermarks(witness).first == 1; }, 30000));
-    CHECK(eventually([&] { return broker.logs("past the topic's limits"); }, 30000));
+    CHECK(eventually([&] { return broker.logs("retention removed"); }, 30000));
     CHECK(client.watermarks("late") == std::pair<std::int64_t, std::int64_t>(0, 1));
     broker.kill();
     broker.start();

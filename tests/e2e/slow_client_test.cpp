@@ -133,7 +133,7 @@ TEST_CASE("subscribers that read or acknowledge nothing do not take more memory 
       REQUIRE((reason == 0 || reason == 0x97));
     }
     canary.check();
-    CHECK(broker.logs("this client makes the broker keep more than others"));
+    CHECK(broker.logs("this client uses more than others"));
     CHECK(resident_kib(broker) < before + allowed);
   }
   SECTION("they have filters without end") {
@@ -141,7 +141,7 @@ TEST_CASE("subscribers that read or acknowledge nothing do not take more memory 
     for (unsigned i = 1; i <= 2000; ++i) client.send(wire::subscribe(5, i, {{std::to_string(i) + "/" + text}}));
     CHECK(eventually([&] {
       canary.check();
-      return broker.logs("this client makes the broker keep more than others", 100);
+      return broker.logs("this client uses more than others", 100);
     }));
     CHECK(resident_kib(broker) < before + allowed);
   }
@@ -164,7 +164,7 @@ TEST_CASE("when the system has no more memory connections end, not the broker") 
     for (int i = 0; i < 10; ++i) publisher.publish("own/" + std::to_string(i), std::string(1'000'000, 'x'), 0);
     canary.check();
   }
-  CHECK(broker.logs("memory was short"));
+  CHECK(broker.logs("memory budget exceeded, and this peer"));
   CHECK(broker.running());
 }
 
@@ -183,7 +183,7 @@ TEST_CASE("work on another thread that finds no memory fails, not the broker") {
   const std::string produce = "head -c 100000000 /dev/zero | base64 -w 1000000 | head -100 | " + kcat +
                               " -P -z gzip -X message.max.bytes=200000000 -X batch.size=200000000"
                               " -X batch.num.messages=100 -X linger.ms=20000 -X message.timeout.ms=60000 -t ";
-  const std::string failed = "no memory for a message";
+  const std::string failed = "not enough memory for a message";
   SECTION("a search by time can be asked for again") {
     REQUIRE(run(produce + "t").exit_code == 0);
     run_short();
@@ -196,7 +196,7 @@ TEST_CASE("work on another thread that finds no memory fails, not the broker") {
     subscriber.subscribe("t", 0);
     run_short();
     REQUIRE(run(produce + "t").exit_code == 0);
-    REQUIRE(broker.logs("no memory to inflate a batch"));
+    REQUIRE(broker.logs("not enough memory to decompress a batch"));
     allow(RLIM_INFINITY);
     CHECK(subscriber.wait_received(1, 30'000));
   }

@@ -17,7 +17,7 @@ inline AdminResponse ask_admin(AdminApi& api, std::string_view method, std::stri
   auto found = find_route(method, path);
   if (!found.route) return std::move(found.refusal);
   const auto query = parse_query(target.substr(std::min(path.size() + 1, target.size())));
-  if (!query) return error_at(path, 400, "bad_request", "the query is not in percent form");
+  if (!query) return error_at(path, 400, "bad_request", "the query is not correctly percent-encoded");
   Result<Json, std::string> json = Json();
   if (found.route->body == AdminRoute::Body::needed || !body.empty()) json = parse_json(body);
   if (!json) return error_at(path, 400, "bad_request", "the body is not JSON: " + json.error());

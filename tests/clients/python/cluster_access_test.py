@@ -79,7 +79,7 @@ class Access(ClusterCase):
         for each in devices:
             each.subscribe("$share/g/sign")
         one.braid("user", "set", "ada", "--no-roles")
-        eventually(lambda: one.text().count("a shared subscription ends") == 2, "both connections have heard of it")
+        eventually(lambda: one.text().count("a shared subscription is removed") == 2, "both connections have heard of it")
         one.braid("user", "set", "ada", "--role", "administrator")
         written = lambda node, name: sum(len(re.findall(name + rb"\0*\x04gone", path.read_bytes()))  # with its payload, unlike in the audit
                                          for path in node.data.glob("journal/*/*.journal"))

@@ -85,7 +85,7 @@ class Sharing(ApartCase):
         one.braid("node", "drain", six.id, "-y")
         self.assertEqual(six.figure_of_shards("followed") + six.figure_of_shards("led"), 0)
         copy = self.enterContext(tempfile.TemporaryDirectory()) + "/copy"
-        self.assertIn("kept apart", one.tries("backup", copy).stderr)
+        self.assertIn("replicas are spread", one.tries("backup", copy).stderr)
         one.braid("settings", "set", "cluster.spread_replicas", "false")
         eventually(lambda: one.tries("backup", copy).returncode == 0, one.status, pause_s=0.3)
         self.only_with_what_it_has(one, (*keepers, four, five, six))

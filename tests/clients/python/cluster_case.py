@@ -94,7 +94,7 @@ class Node(launch.Broker):
     def leads(self):
         """And has its residents."""
         said = self.text()[self.logged:]
-        began, ended = said.rfind("serves every protocol"), max(map(said.rfind, ("starts again from its journals", "leads no more")))
+        began, ended = said.rfind("serves every protocol"), max(map(said.rfind, ("starts again from its journals", "is no longer the leader")))
         has_grown = 0 <= said.find("; ready") < said.find("cluster on")
         return self.runs() and (began > ended if began != ended else has_grown)
 

@@ -101,7 +101,7 @@ class CutsCase(LoadCase):
     def fill_disk(self, victim):
         said = len(victim.text())
         subprocess.run(["dd", "if=/dev/zero", f"of={victim.data}/filler", "bs=1M"], capture_output=True)
-        eventually(lambda: re.search("publishers wait|the disk refused", victim.text()[said:]), "the node finds its disk full")
+        eventually(lambda: re.search("publishers are blocked|disk error", victim.text()[said:]), "the node finds its disk full")
         time.sleep(2 if LONG else 0.5)
         (victim.data / "filler").unlink()
 

@@ -188,7 +188,7 @@ class Damage(ShardsCase):
         nodes, three, path, words = self.with_full_file()
         self.start(three)
         path.unlink()
-        three.says("was removed; what lives in it is being written anew")
+        three.says("was removed; its live data is being rewritten")
         eventually(lambda: str(path) not in subprocess.getoutput(f"ls -l /proc/{three.process.pid}/fd"), "it is emptied")
         self.has_all(three, nodes, words)
 

@@ -156,7 +156,7 @@ class Deposed(ShardsCase):
         for node in others:
             node.freeze()
         one.process.send_signal(signal.SIGCONT)
-        one.says(" no more")
+        eventually(lambda: " no more" in one.text() or " no longer " in one.text(), "it finds that it is deposed")
         for node in others:
             node.process.send_signal(signal.SIGCONT)
         ends = set()
@@ -188,7 +188,7 @@ class Deposed(ShardsCase):
         one, *others = self.formed("cluster.spread_leaders=false")
         for node in others:
             node.freeze()
-        one.says("leads no more")
+        one.says("is no longer the leader")
         with socket.create_connection((HOST, one.ports["http"]), PATIENCE_S):
             self.assertEqual(one.probe("/livez"), 200)  # so the one before it is accepted
             for node in others:
@@ -328,7 +328,7 @@ class Stuck(ShardsCase):
         cause_a_line()
         self.fill(data, "orders", ["kept"])
         reader.send_signal(signal.SIGCONT)
-        eventually(lambda: cause_a_line() or "lines are missing here" in data.log.read_text())
+        eventually(lambda: cause_a_line() or "log lines were dropped" in data.log.read_text())
 
     def test_a_node_whose_directory_is_removed_ends_and_comes_back_empty(self):
         """Writes to its open files go on succeeding, and it would count as a replica."""
@@ -338,7 +338,7 @@ class Stuck(ShardsCase):
             node.freeze()
             shutil.rmtree(node.data)
             node.process.send_signal(signal.SIGCONT)
-            node.ends_with("was removed while the node ran")
+            node.ends_with("was removed while the node was running")
             self.start(node)
             self.whole(*nodes)
         self.assertEqual(self.records(nodes[0], "orders"), ["kept"])

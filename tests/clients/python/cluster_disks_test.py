@@ -53,7 +53,7 @@ class SmallDisks(ApartCase):
         """With no disk ever full."""
         eventually(lambda: min(map(free_mib, nodes)) > LIMIT_MIB, lambda: list(map(free_mib, nodes)), pause_s=0.2)
         for node in self.whole(*nodes):
-            self.assertNotRegex(node.text(), "the disk refused|storage has failed|reserve is given up")
+            self.assertNotRegex(node.text(), "disk error|storage has failed|bytes of the reserve")
 
     def offsets(self, node, topic):
         return sorted(self.kcat(node, "-C", "-e", "-q", "-t", topic, "-f", "%p:%o ").split())
@@ -142,7 +142,7 @@ class SmallDisks(ApartCase):
         for payload in ("x" * 200_000, ""):
             messages = [(f"lamp/{number}", payload, 1, True) for number in range(250)]
             paho.mqtt.publish.multiple(messages, one.host, one.ports["mqtt"])
-            small.says("publishers wait")
+            small.says("publishers are blocked")
         self.recover(nodes)
 
     def test_a_node_that_was_away_drops_what_is_deleted_to_make_room_for_what_is_new(self):
@@ -162,6 +162,6 @@ class SmallDisks(ApartCase):
         self.is_shared_out(one, two, three, small)
         self.assertEqual(self.pour([one], self.placed(one, "big", [two, one, three]), 70, 1), 0)
         self.assertEqual(self.reassign(one, "big", [two, one, small]), {0})
-        small.says("publishers wait")
+        small.says("publishers are blocked")
         one.braid("topic", "delete", "big", "-y")
         self.recover([one, two, three, small])

@@ -57,7 +57,7 @@ class BoundedCase(InflatingCase):
 
     def tearDown(self):
         self.data.braid("topic", "create", "other")
-        self.assertNotIn("clients are let go", self.data.text())
+        self.assertNotIn("disconnecting clients", self.data.text())
         if os.environ["BRAID_OPTIMIZED"] == "1":  # sanitizers keep what is freed
             self.assertLess(self.data.peak_mib(), BUDGET_MIB)
 

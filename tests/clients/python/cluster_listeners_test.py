@@ -118,7 +118,7 @@ class Listeners(ShardsCase):
         eventually(lambda: not three.listens("kafka"), "it has no majority", pause_s=0.1)
         with socket.create_server((HOST, three.ports["kafka"])):
             self.start(*others)
-            three.ends_with("the listener kafka does not get its port back")
+            three.ends_with("the listener kafka cannot reopen its port")
 
     def test_a_node_alone_tells_each_listeners_own_address(self):
         node = self.node(1, "kafka.advertised=inside:9092")

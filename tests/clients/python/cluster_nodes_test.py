@@ -104,7 +104,7 @@ class Forming(ClusterCase):
         one, = self.start(self.node(1))
         for path in (one.data, one.data / "journal"):
             path.rename(one.directory / "elsewhere")
-            eventually(lambda: "is gone" in one.tries("health").stderr, "it misses them", pause_s=0.2)
+            eventually(lambda: "data directory is missing" in one.tries("health").stderr, "it misses them", pause_s=0.2)
             (one.directory / "elsewhere").rename(path)
             eventually(lambda: one.probe("/healthz") == 200, "it has them again")
 
@@ -338,7 +338,7 @@ class GoingOn(ClusterCase):
         eventually(lambda: not (one.runs() and two.runs()), "one of them is removed")
         for node in removed:
             node.ends_with("was removed from the cluster")
-        self.assertNotIn("a majority that was given up", self.serving(one, two, three).text())
+        self.assertNotIn("recovered after quorum was lost", self.serving(one, two, three).text())
         for node in asking:  # one whose answer was cut off may be about to end with 1
             node.kill()
 

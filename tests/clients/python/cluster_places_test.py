@@ -49,7 +49,7 @@ class Places(ShardsCase):
         move, = eventually(moving)[0].partitions
         self.assertEqual((sorted(move.replicas), move.adding_replicas, move.removing_replicas), ([1, 2, 3, 4], [4], [one.id]))
         kept_on = self.ask(two, "AlterPartitionReassignments", 0, name="kept", replicas=None)
-        self.assertIn("by itself", kept_on.responses[0].partitions[0].error_message)
+        self.assertIn("automatically", kept_on.responses[0].partitions[0].error_message)
         eventually(lambda: four.figure("shard_copied_bytes_total") > 9_000_000, pause_s=0.1)
         four.kill()
         self.start(four)
@@ -336,7 +336,7 @@ class Places(ShardsCase):
         self.are_on(broker, leader, *set(keepers) - {leader})
         self.assertEqual([each["id"] for each in broker.braid("node", "list")["nodes"] if each["role"] != "learner"], [1, 2, 3])
         self.assertEqual([[node.listens(name) for name in ("mqtt", "kafka")] for node in (voters[0], leader)], [[False, False], [False, True]])
-        self.assertIn("let --broker name one with the role broker", voters[0].tries("quota", "list").stderr)
+        self.assertIn("point --broker at a node with the role broker", voters[0].tries("quota", "list").stderr)
         channel = amqp_channel(broker)
         channel.queue_declare("work", durable=True)
         channel.basic_publish("", "work", "kept", PERSISTENT)

@@ -25,8 +25,8 @@ class SharedSettings(ClusterCase):
         one.settings += ["kafka.default_partitions=3", "routes=[{filter: '+/old', topic: sensors}]"]
         two.settings += ["kafka.default_partitions=5", "topic_defaults.max_message_bytes=1KiB"]
         self.start(*nodes)
-        two.says("kafka.default_partitions is '3' as the cluster has it, not '5'")
-        self.assertNotIn("as the cluster has it", one.text())
+        two.says("kafka.default_partitions is '3' in the cluster, not '5'")
+        self.assertNotIn("in the cluster, not", one.text())
         self.assertEqual(two.braid("topic", "create", "sensors")["partitions"], 3)
 
         self.serving(*nodes)
@@ -47,7 +47,7 @@ class SharedSettings(ClusterCase):
         three.braid("settings", "reset", "kafka.default_partitions")
         self.assertEqual(one.stop(), 0)
         self.start(one)
-        one.says("kafka.default_partitions is '1' as the cluster has it, not '3'")
+        one.says("kafka.default_partitions is '1' in the cluster, not '3'")
         self.assertEqual([settings_of(node) for node in nodes], [settings_of(one)] * 3)
 
     def test_kafkas_tools_see_the_quorum_and_a_groups_settings_on_every_node(self):
@@ -78,9 +78,9 @@ class SharedSettings(ClusterCase):
     def test_a_node_alone_follows_its_file_but_for_what_was_set(self):
         one = self.node(1, "kafka.default_partitions=2")
         one.start()
-        for words, sentence in [(["storage.path", "/"], "each node's own"), (["kafka.default_partition", "2"], "did you mean"),
+        for words, sentence in [(["storage.path", "/"], "per-node setting"), (["kafka.default_partition", "2"], "did you mean"),
                                 (["kafka.default_partitions=7", "mqtt.max_subscriptions=many"], "expected a number"),
-                                (["routes", "[{filter: a/#/b, topic: t}]"], "no MQTT topic filter"),
+                                (["routes", "[{filter: a/#/b, topic: t}]"], "not a valid MQTT topic filter"),
                                 (["kafka.group_min_session_timeout", "1d"], "expected at most"),
                                 (["security.authentication", "required"], "nobody could log in")]:
             self.assertIn(sentence, one.tries("settings", "set", *words).stderr)

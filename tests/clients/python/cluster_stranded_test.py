@@ -72,7 +72,7 @@ class Stranded(ClusterCase):
         reader.basic_consume("in use", print)
         for other in others:
             other.kill()
-        one.says("leads no more")
+        one.says("is no longer the leader")
         eventually(lambda: four.figure_of_shards("leaderless") == 256)
         for other in others:
             eventually(lambda: four.tries("node", "remove", other.id, "--force", "-y").returncode == 0)
@@ -133,7 +133,7 @@ class Stranded(ClusterCase):
 
         for other in others:
             other.freeze()
-        self.assertEqual(amqp.get(timeout=PATIENCE_S), "the node has no majority")
+        self.assertEqual(amqp.get(timeout=PATIENCE_S), "the node has no quorum")
         eventually(lambda: node.probe("/readyz") == 503)
         eventually(lambda: node.figure("relayed_connections") == 0, "each loop has missed the data node")
         for client, name in [(watcher, "kept/probe"), (lasting, "kept/probe"), (stranger, "open/probe")]:

@@ -119,7 +119,7 @@ class Messages(CommandCase):
         OutOfTime.calls = 20
         done = self.tries("braid queue redrive dead")
         self.assertEqual(done.returncode, 1)
-        self.assertIn("time was up", done.stdout)
+        self.assertIn("timed out", done.stdout)
 
     def test_amqp_beside_pika(self):
         self.start()
@@ -163,7 +163,7 @@ class Diagnosis(CommandCase):
                 connection.recv(4096)
 
         threading.Thread(target=hang_up, daemon=True).start()
-        self.assertIn("may have done", self.sh(f"braid node remove 1 --broker 127.0.0.1:{listener.getsockname()[1]}", 3))
+        self.assertIn("may or may not have been carried out", self.sh(f"braid node remove 1 --broker 127.0.0.1:{listener.getsockname()[1]}", 3))
 
     def test_a_change_is_asked_for_again_when_the_node_starts_anew_before_it_answers(self):
         listener = self.enterContext(socket.create_server(("127.0.0.1", 0)))
@@ -199,7 +199,7 @@ class Diagnosis(CommandCase):
         resource.prlimit(self.broker.process.pid, resource.RLIMIT_NOFILE, (2000, 2000))
         found = self.findings("braid doctor", 3)
         self.assertIn("another cluster", found["advertised address", "problem"])
-        self.assertRegex(found["certificate", "warning"], "runs out in [23] days")
+        self.assertRegex(found["certificate", "warning"], "expires in [23] days")
         self.assertIn("of 2000", found["open files", "warning"])
         self.assertIn(("clock here", "ok"), found)
         other.stop()
@@ -255,7 +255,7 @@ class Diagnosis(CommandCase):
         demo = self.begin(f"braid demo {free} --set listeners.http.port={ports.numbers[0]}")
         demo.says("Ctrl-C")
         self.sh("braid policy set full --pattern '^invoices' --define max-length=0 --define overflow=reject-publish")
-        demo.says("the plant has stopped: the broker has refused a message")
+        demo.says("the demo traffic has stopped: the broker has refused a message")
         demo.send_signal(signal.SIGINT)
         self.ends_well(demo)
 
@@ -295,7 +295,7 @@ class Diagnosis(CommandCase):
         by_name.send_signal(signal.SIGSTOP)
         self.sh("seq 100000 | braid mqtt pub sensors/flood -q 0")
         by_name.send_signal(signal.SIGCONT)
-        by_name.says("left out: too many at once")
+        by_name.says("skipped: too many at once")
 
     def test_a_trace_says_who_would_get_a_message_and_why_not(self):
         self.start("routes=[{filter: plant/#, topic: sensors}]")
@@ -311,7 +311,7 @@ class Diagnosis(CommandCase):
         def trace(words):
             return {(each["kind"], each["name"], each["gets"]): each["why"] for each in self.json(f"braid trace message {words}")["steps"]}
 
-        eventually(lambda: "is away" in trace("plant/hot")["subscription", "away", True])
+        eventually(lambda: "is offline" in trace("plant/hot")["subscription", "away", True])
         receivers = {("topic", "sensors", True), ("group", "billing", True), ("subscription", "here", True), ("subscription", "away", True),
                      ("shared_subscription", "$share/workers/plant/#", True), ("queue", "hot", True)}
         self.assertEqual(set(trace("plant/hot")), receivers)

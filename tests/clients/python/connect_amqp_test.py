@@ -278,7 +278,7 @@ class Amqp(PeerCase):
         self.connector("artemis", plain, address="a"), self.connector("artemis-source", plain, address="a")
         self.connector("azure-service-bus", encrypted, **trust), self.connector("azure-service-bus-source", encrypted, **trust)
         self.assertEqual([each.value() for each in self.records("all-orders", 2)], [b"one"] * 2)
-        self.assertIn("log-in is refused", self.complaint("artemis", plain, password="wrong"))
+        self.assertIn("authentication failed", self.complaint("artemis", plain, password="wrong"))
         self.assertEqual([self.complaint(each, encrypted, **far.shown_by("artemis")) for each in ("rabbitmq", "amqp10")], ["", ""])
         self.assertIn("nowhere", self.complaint("artemis", plain, hostname="vhost:nowhere"))
         self.assertIn("nowhere", self.complaint("rabbitmq", plain, user="artemis", vhost="nowhere"))

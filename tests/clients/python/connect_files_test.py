@@ -50,7 +50,7 @@ class Sinks(FilesCase):
         names = [self.run_example(each) for each in self.PRESETS]
         def vanish():
             self.out.rename(self.root / "away")
-            self.wait_for("file", lambda status: "is not there" in status["error"])
+            self.wait_for("file", lambda status: "does not exist" in status["error"])
         volume = types.SimpleNamespace(kill=vanish, start=lambda: (self.root / "away").rename(self.out))
         count = self.kill_the_target("file", "sensors", volume, lambda: self.numbers("file"), once=True)
         for each in names:
@@ -310,7 +310,7 @@ class Source(FilesCase):
         self.broker.kill()
         self.logs.parent.rename(self.root / "away")
         self.broker.start()
-        self.wait_for(name, lambda status: "is not there" in status["error"])
+        self.wait_for(name, lambda status: "does not exist" in status["error"])
         (self.root / "away").rename(self.logs.parent)
         self.assert_lines(*lines, "x" * (512 << 10), "x" * (600_000 - (512 << 10)))
 

@@ -195,4 +195,4 @@ class Kafka(PeerCase):
                          "properties.sasl.mechanism": "PLAIN", "properties.sasl.username": "braid", "secrets.sasl.password": PASSWORD}), "")
         self.assertIn("no.such", self.complaint("kafka", self.port, **{"properties.no.such": "1"}))
         for runs_code in ("properties.plugin.library.paths", "properties.sasl.kerberos.principal"):
-            self.assertIn("not for a connector", self.complaint("kafka", self.port, **{runs_code: "x"}))
+            self.assertIn("cannot be set by a connector", self.complaint("kafka", self.port, **{runs_code: "x"}))

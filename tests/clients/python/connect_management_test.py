@@ -23,7 +23,7 @@ class Settings(RuntimeCase):
                         "  - {name: b, type: webhok}\n  - name: c\n    type: webhook\n    url: http://a\n    filter: 1 +\n")
         for done in (self.tries("connect", "apply", file), subprocess.run([self.broker.binary, "connect", "validate", file], text=True, capture_output=True)):
             self.assertEqual(done.returncode, 1)
-            self.assertRegex(done.stderr, r"wrong.yaml:2:5: url: it has to be given.*\n.*:5:7: batch.count: expected a whole number from 1 to.*\n"
+            self.assertRegex(done.stderr, r"wrong.yaml:2:5: url: this option is required.*\n.*:5:7: batch.count: expected a whole number from 1 to.*\n"
                                           r".*:6:5: mehtod: .*did you mean 'method'\?\n.*:7:15: type: .*did you mean 'webhook'\?\n.*:11:5: filter: ")
         self.assertEqual(self.braid("connect", "list")["connectors"], [])
 
@@ -33,7 +33,7 @@ class Settings(RuntimeCase):
         self.produce("in", ["a"])
         self.target.token = "the-right-one"
         file = self.files / "secret"
-        for reference, says in ((f"${{file:{self.files}/../x}}", "is not below"), ("${file:/etc/passwd}", "is not below"), ("${env:BRAID_HOST}", "broker's own")):
+        for reference, says in ((f"${{file:{self.files}/../x}}", "is not below"), ("${file:/etc/passwd}", "is not below"), ("${env:BRAID_HOST}", "reserved for the broker")):
             self.assertIn(says, self.probe(self.target.sink(**{"headers.Authorization": reference})))
         self.assertIn("cannot read", self.probe(self.target.sink(**{"headers.Authorization": f"${{file:{file}}}"})))
         file.write_text("")
@@ -55,7 +55,7 @@ class Settings(RuntimeCase):
         shown = self.status("out")["settings"]
         self.assertEqual([shown[each] for each in ("url", "path", "headers.X-Auth-Key")],
                          [f"http://ada:[hidden]@{HOST}:1", "/in?db=a&token=[hidden]", "[hidden]"])
-        self.assertIn("what is hidden", self.post_file("apply", shown | {"path": "/in?db=b&token=[hidden]"})[1]["detail"])
+        self.assertIn("a hidden value", self.post_file("apply", shown | {"path": "/in?db=b&token=[hidden]"})[1]["detail"])
 
     def test_a_connector_that_is_refused_for_a_hidden_secret_keeps_no_place(self):
         self.start("extensions.connect.shards=1")
@@ -79,7 +79,7 @@ class Settings(RuntimeCase):
                                             for user in (None, "watcher", "shop", "guest", "admin")]
         self.assertEqual(tries("POST", "/ext/connect/v1/apply", file), [401, 403, 403, 403, 200])
         self.assertEqual(tries("GET", "/ext/connect/v1/connectors", None), [401, 200, 403, 403, 200])
-        eventually(lambda: "no rule allows" in admin("GET", "/ext/connect/v1/connectors/out")[1]["error"])
+        eventually(lambda: "no ACL allows" in admin("GET", "/ext/connect/v1/connectors/out")[1]["error"])
         self.assertEqual(tries("POST", "/in/connect/hook", "order"), [401, 403, 200, 403, 200])
         # A commit is answered when it is durable; readers see it when its markers are written.
         eventually(lambda: len(admin("GET", "/api/v1/topics/orders/messages?from=start")[1]["messages"]) == 2)

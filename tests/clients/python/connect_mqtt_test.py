@@ -100,7 +100,7 @@ class Mqtt(PeerCase):
         self.topic("odd")
         self.produce("odd", [("a/#", "wildcard"), ("a", "x" * 4000), ("a", "fine")])
         letters = self.dead_letters(self.connector("mqtt", self.port, **{"from.topics": "odd"}), 2)
-        self.assertRegex(str([reason for _, reason in letters]), "no name of MQTT.*too large")
+        self.assertRegex(str([reason for _, reason in letters]), "not a valid MQTT topic.*too large")
         eventually(lambda: far.got[-1].payload == b"fine")
         name = self.connector("mqtt", self.port, name="parts", topic="d-${payload.id}", retain=True, **{"from.topics": "odd"})
         self.assertEqual(self.drained(name)["messages"], 0)

@@ -92,7 +92,7 @@ class Changes(DatabaseCase):
         self.assertEqual((self.confirmed("probed"), self.sql("SELECT 1 FROM pg_publication WHERE pubname = 'probed'")), (None, []))
         self.assertIn("needs a primary key", self.probe(self.source_settings("keyless")))
         self.assertIn("lacks", self.probe(self.source_settings("probed", publication="nothing")))
-        self.assertIn("small letters", self.probe(self.source_settings("probed", slot="a'b")))
+        self.assertIn("lowercase letters", self.probe(self.source_settings("probed", slot="a'b")))
 
     def test_nothing_is_published_whose_updates_the_server_would_then_refuse(self):
         self.sql("CREATE TABLE lax (n INT PRIMARY KEY DEFERRABLE); CREATE TABLE parent (n INT PRIMARY KEY); CREATE TABLE child () INHERITS (parent);"
@@ -129,7 +129,7 @@ class Changes(DatabaseCase):
         self.sql("INSERT INTO quiet VALUES (2)")
         self.sql("SELECT pg_create_logical_replication_slot('quiet', 'pgoutput')")
         self.sql("INSERT INTO quiet VALUES (3)")
-        offered = self.wait_for("quiet", lambda status: "made anew" in status["error"])["error"].split("'")[-2]
+        offered = self.wait_for("quiet", lambda status: "was recreated" in status["error"])["error"].split("'")[-2]
         self.assertEqual(len(self.records("quiet", 1)), 1)
         self.braid("connect", "reset", "quiet", "--position", offered, "--yes")
         self.assertEqual(list(map(number_in, self.records("quiet", 2))), [1, 3])

@@ -348,7 +348,7 @@ class Commands(RulesCase):
                          r"^  WHERE payload.t > > 30\n {20}\^\n.*line 6, column 21: expected a name or a value, not '>'")
         for old, new, words in (("${clientid}", "${clientd}", "line 8, column 31: there is no field 'clientd'; did you mean 'clientid'"),
                                 ("actions:\n  - p", "action:\n  - p", "line 7, column 1: there is no such key; did you mean 'actions'"),
-                                ("{name: \"alarms", "{topic: \"alarms", "line 8, column 2.: a topic has letters"),
+                                ("{name: \"alarms", "{topic: \"alarms", "line 8, column 2.: a Braid topic may contain only letters"),
                                 ("t > 30", "t > 40", "the test in line 10 fails: SQL line 3, column 7: payload.t > 40 says no: payload.t is 35"),
                                 ("# hot.yaml", "name: fine\nsql: SELECT * FROM 'a'\n---\nenabled: maybe", "line 4, column 10: expected false or true")):
             self.assertRegex(self.complaint(HOT.replace(old, new)), words)

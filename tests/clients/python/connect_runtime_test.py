@@ -328,7 +328,7 @@ class Sources(RuntimeCase):
         self.write(json.dumps({"to": to, "v": v}) for to, v in (("kept/7", 1), ("live/7", 2), ("no/#", 3)))
         self.assertCountEqual([device.next(), device.next()], [("kept/7", "1"), ("live/7", "2")])
         self.assertEqual([(each.key(), each.value()) for each in self.records("kept", 1)], [(b"kept/7", b"1")])
-        self.assertIn("no MQTT name", self.dead_letters("lines", 1)[0][1])
+        self.assertIn("not a valid MQTT topic", self.dead_letters("lines", 1)[0][1])
         self.apply(self.tail(transform="${payload.v}", **{"to.name": "kept/mended"}))
         self.braid("connect", "replay", "lines")
         self.assertEqual(device.next(), ("kept/mended", "3"))

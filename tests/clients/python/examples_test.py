@@ -159,7 +159,7 @@ class Loaded(ExtensionCase):
         self.assertEqual(self.values("news", 3)[1:], ["1 later changed by stomp", "2"])
         client, frames, _ = self.stomp("ada")
         client.send("other", "x")
-        self.assertIn("no rule allows", frames.next().headers["message"])
+        self.assertIn("no ACL allows", frames.next().headers["message"])
         client, frames, _ = self.stomp("ada")
         for number in range(17):
             client.subscribe("news/often", str(number), receipt="r")

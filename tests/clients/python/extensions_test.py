@@ -101,7 +101,7 @@ class Failing(ProbeCase):
         for value in ("throw", "drop"):
             device.publish("t", value)
             self.assertEqual(device.next(), ("t", value))
-        self.assertRegex(self.braid("extension", "list").stdout, r"probe +stopped .*it has thrown: as it was told")
+        self.assertRegex(self.braid("extension", "list").stdout, r"probe +stopped .*it threw an exception: as it was told")
         self.assertEqual(self.metrics()['extensions_stopped{extension="probe"}'], 1)
         self.assertEqual([self.ask("")[0], self.http("GET", "/readyz")[0]], [503, 200])
         self.assertIn("the extension probe is stopped", str(self.http("GET", "/healthz")))
@@ -113,7 +113,7 @@ class Failing(ProbeCase):
         self.assertEqual(device.publish("t", "sleep"), NO_SUBSCRIBERS)
         self.assertEqual(self.listed()["state"], "running")
         device.publish_all([("t", "sleep")] * 5)
-        self.assertIn("slow again and again", self.listed()["why"])
+        self.assertIn("repeatedly slow", self.listed()["why"])
         self.assertEqual(device.publish("t", "harmless"), REFUSED)
 
     def test_loops_that_are_held_up_together_do_not_stop_one_that_is_quick(self):
@@ -133,7 +133,7 @@ class Failing(ProbeCase):
     def test_large_messages_are_no_excuse(self):
         self.start()
         self.device().publish_all([("t", "sleep " + LARGE)] * 6)
-        self.assertIn("slow again and again", self.listed()["why"])
+        self.assertIn("repeatedly slow", self.listed()["why"])
 
     def test_what_is_stored_outlasts_one_that_fails_closed(self):
         self.start("extensions.probe.on_failure=refuse")
@@ -265,7 +265,7 @@ class Loading(unittest.TestCase):
     def test_what_cannot_be_loaded_is_refused_with_a_sentence(self):
         for file, words in ((BUILT / "future.so", "built for version 3 of the interface, and this broker has 2"),
                             (BUILT / "none.so", "cannot be loaded"), (__file__, "cannot be loaded"),
-                            (next(pathlib.Path("/usr/lib").glob("*/libz.so.1")), "is no extension")):
+                            (next(pathlib.Path("/usr/lib").glob("*/libz.so.1")), "is not an extension")):
             self.assertIn(words, self.mistakes("--extension", file))
         for setting, words in (("extensions=[window]", "none of that name is loaded"), ("extensions.a.lua=function (", "extensions.a.lua: line:1:"),
                                ("extensions.a.lua=x = 1", "expected a function before_store"), ("extensions.a.lua=while true do end", "more instructions"),

@@ -31,7 +31,7 @@ ROOM_MIB = 100
 DIRECTORY = pathlib.Path(os.environ["BRAID_DIRECTORY"])
 LONG = bool(os.environ.get("BRAID_LONG"))
 # What the log says of those that hear nothing of their effect themselves.
-SIGNS = ["inflate beyond the limit", "made the broker keep more than others", "members are put out",
+SIGNS = ["inflate beyond the limit", "this peer used more than others", "members were removed",
          "retained: refused", "amqp: closed: 506 RESOURCE_ERROR", "http: refused: the request took too long"]
 OPTIMIZED = os.environ.get("BRAID_OPTIMIZED") == "1"
 SNAPSHOT_FACTOR = 4  # of actors/log/state_log.hpp

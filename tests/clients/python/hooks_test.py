@@ -330,8 +330,8 @@ class Waiting(ExtensionCase):
         self.flood("a", 300, 100_000)
         reader.ends.get(timeout=PATIENCE_S)
         eventually(lambda: not client.is_connected())
-        for words in ("it makes the broker keep much", "this client makes the broker keep more"):
-            eventually(lambda: "memory is short, and " + words in self.broker.text())
+        for words in ("this client uses a large share", "this client uses more than others"):
+            eventually(lambda: "memory budget exceeded, and " + words in self.broker.text())
         eventually(lambda: self.metrics()["memory_used_bytes"] < 4 << 20)
         self.assertEqual((other.publish("b", "fine"), other.next()[1]), (0, "fine"))
 

@@ -161,15 +161,15 @@ class HttpTableTest(HttpCase):
                 ("GET", "/api/v1/topics/u/messages", None, 404, "unknown_topic", "'u'", "GET /api/v1/topics"),
                 ("GET", "/api/v1/queues?limt=1", None, 400, "bad_request", "did you mean 'limit'?", "openapi"),
                 ("GET", "/api/v1/queues?limit=1001", None, 400, "bad_request", "from 1 to 1000", "openapi"),
-                ("GET", "/api/v1/queues?after=*", None, 400, "bad_request", "no cursor", "'next'"),
+                ("GET", "/api/v1/queues?after=*", None, 400, "bad_request", "not a valid cursor", "'next'"),
                 ("GET", "/api/v1/queues?vhost=x", None, 404, "unknown_vhost", "'x'", "%2F"),
-                ("GET", "/api/v1/topics/t/tail?from=now", None, 400, "bad_request", "no position", "start, end"),
+                ("GET", "/api/v1/topics/t/tail?from=now", None, 400, "bad_request", "not a valid position", "start, end"),
                 ("POST", "/api/v1/topics/t/messages", {}, 400, "bad_request", "'value' is missing", "openapi"),
                 ("POST", "/api/v1/topics/t/messages", [], 400, "bad_request", "the body: expected an object", "openapi"),
                 ("POST", "/api/v1/topics/t/messages", {"value": "", "headers": [{"name": 1, "value": ""}]}, 400, "bad_request",
                  "'headers[0].name': expected a text", "openapi"),
                 ("POST", "/api/v1/topics/t/trim", {"before": "end", "partitions": [-1]}, 400, "bad_request", "from 0 on", "openapi"),
-                ("POST", "/api/v1/topics/t/trim", {"before": "end", "partitions": []}, 400, "bad_request", "is empty", "leave it out")]:
+                ("POST", "/api/v1/topics/t/trim", {"before": "end", "partitions": []}, 400, "bad_request", "is empty", "omit it")]:
             with self.subTest(path):
                 said, problem = self.http(method, path, body)
                 self.assertEqual((said, self.head["Content-Type"]), (status, "application/problem+json"))

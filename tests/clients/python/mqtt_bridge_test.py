@@ -328,7 +328,7 @@ include_dir conf.d
                          [("mosquitto.conf:11", "max_keepalive"), ("mosquitto.conf:12", "plugin"), ("conf.d/bridge.conf:6", "cleansession")])
         self.assertEqual((said["conflicts"], said["users"], said["acl_lines"]), ([], 1, 2))
         self.assertNotIn("hush", self.sh("braid migrate mosquitto mosquitto.conf") + self.sh("braid settings show --config braid.yaml"))
-        self.assertIn("there already", self.sh("braid migrate mosquitto mosquitto.conf --write braid.yaml", code=1))
+        self.assertIn("already exists", self.sh("braid migrate mosquitto mosquitto.conf --write braid.yaml", code=1))
 
         self.env |= {"BRAID_BROKER": f"{HOST}:{http}", "BRAID_USER": "admin", "BRAID_PASSWORD": "first"}
         self.begin(f"braid serve --config braid.yaml --set listeners.http.port={http} --set listeners.kafka.enabled=false "
@@ -385,5 +385,5 @@ include_dir conf.d
         self.start({"security.authentication": "required", "security.admin_password": "first"})
         self.env |= {"BRAID_USER": "admin", "BRAID_PASSWORD": "first"}
         self.sh("mosquitto_passwd -c -b passwords ada secret; printf 'listener 1883\npassword_file passwords' > conf")
-        self.assertIn("all may everything", self.sh("braid migrate mosquitto conf --import"))
+        self.assertIn("allow everything to everyone", self.sh("braid migrate mosquitto conf --import"))
         self.assertEqual(self.paho(user="ada", password="secret").publish("any/name"), NO_SUBSCRIBERS)

@@ -58,7 +58,7 @@ class Delays(MqttCase):
         self.assertEqual([client.publish("$delayed/1/small", "x" * size) for size in (500, 2000)], [0, QUOTA_EXCEEDED])
         self.sh("braid topic create middling --config max.message.bytes=8192")
         self.assertEqual(client.publish("$delayed/1/middling", "x" * 5490, UserProperty=[("braid.x", "v")] * 128), QUOTA_EXCEEDED)
-        self.assertIn("only clients of MQTT", self.sh(
+        self.assertIn("only MQTT clients", self.sh(
             """curl -s -H 'Content-Type: application/json' -d '{"name": "$delayed/1/a", "value": "x"}' $BRAID_BROKER/api/v1/mqtt/messages"""))
         delays = [*range(1000, 10000), *range(10000, 100000, 10)]
         self.assertTrue(any(QUOTA_EXCEEDED in client.publish_all((f"$delayed/{it}/a", "x") for it in delays[at:at + 500])

@@ -36,7 +36,7 @@ class Definitions(AmqpTest):
     def import_export(self):
         status, answer = http("POST", "/api/definitions", EXPORT)
         self.assertEqual(status, 200, answer)
-        self.assertEqual(answer["left_out"], ["the password of user 'app': its hash is of no known kind"])
+        self.assertEqual(answer["left_out"], ["the password of user 'app': its hash type is unknown"])
 
     def test_what_rabbitmq_has_exported_is_there_and_works(self):
         for _ in range(2):  # a second time it is all there
@@ -102,7 +102,7 @@ class Definitions(AmqpTest):
                 ({"vhosts": [{"name": "wordy", "description": "x" * (5 << 20)}]}, "too large"),
                 ({"bindings": [{"source": "amq.direct", "destination": "amq.fanout", "destination_type": "exchange", "vhost": "/",
                                 "routing_key": "x" * (5 << 20)}]}, "too large"),
-                ({"exchanges": [{"name": "e" * 256, "vhost": "/", "type": "topic"}]}, "up to 255 bytes"),
+                ({"exchanges": [{"name": "e" * 256, "vhost": "/", "type": "topic"}]}, "at most 255 bytes"),
                 ([], "expected an object")]:
             status, answer = http("POST", "/api/definitions", definitions)
             self.assertEqual(status, 400, answer)

@@ -127,7 +127,7 @@ class Access(SecuredCase, ProtonClients):
         with open(ballast, "wb") as file:
             os.posix_fallocate(file.fileno(), 0, 2 * margin)
         self.addCleanup(ballast.unlink)
-        self.await_log("publishers wait")
+        self.await_log("publishers are blocked")
         one = transfer(0, 0, Message(bytes(60000)).encode(), settled=True)
         deaf.socket.settimeout(1)
         with self.assertRaises(TimeoutError):
@@ -171,7 +171,7 @@ class Access(SecuredCase, ProtonClients):
         with contextlib.suppress(OSError):
             for n in range(3000):
                 greedy.send(transfer(n % 100, n % 100, bytes(60000), more=True))
-        self.await_log("this connection keeps most of it")
+        self.await_log("this connection uses the most memory")
         connection = self.connect("admin")
         send_all(connection.create_sender("/queues/q"), [Message(n, properties={"a": "a" * 30000}) for n in range(100)])
         costly = filtered(selector=f"a LIKE '%{'a' * 3000}b'")

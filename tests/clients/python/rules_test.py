@@ -377,7 +377,7 @@ class RulesTest(SecuredCase):
         admin.create_acls([made])[made].result()
         self.braid("acl", "deny", "*", "write", "topic:ordinary", "--from", "127.0.0.1")
         self.assertEqual([self.braid("acl", "test", "ada", "publish", f"topic:{name}").stdout for name in ("orders", "ordinary", "other")],
-                         ["allowed: allow user:ada write topic:ord*\n", "denied: deny * write topic:ordinary from 127.0.0.1\n", "denied: no rule allows it\n"])
+                         ["allowed: allow user:ada write topic:ord*\n", "denied: deny * write topic:ordinary from 127.0.0.1\n", "denied: no ACL allows it\n"])
         bearing_on = lambda name: kinds.AclBindingFilter("topic", name, "match", None, None, "any", "any")
         self.assertCountEqual(admin.describe_acls(bearing_on("ordinary")).result(),
                               [made, kinds.AclBinding("topic", "ordinary", "literal", "User:*", "127.0.0.1", "write", "deny")])

@@ -110,7 +110,7 @@ class SqlSinkTests:
         self.assertIn("no column 'm'", probe(keys="m"))
         self.assertIn("either", probe(statement="SELECT 1"))
         self.assertIn("without quotes", probe(table="", statement="INSERT INTO probed VALUES ('${key}')"))
-        self.assertIn("stands in quotes", probe(table="", statement="SELECT 'a ${key} b'"))
+        self.assertIn("is in quotes", probe(table="", statement="SELECT 'a ${key} b'"))
         self.assertIn("syntax", probe(table="", statement="INSERT INTO"))
 
     def test_tls_checks_the_server_and_logs_in(self):

@@ -148,6 +148,6 @@ class Answers(TierCase):
         self.produce("t", [b"kept"])
         for answer in (PAGE, (200, b""), NO_ROUTE):
             self.store.instead = lambda method, key: answer if method == "GET" else None
-            self.assertNotIn("give its records up", node.tries("storage", "check", "--mend", "--yes").stdout)
+            self.assertNotIn("give its records up", node.tries("storage", "check", "--repair", "--yes").stdout)
         self.store.instead = lambda method, key: None
         self.assertReads("t", [b"kept"])

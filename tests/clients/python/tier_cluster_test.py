@@ -125,7 +125,7 @@ class Upgrade(TierCase, ProtonClients):
         self.assertIn("first upgrade all nodes", one.tries("restore", "--store", "cold", "--yes").stderr)
         one.says("__extension.window: first upgrade all nodes")
         self.assertEqual(self.annotations_that_stay(one, "before"), [])
-        one.says("are not kept: first upgrade all nodes")
+        one.says("are not stored: upgrade all nodes first")
         eventually(lambda: three.topics() == {"plain"})
 
         self.assertEqual(three.stop(), 0)

@@ -29,13 +29,13 @@ class FullDisk(TierCase):
                 producer.produce("t", value, on_delivery=lambda error, _: error and failures.append(error))
             sent[0] = end
 
-        while not re.search(r"it is full in \d+ minutes", self.problems(node)):
+        while not re.search(r"the disk is full in \d+ minutes", self.problems(node)):
             self.assertLess(sent[0], 2000, self.problems(node))
             send(sent[0] + 10)
             self.assertEqual(producer.flush(PATIENCE_S), 0)
             producer.poll(0.1)
         send(len(records))
-        node.says("publishers wait")
+        node.says("publishers are blocked")
         self.assertGreater(producer.flush(1), 0)
         self.set_mood("well")
         self.assertEqual((producer.flush(3 * PATIENCE_S), failures), (0, []))

@@ -53,5 +53,5 @@ class References(TierCase):
                 file.write_bytes(word.sub(rb"\g<1>2", content))
         self.start(node)
         eventually(lambda: "a manifest is damaged" in self.problems(node), lambda: self.problems(node))
-        node.braid("storage", "check", "--mend", "--yes")
+        node.braid("storage", "check", "--repair", "--yes")
         self.assertReads("t", [b"kept"])

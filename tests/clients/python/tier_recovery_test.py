@@ -84,12 +84,12 @@ class Mishaps(TierCase):
         key, = self.objects()
         content = self.store.read(key)
         self.store.delete(key)
-        node.braid("storage", "check", "--mend", "--yes")
+        node.braid("storage", "check", "--repair", "--yes")
         self.produce("t", [b"new"])
         self.wait_until_cold("t")
         self.store.write(key, content)
         self.assertEqual(self.problems_found(node), ["unlisted"])
-        node.braid("storage", "check", "--mend", "--yes")
+        node.braid("storage", "check", "--repair", "--yes")
         self.assertReads("t", [b"old", b"new"])
 
     def test_a_copy_from_a_backup_changes_nothing_until_it_takes_over(self):
@@ -118,7 +118,7 @@ class Mishaps(TierCase):
         self.assertIn("copy_of_a_cluster", self.problems_found(node))
         self.assertEqual(self.store.keys(self.prefix), there)
 
-        node.braid("storage", "check", "--mend", "--yes")
+        node.braid("storage", "check", "--repair", "--yes")
         self.configure("t", {"local.retention.ms": "0"})
         self.create("later")
         self.produce("later", [b"x"])
@@ -170,7 +170,7 @@ class Mishaps(TierCase):
         self.assertEqual(eventually(lambda: reader.poll(1)).value(), values(0, 1)[0])
         self.assertIsNone(reader.poll(1))
         self.assertEqual(self.problems_found(node), ["damaged_manifest", "unlisted"])
-        node.braid("storage", "check", "--mend", "--yes")
+        node.braid("storage", "check", "--repair", "--yes")
         self.assertEqual(self.to_end(reader), values(1, 3))
         eventually(lambda: not self.problems(node), lambda: self.problems(node))
         node.restart(by_force=False)

@@ -203,12 +203,12 @@ class Tidiness(TierCase):
         missing, _ = both = findings()
         self.assertEqual([(each["problem"], f"{self.prefix}/{each['key']}") for each in both], [("missing", second), ("stray", stray)])
         self.assertEqual((node.tries("storage", "check").returncode, stray in self.objects()), (3, True))
-        node.braid("storage", "check", "--mend", "--yes")
+        node.braid("storage", "check", "--repair", "--yes")
         self.assertEqual((findings(), stray in self.objects(), self.store.read(foreign)), ([], False, b"not Braid's"))
         self.assertReads("t", values(0, missing["first"]) + values(missing["end"], 2000))
         self.store.write(second, content)
         self.assertEqual([each["problem"] for each in findings()], ["unlisted"])
-        node.braid("storage", "check", "--mend", "--yes")
+        node.braid("storage", "check", "--repair", "--yes")
         self.assertReads("t", values(0, 2000))
 
 

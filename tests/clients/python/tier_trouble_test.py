@@ -55,7 +55,7 @@ class Trouble(TierCase):
         waiting, answers = self.kafka(confluent_kafka.Producer, enable_idempotence=True), []
         waiting.produce("quick", b"second", on_delivery=lambda error, _: answers.append(error))
         self.produce("t", values(1000, 3000))
-        eventually(lambda: "'cold' cannot be written to" in self.problems(node) and "wait on the disk" in self.problems(node), lambda: self.problems(node))
+        eventually(lambda: "'cold' cannot be written to" in self.problems(node) and "waiting for upload" in self.problems(node), lambda: self.problems(node))
         self.assertGreater(self.figure(node, 'tier_failing_seconds{store="cold"}'), 0)
         self.assertReads("t", values(1000, 3000), offset=1000)
         self.assertEqual((self.offset("t", -4), self.offset("t", -5), reader.poll(0), waiting.flush(0), answers), (1000, 999, None, 1, []))
@@ -105,7 +105,7 @@ class Trouble(TierCase):
         self.addCleanup(server.server_close)
         self.addCleanup(server.shutdown)
         self.stores = f"tier.stores=[{{name: cold, kind: s3, url: 'http://{HOST}:{server.server_port}/old', user: a, secret: b}}]"
-        self.assertIn("its list is cut short", self.alone("tier.timeout=30s").tries("restore", "--store", "cold", "--dry-run").stderr)
+        self.assertIn("its list is truncated", self.alone("tier.timeout=30s").tries("restore", "--store", "cold", "--dry-run").stderr)
 
     def test_an_upload_that_fails_waits_longer_each_time(self):
         node = self.alone()
@@ -207,7 +207,7 @@ class Trouble(TierCase):
         self.serving(new)
         # Only what the sleeper sent when its successor had long deleted it.
         eventually(lambda: new.tells("storage", "status")["loose_objects"] == 0, timeout_s=90)
-        self.assertLessEqual({each["problem"] for each in new.braid("storage", "check", "--mend", "--yes")["findings"]}, {"stray"})
+        self.assertLessEqual({each["problem"] for each in new.braid("storage", "check", "--repair", "--yes")["findings"]}, {"stray"})
         self.set_mood("spoiling" if self.proxy else "well")
         readers = [self.consumer(topic, partition=partition) for topic, partition in places]
         if self.proxy and "Hadoop" not in type(self.store).__name__:  # its data nodes are not behind the proxy

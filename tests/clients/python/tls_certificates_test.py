@@ -68,7 +68,7 @@ class TlsCertificatesTest(TlsCase):
     def test_a_revocation_list_that_ran_out_lets_nobody_in(self):
         lists = self.authority.write("lists", self.authority.revocation_list(days=-1))
         self.start(f"tls.client_ca={self.ca}", f"tls.crl={lists}")
-        self.await_log(f"in tls.crl '{lists}' ran out on")
+        self.await_log(f"in tls.crl '{lists}' expired on")
         self.assert_refused(self.authority.issue("device"), "CERTIFICATE_EXPIRED")
 
     def test_a_replacement_is_taken_when_it_is_whole_and_connections_stay(self):
@@ -76,7 +76,7 @@ class TlsCertificatesTest(TlsCase):
         self.start(*showing(old), "tls.reload_interval=20ms")
         connection = self.mqtt(self.tls())
         for path, source, said in ((old.certificate, expired.certificate, "is not the key of"),
-                                   (old.key, expired.key, "ran out on"), (old.key, self.ca, "has no private key")):
+                                   (old.key, expired.key, "expired on"), (old.key, self.ca, "has no private key")):
             replace(path, content_of(source))
             self.await_log(said)
             refused = self.metrics()[NOT_RELOADED]
@@ -88,13 +88,13 @@ class TlsCertificatesTest(TlsCase):
         self.await_metric(RELOADED, lambda count: count == 1)
         self.assertEqual({self.shown() for _ in range(10)}, {new.serial})  # on whatever loop
         self.assert_served(connection)
-        self.assertEqual(self.broker.text().count("runs out on"), 1)
+        self.assertEqual(self.broker.text().count("expires on"), 1)
         self.assertAlmostEqual(self.metrics()["tls_expiry_timestamp_seconds"], time.time() + 60 * 86400, delta=600)
 
     def test_the_warning_comes_when_its_time_does(self):
         identity = self.authority.issue("localhost", days=30 + 2 / 86400)
         self.start(*showing(identity), "tls.expiry_warning=30d", "tls.reload_interval=20ms")
-        self.await_log(f"the certificate of CN=localhost in tls.certificate '{identity.certificate}' runs out on")
+        self.await_log(f"the certificate of CN=localhost in tls.certificate '{identity.certificate}' expires on")
 
     def test_a_list_that_is_renewed_in_time_raises_no_alarm(self):
         lists = self.authority.write("lists", self.authority.revocation_list(days=7))
@@ -120,7 +120,7 @@ class TlsCertificatesTest(TlsCase):
                 ([f"tls.certificate={self.ca}"], "is not the key of the first certificate"),
                 (showing(self.authority.issue("locked", password=b"secret")), "is protected by a password"),
                 (showing(self.authority.issue("weak", rsa_bits=1024)), "key too small"),
-                ([f"tls.client_ca={good.certificate}"], "has no root authority"),
+                ([f"tls.client_ca={good.certificate}"], "has no root CA"),
                 ([f"tls.client_ca={self.ca}", f"tls.crl={self.ca}"], "has no revocation list"),
                 ([f"tls.client_ca={self.ca}", f"tls.crl={foreign}"], "has no list signed by CN=tests")):
             flags = [f"--set={each}" for each in [f"storage.path={self.broker.directory}/data", *showing(good), *settings]]

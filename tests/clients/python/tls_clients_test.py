@@ -77,9 +77,9 @@ class TlsClientsTest(TlsCase):
         operator = self.authority.issue("operator")
         own = ("--certificate", operator.certificate, "--key", operator.key)
         self.output(self.braid("topic", "list", "--ca", self.ca, *own))
-        for ran, said in ((self.braid("health", *own), "unknown authority"),
-                          (self.braid("health", "--ca", self.ca, *own, host=HOST), "not for that host"),
-                          (self.braid("health", "--ca", self.ca), "does it ask for a --certificate"),
+        for ran, said in ((self.braid("health", *own), "unknown CA"),
+                          (self.braid("health", "--ca", self.ca, *own, host=HOST), "does not match that host"),
+                          (self.braid("health", "--ca", self.ca), "whether it requires --certificate"),
                           (self.braid("health", "--certificate", self.ca, "--key", self.ca), "and its key"),
                           (run(self.broker.binary, "health", "--ca", self.ca), "need --broker https://")):
             self.assertGreater(ran.returncode, 0)

@@ -166,7 +166,7 @@ class TlsStreamTest(TlsCase):
         self.await_metric("memory_used_bytes", lambda used: used > 1 << 20)
         for _ in range(200):
             self.tcp().sendall(hello)
-        self.await_log("no handshake: memory was short")
+        self.await_log("no handshake: memory budget exceeded, and this peer")
         self.await_metric("tls_connections", lambda count: count == 1)
         self.assert_served(modest)
 

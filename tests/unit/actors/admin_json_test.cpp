@@ -40,7 +40,7 @@ TEST_CASE("json: bad text is an error with its place, and a name given twice or 
   CHECK(error_of("") != "none");
   CHECK(error_of("{} {}") != "none");
   CHECK(error_of("\"\xff\"") != "none");
-  CHECK(error_of(R"({"a":1,"a":2})") == "the name 'a' comes twice");
+  CHECK(error_of(R"({"a":1,"a":2})") == "the name 'a' appears twice");
   CHECK(error_of(R"({"a":{"a":1},"b":{"a":1}})") == "none");
   CHECK(error_of(std::string(32, '[') + std::string(32, ']')) == "none");
   CHECK(error_of(std::string(33, '[') + std::string(33, ']')) == "nested too deeply");

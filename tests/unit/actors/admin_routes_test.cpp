@@ -90,8 +90,9 @@ TEST_CASE("admin: bad JSON, wrong types, unknown and missing fields are told in 
   CHECK(refusal(R"({"name":"t","partition":3})") ==
         "400 bad_request: unknown field 'partition', did you mean 'partitions'?");
   CHECK(refusal(R"({"name":"t","replicas":3})") == "400 bad_request: unknown field 'replicas'");
-  CHECK(refusal(R"({"name":"a b"})").starts_with("400 bad_request: 'a b' is no topic name: "));
-  CHECK(refusal(R"({"name":"t","name":"u"})") == "400 bad_request: the body is not JSON: the name 'name' comes twice");
+  CHECK(refusal(R"({"name":"a b"})").starts_with("400 bad_request: 'a b' is not a valid topic name: "));
+  CHECK(refusal(R"({"name":"t","name":"u"})") ==
+        "400 bad_request: the body is not JSON: the name 'name' appears twice");
   CHECK(admin.api.topics.empty());
 }
 

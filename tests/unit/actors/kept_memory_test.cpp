@@ -59,8 +59,8 @@ TEST_CASE("bindings that take too much memory are refused, with all else that is
   while (bind(bound) == "ok") REQUIRE(++bound < 50);
   CHECK(bound > 5);
   CHECK(bind(bound) ==
-        "406 PRECONDITION_FAILED - cannot bind queue 'q': definitions take all of limits.memory_budget_bytes that they "
-        "may");
+        "406 PRECONDITION_FAILED - cannot bind queue 'q': definitions have reached their share of "
+        "limits.memory_budget_bytes");
   CHECK(world.services(0).budget.used_bytes() < before + kBudget / 4 + 1'000'000);
   CHECK(world.exchange("more", "direct").starts_with("406"));
   CHECK(world.queue("more").starts_with("406"));

@@ -250,8 +250,8 @@ TEST_CASE("serve --check says whether the settings are valid, and all mistakes a
         file.path.string() +
             ":3:5: unknown key 'listeners.mqtt.prot', did you mean 'port'?\n  3 |     prot: 1884\n    |     ^\n"
             "--set log.level: expected one of trace, debug, info, warn, error, off, not 'loud'\n"
-            "braid: 2 mistakes in the settings; docs/reference/settings.md or `braid settings reference` has them "
-            "all\n");
+            "braid: 2 errors in the settings; see docs/reference/settings.md or "
+            "`braid settings reference`\n");
   const auto missing = braid_command({"serve", "--check", "--config", "/nowhere/braid.yaml"});
   CHECK(missing.code == 1);
   CHECK(missing.err == "braid: cannot read the settings file '/nowhere/braid.yaml': No such file or directory\n");

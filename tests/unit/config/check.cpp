@@ -88,8 +88,8 @@ TEST_CASE("a route has a valid filter, a valid topic, and a filter of its own") 
   const auto conflicts = check_settings(settings);
   REQUIRE(conflicts.size() == 3);
   CHECK(conflicts[0].text == "two routes for the filter 'a/+'");
-  CHECK(conflicts[1].text == "'a#' is no MQTT topic filter: '#' stands alone in the last level");
-  CHECK(conflicts[2].text.starts_with("'no topic' is no topic name: "));
+  CHECK(conflicts[1].text == "'a#' is not a valid MQTT topic filter: '#' must be the whole last level");
+  CHECK(conflicts[2].text.starts_with("'no topic' is not a valid topic name: "));
 }
 
 TEST_CASE("topic filters are judged as MQTT does") {
@@ -98,12 +98,12 @@ TEST_CASE("topic filters are judged as MQTT does") {
     CHECK(topic_filter_problem(valid).empty());
   }
   CHECK(topic_filter_problem("") == "it is empty");
-  CHECK(topic_filter_problem("a/#/b") == "'#' stands alone in the last level");
-  CHECK(topic_filter_problem("#/a") == "'#' stands alone in the last level");
-  CHECK(topic_filter_problem("a+") == "'+' stands alone in a level");
-  CHECK(topic_filter_problem("a/b+/c") == "'+' stands alone in a level");
+  CHECK(topic_filter_problem("a/#/b") == "'#' must be the whole last level");
+  CHECK(topic_filter_problem("#/a") == "'#' must be the whole last level");
+  CHECK(topic_filter_problem("a+") == "'+' must be a whole level");
+  CHECK(topic_filter_problem("a/b+/c") == "'+' must be a whole level");
   CHECK(topic_filter_problem(std::string(65536, 'a')) == "it is longer than 65535 bytes");
-  CHECK(topic_filter_problem(std::string_view("a\0b", 3)) == "it holds a zero byte");
+  CHECK(topic_filter_problem(std::string_view("a\0b", 3)) == "it contains a zero byte");
 }
 
 TEST_CASE("a TLS port is in the way of another only when there is a certificate") {
@@ -125,13 +125,13 @@ TEST_CASE("no setting of TLS is taken without those that it needs") {
     const auto loaded = load_settings(sources);
     return loaded ? std::string() : loaded.error().front().text;
   };
-  CHECK(mistake_of({"tls.certificate=a"}) == "tls.certificate: it needs tls.key");
-  CHECK(mistake_of({"tls.key=a"}) == "tls.key: it needs tls.certificate");
-  CHECK(mistake_of({"tls.client_ca=a"}) == "tls.client_ca: it needs tls.certificate");
-  CHECK(mistake_of({"tls.crl=a"}) == "tls.crl: it needs tls.client_ca");
-  CHECK(mistake_of({"tls.client_certificates=required"}) == "tls.client_certificates: it needs tls.client_ca");
-  CHECK(mistake_of({"kafka.advertised_tls=a:1"}) == "kafka.advertised_tls: it needs tls.certificate");
-  CHECK(mistake_of({"listeners.amqp.tls_port=1"}) == "listeners.amqp.tls_port: it needs tls.certificate");
+  CHECK(mistake_of({"tls.certificate=a"}) == "tls.certificate: requires tls.key");
+  CHECK(mistake_of({"tls.key=a"}) == "tls.key: requires tls.certificate");
+  CHECK(mistake_of({"tls.client_ca=a"}) == "tls.client_ca: requires tls.certificate");
+  CHECK(mistake_of({"tls.crl=a"}) == "tls.crl: requires tls.client_ca");
+  CHECK(mistake_of({"tls.client_certificates=required"}) == "tls.client_certificates: requires tls.client_ca");
+  CHECK(mistake_of({"kafka.advertised_tls=a:1"}) == "kafka.advertised_tls: requires tls.certificate");
+  CHECK(mistake_of({"listeners.amqp.tls_port=1"}) == "listeners.amqp.tls_port: requires tls.certificate");
   CHECK(mistake_of({"tls.certificate=a,b", "tls.key=a"}) ==
         "tls.key: expected as many files as tls.certificate has, which is 2");
   CHECK(mistake_of({"tls.certificate=a, b", "tls.key=c, d"}).empty());
@@ -143,22 +143,22 @@ TEST_CASE("lists of MQTT and of listeners are checked item by item") {
     return loaded ? std::string() : loaded.error().front().text;
   };
   const std::pair<const char*, const char*> cases[] = {
-      {"mqtt.rewrites=[{filter: a, pattern: '(a)', to: 'b/$2'}]", "names something else"},
+      {"mqtt.rewrites=[{filter: a, pattern: '(a)', to: 'b/$2'}]", "may refer only to"},
       {"mqtt.rewrites=[{filter: a, pattern: '(', to: b}]", "not a regular expression"},
-      {"mqtt.auto_subscriptions=[{filter: 'a/${host}'}]", "names something else"},
+      {"mqtt.auto_subscriptions=[{filter: 'a/${host}'}]", "may refer only to"},
       {"mqtt.auto_subscriptions=[{filter: a, qos: 3}]", "expected a number from 0 to 2"},
       {"mqtt.bans=[{reason: none}]", "a ban needs a client"},
-      {"mqtt.bans=[{address: 10.0.0.0/33}]", "is no address"},
+      {"mqtt.bans=[{address: 10.0.0.0/33}]", "is not an IP address"},
       {"mqtt.bans=[{user: a, until: '2031-02-30T00:00:00Z'}]", "expected a time"},
       {"mqtt.rates=[{per: user}]", "a rate needs"},
-      {"mqtt.bridges=[{name: a, address: 'h:1'}]", "carries nothing"},
+      {"mqtt.bridges=[{name: a, address: 'h:1'}]", "forwards nothing"},
       {"mqtt.bridge_topics=[{bridge: a, filter: b}]", "there is no bridge 'a'"},
       {"listeners.more=[{name: a}]", "needs either a port or a path"},
       {"listeners.more=[{name: mqtt_tls, port: 0}]", "the name of another listener"},
       {"listeners.more=[{name: a, port: 9092}]", "is taken by listeners.kafka.port"},
-      {"listeners.more=[{name: a, port: 0, advertised: 'a:1'}]", "only listeners for Kafka"},
+      {"listeners.more=[{name: a, port: 0, advertised: 'a:1'}]", "only to Kafka listeners"},
       {"listeners.more=[{name: a, port: 0, tls: true}]", "needs tls.certificate"},
-      {"listeners.more=[{name: a, port: 0, protocol: amqp, max_qos: 1}]", "only listeners for MQTT"},
+      {"listeners.more=[{name: a, port: 0, protocol: amqp, max_qos: 1}]", "only to MQTT listeners"},
   };
   for (const auto& [flag, expected] : cases) CHECK_THAT(complaint(flag), Catch::Contains(expected));
   CHECK(complaint("mqtt.bans=[{user: a, until: '2031-02-28T00:00:00Z'}]").empty());

@@ -211,7 +211,7 @@ TEST_CASE("two underscores in a variable stand for a dot, and an unknown one is 
   CHECK(mistakes_of(from_environment({{"BRAID_STORAGE__PAHT", "x"}})) ==
         "environment BRAID_STORAGE__PAHT: unknown key 'storage.paht', did you mean 'path'?\n");
   CHECK(mistakes_of(from_environment({{"BRAID_STORAGE_PATH", "x"}})) ==
-        "environment BRAID_STORAGE_PATH: no setting; did you mean 'BRAID_STORAGE__PATH'?\n");
+        "environment BRAID_STORAGE_PATH: unknown setting; did you mean 'BRAID_STORAGE__PATH'?\n");
 }
 
 TEST_CASE("variables of other programs that begin alike are left alone") {
@@ -242,7 +242,7 @@ TEST_CASE("routes come from the file, a flag or the environment, and each part i
         "braid.yaml:2:5: routes: a route needs 'filter'\n"
         "  2 |   - filer: a\n"
         "    |     ^\n"
-        "braid.yaml:2:3: routes: '' is no MQTT topic filter: it is empty\n"
+        "braid.yaml:2:3: routes: '' is not a valid MQTT topic filter: it is empty\n"
         "  2 |   - filer: a\n"
         "    |   ^\n");
   CHECK(mistakes_of(from_file("routes: [a]\n"))
@@ -285,7 +285,7 @@ TEST_CASE("a reference that leads nowhere is a mistake, and what it stands for i
   sources.environment = {{"PORT", "hunter2"}};
   CHECK(mistakes_of(sources) ==
         "--set listeners.mqtt.port: expected a number from 0 to 65535, or 'off', which ${env:PORT} does not "
-        "hold\n");
+        "contain\n");
 }
 
 TEST_CASE("a value from a flag is cut short and made printable before it is shown") {

@@ -161,7 +161,7 @@ TEST_CASE("settings that contradict each other are found, but do not make a topi
   CHECK(topic_config_conflict({{"min.compaction.lag.ms", "5"}}, common).empty());
   CHECK(parse_topic_config(own, TopicDefaults{}, common));
   CHECK(topic_config_conflict({{"cleanup.policy", "compact"}, {"durability", "memory"}}) ==
-        "cleanup.policy (compact) is for topics on the disk, and durability is memory");
+        "cleanup.policy (compact) applies only to topics on disk, but durability is memory");
   CHECK(topic_config_conflict({{"cleanup.policy", "compact"}, {"durability", "os"}}).empty());
 }
 

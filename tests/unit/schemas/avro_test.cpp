@@ -55,14 +55,14 @@ TEST_CASE("avro: a reader reads what schema resolution says") {
 TEST_CASE("avro: what is no schema is refused, with the reason") {
   const std::pair<std::string, const char*> wrong[] = {
       {"{", "not JSON"},
-      {"7", "is no type"},
+      {"7", "is not a type"},
       {"'Other'", "'Other' is not defined"},
       {"['int','int']", "twice"},
       {"[['int']]", "branch of a union"},
       {"{'type':'array'}", "has no 'items'"},
       {"{'type':'fixed','name':'F','size':-1}", "negative"},
       {"{'type':'enum','name':'E','symbols':['A'],'default':'B'}", "none of its symbols"},
-      {record("{'name':'a-b','type':'int'}"), "is no name"},
+      {record("{'name':'a-b','type':'int'}"), "is not a valid name"},
       {record("{'name':'a','type':'int'},{'name':'a','type':'int'}"), "twice"},
       {record("{'name':'a','type':" + record("") + "}"), "defined twice"},
       {repeated(100'000, "["), "nested too deeply"},

@@ -81,7 +81,7 @@ TEST_CASE("json schema: a $ref leads into the schema or to a reference, and nowh
   }
   CHECK_THAT(refusal_of(Language::json, "{'$ref':'https://x.example/s'}"), Contains("leads neither"));
   CHECK_THAT(refusal_of(Language::json, "{'type':'text'}"), Contains("'type' cannot be"));
-  CHECK_THAT(refusal_of(Language::json, "{'properties':{'a':7}}"), Contains("is no schema"));
+  CHECK_THAT(refusal_of(Language::json, "{'properties':{'a':7}}"), Contains("is not a schema"));
 }
 
 TEST_CASE("json schema: a small schema that would take for ever is given up") {

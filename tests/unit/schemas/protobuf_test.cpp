@@ -83,9 +83,9 @@ TEST_CASE("protobuf: what is no schema, or would cost the library too much, is r
       {option + " = {" + repeated(50'000, "a <") + "};", "too deeply"},
       {option + repeated(50'000, ".a") + " = 1;", "too deeply"},
       {"message " + repeated(600, "M") + " {}", "too long"},
-      {proto3(repeated(20'000, "optional M a = 1;")), "again and again"},
+      {proto3(repeated(20'000, "optional M a = 1;")), "too many times"},
       {proto3(repeated(20'000, "optional;")), "line 1"},
-      {repeated(300'000, ";"), "words and signs"},
+      {repeated(300'000, ";"), "200000 tokens"},
       {proto3("reserved 1" + repeated(5000, ",1") + ";"), "too much work"},
   };
   for (const auto& [schema, reason] : wrong) CHECK_THAT(refusal_of(Language::protobuf, schema), Contains(reason));
