@@ -59,7 +59,7 @@ std::string default_of(const Setting& setting) {
 }
 
 std::string row_of_field(const Setting& field) {
-  const std::string usual = field.is_needed              ? "needed"
+  const std::string usual = field.is_needed              ? "required"
                             : field.default_text.empty() ? "none"
                                                          : "`" + std::string(field.default_text) + "`";
   return "| &emsp;`" + std::string(field.name) + "` | " + usual + " | " + limits_of(field) + " | " +
