@@ -6,7 +6,6 @@
 #include "cluster/catalog_backend.hpp"
 #include "cluster/catalog_service.hpp"
 #include "cluster/directory.hpp"
-#include "cluster/nodes/common_version.hpp"
 
 namespace braid {
 
@@ -18,6 +17,6 @@ std::shared_ptr<CatalogBackend> open_local_catalog(Loop& loop, std::unique_ptr<C
 /// `topics` is the directory of that loop; without it a change is not held against what a topic has been.
 CatalogActor spawn_catalog_door(Loop& loop, std::shared_ptr<CatalogBackend> backend,
                                 std::vector<DirectoryActor> directories, CatalogServiceOptions options,
-                                cluster::CommonVersion version = {}, const Directory* topics = nullptr);
+                                const Directory* topics = nullptr);
 
 }  // namespace braid

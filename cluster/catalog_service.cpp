@@ -22,7 +22,6 @@
 namespace braid {
 namespace {
 
-constexpr char kUpgradeFirst[] = ": first upgrade all nodes";
 constexpr char kObjectsWouldStay[] =
     "a topic leaves the object store with remote.log.delete.on.disable=true, which deletes what only the store has; to "
     "keep that and upload no more, set remote.storage.enable=true and remote.log.copy.disable=true";
@@ -93,13 +92,11 @@ using WaiterRef = std::unique_ptr<Waiter>;
 class CatalogService : public Pinned<CatalogActor::base> {
  public:
   CatalogService(caf::actor_config& config, Loop& loop, std::shared_ptr<CatalogBackend> backend,
-                 std::vector<DirectoryActor> directories, CatalogServiceOptions options, cluster::CommonVersion version,
-                 const Directory* topics)
+                 std::vector<DirectoryActor> directories, CatalogServiceOptions options, const Directory* topics)
       : Pinned(config, loop),
         backend_(std::move(backend)),
         directories_(std::move(directories)),
         options_(options),
-        version_(std::move(version)),
         topics_(topics),
         space_(options.budget ? options.budget->limit_bytes() : UINT64_MAX) {
     if (options.budget) memory_.emplace(*options.budget, MemoryOf::topics);
@@ -112,7 +109,7 @@ class CatalogService : public Pinned<CatalogActor::base> {
         [this](CatalogUpdate update, std::function<void()> seen) { publish(std::move(update), std::move(seen)); }));
     return {
         [this](const CreateTopics& request) { return create(request); },
-        [this](const DeleteTopics& request) { return remove(request); },
+        [this](const DeleteTopics& request) { return submit<TopicsApplied>(request); },
         [this](const CreatePartitions& request) { return grow(request); },
         [this](const AlterTopicConfig& request) { return alter(request); },
         [this](const SetClusterSettings& request) { return set_settings(request); },
@@ -150,7 +147,7 @@ class CatalogService : public Pinned<CatalogActor::base> {
                    static_cast<std::uint64_t>(state_.partitions) * partition_bytes);
   }
   static TopicsApplied no_room() {
-    return {Errc::invalid_partitions, "topics take all of limits.memory_budget_bytes that they may", {}};
+    return {Errc::invalid_partitions, "topics have used up their share of limits.memory_budget_bytes", {}};
   }
 
   caf::result<TopicsApplied> grow(const CreatePartitions& request) {
@@ -169,18 +166,11 @@ class CatalogService : public Pinned<CatalogActor::base> {
             Errc::invalid_topic_name,
             topic.name.substr(0, 100) + " collides with a name of the broker: '.' and '_' count as the same",
             {}};
-      if (is_too_new(topic.name)) return TopicsApplied{Errc::invalid_setting, topic.name + kUpgradeFirst, {}};
       for (const auto& [key, value] : topic.config)
         if (auto why = refusal_of(key, value); !why.empty()) return TopicsApplied{Errc::invalid_setting, why, {}};
     }
     for (auto& topic : request.topics)
       if (topic.id.is_zero()) topic.id = new_topic_id(loop());
-    return submit<TopicsApplied>(request);
-  }
-
-  /// An older node would delete what the others refuse to.
-  caf::result<TopicsApplied> remove(DeleteTopics request) {
-    if (version_.is_before(cluster::version_of_fenced_deletions)) request.expected.clear();
     return submit<TopicsApplied>(request);
   }
 
@@ -236,20 +226,10 @@ class CatalogService : public Pinned<CatalogActor::base> {
     return (key.starts_with("confluent.") || key.starts_with("schema.")) && topic_name_of(key);
   }
 
-  /// An older node takes these for topics like any other.
-  bool is_too_new(const std::string& topic) const {
-    return (topic == kTierTopic && version_.is_before(cluster::version_of_stores)) ||
-           (topic.starts_with(kExtensionTopics) && version_.is_before(cluster::version_of_extensions));
-  }
-
   /// Nothing, or a sentence. Not the catalog's own judgement: what that applies must not depend on a node's settings.
   std::string refusal_of(const std::string& key, const std::optional<std::string>& value) const {
-    if (is_of_schemas(key) && version_.is_before(cluster::version_of_schema_checks)) return key + kUpgradeFirst;
     if (key != "storage" && !key.starts_with("remote.storage.")) return {};
     const auto wanted = parse_topic_config(value ? TopicConfig{{key, *value}} : TopicConfig{}, {});
-    // An older node would refuse what the others apply. Of these it knows only remote.storage.enable=false.
-    const bool is_new = key != "remote.storage.enable" || (wanted && wanted->is_tiered());
-    if (is_new && version_.is_before(cluster::version_of_stores)) return key + kUpgradeFirst;
     if (wanted && wanted->is_tiered() && options_.stores.empty()) return key + ": tier.stores names no object store";
     if (wanted && !wanted->store.empty() && std::ranges::count(options_.stores, wanted->store) == 0)
       return key + ": tier.stores has no store '" + wanted->store + "'";
@@ -380,7 +360,6 @@ class CatalogService : public Pinned<CatalogActor::base> {
   std::shared_ptr<CatalogBackend> backend_;
   std::vector<DirectoryActor> directories_;
   CatalogServiceOptions options_;
-  const cluster::CommonVersion version_;
   const Directory* const topics_;
   CatalogSpace space_;
   CatalogState state_;  ///< as of the last batch; the store's own belongs to the worker while one runs
@@ -398,9 +377,8 @@ class CatalogService : public Pinned<CatalogActor::base> {
 
 CatalogActor spawn_catalog_door(Loop& loop, std::shared_ptr<CatalogBackend> backend,
                                 std::vector<DirectoryActor> directories, CatalogServiceOptions options,
-                                cluster::CommonVersion version, const Directory* topics) {
-  return spawn_on<CatalogService>(loop, std::move(backend), std::move(directories), options, std::move(version),
-                                  topics);
+                                const Directory* topics) {
+  return spawn_on<CatalogService>(loop, std::move(backend), std::move(directories), options, topics);
 }
 
 }  // namespace braid

@@ -92,7 +92,7 @@ std::string CatalogSpace::refusal_of(const CatalogGrowth& growth) const {
                   "settings: a quarter of limits.memory_budget_bytes, and 512 MiB at most");
   if (!is_replicated_) return {};
   return growth.of == CatalogGrowth::Of::topics ? beyond(kCatalogForTopicsBytes, "topics")
-                                                : beyond(kCatalogForRightsBytes, "users, rules and quotas");
+                                                : beyond(kCatalogForRightsBytes, "users, ACLs and quotas");
 }
 
 }  // namespace braid

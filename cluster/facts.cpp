@@ -3,7 +3,6 @@
 
 #include <ranges>
 
-#include "cluster/nodes/common_version.hpp"
 #include "config/json.hpp"
 #include "persistence/catalog/commands.hpp"
 
@@ -37,28 +36,6 @@ Json::Array fact_of(const std::ranges::range auto& nodes) {
   Json::Array all;
   for (const NodeId node : nodes) all.emplace_back(node.value);
   return all;
-}
-
-/// Two lists, as for loans.
-Guests guests_in(const Json& object) {
-  Guests guests;
-  const auto nodes = nodes_in<std::vector<NodeId>>(object, "guests");
-  const auto shards = object.items("shards of guests");
-  for (std::size_t i = 0; i < std::min(nodes.size(), shards.size()); ++i)
-    if (const auto* shard = shards[i].get<std::int64_t>())
-      guests.emplace(ShardId{static_cast<std::uint32_t>(*shard)}, nodes[i]);
-  return guests;
-}
-Json::Object with_guests(Json::Object fact, const Guests& guests) {
-  if (guests.empty()) return fact;
-  Json::Array shards, nodes;
-  for (const auto& [shard, node] : guests) {
-    shards.emplace_back(std::int64_t{shard.value});
-    nodes.emplace_back(node.value);
-  }
-  fact.emplace_back("guests", std::move(nodes));
-  fact.emplace_back("shards of guests", std::move(shards));
-  return fact;
 }
 
 Followers followers_in(const Json& object) {
@@ -143,8 +120,7 @@ Json::Array read_rows(const FactTexts& texts, const char* key) {
 
 /// Only those that differ, so that nodes that write their own at once do not refuse each other. The list of older
 /// versions goes with the first such command.
-Bytes replace_rows(const FactTexts& texts, const char* key, const Json::Array& rows, std::uint16_t version) {
-  if (version < version_of_rows) return replace_fact(texts, key, {{"all", rows}});
+Bytes replace_rows(const FactTexts& texts, const char* key, const Json::Array& rows) {
   AlterDefinitions command{{}, {known_fact(texts, key)}};
   const auto edit = [&](const std::string& name, std::optional<Bytes> value) {
     command.edits.push_back({DefinitionKind::cluster, Bytes::copy(name), std::move(value)});
@@ -163,13 +139,7 @@ Bytes replace_rows(const FactTexts& texts, const char* key, const Json::Array& r
 }  // namespace
 
 bool is_order_of(const std::set<NodeId>& keepers, const std::vector<NodeId>& nodes) {
-  const std::set named(nodes.begin(), nodes.end());
-  return named.size() == nodes.size() && named.size() <= keepers.size() + 1 && std::ranges::includes(named, keepers);
-}
-
-std::optional<NodeId> guest_in_order(const std::set<NodeId>& keepers, const std::vector<NodeId>& nodes) {
-  const auto other = std::ranges::find_if(nodes, [&](NodeId node) { return !keepers.contains(node); });
-  return other != nodes.end() && is_order_of(keepers, nodes) ? std::optional(*other) : std::nullopt;
+  return std::ranges::is_permutation(keepers, nodes);
 }
 
 void Facts::follow(const CatalogChange& change) {
@@ -222,10 +192,10 @@ std::vector<KafkaEndpoints> Facts::brokers() const {
   for (const Json& it : read_rows(texts_, brokers_key)) all.push_back(endpoints_in(it));
   return all;
 }
-Bytes Facts::note(const std::vector<KafkaEndpoints>& brokers, std::uint16_t common_version) const {
+Bytes Facts::note(const std::vector<KafkaEndpoints>& brokers) const {
   Json::Array all;
   for (const KafkaEndpoints& it : brokers) all.push_back(fact_of(it));
-  return replace_rows(texts_, brokers_key, all, common_version);
+  return replace_rows(texts_, brokers_key, all);
 }
 
 Wishes Facts::wishes() const {
@@ -258,7 +228,6 @@ Loans Facts::loans() const {
   Loans loans{number_in<std::uint64_t>(*it, "generation")};
   loans.changes = number_in<std::uint64_t>(*it, "changes");
   loans.vetted = PartitionId{number_in<std::uint64_t>(*it, "vetted")};
-  loans.guests = guests_in(*it);
   const auto nodes = nodes_in<std::vector<NodeId>>(*it, "borrowers");
   for (const Json& epoch : it->items("epochs")) {
     if (loans.shards.size() == nodes.size() || !epoch.get<std::int64_t>()) break;
@@ -297,17 +266,14 @@ Bytes Facts::note(const Loans& it) const {
   add_by_shard(fact, "generations", it.generations, [](std::uint64_t generation) {
     return Json::Object{{"generation", static_cast<std::int64_t>(generation)}};
   });
-  return replace_fact(texts_, loans_key, with_guests(std::move(fact), it.guests), data_node_key);
+  return replace_fact(texts_, loans_key, fact, data_node_key);
 }
 
 std::vector<Borrower> Facts::borrowers() const {
   std::vector<Borrower> all;
   for (const Json& it : read_rows(texts_, borrowers_key)) {
-    all.push_back({NodeId{number_in<std::int32_t>(it, "node")},
-                   number_in<bool>(it, "willing"),
-                   {},
-                   guests_in(it),
-                   number_in<bool>(it, "has copies")});
+    all.push_back({NodeId{number_in<std::int32_t>(it, "node")}, number_in<bool>(it, "willing")});
+    all.back().has_copies = number_in<bool>(it, "has copies");
     all.back().lacks_copies = number_in<bool>(it, "lacks copies");
     if (it.find("room")) all.back().room = std::min(number_in<DiskRoom>(it, "room"), DiskRoom::ample);
     for (const Json& row : it.items("setup")) all.back().setup[row.text("of")] = number_in<std::uint32_t>(row, "is");
@@ -322,7 +288,7 @@ std::vector<Borrower> Facts::borrowers() const {
   }
   return all;
 }
-Bytes Facts::note(const std::vector<Borrower>& borrowers, std::uint16_t common_version) const {
+Bytes Facts::note(const std::vector<Borrower>& borrowers) const {
   Json::Array all;
   for (const Borrower& it : borrowers) {
     Json::Object fact{{"node", it.node.value}, {"willing", std::int32_t{it.is_willing}}};
@@ -343,9 +309,9 @@ Bytes Facts::note(const std::vector<Borrower>& borrowers, std::uint16_t common_v
     if (!setup.empty()) fact.emplace_back("setup", std::move(setup));
     if (it.lacks_copies) fact.emplace_back("lacks copies", 1);
     if (it.has_copies) fact.emplace_back("has copies", 1);
-    all.push_back(with_guests(std::move(fact), it.guests_in_sync));
+    all.push_back(std::move(fact));
   }
-  return replace_rows(texts_, borrowers_key, all, common_version);
+  return replace_rows(texts_, borrowers_key, all);
 }
 
 std::optional<NodeAuthority> Facts::authority() const {

@@ -38,15 +38,13 @@ struct DataNode {
 struct Wishes {
   std::set<NodeId> drained{};
   std::vector<NodeId> replicas{};  ///< the preferred leader first; empty: the cluster chooses
-  /// Without `replicas`: the keepers and perhaps a guest, or a replica set; the shard's preferred leader first.
+  /// Without `replicas`: the keepers, or a replica set; the shard's preferred leader first.
   std::map<ShardId, std::vector<NodeId>> orders{};
   friend bool operator==(const Wishes&, const Wishes&) = default;
 };
 
-/// Whether these are the keepers and at most one other node, each once.
+/// Whether these are the keepers, each once.
 bool is_order_of(const std::set<NodeId>& keepers, const std::vector<NodeId>& nodes);
-/// That other node.
-std::optional<NodeId> guest_in_order(const std::set<NodeId>& keepers, const std::vector<NodeId>& nodes);
 
 /// Of the nodes' certificates, as PEM text.
 struct NodeAuthority {
@@ -94,9 +92,9 @@ class Facts {
   Bytes note(const NodeAuthority& authority) const;
   Bytes note(const std::vector<Invitation>& invitations) const;
   Bytes note(const NodeDeparture& departure) const;
-  /// Of these each node writes its own row. From `version_of_rows` on only a change of the same row is in the way.
-  Bytes note(const std::vector<KafkaEndpoints>& brokers, std::uint16_t common_version) const;
-  Bytes note(const std::vector<Borrower>& borrowers, std::uint16_t common_version) const;
+  /// Each node writes its own row of these two, and only another change of the same row conflicts with it.
+  Bytes note(const std::vector<KafkaEndpoints>& brokers) const;
+  Bytes note(const std::vector<Borrower>& borrowers) const;
 
  private:
   std::map<std::string, std::string> texts_;

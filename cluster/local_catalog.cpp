@@ -68,7 +68,7 @@ class WatchedStore {
     if (!*anew) return ok;
     store_ = std::move(*anew);
     tell_trouble_(damage_ = "");  // it has been checked
-    log::warning("catalog", "a file of the catalog was removed, and has been written anew");
+    log::warning("catalog", "a file of the catalog was removed, and has been written again");
     return ok;
   }
 

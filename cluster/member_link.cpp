@@ -5,6 +5,7 @@
 
 #include <fmt/core.h>
 
+#include "cluster/lacks_keepers.hpp"
 #include "cluster/lacks_listeners.hpp"
 #include "cluster/may_be_replaced.hpp"
 #include "cluster/shards/lane.hpp"
@@ -21,12 +22,32 @@ void add_problems_apart(const MemberStatus& status, std::vector<std::string>& al
     2 * well <= set.found.voters.size() ? ++halted : weak += well < status.wanted_copies();
   }
   if (halted > 0)
-    all.push_back(fmt::format("{} of the shards that are kept apart have no majority in reach and in sync", halted));
-  if (weak > 0) all.push_back(fmt::format("{} of the shards that are kept apart are under-replicated", weak));
+    all.push_back(fmt::format("{} shards with their own replica sets have no reachable in-sync majority", halted));
+  if (weak > 0) all.push_back(fmt::format("{} shards with their own replica sets are under-replicated", weak));
   if (withheld > 0)
     all.push_back(
-        fmt::format("{} of the shards that are kept apart serve no new partition until they are at home", withheld));
-  if (status.lacks_apart) all.emplace_back("this node lacks replicas of shards that are kept apart");
+        fmt::format("{} shards serve no new partition until they have been copied to the data node", withheld));
+  if (status.lacks_apart) all.emplace_back("this node lacks replicas of shards that have their own replica sets");
+}
+
+/// Adds what the catalog says about the shards that the data node's replica set holds.
+void add_replication_problem(const MemberStatus& status, std::vector<std::string>& all) {
+  if (!status.data) return;
+  if (lacks_keepers(status))
+    return void(all.emplace_back("the shards have no majority: most of their replicas are unreachable"));
+  const DataNode& data = *status.data;
+  // Keepers that have given up the role stay while there would be fewer than three.
+  const auto is_enrolled = [&](NodeId node) { return status.replica.roster.card_of(node) != nullptr; };
+  const bool has_three = std::ranges::count_if(data.copies, is_enrolled) >= 3;
+  const std::size_t wanted = std::max<std::size_t>(status.wanted_copies(), has_three ? 3 : 0);
+  std::size_t in_sync = 0;
+  std::string behind;
+  for (const auto* nodes : {&data.copies, &data.moving})
+    for (const NodeId node : *nodes)
+      status.is_in_sync(node) ? void(++in_sync) : void(behind += fmt::format("; node {} is behind", node.value));
+  if (wanted >= 2 && in_sync < wanted)
+    all.push_back(fmt::format("the shards are under-replicated: {} of {} nodes have all of them and are in sync{}",
+                              in_sync, wanted, behind));
 }
 
 }  // namespace
@@ -36,6 +57,11 @@ bool MemberStatus::reaches_majority() const {
   const auto& voters = replica.members.voters;
   const auto is_there = [this](ReplicaId it) { return it == replica.replica || replica.peers.contains(it.node); };
   return voters.empty() || 2 * std::ranges::count_if(voters, is_there) > std::ssize(voters);
+}
+
+bool MemberStatus::follows_majority() const {
+  if (!replica.leader) return false;
+  return replica.leader == replica.replica ? reaches_majority() : is_in_reach(replica.leader->node);
 }
 
 std::size_t MemberStatus::shards_led_by(NodeId node) const {
@@ -56,8 +82,7 @@ std::vector<NodeId> MemberStatus::possible_keepers() const {
 }
 
 bool MemberStatus::keeps_apart() const {
-  return spreads_replicas && replica.roster.version() >= version_of_replica_sets && wishes.replicas.empty() &&
-         replica.roster.with_role(&Traits::is_journal).size() > replicas;
+  return spreads_replicas && wishes.replicas.empty() && replica.roster.with_role(&Traits::is_journal).size() > replicas;
 }
 
 std::size_t MemberStatus::shards_kept_by(NodeId node) const {
@@ -78,7 +103,7 @@ bool MemberStatus::is_behind_apart(NodeId node) const {
 
 bool MemberStatus::is_drained_empty(NodeId node) const {
   if (!wishes.drained.contains(node) || node == data_node() || loans->count_of(node) > 0) return false;
-  if (shards_of(loans->guests, node) > 0 || has_any_apart(node)) return false;
+  if (has_any_apart(node)) return false;
   // It still votes on the catalog, and so do others that are drained and may be stopped as well.
   const auto stays = [&](ReplicaId it) {
     return replica.roster.is_enrolled(it) && is_in_reach(it.node) && !wishes.drained.contains(it.node);
@@ -105,12 +130,12 @@ std::vector<std::string> MemberStatus::problems() const {
   std::vector<std::string> all;
   if (!awaited.empty()) all.push_back(awaited);
   if (!replica.sentence.empty() && replica.sentence != awaited) all.push_back(replica.sentence);
-  if (all.empty() && !replica.leader)
-    all.emplace_back("the catalog has no leader: nothing in it can change until a majority of its voters is together");
+  if (all.empty() && !follows_majority())
+    all.emplace_back("the catalog has no leader: nothing in it can change until a majority of its voters is connected");
   if (!replica.missing_files.empty()) all.push_back(replica.missing_files);
   if (lacks_data)
     all.push_back(
-        fmt::format("no node has the messages: start node {0} on the directory that has them, or give them up with "
+        fmt::format("no node has the messages: start node {0} on the directory that has them, or abandon them with "
                     "`braid node remove {0} --force`",
                     data_node()->value));
   // The last other one may have been removed.
@@ -118,34 +143,24 @@ std::vector<std::string> MemberStatus::problems() const {
   if (const auto doors = replica.roster.with_role(&Traits::is_broker);
       !doors.empty() && std::ranges::all_of(doors, is_drained))
     all.emplace_back("all nodes that would take clients of MQTT and AMQP are drained: `braid node undrain` one");
-  // Keepers that have given up the role stay while there would be fewer than three.
-  const auto is_enrolled = [this](NodeId node) { return replica.roster.card_of(node) != nullptr; };
-  const bool has_three = data && std::ranges::count_if(data->copies, is_enrolled) >= 3;
-  const std::size_t wanted = std::max<std::size_t>(wanted_copies(), has_three ? 3 : 0);
-  if (data && wanted >= 2) {
-    std::size_t in_sync = 0;
-    std::string behind;
-    for (const auto* nodes : {&data->copies, &data->moving})
-      for (const NodeId node : *nodes)
-        is_in_sync(node) ? void(++in_sync) : void(behind += fmt::format("; node {} is behind", node.value));
-    if (in_sync < wanted)
-      all.push_back(fmt::format("the shards are under-replicated: {} of {} nodes have all of them and are in sync{}",
-                                in_sync, wanted, behind));
-  }
-  add_problems_apart(*this, all);
-  if (data && lacks_kafka(data->replica.node))
+  // Without a majority nobody can update the catalog, so what it says about replicas and leaders may be stale.
+  const bool is_current = follows_majority();
+  if (is_current) add_replication_problem(*this, all);
+  if (is_current) add_problems_apart(*this, all);
+  if (is_current && data && lacks_kafka(data->replica.node))
     all.push_back(fmt::format(
-        "node {} leads the shards and lacks a port for Kafka that another has, so no node serves its clients",
+        "node {} leads the shards and lacks a Kafka listener that another node has, so no node serves its clients",
         data->replica.node.value));
   for (const NodeId node : stalled)
     if (replica.roster.card_of(node))
-      all.push_back(fmt::format(
-          "node {} stands still with the catalog: it reads its journals, hangs, or is cut off from its leader",
-          node.value));
+      all.push_back(
+          fmt::format("node {} makes no progress with the catalog: it is reading its journals, hangs, or is cut off "
+                      "from the catalog's leader",
+                      node.value));
   for (const NodeId node : low_on_disk)
     if (with_copies.contains(node))
       all.push_back(fmt::format(
-          "node {} has less left on its disk than limits.disk_free_bytes: it falls behind, or publishers wait for it",
+          "node {} has less free disk space than limits.disk_free_bytes: it falls behind, or publishers wait for it",
           node.value));
   // Seeds that are no nodes matter only to who looks for its cluster.
   for (const auto& each : replica.unreached) {
@@ -159,7 +174,7 @@ std::vector<std::string> MemberStatus::problems() const {
     if (row.standing != Standing::enrolled || is_in_reach(node)) continue;
     const auto why = replica.unreached.find(row.card.address);
     all.push_back(fmt::format("node {} at {}{} is not reached{}", node.value, row.card.address,
-                              node == data_node() ? ", which leads the shards," : "",
+                              is_current && node == data_node() ? ", which leads the shards," : "",
                               why == replica.unreached.end() ? "" : ": " + why->second));
   }
   return all;
@@ -333,7 +348,7 @@ void MemberLink::release() {
   // Their answers would wait until the next node has seen them, and that for this one to end.
   while (!unanswered_.empty())
     answer(unanswered_.begin()->first, std::vector(unanswered_.begin()->second.first,
-                                                   refused_command(Errc::unknown_outcome, "the node starts anew")));
+                                                   refused_command(Errc::unknown_outcome, "the node is restarting")));
 }
 
 }  // namespace braid::cluster

@@ -39,11 +39,13 @@ struct Direction {
     undrain,
     place,  ///< on these nodes; on none: where the cluster likes
     lead,
-    order,  ///< the replicas of single shards
+    order,       ///< the replicas of single shards
+    lead_shard,  ///< the node is to lead `shard`
   };
   Kind kind;
   std::vector<NodeId> nodes;  ///< one, but to place and to order
   std::map<ShardId, std::vector<NodeId>> orders{};
+  ShardId shard{};
 };
 
 /// What can be asked of a member, on its loop.
@@ -96,7 +98,6 @@ struct MemberStatus {
   std::size_t shards = 0;
   /// The node has to start anew, and its disk hangs or it is no member. What it knows grows old, so it keeps no client.
   bool cannot_start = false;
-  Guests guests_in_sync{};
   std::set<NodeId> with_copies{};  ///< of any shard, as they have said themselves
   CertificateFigures certificates{};
   bool spreads_replicas = false;           ///< the settings say so
@@ -114,6 +115,8 @@ struct MemberStatus {
   std::size_t shards_led_by(NodeId node) const;
   /// Whether most of the catalog's voters are in reach now, this node included. Sooner known than `lacks_majority`.
   bool reaches_majority() const;
+  /// Whether this node follows a leader of the catalog that has a majority. Otherwise the catalog may be out of date.
+  bool follows_majority() const;
   /// So many nodes are to keep the shards.
   std::size_t wanted_copies() const { return std::min(replicas, replica.roster.with_role(&Traits::is_journal).size()); }
   /// A voter of the shards that is in sync; or the second of two keepers, which does not vote, while it has as much.
@@ -178,7 +181,7 @@ class MemberLink final : public CatalogBackend, public std::enable_shared_from_t
   void visit(Visit visit);
   void grow(std::string host, Done done) {
     grow_ ? grow_(std::move(host), std::move(done))
-          : done({Errc::invalid_setting, "this node has no process that could grow it"});
+          : done({Errc::invalid_setting, "this node cannot be turned into a cluster"});
   }
   /// A callback for the member that has `done` run on that loop of the node.
   Done back_to(Loop& loop, Done done);

@@ -125,29 +125,23 @@ void add_cluster(std::vector<Setting>& t) {
   t.push_back(
       integer("cluster.replicas", BRAID_FIELD(cluster.replicas), 3, 7,
               "The number of replicas of each shard, limited by the number of nodes. A majority of them must be up."));
-  t.back().since_version = 3;
   t.push_back(size("cluster.copy_bytes_per_second", BRAID_FIELD(cluster.copy_bytes_per_second), 1 << 20, 1ll << 40,
                    "The maximum rate at which a new or returning node fetches data. It must exceed the rate at which "
                    "clients write, or the node never catches up."));
-  t.back().since_version = 3;
   t.push_back(
       boolean("cluster.spread_leaders", BRAID_FIELD(cluster.spreads_leaders),
               "Spreads the leaders of partitions that only Kafka clients use across all nodes with the role journal "
               "([cluster.md](cluster.md#who-leads-a-partition)). If off, the data node leads all partitions."));
-  t.back().since_version = 8;
   t.push_back(duration("cluster.spread_after", BRAID_FIELD(cluster.spread_after_ms), second, day,
                        "How long the data node stays the leader of a partition after MQTT, AMQP, a transaction or a "
                        "share group has used it."));
-  t.back().since_version = 8;
   t.push_back(boolean(
       "cluster.spread_replicas", BRAID_FIELD(cluster.spreads_replicas),
       "Also spreads the replicas of partitions that only Kafka clients use across all nodes. Any other use of such a "
       "partition then waits for a snapshot transfer: see [cluster.md](cluster.md#sharing-out-what-is-stored)."));
-  t.back().since_version = 12;
   t.push_back(duration("cluster.spread_replicas_after", BRAID_FIELD(cluster.spread_replicas_after_ms), 0, 30 * day,
                        "With `cluster.spread_replicas`: how long the data node must not have needed a partition before "
                        "its replicas move."));
-  t.back().since_version = 12;
 }
 
 void add_storage(std::vector<Setting>& t) {
@@ -290,32 +284,33 @@ bool must_not_differ(std::string_view name) {
                                              "cluster.spread_",
                                              "kafka.auto_create_topics",
                                              "kafka.default_partitions",
+                                             "kafka.delayed_topics",
                                              "kafka.group_",
+                                             "kafka.max_producers_per_partition",
                                              "kafka.offset_metadata_max_bytes",
                                              "kafka.offsets_retention",
+                                             "kafka.producer_id_expiration",
                                              "kafka.share_",
                                              "kafka.transaction",
                                              "mqtt.max_subscriptions",
                                              "mqtt.max_queued_",
                                              "mqtt.max_session_expiry_s",
-                                             "mqtt.max_offline_sessions"};
+                                             "mqtt.max_offline_sessions",
+                                             "mqtt.auto_subscriptions",
+                                             "mqtt.bans",
+                                             "mqtt.events.",
+                                             "mqtt.flapping.",
+                                             "mqtt.rates",
+                                             "mqtt.redirect",
+                                             "mqtt.retained_expiry",
+                                             "mqtt.rewrites",
+                                             "mqtt.shared_",
+                                             "mqtt.slow_after",
+                                             "mqtt.topic_metrics",
+                                             "tls.user_as_client_id"};
   return name != "security.admin_password" && name != "security.core_dumps" &&
          name != "security.allow_unauthenticated" &&
          std::any_of(std::begin(beginnings), std::end(beginnings), [&](auto each) { return name.starts_with(each); });
-}
-
-/// The same, of those that came with version 4 of the protocol between nodes.
-bool must_not_differ_since_4(std::string_view name) {
-  constexpr std::string_view beginnings[] = {"kafka.delayed_topics", "mqtt.auto_subscriptions", "mqtt.bans",
-                                             "mqtt.events.",         "mqtt.flapping.",          "mqtt.rates",
-                                             "mqtt.redirect",        "mqtt.rewrites",           "mqtt.shared_",
-                                             "mqtt.slow_after",      "mqtt.topic_metrics"};
-  return std::any_of(std::begin(beginnings), std::end(beginnings), [&](auto each) { return name.starts_with(each); });
-}
-
-bool must_not_differ_since_13(std::string_view name) {
-  return name == "mqtt.retained_expiry" || name == "kafka.producer_id_expiration" ||
-         name == "kafka.max_producers_per_partition";
 }
 
 std::vector<Setting> make_table() {
@@ -323,12 +318,7 @@ std::vector<Setting> make_table() {
   for (auto add : {add_node, add_listeners, add_cluster, add_security, add_tls, add_storage, add_tier,
                    add_topic_defaults, add_kafka, add_mqtt, add_mqtt_extensions, add_amqp, add_limits, add_rest})
     add(table);
-  for (Setting& setting : table) {
-    if (must_not_differ_since_4(setting.name)) setting.since_version = 4;
-    if (must_not_differ_since_13(setting.name)) setting.since_version = 13;
-    if (setting.name == "tls.user_as_client_id") setting.since_version = 16;
-    setting.is_shared = must_not_differ(setting.name) || setting.since_version != 0;
-  }
+  for (Setting& setting : table) setting.is_shared = must_not_differ(setting.name);
   return table;
 }
 

@@ -52,8 +52,6 @@ struct Setting {
   std::string_view default_text;  ///< where the default is found out at start: what the reference says instead
   bool is_secret = false;         ///< its value is never printed
   bool is_shared = false;         ///< the cluster's, and changed while it runs (shared_settings.hpp)
-  /// Of the protocol between nodes. Older nodes would refuse a shared setting, so it is not shared while there are any.
-  std::uint16_t since_version = 0;
 
   // Of a list, which has `maximum` items at most.
   std::string_view item = {};        ///< "a route"

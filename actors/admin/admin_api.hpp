@@ -19,6 +19,7 @@
 #include "actors/admin/pager.hpp"
 #include "actors/log/health/report.hpp"
 #include "actors/registry/registry.hpp"
+#include "cluster/assignment.hpp"
 #include "config/json.hpp"
 #include "config/topic_settings.hpp"
 #include "model/errors.hpp"
@@ -71,6 +72,9 @@ struct TopicDescription {
   TopicInfo topic;
   std::vector<PartitionInfo> partitions;
   std::vector<TopicConfigEntry> settings;  ///< all of them, with the values in force
+  /// The shard of each described partition. Without the data node this is known, though `partitions` is empty.
+  std::vector<ShardId> shards = {};
+  std::map<ShardId, cluster::Assignment> assignments = {};  ///< of those shards
 };
 
 /// How far a consumer group is behind in a partition.

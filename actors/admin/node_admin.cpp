@@ -57,8 +57,8 @@ std::size_t count_leaderless_shards(const Services& services) {
   return count;
 }
 
-/// Where it votes, or is to fill the place of a voter that is gone, as behind a new disk. Nobody counts on a guest, nor
-/// on who is to relieve a voter that is still there.
+/// Where it votes, or is to fill the place of a voter that is gone, as behind a new disk. Nobody counts on who is to
+/// relieve a voter that is still there.
 bool is_behind_as_voter(const cluster::MemberStatus& status) {
   const NodeId own = status.replica.replica.node;
   const auto is_to_fill_place = [&](const auto& apart) {
@@ -77,10 +77,9 @@ std::vector<std::pair<NodeId, bool>> who_is_behind(const cluster::MemberStatus& 
   std::vector<std::pair<NodeId, bool>> all;
   for (const auto each : status.replica.roster.enrolled()) {
     const NodeId node = each.node;
-    const std::size_t as_guest = cluster::shards_of(status.loans->guests, node);
     const bool is_keeper = status.data->keeps_any(node);
-    if (!is_keeper && as_guest == 0 && !status.has_any_apart(node)) continue;
-    const bool lags = is_keeper ? !status.is_in_sync(node) : cluster::shards_of(status.guests_in_sync, node) < as_guest;
+    if (!is_keeper && !status.has_any_apart(node)) continue;
+    const bool lags = is_keeper && !status.is_in_sync(node);
     all.emplace_back(node, lags || status.is_behind_apart(node));
   }
   return all;
@@ -102,7 +101,7 @@ void ask_keeper(AdminAgent* self, const Services& services, const Request& reque
       self, services.amqp_definitions, request,
       [reply, said](const amqp::Defined& defined) { reply(said(defined.refusal)); },
       [reply](caf::error) {
-        reply(Unexpected{AdminError{Errc::shutting_down, "the broker stops"}});
+        reply(Unexpected{AdminError{Errc::shutting_down, "the broker is shutting down"}});
       });
 }
 
@@ -148,7 +147,7 @@ void NodeAdmin::with_definitions(AdminReply<T> reply, Work work) {
         self, services_.amqp_definitions, amqp::OpenVhost{std::string(amqp::default_vhost)},
         [self, reply, work](const amqp::Defined&) { work(self, reply); },
         [reply](caf::error) {
-          reply(Unexpected{AdminError{Errc::shutting_down, "the broker stops"}});
+          reply(Unexpected{AdminError{Errc::shutting_down, "the broker is shutting down"}});
         });
   });
 }
@@ -181,7 +180,7 @@ void NodeAdmin::create_topic(const NewTopicRequest& request, AdminReply<TopicInf
           reply(info_of(*outcome.topic));
         },
         [reply](caf::error) {
-          reply(Unexpected{AdminError{Errc::shutting_down, "the broker stops"}});
+          reply(Unexpected{AdminError{Errc::shutting_down, "the broker is shutting down"}});
         });
   });
 }
@@ -202,7 +201,7 @@ void NodeAdmin::delete_topic(const std::string& name, AdminReply<std::monostate>
           reply(ok);
         },
         [reply](caf::error) {
-          reply(Unexpected{AdminError{Errc::shutting_down, "the broker stops"}});
+          reply(Unexpected{AdminError{Errc::shutting_down, "the broker is shutting down"}});
         });
   });
 }
@@ -220,7 +219,16 @@ void NodeAdmin::describe_topic(const std::string& name, AdminReply<TopicDescript
     description->topic = info_of(*topic);
     description->settings = describe_topic_config(topic->config, services_.settings.topic_defaults,
                                                   services_.directory.settings()->topic_defaults);
-    const auto count = has_data() ? std::min(topic->partitions.size(), kMaxDescribed) : 0;
+    const auto status = services_.member->status();
+    for (const PartitionPlacement& partition : topic->partitions) {
+      if (description->shards.size() == kMaxDescribed) break;
+      description->shards.push_back(partition.shard);
+      if (description->assignments.contains(partition.shard)) continue;
+      auto assignment = cluster::assignment_of(status.get(), NodeId{services_.settings.node_id}, partition.shard);
+      if (topic->settings.durability == Durability::memory) assignment = cluster::Assignment::only(assignment.leader);
+      description->assignments.emplace(partition.shard, std::move(assignment));
+    }
+    const auto count = has_data() ? description->shards.size() : 0;
     description->partitions.resize(count);
     auto left = std::make_shared<std::size_t>(count + 1);
     auto failure = std::make_shared<Errc>(Errc::none);
@@ -327,7 +335,7 @@ void NodeAdmin::change_settings(const SettingEdits& edits, bool has_administrato
           reply(list_settings());
         },
         [reply](caf::error) {
-          reply(Unexpected{AdminError{Errc::shutting_down, "the broker stops"}});
+          reply(Unexpected{AdminError{Errc::shutting_down, "the broker is shutting down"}});
         });
   });
 }
@@ -338,7 +346,7 @@ void NodeAdmin::ask_registry(AskRegistry request, AdminReply<RegistryAnswered> r
     ask(
         self, registry_, std::move(request), [reply](const RegistryAnswered& answered) { reply(answered); },
         [reply](caf::error) {
-          reply(Unexpected{AdminError{Errc::shutting_down, "the broker stops"}});
+          reply(Unexpected{AdminError{Errc::shutting_down, "the broker is shutting down"}});
         });
   });
 }
@@ -353,22 +361,22 @@ void NodeAdmin::probe(Probe probe, std::function<void(const HealthReport&)> repl
         probe == Probe::healthy || !status->awaited.empty() || status->replica.phase != cluster::Phase::member;
     report.checks.push_back({"cluster", counts ? status->problems() : std::vector<std::string>()});
     if (probe == Probe::ready && !counts && (status->lacks_majority || !cluster::reaches_both_majorities(*status)))
-      report.checks.back().problems.emplace_back("this node has no majority in reach");
+      report.checks.back().problems.emplace_back("this node cannot reach a majority of the cluster");
     if (const auto data = status->data_node(); probe == Probe::ready && !counts && data &&
                                                *data != status->replica.replica.node &&
                                                !status->replica.peers.contains(*data))
-      report.checks.back().problems.emplace_back("the node that leads the shards is not in reach");
+      report.checks.back().problems.emplace_back("the data node is unreachable");
     if (probe == Probe::healthy && (count_leaderless_shards(services_) > 0 || services_.duty == cluster::Duty::waiting))
-      report.checks.back().problems.emplace_back("shards are leaderless: no node in reach serves them");
+      report.checks.back().problems.emplace_back("shards are leaderless: no reachable node serves them");
     if (probe == Probe::healthy)
       for (const NodeId other : services_.health->contradicted_by())
         report.checks.back().problems.push_back("the shards' logs here and on node " + std::to_string(other.value) +
-                                                " contradict each other, as when a directory was put back from a copy: "
-                                                "one of the two nodes has to be emptied");
+                                                " contradict each other, as when a data directory was restored from an "
+                                                "old copy: empty the data directory of one of the two nodes");
     if (probe == Probe::ready && status->wishes.drained.contains(status->replica.replica.node))
       report.checks.back().problems.emplace_back("this node is drained");
     if (has_to_be_in_sync && is_behind_as_voter(*status))
-      report.checks.back().problems.emplace_back("this node has not caught up with the shards that it keeps");
+      report.checks.back().problems.emplace_back("this node has not caught up with its shards");
   }
   // The admin port has some to spare, so it would look well while no client gets in.
   if (probe == Probe::healthy && !has_spare_descriptors(1))
@@ -388,11 +396,12 @@ void NodeAdmin::accept_damage(AdminReply<std::size_t> reply) {
         self, services_.health_watch, AcceptDamage{},
         [reply](const DamageAccepted& accepted) {
           if (accepted.stored) return reply(accepted.damages);
-          reply(Unexpected{AdminError{Errc::storage_failed,
-                                      "accepted, but the disk does not take it: it is asked again after a restart"}});
+          reply(Unexpected{
+              AdminError{Errc::storage_failed,
+                         "the damage was accepted, but writing that to disk failed: accept it again after a restart"}});
         },
         [reply](caf::error) {
-          reply(Unexpected{AdminError{Errc::shutting_down, "the broker stops"}});
+          reply(Unexpected{AdminError{Errc::shutting_down, "the broker is shutting down"}});
         });
   });
 }

@@ -2,6 +2,7 @@
 //
 // A node alone answers as a cluster of one.
 #include "actors/admin/node_admin.hpp"
+#include "cluster/lacks_keepers.hpp"
 #include "cluster/shards/lane.hpp"
 #include "config/check.hpp"
 #include "runtime/log.hpp"
@@ -21,12 +22,15 @@ Json::Array roles_of(const cluster::Traits& traits) {
   return roles;
 }
 
+/// Without a majority of the catalog or of the shards, nobody updates who leads and who is in sync.
+bool has_both_majorities(const MemberStatus* status) {
+  return !status || (status->follows_majority() && !cluster::lacks_keepers(*status));
+}
+
 /// Of any but the data node.
 const char* standing_in_shards(const MemberStatus& status, NodeId id) {
-  const bool votes = status.data && status.data->copies.contains(id) && !status.lacks_data;
   if (status.is_behind_apart(id)) return "behind";
   if (status.is_in_sync(id) && !status.lacks_data) return "in sync";
-  if (!votes && cluster::shards_of(status.loans->guests, id) > 0) return "guest";
   if (status.data && status.data->keeps_any(id)) return "behind";
   return status.has_any_apart(id) ? "share" : "none";
 }
@@ -37,32 +41,36 @@ Json node_json(NodeId id, const std::string& address, const char* role, const ch
   const cluster::DataNode* data = status && status->data ? &*status->data : nullptr;
   const bool leads = !status || (id == status->data_node() && !status->lacks_data);
   const bool has_copy = leads || (data && data->copies.contains(id) && !status->lacks_data);
-  return Json::Object{{"id", id.value},
-                      {"address", address},
-                      {"role", role},
-                      {"state", state},
-                      {"has_messages", has_copy || status->has_any_apart(id)},
-                      {"shards", leads ? "leader" : standing_in_shards(*status, id)},
-                      {"keeps", status ? Json(static_cast<std::int64_t>(status->shards_kept_by(id))) : Json()},
-                      {"leads", status ? Json(static_cast<std::int64_t>(status->shards_led_by(id))) : Json()},
-                      {"catalog_index", index ? Json(static_cast<std::int64_t>(*index)) : Json()},
-                      {"roles", roles_of(traits)},
-                      {"rack", traits.rack},
-                      {"version", std::int32_t{traits.version}},
-                      {"drain", !is_drained                    ? "no"
-                                : status->is_drained_empty(id) ? "done"
-                                                               : "under way"},
-                      {"note", note}};
+  const bool is_known = has_both_majorities(status);
+  return Json::Object{
+      {"id", id.value},
+      {"address", address},
+      {"role", role},
+      {"state", state},
+      {"has_messages", has_copy || status->has_any_apart(id)},
+      {"shards", !is_known ? "unknown"
+                 : leads   ? "leader"
+                           : standing_in_shards(*status, id)},
+      {"keeps", status ? Json(static_cast<std::int64_t>(status->shards_kept_by(id))) : Json()},
+      {"leads", status && is_known ? Json(static_cast<std::int64_t>(status->shards_led_by(id))) : Json()},
+      {"catalog_index", index ? Json(static_cast<std::int64_t>(*index)) : Json()},
+      {"roles", roles_of(traits)},
+      {"rack", traits.rack},
+      {"version", std::int32_t{traits.version}},
+      {"drain", !is_drained                    ? "no"
+                : status->is_drained_empty(id) ? "done"
+                                               : "under way"},
+      {"note", note}};
 }
 
 Json::Array nodes_of(const MemberStatus& status, NodeId own, const cluster::Traits& traits) {
   const cluster::ReplicaStatus& it = status.replica;
   const auto role_of = [&](cluster::ReplicaId id) {
     if (it.roster.find(id) && !it.roster.is_enrolled(id)) return "leaving";
-    return id == it.leader             ? "leader"
-           : it.members.is_voter(id)   ? "voter"
-           : it.members.is_learner(id) ? "learner"
-                                       : "new";
+    return id == it.leader && status.follows_majority() ? "leader"
+           : it.members.is_voter(id)                    ? "voter"
+           : it.members.is_learner(id)                  ? "learner"
+                                                        : "new";
   };
   std::map<NodeId, Json> nodes;
   for (const auto& [card, standing, proposed] : it.roster.rows) {
@@ -84,7 +92,7 @@ Json::Array nodes_of(const MemberStatus& status, NodeId own, const cluster::Trai
   return all;
 }
 
-/// Those that keep the cluster from a version that others speak.
+/// Returns the nodes that have not started since the cluster was upgraded.
 Json::Array nodes_to_upgrade(const cluster::Roster& roster) {
   std::uint16_t newest = 0;
   for (const auto each : roster.enrolled()) newest = std::max(newest, roster.find(each)->card.traits.version);
@@ -109,16 +117,17 @@ void NodeAdmin::catch_up(AdminReply<std::monostate> reply) {
     if (answer.error != Errc::none) return reply(Unexpected{AdminError{answer.error, answer.text}});
     // The news may be that it has a successor. Its residents would still answer, with what they had.
     if (services.has_residents && services.is_replicated() && !services.lane->serves())
-      return reply(Unexpected{AdminError{Errc::not_leader, "this node leads the shards no more"}});
+      return reply(Unexpected{AdminError{Errc::not_leader, "this node is no longer the data node"}});
     reply(ok);
   });
 }
 
 AdminError NodeAdmin::data_is_elsewhere() const {
   const auto status = services_.member->status();
-  return {Errc::not_leader, !status->awaited.empty() ? status->awaited
-                                                     : fmt::format("node {} leads the shards, and answers this",
-                                                                   status->data_node().value_or(NodeId{}).value)};
+  return {Errc::not_leader, !status->awaited.empty()
+                                ? status->awaited
+                                : fmt::format("node {} is the data node, and only it can answer this request",
+                                              status->data_node().value_or(NodeId{}).value)};
 }
 
 Json NodeAdmin::describe_cluster() {
@@ -130,7 +139,8 @@ Json NodeAdmin::describe_cluster() {
       for (const std::string& problem : check.problems)
         (check.name == "cluster" ? problems : own_problems).emplace_back(problem);
   });
-  const auto leader = status ? status->replica.leader : cluster::ReplicaId{own};
+  std::optional leader = cluster::ReplicaId{own};
+  if (status) leader = status->follows_majority() ? status->replica.leader : std::nullopt;
   const cluster::Traits traits = cluster::traits_of(services_.settings);
   Json::Array wished, differences;
   if (status) differences.assign(status->differences.begin(), status->differences.end());
@@ -141,6 +151,7 @@ Json NodeAdmin::describe_cluster() {
                                 : !leader                  ? "no majority"
                                 : problems.empty()         ? "healthy"
                                                            : "degraded"},
+                      {"has_majority", has_both_majorities(status.get())},
                       {"asked", own.value},
                       {"leader", leader ? Json(leader->node.value) : Json()},
                       {"term", status ? Json(static_cast<std::int64_t>(status->replica.term.value)) : Json()},
@@ -155,7 +166,7 @@ Json NodeAdmin::describe_cluster() {
 }
 
 void NodeAdmin::remove_node(NodeId node, bool by_force, AdminReply<Json> reply) {
-  if (!services_.member->status()) return reply(invalid_setting("this node is in no cluster"));
+  if (!services_.member->status()) return reply(invalid_setting("this node is not in a cluster"));
   const auto answered = services_.member->back_to(services_.loop, [reply, node](const MemberAnswer& answer) {
     if (answer.error != Errc::none) return reply(Unexpected{AdminError{answer.error, answer.text}});
     reply(Json(Json::Object{{"removed", node.value}}));
@@ -164,7 +175,7 @@ void NodeAdmin::remove_node(NodeId node, bool by_force, AdminReply<Json> reply) 
 }
 
 void NodeAdmin::drain_node(NodeId node, bool is_drained, AdminReply<Json> reply) {
-  if (!services_.member->status()) return reply(invalid_setting("this node is in no cluster"));
+  if (!services_.member->status()) return reply(invalid_setting("this node is not in a cluster"));
   const auto answered = services_.member->back_to(services_.loop, [=](const MemberAnswer& answer) {
     if (answer.error != Errc::none) return reply(Unexpected{AdminError{answer.error, answer.text}});
     reply(Json(Json::Object{{is_drained ? "draining" : "undrained", node.value}}));
@@ -207,12 +218,9 @@ Result<SetClusterSettings, AdminError> NodeAdmin::settings_command(const Setting
     const std::string usual = setting ? shared_setting_text(*setting, setting->get({})) : "";
     const auto value = parse_shared_setting(name, text.value_or(usual));
     if (!value) return invalid_setting(value.error());
-    if (const auto status = services_.member->status();
-        status && setting->since_version > status->replica.roster.version())
-      return invalid_setting(name + ": first upgrade all nodes");
     // The data node would go by its own listeners, for the clients of all nodes; and no node knows those of the others.
     if (services_.member->status() && name == "security.authentication" && *value == setting->get({}))
-      return invalid_setting(name + ": a cluster only begins with `auto`; say `required` or `off`");
+      return invalid_setting(name + ": a running cluster cannot be set to `auto`; use `required` or `off`");
     // In a cluster no node goes back to a value of its own.
     if (!text && services_.member->status()) text = usual;
     shared.erase(name);
@@ -226,7 +234,7 @@ Result<SetClusterSettings, AdminError> NodeAdmin::settings_command(const Setting
       return invalid_setting(conflict.setting + ": " + conflict.text);
   if (needs_login(next) && !needs_login(services_.settings) && !has_administrator)
     return invalid_setting(
-        "nobody could log in: first `braid user create admin --role administrator --password-file FILE`");
+        "nobody could log in: first run `braid user create admin --role administrator --password-file FILE`");
   return command;
 }
 

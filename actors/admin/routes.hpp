@@ -204,6 +204,8 @@ AdminResponse error_at(std::string_view path, int status, std::string_view code,
 /// 401 for who has not said who it is, else 403.
 AdminResponse denial_at(std::string_view path, const std::string& user, std::string message);
 
+/// Adds the members `leader`, `replicas` and `in_sync`.
+void add_assignment(Json::Object& object, const cluster::Assignment& assignment);
 Json to_json_object(const TopicInfo& topic);
 TopicInfo info_of(const Topic& topic);
 

@@ -20,13 +20,21 @@ AdminResponse bad_request(std::string message) {
   return error_response(400, "bad_request", std::move(message));
 }
 
+Json partition_json(const TopicDescription& description, std::size_t index) {
+  const PartitionInfo* log = index < description.partitions.size() ? &description.partitions[index] : nullptr;
+  const ShardId shard = description.shards[index];
+  Json::Object partition{{"partition", count_json(index)},
+                         {"log_start", log ? Json(log->log_start.value) : Json()},
+                         {"end", log ? Json(log->end.value) : Json()},
+                         {"bytes", log ? count_json(log->bytes) : Json()},
+                         {"shard", count_json(shard.value)}};
+  add_assignment(partition, description.assignments.at(shard));
+  return partition;
+}
+
 Json description_json(const TopicDescription& description) {
   Json::Array partitions;
-  for (const auto& partition : description.partitions)
-    partitions.push_back(Json(Json::Object{{"partition", Json(partition.index.value)},
-                                           {"log_start", Json(partition.log_start.value)},
-                                           {"end", Json(partition.end.value)},
-                                           {"bytes", Json(static_cast<std::int64_t>(partition.bytes))}}));
+  for (std::size_t i = 0; i < description.shards.size(); ++i) partitions.push_back(partition_json(description, i));
   Json::Object settings;
   for (const auto& entry : description.settings)
     settings.emplace_back(
@@ -144,7 +152,7 @@ void delete_topic(AdminApi& api, const AdminRequest& request, AdminAnswer reply)
 constexpr AdminRoute kTopicRoutes[] = {
     {"GET", "/api/v1/topics", kLogIn, list_topics},
     {"POST", "/api/v1/topics", {Need::Of::topic, Verb::create}, create_topic, AdminRoute::Body::needed},
-    {"GET", "/api/v1/topics/*", {Need::Of::topic, Verb::describe_configs}, describe_topic},
+    at_data_node({"GET", "/api/v1/topics/*", {Need::Of::topic, Verb::describe_configs}, describe_topic}),
     {"DELETE", "/api/v1/topics/*", {Need::Of::topic, Verb::remove}, delete_topic},
 };
 
@@ -156,6 +164,17 @@ std::span<const AdminRoute> topic_routes() {
 
 TopicInfo info_of(const Topic& topic) {
   return {topic.name, topic.id, static_cast<std::int32_t>(topic.partitions.size()), topic.internal, topic.config};
+}
+
+void add_assignment(Json::Object& object, const cluster::Assignment& assignment) {
+  const auto ids_of = [](const std::set<NodeId>& nodes) {
+    Json::Array ids;
+    for (const NodeId node : nodes) ids.emplace_back(node.value);
+    return ids;
+  };
+  object.emplace_back("leader", assignment.leader.value);
+  object.emplace_back("replicas", ids_of(assignment.replicas));
+  object.emplace_back("in_sync", ids_of(assignment.in_sync));
 }
 
 Json to_json_object(const TopicInfo& topic) {

@@ -88,7 +88,6 @@ std::vector<std::int32_t> Brokers::replicas_of(ShardId shard) const {
   if (!status || (!set && is_reassigning)) return replicas;
   std::vector<std::int32_t> nodes = set ? ids_of(set->found.voters) : replicas;
   std::vector<std::int32_t> further = wished_move_of(shard).adding;
-  if (const auto guest = cluster::guest_of(loans->guests, shard); guest && further.empty()) further = {guest->value};
   if (set)
     further.push_back(leader_of(shard));
   else
@@ -106,14 +105,8 @@ std::vector<std::int32_t> Brokers::replicas_of(ShardId shard) const {
 }
 
 std::vector<std::int32_t> Brokers::in_sync_of(ShardId shard) const {
-  if (const cluster::ReplicaSet* set = loans->set_of(shard)) return ids_of(set->found.in_sync);
-  std::vector<std::int32_t> nodes = in_sync;
-  if (!status || !status->wishes.replicas.empty()) return nodes;
-  const auto guest = cluster::guest_of(loans->guests, shard);
-  if (guest && guest == cluster::guest_of(status->guests_in_sync, shard) &&
-      std::ranges::count(nodes, guest->value) == 0)
-    nodes.push_back(guest->value);
-  return nodes;
+  const cluster::ReplicaSet* set = loans->set_of(shard);
+  return set ? ids_of(set->found.in_sync) : in_sync;
 }
 
 Brokers::Move Brokers::wished_move_of(ShardId shard) const {
@@ -121,9 +114,7 @@ Brokers::Move Brokers::wished_move_of(ShardId shard) const {
   const std::vector<NodeId>& order = status->wishes.orders.at(shard);
   const cluster::ReplicaSet* set = loans->set_of(shard);
   Move move;
-  if (const auto guest = cluster::guest_in_order(status->data->copies, order)) {
-    if (!set && guest != cluster::guest_of(status->guests_in_sync, shard)) move.adding = {guest->value};
-  } else if (status->keeps_apart() && order.size() == status->replicas && loans->of(shard).borrower) {
+  if (status->keeps_apart() && order.size() == status->replicas && loans->of(shard).borrower) {
     std::set<NodeId> others = set ? set->found.voters : status->data->copies;
     for (const NodeId node : order)
       if (others.erase(node) == 0) move.adding.push_back(node.value);

@@ -1,8 +1,8 @@
 // Braid, Apache-2.0.
 //
 // The cluster as Kafka's clients are told it: the nodes in reach or just lost, at the addresses that belong to the
-// listener which the client has dialled. All partitions that are stored have the same replicas, but for their shard's
-// guest (cluster/shards/loans.hpp), or unless their shard is kept apart. Any thread may look.
+// listener which the client has dialled. All partitions that are stored have the same replicas, unless their shard is
+// kept apart. Any thread may look.
 #pragma once
 
 #include <algorithm>
@@ -54,7 +54,7 @@ struct Brokers {
   /// Its preferred leader first: the one that was wished, else the one that it has.
   std::vector<std::int32_t> replicas_of(ShardId shard) const;
   std::vector<std::int32_t> in_sync_of(ShardId shard) const;
-  /// What is still to do of an operator's wish for that shard alone: for a guest, or for a replica set.
+  /// What is still to do of an operator's wish for that shard's replica set.
   struct Move {
     std::vector<std::int32_t> adding{}, removing{};
     bool empty() const { return adding.empty() && removing.empty(); }

@@ -17,7 +17,7 @@ inline std::string awaited_for_start(const cluster::ReplicaStatus& catalog, std:
   if (catalog.leader && catalog.roster.with_role(&cluster::Traits::is_journal).empty())
     return "waiting for a node that has the role journal";
   if (catalog.leader && founder)
-    return fmt::format("waiting for the first start of node {}, which is to have the messages", founder->value);
+    return fmt::format("waiting for the first start of node {}, which will be the data node", founder->value);
   return "the catalog is being read";
 }
 
@@ -25,10 +25,10 @@ inline std::string awaited_for_start(const cluster::ReplicaStatus& catalog, std:
 inline std::string awaited_for_promotion(const cluster::DataNode& noted,
                                          const std::optional<cluster::LaneStatus>& lanes) {
   if (is_only_voter_broken(noted, lanes))
-    return "this node alone votes in the shards, and its journals have lost entries: `braid node remove --force` "
-           "this node, and another goes on with its copy; or remove the others, and this one goes on with what it "
+    return "this node is the shards' only voter, and its journals have lost entries: remove it with `braid node remove "
+           "--force` to continue with another node's copy, or remove the other nodes to continue with what this one "
            "has";
-  return "this node is to lead the shards, and waits for a majority of their replicas";
+  return "this node is the next data node, and waits for a majority of their replicas";
 }
 
 }  // namespace braid::member

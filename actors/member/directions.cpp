@@ -4,12 +4,13 @@
 #include <fmt/core.h>
 
 #include "actors/member/appointment.hpp"
-#include "cluster/nodes/common_version.hpp"
+#include "cluster/assignment.hpp"
 
 namespace braid::member {
 namespace {
 
-constexpr const char* kNeededAtHome = "the data node needs this partition's shard, so only the keepers have it";
+constexpr const char* kNeededAtHome =
+    "the data node needs this partition's shard, so its replicas must stay on the data node's replica set";
 
 std::string rule_of_replicas(const cluster::MemberStatus& status) {
   return fmt::format(
@@ -17,9 +18,9 @@ std::string rule_of_replicas(const cluster::MemberStatus& status) {
       status.wanted_copies());
 }
 
-bool can_be_replicas(const std::vector<NodeId>& nodes, const cluster::MemberStatus& status, std::size_t guests = 0) {
+bool can_be_replicas(const std::vector<NodeId>& nodes, const cluster::MemberStatus& status) {
   const auto is_wished_once = [&](NodeId node) { return std::ranges::count(nodes, node) == 1; };
-  return nodes.size() >= status.wanted_copies() && nodes.size() <= status.wanted_copies() + guests &&
+  return nodes.size() == status.wanted_copies() &&
          std::ranges::count_if(status.possible_keepers(), is_wished_once) == std::ssize(nodes);
 }
 
@@ -28,22 +29,14 @@ bool can_be_moved_to(const std::vector<NodeId>& nodes, const std::set<NodeId>& c
   return nodes.size() >= 3 || std::ranges::is_permutation(nodes, copies);
 }
 
-Outcome<std::string> check_order(ShardId shard, const std::vector<NodeId>& nodes, const std::set<NodeId>& copies,
+Outcome<std::string> check_order(const std::vector<NodeId>& nodes, const std::set<NodeId>& copies,
                                  const cluster::MemberStatus& status) {
   if (!nodes.empty() && std::ranges::is_permutation(nodes, status.wishes.replicas)) return ok;
   if (status.is_reassigning() || !cluster::is_order_of(copies, nodes))
     return Unexpected{"the replicas of all partitions are being moved"};
-  if (const auto guest = cluster::guest_in_order(copies, nodes)) {
-    if (status.replica.roster.version() < cluster::version_of_guests) return Unexpected{"first upgrade all nodes"};
-    if (!status.wishes.replicas.empty())
-      return Unexpected{"behind a move there are no guests until `braid cluster rebalance`"};
-    if (std::ranges::count(status.possible_keepers(), *guest) == 0)
-      return Unexpected{fmt::format("node {} is none that has the role journal and is not drained", guest->value)};
-    if (!status.loans->of(shard).borrower && cluster::guest_of(status.loans->guests, shard) != guest)
-      return Unexpected{kNeededAtHome};
-  }
-  if (!can_be_replicas(nodes, status, 1))
-    return Unexpected{"one of the keepers is missing, is drained, or has given up the role journal"};
+  if (!can_be_replicas(nodes, status))
+    return Unexpected{
+        "one of the replicas is on a node that is missing, is drained, or no longer has the role journal"};
   return ok;
 }
 
@@ -57,19 +50,45 @@ Outcome<std::string> check_set(ShardId shard, const std::vector<NodeId>& nodes, 
   return ok;
 }
 
+/// Returns the shard's replicas with `node` first, or why that node cannot lead the shard.
+Result<std::vector<NodeId>, std::string> order_led_by(NodeId node, ShardId shard, const cluster::MemberStatus& status) {
+  const cluster::Assignment now = cluster::assignment_of(&status, status.replica.replica.node, shard);
+  const auto refuse = [&](std::string_view why) {
+    return Unexpected{fmt::format("node {} cannot lead shard {}: {}", node.value, shard.value, why)};
+  };
+  const cluster::ReplicaSet* set = status.loans->set_of(shard);
+  const bool is_at_data_node = !status.loans->of(shard).borrower || (set && set->is_recalled);
+  if (is_at_data_node && node != status.data_node())
+    return refuse(
+        "the data node keeps this shard while MQTT, AMQP, a transaction, a share group or an extension uses it, and "
+        "for "
+        "cluster.spread_after afterwards. It keeps all shards if cluster.spread_leaders is off, if tier.stores is set, "
+        "or if there are fewer than three replicas");
+  if (!now.replicas.contains(node)) return refuse("it has no replica of the shard");
+  if (status.wishes.drained.contains(node)) return refuse("it is drained");
+  if (!now.in_sync.contains(node) || !status.is_in_reach(node)) return refuse("its replica is not in sync");
+  const auto ports = std::ranges::find(status.brokers, node, &cluster::KafkaEndpoints::node);
+  if (ports == status.brokers.end() || !ports->listens() || status.lacks_kafka(node))
+    return refuse("it lacks a Kafka listener");
+  if (now.replicas.size() != status.wanted_copies() || (set && set->wanted != now.replicas))
+    return refuse("the shard's replicas are being moved; try again when that has finished");
+  std::vector<NodeId> order{node};
+  std::ranges::remove_copy(now.replicas, std::back_inserter(order), node);
+  return order;
+}
+
 }  // namespace
 
 Result<Bytes, std::string> command_for(const cluster::Direction& direction, const cluster::MemberStatus& status,
                                        const cluster::Facts& facts) {
   using enum cluster::Direction::Kind;
-  if (status.replica.roster.version() < cluster::version_of_wishes) return Unexpected{"first upgrade all nodes"};
   const auto noted = facts.data_node();
-  if (!noted) return Unexpected{"the shards are not founded yet"};
+  if (!noted) return Unexpected{"the cluster has not formed yet"};
   cluster::Wishes wishes = facts.wishes();
   if (direction.kind == order) {
     for (const auto& [shard, nodes] : direction.orders) {
       const auto checked = status.keeps_apart() ? check_set(shard, nodes, noted->copies, status)
-                                                : check_order(shard, nodes, noted->copies, status);
+                                                : check_order(nodes, noted->copies, status);
       if (!checked) return Unexpected{checked.error()};
       wishes.orders[shard] = nodes;
     }
@@ -87,11 +106,16 @@ Result<Bytes, std::string> command_for(const cluster::Direction& direction, cons
   const NodeId node = direction.nodes.front();
   const cluster::NodeCard* card = status.replica.roster.card_of(node);
   if (!card) return Unexpected{fmt::format("the cluster has no node {}", node.value)};
+  if (direction.kind == lead_shard) {
+    const auto nodes = order_led_by(node, direction.shard, status);
+    if (!nodes) return Unexpected{nodes.error()};
+    return command_for({order, {}, {{direction.shard, *nodes}}}, status, facts);
+  }
   if (direction.kind == lead) {
     if (node == noted->replica.node) return facts.note(*noted);
     if (!card->traits.is_journal) return Unexpected{fmt::format("node {} does not have the role journal", node.value)};
     if (status.lacks_kafka(node) && !status.lacks_kafka(noted->replica.node))
-      return Unexpected{fmt::format("node {} lacks a port for Kafka that another has", node.value)};
+      return Unexpected{fmt::format("node {} lacks a Kafka listener that another node has", node.value)};
     if (noted->in_sync.contains(node) && !wishes.drained.contains(node))
       return facts.note(passed_to(card->replica, *noted));
     return Unexpected{fmt::format("node {} is drained, does not vote in the shards, or is not in sync", node.value)};
@@ -110,7 +134,7 @@ cluster::Wishes lasting_wishes(const cluster::MemberStatus& status) {
   cluster::Wishes wishes = status.wishes;
   std::erase_if(wishes.drained, [&](NodeId node) { return !status.replica.roster.card_of(node); });
   if (!can_be_replicas(wishes.replicas, status)) wishes.replicas.clear();
-  std::erase_if(wishes.orders, [&](const auto& order) { return !can_be_replicas(order.second, status, 1); });
+  std::erase_if(wishes.orders, [&](const auto& order) { return !can_be_replicas(order.second, status); });
   return wishes;
 }
 

@@ -59,31 +59,30 @@ void Errands::remove_node(NodeId node, bool by_force, Done reply) {
     const std::function<void()> again = [=, this] { remove_node(node, by_force, reply); };
     if (is_another_departing(node)) return void(member_.loop().after(kLookAgainMs, member_.guard(again)));
     if (status_.roster.card_of(node) && status_.roster.enrolled().size() == 1)
-      return reply({Errc::invalid_setting, fmt::format("node {} is the cluster's last", node.value)});
+      return reply({Errc::invalid_setting, fmt::format("node {} is the cluster's last node", node.value)});
     if (!by_force && may_lose_messages_with(node))
       return reply({Errc::invalid_setting,
-                    fmt::format("without node {} the messages, queues and sessions have no majority: with --force "
-                                "another node goes on with what it has of them, and the rest is lost",
+                    fmt::format("without node {} the messages, queues and sessions have no majority: with --force, "
+                                "another node continues with what it has, and the rest is lost",
                                 node.value)});
     const auto is_enrolled = [this](const cluster::ReplicaSet&, NodeId each) {
       return status_.roster.card_of(each) != nullptr;
     };
     if (!by_force && is_needed_apart(facts_.loans(), node, is_enrolled))
       return reply({Errc::invalid_setting,
-                    fmt::format("without node {} some shards that are kept apart have no majority: "
-                                "with --force each goes on with what another node has of it, and the rest is lost",
+                    fmt::format("without node {} some shards with their own replica sets have no majority: with "
+                                "--force, each continues with what another node has, and the rest is lost",
                                 node.value)});
     if (!can_do_without(node))
       return reply(
-          {Errc::invalid_setting,
-           fmt::format("without node {} too few are in reach for a majority: first remove those that are gone, "
-                       "or add one with the role meta",
-                       node.value)});
+          {Errc::invalid_setting, fmt::format("without node {} too few nodes are reachable for a majority: first "
+                                              "remove the nodes that are gone, or add a node with the role meta",
+                                              node.value)});
     if (!by_force && would_halt_shards(node))
-      return reply({Errc::invalid_setting,
-                    fmt::format("without node {} too few copies of the shards are in sync for a majority: wait for "
-                                "those that are behind, or first remove those that are gone",
-                                node.value)});
+      return reply(
+          {Errc::invalid_setting, fmt::format("without node {} too few replicas are in sync for a majority: wait for "
+                                              "those that are behind, or first remove those that are gone",
+                                              node.value)});
     const cluster::NodeCard* card = status_.roster.card_of(node);
     const cluster::NodeDeparture departure{card ? card->replica : cluster::ReplicaId{}, member_.loop().random()};
     const Done in_turn = [=, this](const cluster::MemberAnswer& answer) {
@@ -154,7 +153,8 @@ void Errands::await_leaving(NodeId node, int rounds, const Done& reply) {
   const bool counts = std::any_of(all.begin(), all.end(), [&](auto each) { return each.node == node; });
   if (!counts && (!all.empty() || node == options_.place.node)) return reply({});
   if (rounds == 0)
-    return reply({Errc::unknown_outcome, "it still counts: keep it running until `braid node list` does not show it"});
+    return reply({Errc::unknown_outcome,
+                  "the node is still a member: keep it running until `braid node list` does not show it"});
   member_.loop().after(kLookAgainMs, member_.guard([=, this] { await_leaving(node, rounds - 1, reply); }));
 }
 
@@ -210,7 +210,8 @@ void Errands::make_join_token(std::int64_t lifetime_ms, Done reply) {
     const std::int64_t now_ms = member_.loop().wall_clock().value;
     auto all = facts_.invitations();
     std::erase_if(all, [&](const cluster::Invitation& each) { return each.until_ms <= now_ms; });
-    if (all.size() >= kMostInvitations) return reply({Errc::overloaded, "a hundred join tokens hold already"});
+    if (all.size() >= kMostInvitations)
+      return reply({Errc::overloaded, "100 join tokens are already valid: use one of them, or wait until one expires"});
     JoinToken token{
         state_.cluster_id, {options_.place.address}, security::random_word().substr(0, 8), security::random_word()};
     for (const auto each : status_.roster.enrolled())

@@ -3,7 +3,6 @@
 
 #include "actors/door/follower.hpp"
 #include "actors/log/spill/partition_pool.hpp"
-#include "cluster/nodes/common_version.hpp"
 #include "config/check.hpp"
 #include "model/byte_io.hpp"
 #include "model/internal_topics.hpp"
@@ -34,16 +33,14 @@ Bytes create_own_topics(const Settings& settings, std::uint32_t state_shards, Lo
   return encode(own);
 }
 
-Bytes create_own_topics(const Settings& settings, const CatalogState& state, const cluster::Roster& roster,
-                        Loop& loop) {
-  return create_own_topics(settings, state_shards_of(state.shards, roster.version() >= cluster::version_of_loans),
-                           loop);
+Bytes create_own_topics(const Settings& settings, const CatalogState& state, Loop& loop) {
+  return create_own_topics(settings, state_shards_of(state.shards), loop);
 }
 
-Bytes share_settings(const Settings& own, const SharedSettings& shared, std::uint16_t version) {
+Bytes share_settings(const Settings& own, const SharedSettings& shared) {
   SetClusterSettings command;
   for (const Setting& setting : settings_table())
-    if (setting.is_shared && setting.since_version <= version && !shared.contains(setting.name))
+    if (setting.is_shared && !shared.contains(setting.name))
       command.edits.push_back({std::string(setting.name), shared_setting_text(setting, setting.get(own))});
   return command.edits.empty() ? Bytes() : encode(command);
 }

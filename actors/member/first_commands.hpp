@@ -14,10 +14,9 @@ namespace braid::member {
 
 TopicId random_topic_id(Loop& loop);
 
-/// Of all shards, those for the broker's own state. They are never lent, so clients' topics get the other half, unless
-/// a node is too old to know.
-constexpr std::uint32_t state_shards_of(std::uint32_t shards, bool knows_loans = true) {
-  return knows_loans ? (shards + 1) / 2 : shards;
+/// Returns how many of all shards hold the broker's own state. Clients' topics get the other half.
+constexpr std::uint32_t state_shards_of(std::uint32_t shards) {
+  return (shards + 1) / 2;
 }
 
 /// Of leaders that begin with that command of the catalog. Past the largest epoch it stands still, and clients don't
@@ -30,11 +29,10 @@ constexpr LeaderEpoch epoch_of_index(std::uint64_t index) {
 /// which makes each start a new epoch.
 Bytes create_own_topics(const Settings& settings, std::uint32_t state_shards, Loop& loop);
 /// Of a cluster, before any of its nodes opens a port: a topic that comes sooner lies among them, and is never lent.
-Bytes create_own_topics(const Settings& settings, const CatalogState& state, const cluster::Roster& roster, Loop& loop);
+Bytes create_own_topics(const Settings& settings, const CatalogState& state, Loop& loop);
 
-/// Gives the cluster this node's value of each shared setting that it has none for, and that its `version` knows.
-/// Empty if there is none.
-Bytes share_settings(const Settings& own, const SharedSettings& shared, std::uint16_t version);
+/// Gives the cluster this node's value of each shared setting that it has none for. Empty if there is none.
+Bytes share_settings(const Settings& own, const SharedSettings& shared);
 
 /// A user who is to be an administrator, whatever was there under that name.
 struct Administrator {

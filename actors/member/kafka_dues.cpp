@@ -5,15 +5,12 @@
 
 #include "actors/log/lending.hpp"
 #include "cluster/lacks_listeners.hpp"
-#include "cluster/nodes/common_version.hpp"
 #include "runtime/log.hpp"
 
 namespace braid::member {
 namespace {
 
 constexpr std::int64_t kDistrustDiskMs = 30'000;
-/// A guest whose disk has been low for so long gives up its copies, which nobody needs, before they fill it.
-constexpr std::int64_t kGuestLacksRoomMs = 5000;
 
 void log_sets(const cluster::Loans& before, const cluster::Loans& loans) {
   std::size_t recalled = 0, founded = 0;
@@ -23,25 +20,25 @@ void log_sets(const cluster::Loans& before, const cluster::Loans& loans) {
     founded += was && set.found.voters.empty() && !was->found.voters.empty();
   }
   if (recalled > 0)
-    log::warning("cluster", "the data node needs {} of the shards that are kept apart: the keepers fetch them",
+    log::warning("cluster",
+                 "the data node needs {} shards that have their own replica sets: they are copied to its replica set",
                  recalled);
   if (founded > 0)
     log::error("damage",
-               "{} of the shards that are kept apart begin anew, since their majority was given up: "
-               "records that the replica which is left lacks are lost",
+               "{} shards with their own replica sets are recreated, because a majority of their replicas was removed: "
+               "records that the remaining replica lacks are lost",
                founded);
 }
 
 }  // namespace
 
-void KafkaDues::follow_facts(NodeId data_node) {
+void KafkaDues::follow_facts() {
   known_.brokers = member_.facts.brokers();
   known_.served = member_.facts.kafka();
   const auto before = std::exchange(known_.loans, std::make_shared<const cluster::Loans>(member_.facts.loans()));
   log_sets(*before, *known_.loans);
   known_.borrowers = member_.facts.borrowers();
   known_.of_loans = followers_of_loans(*known_.loans, known_.borrowers);
-  known_.guests_in_sync = guests_in_sync(*known_.loans, known_.borrowers, data_node);
   known_.with_copies.clear();
   for (const cluster::Borrower& each : known_.borrowers)
     if (each.has_copies) known_.with_copies.insert(each.node);
@@ -69,12 +66,6 @@ void KafkaDues::look() {
     set_watch_ = {};
     has_adopted_recalls_ = false;
   }
-  const std::int64_t now_ms = member_.loop.now_ms();
-  if (member_.rooms.low_for_ms(now_ms) >= kGuestLacksRoomMs &&
-      cluster::shards_of(known_.loans->guests, own_node()) > 0 && !declines_to_be_guest()) {
-    log::warning("cluster", "the disk is low: this node gives up its share of the shards, and takes none for an hour");
-    guest_again_from_ms_ = now_ms + GuestBook::kDismissedAfterMs;
-  }
 }
 
 void KafkaDues::complete(cluster::MemberStatus& status) const {
@@ -82,7 +73,6 @@ void KafkaDues::complete(cluster::MemberStatus& status) const {
   status.shards = member_.state.shards;
   status.brokers = known_.brokers;
   status.loans = known_.loans;
-  status.guests_in_sync = known_.guests_in_sync;
   status.with_copies = known_.with_copies;
   status.spreads_replicas = member_.in_force.cluster.spreads_replicas && takes_part_in_loans(member_.in_force);
   if (status.data) {
@@ -125,13 +115,11 @@ Bytes KafkaDues::owed_endpoints() const {
     return each.node == own.node || std::ranges::count(enrolled, each.node, &cluster::ReplicaId::node) == 0;
   });
   all.push_back(own);
-  return member_.facts.note(all, member_.status.roster.version());
+  return member_.facts.note(all);
 }
 
 Bytes KafkaDues::owed_for_loans() {
-  if (!member_.noted || member_.options.duty == cluster::Duty::waiting ||
-      member_.status.roster.version() < cluster::version_of_loans)
-    return {};
+  if (!member_.noted || member_.options.duty == cluster::Duty::waiting) return {};
   const Bytes command = owed_loans();
   return command.empty() ? owed_word_as_borrower() : command;
 }
@@ -149,7 +137,7 @@ Bytes KafkaDues::owed_loans() {
       willing = willing_borrowers(known_.borrowers, known_.brokers, *known_.served);
     if (is_stopping_) willing.erase(own_node());
     const Situation now = member_.situation();
-    Fitness fitness = lender_.judge(now, willing, loans, known_.guests_in_sync, member_.loop.now_ms(),
+    Fitness fitness = lender_.judge(now, willing, loans, member_.loop.now_ms(),
                                     std::min(Lender::kClientsDialWithinMs, member_.in_force.cluster.spread_after_ms));
     SetWatch::Seen seen{now, loans, known_.borrowers, fitness.reached, willing, fitness.is_settled};
     if (member_.options.link->status()->keeps_apart())
@@ -163,7 +151,6 @@ Bytes KafkaDues::owed_loans() {
     const auto asked = claims.take(loans, false, member_.loop.now_ms());
     claimed_ = asked.gathered;
     next = with_recalls(loans, asked.recalled, epoch);
-    if (next == loans && declines_to_be_guest()) next = without_guest(next, own_node());
   }
   return next.changes > loans.changes ? member_.facts.note(next) : Bytes();
 }
@@ -181,15 +168,11 @@ void KafkaDues::adopt_claims(const std::set<NodeId>& reached) {
 }
 
 /// Of a keeper the data node's own shards tell that.
-bool KafkaDues::is_guest_cut_off() const {
+bool KafkaDues::is_cut_off_from_keepers() const {
   const std::set<NodeId>& copies = member_.noted->copies;
   const auto is_reached = [this](NodeId node) { return member_.status.peers.contains(node); };
   return !copies.empty() && !copies.contains(own_node()) &&
          2 * std::ranges::count_if(copies, is_reached) <= std::ssize(copies);
-}
-
-bool KafkaDues::declines_to_be_guest() const {
-  return member_.loop.now_ms() < guest_again_from_ms_ && !member_.noted->copies.contains(own_node());
 }
 
 Bytes KafkaDues::owed_word_as_borrower() const {
@@ -200,10 +183,9 @@ Bytes KafkaDues::owed_word_as_borrower() const {
   const bool listens = endpoints_ && endpoints_->listens();
   cluster::Borrower word{own_node(),
                          is_sound && listens && !is_stopping_ && member_.options.place.traits.is_journal &&
-                             takes_part_in_loans(member_.in_force) && !is_guest_cut_off() && !declines_to_be_guest(),
+                             takes_part_in_loans(member_.in_force) && !is_cut_off_from_keepers(),
                          own ? own->borrowed : std::nullopt};
-  if (own && roster.version() >= cluster::version_of_guests) {
-    word.guests_in_sync = own->guests_in_sync;
+  if (own) {
     word.has_copies = own->has_copies;
     word.lacks_copies = own->without_copy > 0 && member_.noted->in_sync.contains(word.node) && !is_served();
     word.apart = own->apart;
@@ -217,7 +199,7 @@ Bytes KafkaDues::owed_word_as_borrower() const {
   auto all = known_.borrowers;
   std::erase_if(all, [&](const auto& each) { return each.node == word.node || !roster.card_of(each.node); });
   all.push_back(word);
-  return member_.facts.note(all, roster.version());
+  return member_.facts.note(all);
 }
 
 }  // namespace braid::member

@@ -6,7 +6,6 @@
 
 #include "actors/member/lender.hpp"
 #include "actors/member/member.hpp"
-#include "actors/member/room_watch.hpp"
 #include "actors/member/set_watch.hpp"
 
 namespace braid::member {
@@ -22,7 +21,6 @@ class KafkaDues {
     const CatalogState& state;
     const cluster::Facts& facts;
     const std::optional<cluster::DataNode>& noted;
-    const RoomWatch& rooms;
     std::function<std::optional<cluster::LaneStatus>()> lanes;
     std::function<Situation()> situation;
   };
@@ -35,11 +33,10 @@ class KafkaDues {
     std::shared_ptr<const cluster::Loans> loans = std::make_shared<const cluster::Loans>();
     std::vector<cluster::Borrower> borrowers;
     std::optional<cluster::Followers> of_loans;
-    cluster::Guests guests_in_sync;
     std::set<NodeId> with_copies;
   };
   const Known& known() const { return known_; }
-  void follow_facts(NodeId data_node);
+  void follow_facts();
 
   /// Nothing: the node that listened there ends.
   void note_endpoints(std::optional<cluster::KafkaEndpoints> endpoints);
@@ -67,8 +64,7 @@ class KafkaDues {
   void adopt_claims(const std::set<NodeId>& reached);
   /// As the catalog says of the data node.
   bool is_served() const;
-  bool is_guest_cut_off() const;
-  bool declines_to_be_guest() const;
+  bool is_cut_off_from_keepers() const;
   Bytes owed_word_as_borrower() const;
 
   const Sources member_;
@@ -78,7 +74,7 @@ class KafkaDues {
   SetWatch set_watch_;
   std::vector<ShardId> claimed_;  ///< for its word
   bool is_stopping_ = false, was_stranded_ = false, has_adopted_recalls_ = false;
-  std::int64_t disk_trusted_from_ms_ = INT64_MIN, guest_again_from_ms_ = INT64_MIN;
+  std::int64_t disk_trusted_from_ms_ = INT64_MIN;
 };
 
 }  // namespace braid::member

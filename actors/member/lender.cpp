@@ -1,7 +1,6 @@
 // Braid, Apache-2.0.
 #include "actors/member/lender.hpp"
 
-#include "cluster/nodes/common_version.hpp"
 #include "runtime/log.hpp"
 
 namespace braid::member {
@@ -25,16 +24,6 @@ std::optional<NodeId> borrower_for(std::size_t shard, const Fitness& fitness) {
   const std::set<NodeId>& nodes = fitness.may_get;
   if (const auto preferred = preferred_for(shard, fitness); preferred || nodes.empty()) return preferred;
   return *std::next(nodes.begin(), static_cast<std::ptrdiff_t>((shard + shard / 40) % nodes.size()));
-}
-
-/// The shard's guest, if that is to go on leading it, or to begin.
-std::optional<NodeId> leading_guest(const Loans& loans, ShardId shard, const Fitness& fitness) {
-  const auto guest = cluster::guest_of(loans.guests, shard);
-  if (!guest || !fitness.guests.may_lead.contains(*guest)) return std::nullopt;
-  if (fitness.is_settled && preferred_for(shard.value, fitness)) return std::nullopt;
-  const bool is_ready = fitness.is_settled && !fitness.just_back.contains(*guest) &&
-                        cluster::guest_of(fitness.guests.in_sync, shard) == guest;
-  return is_ready || loans.of(shard).borrower == guest ? guest : std::nullopt;
 }
 
 bool is_lopsided(const Loans& loans, const std::set<NodeId>& nodes) {
@@ -76,7 +65,6 @@ Loans next_loans(const Loans& loans, const cluster::ShardClaims::Asked& asked, c
                  LeaderEpoch epoch) {
   Loans next = with_recalls(with_claims_apart(loans, asked, fitness.sets.keeps_apart), asked.recalled, epoch);
   next = with_next_sets(std::move(next), fitness.sets, epoch);
-  next.guests = next_guests(next, fitness.guests, fitness.is_settled);
   const auto is_just_back = [&](NodeId node) { return fitness.just_back.contains(node); };
   const bool balances =
       fitness.is_settled && std::ranges::none_of(fitness.may_get, is_just_back) && is_lopsided(next, fitness.may_get);
@@ -84,9 +72,7 @@ Loans next_loans(const Loans& loans, const cluster::ShardClaims::Asked& asked, c
     const auto borrower = next.shards[shard].borrower;
     if (!borrower || next.set_of(ShardId(static_cast<std::uint32_t>(shard)))) continue;
     const bool may_move = fitness.is_settled && fitness.may_get.contains(*borrower);
-    if (const auto guest = leading_guest(next, ShardId(static_cast<std::uint32_t>(shard)), fitness))
-      move(next, shard, guest, epoch);
-    else if (!fitness.may_keep.contains(*borrower) || (may_move && (balances || preferred_for(shard, fitness))))
+    if (!fitness.may_keep.contains(*borrower) || (may_move && (balances || preferred_for(shard, fitness))))
       move(next, shard, borrower_for(shard, fitness), epoch);
   }
   for (const ShardId shard : asked.released) move(next, shard.value, borrower_for(shard.value, fitness), epoch);
@@ -102,7 +88,7 @@ void hold_back_recalls(cluster::ShardClaims::Asked& asked, const Loans& loans,
   const auto held_back = std::erase_if(asked.recalled, [&](ShardId shard) {
     const auto word = std::ranges::find(borrowers, *loans.of(shard).borrower, &cluster::Borrower::node);
     return word != borrowers.end() && word->followers && !word->followers->in_sync.contains(data_node) &&
-           (fitness.may_keep.contains(word->node) || fitness.guests.may_lead.contains(word->node));
+           fitness.may_keep.contains(word->node);
   });
   if (held_back > 0) asked.vetted = loans.vetted;  // one of them may have a new topic with subscribers
 }
@@ -137,12 +123,12 @@ void Lender::note_fall(NodeId node, std::int64_t now_ms) {
       is_relapse ? std::clamp(2 * last->second.length_ms, kShortestPauseMs, kLongestPauseMs) : 0;
   pauses_[node] = {length_ms, now_ms + length_ms};
   if (is_relapse)
-    log::warning("cluster", "node {} has fallen behind again, and borrows no shards for {} s", node.value,
+    log::warning("cluster", "node {} has fallen behind again, and will lead no shards for {} s", node.value,
                  length_ms / 1000);
 }
 
-Fitness Lender::judge(const Situation& now, const std::set<NodeId>& willing, const Loans& loans,
-                      const cluster::Guests& in_sync, std::int64_t now_ms, std::int64_t just_back_for_ms) {
+Fitness Lender::judge(const Situation& now, const std::set<NodeId>& willing, const Loans& loans, std::int64_t now_ms,
+                      std::int64_t just_back_for_ms) {
   const cluster::DataNode& noted = now.noted;
   const std::set<NodeId> keepers = choose_keepers(now);
   Fitness fitness;
@@ -162,9 +148,7 @@ Fitness Lender::judge(const Situation& now, const std::set<NodeId>& willing, con
   for (const auto each : now.catalog.roster.enrolled()) {
     if (now.catalog.is_in_reach(each.node) && has_catalog(each.node)) fitness.reached.insert(each.node);
     const bool is_away = !now.catalog.is_in_reach(each.node) || !willing.contains(each.node);
-    if (is_away && !loans.shards.empty() &&
-        (noted.copies.contains(each.node) || cluster::shards_of(loans.guests, each.node) > 0))
-      away_at_ms_[each.node] = now_ms;
+    if (is_away && !loans.shards.empty() && noted.copies.contains(each.node)) away_at_ms_[each.node] = now_ms;
   }
   std::erase_if(away_at_ms_, [&](const auto& each) { return now_ms - each.second >= just_back_for_ms; });
   for (const auto& each : away_at_ms_) fitness.just_back.insert(each.first);
@@ -190,19 +174,7 @@ Fitness Lender::judge(const Situation& now, const std::set<NodeId>& willing, con
     }
   }
   keeping_ = fitness.may_keep;
-  std::set<NodeId> possible_guests, fit_guests;
-  if (now.catalog.roster.version() >= cluster::version_of_guests && now.wishes.replicas.empty())
-    for (const NodeId node : now.catalog.roster.with_role(&cluster::Traits::is_journal)) {
-      if (keepers.contains(node) || noted.copies.contains(node) || !is_welcome_to_lead(now, node)) continue;
-      possible_guests.insert(node);
-      if (is_there(node) && has_catalog(node)) fit_guests.insert(node);
-    }
-  fitness.guests = guest_book_.judge(loans, in_sync, possible_guests, fit_guests, now_ms);
-  fitness.guests.keepers = keepers.size();
-  for (const auto& [shard, order] : now.wishes.orders) {
-    fitness.preferred[shard] = order.front();
-    fitness.guests.fixed[shard] = cluster::guest_in_order(keepers, order);
-  }
+  for (const auto& [shard, order] : now.wishes.orders) fitness.preferred[shard] = order.front();
   if (std::exchange(fit_, fitness.may_get) != fitness.may_get) fit_since_ms_ = now_ms;
   // A new cluster does not wait: its first clients find the leaders that stay.
   const bool has_lasted = now_ms - fit_since_ms_ >= kSettledAfterMs || (loans.shards.empty() && fit_ == keepers);

@@ -7,7 +7,6 @@
 #include <map>
 
 #include "actors/member/appointment.hpp"
-#include "actors/member/guests.hpp"
 #include "actors/member/replica_sets.hpp"
 #include "cluster/shards/claims.hpp"
 
@@ -19,8 +18,7 @@ struct Fitness {
   std::set<NodeId> may_get{};             ///< of these: they are in sync in all shards, so a move takes milliseconds
   bool is_settled = false;                ///< shards may move for the sake of balance alone
   std::map<ShardId, NodeId> preferred{};  ///< as operators have wished
-  Welcome guests{};
-  std::set<NodeId> reached{};  ///< of all nodes, those that follow the catalog too
+  std::set<NodeId> reached{};             ///< of all nodes, those that follow the catalog too
   SetOutlook sets{};
   std::set<NodeId> just_back{};  ///< clients may not dial them yet, so they get nothing for balance alone
 };
@@ -50,8 +48,7 @@ class Lender {
   /// A node that has refused them: librdkafka's `reconnect.backoff.max.ms`.
   static constexpr std::int64_t kClientsDialWithinMs = 10'000;
 
-  Fitness judge(const Situation& now, const std::set<NodeId>& willing, const cluster::Loans& loans,
-                const cluster::Guests& in_sync, std::int64_t now_ms,
+  Fitness judge(const Situation& now, const std::set<NodeId>& willing, const cluster::Loans& loans, std::int64_t now_ms,
                 std::int64_t just_back_for_ms = kClientsDialWithinMs);
 
  private:
@@ -62,7 +59,6 @@ class Lender {
   };
   void note_fall(NodeId node, std::int64_t now_ms);
 
-  GuestBook guest_book_;
   std::map<NodeId, Pause> pauses_;
   std::map<NodeId, std::int64_t> behind_since_ms_, away_at_ms_;
   /// Of the catalog: what all should have by now, and what they should have from `next_due_ms_` on.

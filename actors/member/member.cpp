@@ -19,6 +19,7 @@
 #include "actors/member/new_start.hpp"
 #include "actors/member/problem_log.hpp"
 #include "actors/member/relief.hpp"
+#include "actors/member/room_watch.hpp"
 #include "actors/member/setup.hpp"
 #include "actors/member/succession.hpp"
 #include "actors/member/tenure_mark.hpp"
@@ -67,7 +68,7 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
       replica->halt();
       loop().post([replica] {});  // the actor may end within one of its callbacks
     }
-    end("its member has failed");
+    end("its membership actor has failed");
     if (left_) std::exchange(left_, nullptr)();
     Pinned::on_exit();
   }
@@ -95,7 +96,7 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
   void follow_facts() {
     const auto before = std::exchange(noted_, facts_.data_node());
     wishes_ = facts_.wishes();
-    dues_.follow_facts(data_node().value_or(NodeId{}));
+    dues_.follow_facts();
     rooms_.follow(dues_.known().borrowers);
     has_authority_ = facts_.authority().has_value();
     errands_.follow_facts();
@@ -197,11 +198,11 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
     const bool takes = is_noted_for_data() || is_founder();
     if (!takes && !noted_) return {};
     if (takes)
-      if (Bytes it = share_settings(own_, settings_.shared, status_.roster.version()); !it.empty()) return it;
+      if (Bytes it = share_settings(own_, settings_.shared); !it.empty()) return it;
     if (!has_authority_) return facts_.note(network_.drafted_authority());
     if (const auto command = accounts_.owed_command(options_, in_force_)) return *command;
     if (Bytes command = CommonLogin::owed_command(in_force_); !command.empty()) return command;
-    if (takes && state_.partitions == 0) return create_own_topics(own_, state_, status_.roster, loop());
+    if (takes && state_.partitions == 0) return create_own_topics(own_, state_, loop());
     if (takes && !is_noted_for_data()) return facts_.note(cluster::DataNode{status_.replica, false, loop().random()});
     if (Bytes command = owed_appointment(); !command.empty()) return command;
     if (is_noted_for_data() && wishes_ != cluster::Wishes{})
@@ -336,7 +337,7 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
     // Any command makes the index grow, and the index is the epoch.
     const bool begins_epoch = command.empty() && is_promotion_due() && !has_new_epoch_;
     if (begins_epoch) replica_->propose(tenure_.note_own(state_.applied_index), [](const ApplyResult&) {});
-    if (begins_epoch) command = create_own_topics(own_, state_, status_.roster, loop());
+    if (begins_epoch) command = create_own_topics(own_, state_, loop());
     if (!command.empty())
       return replica_->propose(command, guard([this, round, begins_epoch](const ApplyResult& result) {
                                  if (result.error == Errc::invalid_setting) return end(result.reason);
@@ -360,7 +361,7 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
     if (!starting) return;
     replica_->load_published(guard([this, starting](CatalogContents contents) {
       if (!is_at_work() || ending().empty()) return;
-      log::warning("cluster", "{}: clients are let go, and the node starts again from its journals", ending());
+      log::warning("cluster", "{}: clients are disconnected, and the node starts again from its journals", ending());
       hand_over(std::move(contents));
     }));
   }
@@ -510,7 +511,7 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
   std::function<void()> left_;
   Timer next_round_, next_refresh_, next_telling_;
   Errands errands_{*this, options_, replica_, status_, state_, facts_, relief_, [this] { return own_status(); }};
-  KafkaDues dues_{KafkaDues::Sources{loop(), options_, in_force_, status_, state_, facts_, noted_, rooms_,
+  KafkaDues dues_{KafkaDues::Sources{loop(), options_, in_force_, status_, state_, facts_, noted_,
                                      [this] { return lanes(); }, [this] { return situation(); }}};
 };
 

@@ -30,8 +30,8 @@ void warn_of_clients(const tls::Credentials& of_nodes, const TlsSettings& for_cl
   if (!loaded) return;  // the node says why
   if (const auto common = tls::common_authority(*of_nodes.client_ca, *(*loaded)->credentials.client_ca))
     log::warning("cluster",
-                 "a client with a certificate of {} can be a node, and so do anything: give cluster.tls.ca a root that "
-                 "tls.client_ca does not have",
+                 "a client with a certificate of {} can join as a node, which gives it full access: give "
+                 "cluster.tls.ca a root that tls.client_ca does not have",
                  *common);
 }
 

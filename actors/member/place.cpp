@@ -61,12 +61,12 @@ Result<std::string, std::string> find_own_seed(const MemberSettings& given, cons
                     : std::none_of(ips.begin(), ips.end(), listens_on))
       continue;
     if (!own.empty())
-      return Unexpected{"this node could be " + own + " or " + seed + ": say which in cluster.advertised"};
+      return Unexpected{"this node could be " + own + " or " + seed + ": set cluster.advertised to one of them"};
     own = seed;
   }
   if (own.empty() && known.empty() && !unknown.empty())
     return Unexpected{"the seed " + unknown +
-                      " has no address, so it might be this node: say who this is in cluster.advertised"};
+                      " has no address, so it might be this node: set cluster.advertised to this node's address"};
   return own;
 }
 

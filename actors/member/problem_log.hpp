@@ -20,7 +20,7 @@ class ProblemLog {
     for (const std::string& problem : problems)
       if ((now[problem] = std::min(seen_[problem] + 1, 3)) == 2) log::warning("cluster", "{}", problem);
     if (now.empty() && std::any_of(seen_.begin(), seen_.end(), [](auto& each) { return each.second >= 2; }))
-      log::info("cluster", "all nodes are together");
+      log::info("cluster", "all nodes are connected");
     seen_ = std::move(now);
   }
 

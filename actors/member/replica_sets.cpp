@@ -3,13 +3,16 @@
 
 #include <ranges>
 
-#include "actors/member/guests.hpp"
-
 namespace braid::member {
 namespace {
 
 /// That are under way, but for repairs and wishes. Each keeps a copy more than is needed, and holds up repairs.
 constexpr std::size_t kMovesPerNode = 4;
+
+/// Orders shards by Fibonacci hashing, so that any stretch of the order has its share of each topic and each loop.
+std::uint32_t place_in_line(ShardId shard) {
+  return shard.value * 0x9E37'79B9u;
+}
 
 /// One change of the loans. It counts as it goes, so that not all shards choose the same node.
 class SetPlanner {
@@ -43,8 +46,7 @@ class SetPlanner {
   };
 
   void set_apart(ShardId shard) {
-    cluster::ReplicaSet& set = loans_.apart[shard] = {now_.keepers, {now_.keepers, now_.keepers_in_sync, now_.keepers}};
-    if (const auto guest = loans_.guests.extract(shard)) set.wanted.insert(guest.mapped());  // it has a copy already
+    loans_.apart[shard] = {now_.keepers, {now_.keepers, now_.keepers_in_sync, now_.keepers}};
   }
 
   void plan(ShardId shard, cluster::ReplicaSet& set) {
@@ -98,7 +100,7 @@ class SetPlanner {
     const auto is_coming = [&](NodeId it) { return voters.contains(it) || node(it).is_awaited; };
     const bool is_under_way = set.wanted != voters && std::ranges::all_of(set.wanted, is_coming);
     Nodes nodes = enrolled(is_under_way ? set.wanted : voters);
-    // Not before a guest votes: its copy would be the first to go.
+    // Not before the new replica votes: its copy would be the first to go.
     while (nodes.size() > now_.replicas && !is_under_way) nodes.erase(worst_first(set, nodes).front());
     for (std::optional<NodeId> best; nodes.size() < now_.replicas && (best = best_beside(set, nodes));)
       nodes.insert(*best);

@@ -69,7 +69,7 @@ Outcome<std::string> Trust::refresh(const cluster::Facts& facts, bool is_open, T
 std::string Trust::hint() const {
   if (!credentials_.identities.empty())
     return "it belongs to another cluster or to none yet, or the two clocks differ by more than a day";
-  if (!token_line_.empty()) return "the join token has run out, or is another cluster's";
+  if (!token_line_.empty()) return "the join token has expired, or belongs to another cluster";
   return secret_line_.empty() ? "this node needs cluster.secret or a join token"
                               : "cluster.secret is not the same on both";
 }

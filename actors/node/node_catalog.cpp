@@ -6,7 +6,6 @@
 #include "actors/log/health/node_health.hpp"
 #include "actors/mqtt/extensions/extensions.hpp"
 #include "actors/node/node.hpp"
-#include "actors/node/version_of_link.hpp"
 #include "cluster/catalog_door.hpp"
 #include "cluster/shards/lane.hpp"
 #include "config/check.hpp"
@@ -152,8 +151,7 @@ CatalogActor Node::spawn_catalog(DirectoryActor accounts) {
   }
   CatalogServiceOptions options{.budget = &budget_};
   for (const StoreSetting& store : settings_.tier.stores) options.stores.push_back(store.name);
-  return spawn_catalog_door(home, backend, std::move(directories), std::move(options), common_version_at(start_.link),
-                            &services_.front()->directory);
+  return spawn_catalog_door(home, backend, std::move(directories), std::move(options), &services_.front()->directory);
 }
 
 }  // namespace braid

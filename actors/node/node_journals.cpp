@@ -8,7 +8,6 @@
 #include "actors/log/shard_places.hpp"
 #include "actors/log/spill/partition_pool.hpp"
 #include "actors/node/node.hpp"
-#include "actors/node/version_of_link.hpp"
 #include "cluster/shards/lane.hpp"
 #include "model/crc32c.hpp"
 #include "model/max_loops.hpp"
@@ -188,7 +187,6 @@ void Node::open_lanes() {
     options.unsynced_bytes =
         std::clamp<std::uint64_t>(budget_.limit_bytes() / 4 / loops_.size(), 8u << 20, options.unsynced_bytes);
     options.most_producers = [&kafka = services->settings.kafka_protocol] { return kafka.max_producers_per_partition; };
-    options.version = common_version_at(start_.link);
     options.room = [space = services->disk_space] { return space->room(); };
     options.tails_changed = [space = services->disk_space](std::int64_t more_bytes) {
       const bool was_low = space->low();

@@ -231,8 +231,6 @@ class QueueHostActor : public Pinned<QueueHost::base> {
   bool fans_out(const std::vector<QueueId>& queues) const { return queues.size() > 1 && services_.is_replicated(); }
   /// As `RequestGate::go_on`, for a message that has further queues to go to.
   void go_on_appending(std::function<bool()> work);
-  /// One at least.
-  std::size_t shards_at_once(const Bytes& batch) const;
   /// If so, the gate is held until enough of them are committed.
   bool waits_for_copies();
   /// As `LogServices::append_shared`. With `is_paced` the targets of a shard are side by side. Each shard has got a

@@ -233,12 +233,6 @@ bool QueueHostActor::settle_some(const Settle& settle, SettlePlace& place) {
 }
 
 void QueueHostActor::amend(Row& row, const Settle& settle, const Settle::Range& part) {
-  // An older leader would take the queue's state for damaged.
-  if (services_.lane && services_.lane->options().version.is_before(cluster::version_of_amendments)) {
-    BRAID_LOG_LIMITED(warning, "queues", {{"queue", row.queue.name}},
-                      "the annotations of a returned message are not stored: upgrade all nodes first");
-    return;
-  }
   Queue& queue = row.active->queue;
   const std::uint64_t most = most_cached_bytes_ / 4;
   if (!queue.amend({settle.session, part.consumer}, part.priority, part.first, part.count, settle.amendment,

@@ -1,13 +1,11 @@
 // Braid, Apache-2.0.
 //
-// A message for many queues is written once for each 256 of them; while a cluster has older nodes, once for each shard.
-// That may be more than a lane takes. Refused in the middle, it would come again to the first queues and never reach
-// the last. So it goes at the pace of the commits. Other requests wait behind it, which keeps the order; deliveries go
-// on.
+// A message for many queues is written once for each 256 of them. That may be more than a lane takes. Refused in the
+// middle, it would come again to the first queues and never reach the last. So it goes at the pace of the commits.
+// Other requests wait behind it, which keeps the order; deliveries go on.
 #include <algorithm>
 
 #include "actors/queues/host.hpp"
-#include "cluster/shards/lane.hpp"
 #include "model/portion.hpp"
 
 namespace braid {
@@ -34,10 +32,6 @@ void QueueHostActor::go_on_appending(std::function<bool()> work) {
   });
 }
 
-std::size_t QueueHostActor::shards_at_once(const Bytes& batch) const {
-  return services_.lane->shares_bodies() ? SIZE_MAX : std::max<std::size_t>(kCopiedAtOnceBytes / batch.size(), 1);
-}
-
 bool QueueHostActor::waits_for_copies() {
   if (copied_bytes_ < most_copied_bytes(services_)) return false;
   gate_.hold();
@@ -53,8 +47,7 @@ Errc QueueHostActor::append_copies(Journal& journal, const SharedAppendRequest& 
   for (const auto& target : request.targets)
     if (const ShardId shard = shard_of(queue_of(target.partition)); std::exchange(last, shard) != shard) ++shards;
   const std::uint64_t note_bytes = names == 0 ? 0 : kEntryBytes + names * sizeof(std::uint64_t);
-  const std::uint64_t bytes =
-      shards * (kEntryBytes + note_bytes) + (services_.lane->shares_bodies() ? 1 : shards) * request.batch.size();
+  const std::uint64_t bytes = shards * (kEntryBytes + note_bytes) + request.batch.size();
   auto committed = guard([this, bytes] {
     copied_bytes_ -= bytes;
     if (copied_bytes_ < most_copied_bytes(services_)) gate_.release(this);

@@ -88,8 +88,6 @@ bool QueueHostActor::publish_some(const std::shared_ptr<PublishJob>& job, const 
   if (job->is_paced()) {
     if (waits_for_copies()) return false;
     behind = std::min(behind, job->next + SharedAppendRequest::max_targets);
-    for (std::size_t at = job->next + 1, shards = shards_at_once(request.batch); at < behind; ++at)
-      if (shard_of(queues[at]) != shard_of(queues[at - 1]) && --shards == 0) behind = at;
   }
   for (; job->next < behind; ++job->next) {
     const QueueId id = queues[job->next];

@@ -102,8 +102,6 @@ bool QueueHostActor::store_some(const std::shared_ptr<StoreJob>& job, const Stor
   }
   const auto count = static_cast<std::uint32_t>(sizes_.size());
   const bool is_paced = fans_out(job->queues);
-  const std::size_t most_shards = is_paced ? shards_at_once(part.batch) : SIZE_MAX;
-  std::size_t shards = 0;  // of `together`
   std::vector<QueueId> together;
   Shard* shard = nullptr;
   const auto append_to = [&](std::vector<QueueId> queues, const Bytes& batch, std::uint32_t messages) {
@@ -119,11 +117,8 @@ bool QueueHostActor::store_some(const std::shared_ptr<StoreJob>& job, const Stor
     const QueueId queue = job->queues[job->queue];
     Shard* const its = shard && shard->id == shard_of(queue) ? shard : find_shard(shard_of(queue));
     if (!its) continue;  // not of this loop: nobody would ever find it there
-    shards += its != shard;
-    if (!shard || shards > most_shards || its->journal != shard->journal ||
-        together.size() == portion(SharedAppendRequest::max_targets)) {
+    if (!shard || its->journal != shard->journal || together.size() == portion(SharedAppendRequest::max_targets)) {
       append();
-      shards = 1;
       if ((is_paced && waits_for_copies()) || gate_.steps_left() == 0) return false;
     }
     shard = its;

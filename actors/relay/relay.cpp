@@ -3,7 +3,6 @@
 
 #include "actors/relay/briefings.hpp"
 #include "actors/relay/splice.hpp"
-#include "cluster/nodes/common_version.hpp"
 #include "cluster/still_serves.hpp"
 #include "model/portion.hpp"
 #include "runtime/log.hpp"
@@ -23,18 +22,15 @@ constexpr std::int64_t majority_in_doubt_ms = 500, doubt_again_ms = 50;
 void Relay::take(const std::string& listener, std::unique_ptr<Stream> stream, Admission admission) {
   if (services_.has_residents) return serve_(listener, std::move(stream), std::move(admission));
   std::string name = listener;
-  const bool may_brief = link_.status()->replica.roster.version() >= cluster::version_of_briefings;
-  auto understudy = may_brief ? cast_(name, stream) : nullptr;
+  auto understudy = cast_(name, stream);
   spawn_splice(*this, std::move(name), std::move(stream), std::move(admission), std::move(understudy));
 }
 
 std::string Relay::refusal() const {
   const auto status = link_.status();
-  if (last_words_until_ms_) return "this node stops";
-  if (status->cannot_start) return "this node has to start again, and cannot yet";
+  if (last_words_until_ms_) return "this node is shutting down";
+  if (status->cannot_start) return "this node must restart, and cannot do so yet";
   if (status->wishes.drained.contains(status->replica.replica.node)) return "this node is drained";
-  if (const auto version = status->replica.roster.version(); version != 0 && version < cluster::version_of_relays)
-    return "until all nodes are upgraded, only the one that leads the shards takes this protocol";
   return {};
 }
 
@@ -84,7 +80,8 @@ void Relay::watch_doubts() {
 void Relay::note_stranded(std::uint64_t session) {
   stranded_.push_back(session);
   if (stranded_.size() > 1) return;
-  BRAID_LOG_LIMITED(warning, "relay", {}, "no majority is in reach: clients stay, and are promised nothing");
+  BRAID_LOG_LIMITED(warning, "relay", {},
+                    "no majority is reachable: clients stay connected, but nothing is acknowledged");
   services_.loop.after(relay_tick_ms, [this] { watch_stranded(); });
 }
 
@@ -132,7 +129,7 @@ void Relay::accept(std::string listener, std::unique_ptr<Stream> stream) {
   ConnectionGate& gate = gate_of_(listener);
   if (gate.admit(peer.ip) != ConnectionGate::Verdict::admitted) {
     BRAID_LOG_LIMITED(warning, "relay", {{"peer", peer.text()}},
-                      "refused: as many connections as limits.max_connections or its limit per address allow");
+                      "connection rejected: limits.max_connections or limits.max_connections_per_address is reached");
     ++services_.metrics.connections_refused;
     return;
   }

@@ -120,7 +120,7 @@ class Splice final : public ConnectionActor<DrainTarget::base> {
       return;
     }
     BRAID_LOG_LIMITED(warning, "relay", {{"peer", stream().peer().text()}}, "refused: {}",
-                      strand ? "no node that leads the shards is in reach" : strand.error());
+                      strand ? "the data node is unreachable" : strand.error());
     quit();
   }
 

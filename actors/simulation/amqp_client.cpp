@@ -137,8 +137,8 @@ class AmqpClient final : public Client {
     send(kChannel, bind);
   }
   void take(const amqp::QueueBindOk&) { send(kChannel, amqp::BasicQos{0, kPrefetch}); }
-  void take(const amqp::ConnectionClose& close) { hang_up(std::string(close.reply_text)); }
-  void take(const amqp::ChannelClose& close) { hang_up(std::string(close.reply_text)); }
+  void take(const amqp::ConnectionClose& close) { lose_connection(std::string(close.reply_text)); }
+  void take(const amqp::ChannelClose& close) { lose_connection(std::string(close.reply_text)); }
 
   void take(const amqp::BasicQosOk&) {
     amqp::BasicConsume consume;
@@ -149,7 +149,7 @@ class AmqpClient final : public Client {
     record({.kind = Event::Kind::subscribed, .to = plan.address});
     note_subscribed();
   }
-  void take(const amqp::BasicCancel&) { hang_up("the consumer is cancelled"); }
+  void take(const amqp::BasicCancel&) { lose_connection("the consumer is cancelled"); }
   void take(const amqp::BasicDeliver& deliver) {
     delivery_ = deliver.delivery_tag;
     is_redelivered_ = deliver.redelivered;

@@ -81,8 +81,10 @@ void Checker::violate(std::string_view rule, const std::string& text) {
 void Checker::see(const Event& event) {
   using enum Event::Kind;
   if (event.kind == leads) sent_before_calm_ = SIZE_MAX;
-  if (!clients_.contains(event.client)) return;
-  const ClientPlan* client = clients_.at(event.client);
+  const ClientPlan* client = clients_.contains(event.client) ? clients_.at(event.client) : nullptr;
+  if (scenario_.checks_undisturbed)
+    if (const auto violation = undisturbed_.see(event, client && client->will)) violate(kUndisturbed, *violation);
+  if (!client) return;
   if (event.kind == sent) see_sent(event, *client);
   if (event.kind == acknowledged) see_acknowledged(event);
   if (event.kind == aborted) messages_.at(event.value).is_aborted = true;

@@ -10,6 +10,7 @@
 
 #include "actors/simulation/event.hpp"
 #include "actors/simulation/scenario.hpp"
+#include "actors/simulation/undisturbed.hpp"
 
 namespace braid::simulation {
 
@@ -98,6 +99,7 @@ class Checker {
   std::map<std::string, Reader> readers_;
   std::map<std::pair<const ClientPlan*, std::int32_t>, std::int64_t> last_offsets_;  ///< by writer and partition
   std::size_t sent_before_calm_ = SIZE_MAX;  ///< messages; those behind them have had one data node, and no fault
+  UndisturbedCheck undisturbed_;
   std::int64_t compacted_ = 0;
   std::vector<std::string> violations_;
   std::map<std::string_view, int> told_;  ///< by rule

@@ -29,7 +29,8 @@ void Client::connect() {
 }
 
 void Client::on_hung_up(const std::string& why, bool was_connected) {
-  if (was_connected) record({.kind = Event::Kind::disconnected, .text = why, .node = dialled()});
+  if (was_connected)
+    record({.kind = Event::Kind::disconnected, .text = why, .is_by_node = was_lost(), .node = dialled()});
   forget_connection();
   const std::int64_t most_ms = is_going_away_ ? plan.away_ms : sent_to_node_ != 0 ? 0 : kMostBackoffMs;
   stage_.loop.after(kLeastBackoffMs + stage_.below(most_ms), [this] { connect(); });

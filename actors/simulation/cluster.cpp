@@ -1,12 +1,28 @@
 // Braid, Apache-2.0.
 #include "actors/simulation/cluster.hpp"
 
+#include "runtime/simulation/sim_faults.hpp"
+
 namespace braid::simulation {
 
 Machine& Cluster::add_machine() {
   Machine& added = machines_.emplace_back(stage_, static_cast<std::int32_t>(machines_.size() + 1));
+  for (Machine* other : machines()) {
+    connect(added, *other);
+    connect(*other, added);
+  }
   stage_.nodes.push_back(added.id);
   return added;
+}
+
+/// Half of the drawn links are fast, so that a message can overtake another by way of a third node.
+void Cluster::connect(Machine& from, Machine& to) {
+  const Scenario& scenario = stage_.scenario;
+  std::int64_t delay_us = 0;
+  if (scenario.link_delay_ms > 0 && stage_.below(2) == 0) delay_us = stage_.below(1000 * scenario.link_delay_ms);
+  for (const LinkPlan& link : scenario.links)
+    if (link.from == from.id && link.to == to.id) delay_us = 1000 * link.delay_ms;
+  if (delay_us > 0) delay_link(from.node, to.node, delay_us);
 }
 
 void Cluster::retire(Machine& machine) {
@@ -30,13 +46,6 @@ Machine* Cluster::leader() {
     found = &machine(status->data->replica.node.value);
   }
   return found && !is_retired(*found) ? found : nullptr;
-}
-
-std::int64_t Cluster::shards_led_by_guests() {
-  const auto status = leader() ? leader()->status() : nullptr;
-  if (!status) return 0;
-  return std::ranges::count_if(status->guests_in_sync,
-                               [&](const auto& it) { return status->loans->of(it.first).borrower == it.second; });
 }
 
 std::int64_t Cluster::shards_kept_elsewhere() {

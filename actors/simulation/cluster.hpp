@@ -22,14 +22,15 @@ class Cluster {
   std::vector<Machine*> machines();
   /// The data node, by the newest catalog of any that runs; or null.
   Machine* leader();
-  /// As that node knows.
-  std::int64_t shards_led_by_guests();
-  /// Likewise, those that are kept apart by other nodes than that.
+  /// Returns how many shards have a replica set without the data node, as that node knows.
   std::int64_t shards_kept_elsewhere();
   /// What keeps it from being healthy, as `braid cluster status` would say; empty when nothing does.
   std::string problem();
 
  private:
+  /// Sets the delay of one direction of a link.
+  void connect(Machine& from, Machine& to);
+
   Stage& stage_;
   std::deque<Machine> machines_;
 };

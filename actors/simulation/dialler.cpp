@@ -21,7 +21,7 @@ void Dialler::dial(std::int32_t node, std::uint16_t port, std::int64_t patience_
 
 void Dialler::watch_silence() {
   watch_ = stage_.loop.after(kKeepAliveMs, [this] {
-    if (stage_.loop.now_ms() - heard_ms_ >= patience_ms_) return hang_up("no answer");
+    if (stage_.loop.now_ms() - heard_ms_ >= patience_ms_) return lose_connection("no answer");
     watch_silence();
     keep_alive();
   });
@@ -40,6 +40,12 @@ void Dialler::hang_up(const std::string& why) {
   stage_.loop.cancel(watch_);
   std::exchange(stream_, nullptr)->close_and_forget();
   on_hung_up(why, true);
+}
+
+void Dialler::lose_connection(const std::string& why) {
+  was_lost_ = true;
+  hang_up(why);
+  was_lost_ = false;
 }
 
 void Dialler::on_read(ReceiveBuffer& received) {

@@ -21,6 +21,10 @@ class Dialler : StreamHandler {
   void write(Bytes bytes);
   void write(std::vector<Bytes> chunks);
   void hang_up(const std::string& why);
+  /// Like `hang_up`, when the node has ended the connection or has fallen silent.
+  void lose_connection(const std::string& why);
+  /// During `on_hung_up`: the call comes from `lose_connection`.
+  bool was_lost() const { return was_lost_; }
   bool is_connected() const { return stream_ != nullptr; }
   std::int32_t dialled() const { return dialled_; }
 
@@ -36,13 +40,14 @@ class Dialler : StreamHandler {
  private:
   void on_read(ReceiveBuffer& received) override;
   void on_drained() override {}
-  void on_closed(CloseReason reason) override { hang_up(reason.text()); }
+  void on_closed(CloseReason reason) override { lose_connection(reason.text()); }
   void watch_silence();
 
   std::unique_ptr<Stream> stream_;
   std::int32_t dialled_ = 0;
   std::int64_t heard_ms_ = 0, patience_ms_ = 0;
   TimerId watch_{};
+  bool was_lost_ = false;
 };
 
 }  // namespace braid::simulation

@@ -8,8 +8,8 @@ namespace braid::simulation {
 std::string to_json_line(const Event& event) {
   constexpr const char* kKinds[] = {"connected", "disconnected", "subscribed", "sent",      "acknowledged", "refused",
                                     "aborted",   "received",     "rejected",   "accepting", "accepted",     "retained",
-                                    "rewound",   "committed",    "resumed",    "answered",  "fault",        "healed",
-                                    "started",   "ended",        "leads"};
+                                    "rewound",   "committed",    "resumed",    "answered",  "fault",        "affected",
+                                    "healed",    "started",      "ended",      "leads"};
   static_assert(std::size(kKinds) == static_cast<std::size_t>(Event::Kind::leads) + 1);
   Json::Object line{{"ms", event.ms}};
   const auto add = [&](bool has_it, const char* name, Json value) {
@@ -29,6 +29,7 @@ std::string to_json_line(const Event& event) {
   add(event.generation != 0, "generation", event.generation);
   add(event.asked_ms != 0, "asked_ms", event.asked_ms);
   add(event.is_again, "again", true);
+  add(event.is_by_node, "by_node", true);
   add(!event.text.empty(), "text", event.text);
   return to_json(line);
 }

@@ -27,6 +27,7 @@ struct Event {
     resumed,    ///< and what the broker says that it is
     answered,   ///< by the admin port
     fault,
+    affected,  ///< the fault before also harms this node
     healed,
     started,
     ended,
@@ -45,6 +46,7 @@ struct Event {
   std::int64_t asked_ms = 0;    ///< when the commit was sent, or the fetch that has brought what is accepted
   std::int32_t status = 0;
   std::string text{};
+  bool is_by_node = false;  ///< the node has ended the connection, or has fallen silent on it
   std::int32_t node = 0;
   std::string client{};
   std::int64_t ms = 0;

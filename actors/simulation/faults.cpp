@@ -3,6 +3,7 @@
 
 #include <fmt/format.h>
 
+#include "cluster/assignment.hpp"
 #include "persistence/testing/sim_disk.hpp"
 #include "runtime/simulation/sim_faults.hpp"
 
@@ -30,6 +31,7 @@ const Faults::Kind Faults::kinds[] = {
     {"mute", &Faults::mute},
     {"deafen", &Faults::deafen},
     {"drop_clients", &Faults::drop_clients},
+    {"break_connection", &Faults::break_connection},
     {"hang_disk", &Faults::hang_disk},
     {"hang_reads", &Faults::hang_reads},
     {"fail_disk", &Faults::fail_disk},
@@ -43,6 +45,7 @@ const Faults::Kind Faults::kinds[] = {
     {"join", &Faults::join},
     {"transfer", &Faults::transfer},
     {"move", &Faults::move},
+    {"move_leader", &Faults::move_leader},
     {"drain", &Faults::drain},
 };
 
@@ -128,6 +131,15 @@ Faults::Undo Faults::count_among(Machine::Spells& spells, Undo undoing) {
   };
 }
 
+Faults::Undo Faults::affect(const std::vector<Machine*>& machines, Undo undoing) {
+  for (const Machine* each : machines) stage_.record({.kind = Event::Kind::affected, .node = each->id});
+  return [this, machines, undoing = std::move(undoing)] {
+    for (const Machine* each : machines)
+      stage_.record({.kind = Event::Kind::healed, .text = "affected", .node = each->id});
+    undoing();
+  };
+}
+
 // -- processes --------------------------------------------------------------------------------------------------------
 
 Faults::Undo Faults::start_again(Machine& machine) {
@@ -151,11 +163,11 @@ Faults::Undo Faults::stop(Machine& machine) {
   return start_again(machine);
 }
 
-Faults::Undo Faults::blackout(Machine&) {
+Faults::Undo Faults::blackout(Machine& machine) {
   for (Machine* each : cluster_.machines()) each->cut_power();
-  return [this] {
+  return affect(all_but(machine), [this] {
     for (Machine* each : cluster_.machines()) stage_.after(stage_.below(500), start_again(*each));
-  };
+  });
 }
 
 Faults::Undo Faults::pause(Machine& machine) {
@@ -196,13 +208,15 @@ Faults::Undo Faults::isolate(Machine& machine) {
 
 Faults::Undo Faults::cut(Machine& machine) {
   const auto others = all_but(machine);
-  return others.empty() ? nullptr : block({&machine}, {stage_.any_of(others)}, stage_.below(3) == 0);
+  if (others.empty()) return nullptr;
+  Machine* const other = stage_.any_of(others);
+  return affect({other}, block({&machine}, {other}, stage_.below(3) == 0));
 }
 
 Faults::Undo Faults::split(Machine& machine) {
   std::vector<Machine*> near{&machine}, far;
   for (Machine* each : all_but(machine)) (far.empty() || stage_.below(2) == 0 ? far : near).push_back(each);
-  return block(near, far, false);
+  return affect(all_but(machine), block(near, far, false));
 }
 
 Faults::Undo Faults::mute(Machine& machine) {
@@ -216,6 +230,15 @@ Faults::Undo Faults::deafen(Machine& machine) {
 Faults::Undo Faults::drop_clients(Machine& machine) {
   stage_.world.cut(stage_.outside, machine.node);
   return [this, &machine] { stage_.world.heal(stage_.outside, machine.node); };
+}
+
+Faults::Undo Faults::break_connection(Machine& machine) {
+  for (auto others = all_but(machine); !others.empty();) {
+    Machine* const other = stage_.any_of(others);
+    if (braid::break_connection(machine.node, other->node)) break;
+    std::erase(others, other);
+  }
+  return nullptr;
 }
 
 // -- disks ------------------------------------------------------------------------------------------------------------
@@ -338,6 +361,22 @@ Faults::Undo Faults::move(Machine& machine) {
   while (!left.empty() && chosen.size() < (status ? status->replicas : 3))
     std::erase(left, chosen.emplace_back(stage_.any_of(left)));
   operator_.request(0, "PUT /api/v1/cluster/replicas", fmt::format(R"({{"nodes": [{}]}})", fmt::join(chosen, ",")));
+  return nullptr;
+}
+
+/// Asks for a shard that the machine could lead and does not. If there is none, the cluster gets a request to refuse.
+Faults::Undo Faults::move_leader(Machine& machine) {
+  const auto status = cluster_.leader() ? cluster_.leader()->status() : nullptr;
+  const NodeId node{machine.id};
+  std::vector<std::int64_t> movable;
+  for (ShardId shard{0}; status && shard.value < status->loans->shards.size(); ++shard.value) {
+    const cluster::Assignment now = cluster::assignment_of(status.get(), node, shard);
+    if (status->loans->of(shard).borrower && now.leader != node && now.in_sync.contains(node))
+      movable.push_back(shard.value);
+  }
+  const std::int64_t shard = movable.empty() ? stage_.below(stage_.scenario.shards) : stage_.any_of(movable);
+  operator_.request(0, fmt::format("PUT /api/v1/shards/{}/leader", shard),
+                    fmt::format(R"({{"node": {}}})", machine.id));
   return nullptr;
 }
 

@@ -41,15 +41,18 @@ class Faults {
   std::vector<Machine*> all_but(const Machine& machine);
   Undo start_again(Machine& machine);
   Undo count_among(Machine::Spells& spells, Undo undoing);
+  /// Records that a fault also harms these machines until `undoing` has run.
+  Undo affect(const std::vector<Machine*>& machines, Undo undoing);
   Undo block(const std::vector<Machine*>& from, const std::vector<Machine*>& to, bool is_one_way);
   void put_back_when_whole(Machine& machine, const std::map<std::string, std::string>& copy, std::int64_t since);
 
   Undo crash(Machine&), kill(Machine&), stop(Machine&), blackout(Machine&), pause(Machine&), lag(Machine&),
       jump_clock(Machine&);
-  Undo isolate(Machine&), cut(Machine&), split(Machine&), mute(Machine&), deafen(Machine&), drop_clients(Machine&);
+  Undo isolate(Machine&), cut(Machine&), split(Machine&), mute(Machine&), deafen(Machine&), drop_clients(Machine&),
+      break_connection(Machine&);
   Undo hang_disk(Machine&), hang_reads(Machine&), fail_disk(Machine&), fill_disk(Machine&), crowd_disk(Machine&),
       damage(Machine&), rot(Machine&), wipe(Machine&), put_back(Machine&);
-  Undo replace(Machine&), join(Machine&), transfer(Machine&), move(Machine&), drain(Machine&);
+  Undo replace(Machine&), join(Machine&), transfer(Machine&), move(Machine&), move_leader(Machine&), drain(Machine&);
 
   Stage& stage_;
   Cluster& cluster_;

@@ -49,7 +49,11 @@ class KafkaClient : public Client {
   KafkaLink& link_to(std::int32_t node) {
     return links_
         .try_emplace(node, stage_, node, port_, std::bind_front(&KafkaClient::take_answer, this),
-                     [this](const std::string& why) { hang_up(why); })
+                     [this, node](const std::string& why, bool is_by_node) {
+                       if (is_by_node)
+                         record({.kind = Event::Kind::disconnected, .text = why, .is_by_node = true, .node = node});
+                       hang_up(why);
+                     })
         .first->second;
   }
   void on_connected() override {

@@ -18,9 +18,10 @@ inline std::optional<Bytes> take_kafka_frame(ReceiveBuffer& received) {
 
 class KafkaLink final : Dialler {
  public:
-  /// `failed`: the connection has ended with a request on it, or before.
+  /// `failed`: the connection has ended with a request on it, or before. Its second argument says that the node has
+  /// ended an open connection, or has fallen silent.
   KafkaLink(Stage& stage, std::int32_t node, std::uint16_t port, std::function<void(Bytes)> answered,
-            std::function<void(const std::string&)> failed)
+            std::function<void(const std::string&, bool)> failed)
       : Dialler(stage), node_(node), port_(port), answered_(std::move(answered)), failed_(std::move(failed)) {}
 
   /// One at a time. It dials if it has to.
@@ -52,13 +53,13 @@ class KafkaLink final : Dialler {
   }
   void on_hung_up(const std::string& why, bool) override {
     is_dialling_ = false;
-    if (std::exchange(is_asking_, false)) failed_("node " + std::to_string(node_) + ": " + why);
+    if (std::exchange(is_asking_, false)) failed_("node " + std::to_string(node_) + ": " + why, was_lost());
   }
 
   const std::int32_t node_;
   const std::uint16_t port_;
   const std::function<void(Bytes)> answered_;
-  const std::function<void(const std::string&)> failed_;
+  const std::function<void(const std::string&, bool)> failed_;
   std::vector<Bytes> unsent_;
   bool is_dialling_ = false, is_asking_ = false;
 };

@@ -142,7 +142,7 @@ void Machine::judge_end(const std::string& how) {
         "broken", fmt::format("node {} has ended at {} ms: {}; log.level=warn says why", id, now_ms, how));
   const Scenario& scenario = stage_.scenario;
   if (faults_when_well_ == stage_.count_of(Event::Kind::fault) &&
-      took_ms > kMostStoppingMs + kRoundsOfAStop * (scenario.delay_ms + scenario.disk_delay_ms))
+      took_ms > kMostStoppingMs + kRoundsOfAStop * (scenario.longest_delay_ms() + scenario.disk_delay_ms))
     stage_.checker.violate("stuck", fmt::format("node {} has taken {} ms to stop, until {} ms", id, took_ms, now_ms));
 }
 

@@ -61,9 +61,9 @@ class MqttClient final : public Client {
   }
 
   void take(const auto&) {}
-  void take(const mqtt::Disconnect& end) { hang_up(mqtt::describe({end.reason, "DISCONNECT"})); }
+  void take(const mqtt::Disconnect& end) { lose_connection(mqtt::describe({end.reason, "DISCONNECT"})); }
   void take(const mqtt::Connack& answer) {
-    if (mqtt::is_failure(answer.reason)) return hang_up(mqtt::describe({answer.reason, "CONNACK"}));
+    if (mqtt::is_failure(answer.reason)) return lose_connection(mqtt::describe({answer.reason, "CONNACK"}));
     record({.kind = Event::Kind::connected, .node = dialled()});
     if (std::exchange(has_session_, keeps_session()) && !answer.session_present)
       stage_.checker.violate("forgotten", plan.name + " has no session any more");

@@ -263,10 +263,20 @@ FaultPlan read_fault(const YamlNode& node, const Scenario& scenario, Random& cha
   return plan;
 }
 
+LinkPlan read_link(const YamlNode& node, const Scenario& scenario, Random& chance) {
+  const Members given = members_in(node, {"from", "to", "delay"});
+  expect(given.size() == 3, node, "a link with from, to and delay");
+  const LinkPlan link{static_cast<std::int32_t>(number_in(*given.at("from"), 1, scenario.nodes)),
+                      static_cast<std::int32_t>(number_in(*given.at("to"), 1, scenario.nodes)),
+                      duration_in(drawn_from(*given.at("delay"), chance))};
+  expect(link.from != link.to, node, "a link between two different nodes");
+  return link;
+}
+
 Scenario read_whole(const YamlNode& root, const Choices& choices) {
   const Members given =
       members_in(root, {"nodes", "shards", "duration", "delay", "disk_delay", "loss", "portion", "settings", "vary",
-                        "topics", "in_memory", "teams", "clients", "faults", "ignore"});
+                        "topics", "in_memory", "teams", "clients", "faults", "ignore", "link_delay", "links", "check"});
   Random chance(~choices.seed);
   const auto draw = [&](const YamlNode* node) -> const YamlNode& { return drawn_from(*node, chance); };
   Scenario scenario{.seed = choices.seed, .settings_flags = choices.settings, .extensions = choices.extensions};
@@ -280,6 +290,7 @@ Scenario read_whole(const YamlNode& root, const Choices& choices) {
     if (name == "shards") scenario.shards = static_cast<std::uint32_t>(number_in(draw(value), 1, 256));
     if (name == "duration") scenario.duration_ms = duration_in(draw(value), 1);
     if (name == "delay") scenario.delay_ms = duration_in(draw(value));
+    if (name == "link_delay") scenario.link_delay_ms = duration_in(draw(value));
     if (name == "disk_delay") scenario.disk_delay_ms = duration_in(draw(value));
     if (name == "loss") scenario.loss_per_million = static_cast<std::uint32_t>(number_in(draw(value), 0, 1'000'000));
     if (name == "portion") scenario.portion = static_cast<std::uint64_t>(number_in(draw(value), 0, 1'000'000));
@@ -301,6 +312,16 @@ Scenario read_whole(const YamlNode& root, const Choices& choices) {
       scenario.in_memory.insert(item.text);
     }
   if (choices.nodes != 0) scenario.nodes = choices.nodes;
+  if (given.contains("links"))
+    for (const YamlNode& item : items_in(*given.at("links")))
+      scenario.links.push_back(read_link(item, scenario, chance));
+  if (given.contains("check"))
+    for (const YamlNode& item : items_in(*given.at("check"))) {
+      choice_in(item, {kUndisturbed});
+      expect(scenario.loss_per_million == 0, item,
+             "no loss with this check, since loss also ends clients' connections");
+      scenario.checks_undisturbed = true;
+    }
   scenario.settings_file = to_json(Json::Object(settings.begin(), settings.end()));
   expect(given.contains("clients"), root, "clients");
   read_clients(*given.at("clients"),
@@ -319,6 +340,12 @@ std::string ClientPlan::value_of(std::int64_t number) const {
   replace_each(text, "$n", std::to_string(number));
   replace_each(text, "$client", name);
   return text;
+}
+
+std::int64_t Scenario::longest_delay_ms() const {
+  std::int64_t of_link_ms = link_delay_ms;
+  for (const LinkPlan& link : links) of_link_ms = std::max(of_link_ms, link.delay_ms);
+  return delay_ms + of_link_ms;
 }
 
 const ClientPlan* Scenario::rejecter_of(std::string_view queue) const {

@@ -69,12 +69,20 @@ struct FaultPlan {
   std::string line{}, body{};  ///< of a request
 };
 
+/// The extra delay of all packets in one direction between two nodes.
+struct LinkPlan {
+  std::int32_t from = 0, to = 0;
+  std::int64_t delay_ms = 0;
+};
+
 struct Scenario {
   std::uint64_t seed = 1;
   std::int32_t nodes = 3;
   std::uint32_t shards = 256;
   std::int64_t duration_ms = 10'000;
   std::int64_t delay_ms = 2, disk_delay_ms = 3;  ///< at most
+  std::int64_t link_delay_ms = 0;                ///< the most that the seed adds to a link that `links` does not name
+  std::vector<LinkPlan> links{};
   std::uint32_t loss_per_million = 0;
   std::uint64_t portion = 0;  ///< `largest_portion`; 0: as in a real broker
   std::string settings_file{};
@@ -85,7 +93,10 @@ struct Scenario {
   std::vector<ClientPlan> clients{};
   std::vector<FaultPlan> faults{};
   std::set<std::string, std::less<>> ignored{};  ///< rules of the checker
+  bool checks_undisturbed = false;
 
+  /// The longest that a packet between two nodes can take.
+  std::int64_t longest_delay_ms() const;
   /// The first client that names dead letters for it, whom all others of that queue follow; or null.
   const ClientPlan* rejecter_of(std::string_view queue) const;
   /// The error is a sentence.

@@ -79,7 +79,6 @@ class Run {
         std::ranges::all_of(clients_, [](const auto& it) { return it->is_ready() || it->plan.from_ms != 0; });
     if (const Machine* leader = cluster_.leader()) note_leader(*leader);
     if (cluster_.problem().empty()) faults_.note_whole();
-    most_led_by_guests_ = std::max(most_led_by_guests_, cluster_.shards_led_by_guests());
     most_kept_elsewhere_ = std::max(most_kept_elsewhere_, cluster_.shards_kept_elsewhere());
   }
 
@@ -127,7 +126,7 @@ class Run {
                       {"acknowledged", stage_.count_of(Event::Kind::acknowledged)},
                       {"received", stage_.count_of(Event::Kind::received)},
                       {"leaders", stage_.count_of(Event::Kind::leads)},
-                      {"led_by_guests", most_led_by_guests_},
+                      {"led_by_guests", 0},  // This field is retired, and stays for the programs that read it.
                       {"kept_elsewhere", most_kept_elsewhere_},
                       {"sent_bytes", sent_bytes},
                       {"faults", Json::Object(faults_.struck().begin(), faults_.struck().end())},
@@ -147,7 +146,7 @@ class Run {
   std::vector<std::unique_ptr<Client>> clients_;
   const Machine* leader_ = nullptr;
   std::optional<std::int64_t> term_;  ///< in which that has served last, since it was appointed
-  std::int64_t recovery_ms_ = -1, most_led_by_guests_ = 0, most_kept_elsewhere_ = 0;
+  std::int64_t recovery_ms_ = -1, most_kept_elsewhere_ = 0;
 };
 
 }  // namespace

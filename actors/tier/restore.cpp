@@ -51,8 +51,6 @@ class Restore {
     Json report = make_report(is_dry_run);
     if (is_dry_run) return report;
     if (archive_.holds() & kCopy) throw StepFailed("this cluster was started from a backup, and owns no objects");
-    if (!packs_.empty() && !look_at_tier(archive_, 0, [](Tier& tier) { return tier.may_pack(); }))
-      throw StepFailed("the store has objects of a later version: first upgrade all nodes");
     archive_.keeper->make_folder();
     // A pack of which some sections are restored would else be taken for mostly dead.
     set_hold(archive_, kInheriting, true);

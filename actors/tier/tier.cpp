@@ -99,7 +99,7 @@ void Tier::sweep_from(PartitionId first, Archive::Holdings holdings) {
     if (std::exchange(line.is_overdue, false)) line.due.merge(line.waiting);
   start_uploads();
   remove_loose();
-  if (folder_ && may_pack()) archive_.packer->work_if_due(loop().now_ms());
+  if (folder_) archive_.packer->work_if_due(loop().now_ms());
   std::uint64_t records = 0;
   for (const auto& [shard, manifest] : manifests_) records += manifest.records.size();
   tables_.set(logs_.size() * kLogBytes + records * kExtentBytes);
@@ -150,10 +150,6 @@ Offset Tier::log_start(PartitionId partition, Offset local) const {
 std::optional<Offset> Tier::tiered_end(PartitionId partition) const {
   const Log* log = find_log(partition);
   return !log || log->extents.empty() ? std::nullopt : std::optional(log->extents.all().back().end);
-}
-
-bool Tier::may_pack() const {
-  return !services.lane || !services.lane->options().version.is_before(cluster::version_of_packs);
 }
 
 void Tier::later(std::int64_t delay_ms, Then then) {

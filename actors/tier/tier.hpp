@@ -106,8 +106,6 @@ class Tier final : public Pinned<caf::event_based_actor>, public ColdLogs {
   /// Puts the object into its manifest, or takes it out and leaves it where it is.
   void relist(const Extent& extent, bool is_listed, Then then);
 
-  /// All nodes know packs and references.
-  bool may_pack() const;
   /// Nothing until the cluster has tiered anything.
   const std::optional<objects::Folder>& folder() const { return folder_; }
   std::string store_of(const Topic& topic) const { return archive_.store_of(topic); }

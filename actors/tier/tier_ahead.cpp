@@ -34,7 +34,6 @@ struct Tier::Ahead {
     std::size_t batches = 0;
   };
   Errand errand;
-  bool makes_references = false;
   std::vector<Member> members = {};
   std::vector<objects::AheadPiece> pieces = {};  ///< a batch each
   std::size_t room = 0;                          ///< that they take
@@ -63,8 +62,7 @@ void Tier::write_ahead(PartitionId partition, AheadWriter writer) {
     const std::string store = place ? store_of(*place->topic) : "";
     for (auto& [name, line] : lines_)
       if (const auto earlier = line.writers.extract(partition)) line.writers_room -= earlier.mapped().room;
-    if (Log* log = find_log(partition); log && folder_ && !log->has_references && may_pack())
-      mark_references(partition, *log, true);
+    if (Log* log = find_log(partition); log && folder_ && !log->has_references) mark_references(partition, *log, true);
     Line& line = lines_[store];
     line.writers_since_ms = line.writers.empty() ? writer.since_ms : std::min(line.writers_since_ms, writer.since_ms);
     line.writers_room += writer.room;
@@ -86,7 +84,7 @@ void Tier::begin_round(const std::string& store) {
   Line& line = lines_[store];
   line.round_number = ++archive_.serial_number;
   line.round_began_ms = loop().now_ms();
-  const auto round = std::make_shared<Ahead>(Ahead{{store}, may_pack()});
+  const auto round = std::make_shared<Ahead>(Ahead{{store}});
   while (!line.writers.empty() && round->room < kRoundRoom) {
     const auto next = line.writers.upper_bound(line.last_ahead);
     auto waiting = line.writers.extract(next == line.writers.end() ? line.writers.begin() : next);
@@ -97,13 +95,13 @@ void Tier::begin_round(const std::string& store) {
   if (round->pieces.empty()) return archive_.keeper->work_if_due(loop().now_ms()), end_round(*round, false);
   buffers_.set(buffers_.bytes() + round->room);
   const objects::SerialName name{*folder_, objects::SerialName::Kind::ahead, services.start_epoch, line.round_number};
-  const auto put = [&archive = archive_, errand = round->errand, name, pieces = round->pieces, entries = round->entries,
-                    makes_references = round->makes_references] {
+  const auto put = [&archive = archive_, errand = round->errand, name, pieces = round->pieces,
+                    entries = round->entries] {
     const Bytes object = write_ahead_object(pieces);
     if (!archive.stores.put(errand, key_of(name), {&object, 1}, false)) return false;
     const objects::Reference reference{errand.store, name, static_cast<std::uint32_t>(object.size())};
-    if (makes_references) return *entries = entries_for(object, reference), archive.cache.keep(reference, object), true;
-    for (const objects::AheadPiece& piece : pieces) entries->push_back(piece.batches);
+    *entries = entries_for(object, reference);
+    archive.cache.keep(reference, object);
     return true;
   };
   aside(Archive::Work::ahead, put, [this, round](bool has_worked) {
@@ -118,7 +116,7 @@ void Tier::take_into_round(Ahead& round, PartitionId partition, AheadWriter writ
   Log* log = find_log(partition);
   const TopicRef topic = log && !log->is_marking && !log->is_in_round ? topic_to_upload(partition) : nullptr;
   if (!topic || topic->settings.storage != TopicStorage::object || store_of(*topic) != round.errand.store) return;
-  if (round.makes_references && !log->has_references) return;
+  if (!log->has_references) return;
   std::vector<Bytes> batches;
   member.writer.take(kRoundRoom - round.room, batches);
   member.batches = batches.size();

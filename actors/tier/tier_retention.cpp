@@ -16,7 +16,7 @@ constexpr std::size_t kRemovedAtOnce = 100, kLooseLookedAt = 500;
 
 void Tier::retain(PartitionId partition, Log& log, const Topic* topic) {
   // A damaged manifest may have lost this, and no store tells a check of it.
-  if (is_doubtful(log) && !log.has_references && topic && topic->settings.storage == TopicStorage::object && may_pack())
+  if (is_doubtful(log) && !log.has_references && topic && topic->settings.storage == TopicStorage::object)
     mark_references(partition, log, true);
   if (log.is_moving || log.is_marking || is_doubtful(log)) return;
   const bool is_tiered = topic && topic->settings.is_tiered();

@@ -102,7 +102,7 @@ void Tier::consider_upload(PartitionId partition, Log& log) {
   line.waiting.insert(partition);
   if (from < log.flush_to) line.due.insert(partition);
   if (loop().now_ms() - log.waiting_since_ms >= archive_.settings.upload_interval_ms) line.is_overdue = true;
-  if (log.waiting_bytes < ripe_bytes(log) || (log.waiting_bytes < object_bytes() && !may_pack())) return;
+  if (log.waiting_bytes < ripe_bytes(log)) return;
   line.ripe_bytes += log.waiting_bytes - std::exchange(line.ripe[partition], log.waiting_bytes);
 }
 
@@ -129,8 +129,7 @@ void Tier::gather(const UploadRef& upload) {
   const bool is_full = upload->bytes >= object_bytes();
   if (!upload->open) {
     const Line& line = lines_[upload->errand.store];
-    if (is_full || upload->sections.size() >= (may_pack() ? kMostSections : 1) ||
-        (line.due.empty() && line.ripe.empty()))
+    if (is_full || upload->sections.size() >= kMostSections || (line.due.empty() && line.ripe.empty()))
       return finish_object(upload);
     if (!open_section(*upload)) return go_on();
   }

@@ -27,7 +27,7 @@ Run client_list, client_describe, client_kick, session_list, session_describe, s
     trace_start;
 // cluster.cpp
 Run health, health_accept, cluster_status, cluster_join_token, cluster_recover, node_list, node_status, node_drain,
-    node_undrain, node_remove, cluster_rebalance, partition_move, partition_transfer;
+    node_undrain, node_remove, cluster_rebalance, partition_move, partition_transfer, shard_list, shard_move;
 // demo.cpp
 Run demo;
 // diagnosis.cpp

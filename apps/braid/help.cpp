@@ -34,7 +34,7 @@ constexpr HelpSubject kHelpSubjects[] = {
     {"Integration", "connect rule extension migrate"},
     {"Settings and data", "settings backup restore storage"},
     {"Monitoring and troubleshooting", "health check doctor trace log metrics debug"},
-    {"Cluster", "cluster node partition"},
+    {"Cluster", "cluster node shard partition"},
     {"Testing", "bench simulate"},
 };
 

@@ -386,10 +386,12 @@ std::vector<Command> CommandRows::make() const {
        "Compare the manifests with the object stores\n"
        "It reports what --repair would do. The exit code is 3 if there is anything to repair.",
        "braid storage check", with(destroying, {Option("--repair", "Repair the differences").formerly("mend")})},
-      {"cluster status", "", cluster_status, "Show the leader, nodes and problems, as the queried node sees them",
+      {"cluster status", "", cluster_status,
+       "Show the leader, nodes and problems, as the queried node sees them\n"
+       "The exit code is 3 if that node has no majority.",
        "braid cluster status -o json", asking},
       {"cluster rebalance", "", cluster_rebalance,
-       "Undo `braid partition move`, so that the cluster places replicas and leaders automatically again",
+       "Undo `braid partition move` and `braid shard move`, so that the cluster places replicas and leaders itself",
        "braid cluster rebalance", asking},
       {"cluster join-token", "", cluster_join_token,
        "Print a join token for new nodes; a standalone node becomes a cluster\n"
@@ -410,6 +412,12 @@ std::vector<Command> CommandRows::make() const {
        "It leads queues, sessions and all partitions that are not assigned to another leader.\n"
        "Clients must reconnect, as they do when the data node stops.",
        "braid partition transfer 2", waiting},
+      {"shard list", "", shard_list, "List each shard with its leader, replicas and in-sync replicas",
+       "braid shard list", listing},
+      {"shard move", "SHARD ID", shard_move,
+       "Make an in-sync replica the leader of a topic shard, and wait until it is\n"
+       "The node stays the shard's preferred leader until `braid cluster rebalance`.",
+       "braid shard move 130 2", waiting},
       {"node list", "", node_list, "List the nodes", "braid node list", listing},
       {"node status", "[ID]", node_status,
        "Show a node, and what it is waiting for\n"
@@ -483,6 +491,7 @@ constexpr Noun kNouns[] = {
     {"cluster", "Show the cluster's status, add nodes, and recover from lost quorum"},
     {"node", "List, drain and remove the nodes of a cluster"},
     {"partition", "Move partitions to other nodes, or change the data node"},
+    {"shard", "List the shards, and move their leaders"},
     {"context", "Save broker addresses, and select the one that commands use"},
 };
 

@@ -198,27 +198,8 @@ def spread(options):
         row("read too" if consumers else "written", "spread" if is_spread else "one", f"{rate:,.0f}", f"{cpu_us:.2f}", f"{busiest_us:.2f}")
 
 
-def guests(options):
-    """As much as three nodes can do, and five, in turns: the further two are drained and taken back."""
-    found = collections.defaultdict(list)
-    with three(BraidNode) as braid:
-        braid.grow(), braid.grow()
-        for nodes in (5, 3) * (options.runs + 1):
-            for node in "45":
-                tell(braid, "node", *(("undrain", node) if nodes == 5 else ("drain", node, "-y")))
-            clusters.wait_until(lambda: sum(led >= 24 for led in shards_led(braid)) == nodes, "leaders have moved")
-            for groups in (0, 5):
-                window, shares = window_and_shares(braid, options, consumers=min(groups, 1), groups=max(groups, 1), partitions=30,
-                                                   payload=1024, window=20000)
-                found[groups, nodes].append((window.rate, window.cpu_us, window.cpu_us * max(shares)))
-    table("1 KiB, read by so many groups", "nodes", "written, or read, a second", "CPU for each, us", "of that at the busiest node")
-    for (groups, nodes), windows in sorted(found.items()):
-        rate, cpu_us, busiest_us = map(statistics.median, zip(*windows[1:]))
-        row(str(groups), str(nodes), f"{rate:,.0f}", f"{cpu_us:.2f}", f"{busiest_us:.2f}")
-
-
 def apart(options):
-    """Six nodes in turns: three keepers with three guests, and with a share of the replicas each."""
+    """Six nodes in turns: with all replicas on three of them, and with a share on each."""
     found = collections.defaultdict(list)
     with three(BraidNode) as braid:
         braid.grow(), braid.grow(), braid.grow()
@@ -227,7 +208,8 @@ def apart(options):
         for is_apart in (True, False) * (options.runs + 1):
             tell(braid, "settings", "set", f"cluster.spread_replicas={str(is_apart).lower()}", "cluster.spread_replicas_after=0s")
             wanted = [64] * 3 + [192] * 3 if is_apart else [0] * 3 + [256] * 3
-            clusters.wait_until(lambda: kept() == wanted and min(shards_led(braid)) >= 16, "replicas and leaders have moved")
+            clusters.wait_until(lambda: kept() == wanted and sum(led >= 16 for led in shards_led(braid)) == (6 if is_apart else 3),
+                                "replicas and leaders have moved")
             before = written()
             window, shares = window_and_shares(braid, options, partitions=30, payload=1024, window=20000)
             on_disks = [now - then for now, then in zip(written(), before)]
@@ -235,7 +217,7 @@ def apart(options):
     table("1 KiB, six nodes", "written a second", "CPU for each, us", "of that at the busiest node", "of all bytes on the busiest disk")
     for is_apart, windows in sorted(found.items()):
         rate, cpu_us, busiest_us, on_disk = map(statistics.median, zip(*windows[1:]))
-        row("replicas spread" if is_apart else "guests", f"{rate:,.0f}", f"{cpu_us:.2f}", f"{busiest_us:.2f}", f"{on_disk:.0%}")
+        row("replicas spread" if is_apart else "three voters", f"{rate:,.0f}", f"{cpu_us:.2f}", f"{busiest_us:.2f}", f"{on_disk:.0%}")
 
 
 def confirm(cluster, options, payload, **more):
@@ -381,7 +363,7 @@ def many_wills(options):
         row("of stored sessions" if has_session else "without sessions", *(f"{statistics.median(each):.1f}" for each in zip(*runs)))
 
 
-PARTS = {"kafka": beside_kafka, "cache": page_cache, "freeing": freeing, "spread": spread, "guests": guests, "apart": apart,
+PARTS = {"kafka": beside_kafka, "cache": page_cache, "freeing": freeing, "spread": spread, "apart": apart,
          "amqp": beside_rabbitmq, "fan": fan_out, "kills": kills, "wills": many_wills, "idle": idle, "away": catch_up,
          "scrubbing": scrubbing, "wide": many_partitions}
 

@@ -23,12 +23,6 @@ std::optional<Refusal> refusal_of_stranger(const Identity& own, const std::strin
   return std::nullopt;
 }
 
-std::optional<Refusal> refusal_of_version(const Roster& roster, const NodeCard& card) {
-  if (card.traits.version >= roster.version()) return std::nullopt;
-  return Refusal{fmt::format("node {} speaks version {}, and all nodes have gone on to {}: there is no way back",
-                             card.replica.node.value, card.traits.version, roster.version())};
-}
-
 std::optional<Refusal> refusal_by_roster(const Roster& roster, const raft::Membership& committed, ReplicaId replica) {
   const auto* row = roster.find(replica);
   if (!row || row->standing == Standing::enrolled || committed.is_member(replica)) return std::nullopt;

@@ -57,7 +57,7 @@ bool Roster::has_room_for(NodeId node) const {
 bool Roster::is_news(const NodeCard& card) const {
   const auto* row = find(card.replica);
   if (!row) return has_room_for(card.replica.node);
-  // A leader of an older version enrols a card without what it does not know of it.
+  // A node that founds a cluster alone is first enrolled without its traits.
   const bool has_other_traits = card.mark.start == row->card.mark.start && card.traits != row->card.traits;
   return row->standing == Standing::enrolled && (card.mark.start > row->card.mark.start || has_other_traits);
 }
@@ -81,7 +81,7 @@ void Roster::enrol(const NodeCard& card) {
 Outcome<std::string> Roster::remove_node(NodeId node) {
   const auto row = std::find_if(rows.begin(), rows.end(), stands_for(node));
   if (row == rows.end()) return Unexpected{"the cluster has no node " + std::to_string(node.value)};
-  if (enrolled().size() == 1) return Unexpected{"node " + std::to_string(node.value) + " is the cluster's last"};
+  if (enrolled().size() == 1) return Unexpected{"node " + std::to_string(node.value) + " is the cluster's last node"};
   row->standing = Standing::removed;
   std::rotate(row, row + 1, rows.end());
   return ok;

@@ -48,7 +48,7 @@ struct Roster {
   const NodeCard* card_of(NodeId node) const;
   /// Enrolled nodes with that role, in the order of their coming.
   std::vector<NodeId> with_role(bool Traits::*role) const;
-  /// The newest that all enrolled nodes speak: nothing newer is said or stored. 0 without any.
+  /// Returns the oldest protocol version with which an enrolled node last started, or 0 if there is no node.
   std::uint16_t version() const;
   bool has_room_for(NodeId node) const;
   /// Whether enrolling would change anything: a new node, a new replica of a node, a later start, or other traits.

@@ -10,21 +10,18 @@
 
 namespace braid::cluster {
 
-/// Of the protocol between nodes, and of what they keep in common. A binary speaks its own and the one before.
-struct Versions {
-  std::uint16_t oldest = 0, newest = 0;
-};
-Versions own_versions();
+/// Returns the version of the protocol between nodes. A node talks only to nodes of the same version.
+std::uint16_t protocol_version();
 
-/// 1 knew no parcels. 3 brought bundles, wishes and the traits themselves.
-inline constexpr std::uint16_t version_without_traits = 2, version_of_relays = 3, version_of_wishes = 3;
+/// The version of a stored card that has no traits.
+inline constexpr std::uint16_t version_without_traits = 2;
 
 struct Traits {
   bool is_broker = true;   ///< has ports for MQTT and AMQP
   bool is_journal = true;  ///< may keep and lead the shards
   bool is_meta = true;     ///< may vote on the catalog
   std::string rack{};
-  std::uint16_t version = version_without_traits;  ///< the newest that it speaks
+  std::uint16_t version = version_without_traits;  ///< of the protocol between nodes
   friend bool operator==(const Traits&, const Traits&) = default;
 };
 Traits traits_of(const Settings& settings);

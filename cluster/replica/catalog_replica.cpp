@@ -126,6 +126,7 @@ void CatalogReplica::tick() {
   if (is_stopped_) return;
   timer_ = loop_.after(tick_ms, [self = shared_from_this()] { self->tick(); });
   if (presence_) presence_->tick();
+  if (upgrade_gate_) tick_upgrade_gate();
   const ReplicaStatus now = status();
   if (now.phase == Phase::member) loss_.clear();
   context_.requests.fail_due(loop_.now_ms(), Errc::timed_out,
@@ -153,7 +154,7 @@ void CatalogReplica::end_turn() {
   if (presence_ && presence_->ending()) conclude(*presence_->ending());
   if (closed_)
     close_files();
-  else if (!presence_ && !is_stopped_ && loop_.now_ms() >= start_at_ms_)
+  else if (!presence_ && !upgrade_gate_ && !is_stopped_ && loop_.now_ms() >= start_at_ms_)
     start_from_files();
 }
 
@@ -191,6 +192,7 @@ void CatalogReplica::start_from_files() {
 void CatalogReplica::recovered(Recovered found) {
   if (is_stopped_) return;
   if (!found.refusal.empty()) return conclude({found.refusal, true});
+  if (found.awaits_upgrade) return await_upgrade(std::move(found));
   if (found.lost_log) {
     loss_ =
         "the catalog's log or votes in " + context_.options.directory + " have lost what this node had acknowledged";
@@ -205,8 +207,30 @@ void CatalogReplica::recovered(Recovered found) {
   if (found.update) context_.publish(std::move(*found.update), [] {});
 }
 
+void CatalogReplica::await_upgrade(Recovered found) {
+  const ReplicaOptions& options = context_.options;
+  upgrade_gate_ = std::make_unique<UpgradeGate>(options.network ? *options.network : loop_.network(), options, found);
+  sentence_ = upgrade_gate_->reason();
+  const std::uint16_t port = options.port != 0 ? options.port : parse_host_port(options.address)->port;
+  if (auto listening = upgrade_gate_->listen(options.bind, port); !listening)
+    return conclude({listening.error(), true});
+  // The catalog holds the authority of the nodes' certificates, which the gate needs for its connections.
+  if (found.update) context_.publish(std::move(*found.update), [] {});
+}
+
+void CatalogReplica::tick_upgrade_gate() {
+  upgrade_gate_->tick();
+  sentence_ = upgrade_gate_->reason();
+  if (!upgrade_gate_->is_open()) return;
+  log::info("cluster", "upgrading the data directory to cluster protocol version {}", protocol_version());
+  upgrade_gate_.reset();
+  sentence_.clear();
+  order_.may_upgrade = true;
+}
+
 void CatalogReplica::conclude(Ending ending) {
   presence_.reset();
+  upgrade_gate_.reset();
   const bool is_ordinary = closed_ || ending.is_good_news();
   const auto level = is_ordinary ? log::Level::info : log::Level::error;
   if (ending.sentence != sentence_ && log::enabled(level)) log::write(level, "cluster", {}, ending.sentence);
@@ -242,6 +266,7 @@ void CatalogReplica::halt() {
   context_.log_worker.abandon();
   context_.catalog_worker.abandon();
   presence_.reset();
+  upgrade_gate_.reset();
   context_.files.reset();
   context_.requests.fail_due(INT64_MAX, Errc::shutting_down, sentence_);
   if (closed_) std::exchange(closed_, nullptr)();

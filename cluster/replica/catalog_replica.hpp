@@ -6,6 +6,7 @@
 #pragma once
 
 #include "cluster/replica/presence.hpp"
+#include "cluster/replica/upgrade_gate.hpp"
 
 namespace braid::cluster {
 
@@ -52,6 +53,8 @@ class CatalogReplica final : public CatalogBackend, public std::enable_shared_fr
   void start_from_files();
   void close_files();
   void recovered(Recovered found);
+  void await_upgrade(Recovered found);
+  void tick_upgrade_gate();
   void conclude(Ending ending);
   ReplicaStatus status() const;
   void report();
@@ -60,6 +63,7 @@ class CatalogReplica final : public CatalogBackend, public std::enable_shared_fr
   ReplicaContext context_;
   StartOrder order_;
   std::unique_ptr<Presence> presence_;
+  std::unique_ptr<UpgradeGate> upgrade_gate_;  ///< in the place of the presence, while the directory must not change
   Spreading spreading_;
   std::string sentence_;  ///< why there is no presence
   std::string loss_;      ///< why it has become a new replica, until it is a member again

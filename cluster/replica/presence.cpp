@@ -63,7 +63,7 @@ void Presence::tick() {
   if (!lacks_witness()) return host_.tick(loop_.random());
   wait_for(
       "waiting for one of its seeds, since the cluster may have grown beyond what this data directory knows: start "
-      "this node without seeds and join token if it is meant to go on alone");
+      "this node without seeds and join token to run it alone");
 }
 
 /// A copy from the time when this node alone voted would elect itself, and so never meet anybody who knows better.
@@ -122,7 +122,6 @@ std::optional<Refusal> Presence::judge_peer(const Hello& peer) {
     end({.sentence = fmt::format("{} is joining cluster \"{}\"", own_.address, peer.charter->cluster_id),
          .charter = peer.charter});
   if (ending_) return Refusal{ending_->is_good_news() ? "" : ending_->sentence};
-  if (auto refusal = refusal_of_version(host_.roster(), peer.card)) return refusal;
   // Only a leader's roster is sure to be new.
   if (leader() == own_.replica && !committed_members().is_member(peer.card.replica) &&
       !host_.roster().has_room_for(peer.card.replica.node))
@@ -147,7 +146,7 @@ void Presence::notice_copy(const Hello& witness, const Mark& forgotten) {
   if (row && (row->card.mark.start > forgotten.start || row->card.mark.nonce == own_.starts.back().nonce))
     context_.late_witness = witness.card.replica;
   end({.sentence = fmt::format(
-           "the data directory of node {} is older than what node {} has seen of it: it was put back from a copy",
+           "the data directory of node {} is older than what node {} has seen of it: it was restored from an old copy",
            own_.replica.node.value, witness.card.replica.node.value),
        .charter = witness.charter,
        .given_up = own_.replica});
@@ -261,15 +260,15 @@ ReplicaStatus Presence::status() const {
   } else if (!committed_members().is_member(own_.replica)) {
     status.phase = Phase::joining;
     status.sentence =
-        "waiting for a majority of cluster \"" + own_.charter->cluster_id + "\" to take it in as a new replica";
+        "waiting for a majority of cluster \"" + own_.charter->cluster_id + "\" to accept this node as a new replica";
     for (const auto& [node, way] : other_clocks_)
       if (status.peers.contains(node) && context_.far_clocks.contains(node))
         status.sentence = fmt::format(
             "waiting for a clock to be set: that of node {} is more than a day {} this node's", node.value, way);
   } else if (const auto other = host_.replica().contradicted_by()) {
     status.sentence = fmt::format(
-        "the catalog's logs here and on node {} contradict each other, as when a directory was put back from a copy: "
-        "one of the two nodes has to be emptied",
+        "the catalog's logs here and on node {} contradict each other, as when a data directory was restored from an "
+        "old copy: empty the data directory of one of the two nodes",
         other->node.value);
   } else if (status.leader) {
     for (const auto& [node, way] : other_clocks_)
@@ -280,8 +279,8 @@ ReplicaStatus Presence::status() const {
   if (const auto witness = context_.late_witness;
       witness && (status.phase == Phase::joining || committed_members().is_member(*witness)))
     status.sentence += fmt::format(
-        "{}the cluster has gone on from a copy of this node while node {} was away: what that had acknowledged may be "
-        "lost, and it may have other messages than the rest until it is emptied",
+        "{}the cluster continued from an old copy of this node while node {} was offline: what that node had "
+        "acknowledged may be lost, and its messages may differ from the others' until its data directory is emptied",
         status.sentence.empty() ? "" : "; ", witness->node.value);
   return status;
 }

@@ -128,15 +128,9 @@ void RaftHost::leave_lost_peers_behind() {
 
 void RaftHost::enrol_peers() {
   if (replica_.log().applied().last.index < last_enrolment_) return;
-  const auto propose = [&](const NodeCard& card) {
-    if (const auto at = replica_.propose(replica_.term(), encode_proposal({{}, {}, card}))) last_enrolment_ = at->index;
-  };
   const auto enrol = [&](const NodeCard& card) {
     if (!roster().is_news(card)) return;
-    // A node that was upgraded may have stored the cards without what it did not know of them.
-    if (const auto* before = roster().find(card.replica); before && before->card.traits.version < card.traits.version)
-      for (const auto each : roster().enrolled()) propose(roster().find(each)->card);
-    propose(card);
+    if (const auto at = replica_.propose(replica_.term(), encode_proposal({{}, {}, card}))) last_enrolment_ = at->index;
   };
   enrol(context_.own.card());
   for (const auto* peer : mesh_.reached_peers())

@@ -3,9 +3,14 @@
 // SQLite is never ahead of the log on the disk: at a start its applied index says which entries are committed.
 #include "cluster/replica/stored_state.hpp"
 
-#include "cluster/nodes/common_version.hpp"
-
 namespace braid::cluster {
+namespace {
+
+/// A log may still hold commands from the time when the cluster had nodes of this version or an older one. They are
+/// applied as those nodes applied them.
+constexpr std::uint16_t last_version_without_stores = 4;
+
+}  // namespace
 
 StoredState::StoredState(ReplicaContext& context, const Recovered& found)
     : context_(context),
@@ -117,7 +122,7 @@ bool StoredState::apply_committed(const std::vector<raft::Entry>& entries) {
     if (!proposal) return false;
     auto effect = roster_.apply(*proposal);
     commands[i] = std::move(effect.command);
-    beside_version_4[i] = roster_.version() < version_of_stores;
+    beside_version_4[i] = roster_.version() <= last_version_without_stores;
     if (!effect.counts || !is_own(proposal->origin, proposal->ticket)) continue;
     context_.requests.proposal_committed(proposal->ticket.number);
     awaited.push_back({i, proposal->ticket.number, std::move(effect.refusal)});

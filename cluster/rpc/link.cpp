@@ -25,7 +25,7 @@ Link::Link(Owner& owner, std::unique_ptr<Stream> stream, std::string dialled, Ch
       was_dialled_(!address_.empty()) {
   stream_->set_marks(room_bytes / 4, room_bytes);
   stream_->start(*this);
-  stream_->write(encode_versions());
+  stream_->write(encode_greeting());
 }
 
 void Link::admit(Hello peer) {
@@ -71,7 +71,7 @@ void Link::close() {
 
 /// In TLS 1.3 who dials learns only behind its handshake that it is refused.
 void Link::on_closed(CloseReason reason) {
-  if (std::exchange(is_open_, false) && was_dialled_ && !has_versions_ && reason.system_error == EPROTO)
+  if (std::exchange(is_open_, false) && was_dialled_ && !greeting_ && reason.system_error == EPROTO)
     owner_.on_violation(*this, "it refuses this node's certificate");
 }
 
@@ -82,11 +82,11 @@ void Link::violated(const std::string& sentence) {
 
 void Link::on_read(ReceiveBuffer& received) {
   if (is_up_) silent_ticks_ = 0;  // bytes, not frames: a long one takes its time
-  if (!has_versions_) {
-    if (received.size() < versions_bytes) return;
-    if (const auto problem = versions_problem(received.take(versions_bytes)); !problem.empty())
-      return violated(problem);
-    has_versions_ = true;
+  if (!greeting_) {
+    greeting_ = decode_greeting(received.shared());
+    if (!greeting_) return;
+    if (const auto problem = greeting_problem(*greeting_); !problem.empty()) return violated(problem);
+    received.skip(greeting_bytes);
   }
   while (is_open_ && received.size() >= seal_bytes) {
     const std::size_t size = sealed_size(received.shared());

@@ -1,10 +1,11 @@
 // Braid, Apache-2.0.
 //
-// One connection between two nodes: versions, then frames. It bounds what a peer can make us keep, in both directions,
+// One connection between two nodes: greetings, then frames. It bounds what a peer can make us keep, in both directions,
 // and ends itself when the peer falls silent, since TCP may take a quarter of an hour to say so.
 #pragma once
 
 #include "cluster/wire/frames.hpp"
+#include "cluster/wire/greeting.hpp"
 #include "model/fifo.hpp"
 #include "runtime/stream.hpp"
 
@@ -37,6 +38,8 @@ class Link final : StreamHandler {
   /// Of the peer; empty for an accepted connection until the peer is admitted.
   const std::string& address() const { return address_; }
   Channel channel() const { return channel_; }
+  /// The peer's greeting, once it has arrived. The link is closed unless it equals this node's.
+  const std::optional<Greeting>& greeting() const { return greeting_; }
   const std::optional<Hello>& peer() const { return peer_; }
   const Stream& stream() const { return *stream_; }
 
@@ -66,12 +69,13 @@ class Link final : StreamHandler {
   std::string address_;
   Channel channel_;
   const bool was_dialled_;
+  std::optional<Greeting> greeting_;
   std::optional<Hello> peer_;
   Fifo<Written> bundles_;  ///< that are unsent, and their sum
   std::size_t bundle_bytes_ = 0;
   std::uint64_t written_bytes_ = 0;
   std::uint32_t silent_ticks_ = 0;
-  bool is_open_ = true, has_versions_ = false, is_up_ = false;
+  bool is_open_ = true, is_up_ = false;
 };
 
 }  // namespace braid::cluster

@@ -90,8 +90,8 @@ void Mesh::on_frame(Link& link, Frame frame) {
 
 void Mesh::hear_hello(Link& link, Hello hello) {
   if (link.was_dialled() && hello.card.address != link.address())
-    return refuse(link,
-                  {"the node at " + link.address() + " calls itself " + hello.card.address + ": spell both alike"});
+    return refuse(link, {"the node at " + link.address() + " calls itself " + hello.card.address +
+                         ": write the address the same way on both nodes"});
   auto refusal = refusal_of_double(hello.card);
   if (!refusal) refusal = handler_.judge_peer(hello);
   if (refusal) return refuse(link, *refusal);
@@ -108,9 +108,9 @@ std::optional<Refusal> Mesh::refusal_of_double(const NodeCard& card) const {
     const NodeCard& known = link->peer()->card;
     if (known.mark.nonce != card.mark.nonce &&
         (known.replica.node == card.replica.node || known.address == card.address))
-      return Refusal{
-          fmt::format("node {} at {} is still connected from another start: this one gets in when that has ended",
-                      known.replica.node.value, known.address)};
+      return Refusal{fmt::format(
+          "node {} at {} is still connected from another start: this node is admitted when that connection has ended",
+          known.replica.node.value, known.address)};
   }
   return std::nullopt;
 }

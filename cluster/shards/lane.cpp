@@ -59,13 +59,12 @@ Lane::Lane(Loop& loop, const std::vector<Shard>& shards, LaneOptions options)
 void Lane::follow(const LaneOrder& order) {
   if (is_stopped_) return;
   if (order_ && (order.all_generations() != all_generations_ || order.own != order_->own)) {
-    end("the shards begin anew");
+    end("the shards are being recreated");
     return stop();
   }
   const bool is_first = !order_, was_wanted = order_ && is_wanted_as_leader();
   order_ = order;
   all_generations_ = order.all_generations();
-  shares_bodies_ = options_.version.has_reached(version_of_shared_bodies);
   stir();
   if (has_halted()) return;
   if (serves_ && !is_wanted_as_leader()) end("another node is to lead the shards");
@@ -185,7 +184,7 @@ bool Lane::serve() {
   serves_ = !is_stopped_ && order_ && is_wanted_as_leader() && std::ranges::all_of(replicas_, [](const auto& replica) {
     return replica->is_lent() || replica->is_able();
   });
-  if (!serves_) end("a term ended before the residents began");
+  if (!serves_) end("a term ended before this node began to serve");
   for (const auto& replica : replicas_)
     if (serves_ && !replica->is_lent()) replica->begin_tenure();
   if (serves_) options_.followed(loop_.now_ms());  // its member has just asked a majority
@@ -274,7 +273,7 @@ bool Lane::write_ended(std::size_t bytes, Errc error) {
 void Lane::term_ended(ShardId shard) {
   // Residents count on all shards that they have at home. A borrower's partitions simply end.
   ShardReplica& replica = *by_shard_[shard.value];
-  if (replica.serves() && !replica.is_lent()) end(fmt::format("this node leads shard {} no more", shard.value));
+  if (replica.serves() && !replica.is_lent()) end(fmt::format("this node no longer leads shard {}", shard.value));
   replica.lose_term();
   offers_changed();
   status_changed();
@@ -310,7 +309,6 @@ void Lane::tick() {
   if (ticks_without_sync_ >= outrun_journal_ticks && std::ranges::any_of(replicas_, &ShardReplica::is_outrun))
     make_way("the disk has not answered for a second, and those of other nodes have");
   watch_reads();
-  shares_bodies_ = options_.version.has_reached(version_of_shared_bodies);
   const bool is_quiet =
       unsynced_writes_ == 0 && oldest_read_ == 0 && std::ranges::all_of(replicas_, &ShardReplica::is_in_touch);
   quiet_ticks_ = is_quiet ? std::min(quiet_ticks_ + 1, ticks_until_rest) : 0;
@@ -393,7 +391,6 @@ void Lane::repair() {
 }
 
 void Lane::ask_to_leave() {
-  if (options_.version.is_before(version_of_guests)) return;
   for (std::size_t seen = 0, asking = 0; seen < replicas_.size() && asking < most_leaving; ++seen)
     asking += replicas_[next_to_leave_++ % replicas_.size()]->ask_to_leave();
 }
@@ -450,10 +447,10 @@ void Lane::make_offers() {
   std::multiset<NodeId> open;
   std::size_t made = 0;
   for (const auto& replica : replicas_) replica->add_open_offers_to(open);
-  // The copy for a guest or a move may take hours, and must not keep a keeper from being repaired.
-  for (const bool also_to_guests : {false, true})
+  // The copy for a replica that moves may take hours, and must not delay the repair of a voter.
+  for (const bool also_for_moves : {false, true})
     for (const auto& replica : replicas_)
-      while (replica->make_offer(also_to_guests, open))
+      while (replica->make_offer(also_for_moves, open))
         if (++made == ShardReplica::most_open_offers) return loop_.post([this] { offers_changed(); });
 }
 

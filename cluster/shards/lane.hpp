@@ -9,7 +9,6 @@
 #include <atomic>
 #include <deque>
 
-#include "cluster/nodes/common_version.hpp"
 #include "cluster/shards/outbox.hpp"
 #include "cluster/shards/patcher.hpp"
 #include "cluster/shards/replica.hpp"
@@ -32,7 +31,6 @@ struct LaneOptions {
   /// Past it, or a quarter of `tail_bytes`, a follower takes no entries until its disk has caught up.
   std::size_t unsynced_bytes = 64 << 20;
   std::function<std::size_t()> most_producers = [] { return SIZE_MAX; };  ///< of a partition
-  CommonVersion version{};  ///< for residents: what they write, another node may have to read
   std::function<DiskRoom()> room = [] { return DiskRoom::ample; };
   /// The tails of the shards that it leads have grown by so many bytes, or shrunk; in whole MiB.
   std::function<void(std::int64_t)> tails_changed = [](std::int64_t) {};
@@ -107,8 +105,6 @@ class Lane {
   bool serve();
   /// As Journal::append_shared, but the batch is an entry in each of the shards. Answers keep the order of the calls.
   Errc append_shared(const SharedAppendRequest& request, AppendDone done);
-  /// Else that keeps, sends and writes the batch for each shard.
-  bool shares_bodies() const { return shares_bodies_; }
   /// To that node's `hear_remote`; it may be lost.
   void send_remote(NodeId to, ShardMessage message);
   /// The disk takes writes, but is of little use. The node makes way if the other keepers can do without it.
@@ -220,7 +216,6 @@ class Lane {
   std::uint64_t all_generations_ = 0;  ///< its
   std::shared_ptr<const Loans> loans_ = std::make_shared<const Loans>();
   bool serves_;
-  bool shares_bodies_ = false;  ///< as of the last tick or order: to ask for the version takes a lock
   bool is_stopped_ = false, is_scheduled_ = false, has_disk_failed_ = false;
   bool are_offers_due_ = false, is_status_due_ = false, are_loans_due_ = false, is_confirming_ = false;
   bool is_clearing_ = false;  ///< its last copy has gone, and not yet all of their files

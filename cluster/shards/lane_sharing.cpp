@@ -77,7 +77,7 @@ Errc Lane::append_shared(const SharedAppendRequest& request, AppendDone done) {
   }
   SharedAppend& append = shared_.emplace_back(SharedAppend{targets.size(), Errc::none, std::move(done)});
   std::shared_ptr<const raft::SharedBody> body;
-  if (targets.size() > 1 && shares_bodies())
+  if (targets.size() > 1)
     body = std::make_shared<const raft::SharedBody>(
         raft::SharedBody{request.batch.compact(), next_body_number_, static_cast<std::uint32_t>(targets.size())});
   if (body) next_body_number_ += request.batch.size() + targets.size() * weight_of_sharer;

@@ -9,7 +9,6 @@ void LaneStatus::add(const LaneStatus& other) {
   leads_all &= other.leads_all;
   for (const auto part : {&LaneStatus::own, &LaneStatus::borrowed})
     if (other.*part) this->*part ? (this->*part)->add(*(other.*part)) : void(this->*part = other.*part);
-  guests_in_sync.insert(other.guests_in_sync.begin(), other.guests_in_sync.end());
   without_copy += other.without_copy;
   has_copies |= other.has_copies;
   damaged.insert(damaged.end(), other.damaged.begin(), other.damaged.end());

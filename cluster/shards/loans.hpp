@@ -4,9 +4,6 @@
 // who find their leaders themselves, it *lends* to a node that has the shard, itself among them: that node, the
 // *borrower*, leads it and has its partitions. Whoever needs one of them beside the data node's residents claims the
 // shard (claims.hpp), and it comes home.
-//
-// A node that is no keeper borrows as a *guest*: it has a copy of just those shards, as a learner. It counts in no
-// majority, so what a cluster outlives does not depend on its guests.
 #pragma once
 
 #include <algorithm>
@@ -27,17 +24,6 @@ struct Loan {
   friend bool operator==(const Loan&, const Loan&) = default;
 };
 
-/// One for a shard at most.
-using Guests = std::map<ShardId, NodeId>;
-
-inline std::optional<NodeId> guest_of(const Guests& guests, ShardId shard) {
-  const auto found = guests.find(shard);
-  return found == guests.end() ? std::nullopt : std::optional(found->second);
-}
-inline std::size_t shards_of(const Guests& guests, NodeId node) {
-  return static_cast<std::size_t>(std::ranges::count(guests, node, &Guests::value_type::second));
-}
-
 /// A fact of the catalog.
 struct Loans {
   std::uint64_t generation = 0;  ///< of the shards; loans of another are void, but for those of shards apart
@@ -46,8 +32,7 @@ struct Loans {
   /// them.
   PartitionId vetted{0};
   std::vector<Loan> shards{};             ///< by shard; those behind its end are at home
-  Guests guests{};                        ///< who is to have a copy, whether it borrows yet or not
-  std::map<ShardId, ReplicaSet> apart{};  ///< each of them is lent, and has no guest
+  std::map<ShardId, ReplicaSet> apart{};  ///< each of them is lent
   /// Of shards that were founded anew on their own, or were apart when all others were.
   std::map<ShardId, std::uint64_t> generations{};
 
@@ -85,13 +70,12 @@ struct Borrower {
   NodeId node;
   bool is_willing = false;               ///< it serves Kafka's clients, does not stop, and has a sound disk
   std::optional<Followers> followers{};  ///< of the loans that it leads, but for those apart
-  Guests guests_in_sync{};               ///< of the shards that it leads; as a guest, itself
   bool has_copies = false;               ///< of any shard
   SetReports apart{};
   Remains remains{};
   std::vector<ShardId> claimed{};  ///< of those apart: only the data node recalls these, for as long as anybody says so
-  DiskRoom room = DiskRoom::ample;  ///< an older node does not say
-  Setup setup{};                    ///< nor this
+  DiskRoom room = DiskRoom::ample;
+  Setup setup{};
   /// Though it is noted as in sync. Said only while no data node serves, which would correct that.
   bool lacks_copies = false;
   friend bool operator==(const Borrower&, const Borrower&) = default;

@@ -58,7 +58,6 @@ struct LaneStatus {
   bool leads_all = false;  ///< that are at home
   /// Of the shards that it leads, if any: those at home, and those that this node has borrowed.
   std::optional<Followers> own{}, borrowed{};
-  Guests guests_in_sync{};              ///< likewise
   std::size_t without_copy = 0;         ///< shards that have no whole replica here, but for those apart
   bool has_copies = false;              ///< whole or not; or still their files
   std::vector<DamagedRange> damaged{};  ///< beyond patching

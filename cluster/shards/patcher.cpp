@@ -68,8 +68,7 @@ void Patcher::answer(ShardReplica& replica, raft::ReplicaId to, const LogRange& 
 }
 
 bool Patcher::is_beyond_patching(const DamagedRange& range) const {
-  return is_ruled_out(range) || hopeless_until_ms_.contains(key_of(range)) ||
-         lane_.options().version.is_before(version_of_patches);
+  return is_ruled_out(range) || hopeless_until_ms_.contains(key_of(range));
 }
 
 void Patcher::patch(ShardReplica& replica, const DamagedRange& range) {
@@ -131,7 +130,7 @@ void Patcher::go_on(Job& job) {
 void Patcher::ask(Job& job) {
   auto others = job.replica.other_members();
   std::erase_if(others, [&](raft::ReplicaId it) { return job.lacking.contains(it.node); });
-  if (others.empty() || !lane_.options().version.has_reached(version_of_patches)) return end(job, false);
+  if (others.empty()) return end(job, false);
   const LogRange wanted{job.range.partition, job.place.base_offset, Offset(job.range.last.value + 1)};
   for (const raft::ReplicaId other : others) job.replica.send(other, PatchWanted{wanted});
 }

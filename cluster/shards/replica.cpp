@@ -67,8 +67,9 @@ void ShardReplica::start() {
   if (is_own) mark_ = *mark;
   if (is_own && recover(stored, tail)) return;
   if (is_own || (!is_whole_ && !founds))  // a journal that is not whole has no marks
-    BRAID_LOG_LIMITED(error, "cluster", {{"shard", shard().value}},
-                      "the journal has lost entries of the shard: its replica here is a new one, and gets a copy");
+    BRAID_LOG_LIMITED(
+        error, "cluster", {{"shard", shard().value}},
+        "the journal has lost entries of the shard: its replica here is replaced, and gets a snapshot transfer");
   if (!founds) return begin_empty({});
   mark_ = {generation, order.own.incarnation, lane_.loop().random() | 1};
   found(stored);
@@ -190,8 +191,7 @@ void ShardReplica::step(raft::ReplicaId from, const RaftFrame& frame) {
   const bool awaits_votes = raft_->role() == raft::Role::candidate && ticks_as_candidate_ < ballot_ticks;
   if (may_lack_entries && is_to_lead && !raft_->leader() && !awaits_votes) raft_->campaign();
   is_steering_due_ |= raft_->leadership() && from.node == wanted_leader();
-  if (raft_->leadership() && raft_->log().members().learners.size() > guest_.has_value())
-    is_steering_due_ |= wanted_voters() > 1;
+  if (raft_->leadership() && !raft_->log().members().learners.empty()) is_steering_due_ |= wanted_voters() > 1;
 }
 
 void ShardReplica::tick() {

@@ -119,10 +119,10 @@ class ShardReplica final : public Quorum {
   /// No majority is in reach until that node has its copy. Clients wait for it, so neither pace nor budget holds it
   /// back.
   bool waits_for_copy_at(NodeId node) const;
-  /// To a follower that waits for one; false if there is none. Who is to take a voter's place in a replica set counts
-  /// as a guest. While many of the lane's are `open` only a joint one, which is not added to these; to look for one is
-  /// as much work.
-  bool make_offer(bool also_to_guest, std::multiset<NodeId>& open);
+  /// Offers a copy to a follower that waits for one, and returns false if there is none. A follower that is to replace
+  /// a voter of a replica set gets an offer only with `also_for_moves`. While many of the lane's offers are `open`,
+  /// only a joint one is made, which is not added to them.
+  bool make_offer(bool also_for_moves, std::multiset<NodeId>& open);
   /// Each has a megabyte on its way at most. Those of empty shards are not counted, but a turn makes no more.
   static constexpr std::size_t most_open_offers = 8;
 
@@ -225,8 +225,7 @@ class ShardReplica final : public Quorum {
   bool is_wanted() const;
   /// Those of all shards, unless it is apart.
   const std::set<NodeId>& keepers() const;
-  std::optional<NodeId> guest() const;
-  /// Another learner is promoted first: as the leader it would wait for that for ever.
+  /// A learner is promoted first: as the leader it would wait for that for ever.
   bool may_lead(raft::ReplicaId replica) const;
   void end_tenure();
 
@@ -293,7 +292,6 @@ class ShardReplica final : public Quorum {
   std::int64_t ballot_at_ms_ = 0;  ///< the last that it has opened for want of a leader, or has heard of
 
   Loan loan_;
-  std::optional<NodeId> guest_;
   std::optional<ReplicaSet> set_;
   std::uint32_t tenure_ = 0, ticks_of_loan_ = 0;
   bool has_tenure_;

@@ -27,7 +27,8 @@ void ShardReplica::look_for_forgotten(raft::ReplicaId from, const RaftFrame& fra
   const auto& followers = raft_->leadership()->followers();
   if (!followers.contains(from) || rejected->hint.index >= followers.at(from).match()) return;
   BRAID_LOG_LIMITED(warning, "cluster", {{"node", from.node.value}, {"shard", shard().value}},
-                    "a replica lacks what it has acknowledged, as if its disk was put back: it gets a copy");
+                    "a replica lacks what it has acknowledged, as if its disk was restored from an old copy: it gets a "
+                    "snapshot transfer");
   hear_follower(from, CopyWanted{});
 }
 

@@ -46,10 +46,9 @@ bool ShardReplica::are_members_as_wanted() const {
   const raft::Membership& members = raft_->log().members();
   const auto is_wanted = [&](raft::ReplicaId member) {
     const auto said = incarnations_.find(member.node);
-    return (keepers().contains(member.node) || (member.node == guest_ && members.is_learner(member))) &&
-           (said == incarnations_.end() || said->second == member.incarnation);
+    return keepers().contains(member.node) && (said == incarnations_.end() || said->second == member.incarnation);
   };
-  return members.voters.size() + members.learners.size() == keepers().size() + guest().has_value() &&
+  return members.voters.size() + members.learners.size() == keepers().size() &&
          members.voters.size() >= wanted_voters() && std::ranges::all_of(members.voters, is_wanted) &&
          std::ranges::all_of(members.learners, is_wanted);
 }
@@ -59,14 +58,12 @@ void ShardReplica::steer_members() {
   std::map<NodeId, std::uint64_t> known = incarnations_;
   for (const auto member : members.everybody()) known.try_emplace(member.node, member.incarnation);
   Roster wanted;
-  const auto want = [&](NodeId node, bool may_vote) {
+  for (const NodeId node : keepers()) {
     if (known.contains(node))
-      wanted.rows.push_back({{{node, known.at(node)}, {}, {}, {.is_meta = may_vote}}});
+      wanted.rows.push_back({{{node, known.at(node)}, {}, {}, {.is_meta = true}}});
     else
       send({node, 0}, RaftFrame{raft_->term(), raft::Heartbeat{}});  // for nobody, so it says who is there
-  };
-  for (const NodeId node : keepers()) want(node, true);
-  if (guest()) want(*guest(), false);
+  }
   const auto is_alive = [&](raft::ReplicaId member) {
     return member == id() || (known.at(member.node) == member.incarnation &&
                               raft_->leadership()->followers().at(member).is_alive(answers_soon));
@@ -132,7 +129,7 @@ void ShardReplica::hear_follower(raft::ReplicaId from, const ShardMessage::Body&
       if (++open->second.failed_reads < reads_before_loss || !std::ranges::all_of(mark_.members.voters, lacks_it_too))
         return;
       BRAID_LOG_LIMITED(error, "damage", {{"node", from.node.value}},
-                        "partition {}, offsets {} to {} cannot be read here: the copy is made without them",
+                        "partition {}, offsets {} to {} cannot be read here: the snapshot transfer omits them",
                         piece.wanted.partition.value, piece.wanted.start.value, piece.lost_until.value - 1);
     } else {
       open->second.failed_reads = 0;
@@ -175,17 +172,16 @@ bool ShardReplica::is_being_copied() const {
   return std::ranges::any_of(offers_, [](const auto& it) { return it.second.is_taken_up; });
 }
 
-bool ShardReplica::make_offer(bool also_to_guest, std::multiset<NodeId>& open) {
+bool ShardReplica::make_offer(bool also_for_moves, std::multiset<NodeId>& open) {
   if (!raft_ || !raft_->leadership()) return false;
   const auto& followers = raft_->leadership()->followers();
   for (auto& [follower, offer] : offers_) {
-    const bool is_further = set_ ? !mark_.members.is_voter(follower) && mark_.members.voters.size() >= wanted_voters()
-                                 : follower.node == guest();
+    const bool is_further = set_ && !mark_.members.is_voter(follower) && mark_.members.voters.size() >= wanted_voters();
     // A keeper that is being filled takes all places for hours, and another may lack only seconds.
     const bool has_room = is_further ? open.size() < most_open_offers / 2
                                      : open.size() < most_open_offers || !open.contains(follower.node);
-    offer.is_alone |= is_further || !lane_.shares_bodies();
-    if ((is_further && !also_to_guest) || (offer.is_alone && !has_room)) continue;
+    offer.is_alone |= is_further;
+    if ((is_further && !also_for_moves) || (offer.is_alone && !has_room)) continue;
     // A follower gives up its tail for a copy, and Raft counts on what that has acknowledged.
     if (offer.is_made || !followers.contains(follower) || followers.at(follower).match() > applied_.index) continue;
     std::map<PartitionId, Offset> ends;
@@ -316,10 +312,7 @@ void ShardReplica::add_status_to(LaneStatus& all) const {
   bool is_second_behind = lane_.order().keepers.size() == 2 && voters.size() == 1;
   for (const auto learner : mark_.members.learners) {
     const bool has_all = has_caught_up(learner) && is_in_sync(learner);
-    if (learner.node != guest_)
-      led->members.insert(learner.node);
-    else if (has_all)
-      all.guests_in_sync.emplace(shard(), learner.node);
+    led->members.insert(learner.node);
     if (has_all && lane_.order().keepers.contains(learner.node)) is_second_behind = false;
   }
   all.is_second_behind |= is_second_behind;

@@ -9,7 +9,7 @@ namespace braid::cluster {
 
 bool ShardReplica::is_kept_here() const {
   const NodeId own = lane_.order().own.node;
-  return keepers().empty() || keepers().contains(own) || guest_ == own || wanted_leader() == own;
+  return keepers().empty() || keepers().contains(own) || wanted_leader() == own;
 }
 
 bool ShardReplica::ask_to_leave() {

@@ -30,7 +30,7 @@ bool ShardReplica::needs_low_disk() const {
 
 bool ShardReplica::lacks_room_for_copy() const {
   if (lane_.serves() && !is_lent()) return false;  // it has come home; publishers have waited, so it lacks little
-  const bool is_newcomer = set_ ? !set_->found.voters.contains(id().node) : guest() == id().node;
+  const bool is_newcomer = set_ && !set_->found.voters.contains(id().node);
   return lane_.options().room() <= (is_newcomer ? DiskRoom::low : DiskRoom::exhausted) || is_spared();
 }
 
@@ -55,7 +55,8 @@ bool ShardReplica::declines_for_room(raft::ReplicaId from, Term term, const raft
     return false;
   end_turn();
   if (raft_ && has_copy() && raft_->leader() == from && raft_->term() == term && is_passed) {
-    BRAID_LOG_LIMITED(warning, "cluster", {}, "the disk is low: this node falls behind the others until it has room");
+    BRAID_LOG_LIMITED(warning, "cluster", {},
+                      "the disk is low: this node falls behind the others until it has free space");
     begin_copying({}, [] {});
   }
   return true;

@@ -20,7 +20,7 @@ namespace braid::cluster {
 struct Followers {
   std::set<NodeId> voters{};   ///< in every one of these shards
   std::set<NodeId> in_sync{};  ///< who of those answers, needs no copy, and has not lagged for long
-  std::set<NodeId> members{};  ///< of any, but for guests
+  std::set<NodeId> members{};  ///< of any
 
   /// Further shards.
   void add(const Followers& other) {

@@ -42,12 +42,8 @@ std::size_t ShardReplica::wanted_voters() const {
   return set_ ? keepers().size() : voters_among_keepers(keepers().size());
 }
 
-std::optional<NodeId> ShardReplica::guest() const {
-  return guest_ && !keepers().contains(*guest_) ? guest_ : std::nullopt;
-}
-
 bool ShardReplica::may_lead(raft::ReplicaId replica) const {
-  return !raft_->log().members().is_learner(replica) || (replica.node == guest_ && replica.node == loan_.borrower);
+  return !raft_->log().members().is_learner(replica);
 }
 
 bool ShardReplica::is_able() const {
@@ -56,11 +52,9 @@ bool ShardReplica::is_able() const {
 
 void ShardReplica::follow_loans(const Loans& loans) {
   const Loan loan = loans.of(shard());
-  const auto guest = guest_of(loans.guests, shard());
   const ReplicaSet* set = loans.set_of(shard());
-  if (loan == loan_ && guest == guest_ && (set ? *set == set_ : !set_)) return;
+  if (loan == loan_ && (set ? *set == set_ : !set_)) return;
   set_ = set ? std::optional(*set) : std::nullopt;
-  guest_ = guest;
   if (std::exchange(loan_, loan) != loan) {
     ticks_of_loan_ = 0;
     has_stood_for_loan_ = false;

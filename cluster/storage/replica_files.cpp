@@ -7,6 +7,7 @@
 
 #include "cluster/nodes/steering.hpp"
 #include "persistence/catalog/commands.hpp"
+#include "persistence/testing/sim_disk.hpp"
 
 namespace braid::cluster {
 namespace {
@@ -65,8 +66,8 @@ IoResult<RemovedFiles> ReplicaFiles::put_back_removed() {
   const auto is_there = [](const WholeFile& file) { return file.exists().value_or(true); };
   const auto news_of = [&](const WholeFile& file, const Outcome<IoError>& done) -> IoResult<RemovedFiles> {
     const std::string removed = file.path() + " was removed, and ";
-    if (done) return RemovedFiles{removed + "has been written anew: it is data, and has to stay", true};
-    if (!is_there(file)) return RemovedFiles{removed + "cannot be written anew yet: " + done.error().what};
+    if (done) return RemovedFiles{removed + "has been written again: it holds data, so do not delete it", true};
+    if (!is_there(file)) return RemovedFiles{removed + "cannot be written again yet: " + done.error().what};
     return Unexpected{done.error()};  // the replica starts anew, from the files that have names
   };
   // A directory that is being emptied has to look so in the end, whichever file goes first.
@@ -103,15 +104,20 @@ IoResult<std::string> ReplicaFiles::read_votes(const StartOrder& order) {
   auto record = VoteFile::parse(*content);
   if (!record)
     return place.path() +
-           " is missing or damaged, so this node does not know what it has promised: remove the files catalog.* there, "
-           "and the cluster takes it as a new one";
+           " is missing or damaged, so this node does not know how it has voted: remove the files catalog.* there, and "
+           "it joins the cluster as a new replica";
+  if (record->version > protocol_version())
+    return fmt::format(
+        "{} was last used by a newer release (cluster protocol version {}, here {}): start that release, or restore "
+        "a backup",
+        place.directory, record->version, protocol_version());
   record_ = std::move(*record);
   const Identity& own = record_.identity;
   if (own.replica.node != order.node || own.address != order.address) {
     if (own.charter)
       return fmt::format(
           "{} is the data directory of node {} at {}, or a copy of it: node {} at {} needs another one (or `braid "
-          "cluster recover`, if it is to go on alone){}",
+          "cluster recover`, to run it alone){}",
           place.directory, own.replica.node.value, own.address, order.node.value, order.address,
           own.replica.node == order.node ? ". If this is that node and DNS lags, set cluster.advertised=" + own.address
                                          : "");
@@ -207,10 +213,31 @@ void ReplicaFiles::become_new_replica(const StartOrder& order) {
   record_.log_record = 0;
 }
 
+/// Recovers a copy of the files in memory. Even to open SQLite's files would change them.
+IoResult<Recovered> ReplicaFiles::recover_copy(StartOrder order) const {
+  const WholeFile& votes = votes_.place();
+  SimDisk memory;
+  for (const char* name : {"catalog.votes", "catalog.log", "catalog.db", "catalog.db-wal", "catalog.db-journal"}) {
+    const WholeFile file{votes.disk, votes.directory, name};
+    const auto content = file.read();
+    if (!content) return Unexpected{content.error()};
+    if (!content->empty()) memory.put(file.path(), std::string(content->view()));
+  }
+  const auto disk = memory.attach({}, {});
+  order.may_upgrade = true;
+  auto found = ReplicaFiles(*disk, votes.directory, defaults_).recover(order);
+  if (found) found->awaits_upgrade = true;
+  return found;
+}
+
 IoResult<Recovered> ReplicaFiles::recover(const StartOrder& order) {
   catalog_.close();
   had_votes_ = true;
   auto refusal = read_votes(order);
+  if (refusal && refusal->empty() && record_.identity.charter && record_.version < protocol_version() &&
+      !order.may_upgrade)
+    return recover_copy(order);
+  record_.version = protocol_version();
   if (refusal && refusal->empty() && !record_.identity.charter) refusal = take_charter(order);
   if (!refusal) return Unexpected{refusal.error()};
   if (!refusal->empty()) return Recovered{*refusal};

@@ -23,6 +23,7 @@ struct StartOrder {
   /// For a node that has none yet. Without founders: it founds a cluster alone, on the catalog that it has.
   std::optional<Charter> charter{};
   std::optional<ReplicaId> given_up{};  ///< the directory must not be this replica any longer
+  bool may_upgrade = false;             ///< it may write to a directory that an older version has used last
 };
 
 struct Recovered {
@@ -32,6 +33,8 @@ struct Recovered {
   LogContent log{};  ///< without the image
   RaftIndex applied{};
   std::optional<CatalogUpdate> update{};
+  /// An older version used the directory last. Nothing was written, and the other fields describe a copy in memory.
+  bool awaits_upgrade = false;
 };
 
 struct RemovedFiles {
@@ -42,7 +45,10 @@ struct RemovedFiles {
 class ReplicaFiles {
  public:
   ReplicaFiles(Disk& disk, const std::string& directory, TopicDefaults defaults)
-      : votes_(disk, directory), log_(disk, directory), catalog_(disk, directory, std::move(defaults)) {}
+      : defaults_(std::move(defaults)),
+        votes_(disk, directory),
+        log_(disk, directory),
+        catalog_(disk, directory, defaults_) {}
 
   /// Counts a start. All that it finds is written anew: after a kill or a failed sync, readable is not durable.
   IoResult<Recovered> recover(const StartOrder& order);
@@ -68,9 +74,11 @@ class ReplicaFiles {
  private:
   IoResult<std::string> read_votes(const StartOrder& order);
   IoResult<std::string> take_charter(const StartOrder& order);
+  IoResult<Recovered> recover_copy(StartOrder order) const;
   IoResult<LogContent> found_log();
   void become_new_replica(const StartOrder& order);
 
+  const TopicDefaults defaults_;
   VoteFile votes_;
   LogFile log_;
   CatalogFile catalog_;

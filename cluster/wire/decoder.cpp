@@ -285,7 +285,8 @@ class Unpacker {
     return {{needed(it.replica()), text(it.address()), maybe(it.charter()), list(it.starts(), max_remembered_starts)},
             {Term{it.term()}, maybe(it.candidate())},
             it.log_record(),
-            list(it.sightings(), max_sightings)};
+            list(it.sightings(), max_sightings),
+            it.version()};
   }
 
   Bytes buffer_;
@@ -310,15 +311,6 @@ std::optional<LogRecord> decode_log_record(const Bytes& sealed) {
 }
 std::optional<VoteRecord> decode_vote_record(const Bytes& sealed) {
   return Unpacker::from<wire::VoteRecord, VoteRecord>(sealed);
-}
-
-std::string versions_problem(const Bytes& first_bytes) {
-  ByteReader in(first_bytes);
-  if (in.take_view(4) != "BRDN") return "it does not speak the protocol of Braid's nodes";
-  const Versions ours = own_versions(), theirs{in.u16(), in.u16()};
-  if (std::max(ours.oldest, theirs.oldest) <= std::min(ours.newest, theirs.newest)) return {};
-  const auto range = [](Versions it) { return std::to_string(it.oldest) + " to " + std::to_string(it.newest); };
-  return "it speaks versions " + range(theirs) + " of the protocol between nodes, and this node " + range(ours);
 }
 
 }  // namespace braid::cluster

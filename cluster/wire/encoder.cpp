@@ -309,7 +309,7 @@ class Packer {
     return wire::CreateVoteRecord(out_, address_of(flat(own.replica)), pack(own.address), pack(own.charter),
                                   structs(own.starts), it.vote.term.value,
                                   it.vote.candidate ? address_of(flat(*it.vote.candidate)) : nullptr, it.log_record,
-                                  structs(it.sightings));
+                                  structs(it.sightings), it.version);
   }
 
   BlockAllocator allocator_;
@@ -333,14 +333,6 @@ Bytes encode_log_record(const LogRecord& record) {
 }
 Bytes encode_vote_record(const VoteRecord& record) {
   return Packer().sealed(record);
-}
-
-Bytes encode_versions(Versions versions) {
-  ByteWriter out(versions_bytes);
-  out.raw("BRDN");
-  out.u16(versions.oldest);
-  out.u16(versions.newest);
-  return out.finish();
 }
 
 }  // namespace braid::cluster

@@ -1,7 +1,7 @@
 // Braid, Apache-2.0.
 //
-// What nodes say to each other. A connection begins with the versions that each end speaks, in a form that never
-// changes; then come frames, each a sealed FlatBuffer (sealed.hpp). Pure: tests/fuzz/cluster_wire_fuzz.cpp runs it.
+// What nodes say to each other. A connection begins with a greeting from each end (greeting.hpp); then come
+// frames, each a sealed FlatBuffer (sealed.hpp). Pure: tests/fuzz/cluster_wire_fuzz.cpp runs it.
 #pragma once
 
 #include "cluster/nodes/roster.hpp"
@@ -62,10 +62,5 @@ struct Frame {
 
 Bytes encode_frame(const Frame& frame);
 std::optional<Frame> decode_frame(const Bytes& sealed);
-
-inline constexpr std::size_t versions_bytes = 8;
-Bytes encode_versions(Versions versions = own_versions());
-/// Why there is no talking to a peer that begins so; empty if there is.
-std::string versions_problem(const Bytes& first_bytes);
 
 }  // namespace braid::cluster

@@ -8,6 +8,14 @@ function(braid_use_cluster_schema target)
     OUTPUT ${generated}/cluster/wire/cluster_generated.h
     COMMAND ${FLATC} --cpp --scoped-enums --cpp-std c++17 -o ${generated}/cluster/wire ${schema}
     DEPENDS ${schema} VERBATIM)
+  # The greeting carries a checksum of the schema. Comments and spacing do not count.
+  set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${schema})
+  file(READ ${schema} forms)
+  string(REGEX REPLACE "//[^\n]*" "" forms "${forms}")
+  string(REGEX REPLACE "[ \t\r\n]+" " " forms "${forms}")
+  string(SHA256 checksum "${forms}")
+  string(SUBSTRING ${checksum} 0 8 checksum)
+  file(CONFIGURE OUTPUT ${generated}/cluster/wire/wire_checksum.h CONTENT "#define BRAID_WIRE_CHECKSUM 0x@checksum@u\n" @ONLY)
   add_custom_target(${target}_schema DEPENDS ${generated}/cluster/wire/cluster_generated.h)
   add_dependencies(generated_headers ${target}_schema)
   target_sources(${target} PRIVATE ${generated}/cluster/wire/cluster_generated.h)

@@ -14,6 +14,19 @@ inline void cut_one_way(SimNode& from, SimNode& to) {
   sender.network_switch().hold_one_way(sender.host().node, static_cast<SimLoop&>(to.loop()).host().node);
 }
 
+/// Every packet from `from` to `to` takes so much longer, also after restarts. The other direction is not affected.
+inline void delay_link(SimNode& from, SimNode& to, std::int64_t delay_us) {
+  auto& sender = static_cast<SimLoop&>(from.loop());
+  sender.network_switch().delay_link(sender.host().node, static_cast<SimLoop&>(to.loop()).host().node, delay_us);
+}
+
+/// Breaks one of the connections between two nodes, and returns false if there is none. Each end notices on its own,
+/// within two seconds. The other connections stay, and new ones can be made.
+inline bool break_connection(SimNode& a, SimNode& b) {
+  auto& one = static_cast<SimLoop&>(a.loop());
+  return one.network_switch().break_connection(one.host().node, static_cast<SimLoop&>(b.loop()).host().node);
+}
+
 /// What the node asks of its disk, or offloads, completes only when this is taken back. A restart ends it too.
 inline void hang_disk(SimNode& node, bool hangs) {
   static_cast<SimLoop&>(node.loop()).hang_disk(hangs);

@@ -130,6 +130,17 @@ void SimSwitch::block(std::size_t a, std::size_t b, Blocked how) {
       if (pair(connection->loop(0).host().node, connection->loop(1).host().node) == pair(a, b)) connection->break_off();
 }
 
+bool SimSwitch::break_connection(std::size_t a, std::size_t b) {
+  std::vector<std::shared_ptr<SimConnection>> open;
+  for (const auto& [number, weak] : connections_)
+    if (auto connection = weak.lock(); connection && connection->is_open())
+      if (pair(connection->loop(0).host().node, connection->loop(1).host().node) == pair(a, b))
+        open.push_back(std::move(connection));
+  if (open.empty()) return false;
+  open[core_.random.below(open.size())]->break_off();
+  return true;
+}
+
 void SimSwitch::unblock(std::size_t a, std::size_t b) {
   blocked_.erase(pair(a, b));
   held_ways_.erase({a, b});
@@ -141,7 +152,9 @@ void SimSwitch::unblock(std::size_t a, std::size_t b) {
 }
 
 void SimSwitch::send(std::size_t from, SimLoop& to, SimEvent kind, std::uint64_t detail, std::function<void()> run) {
-  core_.in(core_.packet_delay_us(), to, kind, detail, [this, from, &to, kind, detail, run = std::move(run)] {
+  const auto link = link_delays_us_.find({from, to.host().node});
+  const std::int64_t delay_us = core_.packet_delay_us() + (link == link_delays_us_.end() ? 0 : link->second);
+  core_.in(delay_us, to, kind, detail, [this, from, &to, kind, detail, run = std::move(run)] {
     switch (blocked(from, to.host().node)) {
       case Blocked::no:
         return run();

@@ -48,6 +48,10 @@ class SimSwitch {
   void block(std::size_t a, std::size_t b, Blocked how);
   void hold_one_way(std::size_t from, std::size_t to);
   void unblock(std::size_t a, std::size_t b);
+  /// Every packet from one node to the other takes so much longer. The opposite direction is not affected.
+  void delay_link(std::size_t from, std::size_t to, std::int64_t delay_us) { link_delays_us_[{from, to}] = delay_us; }
+  /// Breaks one connection between the two nodes, chosen by the seed. Returns false if there is none.
+  bool break_connection(std::size_t a, std::size_t b);
   /// Runs `run` on `to` when a packet from node `from` arrives, unless it is held up or lost on the way.
   void send(std::size_t from, SimLoop& to, SimEvent kind, std::uint64_t detail, std::function<void()> run);
 
@@ -75,7 +79,8 @@ class SimSwitch {
   std::vector<std::uint64_t> sent_bytes_;
   std::map<std::pair<std::size_t, std::uint16_t>, std::vector<SimListener*>> listeners_;
   std::map<Pair, Blocked> blocked_;
-  std::set<Pair> held_ways_;  ///< from, to
+  std::set<Pair> held_ways_;                     ///< from, to
+  std::map<Pair, std::int64_t> link_delays_us_;  ///< from, to
   std::map<Pair, std::vector<Held>> held_;
   std::map<std::uint64_t, std::weak_ptr<SimConnection>> connections_;
   std::uint64_t connection_numbers_ = 0;

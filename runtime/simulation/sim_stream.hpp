@@ -27,6 +27,8 @@ class SimConnection : public std::enable_shared_from_this<SimConnection> {
 
   SimLoop& loop(int end) { return *ends_[end].loop; }
   bool broken() const { return broken_; }
+  /// Neither end has closed it, and it has not broken.
+  bool is_open() const { return !broken_ && !ends_[0].finished && !ends_[1].finished; }
   /// Both ends hear of it, sooner or later; what is under way is lost.
   void break_off();
   /// This end's machine is gone.

@@ -148,7 +148,7 @@ set_tests_properties("clients: python idle" PROPERTIES LABELS "clients;long")
 # or BRAID_RUNS.
 foreach(part nodes_test.Forming nodes_test.GoingOn refusing_test settings_test access_test unlike_test inflating_test
     shards_test.Failover shards_test.Copies outliving_test any_node_test stranded_test places_test
-    spread_test.Lending spread_test.ComingHome guests_test.Guests faults_test.Faults faults_test.Upgrades cuts_test
+    spread_test.Lending spread_test.ComingHome leaders_test faults_test.Faults faults_test.Upgrades cuts_test
     transactions_test deposed_test put_back_test apart_test.Sharing apart_test.Gathering apart_test.Losing disks_test
     changes_test names_test damage_test listeners_test floods_test crowds_test refusals_test)
   string(REGEX REPLACE "^[a-z]*_test\\.|_test" "" name ${part})
@@ -172,7 +172,7 @@ foreach(name Faults Upgrades cuts transactions)
 endforeach()
 # Whole nodes in virtual time; `./dev test long simulation` takes 10,000 seeds, or BRAID_SEEDS.
 add_test(NAME "simulation of whole clusters" COMMAND ${python} -B -m unittest -v simulation_test simulation_apart_test
-  simulation_lasting_test
+  simulation_lasting_test simulation_links_test
   WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR}/python)
 # No run depends on the allocator, and none is asked for its memory: with these it takes about a tenth less.
 set(allocator glibc.malloc.hugetlb=1:glibc.malloc.tcache_count=4000:glibc.malloc.top_pad=67108864)
@@ -308,6 +308,11 @@ braid_python_suite(matrix PACKAGES ${BRAID_CLIENTS_CACHE}/python/packages MODULE
 # What was released keeps working.
 braid_python_suite("released interface" PACKAGES ${CMAKE_CURRENT_SOURCE_DIR}:${BRAID_CLIENTS_CACHE}/python/packages
   MODULES released_interface_test ENVIRONMENT BRAID_EXAMPLES=${CMAKE_BINARY_DIR}/examples)
+foreach(part Opening Upgrade)
+  braid_python_suite("released data ${part}" PACKAGES ${CMAKE_CURRENT_SOURCE_DIR}:${BRAID_CLIENTS_CACHE}/python/packages
+    MODULES released_data_test.${part})
+  set_tests_properties("clients: python released data ${part}" PROPERTIES RESOURCE_LOCK addresses_of_fixtures)
+endforeach()
 braid_python_suite("allow unauthenticated" PACKAGES ${CMAKE_CURRENT_SOURCE_DIR} MODULES allow_unauthenticated_test)
 
 # The code of the quick start, and the README's first five minutes.
@@ -315,7 +320,8 @@ braid_python_suite("quick start" MODULES quick_start_test ENVIRONMENT BRAID_CLIE
 set_property(TEST "clients: python quick start" APPEND PROPERTY FIXTURES_REQUIRED clients_java)
 
 # The tiers (tests/CMakeLists.txt). A quick suite may use only the packages that `./dev test` installs.
-foreach(name packages paho librdkafka "pika messages" proton matrix "cluster Failover" "released interface")
+foreach(name packages paho librdkafka "pika messages" proton matrix "cluster Failover" "released interface"
+    "released data Opening" "released data Upgrade")
   set_property(TEST "clients: python ${name}" APPEND PROPERTY LABELS quick)
   set_property(TEST "clients: python ${name}" PROPERTY COST 50)
 endforeach()
@@ -328,7 +334,7 @@ endforeach()
 file(GLOB unnamed RELATIVE ${CMAKE_CURRENT_SOURCE_DIR}/python CONFIGURE_DEPENDS python/*_test.py)
 list(TRANSFORM unnamed REPLACE "\\.py$" "")
 get_directory_property(named BRAID_PYTHON_MODULES)
-list(REMOVE_ITEM unnamed simulation_test simulation_apart_test simulation_lasting_test ${named})
+list(REMOVE_ITEM unnamed simulation_test simulation_apart_test simulation_lasting_test simulation_links_test ${named})
 if(unnamed)
   message(SEND_ERROR "no suite of tests/clients/CMakeLists.txt runs: ${unnamed}")
 endif()

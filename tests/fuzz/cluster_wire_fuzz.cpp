@@ -6,6 +6,7 @@
 
 #include "cluster/shards/records.hpp"
 #include "cluster/wire/frames.hpp"
+#include "cluster/wire/greeting.hpp"
 #include "cluster/wire/records.hpp"
 
 using namespace braid;
@@ -26,7 +27,7 @@ void round_trip(const Bytes& input, Decode decode, Encode encode) {
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   const Bytes raw = Bytes::copy(std::span(data, size)), sealed = seal(raw.span());
-  versions_problem(raw);
+  if (const auto greeting = decode_greeting(raw)) greeting_problem(*greeting);
   round_trip(raw, decode_frame, encode_frame);
   round_trip(sealed, decode_frame, encode_frame);
   round_trip(sealed, decode_proposal, encode_proposal);

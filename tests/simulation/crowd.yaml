@@ -1,4 +1,4 @@
-# Many guests, who all tell the catalog of themselves at once whenever a keeper comes or goes. A seed takes some
+# Many nodes, which all tell the catalog of themselves at once whenever a keeper comes or goes. A seed takes some
 # seconds, and some minutes with `--nodes 64`.
 nodes: [9, 12, 17]
 shards: [256, 64]

@@ -52,6 +52,8 @@ class FakeAdmin final : public AdminApi {
     TopicDescription description{at->second, {}, describe_topic_config(at->second.config, {})};
     for (std::int32_t i = 0; i < at->second.partitions; ++i)
       description.partitions.push_back({PartitionIndex(i), Offset(10), Offset(20 + i), 300});
+    description.shards.assign(description.partitions.size(), ShardId{128});
+    description.assignments.emplace(ShardId{128}, cluster::Assignment::only(NodeId{1}));
     reply(description);
   }
   void list_vhosts(AdminReply<std::vector<VhostInfo>> reply) override {

@@ -145,8 +145,8 @@ constexpr CallText kTopicsCalls[] = {
     {"POST /api/v1/topics", "Creates a topic", "Topic", "",
      "{name:text partitions?:int(1..2147483647) config?:map(text|int)}", "201"},
     {"GET /api/v1/topics/{topic}", "A topic, its partitions and its settings",
-     "{topic:Topic partitions:[{partition:int log_start:int end:int bytes:int}] settings:map({value:text "
-     "default:bool})}"},
+     "{topic:Topic partitions:[{partition:int log_start:int|null end:int|null bytes:int|null shard:int leader:int "
+     "replicas:[int] in_sync:[int]}] settings:map({value:text default:bool})}"},
     {"PATCH /api/v1/topics/{topic}", "Changes a topic's settings, or adds partitions", "Topic", "",
      "{config?:map(text|int|null) partitions?:int(1..2147483647) dry_run?:bool}"},
     {"DELETE /api/v1/topics/{topic}", "Deletes a topic and its messages", "{deleted:text}"},
@@ -230,7 +230,7 @@ constexpr CallText kQueuesCalls[] = {
 constexpr CallText kClusterCalls[] = {
     {"GET /api/v1/cluster", "The cluster's status",
      "{cluster_id:text state:text version:int to_upgrade:[int] wished:[int] asked:int leader:int|null term:int|null "
-     "nodes:[Node] problems:[text] own_problems:[text] differences:[text]}"},
+     "has_majority:bool nodes:[Node] problems:[text] own_problems:[text] differences:[text]}"},
     {"GET /api/v1/nodes", "The cluster's nodes", "{nodes:[Node]}"},
     {"GET /api/v1/nodes/{node}", "A node, by its ID or as self", "Node"},
     {"DELETE /api/v1/nodes/{node}", "Removes a node from the cluster", "{removed:int}", "{force?:bool}"},
@@ -241,6 +241,10 @@ constexpr CallText kClusterCalls[] = {
     {"DELETE /api/v1/cluster/replicas", "Restores automatic placement", "{wished:[int]}"},
     {"PUT /api/v1/cluster/leader", "Makes an in-sync node the data node", "{appointed:int}", "",
      "{node:int(0..2147483647)}"},
+    {"GET /api/v1/shards", "Each shard with its leader, replicas and in-sync replicas",
+     "{shards:[{shard:int kind:'state'|'topic' leader:int replicas:[int] in_sync:[int] preferred_leader:int|null}]}"},
+    {"PUT /api/v1/shards/{shard}/leader", "Starts moving the leader of a topic shard to an in-sync replica",
+     "{shard:int preferred_leader:int}", "", "{node:int(0..2147483647)}"},
     {"POST /api/v1/cluster/join-tokens", "Creates a join token for new nodes", "{token:text address:text}", "",
      "{valid_for:text host?:text}"},
     {"GET /api/v1/settings", "The shared settings", "Settings"},

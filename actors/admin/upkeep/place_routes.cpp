@@ -1,7 +1,11 @@
 // Braid, Apache-2.0.
 //
-// An operator's word on where the shards are. They are all on the same nodes, so it is one word for all.
+// The routes that show where the shards are, and that move their replicas and leaders.
+#include <fmt/core.h>
+
 #include "actors/admin/call/call.hpp"
+#include "config/units.hpp"
+#include "model/internal_topics.hpp"
 
 namespace braid {
 namespace {
@@ -33,7 +37,45 @@ void appoint_leader(AdminCall& call) {
   direct_cluster(call, {cluster::Direction::Kind::lead, {node}}, Json::Object{{"appointed", node.value}});
 }
 
+/// State shards hold queues, sessions and the broker's own topics. The others hold only clients' topics.
+bool is_state_shard(const Services& services, ShardId shard) {
+  const TopicRef one_partition_for_each = services.directory.find(kQueuesTopic);
+  return !one_partition_for_each || shard.value < one_partition_for_each->partitions.size();
+}
+
+Json shard_json(const Services& services, const cluster::MemberStatus* status, ShardId shard) {
+  const cluster::Assignment assignment = cluster::assignment_of(status, NodeId{services.settings.node_id}, shard);
+  Json::Object row{{"shard", std::int64_t{shard.value}}, {"kind", is_state_shard(services, shard) ? "state" : "topic"}};
+  add_assignment(row, assignment);
+  row.emplace_back("preferred_leader", assignment.preferred_leader ? Json(assignment.preferred_leader->value) : Json());
+  return row;
+}
+
+void list_shards(AdminCall& call) {
+  const auto status = call.services.member->status();
+  Json::Array shards;
+  for (ShardId shard{0}; shard.value < call.services.shard_homes.size(); ++shard.value)
+    shards.push_back(shard_json(call.services, status.get(), shard));
+  call.answer(Json::Object{{"shards", std::move(shards)}});
+}
+
+void move_shard_leader(AdminCall& call) {
+  const auto number = parse_integer(call.names.front());
+  if (!number || *number < 0 || *number >= std::ssize(call.services.shard_homes))
+    return call.fail(404, "unknown_shard", "there is no shard " + call.names.front(), "GET /api/v1/shards lists them");
+  const ShardId shard{static_cast<std::uint32_t>(*number)};
+  const NodeId node{static_cast<std::int32_t>(call.given.number("node", 0))};
+  if (call.services.member->status() && is_state_shard(call.services, shard))
+    return call.invalid(
+        fmt::format("shard {} is a state shard, and the data node leads all of those together", shard.value),
+        "`braid partition transfer` moves them all");
+  direct_cluster(call, {.kind = cluster::Direction::Kind::lead_shard, .nodes = {node}, .shard = shard},
+                 Json::Object{{"shard", *number}, {"preferred_leader", node.value}});
+}
+
 constexpr AdminRoute kPlaceRoutes[] = {
+    {"GET", "/api/v1/shards", kLookAtCluster, task_of_any_node<list_shards>},
+    {"PUT", "/api/v1/shards/*/leader", kAdminister, task_of_any_node<move_shard_leader>, AdminRoute::Body::needed},
     {"PUT", "/api/v1/cluster/replicas", kAdminister, task_of_any_node<place_replicas<true>>, AdminRoute::Body::needed},
     {"DELETE", "/api/v1/cluster/replicas", kAdminister, task_of_any_node<place_replicas<false>>},
     {"PUT", "/api/v1/cluster/leader", kAdminister, task_of_any_node<appoint_leader>, AdminRoute::Body::needed},

@@ -1,8 +1,8 @@
 // Braid, Apache-2.0.
 //
-// AlterPartitionReassignments: the keepers in any order, and perhaps one more node, are a wish for the leader and the
-// guest of the partition's shard. But all shards have the same keepers, so a wish for others moves all, and there can
-// be only one such wish at a time. To take it back leaves the replicas where they have got to.
+// AlterPartitionReassignments: the keepers in any order are a wish for the leader of the partition's shard. But all
+// shards have the same keepers, so a wish for others moves all, and there can be only one such wish at a time. To take
+// it back leaves the replicas where they have got to.
 //
 // Where shards are kept apart, any nodes are a wish for the replica set of that one shard.
 #include "actors/kafka/brokers.hpp"
@@ -13,7 +13,7 @@
 namespace braid::kafka {
 namespace {
 
-/// To take back the wish for a guest or a replica set is to wish for these.
+/// To take back the wish for a replica set is to wish for these.
 std::vector<std::int32_t> as_they_are(const Brokers& brokers, ShardId shard) {
   std::vector<std::int32_t> ids = brokers.replicas;
   if (const cluster::ReplicaSet* set = brokers.loans->set_of(shard)) {

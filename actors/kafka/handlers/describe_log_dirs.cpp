@@ -41,8 +41,7 @@ struct LogDirsWork {
       const ShardId shard = topic->partition(PartitionIndex{index})->shard;
       if (topic->settings.durability == Durability::memory) return !keeps;
       if (const cluster::ReplicaSet* set = brokers.loans->set_of(shard)) return !set->found.members.contains(own);
-      return !keeps && std::ranges::count(brokers.filling, own.value) == 0 &&
-             cluster::guest_of(brokers.loans->guests, shard) != own;
+      return !keeps && std::ranges::count(brokers.filling, own.value) == 0;
     });
     if (!known.empty()) wanted.emplace_back(topic, std::move(known));
   }

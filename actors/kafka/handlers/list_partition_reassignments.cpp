@@ -1,7 +1,7 @@
 // Braid, Apache-2.0.
 //
-// ListPartitionReassignments: while one partition moves to the keepers that were wished, all do. A guest or a replica
-// set that was wished gets the partitions of one shard. What the cluster moves by itself is listed too, so that tools
+// ListPartitionReassignments: while one partition moves to the keepers that were wished, all do. A replica set that
+// was wished gets the partitions of one shard. What the cluster moves by itself is listed too, so that tools
 // which restart or remove brokers wait for it.
 #include "actors/kafka/brokers.hpp"
 #include "actors/kafka/handlers/handlers.hpp"

@@ -37,11 +37,9 @@ void drop_logs(ShardLog& shard, PartitionId partition) {
   if (shard.knows(reservations_of(partition))) shard.drop(reservations_of(partition), [](Errc) {});
 }
 
-/// An append sees to its own. But nothing was reserved while the node was alone, or beside an older version.
+/// An append sees to its own. But nothing was reserved while the node was alone.
 void reserve_given_offsets(LogServices& services, ShardId shard, PartitionId partition) {
-  if (!services.is_replicated() || !services.serves(shard) ||
-      services.lane->options().version.is_before(cluster::version_of_reservations))
-    return;
+  if (!services.is_replicated() || !services.serves(shard)) return;
   // If it is refused, the next sweep tries again.
   if (const auto state = services.journal_of(shard).state(partition); state.disk_end < state.end)
     (void)reserve_offsets(services.log_of(shard), partition, Offset(state.end.value - 1));

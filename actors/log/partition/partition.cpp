@@ -202,8 +202,7 @@ void Partition::append_to_log(const AppendBatch& request, const BatchHeader& hea
     const auto first = log_.producers(placement_.id).transactions().open_from(header.producer_id);
     if (first.value_or(Offset(0)) < log_.state(placement_.id).disk_end) durability = Durability::sync;
   }
-  if (durability == Durability::memory && !topic_->internal && services_.is_replicated() &&
-      !services_.lane->options().version.is_before(cluster::version_of_reservations))
+  if (durability == Durability::memory && !topic_->internal && services_.is_replicated())
     if (const Errc refused = reserve_offsets(log_, placement_.id, pending.last_offset); refused != Errc::none)
       return put_off(header), refuse(promise, refused, to_string(refused));
   if (const Errc refused = note_names(request.once, pending.base_offset); refused != Errc::none)

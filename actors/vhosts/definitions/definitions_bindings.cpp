@@ -65,8 +65,7 @@ void DefinitionsKeeper::bind(const DefineBinding& request, Promise<Defined> prom
 
 /// One that deletes itself would stay for ever when its queues have gone with a node.
 bool DefinitionsKeeper::is_kept(bool durable, bool auto_delete) const {
-  return durable || (!auto_delete && services_.is_replicated() &&
-                     services_.lane->options().version.has_reached(cluster::version_of_kept_exchanges));
+  return durable || (!auto_delete && services_.is_replicated());
 }
 
 bool DefinitionsKeeper::is_kept(const Vhost& topology, ExchangeNumber source, Destination to) const {

@@ -1,6 +1,6 @@
 // Braid, Apache-2.0.
 //
-// `braid cluster ...`, `braid node ...`, `braid partition ...` and `braid health`.
+// `braid cluster ...`, `braid node ...`, `braid partition ...`, `braid shard ...` and `braid health`.
 #include <algorithm>
 #include <set>
 #include <thread>
@@ -23,12 +23,13 @@ std::string path_of_node(const Call& call) {
   return "/api/v1/nodes/" + call.operands[0];
 }
 
-/// The cluster's status once it is as wanted. `otherwise` says what is not so at `--timeout`.
-Json await_cluster(Call& call, const std::function<bool(const Json&)>& is_wanted, const std::string& otherwise) {
+/// Returns the answer at `path` once it is as wanted. `otherwise` is the error at `--timeout`.
+Json await_answer(Call& call, const std::string& path, const std::function<bool(const Json&)>& is_wanted,
+                  const std::string& otherwise) {
   const std::int64_t until_us = monotonic_us() + 1000 * call.duration_ms("timeout", 300'000);
   for (; monotonic_us() < until_us; std::this_thread::sleep_for(std::chrono::milliseconds(100))) try {
       // The node that is asked starts anew when it gives up the shards: it says 504, then 503 or nothing.
-      const auto answer = call.admin().exchange("GET", "/api/v1/cluster");
+      const auto answer = call.admin().exchange("GET", path);
       if (answer.status == 504) continue;
       if (answer.status != 200) fail_refused(answer);
       if (Json state = parse_json(answer.body).value_or({}); is_wanted(state)) return state;
@@ -36,6 +37,10 @@ Json await_cluster(Call& call, const std::function<bool(const Json&)>& is_wanted
       if (failure.exit_code != exit_code::unhealthy) throw;
     }
   fail(otherwise, exit_code::unhealthy);
+}
+
+Json await_cluster(Call& call, const std::function<bool(const Json&)>& is_wanted, const std::string& otherwise) {
+  return await_answer(call, "/api/v1/cluster", is_wanted, otherwise);
 }
 
 /// Only such a status shows that a request was overruled. A node that has just been started, or has no majority, may
@@ -94,6 +99,9 @@ void cluster_status(Call& call) {
     print_table(call.out, rows);
     print_section(call.out, answer.items("nodes"), node_columns);
   });
+  // Older brokers do not send `has_majority`.
+  if (text_of(answer, "has_majority") == "false" || member_of(answer, "leader") == Json())
+    call.exit_code = exit_code::unhealthy;
 }
 
 void cluster_join_token(Call& call) {
@@ -112,15 +120,14 @@ void cluster_recover(Call& call) {
   const std::string& path = settings.storage.path;
   if (const auto lack = find_lack_of_messages(settings)) call.err << "braid: " << *lack << "\n";
   if (!call.has("force"))
-    fail(
-        "this makes " + path +
-        " the data of a node alone. Changes of topics, users, rules and settings that had not reached it are lost, and "
-        "some that nobody was told of may take effect; and so it is with messages, queues and sessions. The other "
-        "nodes have to be emptied before they start again. If that is meant, say --force");
+    fail("this makes " + path +
+         " the data directory of a single node. Changes to topics, users, ACLs, settings, messages, queues and "
+         "sessions that had not reached it are lost, and some that were never acknowledged may take effect. Empty the "
+         "other nodes' data directories before they start again. To continue, add --force");
   if (const auto left = leave_lost_cluster(settings); !left) fail(left.error());
-  call.out
-      << path
-      << " is the data of a node alone: start it without seeds, and let others join it (`braid cluster join-token`)\n";
+  call.out << path
+           << " is now the data directory of a single node: start it without seeds, and let others join it (`braid "
+              "cluster join-token`)\n";
 }
 
 void node_list(Call& call) {
@@ -157,13 +164,13 @@ void node_undrain(Call& call) {
 }
 
 void node_remove(Call& call) {
-  call.confirm("Take node " + call.operands[0] + " out of the cluster for good?");
+  call.confirm("Take node " + call.operands[0] + " out of the cluster permanently?");
   const Json answer = call.ask("DELETE", path_of_node(call) + (call.has("force") ? "?force=true" : ""));
   call.say(answer, "removed node " + text_of(answer, "removed"));
 }
 
 void cluster_rebalance(Call& call) {
-  call.say(call.ask("DELETE", "/api/v1/cluster/replicas"), "the cluster chooses where the copies are, and who leads");
+  call.say(call.ask("DELETE", "/api/v1/cluster/replicas"), "the cluster now places replicas and leaders itself");
 }
 
 void partition_move(Call& call) {
@@ -179,11 +186,12 @@ void partition_move(Call& call) {
         nodes_whose_shards(cluster, {"behind", "share"}).empty())
       return true;
     if (is_up_to_date(cluster) && !std::ranges::is_permutation(cluster.items("wished"), nodes))
-      fail("the move was taken back or replaced meanwhile, or one of its nodes was drained or removed");
+      fail("the move was cancelled or replaced, or one of its nodes was drained or removed");
     return false;
   };
-  call.say(await_cluster(call, are_there, "they are still being moved; `braid cluster status` shows how far"),
-           "all partitions are on " + these);
+  call.say(
+      await_cluster(call, are_there, "the partitions are still being moved; `braid cluster status` shows the progress"),
+      "all partitions are on " + these);
 }
 
 void partition_transfer(Call& call) {
@@ -198,13 +206,43 @@ void partition_transfer(Call& call) {
     if (leaders.empty() || !is_up_to_date(cluster)) return false;
     const std::int64_t leader = *leaders.begin();
     if (transfer.is_overruled(leader, monotonic_us()))
-      fail("node " + std::to_string(leader) + " is the data node: another request or a failure has come between");
+      fail("node " + std::to_string(leader) + " is the data node: another request or a failure replaced this transfer");
     // A drained node is never ready.
     return leader == id && (node_in_cluster(cluster, number_of(cluster, "asked")).text("drain") != "no" ||
                             call.admin().exchange("GET", "/readyz").status == 200);
   };
   call.say(await_cluster(call, leads, node + " does not lead yet; `braid cluster status` says why"),
            node + " is the data node");
+}
+
+void shard_list(Call& call) {
+  const Json answer = call.ask("GET", "/api/v1/shards");
+  call.show_list(answer, answer.items("shards"),
+                 {"shard", "kind", "leader", "replicas", "in_sync", "PREFERRED=preferred_leader"});
+}
+
+void shard_move(Call& call) {
+  const auto shard = parse_integer(call.operands[0]);
+  if (!shard || *shard < 0) fail_usage("SHARD: expected the number of a shard, not '" + call.operands[0] + "'");
+  const std::int64_t id = node_named(call.operands[1]);
+  const std::string name = "shard " + std::to_string(*shard), node = "node " + std::to_string(id);
+  const Json begun =
+      call.ask("PUT", "/api/v1/shards/" + std::to_string(*shard) + "/leader", Json::Object{{"node", id}});
+  if (call.has("no-wait")) return call.say(begun, "the leader of " + name + " is moving to " + node);
+  const auto row_in = [&](const Json& list) -> const Json& {
+    const auto rows = list.items("shards");
+    if (*shard >= std::ssize(rows)) fail("the broker does not list " + name);
+    return rows[static_cast<std::size_t>(*shard)];
+  };
+  const auto has_moved = [&](const Json& list) {
+    if (member_of(row_in(list), "preferred_leader") != Json(id))
+      fail("the move was cancelled or replaced, or a replica of the shard was drained or removed");
+    return number_of(row_in(list), "leader") == id;
+  };
+  const Json list =
+      await_answer(call, "/api/v1/shards", has_moved,
+                   node + " does not lead " + name + " yet; see `braid shard list` and `braid cluster status`");
+  call.say(row_in(list), node + " leads " + name);
 }
 
 }  // namespace braid::cli

@@ -35,7 +35,7 @@ void print_moves(Call& call, std::span<const Json> moves, const Columns& columns
   if (call.has("dry-run")) call.out << "nothing was changed\n";
 }
 
-const Columns partition_columns{"partition", "log_start", "end", "bytes"};
+const Columns partition_columns{"partition", "log_start", "end", "bytes", "shard", "leader", "replicas", "in_sync"};
 
 }  // namespace
 

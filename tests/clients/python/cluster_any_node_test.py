@@ -212,7 +212,7 @@ class AnyNode(ShardsCase):
         calls = [(method.upper(), re.sub("{.*?}", "none", path)) for path in paths for method in paths[path]
                  if method != "parameters" and not re.search("tail|steps|trace|doctor|backups|openapi", path)]  # streams, and slow ones
         self.assertGreater(len(calls), 100)
-        self.assertEqual([each for each in calls if b"and answers this" in call(*each)], [])
+        self.assertEqual([each for each in calls if b"only it can answer" in call(*each)], [])
 
     def test_who_does_not_read_holds_up_nobody_and_goes(self):
         one, two, three = self.formed("limits.send_timeout=2s", "node.loops=1")

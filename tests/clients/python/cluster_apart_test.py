@@ -13,12 +13,13 @@ import greedy_clients as greedy
 import kafka_requests
 from broker import HOST, eventually
 from cluster_clients import amqp_channel, kafka_settings
-from cluster_guests_test import SMALL_FILES
 from cluster_spread_test import INVALID_ASSIGNMENT, PARTITIONS, SpreadCase
 from secured import Mqtt
 from tls_case import PATIENCE_S
 
 APART = ("cluster.spread_replicas=true", "cluster.spread_replicas_after=0s")
+SMALL_FILES = ("storage.retention_check_interval=200ms", "storage.checkpoint_interval=1s", "storage.file_bytes=2MiB",
+               "topic_defaults.max_message_bytes=1MiB")
 
 
 class ApartCase(SpreadCase):
@@ -117,7 +118,7 @@ class Sharing(ApartCase):
             producer.flush(PATIENCE_S)
             return told
 
-        eventually(lambda: "kept apart are under-replicated" in str(one.status()) and "behind" in str(one.status()["problems"]))
+        eventually(lambda: "replica sets are under-replicated" in str(one.status()) and "behind" in str(one.status()["problems"]))
         eventually(lambda: errors() == {0: "NOT_ENOUGH_REPLICAS", 1: None}, errors)
 
     def test_operators_see_what_the_data_node_does_not_have(self):
@@ -138,7 +139,7 @@ class Sharing(ApartCase):
 
         four.kill()
         five.kill()
-        eventually(lambda: "kept apart have no majority" in str(one.status()) and one.figure_of_shards("leaderless") > 0)
+        eventually(lambda: "replica sets have no reachable in-sync majority" in str(one.status()) and one.figure_of_shards("leaderless") > 0)
         self.assertEqual(one.probe(f"/api/v1/topics/{topic}/messages"), 503)
         self.assertNotIn('topic="orders",partition', exported())
 
@@ -188,7 +189,7 @@ class Gathering(ApartCase):
         three.kill()  # so that the keepers cannot have it
         waiting, other = Mqtt(one.ports["mqtt"]), Mqtt(one.ports["mqtt"])
         waiting.client.subscribe("feed/#", 1)
-        one.says("the keepers fetch them")
+        one.says("they are copied to its replica set")
         self.assertEqual(other.subscribe("plant/#"), 1)
         self.fill(one, topic, "a")
         self.fill_each([one], "fresh", "a")
@@ -256,7 +257,7 @@ class Losing(ApartCase):
         eventually(lambda: left[0].tries("node", "remove", first.id, "-y").returncode == 0)
         self.assertIn("--force", left[0].tries("node", "remove", second.id, "-y").stderr)
         left[0].tries("node", "remove", second.id, "-y", "--force")  # it may start anew before it has answered
-        left[0].says("that are kept apart begin anew")
+        left[0].says("with their own replica sets are recreated")
         self.is_shared_out(*left)
         for node in left:
             node.kill()

@@ -260,59 +260,6 @@ class Healing(CutsCase):
         self.whole(*nodes)
         load.check()
 
-    def test_a_guest_whose_disk_is_too_small_gives_its_share_up_and_lives(self):
-        settings = ("storage.file_bytes=2MiB", "storage.checkpoint_interval=1s", "topic_defaults.max_message_bytes=1MiB",
-                    "cluster.copy_bytes_per_second=4MiB", "storage.retention_check_interval=200ms")
-        one, *_ = self.formed(*settings)
-        one.braid("topic", "create", "bulky", "--partitions", 6)
-        for partition in range(6):
-            self.fill(one, "bulky", ["x" * 100_000] * 200, "-p", partition)
-        guest = self.node(4, self.seed_list, *settings, "limits.disk_free_bytes=190MiB")  # of 200
-        self.start(guest)
-        guest.says("gives up its share of the shards")
-        eventually(lambda: one.braid("node", "status", guest.id)["shards"] == "none" and guest.figure("journal_bytes") < 6 << 20)
-        time.sleep(4)  # it has room again, and could be invited
-        self.assertEqual((one.braid("node", "status", guest.id)["shards"], len(self.records(guest, "bulky"))), ("none", 1200))
-
-    @unittest.skipUnless(LONG, "three minutes")
-    def test_all_clients_go_on_whatever_befalls_the_guest_that_leads_them(self):
-        keepers, guest = self.formed(*self.SETTINGS), self.joined(4, *self.SETTINGS)
-        topics, self.another = ("librdkafka", "plain", "kafkajs", "kafkajs-once", "franz-go"), lambda _: guest
-
-        def exchange(request, version, message):
-            with socket.create_connection((guest.host, guest.ports["kafka"]), PATIENCE_S) as connection:
-                return kafka_requests.exchange(connection, request, version, message)
-
-        def give_to_guest(_):
-            Request = kafka_requests.MESSAGES["AlterPartitionReassignmentsRequest"]
-            Topic = Request.fields["topics"].data_class
-            first = Topic.fields["partitions"].data_class(partition_index=0, replicas=[4, 1, 2, 3])
-            answer = exchange("AlterPartitionReassignments", 0, Request(topics=[Topic(name=name, partitions=[first]) for name in topics]))
-            self.assertEqual(set(kafka_requests.found(answer, "error_code")), {0})
-            return lambda: None
-
-        def leads_them():
-            listed = json.loads(self.kcat(keepers[0], "-L", "-J"))["topics"]
-            return {each["partitions"][0]["leader"] for each in listed if each["topic"] in topics} == {guest.id}
-
-        def cut_from_keepers(nodes):
-            heal = self.cut([way for keeper in random.sample(keepers, 2) for way in [(guest, keeper), (keeper, guest)]])
-            time.sleep(4)
-            return heal
-
-        def kill_with_data_node(nodes):
-            heals = self.kill(nodes), self.kill_another(nodes)
-            return lambda: [heal() for heal in heals]
-
-        def harms():
-            yield give_to_guest
-            for harm in [self.kill_another, self.isolate_another, self.fill_another_disk, cut_from_keepers,
-                         kill_with_data_node, self.stop, self.isolate_leader]:
-                eventually(leads_them, "the guest leads")
-                yield harm
-
-        self.under_load(self.whole(*keepers, guest), harms())
-
     @unittest.skipUnless(LONG, "clients wait for half a minute and more")
     def test_clients_go_on_while_their_leader_stays_silent(self):
         self.waits_for_healing = ("kafkajs",)  # a time-out does not make it ask who leads

@@ -46,7 +46,7 @@ class Damage(ShardsCase):
         consumer.assign([confluent_kafka.TopicPartition("kept", 0, 0)])
         eventually(lambda: (got := consumer.poll(1)) is not None and got.value() == b"precious")
         consumer.close()
-        eventually(lambda: re.search("is repaired from another replica|gets a copy", one.text()), one.text)
+        eventually(lambda: re.search("is repaired from another replica|gets a snapshot transfer", one.text()), one.text)
         eventually(lambda: one.probe("/healthz") == 200, lambda: one.tries("health").stderr)
         self.only_with_what_it_has(one, self.whole(*nodes))
         self.assertEqual(self.records(one, "kept"), ["precious"])
@@ -241,15 +241,15 @@ class Damage(ShardsCase):
         (one.data / "catalog.log.new").mkdir()
         for node in nodes:
             (node.data / "catalog.log").unlink()
-        one.says("cannot be written anew yet")
-        self.assertIn("cannot be written anew yet", one.tries("health").stderr)
+        one.says("cannot be written again yet")
+        self.assertIn("cannot be written again yet", one.tries("health").stderr)
         self.fill(one, "meanwhile", ["meanwhile"])
         (one.data / "catalog.log.new").rmdir()
         for node in nodes:
-            node.says("has been written anew")
+            node.says("has been written again")
             (node.data / "catalog.votes").unlink()
         for node in nodes:
-            node.says("catalog.votes was removed, and has been written anew")
+            node.says("catalog.votes was removed, and has been written again")
         self.whole(*nodes)
         self.fill(one, "behind", ["behind"])
         for node in nodes[1:]:

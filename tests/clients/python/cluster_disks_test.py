@@ -61,7 +61,7 @@ class SmallDisks(ApartCase):
     def test_a_follower_falls_behind_keeps_its_vote_and_follows_a_deletion(self):
         one, two, small = nodes = self.on_disks(LARGE, LARGE, SMALL)
         self.assertEqual(self.pour(nodes, self.created(nodes, "bulk"), 100), 0)
-        eventually(lambda: f"node {small.id} has less left on its disk" in str(one.status()), one.status)
+        eventually(lambda: f"node {small.id} has less free disk space" in str(one.status()), one.status)
         one.kill()
         eventually(lambda: two.tries("topic", "delete", "bulk", "-y").returncode == 0)
         self.start(one)

@@ -3,8 +3,6 @@
 # Kills, stops, pauses, lost disks and upgrades under load.
 import random
 
-from broker import eventually
-from cluster_clients import amqp_channel
 from cluster_load import LoadCase
 
 
@@ -17,44 +15,20 @@ class Faults(LoadCase):
 
 
 class Upgrades(LoadCase):
-    def restart(self, node, binary):
-        self.assertEqual(node.stop(), 0)
-        node.binary = binary
-        node.launch()
+    def test_one_stop_of_all_nodes_loses_nothing_under_load(self):
+        one, two, _ = nodes = self.formed(*self.SETTINGS)
+        own, version = one.binary, one.status()["version"]
+        next_one = one.binary_of(version + 1)
 
-    def test_node_by_node_with_a_way_back_until_the_last(self):
-        one, two, three = nodes = self.formed(*self.SETTINGS)
-        own, next_one = one.binary, one.binary_of("16 to 17")
+        def upgrade(_):
+            for node in nodes:
+                self.assertEqual(node.stop(), 0)
+                node.binary = next_one
+            return lambda: self.start(*nodes)
 
-        def step(node, binary, version, behind):
-            def check():
-                node.says("; ready")
-                told = lambda status: (status["version"], sorted(status["to_upgrade"]))
-                eventually(lambda: told(node.tells("cluster", "status")) == (version, sorted(each.id for each in behind)))
-
-            def upgrade(_):
-                self.restart(node, binary)
-                return check
-
-            return upgrade
-
-        self.under_load(nodes, [step(one, next_one, 16, [two, three]), step(one, own, 16, []), step(two, next_one, 16, [one, three]),
-                                step(three, next_one, 16, [one]), step(one, next_one, 17, []), self.kill_all, self.empty_another])
-        self.restart(two, own)
-        two.says("there is no way back")
-
-    def test_what_is_new_waits_for_the_last_node(self):
-        one, two, three = nodes = self.seeds()
-        own, three.binary = three.binary, three.binary_of("02 to 02")
-        self.whole(*self.start(*nodes))
-        self.assertIn("first upgrade all nodes", one.tries("settings", "set", "cluster.replicas", 5).stderr)
-        self.assertIn("first upgrade all nodes", one.tries("node", "drain", two.id, "-y").stderr)
-        self.assertIn("first upgrade all nodes", one.tries("topic", "create", "t", "--config", "confluent.value.schema.validation=true").stderr)
-        self.assertIn("first upgrade all nodes", one.tries("ban", "add", "--client", "eve").stderr)
-        self.assertRaises(Exception, amqp_channel, two)
-        two.says("until all nodes are upgraded")
-        self.restart(three, own)
-        eventually(lambda: two.tells("cluster", "status")["version"] == 16)
-        amqp_channel(two).queue_declare("work")
-        origin = lambda: {each["setting"]: each["from"] for each in two.braid("settings", "list")["settings"]}["cluster.replicas"]
-        eventually(lambda: origin() == "cluster")
+        self.under_load(nodes, [upgrade, self.stop, self.kill_all, self.empty_another])
+        self.assertEqual((one.status()["version"], one.status()["to_upgrade"]), (version + 1, []))
+        self.assertEqual(two.stop(), 0)
+        two.binary = own
+        two.launch()
+        two.ends_with("was last used by a newer release")

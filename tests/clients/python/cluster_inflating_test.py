@@ -57,7 +57,7 @@ class BoundedCase(InflatingCase):
 
     def tearDown(self):
         self.data.braid("topic", "create", "other")
-        self.assertNotIn("disconnecting clients", self.data.text())
+        self.assertNotIn("starts again from its journals", self.data.text())
         if os.environ["BRAID_OPTIMIZED"] == "1":  # sanitizers keep what is freed
             self.assertLess(self.data.peak_mib(), BUDGET_MIB)
 
@@ -149,15 +149,6 @@ class FanningOut(BoundedCase):
         for name in names[::60]:
             with connect(name, lasting=True) as device:
                 self.assertTrue([device.next()[1] for _ in self.BODIES] == self.BODIES, name)
-
-
-class FanningOutBesideAnOlderNode(FanningOut):
-    COPIES = range(64, 301)
-
-    def seeds(self, *settings):
-        nodes = super().seeds(*settings)
-        nodes[-1].binary = nodes[-1].binary_of("02 to 13")
-        return nodes
 
 
 class CopyingWhatIsShared(ShardsCase):

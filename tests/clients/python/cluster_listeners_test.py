@@ -103,7 +103,7 @@ class Listeners(ShardsCase):
         self.serving(two, three)
         self.whole(*nodes)
         self.assertTells(outer_port(two), outer_addresses([two, three]))
-        self.assertIn("lacks a port for Kafka", two.tries("partition", "transfer", one.id, "-y").stderr)
+        self.assertIn("lacks a Kafka listener", two.tries("partition", "transfer", one.id, "-y").stderr)
 
     def test_nodes_that_advertise_the_same_address_are_warned_of(self):
         nodes = self.seeds()

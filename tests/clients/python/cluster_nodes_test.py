@@ -272,7 +272,7 @@ class GoingOn(ClusterCase):
         self.whole(one, *self.start(two), three)
         three.kill()
         eventually(lambda: one.probe("/healthz") == 503)
-        self.assertIn("too few are in reach", one.tries("node", "remove", two.id).stderr)
+        self.assertIn("too few nodes are reachable", one.tries("node", "remove", two.id).stderr)
         two.braid("node", "remove", three.id)
         self.assertEqual(len(two.braid("node", "list")["nodes"]), 2)
         _, _, four = self.whole(one, two, *self.start(self.node(4, SECRET, self.seed_list)))
@@ -394,7 +394,7 @@ class GoingOn(ClusterCase):
         three.kill()
         self.misses(four, three)
         eventually(lambda: any(each["id"] == two.id and each["shards"] == "in sync" for each in four.tells("node", "list")["nodes"]))
-        self.assertIn("too few copies of the shards", four.tries("node", "remove", two.id).stderr)
+        self.assertIn("too few replicas", four.tries("node", "remove", two.id).stderr)
         four.braid("node", "remove", three.id)
 
     def test_nothing_acknowledged_is_lost_while_nodes_die_at_any_moment(self):
@@ -425,5 +425,5 @@ class GoingOn(ClusterCase):
             worker.join()
         for node in self.whole(*nodes):
             self.assertEqual(set(made) - node.topics(), set())
-            self.assertNotRegex(node.text(), "put back|have lost")
+            self.assertNotRegex(node.text(), "from an old copy|have lost")
         print(f"{len(made)} topics acknowledged in {rounds} rounds")

@@ -24,7 +24,7 @@ SERVER_SHUTTING_DOWN = 0x8B
 class Places(ShardsCase):
     def shards(self, asked):
         return {each["id"]: each["shards"] for each in asked.tells("node", "list")["nodes"]
-                if each["shards"] not in ("none", "guest")}
+                if each["shards"] != "none"}
 
     def are_on(self, asked, leader, *followers):
         wanted = {leader.id: "leader", **{node.id: "in sync" for node in followers}}
@@ -347,4 +347,4 @@ class Places(ShardsCase):
         Mqtt(broker.ports["mqtt"]).publish("plant/pump", "mqtt")
         self.assertEqual((drained(amqp_channel(broker), "work"), self.records(broker, "plant")), (["kept"], ["kafka", "mqtt"]))
         self.assertIn("braid_shards_followed 0\n", broker.metrics())
-        self.assertIn("too few are in reach", broker.tries("node", "remove", voters[1].id).stderr, "no other can take its vote")
+        self.assertIn("too few nodes are reachable", broker.tries("node", "remove", voters[1].id).stderr, "no other can take its vote")

@@ -43,7 +43,7 @@ class PutBack(ShardsCase):
         put_back()
         forgetful.launch()
         lagging.launch()
-        forgetful.says("put back from a copy")
+        forgetful.says("restored from an old copy")
         self.assertFalse(forgetful.leads() or lagging.leads())
         self.start(gone)
         self.assertIn("acknowledged", self.records(self.serving(*self.whole(*nodes)), "kept"))

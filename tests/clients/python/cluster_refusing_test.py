@@ -20,7 +20,7 @@ class Refusing(ClusterCase):
         for settings, sentence in [([self.seed_list], "cluster.secret is not the same"),
                                    ([self.seed_list, "cluster.secret=another"], "cluster.secret is not the same"),
                                    ([self.seed_list, SECRET, "node.cluster_id=other"], 'cluster "other"'),
-                                   ([f"cluster.join_token={token}"], "the join token has run out")]:
+                                   ([f"cluster.join_token={token}"], "the join token has expired")]:
             if token in settings[0]:
                 eventually(lambda: time.monotonic() > runs_out)
             guest = self.node(4, *settings)
@@ -52,7 +52,7 @@ class Refusing(ClusterCase):
         three.empty()
         shutil.copytree(copy.data, three.data)
         self.start(three)
-        three.says("put back from a copy")
+        three.says("restored from an old copy")
         self.assertEqual(three.topics(), {"later"})
         stranger = self.node(5)
         stranger.start()

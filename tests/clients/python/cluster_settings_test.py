@@ -174,7 +174,7 @@ class SharedUsers(ClusterCase):
         admin = Mqtt(three.ports["mqtt"], "admin")
         for node in nodes:
             for words in (["reset", "security.authentication"], ["set", "mqtt.max_subscriptions=1", "security.authentication=auto"]):
-                self.assertIn("say `required` or `off`", node.tries("settings", *words).stderr)
+                self.assertIn("use `required` or `off`", node.tries("settings", *words).stderr)
                 self.assertNotEqual(Mqtt(three.ports["mqtt"]).code, 0)
         # Other terms, however briefly, would have ended its connection.
         self.assertEqual([admin.subscribe("a"), admin.subscribe("b")], [1, 1])

@@ -85,8 +85,8 @@ class Unlike(ShardsCase):
     def test_a_node_without_a_port_for_kafka_leads_only_for_want_of_others(self):
         first, second, _ = nodes = self.with_others("listeners.kafka.enabled=false")
         self.fill(first, "orders", ["kept"])
-        self.assertIn("lacks a port for Kafka", first.tries("partition", "transfer", second.id, "-y").stderr)
-        self.killed(nodes)[1].says("lacks a port for Kafka")
+        self.assertIn("lacks a Kafka listener", first.tries("partition", "transfer", second.id, "-y").stderr)
+        self.killed(nodes)[1].says("lacks a Kafka listener")
         self.serving(*self.start(first))
         self.whole(*nodes)
         self.assertEqual(self.records(first, "orders"), ["kept"])

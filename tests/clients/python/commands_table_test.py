@@ -51,14 +51,15 @@ PRINTS = {
     "trace message": "topic +sensors +true", ("trace message", 1): "queue +jobs +true", "log show": r"\* +info",
     "log set": r"\* +warn\nkafka +debug", "debug bundle": "client addresses\n$", "backup": "backed up", "restore": "restored",
     "storage status": "names no object store", "storage check": "^0 objects",
-    "cluster status": '"alone"', "cluster join-token": r"^\S{20,}\n$", "node list": "^NODE", "node status": "\n1 ",
+    "shard list": r"\n255 +topic +1 +1 +1 ", "cluster status": '"alone"', "cluster join-token": r"^\S{20,}\n$", "node list": "^NODE", "node status": "\n1 ",
     "context add": "added", "context use": "using", "context list": "plant +true", "context delete": "deleted",
     "complete": "^sensors\n$", ("reference", 1): "\ntopic create\n", "version": "^braid ",
 }
 # These need other nodes, which the tests of the cluster have. Here they get as far as being refused.
 REFUSED = {"cluster recover": (1, "is not in a cluster"), "node drain": (4, "no node 3"), "node undrain": (4, "no node 3"),
            "node remove": (4, "no node 3"), "cluster rebalance": (1, "not in a cluster"),
-           "partition move": (1, "not founded|replicas"), "partition transfer": (1, "not founded|no node 2")}
+           "partition move": (1, "not formed|replicas"), "partition transfer": (1, "not formed|no node 2"),
+           "shard move": (1, "not formed|no node 2")}
 
 
 def shown_by_terminal(ours, theirs):

@@ -39,7 +39,7 @@ def example(request, name):
         r"POST /api/v1/rules/test": {"user": name, "verb": "read", "resource": "topic:t"},
         r"POST /api/v1/cluster/join-tokens": {"valid_for": "never"},  # refused: the node is to stay alone
         r"PUT /api/v1/cluster/replicas": {"nodes": [1]},
-        r"PUT /api/v1/cluster/leader": {"node": 1},
+        r"PUT /api/v1/(cluster|shards/.*)/leader": {"node": 1},
         r"POST /api/v1/storage/restore": {"store": "cold"},
         r"PATCH /api/v1/log": {"level": "info", "components": {"kafka": None}},
         r"PATCH /api/v1/settings": {"settings": {"kafka.default_partitions": "1"}},

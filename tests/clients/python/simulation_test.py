@@ -17,7 +17,7 @@ ROOT = pathlib.Path(__file__).parents[3]
 CHAOS = ROOT / "tests/simulation/chaos.yaml"
 # And their shares of the seeds; the last six come on top.
 MIXTURES = {CHAOS.with_stem(name): share for name, share in
-            {"chaos": 0.25, "dense": 0.39, "spread": 0.15, "seldom": 0.1, "guests": 0.1, "crowd": 0.01, "fleet": 0.05, "torn": 0.05,
+            {"chaos": 0.25, "dense": 0.39, "spread": 0.15, "seldom": 0.1, "moving_leaders": 0.1, "crowd": 0.01, "fleet": 0.05, "torn": 0.05,
              "leftovers": 0.05, "groups": 0.15, "apart": 0.1, "low_disks": 0.1}.items()}
 # These have tests of their own, with more seeds.
 IN_TURN, AT_PROMOTION = CHAOS.with_stem("cut_off_in_turn"), CHAOS.with_stem("cut_off_at_promotion")
@@ -79,7 +79,7 @@ class Simulation(unittest.TestCase):
     def test_no_mixture_of_faults_breaks_a_promise(self):
         for scenario, share in MIXTURES.items():
             with self.subTest(scenario.name):
-                shows = {"guests": "led_by_guests", "apart": "kept_elsewhere"}.get(scenario.stem)
+                shows = {"apart": "kept_elsewhere"}.get(scenario.stem)
                 seeds = max(round(share * SEEDS), 3 if shows else 1)  # faults may leave no peace for that
                 *verdicts, total = self.events(scenario, f"--seeds=1..{seeds}")
                 struck = sum((collections.Counter(verdict["faults"]) for verdict in verdicts), collections.Counter())
@@ -272,27 +272,6 @@ clients:
                 events = self.events(scenario + f"faults: [{{at: 7s, do: {kind}, node: any, for: 16s}}]", f"--seed={seed}")
                 for client in "abcd":
                     self.assertLess(first_served(events, 19000, client), 23000, client)
-
-    def test_a_guests_partitions_are_served_while_its_fault_lasts(self):
-        topics = "abcdef"
-        scenario = f"""
-nodes: 4
-shards: 12
-duration: 22s
-disk_delay: [3ms, 30ms]
-delay: [2ms, 20ms]
-topics: {dict.fromkeys(topics, 1)}
-clients:
-""" + "".join(f"  - {{name: {name}, protocol: kafka, publish: {name}}}\n" for name in topics)
-        kinds = ("crash", "stop", "pause", "hang_disk", "fail_disk", "fill_disk", "drain", "cut", "isolate", "mute", "deafen", "split")
-        # Few cuts part it from the catalog's leader alone, and no shard shows that.
-        cuts = itertools.product(["cut"], range(SEEDS // 200 + 2, SEEDS // 16))
-        for kind, seed in itertools.chain(itertools.product(kinds, range(1, SEEDS // 200 + 2)), cuts):
-            with self.subTest(kind, seed=seed):
-                events = self.events(scenario + f"faults: [{{at: 8s, do: {kind}, node: 4, for: 13s}}]", f"--seed={seed}")
-                self.assertEqual(events[-1]["led_by_guests"], 1)
-                for client in topics:
-                    self.assertLess(first_served(events, 19000, client), 21000, client)
 
     def test_a_data_node_whose_disk_hangs_is_succeeded_within_two_seconds(self):
         for seed in range(1, 6):

@@ -1,6 +1,6 @@
 # Braid, Apache-2.0.
 #
-# What a cluster has to mind when logs begin later than their producers, and while a node knows nothing of stores.
+# What a cluster has to mind when logs begin later than their producers.
 import itertools
 import socket
 
@@ -86,77 +86,6 @@ class AnyNode(TierCase, ProtonClients):
             self.assertTrue([bytes(receiver.receive(PATIENCE_S).body) for _ in range(400)] == records[200:])
             connection.close()
             self.assertGreater(self.figure(leader, 'tier_got_bytes_total{topic="t"}'), 600000)
-
-
-class Upgrade(TierCase, ProtonClients):
-    def make_older(self, node):
-        node.binary = node.binary_of("02 to 04")
-
-    def annotations_that_stay(self, node, queue):
-        amqp_channel(node).queue_declare(queue, durable=True)
-        connection = self.proton(f"amqp://{HOST}:{node.ports['amqp']}")
-        connection.create_sender(f"/queues/{queue}").send(Message("x", durable=True))
-        receiver = connection.create_receiver(f"/queues/{queue}", 0)
-        eventually(lambda: drained(receiver))
-        delivery = receiver.fetcher.unsettled.popleft()
-        delivery.local.annotations = {symbol("x-opt-why"): "later"}
-        delivery.update(Delivery.MODIFIED)
-        connection.wait(lambda: delivery.settled)
-        return [name for name in eventually(lambda: drained(receiver))[0].annotations if name.startswith("x-opt")]
-
-    def test_what_version_4_cannot_keep_waits_for_the_last_node(self):
-        self.alone()
-        self.create("lost")
-        self.produce("lost", [b"x"])
-        self.wait_until_cold("lost")
-        self.nodes[0].kill()
-
-        one, two, three = self.nodes = self.seeds()
-        own, new_settings = three.binary, [self.stores, *HASTY, loading("window")]
-        self.make_older(three)
-        for node in (one, two):
-            node.settings += new_settings
-        self.whole(*self.start(*self.nodes))
-        eventually(lambda: one.tries("partition", "transfer", one.id, "--yes") and one.leads())
-        self.create("plain", {"remote.storage.enable": "false", "local.retention.ms": "5"})
-        for config in (TIERED, {"storage": "object"}, {"storage": "disk"}, {"remote.storage.name": "cold"}):
-            for attempt, topic in ((self.create, "new"), (self.configure, "plain")):
-                self.assertRaisesRegex(confluent_kafka.KafkaException, "first upgrade all nodes", attempt, topic, config)
-        self.assertIn("first upgrade all nodes", one.tries("restore", "--store", "cold", "--yes").stderr)
-        one.says("__extension.window: first upgrade all nodes")
-        self.assertEqual(self.annotations_that_stay(one, "before"), [])
-        one.says("are not stored: upgrade all nodes first")
-        eventually(lambda: three.topics() == {"plain"})
-
-        self.assertEqual(three.stop(), 0)
-        three.binary = own
-        three.settings += new_settings
-        self.start(three)
-        eventually(lambda: one.tells("cluster", "status")["version"] == 16)
-        one.braid("restore", "--store", "cold", "--yes")
-        self.assertReads("lost", [b"x"])
-        self.configure("plain", TIERED)
-        self.assertEqual(self.annotations_that_stay(one, "after"), ["x-opt-why"])
-        eventually(lambda: "counts" in three.topics())  # which a shard of the extension makes
-
-    def test_version_5_is_given_neither_packs_nor_references(self):
-        one, _, three = self.nodes = self.seeds(self.stores, *HASTY, "node.loops=1")
-        own, three.binary = three.binary, three.binary_of("02 to 05")
-        self.whole(*self.start(*self.nodes))
-        eventually(lambda: one.tries("partition", "transfer", one.id, "--yes") and one.leads())
-        self.create("t", {"storage": "object"}, 3)
-        in_journal = lambda text: any(text in (self.tried(file.read_bytes) or b"") for file in (one.data / "journal").rglob("*"))
-        self.spread({("t", partition): [b"before the upgrade"] for partition in range(3)})
-        for partition in range(3):
-            self.wait_until_cold("t", partition)
-        self.assertEqual((len(self.objects()), self.keys_with("packs"), in_journal(b"before the upgrade")), (3, [], True))
-        self.assertEqual(three.stop(), 0)
-        three.binary = own
-        self.start(three)
-        eventually(lambda: one.tells("cluster", "status")["version"] == 16)
-        self.spread({("t", partition): [b"after the upgrade"] for partition in range(3)})
-        self.assertFalse(in_journal(b"after the upgrade"))
-        self.assertHas({("t", partition): [b"before the upgrade", b"after the upgrade"] for partition in range(3)})
 
 
 class OnceInMemory(TierCase):

@@ -103,19 +103,6 @@ TEST_CASE_METHOD(StreamEndWorld, "a stream does not count on a topic whose delet
   CHECK(has_topic("meters"));
 }
 
-TEST_CASE_METHOD(StreamEndWorld, "a deletion of topics expects nothing while a node would pass that over") {
-  const int behind = GENERATE(0, 1);
-  const auto common = static_cast<std::uint16_t>(cluster::version_of_fenced_deletions - behind);
-  const auto backend = std::make_shared<HeldCatalog>();
-  const CatalogActor gated = spawn_catalog_door(machine.loop(0), backend, {}, {}, {[common] { return common; }});
-  const DeleteTopics plain{{{"meters", {}}}};
-  DeleteTopics fenced = plain;
-  fenced.expected.push_back({DefinitionKind::cluster, Bytes::copy("tenure"), std::nullopt});
-  tell_from_outside(gated, fenced);
-  REQUIRE(wait([&] { return !backend->commands.empty(); }));
-  CHECK(backend->commands.front() == encode(behind ? plain : fenced));
-}
-
 TEST_CASE_METHOD(StreamEndWorld, "the topics of a virtual host's streams go with it, and not before it") {
   REQUIRE_FALSE(define<amqp::Defined>(amqp::DefineVhost{"other"}).refusal);
   declare_stream("other");

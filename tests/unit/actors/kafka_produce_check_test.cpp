@@ -297,7 +297,6 @@ TEST_CASE("a node that is being filled is missing for min.insync.replicas") {
     for (std::int32_t id = 1; id <= 3; ++id) {
       cluster::NodeCard& card = status.replica.roster.rows.emplace_back().card;
       card.replica.node = NodeId{id};
-      card.traits.version = cluster::own_versions().newest;
       (id <= voters ? status.data->copies : status.data->moving).insert(NodeId{id});
     }
     status.data->in_sync = status.data->copies;

@@ -247,7 +247,7 @@ TEST_CASE("topics that take too much memory are refused, but for the broker's ow
   CHECK(budget.used_bytes() > before + 256 * 1024);
   const auto refused = cluster.ask<TopicsApplied>(create("more"));
   CHECK(refused->error == Errc::invalid_partitions);
-  CHECK(refused->reason == "topics take all of limits.memory_budget_bytes that they may");
+  CHECK(refused->reason == "topics have used up their share of limits.memory_budget_bytes");
   CHECK(cluster.ask<TopicsApplied>(CreatePartitions{{{"t1", 3, {}}}, false})->error == Errc::invalid_partitions);
   CreateTopics own = create("own");
   own.topics[0].internal = true;

@@ -3,6 +3,7 @@
 // The network of the simulated world keeps what real streams promise, and breaks what they may break.
 #include <catch2/catch.hpp>
 
+#include "runtime/simulation/sim_faults.hpp"
 #include "runtime/simulation/sim_world.hpp"
 #include "unit/runtime/sim_seed.hpp"
 #include "unit/runtime/stream_side.hpp"
@@ -203,4 +204,28 @@ TEST_CASE("A cut breaks connections; a hold delays them") {
     CHECK(pair.world.run_until([&] { return pair.server.received == pattern(5000); }, 1000));
     CHECK(pair.client.closed == 0);
   }
+}
+
+TEST_CASE("The delay of a simulated link holds in one direction only") {
+  Pair pair({.seed = base_seed()});
+  REQUIRE(pair.connect());
+  delay_link(pair.a, pair.b, 300'000);
+  pair.world.on(pair.a.loop(), [&] { pair.client.stream->write(Bytes::literal("up")); });
+  pair.world.on(pair.b.loop(), [&] { pair.server.stream->write(Bytes::literal("down")); });
+  pair.world.run_for(299);
+  CHECK(pair.client.received == "down");
+  CHECK(pair.server.received.empty());
+  pair.world.run_for(4);
+  CHECK(pair.server.received == "up");
+}
+
+TEST_CASE("Breaking a simulated connection leaves the other connections between the two nodes") {
+  Pair pair({.seed = base_seed()});
+  CHECK_FALSE(break_connection(pair.a, pair.b));
+  REQUIRE(pair.connect());
+  const auto first_client = std::move(pair.client.stream), first_server = std::move(pair.server.stream);
+  REQUIRE(pair.connect());
+  CHECK(break_connection(pair.a, pair.b));
+  CHECK(break_connection(pair.b, pair.a));
+  CHECK_FALSE(break_connection(pair.a, pair.b));
 }

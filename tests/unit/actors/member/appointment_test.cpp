@@ -418,7 +418,6 @@ TEST_CASE("no client is sent to a data node that says that it does not serve", "
   REQUIRE(coordinator() == world.settings().node_id);
   cluster::MemberStatus status;
   status.replica = catalog_of(1, nodes_of({1, 2, 3}), nodes_of({2, 3}));
-  for (auto& row : status.replica.roster.rows) row.card.traits.version = cluster::own_versions().newest;
   status.data = first_of_three;
   status.data->replica = replica_of(3);
   for (std::size_t loop = 0; loop < world.node().loops(); ++loop) {
@@ -442,7 +441,6 @@ TEST_CASE("while no data node serves, no node says that there are no groups or t
   while (of_groups() == kafka::ErrorCode::coordinator_load_in_progress) world.world().run_for(1);
   cluster::MemberStatus status;
   status.replica = catalog_of(1, nodes_of({1, 2, 3}), nodes_of({2, 3}));
-  for (auto& row : status.replica.roster.rows) row.card.traits.version = cluster::own_versions().newest;
   status.data = first_of_three;
   for (std::size_t loop = 0; loop < world.node().loops(); ++loop) {
     world.node().services(loop).has_residents = false;
@@ -463,7 +461,6 @@ TEST_CASE("an operator's word that the shards would never follow is refused", "[
   const NodeId one{1}, two{2}, three{3};
   cluster::MemberStatus status;
   status.replica = catalog_of(1, nodes_of({1, 2, 3}), nodes_of({2, 3}));
-  for (auto& row : status.replica.roster.rows) row.card.traits.version = cluster::own_versions().newest;
   status.data = first_of_three;
   const auto is_taken = [&](const cluster::Direction& direction) {
     cluster::Facts facts;
@@ -497,6 +494,39 @@ TEST_CASE("an operator's word that the shards would never follow is refused", "[
     status.replica.roster.rows.back().card.traits.is_journal = false;
   }
   CHECK_FALSE(is_taken(direction));
+}
+
+TEST_CASE("a request to move one shard's leader makes a preferred leader, or is refused with the reason", "[member]") {
+  const NodeId one{1}, two{2}, three{3};
+  const ShardId lent{1};
+  cluster::MemberStatus status;
+  status.replica = catalog_of(1, nodes_of({1, 2, 3, 4}), nodes_of({2, 3, 4}));
+  status.data = first_of_three;
+  status.loans = std::make_shared<const cluster::Loans>(cluster::Loans{.shards = {{}, {two, LeaderEpoch{1}}}});
+  for (const NodeId node : nodes_of({1, 2, 3, 4})) status.brokers.push_back({node, {}, "host:9092"});
+  cluster::Facts facts;
+  const auto store = std::move(*CatalogStore::open({":memory:", {}}));
+  facts.follow(store->apply(std::vector{encode(InitializeCatalog{"c", 2}), facts.note(*status.data)})->change);
+  const auto refusal = [&](NodeId node, ShardId shard) {
+    const auto command = command_for({cluster::Direction::Kind::lead_shard, {node}, {}, shard}, status, facts);
+    if (command) facts.follow(store->apply(std::vector{*command})->change);
+    return command ? std::string() : command.error();
+  };
+
+  CHECK(refusal(three, lent).empty());
+  CHECK(facts.wishes().orders.at(lent) == std::vector{three, one, two});
+  CHECK_THAT(refusal(three, ShardId{0}), Catch::Contains("the data node keeps this shard"));
+  CHECK_THAT(refusal(NodeId{4}, lent), Catch::Contains("has no replica"));
+  CHECK_THAT(refusal(NodeId{9}, lent), Catch::Contains("no node 9"));
+  status.data->moving = nodes_of({4});
+  CHECK_THAT(refusal(one, lent), Catch::Contains("being moved"));
+  status.brokers[2].plain.clear();
+  CHECK_THAT(refusal(three, lent), Catch::Contains("Kafka listener"));
+  status.data->in_sync.erase(three);
+  CHECK_THAT(refusal(three, lent), Catch::Contains("not in sync"));
+  status.wishes.drained.insert(three);
+  CHECK_THAT(refusal(three, lent), Catch::Contains("drained"));
+  CHECK(facts.wishes().orders.size() == 1);
 }
 
 }  // namespace braid::member

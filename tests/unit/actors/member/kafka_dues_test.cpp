@@ -22,13 +22,12 @@ TEST_CASE("a node that says that it serves when it has been started anew is not 
   const Settings settings{};
   const CatalogState state{};
   cluster::Facts facts;
-  const RoomWatch rooms{};
-  KafkaDues dues({world.add_node("one").loop(), options, settings, status, state, facts, noted, rooms, {}, {}});
+  KafkaDues dues({world.add_node("one").loop(), options, settings, status, state, facts, noted, {}, {}});
 
   auto store = CatalogStore::open({":memory:", {}});
   const auto commit = [&](const Bytes& command) {
     facts.follow((*store)->apply(std::vector{command})->change);
-    dues.follow_facts(own);
+    dues.follow_facts();
   };
   const auto epoch_served = [&] {
     for (int round = 0; round < 3; ++round)

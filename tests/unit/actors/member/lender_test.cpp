@@ -46,7 +46,7 @@ struct ThreeKeepers {
   /// Whether the far node borrows after that long.
   bool borrows_after(std::int64_t ms) {
     for (const std::int64_t end_ms = now_ms + ms; now_ms < end_ms; now_ms += 100)
-      loans = next_loans(loans, {}, lender.judge({catalog, noted, lanes}, all, loans, {}, now_ms), LeaderEpoch{6});
+      loans = next_loans(loans, {}, lender.judge({catalog, noted, lanes}, all, loans, now_ms), LeaderEpoch{6});
     return loans.count_of(kFar) > 0;
   }
   void falls_behind_for_a_while(cluster::Followers& where) {

@@ -44,7 +44,7 @@ TEST_CASE_METHOD(SecondMachine, "a node finds itself among the seeds, or says th
   CHECK(found("a:7400,b:7400", "10.0.0.2:7400") == "10.0.0.2:7400 on 10.0.0.2");
   CHECK(found("a:7400,b:7400", "10.0.0.1:7400") == "b:7400 on 0.0.0.0");  // a copy, which the start refuses
   CHECK_THAT(found("a:7400,gone:7400"), Catch::Contains("gone has no address"));
-  CHECK_THAT(found("127.0.0.1:7400,127.0.0.2:7400"), Catch::Contains("say which"));
+  CHECK_THAT(found("127.0.0.1:7400,127.0.0.2:7400"), Catch::Contains("set cluster.advertised"));
   settings.cluster.bind = "10.0.0.2";
   CHECK(found("a:7400,b:7400", "10.0.0.2:7400") == "10.0.0.2:7400 on 10.0.0.2");
   settings.cluster.bind = "127.0.0.2";

@@ -84,10 +84,10 @@ TEST_CASE_METHOD(ThreeNodes, "with one node down and one that has forgotten, the
   std::string words = "have lost what this node had acknowledged";
   SECTION("empty") {
     files.clear();
-    words = "to take it in as a new replica";
+    words = "to accept this node as a new replica";
   }
   SECTION("a minute old") {
-    words = "it was put back from a copy";
+    words = "it was restored from an old copy";
   }
   SECTION("a bit flipped in the log's base, or in length or body of its last record") {
     files = forgetful->copy_files();
@@ -100,7 +100,7 @@ TEST_CASE_METHOD(ThreeNodes, "with one node down and one that has forgotten, the
   }
   put_files(*forgetful, files);
   for (int starts = 0; starts < 3; ++starts) {  // alone, to count past what the others know
-    if (starts > 0 && words.starts_with("it was put back")) crash(*forgetful);
+    if (starts > 0 && words.starts_with("it was restored")) crash(*forgetful);
     start(*forgetful);
     run_for(500);
   }
@@ -153,7 +153,7 @@ TEST_CASE_METHOD(ThreeNodes, "a node repairs SQLite's file and one copy of its v
   for (const std::size_t copy : {std::size_t{0}, VoteFile::copy_bytes})
     n2.node.disk().flip_bit(votes_path, copy + 50, 1);
   start(n2);
-  require_says(n2, "does not know what it has promised");
+  require_says(n2, "does not know how it has voted");
 }
 
 TEST_CASE_METHOD(ThreeNodes, "a learner is killed at each write of its snapshot while the leader compacts", "[nodes]") {

@@ -43,7 +43,7 @@ TEST_CASE_METHOD(NodesWithShards, "a node that has forgotten only messages makes
   if (is_witness_restarted) crash(witness);
   start(forgetful);
   start(witness);
-  require_says(forgetful, "it was put back from a copy");
+  require_says(forgetful, "it was restored from an old copy");
   run_for(5000);
   CHECK(!run_until([&] { return leader(); }, 10'000));
   form();
@@ -70,7 +70,7 @@ TEST_CASE_METHOD(NodesWithShards, "a node that was away notices a copy by what a
   if (is_restarted) crash(away);
   start(away);
   start(forgetful);
-  require_says(forgetful, "it was put back from a copy");
+  require_says(forgetful, "it was restored from an old copy");
   run_for(5000);
   CHECK(!run_until([&] { return leader(); }, 10'000));
   form();

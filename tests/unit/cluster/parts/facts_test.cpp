@@ -5,7 +5,6 @@
 
 #include <catch2/catch.hpp>
 
-#include "cluster/nodes/common_version.hpp"
 #include "persistence/catalog/commands.hpp"
 #include "persistence/catalog/store.hpp"
 
@@ -25,11 +24,11 @@ struct NotingNodes {
     return std::ranges::count(applied->results, Errc::none, &ApplyResult::error);
   }
   /// The nodes that it knows to be gone are left out.
-  Bytes word_of(std::int32_t node, bool is_willing, std::uint16_t version, std::int32_t gone = -1) const {
+  Bytes word_of(std::int32_t node, bool is_willing, std::int32_t gone = -1) const {
     auto all = facts.borrowers();
     std::erase_if(all, [&](const Borrower& each) { return each.node.value == node || each.node.value == gone; });
     all.push_back({NodeId{node}, is_willing});
-    return facts.note(all, version);
+    return facts.note(all);
   }
   using Words = std::map<std::int32_t, bool>;
   Words words() const {
@@ -42,18 +41,18 @@ struct NotingNodes {
 TEST_CASE_METHOD(NotingNodes, "Nodes that note their own rows at once do not refuse each other", "[nodes]") {
   std::vector<Bytes> commands;
   for (std::int32_t node = 1; node <= 64; ++node) {
-    commands.push_back(word_of(node, true, version_of_rows));
-    commands.push_back(facts.note(std::vector{KafkaEndpoints{NodeId{node}, {}, "host:9092"}}, version_of_rows));
+    commands.push_back(word_of(node, true));
+    commands.push_back(facts.note(std::vector{KafkaEndpoints{NodeId{node}, {}, "host:9092"}}));
   }
   CHECK(taken(commands) == 128);
   CHECK(words().size() == 64);
   CHECK(facts.brokers().size() == 64);
-  CHECK(word_of(7, false, version_of_rows).size() < 1000);
+  CHECK(word_of(7, false).size() < 1000);
 
   // Who takes node 7 for gone has not seen what that has just said.
-  CHECK(taken({word_of(7, false, version_of_rows), word_of(8, false, version_of_rows, 7)}) == 1);
+  CHECK(taken({word_of(7, false), word_of(8, false, 7)}) == 1);
   CHECK(words().size() == 64);
-  CHECK(taken({word_of(8, false, version_of_rows, 7)}) == 1);
+  CHECK(taken({word_of(8, false, 7)}) == 1);
   CHECK_FALSE(words().contains(7));
 }
 
@@ -65,7 +64,6 @@ TEST_CASE_METHOD(NotingNodes, "Only shards that are apart outlive a new generati
                     1,
                     PartitionId{9},
                     {lent, lent, lent},
-                    {{ShardId{0}, three}},
                     {{ShardId{1}, set}, {ShardId{2}, {{two}}}},
                     {{ShardId{0}, 70}, {ShardId{2}, UINT64_MAX}}};
   REQUIRE(taken({facts.note(DataNode{{one, 1}, false, 7})}) == 1);
@@ -73,27 +71,21 @@ TEST_CASE_METHOD(NotingNodes, "Only shards that are apart outlive a new generati
   CHECK(facts.loans() == loans);
   for (const std::uint64_t generation : {8u, 9u}) {
     REQUIRE(taken({facts.note(DataNode{{one, 1}, true, generation})}) == 1);
-    CHECK(facts.loans() == Loans{generation,
-                                 0,
-                                 loans.vetted,
-                                 {{}, lent, lent},
-                                 {},
-                                 loans.apart,
-                                 {{ShardId{1}, 7}, {ShardId{2}, UINT64_MAX}}});
+    CHECK(
+        facts.loans() ==
+        Loans{generation, 0, loans.vetted, {{}, lent, lent}, loans.apart, {{ShardId{1}, 7}, {ShardId{2}, UINT64_MAX}}});
   }
 }
 
 TEST_CASE_METHOD(NotingNodes, "The list of older versions becomes rows, and nobody's word is lost", "[nodes]") {
-  constexpr std::uint16_t older = version_of_rows - 1;
-  CHECK(taken({word_of(1, true, older), word_of(2, true, older)}) == 1);
-  for (const std::int32_t node : {2, 3}) CHECK(taken({word_of(node, true, older)}) == 1);
-
-  CHECK(taken({word_of(1, false, older), word_of(2, false, version_of_rows)}) == 1);
+  const Bytes list =
+      Bytes::literal(R"({"all":[{"node":1,"willing":0},{"node":2,"willing":1},{"node":3,"willing":1}]})");
+  REQUIRE(taken({encode(AlterDefinitions{{{DefinitionKind::cluster, Bytes::literal("borrowers"), list}}, {}})}) == 1);
   CHECK(words() == Words{{1, false}, {2, true}, {3, true}});
-  CHECK(taken({word_of(2, false, version_of_rows), word_of(3, false, older)}) == 1);
+  CHECK(taken({word_of(2, false)}) == 1);
   CHECK(words() == Words{{1, false}, {2, false}, {3, true}});
 
-  CHECK(taken({word_of(1, true, version_of_rows), word_of(2, true, version_of_rows, 3)}) == 2);
+  CHECK(taken({word_of(1, true), word_of(2, true, 3)}) == 2);
   CHECK(words() == Words{{1, true}, {2, true}});
 }
 

@@ -59,10 +59,12 @@ TEST_CASE("a link ends with a sentence when its peer breaks the protocol", "[nod
     CHECK_THAT(it.violation, Catch::Contains(words));
     CHECK(!it.link->is_open());
   };
-  const Bytes versions = encode_versions(), hello = hello_for(Channel::control);
+  const Bytes versions = encode_greeting(), hello = hello_for(Channel::control);
   const Bytes long_announcement = encode_frame(large_frame()).slice(0, seal_bytes);
   ends_with("does not speak the protocol", {Bytes::literal("GET / HTTP/1.1\r\n")});
-  ends_with("versions 98 to 99", {encode_versions({98, 99})});
+  ends_with("it speaks version 99", {encode_greeting({99})});
+  ends_with("it speaks version 16", {Bytes::copy(std::string_view("BRDN\0\2\0\20", 8))});  // as 45a63ad7 greets
+  ends_with("another build", {encode_greeting({own_greeting().version, ~own_greeting().wire_checksum})});
   ends_with("too long", {versions, long_announcement});
   ends_with("too long", {versions, hello, long_announcement});
   ends_with("too long", {versions, hello_for(Channel::bulk), Bytes::literal("\x7f.......")});
@@ -74,7 +76,7 @@ TEST_CASE("a link ends with a sentence when its peer breaks the protocol", "[nod
 
 TEST_CASE("a link keeps a bounded number of bytes for a peer that does not read", "[nodes]") {
   LinkToStranger it;
-  it.receive({encode_versions({1, 9}), hello_for(Channel::bulk), encode_frame(large_frame())});
+  it.receive({encode_greeting(), hello_for(Channel::bulk), encode_frame(large_frame())});
   REQUIRE(it.frames == 2);
   CHECK(it.link->has_room());
   int sent = 0;
@@ -88,7 +90,7 @@ TEST_CASE("a link keeps a bounded number of bytes for a peer that does not read"
 TEST_CASE("trickling bytes keep a link alive, but not its handshake", "[nodes]") {
   LinkToStranger it;
   const bool is_up = GENERATE(false, true);
-  it.receive({encode_versions()});
+  it.receive({encode_greeting()});
   if (is_up) it.receive({hello_for(Channel::bulk), encode_frame({0, Pulse{}})});
   for (std::size_t i = 0; i < 2 * Link::max_silent_ticks; ++i) {
     it.receive({hello_for(Channel::bulk).slice(i, 1)});

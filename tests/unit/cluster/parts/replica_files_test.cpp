@@ -43,4 +43,34 @@ TEST_CASE("votes and entries that were synced are there, from whichever operatio
   }
 }
 
+TEST_CASE("a directory of another protocol version is not written without leave", "[nodes]") {
+  SimDisk platter;
+  const auto disk = platter.attach({}, {});
+  StartOrder order{NodeId{1}, "n1:7000", {}, 7, Charter{"ours", 1, 4}};
+  VoteRecord record = ReplicaFiles(*disk, "/data", {}).recover(order)->votes;
+  CHECK(record.version == protocol_version());
+  const auto contents = [&] {
+    std::map<std::string, std::string> all;
+    for (const std::string& path : platter.paths()) all[path] = platter.content(path);
+    return all;
+  };
+
+  const bool is_newer = GENERATE(false, true);
+  record.version = is_newer ? protocol_version() + 1 : 0;
+  REQUIRE(VoteFile(*disk, "/data").rewrite(record));
+  const auto before = contents();
+  const auto found = ReplicaFiles(*disk, "/data", {}).recover(order);
+  REQUIRE(found);
+  CHECK(contents() == before);
+  CHECK(found->awaits_upgrade == !is_newer);
+  CHECK(found->update.has_value() == !is_newer);
+  CHECK((found->refusal.find("newer release") != std::string::npos) == is_newer);
+
+  order.may_upgrade = true;
+  CHECK_FALSE(ReplicaFiles(*disk, "/data", {}).recover(order)->awaits_upgrade);
+  CHECK((contents() == before) == is_newer);
+  order.may_upgrade = false;
+  CHECK_FALSE(ReplicaFiles(*disk, "/data", {}).recover(order)->awaits_upgrade);
+}
+
 }  // namespace braid::cluster

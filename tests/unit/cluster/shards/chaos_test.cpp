@@ -22,7 +22,6 @@ class ShardChaos {
       : shards_({.seed = seed, .io_max_us = seed % 5 == 0 ? 30'000 : 3000}, 4, seed % 3 == 0 ? 1 << 20 : 2000) {
     for (auto& weight : weights_) weight = below(3) == 0 ? 0 : 1 + below(4);
     weights_[0] += 2;
-    if (seed % 7 == 0) shards_.version = version_of_shared_bodies - 1;
     if (seed % 2 == 0) shards_.scrub_interval_ms = 2000;
     if (below(3) != 0) unlucky_ = &shards_.keepers[below(3)];
   }

@@ -165,20 +165,11 @@ TEST_CASE_METHOD(Patching, "a batch that a start could not read gets its produce
   CHECK(shards.tally["offers"] == 0);
 }
 
-TEST_CASE_METHOD(Patching, "older nodes are asked for a copy instead of a patch", "[shards]") {
-  shards.version = version_of_patches - 1;
-  spoil(second, 5);
-  come_to_rest();
-  CHECK(shards.tally["patches"] == 0);
-  CHECK(shards.read(second, partition) == whole);
-}
-
 TEST_CASE_METHOD(Patching, "a repair is followed by a round of scrubbing, and a clean round by none", "[shards]") {
   shards.scrub_interval_ms = 1'000'000'007;
   shards.crash(second);
   bring_back(second);
   damage_stored_batch(second, records_as_one(Offset(5), 1));
-  if (GENERATE(false, true)) shards.version = version_of_patches - 1;
   spoil(second, 25);
   shards.run_for(20'000);
   const auto reads = second.journal->statistics().disk_reads;

@@ -47,7 +47,6 @@ void ShardWorld::open(Keeper& keeper, bool is_alone) {
           .serves = is_alone,
           .history_bytes = history_bytes_,
           .tail_bytes = 256 << 10,
-          .version = {[this] { return version; }},
           .has_node_ended = [&keeper] { return keeper.has_other_lane_ended; },
           .scrub_interval_ms = scrub_interval_ms,
           .scrub_pace = [] { return std::uint64_t{4} << 20; },

@@ -53,8 +53,7 @@ class ShardWorld {
   std::deque<Keeper> keepers;
   LaneOrder order;  ///< `own` is filled in
   std::uint32_t loss_per_million = 0;
-  std::uint16_t version = own_versions().newest;  ///< the common one
-  std::int64_t scrub_interval_ms = 0;             ///< from a machine's next start on
+  std::int64_t scrub_interval_ms = 0;  ///< from a machine's next start on
   std::map<std::string, std::size_t> tally;
 
   /// Each machine hears of `order` in its own time.

@@ -55,16 +55,13 @@ std::shared_ptr<const raft::SharedBody> megabytes_of(char letter) {
 
 }  // namespace
 
-TEST_CASE_METHOD(SharingWorld, "a batch for many shards is sent and written once, when all nodes know how",
-                 "[shards]") {
-  const bool all_know = GENERATE(true, false);
-  if (!all_know) version = version_of_shared_bodies - 1;
+TEST_CASE_METHOD(SharingWorld, "a batch for many shards is sent and written once", "[shards]") {
   run_for(1500);
   tally.clear();
   publish("aBcD");
   run_for(700);
   CHECK(answers == std::vector(4, Errc::none));
-  const std::size_t bodies = all_know ? 4 : 10;
+  const std::size_t bodies = 4;
   CHECK(tally["bytes sent"] / (2 * bytes) == bodies);
   for (Keeper& keeper : keepers) {
     CHECK(bodies_written(keeper) == bodies);

@@ -1,9 +1,10 @@
-# More nodes than keep the shards, so that guests lead some, under every kind of fault. These begin late: guests need
-# some seconds of peace to be given anything.
-nodes: [4, 4, 5, 6]
+# Single leaders move and single connections break, on links of different speed, beside every other kind of fault.
+# The faults begin late, because leaders are spread only after some seconds of peace.
+nodes: [3, 3, 4, 5]
 shards: [64, 32, 16, 16, 12]
 duration: [16s, 22s]
 delay: [1ms, 2ms, 20ms]
+link_delay: [0, 10ms, 40ms]
 disk_delay: [1ms, 3ms, 30ms]
 loss: [0, 0, 20, 200]
 portion: [0, 0, 0, 2, 3, 8]
@@ -33,3 +34,5 @@ clients:
     - {name: clippings, protocol: kafka, subscribe: feed}
 faults:
   - {at: [4s, 7s], every: [1s, 2s, 4s], do: any, for: [2s, 6s]}
+  - {at: 3s, every: [200ms, 1s], do: move_leader}
+  - {at: 3s, every: [2s, 8s], do: break_connection}

@@ -1,6 +1,6 @@
 // Braid, Apache-2.0.
 //
-// A fourth node that leads shards without a vote in them, and replicas that give their room back.
+// Replicas that move to a fourth node, and replicas that give their room back.
 #include <catch2/catch.hpp>
 
 #include "ledger.hpp"
@@ -12,33 +12,26 @@ namespace {
 constexpr ShardId kLent{1};
 constexpr PartitionId kItsTopic{2};  // as the ledger numbers them
 
-struct WithGuest {
+struct FourNodes {
   ShardWorld shards{{.seed = test_seed()}, 4, 2000};
   Ledger ledger{shards};
   Keeper &one = shards.keepers[0], &two = shards.keepers[1], &three = shards.keepers[2], &four = shards.keepers[3];
   std::int32_t epoch = 0;
 
-  WithGuest() {
+  FourNodes() {
     REQUIRE(shards.form());
     for (int i = 0; i < 100; ++i) REQUIRE(is_acknowledged_at(one));  // more than the history has
   }
-  void tell(Keeper& keeper, Keeper* borrower, Keeper* guest) {
+  void tell(Keeper& keeper, Keeper* borrower) {
     Loans loans{.generation = shards.order.generation, .shards = std::vector<Loan>(world_shards)};
     loans.shards[kLent.value] = {borrower ? std::optional(borrower->id) : std::nullopt, LeaderEpoch(epoch)};
-    if (guest) loans.guests[kLent] = guest->id;
     shards.on(keeper, [&keeper, loans] { keeper.lane->follow(std::make_shared<const Loans>(loans)); });
   }
-  bool lend(Keeper& borrower, Keeper* guest) {
+  bool lend(Keeper& borrower) {
     ++epoch;
-    for (Keeper& keeper : shards.keepers) tell(keeper, &borrower, guest);
+    for (Keeper& keeper : shards.keepers) tell(keeper, &borrower);
     shards.run_for(1);
     return shards.run_until([&] { return borrower.lane->replica_of(kLent).has_tenure(); }, 3000);
-  }
-  void lend_to_guest() {
-    REQUIRE(lend(two, &four));
-    REQUIRE(shards.run_until([&] { return two.status.guests_in_sync == Guests{{kLent, four.id}}; }));
-    CHECK(two.status.borrowed->members == shards.order.keepers);
-    REQUIRE(lend(four, &four));
   }
   bool is_acknowledged_at(Keeper& leader) {
     const std::size_t before = ledger.acknowledged;
@@ -49,7 +42,7 @@ struct WithGuest {
 
 }  // namespace
 
-TEST_CASE_METHOD(WithGuest, "a voter of a shard apart goes when the catalog knows of its successor", "[shards]") {
+TEST_CASE_METHOD(FourNodes, "a voter of a shard apart goes when the catalog knows of its successor", "[shards]") {
   const std::set wanted{two.id, three.id, four.id};
   const auto voters_when_told = [&](const std::set<NodeId>& found) {
     const auto loans = std::make_shared<const Loans>(Loans{.generation = shards.order.generation,
@@ -67,55 +60,23 @@ TEST_CASE_METHOD(WithGuest, "a voter of a shard apart goes when the catalog know
   CHECK(is_acknowledged_at(two));
 }
 
-TEST_CASE_METHOD(WithGuest, "a borrower that has missed a move is led by the voter that it does not know", "[shards]") {
+TEST_CASE_METHOD(FourNodes, "a borrower that has missed a move is led by the voter that it does not know", "[shards]") {
   shards.isolate(two);
   shards.order.keepers = {two.id, three.id, four.id};
   shards.tell_order();
-  REQUIRE(lend(three, nullptr));
+  REQUIRE(lend(three));
   REQUIRE(
       shards.run_until([&] { return three.status.borrowed && three.status.borrowed->voters == shards.order.keepers; }));
   one.deaf_to = three.deaf_to = {one.id, two.id, three.id, four.id};
   two.deaf_to = four.deaf_to = {one.id, three.id};
-  lend(two, nullptr);
+  lend(two);
   CHECK(shards.run_until([&] { return two.lane->replica_of(kLent).has_tenure(); }));
 }
 
-TEST_CASE_METHOD(WithGuest, "a guest leads its shard, and counts in no majority", "[shards]") {
-  lend_to_guest();
-  CHECK(four.journal->partitions() == std::vector{kItsTopic});
-  shards.crash(three);
-  CHECK(is_acknowledged_at(four));
-  const auto promised = shards.read(four, kItsTopic);
-
-  SECTION("it and one keeper commit nothing") {
-    shards.crash(two);
-    CHECK_FALSE(is_acknowledged_at(four));
-  }
-  SECTION("two keepers go on without it, and have all") {
-    shards.wipe(four);
-    two.deaf_to = {four.id};
-    REQUIRE(lend(two, &four));
-    CHECK(shards.read(two, kItsTopic) == promised);
-    CHECK(is_acknowledged_at(two));
-  }
-}
-
-TEST_CASE_METHOD(WithGuest, "a guest that is dismissed while it leads hands over, and keeps nothing", "[shards]") {
-  lend_to_guest();
-  REQUIRE(is_acknowledged_at(four));
-  REQUIRE(lend(three, nullptr));
-  REQUIRE(shards.run_until([&] { return !four.status.has_copies; }, 3000));
-  shards.run_for(100);
-  shards.crash(four);
-  shards.start(four);
-  CHECK(four.journal->partitions().empty());
-
-  lend_to_guest();
-  CHECK(shards.read(four, kItsTopic) == shards.read(three, kItsTopic));
-}
-
-TEST_CASE_METHOD(WithGuest, "logs of an earlier generation go from a node that is given nothing any more", "[shards]") {
-  lend_to_guest();
+TEST_CASE_METHOD(FourNodes, "logs of an earlier generation go from a node that is given nothing any more", "[shards]") {
+  shards.order.keepers = {one.id, two.id, four.id};
+  shards.tell_order();
+  REQUIRE(shards.run_until([&] { return shards.is_whole() && four.journal->knows(kItsTopic); }));
   shards.run_for(100);
   for (Keeper& keeper : shards.keepers) shards.crash(keeper, false);
   shards.order = {.generation = shards.order.generation + 1, .leader = one.id, .founds = true};
@@ -135,15 +96,7 @@ TEST_CASE_METHOD(WithGuest, "logs of an earlier generation go from a node that i
   CHECK(shards.tally["leaves granted"] == 0);
 }
 
-TEST_CASE_METHOD(WithGuest, "a guest that becomes a keeper gets its vote", "[shards]") {
-  lend_to_guest();
-  shards.order.keepers.insert(four.id);
-  shards.tell_order();
-  REQUIRE(lend(two, nullptr));
-  CHECK(shards.run_until([&] { return two.status.borrowed && two.status.borrowed->in_sync == shards.order.keepers; }));
-}
-
-TEST_CASE_METHOD(WithGuest, "a keeper gives up its copies only when the shards have done without it", "[shards]") {
+TEST_CASE_METHOD(FourNodes, "a keeper gives up its copies only when the shards have done without it", "[shards]") {
   LaneOrder without = shards.order;
   without.keepers = {one.id, two.id, four.id};
   without.own = {three.id, 1};
