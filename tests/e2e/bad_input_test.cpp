@@ -182,7 +182,7 @@ TEST_CASE("idle connections do not take the file descriptors that journals and t
   }
   RawConnection admin(broker.http());
   admin.send("GET /healthz HTTP/1.1\r\nHost: localhost\r\n\r\n");
-  CHECK_THAT(admin.receive_some(), Catch::StartsWith("HTTP/1.1 503") && Catch::Contains("limit on open files"));
+  CHECK_THAT(admin.receive_some(), Catch::StartsWith("HTTP/1.1 503") && Catch::Contains("limit of open files"));
 }
 
 TEST_CASE("wrong settings stop the start with what is wrong and what was expected") {

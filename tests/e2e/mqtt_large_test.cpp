@@ -53,7 +53,7 @@ TEST_CASE("what is too large is acknowledged and dropped before MQTT 5, whose cl
   for (const auto& message : subscriber.received()) CHECK(message.payload == "still here");
   CHECK(broker.logs("client=gateway"));
   CHECK(broker.logs("mqtt.max_packet_bytes"));
-  CHECK(broker.logs("topic 'small' takes 1000"));
+  CHECK(broker.logs("the limit of topic 'small' is 1000"));
 
   wire::Client modern(broker.mqtt(), {.level = 5});
   CHECK(modern.publish({.topic = "small/x", .payload = std::string(2000, 'd'), .qos = 1}) == 0x97);

@@ -34,6 +34,8 @@ class Backup(CommandCase):
         """Takes what waits in the queue and in the session."""
         has = {words: self.sh("braid " + words) for words in ("topic describe orders", "binding list", "user list", "acl list",
                                                               "mqtt retained -f %t=%v")}
+        # The last columns of the partitions name nodes, which differ after a restore.
+        has["topic describe orders"] = [line.split()[:4] for line in has["topic describe orders"].splitlines()]
         has["partitions"] = self.sh("braid settings list | grep -o 'default_partitions *[0-9]*'").split()
         has["offsets"] = [(each["partition"], each["committed"]) for each in self.json("braid group describe billing")["offsets"]]
         has["records"] = sorted(self.kcat(r"-C -e -t orders -f '%p %o %T %k %s\n'").splitlines())

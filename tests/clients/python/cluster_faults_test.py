@@ -24,7 +24,8 @@ class Upgrades(LoadCase):
             for node in nodes:
                 self.assertEqual(node.stop(), 0)
                 node.binary = next_one
-            return lambda: self.start(*nodes)
+            self.start(*nodes)
+            return lambda: None
 
         self.under_load(nodes, [upgrade, self.stop, self.kill_all, self.empty_another])
         self.assertEqual((one.status()["version"], one.status()["to_upgrade"]), (version + 1, []))

@@ -77,7 +77,7 @@ class Refusing(ClusterCase):
                            *(f"listeners.{name}.tls_port=0" for name in ("mqtt", "kafka", "amqp", "http"))]
         self.start(*nodes)
         guest.launch()
-        guest.says("a client with a certificate of CN=other can be a node")
+        guest.says("a client with a certificate of CN=other can join as a node")
         nodes[0].says("certificate is refused")
         guest.says("refuses this node's certificate")
         self.whole(*nodes)

@@ -188,7 +188,7 @@ class Table(CommandCase):
 
     def test_help_is_grouped_by_subject(self):
         overview = self.sh("braid --help")
-        self.assertRegex(overview, r"\nCluster:\n  cluster .*\n  node .*\n  partition .*\n\n")
+        self.assertRegex(overview, r"\nCluster:\n  cluster .*\n  node .*\n  shard .*\n  partition .*\n\n")
         for word in {command["name"].split()[0] for command in self.commands()}:
             self.assertEqual(overview.count(f"\n  {word} "), 1, word)
 

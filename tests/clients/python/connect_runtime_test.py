@@ -124,7 +124,7 @@ class Sinks(RuntimeCase):
         self.produce("in", ["poison"])
         for name in ("out", "other"):
             self.drained(self.apply(self.target.sink(name, dead_letters="shared")))
-        self.assertIn("those of other too", self.tries("connect", "discard", "out", "--yes").stderr)
+        self.assertIn("the dead letters of other", self.tries("connect", "discard", "out", "--yes").stderr)
         eventually(lambda: len(self.braid("connect", "letters", "other")) == 2)  # behind the commit's marker
 
     def test_pause_reset_and_resume_outlive_a_restart(self):

@@ -343,7 +343,7 @@ faults:
   - {{at: {at + 600}ms, do: stop, node: 1}}
 """, "--seed=1", "--set=log.level=debug")
             given_up_ms, gone_on_ms = (int(re.search(rf"(\d+) n1 .*{words}", said)[1])
-                                       for words in ("the node is shutting down", "shutdown: give notice to groups"))
+                                       for words in ("the node is shutting down", "shutdown: notify groups"))
             self.assertLess(gone_on_ms, given_up_ms + 100, at)
 
     def test_a_node_that_stops_confirms_the_publish_that_it_has_waited_for(self):

@@ -114,7 +114,7 @@ TEST_CASE("admin: a virtual host is made, listed and deleted") {
   CHECK(admin("GET", "/api/vhosts/a%2Fb").starts_with("404"));
   CHECK(admin("DELETE", "/api/vhosts/%2F") == R"(400 {"error":"bad_request","reason":"this one stays"})");
   CHECK(admin("PUT", "/api/vhosts/x", R"({"tracing":true})") ==
-        R"(400 {"error":"bad_request","reason":"'tracing' of a virtual host is not served"})");
+        R"(400 {"error":"bad_request","reason":"'tracing' of a virtual host is not supported"})");
   CHECK(admin("PUT", "/api/vhosts/x", "nonsense").starts_with("400"));
   CHECK(admin("PUT", "/api/vhosts").starts_with("405"));
   CHECK(admin("GET", "/api/vhosts/a/b").starts_with("404"));

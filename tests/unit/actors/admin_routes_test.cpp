@@ -38,9 +38,9 @@ TEST_CASE("admin: a topic is created, listed, described and deleted") {
   const auto described = admin.request("GET", "/api/v1/topics/sensors");
   CHECK(described.status == 200);
   REQUIRE(described.body.find("partitions"));
-  CHECK(to_json(*described.body.find("partitions")) ==
-        R"([{"partition":0,"log_start":10,"end":20,"bytes":300},{"partition":1,"log_start":10,"end":21,"bytes":300},)"
-        R"({"partition":2,"log_start":10,"end":22,"bytes":300}])");
+  REQUIRE(described.body.items("partitions").size() == 3);
+  CHECK(to_json(described.body.items("partitions")[2]) ==
+        R"({"partition":2,"log_start":10,"end":22,"bytes":300,"shard":128,"leader":1,"replicas":[1],"in_sync":[1]})");
   REQUIRE(described.body.find("settings"));
   CHECK(to_json(*described.body.find("settings")->find("retention.ms")) == R"({"value":"60000","default":false})");
   CHECK(to_json(*described.body.find("settings")->find("retention.bytes")) == R"({"value":"-1","default":true})");

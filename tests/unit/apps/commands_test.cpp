@@ -78,9 +78,8 @@ TEST_CASE("braid topic create, list, describe and delete work against a running 
   CHECK(described.out.starts_with(
       "topic       sensors\nid          AAAAAAAAAAAAAAAAAAAAAQ\npartitions  2\ninternal    false\n"));
   CHECK(std::regex_search(described.out, std::regex("\nretention\\.ms +60000 +set\n")));
-  CHECK(described.out.find(
-            "PARTITION  LOG START  END  BYTES\n0          10         20   300\n1          10         21   300\n") !=
-        std::string::npos);
+  CHECK(std::regex_search(described.out,
+                          std::regex("PARTITION  LOG START  END  BYTES.*\n0 +10 +20 +300 .*\n1 +10 +21 +300 ")));
 
   CHECK(broker({"topic", "delete", "sensors"}).out == "deleted topic sensors\n");
   CHECK_FALSE(broker.api.topics.contains("sensors"));

@@ -69,7 +69,7 @@ TEST_CASE("an impossible value is refused, with what was expected") {
   CHECK(error_of({{"message.timestamp.type", ""}}) ==
         "message.timestamp.type: expected CreateTime, LogAppendTime, not ''");
   CHECK(error_of({{"cleanup.policy", "compress"}}) ==
-        "cleanup.policy: expected delete, compact, both, or nothing (records are kept for ever), not 'compress'");
+        "cleanup.policy: expected delete, compact, both, or nothing (records are kept forever), not 'compress'");
   CHECK(error_of({{"compression.type", "none"}}) ==
         "compression.type: expected uncompressed, zstd, lz4, snappy, gzip, producer, not 'none'");
   CHECK(error_of({{"compression.gzip.level", "0"}}) ==
