@@ -53,7 +53,7 @@ std::optional<std::string> text_of(const Value& value) {
 }
 
 /// One that cannot be read is kept as it came.
-Record record_in(std::string_view encoded, const std::string& address) {
+Record record_in(std::string_view encoded, const std::string& address, bool& is_from_stream) {
   amqp10::Message message;
   if (amqp10::decode_message(encoded, message)) return {address, {}, std::string(encoded)};
   Record record{address, text_of(message.property(Property::subject)), std::string(message.payload)};
@@ -63,6 +63,12 @@ Record record_in(std::string_view encoded, const std::string& address) {
   }
   for (const auto& [name, property] : kLinkProperties)
     if (auto text = text_of(message.property(property))) record.headers.emplace_back(name, std::move(text));
+  for (amqp10::Items items(message.annotations); !items.empty(); items.next())
+    is_from_stream |= items.next().text() == kStreamOffset;
+  for (const auto& [name, property] : {std::pair{"content-encoding", Property::content_encoding},
+                                       {"user-id", Property::user_id},
+                                       {"group-id", Property::group_id}})
+    if (auto text = text_of(message.property(property))) record.properties.emplace_back(name, std::move(*text));
   record.id = text_of(message.property(Property::message_id)).value_or("");
   if (const Value created = message.property(Property::creation_time); created.type() == Type::timestamp)
     record.timestamp_ms = std::max<std::int64_t>(created.as_integer(), -1);
@@ -103,12 +109,12 @@ void encode_message(ByteWriter& out, const Record& record) {
 /// It is this message that is wrong, not the moment.
 bool is_for_good(const std::string& error) {
   namespace condition = amqp10::condition;
-  for (const std::string_view passing :
-       {condition::resource_limit_exceeded, condition::internal_error, condition::resource_deleted,
-        condition::not_found, condition::unauthorized_access, std::string_view("com.microsoft:server-busy"),
-        std::string_view("com.microsoft:timeout"), std::string_view("no reason")})
-    if (error.starts_with(passing)) return false;
-  return true;
+  for (const std::string_view known :
+       {condition::decode_error, condition::invalid_field, condition::message_size_exceeded, condition::not_allowed,
+        condition::not_implemented, std::string_view("com.microsoft:argument-error"),
+        std::string_view("com.microsoft:argument-out-of-range")})
+    if (error.starts_with(known)) return true;
+  return false;
 }
 
 }  // namespace
@@ -219,6 +225,11 @@ void Amqp10Link::attach() {
   if ((receives ? answer.source : answer.target).is_null()) await(Descriptor::detach);
   most_message_bytes_ = answer.max_message_bytes == 0 ? UINT64_MAX : answer.max_message_bytes;
   if (!receives) return;
+  amqp10::Terminus granted;
+  is_subscription_ = capability == "topic" || (amqp10::decode(answer.source, granted) &&
+                                               (granted.copies || granted.capabilities.has_text("topic")));
+  for (const std::string_view prefix : {"/exchange/", "/exchanges/", "/topic/", "topic://"})
+    is_subscription_ |= node_.address.starts_with(prefix);
   delivery_count_ = answer.initial_delivery_count;
   grant_credit();
 }
@@ -342,7 +353,7 @@ void Amqp10Link::receive(std::int64_t wait_ms, const TakeRecord& take) {
     if (amqp10::Frame frame; !decode(frame)) {
       if (std::exchange(has_read, true) || !socket_.receive_within(wait_ms)) return;
     } else if (frame.performative.descriptor() == Descriptor::transfer && take_transfer(frame)) {
-      if (Record record = record_in(arriving_, node_.address); !take(record)) return;
+      if (Record record = record_in(arriving_, node_.address, is_subscription_); !take(record)) return;
       wait_ms = 0;
     }
   }

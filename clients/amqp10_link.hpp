@@ -33,6 +33,8 @@ class Amqp10Link {
   void receive(std::int64_t wait_ms, const TakeRecord& take);
   /// Accepts all that `receive` has handed out.
   void acknowledge();
+  /// Whether the source has shown that it keeps nothing for a detached receiver: it is a topic or a stream.
+  bool is_subscription() const { return is_subscription_; }
 
  private:
   template <class Performative>
@@ -55,7 +57,7 @@ class Amqp10Link {
 
   Socket socket_;
   const Amqp10Node node_;
-  bool is_attached_ = false;
+  bool is_attached_ = false, is_subscription_ = false;
   std::uint32_t frame_bytes_ = 0;
   std::uint64_t most_message_bytes_ = 0;
   std::int64_t idle_ms_ = 0;

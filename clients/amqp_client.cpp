@@ -68,6 +68,15 @@ void read_properties(const BasicProperties& properties, Record& into) {
   for (const TextProperty& each : kTextProperties)
     if (properties.has(each.flag)) into.headers.emplace_back(each.header, properties.*each.field);
   into.id = properties.message_id;
+  const auto keep = [&](PropertyFlag flag, const char* name, std::string_view value) {
+    if (properties.has(flag)) into.properties.emplace_back(name, value);
+  };
+  keep(PropertyFlag::content_encoding, "content-encoding", properties.content_encoding);
+  keep(PropertyFlag::priority, "priority", std::to_string(properties.priority));
+  keep(PropertyFlag::expiration, "expiration", properties.expiration);
+  keep(PropertyFlag::type, "type", properties.type);
+  keep(PropertyFlag::user_id, "user-id", properties.user_id);
+  keep(PropertyFlag::app_id, "app-id", properties.app_id);
   if (properties.has(PropertyFlag::timestamp) && properties.timestamp < INT64_MAX / 1000)
     into.timestamp_ms = static_cast<std::int64_t>(properties.timestamp * 1000);
 }
@@ -296,11 +305,20 @@ bool AmqpClient::get(const std::string& queue, const std::function<void(const Re
   return true;
 }
 
-void AmqpClient::consume(const std::string& queue, std::uint16_t prefetch) {
+void AmqpClient::expect_queue(const std::string& queue) {
+  amqp::QueueDeclare request;
+  request.queue = channel_->short_text(queue);
+  request.passive = true;
+  channel_->ask<amqp::QueueDeclareOk>(request);
+}
+
+void AmqpClient::consume(const std::string& queue, std::uint16_t prefetch, std::optional<std::int64_t> stream_offset) {
   Channel& it = *channel_;
   it.ask<amqp::BasicQosOk>(amqp::BasicQos{0, it.prefetch = prefetch});
   amqp::BasicConsume request;
   request.queue = it.short_text(queue);
+  amqp::TableWriter arguments;
+  if (stream_offset) request.arguments = arguments.put(kStreamOffset, *stream_offset).table();
   it.ask<amqp::BasicConsumeOk>(request);
 }
 
@@ -315,7 +333,7 @@ void AmqpClient::receive(std::int64_t wait_ms, const TakeRecord& take) {
     if (frame.type == amqp::FrameType::heartbeat) continue;
     if (frame.type != amqp::FrameType::method) it.socket.fail("the broker's frames are out of order");
     const amqp::Method method = it.method_in(frame);
-    if (std::holds_alternative<amqp::BasicCancel>(method)) it.socket.fail("the queue is gone");
+    if (std::holds_alternative<amqp::BasicCancel>(method)) it.socket.fail("the queue is gone", Trouble::not_found);
     const auto* delivery = std::get_if<amqp::BasicDeliver>(&method);
     if (!delivery) continue;
     Record record = it.read_delivery(*delivery);

@@ -26,7 +26,10 @@ class AmqpClient {
   void declare_queue(const std::string& queue, const std::string& exchange, std::span<const std::string> keys);
   /// False when the queue is empty. What `take` has returned from is acknowledged.
   bool get(const std::string& queue, const std::function<void(const Record&)>& take);
-  void consume(const std::string& queue, std::uint16_t prefetch = 4096);
+  /// Fails with Trouble::not_found unless the queue exists.
+  void expect_queue(const std::string& queue);
+  /// `stream_offset` is only for a stream queue. Without it, such a queue starts at its end.
+  void consume(const std::string& queue, std::uint16_t prefetch = 4096, std::optional<std::int64_t> stream_offset = {});
   /// What has come for `consume`; waits so long for the first.
   void receive(std::int64_t wait_ms, const TakeRecord& take);
   /// All that `receive` has handed out.

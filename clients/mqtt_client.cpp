@@ -77,6 +77,9 @@ MqttClient::MqttClient(const Endpoint& endpoint, const MqttSession& session)
   window_ = std::min<std::size_t>(granted.receive_maximum, window_);
   most_packet_bytes_ = granted.maximum_packet_size;
   most_qos_ = granted.maximum_qos;
+  is_session_present_ = connack->session_present;
+  session_expiry_s_ =
+      granted.has(PropertyId::session_expiry_interval) ? granted.session_expiry_interval_s : session.expiry_s;
   if (granted.has(PropertyId::server_keep_alive)) keep_alive_ms_ = std::int64_t{granted.server_keep_alive_s} * 1000;
 }
 

@@ -44,6 +44,10 @@ class MqttClient {
   void acknowledge();
   void disconnect();
 
+  /// Whether the broker still had the session, and how long it will keep it.
+  bool is_session_present() const { return is_session_present_; }
+  std::uint32_t session_expiry_s() const { return session_expiry_s_; }
+
  private:
   struct Delivery {
     Record record;
@@ -72,6 +76,8 @@ class MqttClient {
   std::size_t window_, most_packet_bytes_ = 0;
   std::int64_t keep_alive_ms_;
   std::uint8_t most_qos_ = 2;
+  bool is_session_present_ = false;
+  std::uint32_t session_expiry_s_ = 0;
   std::vector<std::string> asked_filters_;
   std::size_t awaited_ = 0;  ///< SUBACK and UNSUBACKs
   std::optional<std::uint8_t> granted_qos_;

@@ -20,6 +20,8 @@ struct Record {
   std::int64_t offset = -1, timestamp_ms = -1;
   Json::Object more = {};  ///< what only one protocol has
   std::string id = {};     ///< AMQP's message-id
+  /// The other AMQP properties of a received message, by their names in the specification.
+  std::vector<std::pair<std::string, std::string>> properties = {};
 };
 using Records = std::vector<Record>;
 /// False: no more is wanted.
@@ -28,6 +30,9 @@ using TakeRecord = std::function<bool(Record&)>;
 /// Headers that are properties in MQTT 5 and AMQP, named as the log has them (docs/protocol-mapping.md).
 inline constexpr std::string_view kContentType = "braid.content-type", kReplyTo = "braid.reply-to",
                                   kCorrelationId = "braid.correlation-id";
+
+/// The header or annotation in which a stream queue gives the offset of a message.
+inline constexpr std::string_view kStreamOffset = "x-stream-offset";
 
 /// Why the other side has not taken a record.
 struct Refusal {

@@ -92,7 +92,9 @@ std::string dump(const nlohmann::json& scalar) {
   return scalar.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
 }
 
-void write_json(const Json& value, bool indented, std::size_t depth, std::string& out) {
+void write_json(const Json& value, bool indented, std::size_t depth, std::string& out,
+                std::string* type_marks = nullptr) {
+  if (type_marks) add_type_mark(*type_marks, out.size(), value.logical_type());
   auto new_line = [&](std::size_t level) {
     if (indented) out += '\n' + std::string(2 * level, ' ');
   };
@@ -112,12 +114,14 @@ void write_json(const Json& value, bool indented, std::size_t depth, std::string
       [&](const auto& v) {
         using T = std::decay_t<decltype(v)>;
         if constexpr (std::is_same_v<T, Json::Array>) {
-          sequence(v, '[', ']', [&](const Json& item) { write_json(item, indented, depth + 1, out); });
+          sequence(v, '[', ']', [&](const Json& item) { write_json(item, indented, depth + 1, out, type_marks); });
         } else if constexpr (std::is_same_v<T, Json::Object>) {
           sequence(v, '{', '}', [&](const Json::Member& member) {
             out += dump(member.first) + (indented ? ": " : ":");
-            write_json(member.second, indented, depth + 1, out);
+            write_json(member.second, indented, depth + 1, out, type_marks);
           });
+        } else if constexpr (std::is_same_v<T, Json::Number>) {
+          out += v.text;
         } else {
           out += dump(v);
         }
@@ -209,12 +213,21 @@ const Json* Json::find(std::string_view name) const {
 }
 
 std::string_view Json::type_name() const {
-  constexpr std::string_view names[] = {"null",   "true or false", "a number", "a number",
-                                        "a text", "a list",        "an object"};
+  constexpr std::string_view names[] = {"null",   "true or false", "a number",  "a number",
+                                        "a text", "a list",        "an object", "a number"};
   return names[value_.index()];
 }
 
+std::string_view without_json_padding(std::string_view text) {
+  if (text.starts_with("\xEF\xBB\xBF")) text.remove_prefix(3);
+  return text.substr(0, text.find_last_not_of('\0') + 1);
+}
+
 Result<Json, std::string> parse_json(std::string_view text, std::size_t max_depth) {
+  text = without_json_padding(text);
+  // The library would take a zero byte for the end of the text, and skip another byte order mark.
+  if (text.find('\0') != std::string_view::npos) return Unexpected{std::string("it contains a zero byte")};
+  if (text.starts_with('\xEF')) return Unexpected{std::string("not valid JSON")};
   Builder builder(max_depth);
   if (nlohmann::json::sax_parse(text.begin(), text.end(), &builder)) return std::move(builder.root);
   return Unexpected{builder.error.empty() ? std::string("not valid JSON") : std::move(builder.error)};
@@ -223,6 +236,12 @@ Result<Json, std::string> parse_json(std::string_view text, std::size_t max_dept
 std::string to_json(const Json& value, bool indented) {
   std::string out;
   write_json(value, indented, 0, out);
+  return out;
+}
+
+std::string to_typed_json(const Json& value, std::string& type_marks) {
+  std::string out;
+  write_json(value, false, 0, out, &type_marks);
   return out;
 }
 

@@ -12,6 +12,7 @@
 #include <variant>
 #include <vector>
 
+#include "model/logical_type.hpp"
 #include "model/result.hpp"
 
 namespace braid {
@@ -21,7 +22,12 @@ class Json {
   using Array = std::vector<Json>;
   using Member = std::pair<std::string, Json>;
   using Object = std::vector<Member>;  ///< in the order given; parse_json() refuses a name that comes twice
-  using Value = std::variant<std::nullptr_t, bool, std::int64_t, double, std::string, Array, Object>;
+  /// A number of a message with its digits as they were written. parse_json() never makes one.
+  struct Number {
+    std::string text;
+    friend bool operator==(const Number&, const Number&) = default;
+  };
+  using Value = std::variant<std::nullptr_t, bool, std::int64_t, double, std::string, Array, Object, Number>;
 
   // These are not inline, because each source file would compile the variant's code for them again.
   Json() noexcept;
@@ -41,6 +47,9 @@ class Json {
   ~Json();
 
   const Value& value() const { return value_; }
+  /// What the schema of a message says about this value. Equality ignores it.
+  LogicalType logical_type() const { return logical_type_; }
+  void set_logical_type(LogicalType type) { logical_type_ = type; }
   /// The value when it is one of that type, else nullptr.
   template <class T>
   const T* get() const {
@@ -58,7 +67,11 @@ class Json {
 
  private:
   Value value_;
+  LogicalType logical_type_ = LogicalType::none;
 };
+
+/// Removes what devices put around JSON and every reader ignores: a byte order mark, and zero bytes at the end.
+std::string_view without_json_padding(std::string_view text);
 
 /// The error is part of a sentence: "line 1, column 5: ...". Deeper nesting is refused.
 Result<Json, std::string> parse_json(std::string_view text, std::size_t max_depth = 32);
@@ -66,6 +79,8 @@ Result<Json, std::string> parse_json(std::string_view text, std::size_t max_dept
 /// One line, or indented by two. Bytes that are not UTF-8 are replaced.
 std::string to_json(const Json& value, bool indented = false);
 
+/// One line. Adds the logical types to `type_marks`.
+std::string to_typed_json(const Json& value, std::string& type_marks);
 /// Block style; what YAML would read as something else is quoted.
 std::string to_yaml(const Json& value);
 

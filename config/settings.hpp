@@ -397,7 +397,14 @@ struct ExtensionValue {
 struct ExtensionSettings {
   std::vector<std::string> load;  ///< files, and names of those that are compiled in
   std::vector<ExtensionValue> values;
+  bool loads_built_ins = true;  ///< If false, they run only when they are named. The simulator sets that.
 };
+
+/// The extensions that run by default.
+inline constexpr std::string_view kBuiltInExtensions[] = {"connect", "rules"};
+constexpr bool is_built_in_extension(std::string_view name) {
+  return name == kBuiltInExtensions[0] || name == kBuiltInExtensions[1];
+}
 
 struct Settings {
   std::string cluster_id;  ///< empty: made at the first start and kept

@@ -1,6 +1,6 @@
 // Braid, Apache-2.0.
 //
-// The extensions that every `braid` has. Each runs only when the settings name it: `extensions: [connect, rules]`.
+// The extensions that every `braid` has. They run by default, as <braid/built_in.hpp> describes.
 #pragma once
 
 #include <braid/extension.hpp>

@@ -2,7 +2,9 @@
 #include "rules/evaluation.hpp"
 
 #include <algorithm>
+#include <charconv>
 
+#include "model/decimal.hpp"
 #include "rules/json_text.hpp"
 
 namespace braid::rules {
@@ -60,8 +62,23 @@ Value Evaluation::copy(std::string_view text) {
   return Value::of_text({bytes.data(), bytes.size()});
 }
 
+Value Evaluation::written_number(std::string_view digits) {
+  double nearest = 0;
+  if (std::from_chars(digits.data(), digits.data() + digits.size(), nearest).ec != std::errc()) {
+    const auto number = Decimal::parse(digits);
+    if (!number) throw Problem{"the exponent of a number is too long"};
+    nearest = number->to_double();
+  }
+  return Value::of_written(*new (allocate(1, sizeof(WrittenNumber))) WrittenNumber{digits, nearest});
+}
+
 Value Evaluation::from_json(const Json& json) {
+  return json.logical_type() == LogicalType::missing ? Value() : from_plain_json(json).with_type(json.logical_type());
+}
+
+Value Evaluation::from_plain_json(const Json& json) {
   spend(10);
+  if (const auto* it = json.get<Json::Number>()) return written_number(copy(it->text).text());
   if (const auto* it = json.get<bool>()) return Value::of_boolean(*it);
   if (const auto* it = json.get<std::int64_t>()) return Value::of_integer(*it);
   if (const auto* it = json.get<double>()) return Value::of_real(*it);
@@ -92,7 +109,7 @@ Value Evaluation::field(Field field) {
 Value Evaluation::document() {
   try {
     if (!document_) document_ = message_.decoded_payload(*this);
-    if (!document_) document_ = read_json(field(Field::payload).text(), *this);
+    if (!document_) document_ = read_json(field(Field::payload).text(), *this, message_.payload_types());
   } catch (const Problem& problem) {
     if (problem.is_over_budget) throw;
     document_ = Value::of_bytes(copy(problem.text).text());  // which no document is: it is not read again for each rule

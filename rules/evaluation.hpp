@@ -37,6 +37,8 @@ class Evaluation {
   /// These live as long as the Evaluation.
   Value copy(std::string_view text);
   Value from_json(const Json& json);
+  /// `digits` is a JSON number, and is not copied.
+  Value written_number(std::string_view digits);
   std::span<char> new_text(std::size_t size) { return {static_cast<char*>(allocate(size, 1)), size}; }
   std::span<Value> new_list(std::size_t size);
   std::span<Member> new_map(std::size_t size);
@@ -54,11 +56,14 @@ class Evaluation {
   Value field(Field field);
   /// Decoded, or read as JSON; missing when it is neither.
   Value document();
+  /// Whether `document` was called and found neither a schema nor JSON.
+  bool lacks_document() const { return document_ && document_->is_missing(); }
   /// What may still be allocated.
   std::size_t room() const { return budget_.bytes - bytes_; }
   [[noreturn]] void fail_over_budget(std::string_view of);
 
  private:
+  Value from_plain_json(const Json& json);
   void* allocate(std::size_t count, std::size_t each);
 
   const Message& message_;

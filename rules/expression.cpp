@@ -57,10 +57,10 @@ std::span<const std::string> Pattern::literals() const {
   return program_->literals;
 }
 
-Result<std::string, Problem> Pattern::text(Evaluation& evaluation, Value selected) const {
+Result<std::string, Problem> Pattern::text(Evaluation& evaluation, Value selected, std::string* type_marks) const {
   Interpreter interpreter(*program_, evaluation, selected);
   return interpreter.attempt([&] {
-    TextBuilder text(evaluation);
+    TextBuilder text(evaluation, type_marks);
     for (std::size_t i = 0; i < program_->roots.size(); ++i) {
       text.add(program_->literals[i]);
       if (const Value value = interpreter.evaluate(program_->roots[i]); value.kind() > Kind::null)

@@ -37,7 +37,9 @@ class Pattern {
   static Result<Pattern, Problem> compile(std::string_view source, std::span<const std::string> names = {});
 
   /// Texts as they are, what is missing or null as nothing, all else as JSON. `selected`: a row of that rule.
-  Result<std::string, Problem> text(Evaluation& evaluation, Value selected = {}) const;
+  /// `type_marks` receives the logical types, as TextBuilder describes.
+  Result<std::string, Problem> text(Evaluation& evaluation, Value selected = {},
+                                    std::string* type_marks = nullptr) const;
   /// Of a pattern that is one placeholder and no more, what it yields, with its type; else the text.
   Result<Json, Problem> value(Evaluation& evaluation) const;
 

@@ -57,7 +57,9 @@ class SubjectNumbers {
          {static_cast<std::int64_t>(term.op), std::int64_t{term.number}, static_cast<std::int64_t>(term.value.kind()),
           term.value.integer(), std::bit_cast<std::int64_t>(term.value.real()), std::int64_t{term.value.is_true()}})
       words += " " + std::to_string(each);
-    return words.append(" ").append(term.function ? term.function->name : term.value.text());
+    return words.append(" ")
+        .append(term.value.digits())
+        .append(term.function ? term.function->name : term.value.text());
   }
 
   std::unordered_map<const Term*, std::uint32_t> by_term_;

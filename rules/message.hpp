@@ -52,6 +52,10 @@ class Message {
   virtual Value field(Field, Evaluation&) const { return {}; }
   /// The payload as its schema reads it, for paths into it. Nothing: it is read as JSON.
   virtual std::optional<Value> decoded_payload(Evaluation&) const { return std::nullopt; }
+  /// The same for the key.
+  virtual std::optional<Value> decoded_key(Evaluation&) const { return std::nullopt; }
+  /// The type marks (model/logical_type.hpp) of a payload that is JSON.
+  virtual std::string_view payload_types() const { return {}; }
   virtual Value property(const Property&, Evaluation&) const { return {}; }
 
  protected:

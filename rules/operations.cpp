@@ -5,6 +5,7 @@
 #include <charconv>
 #include <cmath>
 
+#include "model/decimal.hpp"
 #include "rules/json_text.hpp"
 
 namespace braid::rules {
@@ -40,9 +41,25 @@ Value finite(double real) {
   return Value::of_real(real);
 }
 
+namespace {
+
+/// Different numbers can have the same nearest double. Then their digits decide, unless one was computed.
+std::partial_ordering order_of_numbers(Value a, Value b, Evaluation& evaluation) {
+  const auto is_computed = [](Value it) { return it.is(Kind::real) && it.digits().empty(); };
+  const std::partial_ordering order = a.real() <=> b.real();
+  if (order != 0 || is_computed(a) || is_computed(b)) return order;
+  evaluation.spend(200 + 2 * (a.digits().size() + b.digits().size()));
+  const auto exact = [](Value it) {
+    return it.is(Kind::integer) ? Decimal::parse(std::to_string(it.integer())) : Decimal::parse(it.digits());
+  };
+  return exact(a) <=> exact(b);
+}
+
+}  // namespace
+
 std::partial_ordering order_of(Value a, Value b, Evaluation& evaluation) {
   if (a.is(Kind::integer) && b.is(Kind::integer)) return a.integer() <=> b.integer();
-  if (a.is_number() && b.is_number()) return a.real() <=> b.real();
+  if (a.is_number() && b.is_number()) return order_of_numbers(a, b, evaluation);
   if (a.kind() != b.kind() || !(a.is(Kind::text) || a.is(Kind::bytes))) return std::partial_ordering::unordered;
   evaluation.spend(std::min(a.text().size(), b.text().size()) / 8);
   return a.text() <=> b.text();
@@ -68,14 +85,21 @@ Value as_kind_of(Value other, Value value, Evaluation& evaluation) {
   if (!other.is_number()) return value;
   evaluation.spend(30 + 4 * std::min<std::size_t>(text.size(), 400));
   const Value number = number_in(text);
+  if (number.is(Kind::real) && is_json_number(text)) return evaluation.written_number(text);
   return number.is_missing() ? value : number;
+}
+
+bool is_field(Field field, Value text, Evaluation& evaluation) {
+  const std::string_view own = evaluation.field(field).text();
+  return text.text().data() == own.data() && text.text().size() == own.size();
 }
 
 Value opened(Value value, Evaluation& evaluation) {
   if (!value.is(Kind::text)) return value;
-  const std::string_view text = value.text(), payload = evaluation.field(Field::payload).text();
-  return text.data() == payload.data() && text.size() == payload.size() ? evaluation.document()
-                                                                        : read_json(text, evaluation);
+  if (is_field(Field::payload, value, evaluation)) return evaluation.document();
+  if (is_field(Field::key, value, evaluation))
+    if (const auto key = evaluation.message().decoded_key(evaluation)) return *key;
+  return read_json(value.text(), evaluation);
 }
 
 Value member_of(Value map, std::string_view name, Evaluation& evaluation) {

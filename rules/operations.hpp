@@ -29,6 +29,8 @@ std::partial_ordering order_of(Value a, Value b, Evaluation& evaluation);
 /// What a text is to a rule that compares it with `other`: a number, true or false, if it reads so and `other` is one.
 Value as_kind_of(Value other, Value value, Evaluation& evaluation);
 
+/// Whether a text is that field itself, not just equal to it.
+bool is_field(Field field, Value text, Evaluation& evaluation);
 /// A text is read as JSON, and the payload as Evaluation::document. All else is itself.
 Value opened(Value value, Evaluation& evaluation);
 Value member_of(Value map, std::string_view name, Evaluation& evaluation);

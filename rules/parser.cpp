@@ -146,6 +146,11 @@ Ref Parser::signed_term() {
   const std::uint32_t own = in.at();
   const Ref term = is_of_rules() ? steps_behind(primary(), own) : primary();
   if (!is_negative) return term;
+  if (const Value value = to_.terms[term].value; to_.terms[term].op == Op::literal && !value.digits().empty()) {
+    const std::string_view digits = value.digits();
+    const std::string negated = digits.starts_with('-') ? std::string(digits.substr(1)) : '-' + std::string(digits);
+    return literal(Value::of_written({negated, -value.real()}), begin);
+  }
   // A literal stays one, for the index. None is the least integer, so it cannot overflow.
   if (const Value value = to_.terms[term].value; to_.terms[term].op == Op::literal && value.is_number())
     return literal(value.is(Value::Kind::real) ? Value::of_real(-value.real()) : Value::of_integer(-value.integer()),

@@ -3,6 +3,7 @@
 #include <charconv>
 
 #include "config/suggest.hpp"
+#include "model/decimal.hpp"
 #include "rules/fields.hpp"
 #include "rules/functions/function.hpp"
 #include "rules/parser.hpp"
@@ -80,6 +81,10 @@ Ref Parser::number() {
       !is_of_rules() && as_real.ptr != end && std::string_view("lLfFdD").find(*as_real.ptr) != std::string_view::npos;
   in.skip(static_cast<std::size_t>(as_real.ptr - first) + (has_suffix ? 1 : 0));
   const bool is_integer = as_integer.ec == std::errc() && as_integer.ptr == as_real.ptr;
+  // Selectors follow JMS, where such a literal is a double.
+  if (const WrittenNumber written{{first, as_real.ptr}, real};
+      !is_integer && is_of_rules() && written.text.size() > max_digits_of_real && is_json_number(written.text))
+    return literal(Value::of_written(written), begin);
   return literal(is_integer ? Value::of_integer(integer) : Value::of_real(real), begin);
 }
 

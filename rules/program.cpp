@@ -21,6 +21,8 @@ Ref Program::add(Op op, std::span<const Ref> of, Place place) {
 }
 
 Ref Program::add_literal(Value value, Place place) {
+  if (!value.digits().empty())
+    value = Value::of_written(numbers.emplace_front(WrittenNumber{keep(value.digits()).text(), value.real()}));
   if (value.is(Kind::text)) value = keep(value.text());
   if (value.is(Kind::bytes)) value = Value::of_bytes(keep(value.text()).text());
   const Ref ref = add(Op::literal, {}, place);

@@ -106,6 +106,7 @@ struct Program {
   std::vector<Column> columns;
   std::vector<Property> properties;
   std::forward_list<std::string> texts;
+  std::forward_list<WrittenNumber> numbers;
   std::vector<std::shared_ptr<const re2::RE2>> regexes;
   std::uint64_t regex_steps = 0;  ///< what compiling them has cost
 };

@@ -228,6 +228,9 @@ Result<std::vector<Value>, Problem> Statement::rows(Evaluation& evaluation, std:
 const std::string& Statement::source() const {
   return compiled_->source;
 }
+bool Statement::reads_document() const {
+  return std::ranges::count(program().terms, Op::document, &Term::op) != 0;
+}
 std::span<const Origin> Statement::origins() const {
   return compiled_->origins;
 }

@@ -36,6 +36,8 @@ class Statement {
 
   const std::string& source() const;
   std::span<const Origin> origins() const;
+  /// Whether it has a path into the payload, such as `payload.t`.
+  bool reads_document() const;
   /// Of the members of its rows, but for those of `*`.
   std::span<const std::string> names() const;
 

@@ -73,7 +73,10 @@ Json parse_payload_json(std::string_view bytes, Work& work) {
 }
 
 Json real_json(double number) {
-  return std::isfinite(number) ? Json(Json::Value(number)) : Json();
+  if (std::isfinite(number)) return Json::Value(number);
+  Json word(std::isnan(number) ? "NaN" : number > 0 ? "Infinity" : "-Infinity");
+  word.set_logical_type(LogicalType::not_finite);
+  return word;
 }
 
 Json real_json(float number) {
@@ -93,6 +96,7 @@ void read_bytes(std::string_view bytes, Json* into, Work& work) {
   if (!into) return;
   work.spend(bytes.size() / 4);
   *into = security::to_base64(bytes);
+  into->set_logical_type(LogicalType::bytes);
 }
 
 Json without_repeated_names(Json::Object members) {

@@ -74,7 +74,8 @@ class Input {
 };
 
 Json parse_payload_json(std::string_view bytes, Work& work);
-/// Null for what JSON has no number for. A float keeps its shortest digits: 21.3, not 21.299999237.
+/// What JSON has no number for becomes "NaN", "Infinity" or "-Infinity".
+/// A float keeps its shortest digits: 21.3, not 21.299999237.
 Json real_json(double number);
 Json real_json(float number);
 /// These two count their work; the first checks that it is UTF-8, the second writes base64.

@@ -152,7 +152,9 @@ class PartReading {
       parse_payload_json(payload.bytes, work_);
     else
       reader.read(payload, is_wanted && !is_json ? &tree : nullptr, work_);
-    if (is_wanted) reading_.json = is_json ? std::string(payload.bytes) : to_json(tree);
+    if (is_wanted)
+      reading_.json =
+          is_json ? std::string(without_json_padding(payload.bytes)) : to_typed_json(tree, reading_.type_marks);
     reading_.is = Reading::Is::fits;
   }
 
@@ -176,6 +178,7 @@ Reading read_payload(const Question& question, const Known& known, Work& work) {
   const bool checks = question.is == Question::Is::check;
   if (checks && question.checks.of_keys && question.key)
     if (Reading of_key = PartReading(question, true, known, work).read(); of_key.is != Reading::Is::fits) return of_key;
+  if (question.is == Question::Is::decode && question.key) return PartReading(question, true, known, work).read();
   if (question.value && (!checks || question.checks.of_values)) return PartReading(question, false, known, work).read();
   return {checks ? Reading::Is::fits : Reading::Is::plain};
 }

@@ -31,7 +31,7 @@ using Known = std::map<Wanted, std::shared_ptr<const Found>>;
 struct Question {
   enum class Is : std::uint8_t {
     check,       ///< key and value, as far as `checks` ask for it
-    decode,      ///< the value, if it has a schema
+    decode,      ///< the key if it is given, else the value, if it has a schema
     by_subject,  ///< the value has to fit a schema of the subject, and is decoded
   };
   Is is;
@@ -56,6 +56,7 @@ struct Reading {
   std::string json = {};  ///< a text: a large tree would take its time to fall, on a loop
   SchemaId id = 0;
   Language language = Language::json;
+  std::string type_marks = {};  ///< The logical types in `json`.
 };
 
 /// False when decoding would say `plain`, without a look at any schema.

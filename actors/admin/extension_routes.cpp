@@ -25,7 +25,9 @@ Json extension_json(const Extension& it) {
   for (const auto& [key, value, about] : it.settings)
     settings.push_back(Json::Object{{"setting", key}, {"value", value}, {"says", about}});
   return Json::Object{{"name", it.name},
-                      {"state", it.is_stopped() ? "stopped" : "running"},
+                      {"state", it.is_disabled    ? "disabled"
+                                : it.is_stopped() ? "stopped"
+                                                  : "running"},
                       {"runs", std::move(places)},
                       {"from", it.origin},
                       {"about", it.about},
@@ -77,7 +79,7 @@ void ask_extension(AdminApi&, const AdminRequest& request, AdminAnswer reply) {
   std::optional<Extension::Responder> responder;
   bool has_shard = false;
   for (const auto& each : extensions_of(services.hooks))
-    if (each->name == name && (!is_of_anybody || each->takes_requests_of_all)) {
+    if (each->name == name && !each->is_disabled && (!is_of_anybody || each->takes_requests_of_all)) {
       responder = each->find_responder(services.loop.index().value, shard);
       has_shard = each->at_each_shard && shard.value_or(0) < each->shards;
     }

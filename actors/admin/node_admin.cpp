@@ -383,9 +383,14 @@ void NodeAdmin::probe(Probe probe, std::function<void(const HealthReport&)> repl
     report.checks.push_back({"open files", {"new clients are refused: raise the limit of open files (LimitNOFILE)"}});
   if (probe == Probe::healthy && services_.hooks) {
     report.checks.push_back({"extensions", {}});
-    for (const auto& each : services_.hooks->extensions())
-      if (each->is_stopped())
-        report.checks.back().problems.push_back("the extension " + each->name + " is stopped: " + each->why_stopped());
+    auto& problems = report.checks.back().problems;
+    for (const auto& each : services_.hooks->extensions()) {
+      if (each->is_stopped()) problems.push_back("the extension " + each->name + " is stopped: " + each->why_stopped());
+      if (each->is_disabled && services_.directory.find(state_topic_of(*each)))
+        problems.push_back("the extension " + each->name +
+                           " has been used and is disabled, so what it has stored does not run");
+      for (std::string& problem : each->problems()) problems.push_back(std::move(problem));
+    }
   }
   reply(report);
 }

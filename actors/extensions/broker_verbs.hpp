@@ -3,13 +3,15 @@
 // What is behind ext::Broker: the verbs that an instance has from version 2 of the interface on.
 #pragma once
 
+#include <braid/built_in.hpp>
+
 #include "actors/extensions/instance.hpp"
 
 namespace braid {
 
 class OwnThread;
 
-class BrokerVerbs final : public ext::Broker {
+class BrokerVerbs final : public ext::BuiltInBroker {
  public:
   explicit BrokerVerbs(ExtensionInstance& instance) : it_(instance), memory_(instance.services.budget, true) {}
   virtual ~BrokerVerbs() = default;
@@ -38,7 +40,17 @@ class BrokerVerbs final : public ext::Broker {
   std::uint64_t memory_budget_bytes() const override { return it_.services.budget.limit_bytes(); }
   ext::Decoded decode(const ext::Encoded& encoded, std::function<void(const ext::Decoded&)> later) override;
 
+  ext::TypedDecoded decode_typed(const ext::Encoded& encoded, Part part,
+                                 std::function<void(const ext::TypedDecoded&)> later) override;
+  void find_expiring(const std::string& topic, std::int32_t partition, std::int64_t first, std::int64_t end,
+                     std::function<void(std::int64_t)> done) override;
+  void create_shards(ext::Done done) override;
+  ext::Lease gather_leaders(ext::Done done) override;
+  ext::Lease report_problem(std::string sentence) override { return it_.extension.add_problem(std::move(sentence)); }
+
  private:
+  /// Checks the condition regularly, and fails with `failure` if it is still false at the deadline.
+  void await(std::function<bool()> condition, const char* failure, std::int64_t deadline_ms, ext::Done done);
   void read_state(std::int32_t shard, Offset from, bool is_current, const Watcher& each);
   std::shared_ptr<ext::Metric> figure(Extension::LabelledFigure wanted);
 

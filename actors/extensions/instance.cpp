@@ -101,15 +101,39 @@ void ExtensionInstance::begin() {
   if (place_.kind == Of::node) return start([this] { extension.on_each_node(*face_); });
   if (place_.kind == Of::shard) {
     state_ = std::make_unique<ShardState>(*this);
-    return soon([this] { state_->recover([this] { start([this] { extension.at_each_shard(*face_); }); }); });
+    const auto recovered = [this] {
+      start([this] { extension.at_each_shard(*face_); });
+      is_loaded_ = true;
+      ++extension.loaded_shards;
+    };
+    return soon([this, recovered] { state_->recover(recovered); });
   }
-  if (extension.on_each_loop) start([this] { extension.on_each_loop(*face_); });
+  if (extension.is_built_in) {
+    services.directory.on_change(guard([this](const DirectoryChange&) { start_built_in_if_used(); }));
+    is_on_data_node_ = services.has_residents;
+    start_built_in_if_used();
+  } else if (extension.on_each_loop) {
+    start([this] { extension.on_each_loop(*face_); });
+  }
   if (!extension.at_each_shard) return;
   when_ready([this] {
     services.directory.on_change(guard([this](const DirectoryChange&) { start_shards(); }));
-    if (place_.index == 0) create_state_topic();
+    if (place_.index == 0 && (!extension.is_built_in || has_started_built_in_)) create_state_topic();
     start_shards();
   });
+}
+
+void ExtensionInstance::prepare_to_lead() {
+  is_on_data_node_ = true;
+  if (extension.is_built_in) start_built_in_if_used();
+}
+
+void ExtensionInstance::start_built_in_if_used() {
+  if (has_started_built_in_ || !services.directory.find(state_topic_of(extension))) return;
+  extension.is_used = true;
+  if (!is_on_data_node_) return;
+  has_started_built_in_ = true;
+  if (extension.on_each_loop) start([this] { extension.on_each_loop(*face_); });
 }
 
 /// It may take its time: it has a model to read, perhaps.
@@ -121,6 +145,7 @@ void ExtensionInstance::start(const std::function<void()>& work) {
 
 void ExtensionInstance::on_exit() {
   extension.set_responder(place_.kind, place_.index, {});
+  if (std::exchange(is_loaded_, false)) --extension.loaded_shards;
   requests_.answer_all(has_ended());
   if (place_.kind == Of::loop) services.hooks->remove(extension);
   accepted = nullptr;

@@ -30,6 +30,8 @@ class ExtensionInstance final : public ExtensionAgent {
   std::function<void(ext::Connection&)> accepted;
   /// Of a loop: its shards end, and are not started again.
   void stop_shards();
+  /// For the instance of a loop: its node is about to become the data node.
+  void prepare_to_lead();
 
  private:
   friend class BrokerVerbs;
@@ -38,6 +40,7 @@ class ExtensionInstance final : public ExtensionAgent {
   void begin() override;
   void drain() override { quit(); }
   void start(const std::function<void()>& work);
+  void start_built_in_if_used();
   void create_state_topic();
   void start_shards();
   void start_shard(std::size_t index, std::size_t count);
@@ -51,6 +54,9 @@ class ExtensionInstance final : public ExtensionAgent {
   std::unique_ptr<ShardState> state_;         ///< of a shard
   std::map<std::size_t, AgentActor> shards_;  ///< of a loop: those that live on it
   bool has_stopped_shards_ = false;
+  bool is_on_data_node_ = false, has_started_built_in_ = false;  ///< For the instance of a loop.
+  bool is_loaded_ = false;                                       ///< For a shard.
+  bool creates_state_topic_ = false;
 };
 
 }  // namespace braid

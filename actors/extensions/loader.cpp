@@ -4,6 +4,8 @@
 #include <dlfcn.h>
 #include <fmt/format.h>
 
+#include <braid/built_in.hpp>
+
 #include "actors/lua/lua.hpp"
 #include "config/suggest.hpp"
 #include "config/table.hpp"
@@ -41,11 +43,11 @@ Result<const ext::Entry*, std::string> open_file(const std::string& file) {
   return entry;
 }
 
-class Defining final : public ext::Definition {
+class Defining final : public ext::BuiltInDefinition {
  public:
-  Defining(Extension& extension, const ExtensionSettings& settings, std::vector<SettingsMistake>& mistakes)
-      : extension_(extension), mistakes_(mistakes) {
-    for (const ExtensionValue& each : settings.values)
+  Defining(Extension& extension, const Settings& settings, std::vector<SettingsMistake>& mistakes)
+      : extension_(extension), settings_(settings), mistakes_(mistakes) {
+    for (const ExtensionValue& each : settings.extensions.values)
       if (each.extension == extension.name && !each.key.empty()) given_[each.key] = &each;
   }
 
@@ -111,6 +113,7 @@ class Defining final : public ext::Definition {
     extension_.assignor_name = std::move(name);
     set_once(extension_.assign, assign);
   }
+  std::string data_directory() const override { return settings_.storage.path; }
   void fail_closed() override { extension_.fails_closed = true; }
   void go_on_when_slow() override { extension_.goes_on_when_slow = true; }
   void take_requests_of_all() override { extension_.takes_requests_of_all = true; }
@@ -151,6 +154,7 @@ class Defining final : public ext::Definition {
   }
 
   Extension& extension_;
+  const Settings& settings_;
   std::vector<SettingsMistake>& mistakes_;
   std::map<std::string, const ExtensionValue*, std::less<>> given_;  ///< the last of each
   std::vector<std::string> asked_;
@@ -165,6 +169,8 @@ class ExtensionLoader {
     // Settings of a file that could not be loaded would only look like more mistakes.
     if (!mistakes_.empty()) return Unexpected{mistakes_};
     for (const ExtensionValue& each : settings_.extensions.values) add(each.extension, each.origin);
+    for (const ext::Entry* each : compiled_in())
+      if (settings_.extensions.loads_built_ins && is_built_in_extension(each->name)) add(each->name, {});
     if (std::ranges::count_if(loaded_, [](const auto& each) { return each->assign != nullptr; }) > 1)
       mistakes_.push_back({{}, "extensions: more than one has an assignor"});
     for (const NamedListener& each : settings_.more_listeners)
@@ -194,7 +200,7 @@ class ExtensionLoader {
     Extension& extension = *loaded_.emplace_back(std::make_shared<Extension>());
     extension.name = name;
     extension.origin = file;
-    Defining it(extension, settings_.extensions, mistakes_);
+    Defining it(extension, settings_, mistakes_);
     if (!is_plain_word(name)) return it.mistake({}, "a name must be 1 to 64 lowercase letters, digits and '_'");
     const bool is_lua = !entry && it.has("lua");
     if (!entry && !is_lua && !(entry = find_entry(extension, it, named_at))) return;
@@ -202,6 +208,9 @@ class ExtensionLoader {
     const std::optional<bool> fails_closed = it.fails_closed();
     if (is_lua) extension.origin = "lua";
     if (entry) extension.version = entry->version;
+    extension.is_built_in = is_built_in_extension(name) && std::ranges::count(compiled_in(), entry) != 0;
+    if (extension.is_built_in)
+      extension.is_disabled = !it.flag("enabled", true, "If false, nothing of it runs, not even what is stored.");
     const auto define = [&] { is_lua ? define_lua(it, it.take("lua"), fails_closed == true) : entry->define(it); };
     extension.attempt(define) ? it.refuse_unasked() : it.mistake({}, extension.why_stopped());
     extension.fails_closed = fails_closed.value_or(extension.fails_closed);

@@ -12,6 +12,18 @@ namespace braid {
 struct NodeExtensions::Home {
   Home(Services& its_services, const ExtensionList& extensions) : services(its_services), hooks(Hooks::of(services)) {
     hooks.set_extensions(extensions);
+    services.lending.demand_of_extensions = [this] { return demand_for_leaders(); };
+  }
+
+  Lending::Demand demand_for_leaders() const {
+    Lending::Demand demand = Lending::Demand::none;
+    for (const auto& each : hooks.extensions()) {
+      if (!each->is_built_in || each->is_disabled) continue;
+      if (each->leader_leases != 0) return Lending::Demand::all;
+      const TopicRef state = services.directory.find(state_topic_of(*each));
+      if (state && each->loaded_shards < state->partitions.size()) demand = Lending::Demand::unknown;
+    }
+    return demand;
   }
 
   /// Having begun, whether or not the loop has come to it yet.
@@ -52,15 +64,17 @@ NodeExtensions::NodeExtensions(ExtensionList extensions, std::vector<OfLoop> loo
     auto& [services, door] = loops[i];
     Home& home = *homes_.emplace_back(std::make_unique<Home>(services, extensions_));
     for (const auto& each : extensions_)
-      home.of_loop.push_back(
-          spawn_on<ExtensionInstance>(services.loop, services, door, *each, Place{Of::loop, i, loops.size()}));
+      if (!each->is_disabled)
+        home.of_loop.push_back(
+            spawn_on<ExtensionInstance>(services.loop, services, door, *each, Place{Of::loop, i, loops.size()}));
     for (const auto& each : extensions_)
-      if (i == 0 && each->on_each_node)
+      if (i == 0 && each->on_each_node && !each->is_disabled)
         home.of_node.push_back(
             spawn_on<ExtensionInstance>(services.loop, services, door, *each, Place{Of::node, 0, 1}));
   }
   homes_.front()->watch_topics();
-  for (const auto& each : extensions_) each->say(log::Level::info, "loaded: " + each->origin);
+  for (const auto& each : extensions_)
+    if (!each->is_built_in) each->say(log::Level::info, "loaded: " + each->origin);
 }
 
 NodeExtensions::~NodeExtensions() = default;
@@ -87,6 +101,13 @@ void NodeExtensions::accept(std::size_t loop, std::string_view listener, Caller 
   ExtensionInstance& instance = *homes_[loop]->serving(listener);
   spawn_extension_session(instance.services, instance.extension, instance.accepted, std::move(caller),
                           std::move(stream));
+}
+
+void NodeExtensions::prepare_to_lead(std::size_t loop) {
+  for (const AgentActor& each : homes_[loop]->of_loop) {
+    ExtensionInstance& instance = Home::begun(each);
+    instance.enter([&] { instance.prepare_to_lead(); });
+  }
 }
 
 void NodeExtensions::stop(std::size_t loop) {

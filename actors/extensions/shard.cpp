@@ -4,7 +4,6 @@
 #include "actors/log/partition/batch_check.hpp"
 #include "actors/registry/topic_schemas.hpp"
 #include "config/units.hpp"
-#include "model/internal_topics.hpp"
 #include "model/murmur2.hpp"
 
 namespace braid {
@@ -15,10 +14,6 @@ constexpr std::int64_t kTransactionTimeoutMs = 60'000;
 constexpr std::size_t kStateEntryBytes = 128;
 
 }  // namespace
-
-std::string state_topic_of(const Extension& extension) {
-  return std::string(kExtensionTopics) + extension.name;
-}
 
 /// A transaction of which nothing has left the instance yet.
 class ShardState::Draft final : public ext::Transaction {

@@ -12,7 +12,6 @@
 
 namespace braid {
 
-std::string state_topic_of(const Extension& extension);
 /// The first letter of the key of a record there.
 inline constexpr char kOfValue = 'v', kOfPosition = 'p';
 

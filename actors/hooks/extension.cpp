@@ -1,6 +1,7 @@
 // Braid, Apache-2.0.
 #include "actors/hooks/extension.hpp"
 
+#include "model/internal_topics.hpp"
 #include "runtime/loop.hpp"
 
 namespace braid {
@@ -27,6 +28,10 @@ std::string has_taken(std::int64_t took_us) {
 }
 
 }  // namespace
+
+std::string state_topic_of(const Extension& extension) {
+  return std::string(kExtensionTopics) + extension.name;
+}
 
 void Extension::say(log::Level level, std::string_view text) {
   if (log::enabled(level)) log::limited(log_limit_, level, "extension", {{"name", name}}, "{}", text);
@@ -93,6 +98,27 @@ std::vector<Extension::LabelledFigure> Extension::labelled_figures() const {
   std::vector<LabelledFigure> all;
   for (const auto& [key, figure] : labelled_) all.push_back(figure);
   return all;
+}
+
+std::shared_ptr<const std::string> Extension::add_problem(std::string sentence) {
+  auto problem = std::make_shared<const std::string>(std::move(sentence));
+  const std::lock_guard lock(mutex_);
+  if (problems_.size() == problems_.capacity())
+    std::erase_if(problems_, [](const auto& each) { return each.expired(); });
+  problems_.push_back(problem);
+  return problem;
+}
+
+std::vector<std::string> Extension::problems() const {
+  constexpr std::size_t kMostListed = 20;
+  const std::lock_guard lock(mutex_);
+  std::vector<std::string> listed;
+  std::size_t count = 0;
+  for (const auto& each : problems_)
+    if (const auto problem = each.lock(); problem && ++count <= kMostListed) listed.push_back(*problem);
+  if (count > kMostListed)
+    listed.push_back("the extension " + name + " has " + std::to_string(count - kMostListed) + " more problems");
+  return listed;
 }
 
 void Extension::set_responder(Responder::Of kind, std::size_t index, Responder responder) {

@@ -23,6 +23,8 @@ class Extension : public std::enable_shared_from_this<Extension> {
   std::string origin;  ///< its file, "compiled in" or "lua"
   std::string role;    ///< whose rights it has; empty: all
   bool fails_closed = false, goes_on_when_slow = false, takes_requests_of_all = false;
+  bool is_built_in = false;               ///< See <braid/built_in.hpp>.
+  bool is_disabled = false;               ///< A built-in one that the settings turn off. It has no instances.
   bool is_the_brokers = false;            ///< its failures are logged, and do not stop it
   std::uint32_t version = ext::kVersion;  ///< of the interface that it was built for
   struct Setting {
@@ -55,6 +57,15 @@ class Extension : public std::enable_shared_from_this<Extension> {
   std::function<void(ext::Assignment&)> assign;
 
   std::atomic<std::uint64_t> dropped = 0, refused = 0, slow_calls = 0;
+
+  /// Whether the log of a built-in one exists, so that it may have definitions. Every node knows that.
+  std::atomic<bool> is_used = false;
+  /// How many leases of `gather_leaders` exist, and how many shards on this node have read their state.
+  std::atomic<std::size_t> leader_leases = 0, loaded_shards = 0;
+
+  /// These two may be called from any thread. A problem is listed until its last copy is destroyed.
+  std::shared_ptr<const std::string> add_problem(std::string sentence);
+  std::vector<std::string> problems() const;
 
   void say(log::Level level, std::string_view text);
 
@@ -118,7 +129,11 @@ class Extension : public std::enable_shared_from_this<Extension> {
   std::map<std::pair<Responder::Of, std::size_t>, Responder> responders_;
   std::map<std::pair<std::string, ext::Broker::Labels>, LabelledFigure> labelled_;
   std::size_t labelled_at_sweep_ = 0;
+  std::vector<std::weak_ptr<const std::string>> problems_;
 };
+
+/// The topic that holds the state of its shards.
+std::string state_topic_of(const Extension& extension);
 
 /// In the order in which their hooks are called.
 using ExtensionList = std::vector<std::shared_ptr<Extension>>;

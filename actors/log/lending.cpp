@@ -50,7 +50,8 @@ bool Lending::may_be_lent(const Topic& topic) const {
 }
 
 bool Lending::is_bound(const Topic& topic) const {
-  return !takes_part_in_loans(services_.settings) || !may_be_lent(topic) || !services_.interested_loops(topic).empty();
+  return !takes_part_in_loans(services_.settings) || !may_be_lent(topic) ||
+         !services_.interested_loops(topic).empty() || demand_of_extensions() == Demand::all;
 }
 
 // -- claims -----------------------------------------------------------------------------------------------------------
@@ -195,12 +196,14 @@ void Lending::conclude(const Survey& done) {
   is_surveying_ = false;
   has_surveyed_ = true;
   // Empty shards too: with `#` the next data node claims all, and must not wait for copies before it lets clients in.
-  const bool needs_all = services_.settings.cluster.spreads_replicas && !services_.interest.loops("#").empty();
+  const Demand demand = demand_of_extensions();
+  const bool needs_all =
+      demand == Demand::all || (services_.settings.cluster.spreads_replicas && !services_.interest.loops("#").empty());
   for (ShardId shard{services_.state_shards}; shard.value < done.is_needed.size(); ++shard.value) {
     // Names of QoS 2 messages are read when a data node begins, from the shards that it leads.
     if (needs_all || done.is_needed[shard.value] || services_.publish_names.are_noted_in(shard))
       claim(shard);
-    else if (services_.has(shard))
+    else if (services_.has(shard) && demand == Demand::none)
       link_->claims().offer(shard, services_.loop.now_ms());
   }
   if (services_.loop.index().value == 0) link_->claims().vet(std::max(done.end, end_of_changed_));

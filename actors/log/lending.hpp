@@ -8,6 +8,7 @@
 // that a resident sends to one of its partitions. Such traffic passes the data node anyway, and is best led there.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <functional>
 #include <map>
@@ -27,7 +28,7 @@ class MemberLink;
 
 /// Whether every record has to pass the data node.
 inline bool needs_all_at_home(const Settings& settings) {
-  return !settings.extensions.load.empty() || !settings.tier.stores.empty();
+  return !std::ranges::all_of(settings.extensions.load, is_built_in_extension) || !settings.tier.stores.empty();
 }
 /// Whether a node with these settings lends and borrows at all.
 inline bool takes_part_in_loans(const Settings& settings) {
@@ -46,6 +47,11 @@ class Lending {
 
   /// Before the loop turns. Without it all shards are at home for good.
   void open(std::shared_ptr<cluster::MemberLink> link) { link_ = std::move(link); }
+  /// Whether stored rules or connectors need the data node to lead all partitions. While they are still being read,
+  /// the leaders stay where they are.
+  enum class Demand : std::uint8_t { none, unknown, all };
+  std::function<Demand()> demand_of_extensions = [] { return Demand::none; };
+
   /// The node has got its residents.
   void begin();
   void follow_settings() { is_survey_due_ = true; }

@@ -42,7 +42,8 @@ cluster::Setup setup_of(const Settings& settings, std::uint64_t memory_budget_by
   for (const char* name : {"mqtt.session_durability", "mqtt.queue_qos0", "mqtt.bridge_topics"})
     if (const Setting& it = *find_setting(name); it.get(settings) != it.get(Settings()))
       add(name, shared_setting_text(it, it.get(settings)));
-  for (const std::string& file : settings.extensions.load) add("extensions", file.substr(file.rfind('/') + 1));
+  for (const std::string& file : settings.extensions.load)
+    if (!is_built_in_extension(file)) add("extensions", file.substr(file.rfind('/') + 1));
   for (const NamedListener& it : settings.more_listeners)
     if (!it.advertised.empty()) setup["which of listeners.more they advertise"] += crc32c(it.name, it.tls);
   for (const StoreSetting& it : settings.tier.stores) {

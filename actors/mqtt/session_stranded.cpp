@@ -6,6 +6,7 @@
 //
 // On the data node that is the session that was there. At an entrance it is a new one, made from what that one has
 // told.
+#include "actors/hooks/hooks.hpp"
 #include "actors/mqtt/session.hpp"
 #include "actors/routing/broker_names.hpp"
 #include "actors/sessions/session_log.hpp"
@@ -138,7 +139,12 @@ bool Session::is_taken_while_stranded(PacketType type) const {
 /// What an extension would say of a message may depend on its state, which is with the residents.
 void Session::publish_stranded(std::string_view topic, Publish publish) {
   if (publish.qos != QoS::at_most_once) return;
-  if (services_.hooks || topic.starts_with(kDelayedPrefix)) return void(++services_.metrics.mqtt_dropped);
+  const auto may_judge = [](const std::shared_ptr<Extension>& each) {
+    return !each->is_built_in || (each->on_each_loop && each->is_used);
+  };
+  if ((services_.hooks && std::ranges::any_of(services_.hooks->extensions(), may_judge)) ||
+      topic.starts_with(kDelayedPrefix))
+    return void(++services_.metrics.mqtt_dropped);
   publish.retain = false;
   once_ = {};
   publish_inspected(topic, publish, Acknowledger::none);

@@ -150,6 +150,7 @@ bool Node::promote(CatalogContents contents, const RunOn& run_on, const RunAlone
     run_on(i, [&, &services = *services_[i]] {
       leads = !services.lane || services.lane->serve();
       if (leads) tidy_logs(services);
+      if (leads && extensions_) extensions_->prepare_to_lead(i);
     });
   if (!leads) return false;
   // Residents take each other's handles for granted, so none may run before all are there.

@@ -372,6 +372,7 @@ Result<Settings, std::string> Scenario::settings_of(std::int32_t node) const {
   if (loaded->settings.loops == 0) return Unexpected{std::string("settings: node.loops has to be a number")};
   if (const auto racks = split_config_list(loaded->settings.rack); !racks.empty())
     loaded->settings.rack = racks[static_cast<std::size_t>(node - 1) % racks.size()];
+  loaded->settings.extensions.loads_built_ins = false;
   std::ranges::copy(extensions, std::back_inserter(loaded->settings.extensions.load));
   return std::move(loaded->settings);
 }

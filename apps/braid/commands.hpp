@@ -21,7 +21,7 @@ Run ban_change, ban_list;
 // bench.cpp
 Run bench;
 // check.cpp
-Run check_ready, check_group, check_queue;
+Run check_ready, check_group, check_queue, check_connector;
 // client.cpp
 Run client_list, client_describe, client_kick, session_list, session_describe, session_delete, trace_message,
     trace_start;

@@ -328,6 +328,11 @@ std::vector<Command> CommandRows::make() const {
                      {"--max-age DURATION", "Maximum age of the next ready message"},
                      {"--min-consumers N", "Minimum number of consumers"},
                      vhost})},
+      {"check connector", "CONNECTOR", check_connector,
+       "Check that a connector runs; exit code 3 if it does not, or if a limit is not met",
+       "braid check connector archive --max-lag 10000 --max-dead-letters 0",
+       with(asking, {{"--max-lag N", "Maximum number of messages that a sink has not written"},
+                     {"--max-dead-letters N", "Maximum number of dead letters since it started on this node"}})},
       {"doctor", "", doctor,
        "Check for common problems: open files, clock, disk, memory, certificates, addresses\n"
        "A running broker checks its own machine. If none is running, or you pass settings, this machine is checked "

@@ -4,6 +4,7 @@
 // own only for what is durable here.
 #include "clients/amqp10_link.hpp"
 #include "clients/amqp_client.hpp"
+#include "config/units.hpp"
 #include "connect/amqp/presets.hpp"
 #include "connect/peer/peer.hpp"
 
@@ -59,27 +60,85 @@ class Publisher final : public peer::RecordSink {
   std::optional<AmqpClient> client_;
 };
 
+/// The position of a source that has been reading, but has no offset. Only the first task stores it, so that the
+/// number of tasks can still be reduced.
+constexpr std::string_view kHasRead = "reading";
+
+/// In a stream queue its position is the next offset. Any other queue keeps the position itself, as long as it exists.
 class Consumer final : public Source {
  public:
-  explicit Consumer(const Task& task) : options_(task.options) {
-    peer::open_any(task, [&](const Endpoint& at) { client_.emplace(at, options_.text("vhost"), kHeartbeatS); });
+  Consumer(const Task& task, std::string_view position)
+      : task_(task), options_(task.options), has_read_(!position.empty()), next_offset_(parse_integer(position)) {
+    connect();
   }
 
-  Fetched fetch(std::size_t most_items, std::size_t most_bytes) override {
-    if (!std::exchange(consumes_, true)) {
-      const std::string &queue = options_.text("queue"), &exchange = options_.text("exchange");
-      if (!exchange.empty()) client_->declare_queue(queue, exchange, peer::list_in(options_.text("binding_keys")));
-      client_->consume(queue, static_cast<std::uint16_t>(options_.number("prefetch")));
-    }
-    return {peer::fetch_records([&](std::int64_t wait_ms, const auto& take) { client_->receive(wait_ms, take); },
-                                peer::Named::by_key, most_items, most_bytes)};
+  Fetched fetch(std::size_t most_items, std::size_t most_bytes) override try {
+    if (!std::exchange(consumes_, true)) consume();
+    Fetched fetched{
+        peer::fetch_records([&](std::int64_t wait_ms, const auto& take) { client_->receive(wait_ms, take); },
+                            peer::Named::by_key, most_items, most_bytes)};
+    for (const Item& item : fetched.items) follow_stream(item);
+    if (task_.index == 0) fetched.position = next_offset_ ? std::to_string(*next_offset_) : std::string(kHasRead);
+    return fetched;
+  } catch (const peer::NotFound&) {
+    if (has_read_ || is_consuming_) report_lost_queue();
+    throw;
   }
+
   void acknowledge() override { client_->acknowledge(); }
 
  private:
+  void connect() {
+    peer::open_any(task_, [&](const Endpoint& at) { client_.emplace(at, options_.text("vhost"), kHeartbeatS); });
+  }
+
+  void report_lost_queue() const {
+    task_.report_gap("the queue '" + options_.text("queue") +
+                     "' was deleted or is down, so its messages may be missing");
+  }
+
+  void consume() {
+    const std::string &queue = options_.text("queue"), &exchange = options_.text("exchange");
+    const auto prefetch = static_cast<std::uint16_t>(options_.number("prefetch"));
+    if (!exchange.empty() && has_read_) try {
+        client_->expect_queue(queue);
+      } catch (const peer::NotFound&) {
+        report_lost_queue();
+        connect();
+      }
+    if (!exchange.empty()) client_->declare_queue(queue, exchange, peer::list_in(options_.text("binding_keys")));
+    try {
+      client_->consume(queue, prefetch, next_offset_);
+    } catch (const Unavailable& refusal) {
+      // It is no stream: its messages only had that header from an earlier one.
+      if (!next_offset_ || std::string_view(refusal.what()).find(clients::kStreamOffset) == std::string_view::npos)
+        throw;
+      next_offset_.reset();
+      is_stream_ = false;
+      connect();
+      client_->consume(queue, prefetch);
+    }
+    is_consuming_ = true;
+  }
+
+  void follow_stream(const Item& item) {
+    std::optional<std::int64_t> offset;
+    for (const auto& [name, value] : item.headers)
+      if (name == clients::kStreamOffset) offset = parse_integer(value);
+    if (!is_stream_ || offset < 0 || offset == INT64_MAX) return;
+    if (std::exchange(is_first_, false) && has_read_ && (next_offset_ ? offset > next_offset_ : offset > 0))
+      task_.report_gap("the stream continues at offset " + std::to_string(*offset) +
+                       ", so messages before that may be missing");
+    next_offset_ = *offset + 1;
+  }
+
+  const Task& task_;
   const Options& options_;
+  const bool has_read_;
+  std::optional<std::int64_t> next_offset_;
   std::optional<AmqpClient> client_;
-  bool consumes_ = false;
+  bool consumes_ = false, is_consuming_ = false, is_first_ = true;
+  bool is_stream_ = true;  ///< As far as is known.
 };
 
 // -- 1.0 --------------------------------------------------------------------------------------------------------------
@@ -121,19 +180,30 @@ class Sender final : public peer::RecordSink {
   std::optional<Amqp10Link> link_;
 };
 
+/// A queue keeps the position itself. A topic or a stream keeps none for a link that is detached.
 class Receiver final : public Source {
  public:
-  explicit Receiver(const Task& task) {
+  Receiver(const Task& task, std::string_view position) : task_(task), may_have_gap_(!position.empty()) {
     peer::open_any(task, [&](const Endpoint& at) { open_link(link_, at, task, task.options.number("prefetch")); });
   }
 
   Fetched fetch(std::size_t most_items, std::size_t most_bytes) override {
-    return {peer::fetch_records([&](std::int64_t wait_ms, const auto& take) { link_->receive(wait_ms, take); },
-                                peer::Named::by_topic, most_items, most_bytes)};
+    Fetched fetched{peer::fetch_records([&](std::int64_t wait_ms, const auto& take) { link_->receive(wait_ms, take); },
+                                        peer::Named::by_topic, most_items, most_bytes)};
+    if (link_->is_subscription() && std::exchange(may_have_gap_, false))
+      task_.report_gap(
+          "the address is a topic or a stream, so messages that were sent while the source was disconnected may be "
+          "missing");
+    if (task_.index == 0) fetched.position = kHasRead;
+    return fetched;
   }
+
   void acknowledge() override { link_->acknowledge(); }
+  bool can_wait() const override { return !link_->is_subscription(); }
 
  private:
+  const Task& task_;
+  bool may_have_gap_;
   std::optional<Amqp10Link> link_;
 };
 
@@ -145,7 +215,9 @@ const Driver* driver_of(std::string_view family, std::string_view about, const s
     if constexpr (std::is_base_of_v<Sink, Kind>)
       made.open_sink = [](const Task& task) { return std::unique_ptr<Sink>(new Kind(task)); };
     else
-      made.open_source = [](const Task& task, std::string_view) { return std::unique_ptr<Source>(new Kind(task)); };
+      made.open_source = [](const Task& task, std::string_view position) {
+        return std::unique_ptr<Source>(new Kind(task, position));
+      };
     return made;
   }();
   return &driver;

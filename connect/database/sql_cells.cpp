@@ -1,33 +1,17 @@
 // Braid, Apache-2.0.
 #include "connect/database/sql_cells.hpp"
 
-#include <charconv>
-#include <cmath>
-#include <ctime>
-
 #include "connect/database/values.hpp"
+#include "rules/json_text.hpp"
 
 namespace braid::connect::database {
 namespace {
 
-std::string time_text(std::int64_t ms, Dialect dialect) {
-  constexpr std::int64_t kYear10000 = 253'402'300'800'000;
-  if (ms < 0 || ms >= kYear10000) throw Refused(std::to_string(ms) + " is not a time in milliseconds since 1970");
-  const std::time_t seconds = ms / 1000;
-  std::tm parts{};
-  ::gmtime_r(&seconds, &parts);
-  char text[32];
-  std::string time(text, std::strftime(text, sizeof text, "%F %T.", &parts));
-  time.append(std::to_string(1000 + ms % 1000), 1);
-  return dialect == Dialect::postgresql ? time + "+00" : time;
-}
+using Type = Column::Type;
 
-/// MySQL's sessions are in UTC, and MariaDB reads no zone, not even that one.
-std::string without_utc(std::string time) {
-  for (const std::string_view zone : {"Z", "+00:00", "+00"})
-    if (time.ends_with(zone)) time.resize(time.size() - zone.size());
-  return time;
-}
+/// Both servers keep microseconds at most.
+constexpr int kTimePlaces = 6;
+constexpr std::int64_t kMostIntegerDigits = 40;
 
 std::string bytea_text(std::string_view bytes) {
   std::string text = "\\x";
@@ -35,47 +19,108 @@ std::string bytea_text(std::string_view bytes) {
   return text;
 }
 
-std::string array_text(const Json& value) {
-  if (value.get<std::nullptr_t>()) return "NULL";
-  std::string text;
-  if (const auto* items = value.get<Json::Array>()) {
-    for (const Json& item : *items) add_part(text, ",", array_text(item));
-    return '{' + text + '}';
+bool is_bytea_text(std::string_view text) {
+  return text.starts_with("\\x") && text.size() % 2 == 0 &&
+         text.find_first_not_of("0123456789abcdefABCDEF", 2) == std::string_view::npos;
+}
+
+/// Writes the values of one column in the form that the server reads.
+struct CellWriter {
+  Origin origin;
+  const Column& column;
+  Dialect dialect;
+  const values::Conversion& conversion;
+
+  bool is_mysql() const { return dialect == Dialect::mysql; }
+
+  std::string array(const Json& value) const {
+    if (value.get<std::nullptr_t>()) return "NULL";
+    std::string text;
+    if (const auto* items = value.get<Json::Array>()) {
+      for (const Json& item : *items) add_part(text, ",", array(item));
+      return '{' + text + '}';
+    }
+    for (const char each : column.type == Type::json ? text_of(value) : scalar(value))
+      text.append(each == '"' || each == '\\', '\\') += each;
+    return '"' + text + '"';
   }
-  for (const char each : text_of(value)) text.append(each == '"' || each == '\\', '\\') += each;
-  return '"' + text + '"';
-}
 
-/// MySQL compares a text that is no number as 0, and would delete that row. For bits it stops at a point.
-void require_number(const std::string& text, const Column& column) {
-  double number;
-  const char* const end = text.data() + text.size();
-  const auto read = std::from_chars(text.data(), end, number);
-  if (read.ec != std::errc() || read.ptr != end || !std::isfinite(number) ||
-      (column.is_bits && text.find_first_not_of("0123456789") != text.npos))
-    throw Refused("'" + column.name + "' takes a number");
-}
+  std::string scalar(const Json& value) const {
+    if (column.type == Type::json) return json(value);
+    if (values::is_wrapped(value)) return scalar(values::unwrapped(value));
+    if (const auto* flag = value.get<bool>(); flag && (column.is_number() || column.type == Type::boolean))
+      return *flag ? "1" : "0";
+    if (column.is_number()) return number(value);
+    if (column.type == Type::bytes) return bytes(value);
+    if (column.type == Type::date) return date(value);
+    if (column.type == Type::time_of_day) return time_of_day(value);
+    if (column.type == Type::timestamp || column.type == Type::local_timestamp) return timestamp(value);
+    return text_of(value);
+  }
 
-std::string plain_cell(const Json& value, Origin origin, const Column& column, Dialect dialect) {
-  using Type = Column::Type;
-  const auto* text = value.get<std::string>();
-  const bool is_mysql = dialect == Dialect::mysql;
-  if (column.type == Type::json) return text && origin == Origin::pattern && parse_json(*text) ? *text : to_json(value);
-  if (column.type == Type::bytes && !is_mysql && origin == Origin::pattern) return bytea_text(text_of(value));
-  if (column.type == Type::array && value.get<Json::Array>()) return array_text(value);
-  if (column.type == Type::time && value.get<std::int64_t>()) return time_text(*value.get<std::int64_t>(), dialect);
-  if (column.type == Type::time && text && is_mysql) return without_utc(*text);
-  if (const auto* flag = value.get<bool>(); flag && (column.type == Type::number || column.type == Type::boolean))
-    return *flag ? "1" : "0";
-  if (column.type == Type::number && is_mysql && !value.get<std::int64_t>()) require_number(text_of(value), column);
-  return text_of(value);
-}
+  std::string json(const Json& value) const {
+    const auto* text = value.get<std::string>();
+    if (!text || origin != Origin::pattern || !rules::check_document(*text).empty()) return to_json(value);
+    return std::string(without_json_padding(*text));
+  }
+
+  std::string number(const Json& value) const {
+    if (const auto* whole = value.get<std::int64_t>(); whole && column.type == Type::integer && !column.is_bits)
+      return std::to_string(*whole);
+    const auto exact = values::number_or_numeral_of(value);
+    // MySQL compares a text that is no number as 0, and would delete that row. For bits it stops at a point.
+    if (is_mysql() && (!exact || (column.is_bits && (exact->fraction_digits() > 0 || *exact < Decimal()))))
+      throw Refused("'" + column.name + "' takes a number");
+    if (!exact) return text_of(value);
+    if (column.scale != Column::kAnyScale) conversion.check_scale(*exact, column.scale, column.name);
+    if (column.type == Type::float64) conversion.check_double(*exact, column.name);
+    if (column.type == Type::float32) values::Conversion::check_float(*exact, column.name);
+    if (column.type != Type::integer || exact->fraction_digits() > 0) return text_of(value);
+    if (exact->whole_digits() > kMostIntegerDigits) throw Refused("'" + column.name + "' is too large for an integer");
+    return exact->text();
+  }
+
+  /// The change stream has a bytea as "\x0102", and a field in that form keeps that meaning.
+  std::string bytes(const Json& value) const {
+    const auto decoded = values::bytes_of(value);
+    std::string text = decoded ? *decoded : text_of(value);
+    return is_mysql() || (!decoded && origin == Origin::field && is_bytea_text(text)) ? text : bytea_text(text);
+  }
+
+  /// The servers read a plain number as YYYYMMDD.
+  std::string date(const Json& value) const {
+    if (values::is_number(value) && value.logical_type() == LogicalType::none) return text_of(value);
+    const auto time = conversion.date_time_of(value, column.name);
+    if (!time || (value.get<std::string>() && conversion.rounds() && !is_mysql())) return text_of(value);
+    return conversion.as_date(*time, column.name).date_text();
+  }
+
+  std::string time_of_day(const Json& value) const {
+    if (values::typed_date_time(value)) throw Refused("'" + column.name + "' has a date, and its column holds none");
+    const auto nanos = values::typed_time_of_day(value);
+    return nanos ? values::time_of_day_text(*nanos, kTimePlaces) : text_of(value);
+  }
+
+  /// Text in another format, such as "infinity", is left to the server. MySQL's sessions are in UTC, and MariaDB reads
+  /// no zone.
+  std::string timestamp(const Json& value) const {
+    const auto time = conversion.date_time_of(value, column.name);
+    if (!time) return text_of(value);
+    if (column.type == Type::local_timestamp || (time->is_local && conversion.leaves_zone_to_target()))
+      return conversion.as_local(*time).text(' ', kTimePlaces);
+    return conversion.as_utc(*time).text(' ', kTimePlaces) + (is_mysql() ? "" : "+00");
+  }
+};
 
 }  // namespace
 
-Cell cell_of(const Json& value, Origin origin, const Column& column, Dialect dialect) {
+Cell cell_of(const Json& value, Origin origin, const Column& column, Dialect dialect,
+             const values::Conversion& conversion) {
   if (value.get<std::nullptr_t>()) return std::nullopt;
-  std::string cell = plain_cell(value, origin, column, dialect);
+  const CellWriter writer{origin, column, dialect, conversion};
+  std::string cell = !column.is_array           ? writer.scalar(value)
+                     : value.get<Json::Array>() ? writer.array(value)
+                                                : text_of(value);
   if (dialect == Dialect::postgresql && cell.find('\0') != cell.npos)
     throw Refused("'" + column.name + "' contains a zero byte, which PostgreSQL text cannot hold");
   return cell;

@@ -6,6 +6,7 @@
 
 #include "config/json.hpp"
 #include "connect/database/sql_session.hpp"
+#include "connect/values/conversion.hpp"
 
 namespace braid::connect::database {
 
@@ -13,6 +14,7 @@ namespace braid::connect::database {
 enum class Origin : std::uint8_t { field, pattern };
 
 /// Throws Refused.
-Cell cell_of(const Json& value, Origin origin, const Column& column, Dialect dialect);
+Cell cell_of(const Json& value, Origin origin, const Column& column, Dialect dialect,
+             const values::Conversion& conversion);
 
 }  // namespace braid::connect::database

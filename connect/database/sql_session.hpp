@@ -13,11 +13,32 @@ using Cell = std::optional<std::string>;
 using Cells = std::vector<Cell>;
 
 struct Column {
-  enum class Type : std::uint8_t { other, number, boolean, time, bytes, json, array };
+  enum class Type : std::uint8_t {
+    other,
+    boolean,
+    integer,
+    decimal,
+    float32,
+    float64,
+    date,
+    time_of_day,
+    local_timestamp,
+    timestamp,
+    bytes,
+    json,
+  };
+  static constexpr std::int32_t kAnyScale = INT32_MAX;
+
   std::string name;
-  Type type = Type::other;
+  Type type = Type::other;         ///< For an array, the type of its elements.
+  std::int32_t scale = kAnyScale;  ///< The number of fraction digits, if the column limits them.
+  bool is_array = false;
   bool is_bits = false;        ///< a number of MySQL that would take a text for its bytes
   bool may_be_copied = false;  ///< COPY is wanted, and would do with it what INSERT does
+  bool is_required = false;    ///< NOT NULL without a default.
+  bool is_identity = false;    ///< GENERATED ALWAYS AS IDENTITY.
+
+  bool is_number() const { return type >= Type::integer && type <= Type::float64; }
 };
 
 struct Statement {

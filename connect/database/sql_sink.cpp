@@ -6,6 +6,8 @@
 
 #include "connect/database/sql_target.hpp"
 #include "connect/database/values.hpp"
+#include "connect/driver/refusal_run.hpp"
+#include "connect/values/conversion.hpp"
 
 namespace braid::connect::database {
 namespace {
@@ -78,14 +80,16 @@ class PositionRow {
 
 class SqlSink final : public Sink {
  public:
-  SqlSink(std::unique_ptr<SqlSession> session, const Options& options)
+  SqlSink(std::unique_ptr<SqlSession> session, const Task& task)
       : session_(std::move(session)),
-        options_(options),
-        target_((options.text("statement").empty() ? table_target : statement_target)(*session_, options)) {}
+        task_(task),
+        options_(task.options),
+        target_((options_.text("statement").empty() ? table_target : statement_target)(*session_, task)) {}
 
   std::vector<Rejection> write(std::span<const Item> items) override {
     rejections_.clear();
     const std::vector<Change> changes = changes_of(items);
+    stop_at_long_run(task_, items, rejections_);
     const Statement commit{"COMMIT"};
     session_->enter_batch();
     try {
@@ -94,8 +98,10 @@ class SqlSink final : public Sink {
       else
         write_once(items, changes);
     } catch (const Refused&) {
-      run({"ROLLBACK"});
-      session_->leave_batch();
+      abandon_batch();
+      throw;
+    } catch (const CutShort&) {
+      abandon_batch();
       throw;
     }
     session_->leave_batch();
@@ -103,6 +109,11 @@ class SqlSink final : public Sink {
   }
 
  private:
+  void abandon_batch() {
+    run({"ROLLBACK"});
+    session_->leave_batch();
+  }
+
   std::vector<Change> changes_of(std::span<const Item> items) {
     target_->begin_batch();
     std::vector<Change> changes;
@@ -144,16 +155,22 @@ class SqlSink final : public Sink {
     for (; !changes.empty() && changes.front().index < written; changes = changes.subspan(1))
       if (std::count(row.refused.begin(), row.refused.end(), items[changes.front().index].offset))
         rejections_.push_back({changes.front().index, "the server refused it during an interrupted attempt"});
-    const std::size_t known = rejections_.size();
-    if (!changes.empty()) write_what_is_taken(changes, checks_deferred);
-    for (const Rejection& each : std::span(rejections_).subspan(known)) row.refused.push_back(items[each.index].offset);
-    row.position.pass(items.subspan(written));
+    RefusalRun refusals(task_, items.size());
+    if (!changes.empty()) write_what_is_taken(changes, checks_deferred, refusals);
+    // The position stays before refusals at the end, so that a sink that holds there can try them again.
+    std::vector<bool> is_refused(items.size());
+    for (const Rejection& each : rejections_) is_refused[each.index] = true;
+    std::size_t end = items.size();
+    while (end > written && is_refused[end - 1]) --end;
+    for (std::size_t index = written; index < end; ++index)
+      if (is_refused[index]) row.refused.push_back(items[index].offset);
+    row.position.pass(items.subspan(written, end - written));
     const Statement last[] = {row.update(), {"COMMIT"}};
     session_->run(last);
   }
 
   /// By halving, as the runtime would, but within the one transaction that moves the position.
-  void write_what_is_taken(std::span<const Change> changes, bool checks_deferred) {
+  void write_what_is_taken(std::span<const Change> changes, bool checks_deferred, RefusalRun& refusals) {
     try {
       const Statement behind[] = {
           {"SET CONSTRAINTS ALL IMMEDIATE"}, {"SET CONSTRAINTS ALL DEFERRED"}, {"RELEASE SAVEPOINT braid"}};
@@ -161,13 +178,15 @@ class SqlSink final : public Sink {
     } catch (const Refused& error) {
       const Statement back[] = {{"ROLLBACK TO SAVEPOINT braid"}, {"RELEASE SAVEPOINT braid"}};
       session_->run(back);
+      if (changes.size() == 1 && refusals.add(changes[0].index)) throw CutShort(changes[0].index + 1);
       if (changes.size() == 1) return rejections_.push_back({changes[0].index, error.what()});
     }
-    write_what_is_taken(changes.first(changes.size() / 2), checks_deferred);
-    write_what_is_taken(changes.subspan(changes.size() / 2), checks_deferred);
+    write_what_is_taken(changes.first(changes.size() / 2), checks_deferred, refusals);
+    write_what_is_taken(changes.subspan(changes.size() / 2), checks_deferred, refusals);
   }
 
   std::unique_ptr<SqlSession> session_;
+  const Task& task_;
   const Options& options_;
   std::unique_ptr<SqlTarget> target_;
   std::vector<Rejection> rejections_;  ///< of the batch at hand
@@ -183,12 +202,17 @@ std::vector<Option> with_sql_options(std::vector<Option> own) {
       {"columns.*", Kind::pattern, "",
        "A column's value. If none is set, the payload's fields go into the columns of the same name."},
       {"row", Kind::pattern, "",
-       "An object whose fields go into the columns of the same name, such as `${payload.after}`. If it is absent, the "
+       "An object whose fields go into the columns of the same name, such as `${payload.after}`. If it is null, the "
        "row is deleted."},
+      {"truncate", Kind::text, "",
+       "A condition, such as `payload.op = 't'`. A message that meets it deletes all rows."},
       {"keys", Kind::text, "", "The columns of a unique index. A matching row is updated, or deleted by a tombstone."},
       {"statement", Kind::pattern, "", "A statement to run for each message. Its placeholders are bound as values."},
       {"positions", Kind::text, "",
        "A table, created if missing, that stores offsets together with the rows, so that each row is written once."},
+      values::kTimeUnitOption,
+      values::kTimeZoneOption,
+      values::kRoundOption,
   };
   own.insert(own.end(), std::begin(kOptions), std::end(kOptions));
   return own;
@@ -198,6 +222,12 @@ Complaint check_sql_options(const Options& options) {
   if (Complaint complaint = check_tls_options(options)) return complaint;
   const std::string& statement = options.text("statement");
   if (statement.empty() == options.text("table").empty()) return {{"table", "give either `table` or `statement`"}};
+  if (const std::string& truncate = options.text("truncate"); !truncate.empty()) try {
+      if (!statement.empty()) return {{"truncate", "applies only to `table`"}};
+      const Condition compiled(truncate);
+    } catch (const std::invalid_argument& wrong) {
+      return {{"truncate", wrong.what()}};
+    }
   if (statement.empty()) return {};
   if (!options.text("keys").empty() || !options.text("row").empty() || !options.below("columns").empty())
     return {{"statement", "`columns`, `row` and `keys` are for `table`"}};
@@ -209,8 +239,8 @@ Complaint check_sql_options(const Options& options) {
   return {};
 }
 
-std::unique_ptr<Sink> open_sql_sink(std::unique_ptr<SqlSession> session, const Options& options) {
-  return std::make_unique<SqlSink>(std::move(session), options);
+std::unique_ptr<Sink> open_sql_sink(std::unique_ptr<SqlSession> session, const Task& task) {
+  return std::make_unique<SqlSink>(std::move(session), task);
 }
 
 }  // namespace braid::connect::database

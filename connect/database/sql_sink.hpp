@@ -12,6 +12,6 @@ namespace braid::connect::database {
 std::vector<Option> with_sql_options(std::vector<Option> own);
 Complaint check_sql_options(const Options& options);
 
-std::unique_ptr<Sink> open_sql_sink(std::unique_ptr<SqlSession> session, const Options& options);
+std::unique_ptr<Sink> open_sql_sink(std::unique_ptr<SqlSession> session, const Task& task);
 
 }  // namespace braid::connect::database

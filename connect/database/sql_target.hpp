@@ -11,6 +11,7 @@ namespace braid::connect::database {
 struct Change {
   std::size_t index = 0;  ///< in its batch
   bool is_delete = false;
+  bool is_truncate = false;
   std::vector<std::uint16_t> columns = {};  ///< of the table, ascending: those that `cells` are for
   Cells cells = {};
 };
@@ -27,7 +28,7 @@ class SqlTarget {
 };
 
 /// Both ask the server whether it has what the options name.
-std::unique_ptr<SqlTarget> table_target(SqlSession& session, const Options& options);
-std::unique_ptr<SqlTarget> statement_target(SqlSession& session, const Options& options);
+std::unique_ptr<SqlTarget> table_target(SqlSession& session, const Task& task);
+std::unique_ptr<SqlTarget> statement_target(SqlSession& session, const Task& task);
 
 }  // namespace braid::connect::database

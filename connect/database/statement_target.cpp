@@ -11,7 +11,7 @@ namespace {
 class StatementTarget final : public SqlTarget {
  public:
   StatementTarget(SqlSession& session, const Options& options)
-      : dialect_(session.dialect), pattern_(options.text("statement")) {
+      : dialect_(session.dialect), pattern_(options.text("statement")), conversion_(options) {
     const auto literals = pattern_.literals();
     text_ = literals[0];
     for (std::size_t i = 1; i < literals.size(); ++i) (text_ += placeholder(dialect_, i)) += literals[i];
@@ -27,7 +27,7 @@ class StatementTarget final : public SqlTarget {
       Column column = parameters_[change.cells.size()];
       // MySQL does not say what a placeholder takes, and its truth is a number.
       if (dialect_ == Dialect::mysql && value.get<bool>()) column.type = Column::Type::boolean;
-      change.cells.push_back(cell_of(value, Origin::pattern, column, dialect_));
+      change.cells.push_back(cell_of(value, Origin::pattern, column, dialect_, conversion_));
     }
     return change;
   }
@@ -39,14 +39,15 @@ class StatementTarget final : public SqlTarget {
  private:
   Dialect dialect_;
   Pattern pattern_;
+  values::Conversion conversion_;
   std::string text_;
   std::vector<Column> parameters_;
 };
 
 }  // namespace
 
-std::unique_ptr<SqlTarget> statement_target(SqlSession& session, const Options& options) {
-  return std::make_unique<StatementTarget>(session, options);
+std::unique_ptr<SqlTarget> statement_target(SqlSession& session, const Task& task) {
+  return std::make_unique<StatementTarget>(session, task.options);
 }
 
 }  // namespace braid::connect::database

@@ -8,6 +8,8 @@
 #include "connect/database/sql_cells.hpp"
 #include "connect/database/sql_target.hpp"
 #include "connect/database/values.hpp"
+#include "connect/values/field_matcher.hpp"
+#include "rules/json_text.hpp"
 
 namespace braid::connect::database {
 namespace {
@@ -28,6 +30,7 @@ void add_copy_cell(std::string& lines, const Cell& cell) {
 /// How many at the front go into one statement.
 std::size_t count_alike(std::span<const Change> changes) {
   const Change& first = changes.front();
+  if (first.is_truncate) return 1;
   const std::size_t most = std::min(changes.size(), first.is_delete ? kMostDeletes : kMostValues / first.cells.size());
   std::size_t count = 0;
   for (std::size_t bytes = 0; count < most && bytes < kMostBytes; ++count) {
@@ -37,15 +40,35 @@ std::size_t count_alike(std::span<const Change> changes) {
   return count;
 }
 
+/// The text of a JSON column as the change stream has it in the payload, if a header points to it.
+std::optional<std::string> original_json(const Item& item, const std::string& column, const Json& value) {
+  for (const auto& [name, header] : item.headers) {
+    if (name != kJsonColumnsHeader) continue;
+    const Json places = parse_json(header).value_or({});
+    const std::span<const Json> place = places.items(column);
+    if (place.size() != 2 || !place[0].get<std::int64_t>() || !place[1].get<std::int64_t>()) continue;
+    const auto offset = static_cast<std::size_t>(*place[0].get<std::int64_t>());
+    if (offset > item.value->size()) continue;
+    std::string text = item.value->substr(offset, static_cast<std::size_t>(*place[1].get<std::int64_t>()));
+    // A transform may have changed the payload.
+    if (const auto read = rules::parse_document(text); read && *read == value)
+      return std::string(without_json_padding(text));
+  }
+  return std::nullopt;
+}
+
 class TableTarget final : public SqlTarget {
  public:
-  TableTarget(SqlSession& session, const Options& options)
-      : session_(session),
+  TableTarget(SqlSession& session, const Task& task)
+      : task_(task),
+        session_(session),
         dialect_(session.dialect),
-        table_(quoted_table(dialect_, options.text("table"))),
-        patterns_(patterns_below(options, "columns")),
-        row_(pattern_if_given(options, "row")),
-        key_names_(parts_of(options.text("keys"))) {
+        conversion_(task.options),
+        table_(quoted_table(dialect_, task.options.text("table"))),
+        patterns_(patterns_below(task.options, "columns")),
+        row_(pattern_if_given(task.options, "row")),
+        key_names_(parts_of(task.options.text("keys"))) {
+    if (!task.options.text("truncate").empty()) truncate_.emplace(task.options.text("truncate"));
     read_columns();
   }
 
@@ -54,9 +77,10 @@ class TableTarget final : public SqlTarget {
 
   Change change_of(const Item& item) override {
     const ItemView view(item);
+    if (truncate_ && truncate_->is_true(view)) return {.is_truncate = true};
     Json row = !item.value         ? Json()
                : row_              ? row_of(*row_, view)
-               : patterns_.empty() ? Json(*item.value)
+               : patterns_.empty() ? fields_of(view.document())
                                    : Json::Object();
     Change change{.is_delete = row.get<std::nullptr_t>() != nullptr};
     if (change.is_delete && keys_.empty()) throw Refused("it has no row, and without `keys` none can be deleted");
@@ -65,12 +89,11 @@ class TableTarget final : public SqlTarget {
       const std::size_t column = find_column(name);
       if (change.is_delete && !is_key(column)) continue;
       const Json value = pattern.value(view);
-      if (is_key(column) && value.get<std::nullptr_t>()) continue;
+      if (values::is_missing(value) || (is_key(column) && value.get<std::nullptr_t>())) continue;
       if (is_key(column)) expect_own_key(pattern, view);
       give(column, value, Origin::pattern);
     }
-    if (!change.is_delete)
-      for (const auto& [name, value] : fields_of(std::move(row))) give(find_column(name), value, Origin::field);
+    if (!change.is_delete) give_fields(fields_of(std::move(row)), item);
     for (const std::size_t column : keys_) complete_key(column, item);
     for (std::size_t column = 0; column < given_.size(); ++column) {
       if (!given_[column]) continue;
@@ -83,12 +106,16 @@ class TableTarget final : public SqlTarget {
 
   void add_statements(std::span<const Change> changes, std::vector<Statement>& statements) const override {
     while (!changes.empty()) {
-      const auto alike = changes.first(count_alike(changes));
+      const auto alike = changes.first(std::min(count_alike(changes), most_rows_));
+      changes = changes.subspan(alike.size());
+      if (alike[0].is_truncate) {
+        statements.push_back({"DELETE FROM " + table_});  // MySQL's TRUNCATE would end the transaction.
+        continue;
+      }
       const bool copies =
           keys_.empty() && alike.size() >= kLeastRowsToCopy &&
           std::ranges::all_of(alike[0].columns, [&](std::size_t each) { return columns_[each].may_be_copied; });
       statements.push_back(alike[0].is_delete ? deletion(alike) : copies ? copy(alike) : insertion(alike));
-      changes = changes.subspan(alike.size());
     }
   }
 
@@ -96,21 +123,19 @@ class TableTarget final : public SqlTarget {
   void read_columns() {
     columns_ = session_.columns_of(table_);
     if (columns_.empty()) throw Unavailable("there is no table " + table_);
+    matcher_ = values::FieldMatcher(columns_);
     const auto required = [&](const std::string& name) {
-      if (find_column(name) == columns_.size()) throw Unavailable(table_ + " has no column '" + name + "'");
+      if (find_column(name) == values::FieldMatcher::kNone) throw Unavailable(table_ + " has no column '" + name + "'");
       return find_column(name);
     };
     for (const auto& each : patterns_) required(each.first);
     keys_.clear();
     for (const std::string& name : key_names_) keys_.push_back(required(name));
+    // A required column that a row lacks binds the key once more.
+    most_rows_ = keys_.empty() ? SIZE_MAX : std::max<std::size_t>(kMostValues / (columns_.size() * keys_.size()), 1);
   }
 
-  /// The number of columns if there is none of that name.
-  std::size_t find_column(std::string_view name) const {
-    std::size_t column = 0;
-    while (column < columns_.size() && columns_[column].name != name) ++column;
-    return column;
-  }
+  std::size_t find_column(const std::string& name) const { return matcher_.find(name); }
   bool is_key(std::size_t column) const { return std::find(keys_.begin(), keys_.end(), column) != keys_.end(); }
   std::string name_of(std::size_t column) const { return quoted_name(dialect_, columns_[column].name); }
 
@@ -118,25 +143,40 @@ class TableTarget final : public SqlTarget {
   void give(std::size_t column, const Json& value, Origin origin) {
     if (column >= columns_.size() || given_[column]) return;
     if (is_key(column)) expect_exact_key(value);
-    given_[column].emplace(cell_of(value, origin, columns_[column], dialect_));
+    given_[column].emplace(cell_of(value, origin, columns_[column], dialect_, conversion_));
+  }
+
+  void give_fields(const Json::Object& fields, const Item& item) {
+    const std::vector<const Json*> by_column = matcher_.match(fields, task_.report_ignored_field);
+    for (std::size_t column = 0; column < by_column.size(); ++column) {
+      if (!by_column[column] || given_[column]) continue;
+      if (columns_[column].type == Column::Type::json && !columns_[column].is_array)
+        if (auto text = original_json(item, columns_[column].name, *by_column[column]))
+          given_[column].emplace(std::move(text));
+      give(column, *by_column[column], Origin::field);
+    }
   }
 
   /// What the row does not say of its key is in the message's: a field of it, or all of it.
   void complete_key(std::size_t column, const Item& item) {
     const std::string& name = columns_[column].name;
     if (!given_[column] && item.key) {
-      const auto parsed = parse_json(*item.key);
-      if (const Json* field = parsed ? parsed->find(name) : nullptr)
+      const auto parsed = rules::parse_document(*item.key, item.key_types);
+      const auto* fields = parsed ? parsed->get<Json::Object>() : nullptr;
+      if (const Json* field = fields ? matcher_.match(*fields, {})[column] : nullptr)
         give(column, *field, Origin::field);
+      else if (keys_.size() == 1 && parsed && parsed->logical_type() != LogicalType::none)
+        give(column, *parsed, Origin::field);
       else if (keys_.size() == 1)
         give(column, *item.key, Origin::pattern);
     }
     if (!given_[column] || !*given_[column]) throw Refused("it has no value for the key '" + name + "'");
   }
 
-  std::string table_with_columns(const Change& change) const {
+  std::string table_with_columns(const Change& change, std::span<const std::size_t> more = {}) const {
     std::string names;
     for (const std::size_t column : change.columns) add_part(names, ",", name_of(column));
+    for (const std::size_t column : more) add_part(names, ",", name_of(column));
     return table_ + " (" + names + ")";
   }
 
@@ -160,14 +200,41 @@ class TableTarget final : public SqlTarget {
     return columns_[change.columns[cell]].is_bits ? "CAST(" + value + " AS UNSIGNED)" : value;
   }
 
+  /// An upsert begins as an insert, which fails without these columns even if the row exists.
+  std::vector<std::size_t> absent_required_columns(const Change& change) const {
+    std::vector<std::size_t> absent;
+    for (std::size_t column = 0; column < columns_.size() && !keys_.empty(); ++column)
+      if (columns_[column].is_required && !std::ranges::binary_search(change.columns, column)) absent.push_back(column);
+    return absent;
+  }
+
+  /// A subquery for what the row has in that column now. MySQL reads the target table only through a derived one.
+  std::string stored_value(Statement& statement, const Change& change, std::size_t column) const {
+    std::string condition;
+    for (std::size_t i = 0; i < change.cells.size(); ++i)
+      if (is_key(change.columns[i]))
+        add_part(condition, " AND ", name_of(change.columns[i]) + "=" + bind(statement, change, i));
+    const std::string query = "(SELECT " + name_of(column) + " FROM " + table_ + " WHERE " + condition + " LIMIT 1)";
+    return dialect_ == Dialect::mysql ? "(SELECT * FROM " + query + " AS stored_row)" : query;
+  }
+
   Statement insertion(std::span<const Change> alike) const {
-    Statement statement{"INSERT INTO " + table_with_columns(alike[0]) + " VALUES "};
+    const std::vector<std::size_t> absent = absent_required_columns(alike[0]);
+    const bool sets_identity = !keys_.empty() && std::ranges::any_of(alike[0].columns, [&](std::size_t each) {
+      return columns_[each].is_identity;
+    });
+    Statement statement{"INSERT INTO " + table_with_columns(alike[0], absent) +
+                        (sets_identity ? " OVERRIDING SYSTEM VALUE VALUES " : " VALUES ")};
     const std::vector<bool> is_overtaken = overtaken(alike);
     for (std::size_t row = 0; row < alike.size(); ++row) {
       if (is_overtaken[row]) continue;
       statement.text += statement.values.empty() ? "(" : ",(";
       for (std::size_t i = 0; i < alike[row].cells.size(); ++i) {
         const std::string value = bind(statement, alike[row], i);
+        (statement.text += value) += ',';
+      }
+      for (const std::size_t column : absent) {
+        const std::string value = stored_value(statement, alike[row], column);
         (statement.text += value) += ',';
       }
       statement.text.back() = ')';
@@ -193,15 +260,21 @@ class TableTarget final : public SqlTarget {
 
   std::string on_conflict(const Change& change) const {
     const bool is_mysql = dialect_ == Dialect::mysql;
-    std::string keys, updates;
+    std::string keys, updates, unchanged;
     for (const std::size_t column : change.columns) {
       const std::string name = name_of(column);
       if (is_key(column)) add_part(keys, ",", name);
       if (is_mysql) add_part(updates, ",", name + "=" + mysql_update(column));
-      if (!is_mysql && !is_key(column)) add_part(updates, ",", name + "=EXCLUDED." + name);
+      if (is_mysql || is_key(column)) continue;
+      // PostgreSQL cannot update an identity column. If it differs, the division by zero refuses the row.
+      if (columns_[column].is_identity)
+        add_part(unchanged, " AND ", "1/(" + table_ + "." + name + "=EXCLUDED." + name + ")::int=1");
+      else
+        add_part(updates, ",", name + "=EXCLUDED." + name);
     }
     if (is_mysql) return " ON DUPLICATE KEY UPDATE " + updates;
-    return " ON CONFLICT (" + keys + (updates.empty() ? ") DO NOTHING" : ") DO UPDATE SET " + updates);
+    if (updates.empty()) return " ON CONFLICT (" + keys + ") DO NOTHING";
+    return " ON CONFLICT (" + keys + ") DO UPDATE SET " + updates + (unchanged.empty() ? "" : " WHERE " + unchanged);
   }
 
   /// MySQL updates the row that any unique index finds, be it of another key. An expression cannot raise an error of
@@ -223,21 +296,26 @@ class TableTarget final : public SqlTarget {
     return statement;
   }
 
+  const Task& task_;
   SqlSession& session_;
   Dialect dialect_;
+  values::Conversion conversion_;
   std::string table_;
   NamedPatterns patterns_;
   std::optional<Pattern> row_;
   std::vector<std::string> key_names_;
+  std::optional<Condition> truncate_;
   std::vector<Column> columns_;
+  values::FieldMatcher matcher_;
+  std::size_t most_rows_ = SIZE_MAX;  ///< In one statement.
   std::vector<std::size_t> keys_;
   std::vector<std::optional<Cell>> given_;  ///< by column, of the message at hand
 };
 
 }  // namespace
 
-std::unique_ptr<SqlTarget> table_target(SqlSession& session, const Options& options) {
-  return std::make_unique<TableTarget>(session, options);
+std::unique_ptr<SqlTarget> table_target(SqlSession& session, const Task& task) {
+  return std::make_unique<TableTarget>(session, task);
 }
 
 }  // namespace braid::connect::database

@@ -1,5 +1,6 @@
 // Braid, Apache-2.0.
 #include "connect/database/values.hpp"
+#include "connect/values/scalars.hpp"
 
 #include <algorithm>
 #include <charconv>
@@ -10,6 +11,7 @@ namespace braid::connect::database {
 std::string text_of(const Json& value) {
   if (const auto* text = value.get<std::string>()) return *text;
   if (const auto* whole = value.get<std::int64_t>()) return std::to_string(*whole);
+  if (const auto* written = value.get<Json::Number>()) return written->text;
   const auto* real = value.get<double>();
   if (!real) return to_json(value);
   if (*real > -9e18 && *real < 9e18 && *real == static_cast<double>(static_cast<std::int64_t>(*real)))
@@ -19,11 +21,7 @@ std::string text_of(const Json& value) {
 }
 
 Json::Object fields_of(Json value) {
-  if (const auto* text = value.get<std::string>()) {
-    auto parsed = parse_json(*text);
-    if (!parsed) throw Refused("it is not JSON: " + parsed.error());
-    value = std::move(*parsed);
-  }
+  if (const auto* text = value.get<std::string>()) value = read_document(*text);
   const auto* fields = value.get<Json::Object>();
   if (!fields) throw Refused("it is " + std::string(value.type_name()) + ", not an object with fields");
   return std::move(*const_cast<Json::Object*>(fields));  // `value` is ours
@@ -31,17 +29,15 @@ Json::Object fields_of(Json value) {
 
 Json row_of(const Pattern& pattern, const ItemView& view) {
   Json row = pattern.value(view);
-  if (!row.get<std::nullptr_t>() || !view.item().value) return row;
-  constexpr std::size_t kDeepest = 128;
-  const auto payload = parse_json(*view.item().value, kDeepest);
-  if (!payload || !(payload->get<Json::Object>() || payload->get<std::nullptr_t>()))
-    throw Refused("it is not a JSON object");
+  if (const auto* text = row.get<std::string>(); text && *text == view.item().value) return view.document();
+  if (values::is_missing(row) && view.item().value && !view.document().get<std::nullptr_t>())
+    throw Refused("it lacks the field that holds its row; only an explicit null deletes");
   return row;
 }
 
 void expect_exact_key(const Json& key) {
   if (const auto* real = key.get<double>(); real && std::abs(*real) >= 0x1p63)
-    throw Refused("a number of its key is too large to be exact: send it as a text");
+    throw Refused("a computed number in its key is too large to be exact");
   if (const auto* fields = key.get<Json::Object>())
     for (const auto& field : *fields) expect_exact_key(field.second);
 }

@@ -7,22 +7,26 @@
 
 namespace braid::connect::database {
 
-/// A text as it is, a whole number without an exponent, anything else as JSON.
+/// A text as it is, a number with the digits that it came with, anything else as JSON.
 std::string text_of(const Json& value);
 
 /// The fields of an object, which may still be a text. Throws Refused for anything else.
 Json::Object fields_of(Json value);
 
-/// What the pattern picks from a message; null asks for a deletion. Throws Refused if it is null only because the
-/// payload cannot be read.
+/// What the pattern picks from a message. An explicit null asks for a deletion. Throws Refused if the message has no
+/// such value.
 Json row_of(const Pattern& pattern, const ItemView& view);
 
-/// For what says where a message goes. Throws Refused for a number beyond 2^63: it was rounded when it was read, and
+/// For what says where a message goes. Throws Refused for a computed number beyond 2^63: it has been rounded, and
 /// would name the place of its neighbours too.
 void expect_exact_key(const Json& key);
 /// The same of each placeholder in a key, and for one that is missing or null: all messages that lack it would get one
 /// key, and take each other's place.
 void expect_own_key(const Pattern& key, const ItemView& view);
+
+/// A header of the change stream: {"column": [offset, length]} for the JSON columns whose text in the payload has to be
+/// copied as it is, because reading it loses its layout, or makes an SQL NULL of a JSON null.
+inline constexpr std::string_view kJsonColumnsHeader = "braid.json-columns";
 
 /// The parts between the separators, without blanks around them, and without the empty ones.
 std::vector<std::string> parts_of(std::string_view list, char separator = ',');

@@ -29,6 +29,8 @@ struct Item {
   /// With `topic` its identity, the same at each try: a target that has keys takes it once.
   std::int32_t partition = -1;
   std::int64_t offset = -1;
+  /// The type marks (model/logical_type.hpp) of a value and a key that were decoded to JSON.
+  std::string value_types = {}, key_types = {};
 };
 
 /// The target is away, or refuses everything, as with a wrong password. The driver is destroyed, and after a pause
@@ -44,6 +46,7 @@ struct Refused : std::runtime_error {
 struct Rejection {
   std::size_t index;  ///< in the batch
   std::string reason;
+  bool is_skipped = false;  ///< The target drops it on purpose. It is counted as skipped, and is no dead letter.
 };
 /// Unavailable, when the target has the first items but for those that it has rejected. The next driver gets the rest:
 /// a full queue or a quota may never take a whole batch at once.
@@ -52,6 +55,16 @@ struct Interrupted : Unavailable {
       : Unavailable(why), done(first_open), rejections(std::move(rejected)) {}
   std::size_t done;                   ///< so many, and not all
   std::vector<Rejection> rejections;  ///< those behind them do not count
+};
+
+/// A sink has met too many refusals in a row, and must not write what follows them. The driver stays open.
+struct CutShort : std::exception {
+  explicit CutShort(std::size_t run_end, std::optional<std::vector<Rejection>> answered = {})
+      : end(run_end), rejections(std::move(answered)) {}
+
+  std::size_t end;  ///< The index after the last of those refusals.
+  /// If set, the target has the items before `end`, except these. Otherwise it has none of the batch.
+  std::optional<std::vector<Rejection>> rejections;
 };
 
 /// A line of a family's schema.
@@ -83,6 +96,7 @@ class Options {
 
   /// The name has to be in the schema. All have `name`, and `timeout`, within which a call that hears nothing ends.
   const std::string& text(std::string_view name) const;
+  bool has(std::string_view name) const { return values_.contains(name); }
   std::int64_t number(std::string_view name) const;
   bool flag(std::string_view name) const { return number(name) != 0; }
   /// Those of "prefix.*", without the prefix.
@@ -99,6 +113,17 @@ struct Task {
   std::atomic<bool> is_ending = false;  ///< who waits for long looks at it
   /// For a sink that waits beyond `timeout` because its target has asked for that: why. It is shown until `write` ends.
   std::function<void(std::string)> held_up = {};
+
+  /// A source cannot continue where it stopped, so messages may be missing. The text says why.
+  std::function<void(std::string)> report_gap = {};
+  /// A sink has left out a field, because the target has no column for it.
+  std::function<void(std::string_view)> report_ignored_field = {};
+  /// Something that the operator should know, but that loses nothing yet.
+  std::function<void(std::string)> warn = {};
+
+  /// For the write that is under way: how many refusals in a row make the sink hold (0: none), and how many came
+  /// directly before it. See refusal_run.hpp.
+  std::size_t refusal_limit = 0, refusals_before = 0;
 };
 
 class Sink {
@@ -122,6 +147,8 @@ class Source {
   virtual Fetched fetch(std::size_t most_items, std::size_t most_bytes) = 0;
   /// All that was fetched is durable here, and the other side may forget it. When that fails the driver is destroyed.
   virtual void acknowledge() {}
+  /// False if the other side drops messages while this source does not fetch. Such a source never holds its position.
+  virtual bool can_wait() const { return true; }
 };
 
 /// What was posted to /in/connect/NAME of the admin port, by somebody who has logged in if the broker asks for that.
@@ -149,6 +176,11 @@ struct Driver {
   std::vector<Item> (*take_call)(const Task& task, const Call& call) = nullptr;
   /// Of a sink: a batch takes the place of one that began where it begins. Then none goes beyond the end of such a one.
   bool replaces = false;
+  /// Of a sink that cannot delete: a tombstone that it rejects is skipped, and is no dead letter.
+  bool skips_tombstones = false;
+  /// Throws Unavailable if this node lacks something that the driver needs, such as a folder or a library. It neither
+  /// connects nor changes anything.
+  void (*check_node)(const Options& options) = nullptr;
 };
 
 /// A name that people search for: a driver with other usual settings.

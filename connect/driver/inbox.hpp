@@ -12,6 +12,9 @@ namespace braid::connect {
 
 inline constexpr std::int32_t kInboxPartitions = 4;
 
+/// The headers in which a rule passes the type marks of a value and of a decoded key. The sink removes them.
+inline constexpr std::string_view kValueTypesHeader = "braid.value-types", kKeyTypesHeader = "braid.key-types";
+
 inline std::string inbox_of(std::string_view connector) {
   return "connect-in-" + std::string(connector);
 }

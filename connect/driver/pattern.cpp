@@ -6,6 +6,7 @@
 #include <chrono>
 
 #include "rules/expression.hpp"
+#include "rules/json_text.hpp"
 
 namespace braid::connect {
 namespace {
@@ -63,12 +64,29 @@ struct ItemView::Inside final : rules::Message {
     }
   }
 
+  std::string_view payload_types() const override { return item.value_types; }
+
+  std::optional<rules::Value> decoded_key(rules::Evaluation& in) const override {
+    if (!item.key || item.key_types.empty()) return std::nullopt;
+    return rules::read_json(*item.key, in, item.key_types);
+  }
+
   const Item& item;
   rules::Evaluation evaluation{*this, rules::budget_off_loop, &kSurroundings};
 };
 
 ItemView::ItemView(const Item& item) : item_(item), inside_(std::make_unique<Inside>(item)) {}
 ItemView::~ItemView() = default;
+
+Json ItemView::document() const {
+  return read_document(item_.value ? std::string_view(*item_.value) : "", item_.value_types);
+}
+
+Json read_document(std::string_view text, std::string_view type_marks) {
+  auto document = rules::parse_document(text, type_marks);
+  if (!document) throw Refused(document.error());
+  return std::move(*document);
+}
 
 struct Pattern::Inside {
   rules::Pattern it;
@@ -77,12 +95,15 @@ struct Pattern::Inside {
 Pattern::Pattern(std::string_view text)
     : inside_(std::make_shared<Inside>(Inside{compiled(rules::Pattern::compile(text), text)})) {}
 
-std::string Pattern::text(const ItemView& item) const {
-  return evaluated(inside_->it.text(item.inside_->evaluation));
+std::string Pattern::text(const ItemView& item, std::string* type_marks) const {
+  return evaluated(inside_->it.text(item.inside_->evaluation, {}, type_marks));
 }
 
 Json Pattern::value(const ItemView& item) const {
-  return evaluated(inside_->it.value(item.inside_->evaluation));
+  Json result = evaluated(inside_->it.value(item.inside_->evaluation));
+  if (result.logical_type() == LogicalType::missing && item.item().value && item.inside_->evaluation.lacks_document())
+    throw Refused("it is not JSON");
+  return result;
 }
 
 std::span<const std::string> Pattern::literals() const {

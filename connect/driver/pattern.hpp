@@ -15,6 +15,8 @@ class ItemView {
   explicit ItemView(const Item& item);
   ~ItemView();
   const Item& item() const { return item_; }
+  /// The payload as a tree, with its logical types. Throws Refused unless it is JSON.
+  Json document() const;
 
  private:
   friend class Condition;
@@ -30,8 +32,10 @@ class Pattern {
   explicit Pattern(std::string_view text);
 
   /// These two throw Refused when an expression fails. What is not there is an empty text, or null.
-  std::string text(const ItemView& item) const;
-  /// Of a pattern that is one placeholder and no more, what it yields, with its type; else the text.
+  /// `type_marks` receives the logical types of the JSON that the placeholders yield.
+  std::string text(const ItemView& item, std::string* type_marks = nullptr) const;
+  /// Of a pattern that is one placeholder and no more, what it yields, with its type; else the text. A path into a
+  /// payload that is not JSON is refused.
   Json value(const ItemView& item) const;
 
   /// For those who bind or escape values themselves: `literals` has one more than `placeholders`, which stand between.
@@ -42,6 +46,9 @@ class Pattern {
   struct Inside;
   std::shared_ptr<const Inside> inside_;
 };
+
+/// Reads JSON with all its digits. Throws Refused.
+Json read_document(std::string_view text, std::string_view type_marks = {});
 
 /// An expression that is true of an item or not, such as `payload.t > 30`. It throws as a Pattern does.
 class Condition {

@@ -10,6 +10,7 @@
 #include <cstdio>
 
 #include "config/units.hpp"
+#include "connect/driver/refusal_run.hpp"
 #include "connect/files/folder.hpp"
 #include "connect/formats/layout.hpp"
 #include "objects/files.hpp"
@@ -29,16 +30,15 @@ struct Append {
 
 class FileSink final : public Sink {
  public:
-  explicit FileSink(const Task& task) : task_(task), layout_(task.options) { open_directory(task); }
+  explicit FileSink(const Task& task) : task_(task), layout_(task) { open_directory(task); }
 
   std::vector<Rejection> write(std::span<const Item> items) override {
     std::vector<Rejection> rejected;
     const File directory = open_directory(task_);
-    const std::vector<Layout::Part> parts = layout_.parts_of(items, rejected);
     if (layout_.can_append())
-      append_parts(directory, parts, items, rejected);
+      append_parts(directory, layout_.parts_of(items, rejected), items, rejected);
     else
-      for (const Layout::Part& part : parts) replace_part(directory, part, items, rejected);
+      for (const Layout::Whole& whole : layout_.files_of(items, rejected)) replace_file(directory, whole);
     return rejected;
   }
 
@@ -48,11 +48,8 @@ class FileSink final : public Sink {
     return objects::percent_encoded(task_.options.text("name")) + '+' + name;
   }
 
-  void replace_part(const File& directory, const Layout::Part& part, std::span<const Item> items,
-                    std::vector<Rejection>& rejected) const {
-    const Layout::Whole whole = layout_.whole_of(part, items, rejected);
-    if (whole.content.empty()) return;
-    const File folder = directory.folder(part.folder, true);
+  void replace_file(const File& directory, const Layout::Whole& whole) const {
+    const File folder = directory.folder(whole.folder, true);
     const std::string name = own(whole.name), unfinished = objects::new_hidden_name();
     try {
       const File file = folder.file(unfinished, O_WRONLY | O_CREAT | O_EXCL);
@@ -83,6 +80,7 @@ class FileSink final : public Sink {
       next.content = layout_.content_of(part, items, next.at == 0, rejected);
       if (!next.content.empty()) appends.push_back(std::move(next));
     }
+    stop_at_long_run(task_, items, rejected, Tombstones::skipped);
     write_note(note, batch, appends);
     for (const Append& each : appends) {
       const File folder = directory.folder(each.folder, true), file = folder.file(each.name, O_WRONLY | O_CREAT);
@@ -169,7 +167,9 @@ const Driver& file_driver() {
       .options = options,
       .open_sink = [](const Task& task) -> std::unique_ptr<Sink> { return std::make_unique<FileSink>(task); },
       .check = check_files,
-      .replaces = true};
+      .replaces = true,
+      .skips_tombstones = true,
+      .check_node = require_directory};
   return driver;
 }
 

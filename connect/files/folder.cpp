@@ -13,6 +13,7 @@ namespace braid::connect::files {
 namespace {
 
 std::string the_root;
+bool is_default_root = false;
 
 /// Every data directory has one of them.
 constexpr const char* kOfBrokers[] = {"catalog.db", "catalog.votes"};
@@ -131,7 +132,17 @@ void File::remove(const std::string& name) const {
   if (::unlinkat(descriptor_, name.c_str(), 0) != 0 && errno != ENOENT) fail(name);
 }
 
-File open_directory(const Task& task) {
+namespace {
+
+File open_default_directory(const std::string& directory) {
+  const std::size_t slash = the_root.rfind('/');
+  const std::unique_ptr<char, void (*)(void*)> real(::realpath(the_root.substr(0, slash).c_str(), nullptr), ::free);
+  const int opened = real ? ::open(real.get(), O_RDONLY | O_DIRECTORY | O_CLOEXEC) : -1;
+  if (opened < 0) throw Unavailable(the_root + ": " + std::generic_category().message(errno));
+  return File(opened, real.get()).folder(the_root.substr(slash + 1) + '/' + directory, true);
+}
+
+File open_existing_directory(const std::string& name) {
   if (the_root.empty())
     throw Unavailable(
         "connectors may not use files: set `extensions.connect.files` on the broker to the folder that they may use");
@@ -143,13 +154,24 @@ File open_directory(const Task& task) {
     for (const char* each : kOfBrokers)
       if (struct stat facts{}; ::stat((above + '/' + each).c_str(), &facts) == 0 && S_ISREG(facts.st_mode))
         refuse_data_directory(above);
-  File directory = root.folder(task.options.text("directory"));
-  if (!directory) throw Unavailable(root.path() + '/' + task.options.text("directory") + " does not exist");
+  File directory = root.folder(name);
+  if (!directory) throw Unavailable(root.path() + '/' + name + " does not exist");
   return directory;
+}
+
+}  // namespace
+
+File open_directory(const Task& task) {
+  return (is_default_root ? open_default_directory : open_existing_directory)(task.options.text("directory"));
+}
+
+void require_directory(const Options& options) {
+  if (!is_default_root) open_existing_directory(options.text("directory"));
 }
 
 }  // namespace braid::connect::files
 
-void braid::connect::set_files_root(std::string path) {
+void braid::connect::set_files_root(std::string path, bool is_default) {
+  files::is_default_root = is_default;
   files::the_root = std::move(path);
 }

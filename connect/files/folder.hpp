@@ -1,7 +1,8 @@
 // Braid, Apache-2.0.
 //
 // The only way of connectors to files. It begins at the root that the broker's settings name, follows no link and no
-// "..", and enters no data directory of a broker. All of it throws Unavailable.
+// "..", and enters no data directory of a broker, except for the default root in this one's. All of it throws
+// Unavailable.
 #pragma once
 
 #include <sys/stat.h>
@@ -12,8 +13,9 @@
 
 namespace braid::connect::files {
 
-inline constexpr Option kDirectoryOption{"directory", Option::Kind::text, "",
-                                         "An existing directory below the broker's `extensions.connect.files`."};
+inline constexpr Option kDirectoryOption{
+    "directory", Option::Kind::text, "",
+    "A directory below the broker's `extensions.connect.files`. It must exist, except in the default folder."};
 Complaint check_directory(const Options& options);
 
 /// An open file or folder.
@@ -51,8 +53,10 @@ class File {
   std::string path_;
 };
 
-/// That of the option `directory`. It is never made: where it is missing its volume may be.
+/// That of the option `directory`. It is made only below the default root: elsewhere its volume may be missing.
 File open_directory(const Task& task);
+/// For Driver::check_node.
+void require_directory(const Options& options);
 
 const Driver& file_driver();
 const Driver& sqlite_driver();

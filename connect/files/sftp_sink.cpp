@@ -69,7 +69,7 @@ thread_local std::string unnamed_file;
 class SftpSink final : public Sink {
  public:
   explicit SftpSink(const Task& task)
-      : layout_(task.options), url_(task.options.text("url")), directory_(task.options.text("directory")) {
+      : layout_(task), url_(task.options.text("url")), directory_(task.options.text("directory")) {
     if (!handle_) throw std::bad_alloc();
     if (url_.ends_with('/')) url_.pop_back();
     if (!directory_.ends_with('/')) directory_ += '/';
@@ -95,9 +95,8 @@ class SftpSink final : public Sink {
 
   std::vector<Rejection> write(std::span<const Item> items) override {
     std::vector<Rejection> rejected;
-    for (const formats::Layout::Part& part : layout_.parts_of(items, rejected))
-      if (const formats::Layout::Whole whole = layout_.whole_of(part, items, rejected); !whole.content.empty())
-        upload(directory_ + part.folder, whole.name, whole.content.view());
+    for (const formats::Layout::Whole& whole : layout_.files_of(items, rejected))
+      upload(directory_ + whole.folder, whole.name, whole.content.view());
     return rejected;
   }
 
@@ -204,7 +203,9 @@ const Driver& sftp_driver() {
       .options = options,
       .open_sink = [](const Task& task) -> std::unique_ptr<Sink> { return std::make_unique<SftpSink>(task); },
       .check = check_sftp,
-      .replaces = true};
+      .replaces = true,
+      .skips_tombstones = true,
+      .check_node = [](const Options&) { libcurl(); }};
   return driver;
 }
 

@@ -4,7 +4,9 @@
 // The settings have no SQL of their own, which could attach any file.
 #include <fcntl.h>
 #include <sqlite3.h>
+#include <cmath>
 
+#include "connect/driver/refusal_run.hpp"
 #include "connect/files/folder.hpp"
 #include "connect/formats/columns.hpp"
 #include "model/utf8.hpp"
@@ -17,7 +19,8 @@ using Database = std::unique_ptr<sqlite3, int (*)(sqlite3*)>;
 using Statement = std::unique_ptr<sqlite3_stmt, int (*)(sqlite3_stmt*)>;
 
 /// By Column::Type.
-constexpr const char* kSqlTypes[] = {"TEXT", "INTEGER", "INTEGER", "REAL", "INTEGER", "TEXT"};
+constexpr const char* kSqlTypes[] = {"TEXT",    "INTEGER", "INTEGER", "REAL", "INTEGER", "TEXT",
+                                     "INTEGER", "INTEGER", "TEXT",    "TEXT", "BLOB",    "TEXT"};
 constexpr const char* kOrigin = "_topic, _partition, _offset, _time";
 
 std::string sql_name(std::string_view name) {
@@ -27,7 +30,9 @@ std::string sql_name(std::string_view name) {
 }
 
 void bind_cell(sqlite3_stmt* statement, int place, const Json& cell) {
-  if (const auto* text = cell.get<std::string>(); text && !is_utf8(*text))
+  if (const auto bytes = values::bytes_of(cell))
+    sqlite3_bind_blob64(statement, place, bytes->data(), bytes->size(), SQLITE_TRANSIENT);
+  else if (const auto* text = cell.get<std::string>(); text && !is_utf8(*text))
     sqlite3_bind_blob64(statement, place, text->data(), text->size(), SQLITE_TRANSIENT);
   else if (text)
     sqlite3_bind_text64(statement, place, text->data(), text->size(), SQLITE_TRANSIENT, SQLITE_UTF8);
@@ -41,10 +46,20 @@ void bind_cell(sqlite3_stmt* statement, int place, const Json& cell) {
     sqlite3_bind_null(statement, place);
 }
 
+/// SQLite has no dates, times or decimals, and would store NaN as NULL.
+bool is_stored_as_text(const Json& cell, const Column& column) {
+  if (const auto* real = cell.get<double>()) return std::isnan(*real);
+  return !cell.get<std::nullptr_t>() && (column.type == Column::Type::date || column.type == Column::Type::time ||
+                                         column.type == Column::Type::decimal);
+}
+
 class SqliteSink final : public Sink {
  public:
   explicit SqliteSink(const Task& task)
-      : task_(task), record_(task.options), columns_(formats::parse_columns(task.options.text("columns"))) {
+      : task_(task),
+        record_(task.options),
+        rows_(formats::parse_columns(task.options.text("columns")), values::Conversion(task.options),
+              task.report_ignored_field) {
     open_directory(task);
   }
 
@@ -58,6 +73,12 @@ class SqliteSink final : public Sink {
       } catch (const Refused& why) {
         rejected.push_back({i, why.what()});
       }
+    try {
+      stop_at_long_run(task_, items, rejected, Tombstones::skipped);
+    } catch (const CutShort&) {
+      run("ROLLBACK");
+      throw;
+    }
     run("COMMIT");
     return rejected;
   }
@@ -90,7 +111,7 @@ class SqliteSink final : public Sink {
   Statement prepare_insert() const {
     const std::string table = sql_name(task_.options.text("table"));
     std::string declared, names, marks;
-    for (const Column& column : columns_.empty() ? std::vector<Column>{{"value"}} : columns_) {
+    for (const Column& column : rows_.columns().empty() ? std::vector<Column>{{"value"}} : rows_.columns()) {
       declared += sql_name(column.name) + ' ' + kSqlTypes[static_cast<std::size_t>(column.type)] + ", ";
       names += sql_name(column.name) + ", ";
       marks += "?, ";
@@ -106,8 +127,12 @@ class SqliteSink final : public Sink {
 
   void insert_row(sqlite3_stmt* insert, const Item& item) const {
     const ItemView view(item);
+    const std::vector<Column>& columns = rows_.columns();
     std::vector<Json> cells =
-        columns_.empty() ? std::vector<Json>(1, record_.text(view)) : formats::cells_of(record_.object(view), columns_);
+        columns.empty() ? std::vector<Json>(1, record_.text(view)) : rows_.cells_of(record_.object(view));
+    if (columns.empty() && !item.value && cells[0] == Json("")) cells[0] = Json();
+    for (std::size_t i = 0; i < columns.size(); ++i)
+      if (is_stored_as_text(cells[i], columns[i])) cells[i] = formats::text_of_cell(cells[i], columns[i]);
     cells.emplace_back(item.topic);
     for (const std::int64_t number : {std::int64_t{item.partition}, item.offset, item.time_ms})
       cells.emplace_back(number);
@@ -122,7 +147,7 @@ class SqliteSink final : public Sink {
 
   const Task& task_;
   const formats::Record record_;
-  const std::vector<Column> columns_;
+  const formats::RowConverter rows_;
   Database database_{nullptr, sqlite3_close_v2};
   ino_t inode_ = 0;
 };
@@ -149,13 +174,18 @@ const Driver& sqlite_driver() {
       {"columns", text, "",
        "The columns, such as `id, n long, t double, ok boolean, at timestamp, more json`. Empty: one column, `value`."},
       formats::kValueOption,
-      formats::kFieldsOption};
+      formats::kFieldsOption,
+      values::kTimeUnitOption,
+      values::kTimeZoneOption,
+      values::kRoundOption};
   static constexpr Driver kDriver{
       .family = "Files",
       .about = "Rows in an SQLite file",
       .options = kOptions,
       .open_sink = [](const Task& task) -> std::unique_ptr<Sink> { return std::make_unique<SqliteSink>(task); },
-      .check = check_sqlite};
+      .check = check_sqlite,
+      .skips_tombstones = true,
+      .check_node = require_directory};
   return kDriver;
 }
 

@@ -53,6 +53,12 @@ class TailSource final : public Source {
         marks_.push_back({parse_integer(numbers[0]).value_or(0), parse_integer(numbers[1]).value_or(0),
                           parse_integer(numbers[2]).value_or(0)});
     look();
+    for (const Mark& mark : marks_)
+      if (std::ranges::none_of(
+              tails_, [&](const Tail& it) { return it.mark.inode == mark.inode && it.mark.offset == mark.offset; }))
+        task.report_gap(
+            "a file was deleted, moved away or truncated while the source was not running, so its last lines may be "
+            "missing");
     marks_.clear();
     if (!position.empty() || task.options.text("start") != "end") return;
     for (Tail& tail : tails_) move_to(tail, tail.file.facts().st_size);
@@ -137,8 +143,11 @@ class TailSource final : public Source {
   }
 
   /// Returns the bytes that it has passed. A line is whole with its line break, or when its file is given up.
-  static std::size_t read_lines(Tail& tail, std::size_t most_items, std::size_t most_bytes, std::vector<Item>& items) {
-    if (!is_as_marked(tail.file, tail.mark)) move_to(tail, 0);
+  std::size_t read_lines(Tail& tail, std::size_t most_items, std::size_t most_bytes, std::vector<Item>& items) const {
+    if (!is_as_marked(tail.file, tail.mark)) {
+      task_.report_gap(tail.name + " was truncated, so its last lines may be missing");
+      move_to(tail, 0);
+    }
     const auto left = static_cast<std::size_t>(std::max<std::int64_t>(tail.file.facts().st_size - tail.mark.offset, 0));
     const std::string bytes =
         tail.file.read_at(static_cast<std::uint64_t>(tail.mark.offset), std::min(left, kLongestLine + 1));
@@ -191,7 +200,8 @@ const Driver& tail_driver() {
       .open_source = [](const Task& task, std::string_view position) -> std::unique_ptr<Source> {
         return std::make_unique<TailSource>(task, position);
       },
-      .check = check_tail};
+      .check = check_tail,
+      .check_node = require_directory};
   return kDriver;
 }
 

@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "config/units.hpp"
+#include "connect/driver/refusal_run.hpp"
 #include "connect/formats/parquet.hpp"
 #include "objects/http.hpp"
 
@@ -35,27 +36,41 @@ void append_dated(std::string& path, std::string_view literal, std::int64_t time
 }
 
 /// RFC 4180. An empty text has quotes, and null has nothing.
-std::string csv_line_of(const std::vector<Json>& cells) {
-  std::string line;
-  for (const Json& cell : cells) {
-    if (&cell != cells.data()) line += ',';
-    const std::string text = plain_text_of(cell);
-    const bool is_quoted = cell.get<std::string>() && (text.empty() || text.find_first_of(",\"\r\n") != text.npos);
-    if (is_quoted) line += '"';
-    for (const char c : text) line.append(c == '"' ? 2 : 1, c);
-    if (is_quoted) line += '"';
-  }
-  return line;
+void append_csv_cell(std::string& line, const std::string& text, bool is_string) {
+  const bool is_quoted = is_string && (text.empty() || text.find_first_of(",\"\r\n") != text.npos);
+  if (is_quoted) line += '"';
+  for (const char c : text) line.append(c == '"' ? 2 : 1, c);
+  if (is_quoted) line += '"';
+}
+
+/// Whether a spreadsheet would run the text. It reads "-5" as a number.
+bool is_formula(std::string_view text) {
+  const std::size_t first = text.find_first_not_of(' ');
+  return first != text.npos && std::string_view("=+-@\t\r\n").find(text[first]) != text.npos && !Decimal::parse(text);
 }
 
 }  // namespace
 
-Layout::Layout(const Options& options)
-    : format_(options.text("format")),
-      codec_(codec_named(options.text("compression"))),
-      path_(options.text("path")),
-      record_(options),
-      columns_(parse_columns(options.text("columns"))) {}
+Layout::Layout(const Task& task)
+    : task_(task),
+      format_(task.options.text("format")),
+      codec_(codec_named(task.options.text("compression"))),
+      path_(task.options.text("path")),
+      record_(task.options),
+      rows_(parse_columns(task.options.text("columns")), values::Conversion(task.options), task.report_ignored_field),
+      escapes_formulas_(task.options.flag("escape_formulas")) {}
+
+std::string Layout::csv_line_of(const std::vector<Json>& cells) const {
+  std::string line;
+  for (std::size_t i = 0; i < cells.size(); ++i) {
+    const Column& column = rows_.columns()[i];
+    std::string text = text_of_cell(cells[i], column);
+    const bool is_string = cells[i].get<std::string>() != nullptr;
+    if (escapes_formulas_ && is_string && is_formula(text)) text.insert(0, 1, '\'');
+    append_csv_cell(line.append(i == 0 ? "" : ","), text, is_string);
+  }
+  return line;
+}
 
 std::vector<Option> Layout::options_with(std::vector<Option> own) {
   using enum Option::Kind;
@@ -67,8 +82,13 @@ std::vector<Option> Layout::options_with(std::vector<Option> own) {
       {"columns", text, "",
        "The columns for CSV and Parquet, such as `id, n long, t double, ok boolean, at timestamp, more json`. Parquet "
        "can infer them."},
+      {"escape_formulas", flag, "true",
+       "In CSV, puts an apostrophe before text that a spreadsheet would run as a formula."},
       kValueOption,
-      kFieldsOption};
+      kFieldsOption,
+      values::kTimeUnitOption,
+      values::kTimeZoneOption,
+      values::kRoundOption};
   own.insert(own.end(), std::begin(kOptions), std::end(kOptions));
   return own;
 }
@@ -102,7 +122,15 @@ Layout::Whole Layout::whole_of(const Part& part, std::span<const Item> items, st
   std::size_t skipped = 0;
   while (before + skipped < rejected.size() && rejected[before + skipped].index == part.indexes[skipped]) ++skipped;
   const Item& first = items[part.indexes[skipped]];
-  return {stem_of(first) + padded(first.offset, 19) + extension(), std::move(content)};
+  return {part.folder, stem_of(first) + padded(first.offset, 19) + extension(), std::move(content)};
+}
+
+std::vector<Layout::Whole> Layout::files_of(std::span<const Item> items, std::vector<Rejection>& rejected) const {
+  std::vector<Whole> files;
+  for (const Part& part : parts_of(items, rejected))
+    if (Whole whole = whole_of(part, items, rejected); !whole.content.empty()) files.push_back(std::move(whole));
+  stop_at_long_run(task_, items, rejected, Tombstones::skipped);
+  return files;
 }
 
 /// What a message says cannot lead to another level.
@@ -139,7 +167,7 @@ std::vector<Layout::Part> Layout::parts_of(std::span<const Item> items, std::vec
 
 std::string Layout::line_of(const Item& item) const {
   const ItemView view(item);
-  if (format_ == "csv") return csv_line_of(cells_of(record_.object(view), columns_));
+  if (format_ == "csv") return csv_line_of(rows_.cells_of(record_.object(view)));
   return format_ == "text" ? record_.text(view) : record_.json_line(view);
 }
 
@@ -148,9 +176,9 @@ Bytes Layout::content_of(const Part& part, std::span<const Item> items, bool is_
   if (format_ == "parquet") return parquet_of(part, items, rejected);
   std::string lines;
   if (is_first && format_ == "csv") {
-    std::vector<Json> names;
-    for (const Column& column : columns_) names.emplace_back(column.name);
-    lines = csv_line_of(names) + '\n';
+    for (const Column& column : rows_.columns())
+      append_csv_cell(lines.append(lines.empty() ? "" : ","), column.name, true);
+    lines += '\n';
   }
   const std::size_t header = lines.size();
   for (const std::size_t index : part.indexes) try {
@@ -165,12 +193,12 @@ Bytes Layout::content_of(const Part& part, std::span<const Item> items, bool is_
 }
 
 Bytes Layout::parquet_of(const Part& part, std::span<const Item> items, std::vector<Rejection>& rejected) const {
-  ParquetWriter given(columns_);
-  InferredColumns inferred;
+  ParquetWriter given(rows_);
+  InferredColumns inferred(rows_.conversion());
   std::vector<Json::Object> waiting;  // for their columns to be known
   for (const std::size_t index : part.indexes) try {
       Json::Object row = record_.object(ItemView(items[index]));
-      if (!columns_.empty()) {
+      if (!rows_.columns().empty()) {
         given.add(row);
         continue;
       }
@@ -180,7 +208,7 @@ Bytes Layout::parquet_of(const Part& part, std::span<const Item> items, std::vec
       rejected.push_back({index, why.what()});
     }
   if (waiting.empty()) return given.rows() ? given.finish(codec_) : Bytes();
-  ParquetWriter writer(inferred.columns());
+  ParquetWriter writer(RowConverter(inferred.columns(), rows_.conversion()));
   for (const Json::Object& row : waiting) writer.add(row);
   return writer.finish(codec_);
 }

@@ -20,7 +20,7 @@ class Layout {
     std::vector<std::size_t> indexes;
   };
 
-  explicit Layout(const Options& options);
+  explicit Layout(const Task& task);
   /// Those that it reads, behind `own`.
   static std::vector<Option> options_with(std::vector<Option> own);
   static Complaint check(const Options& options);
@@ -32,23 +32,28 @@ class Layout {
   bool can_append() const { return format_ != "parquet"; }
   /// Such as ".jsonl.gz".
   std::string extension() const;
-  /// Where each part is a file of its own. Both are empty when all are rejected.
+  /// Where each part is a file of its own.
   struct Whole {
-    std::string name;
+    std::string folder, name;
     Bytes content;
   };
-  Whole whole_of(const Part& part, std::span<const Item> items, std::vector<Rejection>& rejected) const;
+  /// The files of a batch, except those whose messages are all rejected. Throws CutShort.
+  std::vector<Whole> files_of(std::span<const Item> items, std::vector<Rejection>& rejected) const;
 
  private:
+  Whole whole_of(const Part& part, std::span<const Item> items, std::vector<Rejection>& rejected) const;
+  std::string csv_line_of(const std::vector<Json>& cells) const;
   std::string folder_of(const Item& item) const;
   std::string line_of(const Item& item) const;
   Bytes parquet_of(const Part& part, std::span<const Item> items, std::vector<Rejection>& rejected) const;
 
+  const Task& task_;
   const std::string format_;
   const Compression codec_;
   const Pattern path_;
   const Record record_;
-  const std::vector<Column> columns_;
+  const RowConverter rows_;
+  const bool escapes_formulas_;
 };
 
 /// "orders+3+". No folder that a message names has a '+'.

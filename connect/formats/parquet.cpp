@@ -2,6 +2,7 @@
 #include "connect/formats/parquet.hpp"
 
 #include <snappy.h>
+#include <cmath>
 
 namespace braid::connect::formats {
 namespace {
@@ -11,11 +12,12 @@ static_assert(std::endian::native == std::endian::little, "numbers are written a
 /// Thrift's compact protocol. Fields come by their numbers, which rise by 15 at most.
 class Thrift {
  public:
-  enum Kind : std::uint8_t { kI32 = 5, kI64 = 6, kBinary = 8, kList = 9, kStruct = 12 };
+  enum Kind : std::uint8_t { kTrue = 1, kI32 = 5, kI64 = 6, kBinary = 8, kList = 9, kStruct = 12 };
   explicit Thrift(ByteWriter& out) : out_(out) {}
 
   void i32(int number, std::size_t value) { field(number, kI32).zigzag64(static_cast<std::int64_t>(value)); }
   void i64(int number, std::size_t value) { field(number, kI64).zigzag64(static_cast<std::int64_t>(value)); }
+  void set_true(int number) { field(number, kTrue); }
   void text(int number, std::string_view value) {
     field(number, kBinary);
     text_element(value);
@@ -50,12 +52,14 @@ class Thrift {
 
 constexpr std::string_view kMagic = "PAR1";
 constexpr int kPlain = 0, kRle = 3, kOptional = 1, kDataPage = 0;
-/// By Column::Type: BYTE_ARRAY as UTF8, BOOLEAN, INT64, DOUBLE, INT64 as TIMESTAMP_MILLIS, BYTE_ARRAY as JSON.
+/// By Column::Type: BYTE_ARRAY as UTF8, BOOLEAN, INT64, DOUBLE, INT64 as TIMESTAMP_MILLIS, BYTE_ARRAY as JSON, INT64 as
+/// TIMESTAMP_MICROS, INT64 with a logical type, INT32 as DATE, INT64 as TIME_MICROS, BYTE_ARRAY, BYTE_ARRAY as DECIMAL.
 struct Stored {
   std::size_t physical;
   std::optional<std::size_t> converted;
 };
-constexpr Stored kStored[] = {{6, 0}, {0, {}}, {2, {}}, {5, {}}, {2, 9}, {6, 19}};
+constexpr Stored kStored[] = {{6, 0},  {0, {}}, {2, {}}, {5, {}}, {2, 9},  {6, 19},
+                              {2, 10}, {2, {}}, {1, 6},  {2, 8},  {6, {}}, {6, 5}};
 const Stored& stored_as(const Column& column) {
   return kStored[static_cast<std::size_t>(column.type)];
 }
@@ -110,6 +114,16 @@ void write_page_header(ByteWriter& out, std::size_t rows, std::size_t plain_byte
   header.end_struct();
 }
 
+/// Nanoseconds have no converted type, only the logical type TIMESTAMP(isAdjustedToUTC, NANOS).
+void write_nanosecond_type(Thrift& file) {
+  file.begin_struct(10);
+  file.begin_struct(8);
+  file.set_true(1);
+  file.begin_struct(2);
+  file.begin_struct(3);
+  for (int open = 4; open > 0; --open) file.end_struct();
+}
+
 void write_schema(Thrift& file, std::span<const Column> columns) {
   file.list(2, Thrift::kStruct, columns.size() + 1);
   file.begin_element();
@@ -122,6 +136,11 @@ void write_schema(Thrift& file, std::span<const Column> columns) {
     file.i32(3, kOptional);
     file.text(4, column.name);
     if (const auto converted = stored_as(column).converted) file.i32(6, *converted);
+    if (column.type == Column::Type::decimal) {
+      file.i32(7, static_cast<std::size_t>(column.scale));
+      file.i32(8, static_cast<std::size_t>(column.precision));
+    }
+    if (column.type == Column::Type::timestamp_ns) write_nanosecond_type(file);
     file.end_struct();
   }
 }
@@ -151,8 +170,9 @@ void write_column_chunk(Thrift& file, const Column& column, const Written& writt
   file.begin_struct(12);
   file.i64(3, written.nulls);
   if (!written.least->get<std::nullptr_t>()) {
-    file.text(5, bound_of(*written.greatest, 0.0));
-    file.text(6, bound_of(*written.least, -0.0));
+    const std::size_t width = column.type == Column::Type::date ? 4 : 8;
+    file.text(5, bound_of(*written.greatest, 0.0).substr(0, width));
+    file.text(6, bound_of(*written.least, -0.0).substr(0, width));
   }
   file.end_struct();
   file.end_struct();
@@ -192,30 +212,36 @@ void write_footer(ByteWriter& out, std::span<const Column> columns, std::span<co
 
 }  // namespace
 
-ParquetWriter::ParquetWriter(std::vector<Column> columns) : columns_(std::move(columns)), chunks_(columns_.size()) {
-  for (std::size_t i = 0; i < columns_.size(); ++i) places_[columns_[i].name] = i;
-}
+ParquetWriter::ParquetWriter(RowConverter converter)
+    : converter_(std::move(converter)), chunks_(converter_.columns().size()) {}
 
 void ParquetWriter::add(const Json::Object& row) {
-  std::vector<std::pair<std::size_t, Json>> cells;
-  cells.reserve(row.size());
-  for (const auto& [name, value] : row)
-    if (const auto place = places_.find(name); place != places_.end() && !value.get<std::nullptr_t>())
-      cells.emplace_back(place->second, cell_of(value, columns_[place->second]));
-  for (const auto& [place, cell] : cells) append_cell(chunks_[place], cell);
+  const std::vector<Json> cells = converter_.cells_of(row);
+  for (std::size_t i = 0; i < cells.size(); ++i)
+    if (!cells[i].get<std::nullptr_t>()) append_cell(chunks_[i], converter_.columns()[i], cells[i]);
   ++rows_;
 }
 
-void ParquetWriter::append_cell(Chunk& chunk, const Json& cell) const {
+void ParquetWriter::append_cell(Chunk& chunk, const Column& column, const Json& cell) const {
+  const auto append_array = [&](const std::string& bytes) {
+    chunk.values.append(bytes_of(static_cast<std::uint32_t>(bytes.size()))).append(bytes);
+  };
   set_bit(chunk.is_there, rows_, true);
   if (const auto* flag = cell.get<bool>()) {
     set_bit(chunk.values, chunk.count, *flag);
+  } else if (column.type == Column::Type::bytes) {
+    append_array(values::bytes_of(cell).value_or(""));
+  } else if (column.type == Column::Type::decimal) {
+    append_array(values::number_of(cell).value_or(Decimal()).to_unscaled(column.scale));
   } else if (const auto* text = cell.get<std::string>()) {
-    chunk.values.append(bytes_of(static_cast<std::uint32_t>(text->size()))).append(*text);
+    append_array(*text);
   } else {
-    chunk.values += cell.get<double>() ? bytes_of(*cell.get<double>()) : bytes_of(*cell.get<std::int64_t>());
-    if (chunk.count == 0 || is_less(cell, chunk.least)) chunk.least = cell;
-    if (chunk.count == 0 || is_less(chunk.greatest, cell)) chunk.greatest = cell;
+    const auto* real = cell.get<double>();
+    chunk.values.append(real ? bytes_of(*real) : bytes_of(*cell.get<std::int64_t>()), 0,
+                        column.type == Column::Type::date ? 4 : 8);
+    const bool is_first = chunk.least.get<std::nullptr_t>() != nullptr, is_ordered = !real || !std::isnan(*real);
+    if (is_ordered && (is_first || is_less(cell, chunk.least))) chunk.least = cell;
+    if (is_ordered && (is_first || is_less(chunk.greatest, cell))) chunk.greatest = cell;
   }
   ++chunk.count;
 }
@@ -245,7 +271,7 @@ Bytes ParquetWriter::finish(Compression codec) const {
     written.push_back(
         {position, header + plain.size(), header + page.size(), rows_ - chunk.count, &chunk.least, &chunk.greatest});
   }
-  write_footer(out, columns_, written, rows_, codec);
+  write_footer(out, converter_.columns(), written, rows_, codec);
   return out.finish();
 }
 

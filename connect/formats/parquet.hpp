@@ -11,7 +11,7 @@ namespace braid::connect::formats {
 
 class ParquetWriter {
  public:
-  explicit ParquetWriter(std::vector<Column> columns);
+  explicit ParquetWriter(RowConverter converter);
   /// Members without a column are left out. Throws Refused, and is as it was, when one does not fit its column.
   void add(const Json::Object& row);
   std::size_t rows() const { return rows_; }
@@ -24,11 +24,10 @@ class ParquetWriter {
     std::size_t count = 0;
     Json least, greatest;
   };
-  void append_cell(Chunk& chunk, const Json& cell) const;
+  void append_cell(Chunk& chunk, const Column& column, const Json& cell) const;
   std::string page_of(const Chunk& chunk) const;
 
-  const std::vector<Column> columns_;
-  std::map<std::string, std::size_t> places_;
+  const RowConverter converter_;
   std::vector<Chunk> chunks_;
   std::size_t rows_ = 0;
 };

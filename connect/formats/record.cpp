@@ -3,7 +3,9 @@
 
 #include <algorithm>
 
+#include "connect/database/values.hpp"
 #include "model/utf8.hpp"
+#include "rules/json_text.hpp"
 
 namespace braid::connect {
 
@@ -18,11 +20,9 @@ std::vector<std::pair<std::string, Pattern>> patterns_below(const Options& optio
 namespace braid::connect::formats {
 namespace {
 
-constexpr std::size_t kDeepestJson = 128;
-
-/// The parser would take a zero for the end, and pass over a byte order mark.
-bool has_odd_bytes(std::string_view text) {
-  return text.find('\0') != text.npos || text.starts_with('\xEF');
+Json expect_object(Json value) {
+  if (!value.get<Json::Object>()) throw Refused("it is " + std::string(value.type_name()) + ", not a JSON object");
+  return value;
 }
 
 }  // namespace
@@ -48,9 +48,9 @@ std::string Record::json_line(const ItemView& item) const {
 Json::Object Record::object(const ItemView& item) const {
   Json::Object members;
   if (!is_empty_) {
-    const Json value = read_json(is_payload_ ? item.item().value.value_or("") : value_.text(item));
-    if (!value.get<Json::Object>()) throw Refused("it is " + std::string(value.type_name()) + ", not a JSON object");
-    members = *value.get<Json::Object>();
+    std::string types;
+    const std::string text = is_payload_ ? std::string() : value_.text(item, &types);
+    members = database::fields_of(expect_object(is_payload_ ? item.document() : read_document(text, types)));
   }
   for (const auto& field : fields_) {
     Json value = field.second.value(item);
@@ -62,15 +62,9 @@ Json::Object Record::object(const ItemView& item) const {
   return members;
 }
 
-Json read_json(std::string_view text) {
-  auto value = parse_json(text, kDeepestJson);
-  if (!value || has_odd_bytes(text)) throw Refused("it is not JSON");
-  return std::move(*value);
-}
-
 std::optional<std::string> as_json_line(std::string_view text) {
-  if (has_odd_bytes(text) || !parse_json(text, kDeepestJson)) return std::nullopt;
-  std::string line(text);
+  if (!rules::check_document(text).empty()) return std::nullopt;
+  std::string line(without_json_padding(text));
   std::replace_if(
       line.begin(), line.end(), [](char c) { return c == '\n' || c == '\r'; }, ' ');
   return line;

@@ -28,7 +28,7 @@ class Record {
 
   /// As it is, unless there are fields.
   std::string text(const ItemView& item) const;
-  /// JSON without a line break. Numbers keep their digits unless there are fields.
+  /// JSON without a line break.
   std::string json_line(const ItemView& item) const;
   Json::Object object(const ItemView& item) const;
 
@@ -38,9 +38,7 @@ class Record {
   const std::vector<std::pair<std::string, Pattern>> fields_;
 };
 
-/// Throws Refused.
-Json read_json(std::string_view text);
-/// The same JSON with blanks for its line breaks; nothing if it is none.
+/// The JSON with blanks for its line breaks; nothing if it is none.
 std::optional<std::string> as_json_line(std::string_view text);
 /// A text as it is, null as nothing, all else as JSON.
 std::string plain_text_of(const Json& value);

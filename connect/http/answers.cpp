@@ -32,7 +32,11 @@ Leftover read_bulk(const HttpAnswer& answer, std::size_t count) {
     if (!item || item->size() != 1) throw Unavailable("its response is not a _bulk response");
     const auto& [action, result] = item->front();
     const std::int64_t status = number_in(result, "status");
-    if (status / 100 == 2 || (status == 409 && action == "create")) continue;  // an earlier try has made it
+    if (status / 100 == 2) continue;
+    if (status == 409 && action == "create") {  // An earlier attempt, or another message, has created it.
+      left.rejected.push_back({i, "a document with its ID exists", true});
+      continue;
+    }
     const Json error = result.find("error") ? *result.find("error") : Json();
     const std::string reason = error.text("type") + ": " + error.text("reason").substr(0, 400);
     if (blames_document(status, error))

@@ -30,13 +30,17 @@ std::string joined(Pieces pieces, std::string_view between) {
 std::vector<Rejection> BulkSink::write(std::span<const Item> items) {
   rejected_.clear();
   has_begun_ = false;
+  items_ = items;
+  refusals_.emplace(task_, items.size());
+  begin_batch();
   std::vector<Piece> pieces;
   for (std::size_t i = 0; i < items.size(); ++i) try {
       pieces.push_back(piece_of(ItemView(items[i])));
       pieces.back().index = i;
     } catch (const Refused& why) {
-      rejected_.push_back({i, why.what()});
+      rejected_.push_back({i, why.what(), tombstones_ == Tombstones::skipped && !items[i].value});
     }
+  stop_at_long_run(task_, items, rejected_);
   std::vector<const Piece*> request;
   std::size_t bytes = 0;
   for (const Piece& piece : pieces) {
@@ -73,7 +77,11 @@ void BulkSink::deliver(std::vector<const Piece*> request) {
       if (wait_ms >= have_ms || task_.is_ending) throw Unavailable(left.why);
       pause_ms = std::min(2 * pause_ms, kLongestPauseMs);
     } catch (const Refused& why) {
-      if (request.size() == 1) return rejected_.push_back({request[0]->index, why.what()});
+      if (request.size() == 1) {
+        rejected_.push_back({request[0]->index, why.what()});
+        if (refusals_->add(request[0]->index)) throw CutShort(request[0]->index + 1, std::move(rejected_));
+        return;
+      }
       const auto middle = request.begin() + static_cast<std::ptrdiff_t>(request.size() / 2);
       deliver({request.begin(), middle});
       return deliver({middle, request.end()});
@@ -97,7 +105,7 @@ std::vector<const Piece*> BulkSink::what_is_left(Pieces request, const Leftover&
   for (const std::size_t place : left.put_off) fates.at(place) = kPutOff;
   for (const Rejection& each : left.rejected)
     if (std::exchange(fates.at(each.index), kRejected) != kRejected)
-      rejected_.push_back({request[each.index]->index, each.reason});
+      rejected_.push_back({request[each.index]->index, each.reason, each.is_skipped});
   std::vector<const Piece*> again;
   for (std::size_t i = 0; i < request.size(); ++i) {
     const auto has_its_key = [&](const Piece* earlier) { return earlier->key == request[i]->key; };

@@ -4,6 +4,7 @@
 // finds by halving what a refused one was refused for, and sends again what was put off.
 #pragma once
 
+#include "connect/driver/refusal_run.hpp"
 #include "connect/http/client.hpp"
 
 namespace braid::connect::http {
@@ -41,12 +42,16 @@ class BulkSink : public Sink {
   };
   BulkSink(const Task& task, Limits limits) : task_(task), limits_(limits) {}
 
+  /// Called before the pieces of each batch are made.
+  virtual void begin_batch() {}
   /// Throws Refused.
   virtual Piece piece_of(const ItemView& item) = 0;
   /// Throws Refused when it was refused for what is in it, else Unavailable.
   virtual Leftover send_request(Pieces pieces) = 0;
 
   const Task& task_;
+  std::span<const Item> items_;  ///< The batch at hand.
+  Tombstones tombstones_ = Tombstones::refused;
 
  private:
   bool fits(Pieces request, std::size_t bytes, const Piece& next) const;
@@ -56,7 +61,8 @@ class BulkSink : public Sink {
 
   const Limits limits_;
   std::vector<Rejection> rejected_;
-  bool has_begun_ = false;  ///< the target has some of this batch
+  std::optional<RefusalRun> refusals_;  ///< Those of the server in this batch.
+  bool has_begun_ = false;              ///< the target has some of this batch
 };
 
 }  // namespace braid::connect::http

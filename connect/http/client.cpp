@@ -97,9 +97,14 @@ Json json_of(const HttpAnswer& answer) {
 std::string address_of(std::string_view url, std::string_view path) {
   if (path.empty()) return std::string(url);
   const std::string encoded = objects::percent_encoded(path, "%/?&=:@!$'()*+,;");
-  if (path.starts_with('?')) return std::string(url) + encoded;
+  // The path goes before a query that the URL has, and its own query goes after that.
+  const std::size_t own = std::min(encoded.find('?'), encoded.size());
+  std::string query(url.substr(std::min(url.find('?'), url.size())));
+  url.remove_suffix(query.size());
+  query += query.empty() || own == encoded.size() ? encoded.substr(own) : '&' + encoded.substr(own + 1);
+  if (own == 0) return std::string(url) + query;
   if (url.ends_with('/')) url.remove_suffix(1);
-  return std::string(url) + (path.starts_with('/') ? "" : "/") + encoded;
+  return std::string(url) + (path.starts_with('/') ? "" : "/") + encoded.substr(0, own) + query;
 }
 
 std::string base64_of(std::string_view bytes) {

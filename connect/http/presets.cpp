@@ -1,6 +1,7 @@
 // Braid, Apache-2.0.
 #include "connect/http/presets.hpp"
 #include "connect/http/drivers.hpp"
+#include "connect/values/conversion.hpp"
 
 namespace braid::connect {
 namespace {
@@ -58,7 +59,12 @@ std::vector<Preset> http_presets() {
                       {"batch.count", "100000"},
                       {"batch.bytes", "8MiB"},
                       {"batch.time", "1s"}},
-                     {{"table", text, nullptr, "The table, with its database if that is not `default`."}},
+                     {{"table", text, nullptr, "The table, with its database if that is not `default`."},
+                      {"time_unit", choice, "column",
+                       "The unit of a plain number that is written as a time. `column`: the precision of its column.",
+                       "column s ms us ns"},
+                      values::kTimeZoneOption,
+                      values::kRoundOption},
                      itself,
                      "ClickHouse 18.16"});
   presets.push_back({"doris",
@@ -96,7 +102,8 @@ std::vector<Preset> http_presets() {
         {"sourcetype", pattern, "_json", "The source type of each event."}},
        stand_in,
        kOurs});
-  // Loki takes equal lines of the same time for one.
+  // Loki takes equal lines of the same time for one. It refuses lines that are much older than the newest of their
+  // stream, so each partition is a stream of its own.
   presets.push_back(
       {"loki",
        "Lines in Grafana Loki",
@@ -107,7 +114,8 @@ std::vector<Preset> http_presets() {
         {"answers", "empty"},
         {"most_bytes", "2MiB"},
         {"body", R"({"stream":{{labels}},"values":[["${timestamp * 1000000 + offset mod 1000000}","{{line}}"]]})"}},
-       {{"labels", pattern, R"({"topic":"${topic}"})", "The labels, as a JSON object of strings."},
+       {{"labels", pattern, R"({"topic":"${topic}","partition":"${partition}"})",
+         "The labels, as a JSON object of strings."},
         {"line", pattern, "${payload}", "The log line."}},
        stand_in,
        kOurs});
@@ -145,7 +153,7 @@ std::vector<Preset> http_presets() {
                       {"body", R"({"data":"${base64_encode(payload)}","attributes":{{attributes}}})"}},
                      {kProject,
                       {"topic", text, nullptr, "The Pub/Sub topic."},
-                      {"attributes", pattern, R"({"key":"${key}"})", "The labels, as a JSON object of strings."}},
+                      {"attributes", pattern, R"({"key":"${key}"})", "The attributes, as a JSON object of strings."}},
                      stand_in,
                      kOurs});
   presets.push_back({"snowpipe",

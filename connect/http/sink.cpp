@@ -5,9 +5,11 @@
 #include "config/units.hpp"
 #include "connect/database/values.hpp"
 #include "connect/http/answers.hpp"
+#include "connect/http/clickhouse.hpp"
 #include "connect/http/drivers.hpp"
 #include "connect/http/endpoint.hpp"
 #include "connect/http/templates.hpp"
+#include "rules/json_text.hpp"
 
 namespace braid::connect::http {
 namespace {
@@ -21,15 +23,20 @@ class HttpSink final : public BulkSink {
         options_(task.options),
         endpoint_(task),
         path_(options_.text("path")),
-        body_(options_.text("body")),
+        body_(options_.text("body"), options_.flag("escape") ? options_.text("content_type") : ""),
         identity_(options_.text("identity")),
         headers_(patterns_below(options_, "headers")) {
     if (options_.text("content_type").find("json") != std::string::npos) json_body_.emplace(options_.text("body"));
     const std::string& probe = options_.text("probe");
-    if (probe.empty())
-      endpoint_.ask({nullptr, ""});
-    else
-      expect_done(endpoint_.ask({"GET", probe}));
+    const HttpAnswer answer = endpoint_.ask({probe.empty() ? nullptr : "GET", probe});
+    // These servers answer wrong credentials with 401, and a key that may only write with 403.
+    const std::string& server = options_.text("answers");
+    const bool may_only_write = answer.status == 403 && (server == "elasticsearch" || server == "bigquery");
+    if (!probe.empty() && !may_only_write) expect_done(answer);
+    if (json_body_ && ClickHouseTable::applies_to(options_)) {
+      table_.emplace(task);
+      tombstones_ = Tombstones::skipped;
+    }
   }
 
  private:
@@ -38,10 +45,35 @@ class HttpSink final : public BulkSink {
             static_cast<std::size_t>(options.number("most_bytes"))};
   }
 
+  /// A column may have been added for a new field.
+  void begin_batch() override {
+    if (table_) table_->describe(endpoint_);
+  }
+
+  std::string text_of(const ItemView& item) const {
+    if (!json_body_) return body_.text_of(item);
+    if (!table_ || !table_->has_columns()) return json_body_->json_of(item);
+    if (is_body_payload_) return table_->row_of(database::fields_of(item.document()));
+    std::string types;
+    const std::string row = json_body_->json_of(item, &types);
+    // A template may write several rows, or JSON that only the server reads.
+    if (!rules::check_document(row).empty()) return row;
+    return table_->row_of(database::fields_of(read_document(row, types)));
+  }
+
+  HttpAnswer post(HttpRequest request, const std::string& body, Pieces pieces) {
+    if (options_.text("answers") != "clickhouse") return endpoint_.ask(std::move(request), body);
+    const std::string path = request.url + std::string(table_ ? table_->settings() : "");
+    for (;;) {
+      request.url = deduplication_.with_setting(task_, path, items_, pieces);
+      if (HttpAnswer answer = endpoint_.ask(request, body); !deduplication_.falls_back(task_, answer)) return answer;
+    }
+  }
+
   /// Its route is the path, and then the headers.
   Piece piece_of(const ItemView& item) override {
     database::expect_own_key(identity_, item);
-    Piece piece{json_body_ ? json_body_->json_of(item) : body_.text(item)};
+    Piece piece{text_of(item)};
     piece.route.push_back(path_of(path_, item));
     for (const auto& [name, pattern] : headers_) {
       const std::string value = pattern.text(item);
@@ -67,7 +99,7 @@ class HttpSink final : public BulkSink {
     if (!options_.flag("redirects")) request.headers.emplace_back("Expect:");
     std::string body = body_of(pieces);
     if (options_.text("compression") == "gzip") body = gzipped(body, request);
-    const HttpAnswer answer = endpoint_.ask(std::move(request), body);
+    const HttpAnswer answer = post(std::move(request), body, pieces);
     if (auto left = read_answer(options_.text("answers"), answer, pieces.size())) return std::move(*left);
     for (const std::string_view status : formats::parts_of(options_.text("dead_statuses"), " ,"))
       if (parse_integer(status) == answer.status) throw Refused(summary_of(answer));
@@ -79,7 +111,12 @@ class HttpSink final : public BulkSink {
 
   const Options& options_;
   Endpoint endpoint_;
-  const Pattern path_, body_, identity_;
+  const Pattern path_;
+  const TextTemplate body_;
+  const Pattern identity_;
+  const bool is_body_payload_ = options_.text("body") == "${payload}";
+  std::optional<ClickHouseTable> table_;
+  ClickHouseDeduplication deduplication_;
   std::optional<JsonTemplate> json_body_;
   const std::vector<std::pair<std::string, Pattern>> headers_;
 };
@@ -103,7 +140,9 @@ const Driver& sink_driver() {
       {"method", choice, "POST", "The HTTP method.", "POST PUT PATCH DELETE"},
       {"headers.*", pattern, "", "The request headers."},
       {"content_type", text, "application/json",
-       "The content type. If it contains `json`, the values in `body` are JSON-escaped."},
+       "The content type. The values in `body` are escaped for JSON, XML, HTML or a form, according to it."},
+      {"escape", flag, "true",
+       "If false, values go unescaped into XML, HTML and forms, so a publisher can add markup or fields."},
       {"body", pattern, "${payload}", "The template for each message."},
       {"identity", pattern, "",
        "The key that `body` gives the message. A message that lacks a part of it becomes a dead letter."},

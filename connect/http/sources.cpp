@@ -31,7 +31,7 @@ std::vector<std::string> values_in(const Options& options, const Item& whole) {
     return values;
   }
   Json list = Pattern(options.text("list")).value(ItemView(whole));
-  if (list.get<std::string>()) list = formats::read_json(*list.get<std::string>());
+  if (list.get<std::string>()) list = read_document(*list.get<std::string>());
   if (!list.get<Json::Array>())
     throw Refused("`list` is " + std::string(list.type_name()) + " there, not a JSON array");
   for (const Json& each : *list.get<Json::Array>()) values.push_back(to_json(each));

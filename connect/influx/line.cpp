@@ -2,7 +2,7 @@
 #include "connect/influx/line.hpp"
 
 #include <algorithm>
-#include <cmath>
+#include <utility>
 
 #include "connect/formats/columns.hpp"
 #include "model/utf8.hpp"
@@ -26,84 +26,105 @@ std::string escaped_name(std::string_view name, std::string_view special = ", ="
   return text;
 }
 
-/// The protocol has no line break: it becomes a backslash and an n.
-std::string quoted_text(std::string_view value) {
+/// The protocol has no line break. Only QuestDB has an escape for it.
+std::string quoted_text(std::string_view value, bool escapes_line_breaks) {
   std::string text = "\"";
   for (const char c : value) {
-    if (c == '\n' || c == '\r')
-      text += c == '\n' ? "\\\\n" : "\\\\r";
-    else
-      text.append(c == '"' || c == '\\', '\\') += c;
+    const bool is_line_break = c == '\n' || c == '\r';
+    if (is_line_break && !escapes_line_breaks)
+      throw Refused("a field has a line break, which the line protocol cannot carry; remove it with replace()");
+    text.append(c == '"' || c == '\\' || is_line_break ? 1 : 0, '\\') += c;
   }
   return text + '"';
 }
 
-std::int64_t times(std::int64_t count, std::int64_t unit_ns) {
-  std::int64_t ns = 0;
-  if (__builtin_mul_overflow(count, unit_ns, &ns) || ns > INT64_MAX - 2 * kNsInMs)
-    throw Refused("its time is out of range");
-  return ns;
-}
-
 }  // namespace
 
-LineWriter::LineWriter(const Options& options)
-    : options_(options),
-      measurement_(options.text("measurement")),
-      time_(options.text("time")),
-      tags_(patterns_below(options, "tags")),
-      fields_(patterns_below(options, "fields")),
-      integers_(formats::parts_of(options.text("integers"), " ,")) {}
+std::int64_t TakenTimes::claim(std::string_view series, std::int64_t nanos, const Item& item) {
+  constexpr std::size_t kMostRecent = 50'000;
+  const std::hash<std::string_view> hash;
+  const std::size_t of_series = hash(series);
+  const std::size_t owner = hash(item.topic + ' ' + std::to_string(item.partition) + ' ' + std::to_string(item.offset));
+  if (recent_.size() >= kMostRecent) older_ = std::exchange(recent_, {});
+  for (;; nanos += kNsInMs) {
+    const std::size_t point = of_series + static_cast<std::size_t>(nanos);
+    if (const auto old = older_.find(point); old != older_.end() && old->second != owner) continue;
+    if (recent_.try_emplace(point, owner).first->second == owner) return nanos;
+  }
+}
 
-std::string LineWriter::line_of(const ItemView& item) const {
+LineWriter::LineWriter(const Task& task)
+    : task_(task),
+      conversion_(task.options),
+      is_questdb_(task.options.text("server") == "questdb"),
+      stores_text_(task.options.text("server") != "victoriametrics"),
+      has_time_(!task.options.text("time").empty()),
+      measurement_(task.options.text("measurement")),
+      time_(task.options.text("time")),
+      tags_(patterns_below(task.options, "tags")),
+      fields_(patterns_below(task.options, "fields")),
+      integers_(formats::parts_of(task.options.text("integers"), " ,")) {}
+
+std::string LineWriter::line_of(const ItemView& item) {
   std::string line = escaped_name(measurement_.text(item), ", "), fields;
   if (line.starts_with('#')) throw Refused("its measurement would be a comment");
   for (const auto& [name, pattern] : tags_)
     if (const std::string value = pattern.text(item); !value.empty())
       line += ',' + escaped_name(name) + '=' + escaped_name(value);
   for (const auto& [name, pattern] : fields_) append_field(fields, name, pattern.value(item));
-  const Json payload = fields_.empty() ? formats::read_json(item.item().value.value_or("")) : Json();
-  if (!payload.get<Json::Object>())
+  const Json payload = fields_.empty() ? item.document() : Json();
+  if (!payload.get<Json::Object>()) {
     append_field(fields, "value", payload);
-  else
-    for (const Json::Member& member : *payload.get<Json::Object>())
+  } else {
+    for (const Json::Member& member : *payload.get<Json::Object>()) {
+      if (member.first == "time" && !has_time_) task_.report_ignored_field(member.first);
       if (member.first != "time" &&
           std::none_of(tags_.begin(), tags_.end(), [&](const auto& tag) { return tag.first == member.first; }))
         append_field(fields, member.first, member.second);
+    }
+  }
   if (fields.empty()) throw Refused("it has no field");
-  line += ' ' + fields + ' ' + std::to_string(nanoseconds_of(item));
+  const std::int64_t nanos = nanoseconds_of(item, line);
+  line += ' ' + fields + ' ' + std::to_string(nanos);
   if (!is_utf8(line)) throw Refused("it is not UTF-8");
   return line;
 }
 
 /// A field has one type for good, and JSON writes 21.0 as 21: so a number is a float unless the settings name it.
 void LineWriter::append_field(std::string& fields, const std::string& name, const Json& value) const {
+  using Type = formats::Column::Type;
   if (value.get<std::nullptr_t>()) return;
-  fields.append(!fields.empty(), ',').append(escaped_name(name)) += '=';
+  if (values::is_wrapped(value)) return append_field(fields, name, values::unwrapped(value));
+  if (values::not_finite_of(value)) throw Refused("'" + name + "' is not a finite number");
+  std::string text;
   if (std::find(integers_.begin(), integers_.end(), name) != integers_.end())
-    fields += to_json(formats::cell_of(value, {name, formats::Column::Type::int64})) + 'i';
-  else if (value.get<bool>() || value.get<std::int64_t>() || value.get<double>())
-    fields += to_json(value);
+    text = to_json(formats::cell_of(value, {name, Type::int64})) + 'i';
+  else if (value.get<bool>())
+    text = to_json(value);
+  else if (const auto number = values::number_of(value))
+    conversion_.check_double(*number, name), text = to_json(value);
+  else if (stores_text_)
+    text = quoted_text(formats::plain_text_of(value), is_questdb_);
+  else if (const auto numeral = values::number_or_numeral_of(value))
+    conversion_.check_double(*numeral, name), text = quoted_text(formats::plain_text_of(value), false);
   else
-    fields += quoted_text(formats::plain_text_of(value));
+    return task_.report_ignored_field(name);
+  fields.append(fields.empty() ? "" : ",").append(escaped_name(name)).append("=").append(text);
 }
 
-std::int64_t LineWriter::nanoseconds_of(const ItemView& item) const {
-  if (options_.text("time").empty()) {
-    // Points of one series and time are one point. So those of a millisecond get nanoseconds of their own, the same at
-    // each try.
-    const Item& it = item.item();
-    return times(it.time_ms, kNsInMs) + (it.offset + it.partition * std::int64_t{100'003}) % kNsInMs;
+std::int64_t LineWriter::nanoseconds_of(const ItemView& item, std::string_view series) {
+  if (has_time_) {
+    const auto time = conversion_.date_time_of(time_.value(item), "time");
+    if (!time) throw Refused("its time is neither a number nor in RFC 3339 format");
+    return conversion_.as_utc(*time).count(values::kNanosInSecond);
   }
-  const std::string& unit = options_.text("time_unit");
-  const std::int64_t unit_ns = unit == "s" ? 1000 * kNsInMs : unit == "ms" ? kNsInMs : unit == "us" ? 1000 : 1;
-  const Json time = time_.value(item);
-  if (const auto* whole = time.get<std::int64_t>()) return times(*whole, unit_ns);
-  if (const auto* real = time.get<double>(); real && *real >= 0 && *real < 0x1p62)
-    return times(static_cast<std::int64_t>(*real) + 1, unit_ns) -
-           std::llround((std::trunc(*real) + 1 - *real) * static_cast<double>(unit_ns));
-  if (const auto ms = formats::parse_time_ms(formats::plain_text_of(time))) return times(*ms, kNsInMs);
-  throw Refused("its time is neither a number nor in RFC 3339 format");
+  // Points of one series and time are one point. So those of a millisecond get fractions of their own, the same at each
+  // try. QuestDB keeps only microseconds.
+  const Item& it = item.item();
+  const std::int64_t start = values::DateTime::from_count(it.time_ms, 1000).count(values::kNanosInSecond);
+  if (start > INT64_MAX - 3600 * values::kNanosInSecond) throw Refused("its time is out of range");
+  const std::int64_t number = it.offset + it.partition * std::int64_t{100'003};
+  return is_questdb_ ? taken_.claim(series, start + number % 1000 * 1000, it) : start + number % kNsInMs;
 }
 
 }  // namespace braid::connect::influx

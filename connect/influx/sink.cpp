@@ -11,7 +11,8 @@ namespace {
 
 class InfluxSink final : public http::BulkSink {
  public:
-  explicit InfluxSink(const Task& task) : BulkSink(task, {5000, 4 << 20}), lines_(task.options) {
+  explicit InfluxSink(const Task& task) : BulkSink(task, {5000, 4 << 20}), lines_(task) {
+    tombstones_ = Tombstones::skipped;
     // No lines: that asks for the log-in and the database. Some servers refuse it for being empty.
     const http::HttpAnswer answer = post("");
     if (answer.status != 400) http::expect_silence(answer);
@@ -39,7 +40,7 @@ class InfluxSink final : public http::BulkSink {
     return {};
   }
 
-  const LineWriter lines_;
+  LineWriter lines_;
 };
 
 const Driver& driver() {
@@ -53,7 +54,12 @@ const Driver& driver() {
        "The fields. If none is set: the payload's fields except tags and `time`, or the payload as `value`."},
       {"integers", text, "", "The fields that are integers. All other numbers are floats."},
       {"time", pattern, "", "The time, as a number or in RFC 3339 format. Empty: the message's timestamp."},
-      {"time_unit", choice, "ms", "The unit of a numeric time.", "s ms us ns"},
+      values::kTimeUnitOption,
+      values::kTimeZoneOption,
+      values::kRoundOption,
+      {"server", choice, "influxdb",
+       "The kind of server. QuestDB keeps only microseconds, and VictoriaMetrics only numbers.",
+       "influxdb questdb victoriametrics"},
       {"compression", choice, "none", "The compression of requests.", "none gzip"}};
   static const std::vector<Option> options = http::with_login_options({std::begin(kOwn), std::end(kOwn)});
   static const Driver driver{
@@ -101,12 +107,17 @@ std::vector<Preset> influx_presets() {
   presets.push_back({"victoriametrics",
                      "Samples in VictoriaMetrics",
                      driver,
-                     {{"path", "/write?precision=ns"}},
+                     {{"path", "/write?precision=ns"}, {"server", "victoriametrics"}},
                      {},
                      itself,
                      "VictoriaMetrics 1.79"});
-  presets.push_back(
-      {"questdb", "Rows in QuestDB", driver, {{"path", "/write?precision=n"}}, {}, itself, "QuestDB 8.2"});
+  presets.push_back({"questdb",
+                     "Rows in QuestDB",
+                     driver,
+                     {{"path", "/write?precision=n"}, {"server", "questdb"}},
+                     {},
+                     itself,
+                     "QuestDB 8.2"});
   presets.push_back({"greptimedb",
                      "Rows in GreptimeDB",
                      driver,

@@ -14,6 +14,7 @@ constexpr Option kOfConsumer[] = {
 
 /// New partitions are found after this time at most.
 constexpr std::int64_t kMostUnaskedMs = 10000;
+constexpr std::int64_t kLargeJump = 10000;
 
 Properties consumer_properties() {
   return {{"isolation.level", "read_committed"},
@@ -81,7 +82,10 @@ class Consumer final : public Source {
       if (!message) break;
       if (message->err) client_.fail(rd().rd_kafka_message_errstr(message.get()));
       gathered.add(item_of(*message));
-      topics_.at(gathered.items.back().topic).next[message->partition] = message->offset + 1;
+      const std::string& name = gathered.items.back().topic;
+      std::int64_t& next = topics_.at(name).next[message->partition];
+      if (next >= 0 && message->offset != next) check_jump(name, message->partition, next, message->offset);
+      next = message->offset + 1;
     }
     if (gathered.items.empty()) return {};
     return {std::move(gathered.items), position()};
@@ -94,6 +98,28 @@ class Consumer final : public Source {
     std::int32_t partitions = 0;
   };
 
+  /// The first offset that the partition still has, if that is after `next`. The records between are reported as lost.
+  std::int64_t skip_deleted(const std::string& name, std::int32_t partition, std::int64_t next) {
+    std::int64_t first = 0, end = 0;
+    if (rd().rd_kafka_query_watermark_offsets(client_.get(), name.c_str(), partition, &first, &end,
+                                              static_cast<int>(task_.options.number("timeout") / 2)))
+      client_.fail("the first offset of topic '" + name + "' is not known");
+    if (first <= next) return next;
+    task_.report_gap("offsets " + std::to_string(next) + " to " + std::to_string(first - 1) + " of " + name + '/' +
+                     std::to_string(partition) + " were deleted before the source read them");
+    return first;
+  }
+
+  /// Transactions and compaction skip offsets too, so a small jump is checked only once a second.
+  void check_jump(const std::string& name, std::int32_t partition, std::int64_t next, std::int64_t offset) {
+    if (offset < next)
+      return task_.report_gap(name + '/' + std::to_string(partition) +
+                              " was truncated or created again, so its last records may be missing");
+    if (offset - next < kLargeJump && clients::steady_ms() - checked_ms_ < 1000) return;
+    checked_ms_ = clients::steady_ms();
+    skip_deleted(name, partition, next);
+  }
+
   void start_new_partitions(const std::string& name, Topic& topic, std::int64_t patience_ms) {
     // A partition that is added later is read from its beginning.
     const bool skips = task_.options.text("start") == "latest" && topic.next.empty() && topic.partitions == 0;
@@ -104,7 +130,8 @@ class Consumer final : public Source {
       if (skips && rd().rd_kafka_query_watermark_offsets(client_.get(), name.c_str(), partition, &first, &end,
                                                          static_cast<int>(patience_ms)))
         client_.fail("the end of topic '" + name + "' is not known");
-      const std::int64_t from = topic.next.emplace(partition, end).first->second;
+      std::int64_t& from = topic.next.emplace(partition, end).first->second;
+      if (!skips && from >= 0) from = skip_deleted(name, partition, from);
       if (rd().rd_kafka_consume_start_queue(topic.handle.get(), partition, from, queue_.get()) != 0)
         client_.fail("topic '" + name + "': " + rd().rd_kafka_err2str(rd().rd_kafka_last_error()));
       started_.emplace_back(topic.handle.get(), partition);
@@ -125,6 +152,7 @@ class Consumer final : public Source {
   std::map<std::string, Topic> topics_;
   std::vector<std::pair<rd_kafka_topic_t*, std::int32_t>> started_;
   std::optional<std::int64_t> asked_ms_;
+  std::int64_t checked_ms_ = 0;
 };
 
 peer::Mistake check_consumer(const Options& options) {
@@ -142,14 +170,14 @@ peer::Mistake check_consumer(const Options& options) {
 
 const Driver* source() {
   static const auto options = options_with(kOfConsumer);
-  static const Driver driver{"Kafka",
-                             "Reads topics from a Kafka cluster, each record once.",
-                             options,
-                             nullptr,
-                             [](const Task& task, std::string_view position) -> std::unique_ptr<Source> {
+  static const Driver driver{.family = "Kafka",
+                             .about = "Reads topics from a Kafka cluster, each record once.",
+                             .options = options,
+                             .open_source = [](const Task& task, std::string_view position) -> std::unique_ptr<Source> {
                                return std::make_unique<Consumer>(task, position);
                              },
-                             check_consumer};
+                             .check = check_consumer,
+                             .check_node = [](const Options&) { rd(); }};
   return &driver;
 }
 

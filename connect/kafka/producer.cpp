@@ -2,6 +2,7 @@
 //
 // The sink: an idempotent producer that waits for all replicas. What the library sends again is there once; what
 // another producer sends again, after `timeout` or a restart, may be there twice.
+#include "connect/driver/refusal_run.hpp"
 #include "connect/kafka/client.hpp"
 #include "model/names.hpp"
 
@@ -37,7 +38,8 @@ Properties producer_properties(const Options& options) {
 class Producer final : public Sink {
  public:
   explicit Producer(const Task& task)
-      : options_(task.options),
+      : task_(task),
+        options_(task.options),
         topic_(options_.text("topic")),
         key_(peer::pattern_if_given(options_, "key")),
         client_(task, producer_properties(options_), [](rd_kafka_t*, const rd_kafka_message_t* message, void*) {
@@ -53,10 +55,15 @@ class Producer final : public Sink {
 
   std::vector<Rejection> write(std::span<const Item> items) override {
     sent_.assign(items.size(), {this});
-    for (std::size_t index = 0; index < items.size(); ++index) produce(items[index], sent_[index]);
+    RefusalRun refusals(task_, items.size());
+    std::size_t end = 0;
+    for (bool is_cut = false; end < items.size() && !is_cut; ++end) {
+      produce(items[end], sent_[end]);
+      is_cut = !sent_[end].refusal.empty() && refusals.add(end);
+    }
     await_answers();
     std::vector<Rejection> rejections;
-    for (std::size_t index = 0; index < items.size(); ++index) {
+    for (std::size_t index = 0; index < end; ++index) {
       Sent& sent = sent_[index];
       // Alone, it shows whether it was the one.
       if (is_for_good(sent.error) && items.size() > 1) {
@@ -67,6 +74,7 @@ class Producer final : public Sink {
       if (sent.error && !is_for_good(sent.error)) throw Unavailable(sent.refusal);
       if (!sent.refusal.empty()) rejections.push_back({index, std::move(sent.refusal)});
     }
+    if (end < items.size()) throw CutShort(end, std::move(rejections));
     return rejections;
   }
 
@@ -117,6 +125,7 @@ class Producer final : public Sink {
     }
   }
 
+  const Task& task_;
   const Options& options_;
   const Pattern topic_;
   const std::optional<Pattern> key_;
@@ -130,9 +139,12 @@ class Producer final : public Sink {
 const Driver* sink() {
   static const auto options = options_with(kOfProducer);
   static const Driver driver{
-      "Kafka", "Produces to a Kafka cluster.",
-      options, [](const Task& task) -> std::unique_ptr<Sink> { return std::make_unique<Producer>(task); },
-      nullptr, check_client};
+      .family = "Kafka",
+      .about = "Produces to a Kafka cluster.",
+      .options = options,
+      .open_sink = [](const Task& task) -> std::unique_ptr<Sink> { return std::make_unique<Producer>(task); },
+      .check = check_client,
+      .check_node = [](const Options&) { rd(); }};
   return &driver;
 }
 

@@ -18,6 +18,7 @@ Complaint check(const Options& options) {
       service == "kinesis" || ((service == "sqs" || service == "sns") && options.text("target").ends_with(".fifo"));
   if (!has_keys && !options.text("key").empty())
     return {{"key", "applies only to Kinesis and to FIFO queues and topics"}};
+  if (options.flag("ordered") && service != "kinesis") return {{"ordered", "applies only to Kinesis"}};
   if (options.text("region").find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789-") != std::string::npos)
     return {{"region", "expected a region such as eu-west-1"}};
   return http::check_address(options);
@@ -35,6 +36,9 @@ const Driver& driver() {
       {"session_token", secret, "", "The session token of temporary credentials."},
       {"key", pattern, "",
        "The Kinesis partition key, or the FIFO message group. Empty: the message's key, otherwise its partition."},
+      {"ordered", flag, "false",
+       "For Kinesis: keeps the order of a key, by sending only one of its records in each request. That is much "
+       "slower."},
       formats::kValueOption,
       formats::kFieldsOption};
   static const std::vector<Option> options = http::with_tls_options({std::begin(kOwn), std::end(kOwn)});

@@ -13,7 +13,9 @@ constexpr Service kFirehose{"firehose", "Firehose_20150804", "1.1", "DeliveryStr
 
 class StreamSink final : public ServiceSink {
  public:
-  StreamSink(const Task& task, const Service& service) : ServiceSink(task, service) { describe(); }
+  StreamSink(const Task& task, const Service& service) : ServiceSink(task, service, task.options.flag("ordered")) {
+    describe();
+  }
 
  private:
   bool is_firehose() const { return &service_ == &kFirehose; }

@@ -5,6 +5,7 @@
 
 #include "connect/database/values.hpp"
 #include "connect/kinesis/service.hpp"
+#include "connect/values/scalars.hpp"
 
 namespace braid::connect::kinesis {
 namespace {
@@ -15,6 +16,8 @@ std::string attributes_of(const Json::Object& members);
 
 std::string attribute_of(const Json& value) {
   if (value.get<std::nullptr_t>()) return R"({"NULL":true})";
+  if (values::is_wrapped(value)) return attribute_of(values::unwrapped(value));
+  if (values::bytes_of(value)) return R"({"B":)" + to_json(value) + '}';
   if (value.get<bool>()) return R"({"BOOL":)" + to_json(value) + '}';
   if (value.get<std::string>()) return R"({"S":)" + to_json(value) + '}';
   if (const auto* members = value.get<Json::Object>()) return R"({"M":)" + attributes_of(*members) + '}';
@@ -27,7 +30,7 @@ std::string attribute_of(const Json& value) {
 std::string attributes_of(const Json::Object& members) {
   std::string text;
   for (const auto& [name, value] : members)
-    text.append(!text.empty(), ',') += to_json(name) + ':' + attribute_of(value);
+    if (!values::is_missing(value)) text.append(!text.empty(), ',') += to_json(name) + ':' + attribute_of(value);
   return '{' + text + '}';
 }
 

@@ -13,7 +13,7 @@ class Document {
   Document() : bson_(mongoc().bson_new(), mongoc().bson_destroy) {}
   Document(std::string_view name, const Json& value) : Document() { add(name, value); }
 
-  /// A text that is not UTF-8 becomes binary data. Throws Refused.
+  /// A text that is not UTF-8 becomes binary data, and a missing value is left out. Throws Refused.
   void add(std::string_view name, const Json& value);
   void add_date(std::string_view name, std::int64_t time_ms);
   bson_t* get() const { return bson_.get(); }

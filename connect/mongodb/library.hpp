@@ -27,12 +27,14 @@ struct Library : SharedLibrary {
   BRAID_SYMBOL(bson_append_binary);
   BRAID_SYMBOL(bson_append_bool);
   BRAID_SYMBOL(bson_append_date_time);
+  BRAID_SYMBOL(bson_append_decimal128);
   BRAID_SYMBOL(bson_append_document_begin);
   BRAID_SYMBOL(bson_append_document_end);
   BRAID_SYMBOL(bson_append_double);
   BRAID_SYMBOL(bson_append_int64);
   BRAID_SYMBOL(bson_append_null);
   BRAID_SYMBOL(bson_append_utf8);
+  BRAID_SYMBOL(bson_decimal128_from_string);
   BRAID_SYMBOL(bson_destroy);
   BRAID_SYMBOL(bson_new);
   BRAID_SYMBOL(bson_iter_as_int64);

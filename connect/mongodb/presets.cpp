@@ -17,11 +17,15 @@ std::vector<Preset> mongodb_presets() {
        {"id", Kind::pattern, "",
         "The _id of the document to replace, or to delete on a tombstone. Empty: each message is a new document."},
        {"document", Kind::pattern, "",
-        "The document, such as `${payload.after}`. If it is absent, the document is deleted. Empty: the payload."},
+        "The document, such as `${payload.after}`. If it is null, the document is deleted. Empty: the payload."},
        {"fields.*", Kind::pattern, "", "A field of the document. Without `document`, it has only these fields."},
        {"time_field", Kind::text, "", "A field that receives the message's timestamp, as a date."}});
-  static const Driver driver{"MongoDB", "documents, inserted or replaced", options, mongodb::open_sink,
-                             nullptr,   database::check_tls_options};
+  static const Driver driver{.family = "MongoDB",
+                             .about = "documents, inserted or replaced",
+                             .options = options,
+                             .open_sink = mongodb::open_sink,
+                             .check = database::check_tls_options,
+                             .check_node = mongodb::require_library};
   using Tried = Preset::Tried;
   return {
       {"mongodb", "Documents in MongoDB", &driver, {}, {}, Tried::itself, "MongoDB 8 (long suite), a test stand-in"},

@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "connect/database/values.hpp"
+#include "connect/driver/refusal_run.hpp"
 #include "connect/mongodb/document.hpp"
 
 namespace braid::connect::mongodb {
@@ -87,8 +88,9 @@ std::vector<WriteError> errors_in(const bson_t* reply, const char* list) {
 
 class MongoSink final : public Sink {
  public:
-  explicit MongoSink(const Options& options)
-      : id_(database::pattern_if_given(options, "id")),
+  MongoSink(const Task& task, const Options& options)
+      : task_(task),
+        id_(database::pattern_if_given(options, "id")),
         document_(database::pattern_if_given(options, "document")),
         fields_(database::patterns_below(options, "fields")),
         time_field_(options.text("time_field")),
@@ -115,6 +117,7 @@ class MongoSink final : public Sink {
         rejections.push_back({index, error.what()});
       }
     }
+    stop_at_long_run(task_, items, rejections);
     for (std::span<const Write> left = writes; !left.empty();) left = left.subspan(send(left, rejections));
     return rejections;
   }
@@ -140,7 +143,7 @@ class MongoSink final : public Sink {
     if (id_) write.filter.emplace("_id", id);
     Json body = !item.value       ? Json()
                 : document_       ? database::row_of(*document_, view)
-                : fields_.empty() ? Json(*item.value)
+                : fields_.empty() ? database::fields_of(view.document())
                                   : Json::Object();
     if (body.get<std::nullptr_t>() && id_) return write;
     Document& document = write.document.emplace("_id", id);
@@ -201,6 +204,7 @@ class MongoSink final : public Sink {
                : 0;
   }
 
+  const Task& task_;
   std::optional<Pattern> id_, document_;
   database::NamedPatterns fields_;
   std::string time_field_;
@@ -212,7 +216,11 @@ class MongoSink final : public Sink {
 }  // namespace
 
 std::unique_ptr<Sink> open_sink(const Task& task) {
-  return std::make_unique<MongoSink>(task.options);
+  return std::make_unique<MongoSink>(task, task.options);
+}
+
+void require_library(const Options&) {
+  mongoc();
 }
 
 }  // namespace braid::connect::mongodb

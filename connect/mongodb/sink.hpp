@@ -8,6 +8,8 @@
 
 namespace braid::connect::mongodb {
 
+/// For Driver::check_node.
+void require_library(const Options& options);
 std::unique_ptr<Sink> open_sink(const Task& task);
 
 }  // namespace braid::connect::mongodb

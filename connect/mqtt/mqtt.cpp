@@ -117,12 +117,21 @@ class Subscriber final : public Source {
     if (client_) client_->acknowledge();
   }
 
+  bool can_wait() const override { return qos_of(task_) != 0; }
+
  private:
   /// It subscribes each time: a session that is there may be one whose SUBSCRIBE never arrived.
   void resume() {
     clients::MqttSession session = clean_session(task_);
     session.expiry_s = static_cast<std::uint32_t>(task_.options.number("session_expiry") / 1000);
     peer::open_any(task_, [&](const clients::Endpoint& endpoint) { client_.emplace(endpoint, session); });
+    if (!subscribed_.empty() && !client_->is_session_present())
+      task_.report_gap(
+          "the remote broker has dropped the session, so messages that were published meanwhile may be missing");
+    else if (!subscribed_.empty() && qos_of(task_) == 0)
+      task_.report_gap("at QoS 0, messages that were published while the source was disconnected may be missing");
+    if (client_->session_expiry_s() < session.expiry_s)
+      task_.warn("the remote broker keeps the session for only " + std::to_string(client_->session_expiry_s()) + " s");
     std::vector<std::string> filters = peer::list_in(task_.options.text("topics"));
     for (std::string& filter : filters) {
       if (task_.count > 1 && !mqtt::is_shared(filter))

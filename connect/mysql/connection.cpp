@@ -5,6 +5,7 @@
 
 #include <algorithm>
 
+#include "config/units.hpp"
 #include "connect/database/server_options.hpp"
 #include "model/shared_library.hpp"
 #include "model/utf8.hpp"
@@ -77,12 +78,31 @@ constexpr unsigned kNoSuchTable = 1146, kMixedCollations = 1267, kOutOfRange = 1
 }
 
 Column::Type column_type(std::string_view type) {
-  type = type.substr(0, type.find_first_of("( "));
-  for (const std::string_view each :
-       {"tinyint", "smallint", "mediumint", "int", "bigint", "decimal", "float", "double", "bit", "year"})
-    if (type == each) return Column::Type::number;
-  if (type == "datetime" || type == "timestamp") return Column::Type::time;
-  return type == "json" ? Column::Type::json : Column::Type::other;
+  using Type = Column::Type;
+  if (type.ends_with("int") && !type.ends_with("point")) return Type::integer;
+  if (type.ends_with("blob") || type.ends_with("binary")) return Type::bytes;
+  constexpr std::pair<std::string_view, Type> kTypes[] = {
+      {"bit", Type::integer},         {"year", Type::integer},
+      {"decimal", Type::decimal},     {"float", Type::float32},
+      {"double", Type::float64},      {"date", Type::date},
+      {"time", Type::time_of_day},    {"datetime", Type::local_timestamp},
+      {"timestamp", Type::timestamp}, {"json", Type::json}};
+  for (const auto& [name, known] : kTypes)
+    if (type == name) return known;
+  return Type::other;
+}
+
+/// From a row of SHOW COLUMNS: the name, the type, whether it may be NULL, its key, its default, and extras.
+Column column_of(const Cells& row) {
+  const std::string& type = row.at(1).value();
+  Column column{row.at(0).value(), column_type(std::string_view(type).substr(0, type.find_first_of("( ")))};
+  column.is_bits = type.starts_with("bit(");
+  column.is_required = row.at(2) == "NO" && !row.at(4) && row.at(5).value_or("").empty() && !type.starts_with("enum");
+  if (column.type == Column::Type::integer) column.scale = 0;
+  if (const std::size_t comma = type.find(','); column.is_number() && comma != type.npos)
+    column.scale =
+        static_cast<std::int32_t>(parse_integer(type.substr(comma + 1, type.find(')') - comma - 1)).value_or(0));
+  return column;
 }
 
 class Connection final : public database::SqlSession {
@@ -118,8 +138,7 @@ class Connection final : public database::SqlSession {
   std::vector<Column> columns_of(const std::string& table) override {
     std::vector<Column> columns;
     try {
-      for (const Cells& row : query("SHOW COLUMNS FROM " + table))
-        columns.push_back({row.at(0).value(), column_type(row.at(1).value()), row[1]->starts_with("bit(")});
+      for (const Cells& row : query("SHOW COLUMNS FROM " + table)) columns.push_back(column_of(row));
     } catch (const Unavailable&) {
       if (client().mysql_errno(handle_.get()) != kNoSuchTable) throw;
     }
@@ -235,6 +254,10 @@ void require_transactions(Connection& connection, const std::string& table) {
 }
 
 }  // namespace
+
+void require_library(const Options&) {
+  client();
+}
 
 std::unique_ptr<database::SqlSession> open_session(const Options& options) {
   auto connection = std::make_unique<Connection>(options);

@@ -7,6 +7,8 @@
 
 namespace braid::connect::mysql {
 
+/// For Driver::check_node.
+void require_library(const Options& options);
 std::unique_ptr<database::SqlSession> open_session(const Options& options);
 
 }  // namespace braid::connect::mysql

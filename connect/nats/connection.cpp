@@ -263,6 +263,11 @@ bool is_name(std::string_view text) {
   return is_subject(text) && text.find_first_of(".*>/\\") == std::string_view::npos;
 }
 
+Driver with_library_check(Driver driver) {
+  driver.check_node = [](const Options&) { lib(); };
+  return driver;
+}
+
 std::vector<Option> options_with(std::span<const Option> own) {
   return peer::options_with({own, kOfConnection});
 }

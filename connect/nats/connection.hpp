@@ -78,6 +78,8 @@ bool is_name(std::string_view text);
 std::vector<Option> options_with(std::span<const Option> own);
 
 enum class Kind : std::uint8_t { core, stream, bucket };
+/// The driver, with the check that libnats is installed.
+Driver with_library_check(Driver driver);
 const Driver* sink(Kind kind);
 const Driver* source(Kind kind);
 

@@ -5,6 +5,7 @@
 #include <set>
 
 #include "connect/database/values.hpp"
+#include "connect/driver/refusal_run.hpp"
 #include "connect/nats/connection.hpp"
 
 namespace braid::connect::over_nats {
@@ -44,7 +45,9 @@ class Publisher final : public Sink {
     if (connection_->is_closed()) connection_.emplace(task_);
     reasons_.clear();
     const bool is_answered = kind_ != Kind::core;
-    for (std::size_t index = 0; index < items.size(); ++index) try {
+    RefusalRun refusals(task_, items.size());
+    std::size_t end = items.size();
+    for (std::size_t index = 0; index < end; ++index) try {
         const Item message = message_for(items[index]);
         if (kind_ == Kind::bucket) await_turn(message.topic);
         const std::string reply = is_answered ? connection_->new_reply() : "";
@@ -53,9 +56,11 @@ class Publisher final : public Sink {
         while (open_.size() >= kMostUnanswered) take_answer();
       } catch (const Refused& refusal) {
         reasons_[index] = refusal.what();
+        if (refusals.add(index)) end = index + 1;
       }
     if (!is_answered) connection_->flush(task_.options.number("timeout"));
     while (!open_.empty()) take_answer();
+    if (end < items.size()) throw CutShort(end, peer::rejections_of(reasons_));
     return peer::rejections_of(reasons_);
   } catch (const Unavailable& why) {
     if (open_.empty()) throw;
@@ -140,11 +145,12 @@ peer::Mistake check_bucket(const Options& options) {
 const Driver* sink(Kind kind) {
   static const auto to_subject = options_with(kToSubject), to_bucket = options_with(kToBucket);
   static const Driver drivers[] = {
-      {"NATS", "Publishes to NATS subjects, which store nothing.", to_subject, open_publisher<Kind::core>, nullptr,
-       peer::check_reach},
-      {"NATS", "Publishes to JetStream streams, each message once.", to_subject, open_publisher<Kind::stream>, nullptr,
-       peer::check_reach},
-      {"NATS", "Puts and deletes keys of a bucket.", to_bucket, open_publisher<Kind::bucket>, nullptr, check_bucket}};
+      with_library_check({"NATS", "Publishes to NATS subjects, which store nothing.", to_subject,
+                          open_publisher<Kind::core>, nullptr, peer::check_reach}),
+      with_library_check({"NATS", "Publishes to JetStream streams, each message once.", to_subject,
+                          open_publisher<Kind::stream>, nullptr, peer::check_reach}),
+      with_library_check({"NATS", "Puts and deletes keys of a bucket.", to_bucket, open_publisher<Kind::bucket>,
+                          nullptr, check_bucket})};
   return &drivers[static_cast<int>(kind)];
 }
 

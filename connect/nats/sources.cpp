@@ -5,8 +5,8 @@
 // there.
 #include <algorithm>
 
-#include "connect/formats/columns.hpp"
 #include "connect/nats/connection.hpp"
+#include "connect/values/times.hpp"
 
 namespace braid::connect::over_nats {
 namespace {
@@ -27,9 +27,16 @@ constexpr Option kFromBucket[] = {{"bucket", Option::Kind::text, nullptr, "The b
 constexpr std::int64_t kMs = 1'000'000;  // JetStream counts nanoseconds
 constexpr std::int64_t kNoSuchConsumer = 10014;
 
+/// The position of a source that has been reading, but keeps no sequence number. Only the first task stores it, so that
+/// the number of tasks can still be reduced.
+constexpr std::string_view kHasListened = "reading";
+
 class Listener final : public Source {
  public:
-  explicit Listener(const Task& task) : task_(task), connection_(task) {}
+  Listener(const Task& task, std::string_view position)
+      : task_(task), has_listened_(!position.empty()), connection_(task) {}
+
+  bool can_wait() const override { return false; }
 
   Fetched fetch(std::size_t most_items, std::size_t most_bytes) override {
     if (!subscription_) {
@@ -38,6 +45,10 @@ class Listener final : public Source {
           connection_.subscribe(task_.options.text("subject"),
                                 group.empty() && task_.count > 1 ? "braid-" + task_.options.text("name") : group);
       connection_.flush(task_.options.number("timeout"));
+      if (has_listened_)
+        task_.report_gap(
+            "core NATS stores nothing, so messages that were published while the source was disconnected may be "
+            "missing");
     }
     peer::Gathered gathered(most_items, most_bytes);
     while (gathered.has_room()) {
@@ -47,11 +58,12 @@ class Listener final : public Source {
       gathered.add(std::move(message->item));
     }
     if (gathered.items.empty()) connection_.watch();
-    return {std::move(gathered.items)};
+    return {std::move(gathered.items), std::string(task_.index == 0 ? kHasListened : "")};
   }
 
  private:
   const Task& task_;
+  const bool has_listened_;
   Connection connection_;
   Connection::Subscription subscription_ = nullptr;
 };
@@ -71,13 +83,16 @@ Place place_of(const std::string& reply) {
 }
 
 std::optional<std::int64_t> time_in(const Json* state, std::string_view name) {
-  return state ? formats::parse_time_ms(state->text(name)) : std::nullopt;
+  const auto time = state ? values::parse_date_time(state->text(name)) : std::nullopt;
+  return time ? std::optional(time->count(1000)) : std::nullopt;
 }
 
 class Puller final : public Source {
  public:
   Puller(const Task& task, Kind kind, std::string_view position)
-      : options_(task.options),
+      : task_(task),
+        had_consumer_(position == kHasListened),
+        options_(task.options),
         key_prefix_(kind == Kind::bucket ? "$KV." + options_.text("bucket") + '.' : ""),
         stream_(kind == Kind::bucket ? "KV_" + options_.text("bucket") : options_.text("stream")),
         durable_(kind == Kind::bucket ? "" : options_.text("consumer")),
@@ -119,7 +134,8 @@ class Puller final : public Source {
  private:
   /// The time is no word of its own: so earlier versions read the number, and pass over it.
   std::string position() const {
-    if (!durable_.empty() || !last_) return "";
+    if (!durable_.empty()) return std::string(task_.index == 0 ? kHasListened : "");
+    if (!last_) return "";
     return stream_ + ' ' + std::to_string(*last_) + (last_ms_ && last_ > 0 ? '@' + std::to_string(*last_ms_) : "");
   }
 
@@ -129,7 +145,15 @@ class Puller final : public Source {
     const std::int64_t end = number_in(state, "last_seq");
     // Another stream of the same name is shorter, or has messages before our place that are younger than it.
     const bool is_younger = last_ms_ && last_ >= number_in(state, "first_seq") && time_in(state, "first_ts") > last_ms_;
-    if (last_ > end || is_younger) last_ = 0;
+    if (last_ > end || is_younger) {
+      task_.report_gap("the stream '" + stream_ + "' was created again, so its last messages may be missing");
+      last_ = 0;
+    } else if (const std::int64_t first = number_in(state, "first_seq");
+               last_ > 0 && key_prefix_.empty() && first > *last_ + 1) {
+      report_deleted(first);
+      last_ = first - 1;
+      last_ms_.reset();
+    }
     if (!last_ && key_prefix_.empty()) {
       last_ = options_.text("start") == "latest" ? end : 0;
       if (number_in(state, "messages") > 0) last_ms_ = time_in(state, "last_ts");
@@ -145,10 +169,17 @@ class Puller final : public Source {
     return settings;
   }
 
+  void report_deleted(std::int64_t next) const {
+    task_.report_gap("the messages " + std::to_string(*last_ + 1) + " to " + std::to_string(next - 1) + " of stream '" +
+                     stream_ + "' were deleted before the source read them");
+  }
+
   void start_consumer() {
     Json answer;
     if (!durable_.empty()) answer = connection_.ask("CONSUMER.INFO." + stream_ + '.' + durable_);
     if (durable_.empty() || number_in(answer.find("error"), "err_code") == kNoSuchConsumer) {
+      if (had_consumer_ && !durable_.empty())
+        task_.report_gap("the consumer '" + durable_ + "' was deleted, so messages may be missing or repeated");
       Json::Object settings = consumer_settings();
       if (durable_.empty()) {
         settings.emplace_back("inactive_threshold", 2 * options_.number("timeout") * kMs);
@@ -178,6 +209,8 @@ class Puller final : public Source {
     if (durable_.empty()) {
       if (place.in_consumer != ++delivered_) throw Unavailable("a message of stream '" + stream_ + "' has not arrived");
       if (last_ >= place.in_stream) return;
+      if (last_ > 0 && place.in_stream > *last_ + 1 && key_prefix_.empty() && options_.text("subject").empty())
+        report_deleted(place.in_stream);
       last_ = place.in_stream;
       last_ms_ = place.time_ns / kMs;
       unacknowledged_.clear();  // the last stands for all
@@ -192,6 +225,8 @@ class Puller final : public Source {
     into.add(std::move(item));
   }
 
+  const Task& task_;
+  const bool had_consumer_;
   const Options& options_;
   const std::string key_prefix_, stream_, durable_;
   Connection connection_;
@@ -208,7 +243,7 @@ class Puller final : public Source {
 
 template <Kind kind>
 std::unique_ptr<Source> open_source(const Task& task, std::string_view position) {
-  if (kind == Kind::core) return std::make_unique<Listener>(task);
+  if (kind == Kind::core) return std::make_unique<Listener>(task, position);
   return std::make_unique<Puller>(task, kind, position);
 }
 
@@ -233,12 +268,12 @@ const Driver* source(Kind kind) {
   static const auto from_subject = options_with(kFromSubject), from_stream = options_with(kFromStream),
                     from_bucket = options_with(kFromBucket);
   static const Driver drivers[] = {
-      {"NATS", "Subscribes to NATS subjects. Messages sent while it is disconnected are lost.", from_subject, nullptr,
-       open_source<Kind::core>, check_source<Kind::core>},
-      {"NATS", "Reads a JetStream stream.", from_stream, nullptr, open_source<Kind::stream>,
-       check_source<Kind::stream>},
-      {"NATS", "Reads the values of a bucket, then its changes.", from_bucket, nullptr, open_source<Kind::bucket>,
-       check_source<Kind::bucket>}};
+      with_library_check({"NATS", "Subscribes to NATS subjects. Messages sent while it is disconnected are lost.",
+                          from_subject, nullptr, open_source<Kind::core>, check_source<Kind::core>}),
+      with_library_check({"NATS", "Reads a JetStream stream.", from_stream, nullptr, open_source<Kind::stream>,
+                          check_source<Kind::stream>}),
+      with_library_check({"NATS", "Reads the values of a bucket, then its changes.", from_bucket, nullptr,
+                          open_source<Kind::bucket>, check_source<Kind::bucket>})};
   return &drivers[static_cast<int>(kind)];
 }
 

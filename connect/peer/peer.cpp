@@ -1,5 +1,6 @@
 // Braid, Apache-2.0.
 #include "connect/peer/peer.hpp"
+#include "connect/driver/refusal_run.hpp"
 
 namespace braid::connect::peer {
 namespace {
@@ -61,7 +62,10 @@ std::vector<std::string> list_in(std::string_view list, char separator) {
 void open_any(const Task& task, const std::function<void(const clients::Endpoint&)>& open) {
   const Options& options = task.options;
   const clients::Endpoint model{{},
-                                [](clients::Trouble, std::string sentence) { throw Unavailable(sentence); },
+                                [](clients::Trouble trouble, std::string sentence) {
+                                  if (trouble == clients::Trouble::not_found) throw NotFound(sentence);
+                                  throw Unavailable(sentence);
+                                },
                                 options.flag("tls.enabled"),
                                 options.text("tls.ca"),
                                 options.text("tls.certificate"),
@@ -117,6 +121,7 @@ std::vector<Item> fetch_records(const std::function<void(std::int64_t, const cli
     if (item.key && item.key->empty()) item.key.reset();
     for (auto& header : record.headers) item.headers.emplace_back(std::move(header.first), std::move(*header.second));
     if (!record.id.empty()) item.headers.emplace_back("message-id", std::move(record.id));
+    for (auto& property : record.properties) item.headers.push_back(std::move(property));
     item.time_ms = record.timestamp_ms;
     gathered.add(std::move(item));
     return gathered.has_room();
@@ -178,12 +183,22 @@ std::vector<Rejection> RecordSink::write(std::span<const Item> items) {
     } catch (const Refused& refusal) {
       reasons[index] = refusal.what();
     }
+  stop_at_long_run(task_, items, rejections_of(reasons));
+  std::vector<std::size_t> dropped;
+  const auto outcome = [&] {
+    std::vector<Rejection> rejections = rejections_of(reasons);
+    for (const std::size_t index : dropped) rejections.push_back({index, "it is unroutable", true});
+    return rejections;
+  };
   for (const auto& [place, refusal] : refusals_of(records)) {
-    if (refusal.is_for_now) throw Interrupted(refusal.reason, indexes[place], rejections_of(reasons));
-    if (!(refusal.is_unroutable && drops_unroutable_)) reasons[indexes[place]] = refusal.reason;
+    if (refusal.is_for_now) throw Interrupted(refusal.reason, indexes[place], outcome());
+    if (refusal.is_unroutable && drops_unroutable_)
+      dropped.push_back(indexes[place]);
+    else
+      reasons[indexes[place]] = refusal.reason;
   }
   used_ms_ = clients::steady_ms();
-  return rejections_of(reasons);
+  return outcome();
 }
 
 }  // namespace braid::connect::peer

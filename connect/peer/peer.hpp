@@ -29,6 +29,11 @@ inline constexpr Option kMaxSize{
 /// The parts of a list, without the blanks around them.
 std::vector<std::string> list_in(std::string_view text, char separator = ',');
 
+/// The other broker has no such queue or exchange.
+struct NotFound : Unavailable {
+  using Unavailable::Unavailable;
+};
+
 /// Calls `open` with one of `servers` after the other, until it does not throw Unavailable. Needs `max_size`.
 void open_any(const Task& task, const std::function<void(const clients::Endpoint&)>& open);
 

@@ -1,7 +1,9 @@
 // Braid, Apache-2.0.
 #include "connect/postgresql/change_events.hpp"
 
+#include <algorithm>
 #include "config/json.hpp"
+#include "connect/database/values.hpp"
 #include "connect/postgresql/types.hpp"
 #include "model/byte_io.hpp"
 
@@ -37,28 +39,41 @@ std::string json_of(const database::Cell& cell, std::uint32_t type) {
   using Type = database::Column::Type;
   if (!cell) return "null";
   if (column_type(type) == Type::boolean) return *cell == "t" ? "true" : "false";
-  const bool is_number = column_type(type) == Type::number && cell->find_first_of("NI") == cell->npos;  // NaN, Infinity
+  // A `numeric` stays a string, since many readers of JSON would round it. So do NaN and Infinity.
+  const Type kind = column_type(type);
+  const bool is_number = (kind == Type::integer || kind == Type::float32 || kind == Type::float64) &&
+                         cell->find_first_of("NI") == cell->npos;
   return is_number || column_type(type) == Type::json ? *cell : to_json(*cell);
 }
 
 enum class Part : std::uint8_t { all, key };
 
-std::string object_of(const Relation& relation, const Tuple* tuple, Part part) {
+/// `json_columns` receives the members of database::kJsonColumnsHeader, for an object that will start at `offset`.
+std::string object_of(const Relation& relation, const Tuple* tuple, Part part, std::size_t offset = 0,
+                      Json::Object* json_columns = nullptr) {
   if (!tuple) return "null";
   std::string object = "{";
   for (std::size_t i = 0; i < tuple->size(); ++i) {
     const Relation::Attribute& attribute = relation.attributes[i];
     if (!(*tuple)[i] || (part == Part::key && !attribute.is_key)) continue;
     object.append(object.size() > 1, ',').append(to_json(attribute.name)) += ':';
-    object += json_of(*(*tuple)[i], attribute.type);
+    const database::Cell& cell = *(*tuple)[i];
+    if (json_columns && cell && column_type(attribute.type) == database::Column::Type::json &&
+        (attribute.type == kJsonType || *cell == "null"))
+      json_columns->emplace_back(attribute.name, Json::Array{static_cast<std::int64_t>(offset + object.size()),
+                                                             static_cast<std::int64_t>(cell->size())});
+    object += json_of(cell, attribute.type);
   }
   return object += '}';
 }
 
 }  // namespace
 
-ChangeEvents::ChangeEvents(std::string_view database, bool has_tombstones, MarkKeys mark_keys)
-    : database_(to_json(database)), has_tombstones_(has_tombstones), mark_keys_(std::move(mark_keys)) {}
+ChangeEvents::ChangeEvents(std::string_view database, bool has_tombstones, MarkKeys mark_keys, CompleteRow complete_row)
+    : database_(to_json(database)),
+      has_tombstones_(has_tombstones),
+      mark_keys_(std::move(mark_keys)),
+      complete_row_(std::move(complete_row)) {}
 
 void ChangeEvents::read(std::string_view message, std::vector<Item>& items) {
   ByteReader reader(Bytes::literal(message));  // no slice of it is kept
@@ -124,6 +139,8 @@ void ChangeEvents::read_change(char kind, ByteReader& reader, std::vector<Item>&
   }
   // Under its new key the row may be in another partition, and whoever keeps rows by key has to drop the old one.
   if (has_new_key) add_deletion(relation, *before, items);
+  if (has_new_key && complete_row_ && !std::ranges::all_of(after, [](const auto& each) { return each.has_value(); }))
+    complete_row_(relation, after);
   const bool is_update = kind == 'U' && !has_new_key;
   items.push_back(
       event(is_update ? 'u' : 'c', relation, is_update && before ? &*before : nullptr, &after, *transaction_));
@@ -147,7 +164,9 @@ Item ChangeEvents::event(char op, const Relation& relation, const Tuple* before,
     item.key = std::move(key);
   std::string& json = item.value.emplace(R"({"before":)");
   json.append(object_of(relation, before, Part::all)).append(R"(,"after":)");
-  json.append(object_of(relation, after, Part::all)).append(R"(,"op":")").append(1, op);
+  Json::Object json_columns;
+  json.append(object_of(relation, after, Part::all, json.size(), &json_columns)).append(R"(,"op":")").append(1, op);
+  if (!json_columns.empty()) item.headers.emplace_back(database::kJsonColumnsHeader, to_json(std::move(json_columns)));
   json.append(R"(","ts_ms":)").append(std::to_string(in.time_ms));
   json.append(R"(,"source":{"connector":"postgresql","db":)").append(database_);
   json.append(R"(,"schema":)").append(to_json(relation.schema)).append(R"(,"table":)").append(to_json(relation.table));

@@ -37,7 +37,9 @@ class ChangeEvents {
   /// With REPLICA IDENTITY FULL the server calls every column a key: this is asked to mark those that are.
   using MarkKeys = std::function<void(std::uint32_t oid, Relation& relation)>;
 
-  ChangeEvents(std::string_view database, bool has_tombstones, MarkKeys mark_keys);
+  /// The server leaves out large values that an update did not change. This fetches them for a row with a new key.
+  using CompleteRow = std::function<void(const Relation& relation, Tuple& row)>;
+  ChangeEvents(std::string_view database, bool has_tombstones, MarkKeys mark_keys, CompleteRow complete_row = {});
 
   /// Adds what a message of the plugin yields. Throws Unavailable for one that is malformed.
   void read(std::string_view message, std::vector<Item>& items);
@@ -59,6 +61,7 @@ class ChangeEvents {
   std::string database_;  ///< as JSON
   bool has_tombstones_;
   MarkKeys mark_keys_;
+  CompleteRow complete_row_;
   std::map<std::uint32_t, Relation> relations_;
   std::optional<Transaction> transaction_;
   std::uint64_t end_lsn_ = 0;

@@ -4,6 +4,7 @@
 #include <chrono>
 #include <cinttypes>
 #include <cstdio>
+#include <thread>
 #include <utility>
 
 #include "connect/database/values.hpp"
@@ -48,20 +49,31 @@ struct StreamPosition {
   }
 };
 
+void prepare_session(Connection& connection) {
+  // Without row security a query fails from which a policy would hide rows: a snapshot is whole, or there is none.
+  connection.ask(
+      {"SET DateStyle = ISO; SET TimeZone = UTC; SET IntervalStyle = iso_8601; SET bytea_output = hex;"
+       " SET extra_float_digits = 3; SET row_security = off"});
+  // A snapshot that a timeout ends would start again forever. Not every version has all of these settings.
+  connection.ask(
+      {"SELECT set_config(name, '0', false) FROM pg_settings WHERE name IN ('statement_timeout', 'lock_timeout',"
+       " 'idle_in_transaction_session_timeout', 'transaction_timeout')"});
+}
+
 class ChangesSource final : public Source {
  public:
   ChangesSource(const Task& task, std::string_view position)
       : task_(task),
         slot_(task.options.text("slot")),
         connection_(task, Connection::For::replication),
-        events_(task.options.text("database"), task.options.flag("tombstones"), [&task](auto oid, Relation& relation) {
-          Connection other(task, Connection::For::statements);
-          mark_keys(other, oid, relation);
-        }) {
-    // Without row security a query fails from which a policy would hide rows: a snapshot is whole, or there is none.
-    connection_.ask(
-        {"SET DateStyle = ISO; SET TimeZone = UTC; SET IntervalStyle = iso_8601; SET bytea_output = hex;"
-         " SET extra_float_digits = 3; SET row_security = off"});
+        events_(
+            task.options.text("database"), task.options.flag("tombstones"),
+            [&task](auto oid, Relation& relation) {
+              Connection other(task, Connection::For::statements);
+              mark_keys(other, oid, relation);
+            },
+            [this](const Relation& relation, Tuple& row) { complete_row(relation, row); }) {
+    prepare_session(connection_);
     if (connection_.ask({"SHOW wal_level"}).at(0).at(0) != "logical")
       throw Unavailable("the server needs wal_level = logical");
     server_ = connection_.ask({"IDENTIFY_SYSTEM"}).at(0).at(0).value();
@@ -107,6 +119,19 @@ class ChangesSource final : public Source {
                         StreamPosition{.lsn = *slot_lsn_, .server = server_}.text() + "'");
     durable_lsn_ = stored.lsn;
     position_ = {std::max(stored.lsn, *slot_lsn_), stored.commit_lsn, stored.changes, server_};
+  }
+
+  void complete_row(const Relation& relation, Tuple& row) try {
+    if (!reader_) prepare_session(reader_.emplace(task_, Connection::For::statements));
+    if (read_absent_values(*reader_, relation, row)) return;
+    // The stream can have a transaction a moment before other sessions see it.
+    std::this_thread::sleep_for(std::chrono::milliseconds(20));
+    read_absent_values(*reader_, relation, row);
+  } catch (const std::runtime_error& error) {
+    // The table or a column has been dropped or changed since, or may not be read. Trying again would not help.
+    const std::string_view reason = error.what();
+    if (reason.find("(SQLSTATE 42") == reason.npos && reason.find("(SQLSTATE 22") == reason.npos) throw;
+    task_.report_gap("a row of " + relation.table + " with a new key lacks its large values: " + error.what());
   }
 
   std::optional<std::uint64_t> find_slot() {
@@ -211,6 +236,7 @@ class ChangesSource final : public Source {
   const Task& task_;
   std::string slot_;  ///< it and the publication are plain names: the driver's check
   Connection connection_;
+  std::optional<Connection> reader_;  ///< For `complete_row`.
   ChangeEvents events_;
   std::optional<Statement> publishing_;
   std::optional<std::uint64_t> slot_lsn_;

@@ -111,6 +111,11 @@ bool has_failed(const PGresult* result) {
   throw Unavailable(reason);
 }
 
+/// The modifier of a `numeric` is 4 more than its precision and its signed scale, which has the lowest 11 bits.
+std::int32_t scale_of(Column::Type type, std::int32_t modifier) {
+  return type == Column::Type::decimal && modifier >= 4 ? (((modifier - 4) & 0x7ff) ^ 1024) - 1024 : Column::kAnyScale;
+}
+
 std::vector<const char*> pointers_to(const Cells& values) {
   std::vector<const char*> pointers;
   for (const Cell& value : values) pointers.push_back(value ? value->c_str() : nullptr);
@@ -154,6 +159,10 @@ PGconn* log_in(const Options& options, Connection::For purpose) {
 }
 
 }  // namespace
+
+void require_library(const Options&) {
+  pq();
+}
 
 Connection::Connection(const Task& task, For purpose)
     : SqlSession(database::Dialect::postgresql),
@@ -304,8 +313,10 @@ std::vector<Column> Connection::columns_of(const std::string& table) {
                                         : "false";
   // The name is not bound: a bound value that names nothing is a row's fault.
   const Statement query{
-      "SELECT attname, CASE typtype WHEN 'd' THEN typbasetype ELSE atttypid END, typname LIKE '!_%' ESCAPE '!', " +
-      may_be_copied +
+      "SELECT attname, CASE WHEN typtype = 'd' THEN typbasetype WHEN typname LIKE '!_%' ESCAPE '!' THEN typelem"
+      " ELSE atttypid END, typname LIKE '!_%' ESCAPE '!', " +
+      may_be_copied + ", CASE typtype WHEN 'd' THEN typtypmod ELSE atttypmod END," +
+      " attnotnull AND NOT atthasdef AND typdefault IS NULL, " + (catalog_tells ? "attidentity" : "''::text") +
       " FROM pg_attribute JOIN pg_type t ON t.oid = atttypid"
       " WHERE attrelid = " +
       literal(table) + "::regclass AND attnum > 0 AND NOT attisdropped ORDER BY attnum"};
@@ -319,8 +330,12 @@ std::vector<Column> Connection::columns_of(const std::string& table) {
   for (const Cells& row : rows) {
     const auto type = static_cast<std::uint32_t>(std::stoul(row.at(1).value()));
     columns.push_back({.name = row[0].value(),
-                       .type = row.at(2) == "t" ? Column::Type::array : column_type(type),
-                       .may_be_copied = row.at(3) == "t"});
+                       .type = column_type(type),
+                       .scale = scale_of(column_type(type), std::stoi(row.at(4).value())),
+                       .is_array = row.at(2) == "t" || is_array_type(type),
+                       .may_be_copied = row.at(3) == "t",
+                       .is_required = row.at(5) == "t" && row.at(6) == "",
+                       .is_identity = row.at(6) == "a"});
   }
   return columns;
 }
@@ -331,8 +346,10 @@ std::vector<Column> Connection::parameters_of(const std::string& statement) {
           pq().PQsendDescribePrepared(handle_.get(), ""));
   const Result described = finish_pipeline();
   std::vector<Column> parameters;
-  for (int i = 0; i < pq().PQnparams(described.get()); ++i)
-    parameters.push_back({{}, column_type(pq().PQparamtype(described.get(), i))});
+  for (int i = 0; i < pq().PQnparams(described.get()); ++i) {
+    const std::uint32_t type = pq().PQparamtype(described.get(), i);
+    parameters.push_back({.name = {}, .type = column_type(type), .is_array = is_array_type(type)});
+  }
   return parameters;
 }
 

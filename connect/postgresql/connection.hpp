@@ -15,6 +15,9 @@ using database::Cells;
 using database::Column;
 using database::Statement;
 
+/// For Driver::check_node.
+void require_library(const Options& options);
+
 class Connection final : public database::SqlSession {
  public:
   /// One for replication takes no bound values.

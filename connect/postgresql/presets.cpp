@@ -11,7 +11,7 @@ namespace {
 using Kind = Option::Kind;
 
 std::unique_ptr<Sink> open_sink(const Task& task) {
-  return database::open_sql_sink(std::make_unique<Connection>(task, Connection::For::statements), task.options);
+  return database::open_sql_sink(std::make_unique<Connection>(task, Connection::For::statements), task);
 }
 
 database::Complaint check_changes(const Options& options) {
@@ -28,9 +28,12 @@ database::Complaint check_changes(const Options& options) {
 const Driver* sink_driver() {
   static const std::vector<Option> options = database::with_sql_options(database::sql_server_options(
       "5432", {{"copy", Kind::flag, "true", "Inserts rows without `keys` by COPY, which is faster than INSERT."}}));
-  static const Driver driver{"PostgreSQL", "rows of a table, or a statement for each message",
-                             options,      open_sink,
-                             nullptr,      database::check_sql_options};
+  static const Driver driver{.family = "PostgreSQL",
+                             .about = "rows of a table, or a statement for each message",
+                             .options = options,
+                             .open_sink = open_sink,
+                             .check = database::check_sql_options,
+                             .check_node = require_library};
   return &driver;
 }
 
@@ -43,8 +46,12 @@ const Driver* changes_driver() {
         "The tables for a new publication. An existing one must contain them at the first start."},
        {"snapshot", Kind::flag, "true", "Starts with a snapshot of the existing rows."},
        {"tombstones", Kind::flag, "true", "Follows each deletion with a tombstone, for compaction."}});
-  static const Driver driver{"PostgreSQL", "changes by logical replication", options, nullptr, open_changes,
-                             check_changes};
+  static const Driver driver{.family = "PostgreSQL",
+                             .about = "changes by logical replication",
+                             .options = options,
+                             .open_source = open_changes,
+                             .check = check_changes,
+                             .check_node = require_library};
   return &driver;
 }
 

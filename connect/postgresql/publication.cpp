@@ -77,6 +77,27 @@ void mark_keys(Connection& connection, std::uint32_t oid, Relation& relation) {
   mark(key_names(connection, std::to_string(oid)), relation);
 }
 
+bool read_absent_values(Connection& connection, const Relation& relation, Tuple& row) {
+  const auto quoted = [&](const std::string& name) { return database::quoted_name(connection.dialect, name); };
+  Statement query;
+  std::string absent, condition;
+  for (std::size_t i = 0; i < row.size(); ++i) {
+    const Relation::Attribute& attribute = relation.attributes[i];
+    if (!row[i]) database::add_part(absent, ",", quoted(attribute.name));
+    if (!row[i] || !attribute.is_key) continue;
+    query.values.push_back(*row[i]);
+    database::add_part(condition, " AND ", quoted(attribute.name) + "=$" + std::to_string(query.values.size()));
+  }
+  query.text = "SELECT " + absent + " FROM " + quoted(relation.schema) + "." + quoted(relation.table) + " WHERE " +
+               condition + " LIMIT 1";
+  std::vector<Cells> found = connection.ask(query);
+  if (found.empty()) return false;
+  std::size_t next = 0;
+  for (auto& value : row)
+    if (!value) value.emplace(std::move(found[0].at(next++)));
+  return true;
+}
+
 Snapshot::Snapshot(Connection& connection, const std::string& publication, std::uint64_t lsn)
     : connection_(connection) {
   moment_ = {lsn,

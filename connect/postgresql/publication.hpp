@@ -15,6 +15,10 @@ std::optional<Statement> statement_to_publish(Connection& connection, const Opti
 /// Marks the columns of a table's primary key, or of the index that stands in for it, and no others.
 void mark_keys(Connection& connection, std::uint32_t oid, Relation& relation);
 
+/// Fills in the values that the row lacks from the table as it is now. If the row has changed since, later events say
+/// so. False if the table has no such row.
+bool read_absent_values(Connection& connection, const Relation& relation, Tuple& row);
+
 /// The rows of a publication, as the transaction that the connection is in sees them.
 class Snapshot {
  public:

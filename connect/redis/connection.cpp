@@ -3,6 +3,7 @@
 
 #include <hiredis/hiredis.h>
 
+#include "connect/redis/sink.hpp"
 #include "model/shared_library.hpp"
 
 // The shape of a reply differs between versions: only the one that we were compiled for will do.
@@ -48,6 +49,10 @@ Reply reply_of(const redisReply& read) {
 }
 
 }  // namespace
+
+void require_library(const Options&) {
+  hiredis();
+}
 
 Connection::Connection(const Task& task)
     : reader_(hiredis().redisReaderCreate(), hiredis().redisReaderFree), socket_(endpoint_of(task)) {

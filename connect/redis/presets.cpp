@@ -46,9 +46,12 @@ std::vector<Preset> redis_presets() {
        {"ttl", Kind::duration, "0s", "The key expires this long after its last message. 0: never.", {}, 0, kTenYearsMs},
        {"positions", Kind::text, "",
         "The prefix of keys that store offsets together with the messages, so that each is written once."}});
-  static const Driver driver{"Redis", "streams, lists, hashes, strings, sets, channels",
-                             options, redis::open_sink,
-                             nullptr, redis::check_options};
+  static const Driver driver{.family = "Redis",
+                             .about = "streams, lists, hashes, strings, sets, channels",
+                             .options = options,
+                             .open_sink = redis::open_sink,
+                             .check = redis::check_options,
+                             .check_node = redis::require_library};
   using Tried = Preset::Tried;
   return {
       {"redis", "Redis streams, lists, hashes or channels", &driver, {}, {}, Tried::itself, "Redis 7.0"},

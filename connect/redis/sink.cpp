@@ -2,7 +2,9 @@
 #include "connect/redis/sink.hpp"
 
 #include "connect/database/values.hpp"
+#include "connect/driver/refusal_run.hpp"
 #include "connect/redis/connection.hpp"
+#include "connect/values/scalars.hpp"
 
 namespace braid::connect::redis {
 namespace {
@@ -10,6 +12,13 @@ namespace {
 /// What the keys of a connector's positions begin with; empty if it keeps none.
 std::string start_of_positions(const Options& options) {
   return options.text("positions").empty() ? "" : options.text("positions") + ":" + options.text("name") + ":";
+}
+
+/// Redis holds any bytes, so binary data is not left in base64.
+std::string field_text(const Json& value) {
+  if (values::is_wrapped(value)) return field_text(values::unwrapped(value));
+  auto bytes = values::bytes_of(value);
+  return bytes ? std::move(*bytes) : database::text_of(value);
 }
 
 /// What a message becomes.
@@ -36,7 +45,8 @@ class Commands {
     } else {
       for (const Json& part : key_.placeholders(view)) database::expect_exact_key(part);
     }
-    std::vector<Command> commands{writing(key, view)};
+    std::vector<Command> commands =
+        into_ == "stream" || into_ == "hash" ? writing_fields(key, view) : std::vector<Command>(1, writing(key, view));
     if (into_ == "list" && max_length_ > 0) commands.push_back({"LTRIM", key, std::to_string(-max_length_), "-1"});
     if (ttl_ms_ > 0) commands.push_back({"PEXPIRE", key, std::to_string(ttl_ms_)});
     return commands;
@@ -48,25 +58,40 @@ class Commands {
   }
 
   Command writing(const std::string& key, const ItemView& view) const {
-    if (into_ != "stream" && into_ != "hash")
-      return {into_ == "list"     ? "RPUSH"
-              : into_ == "set"    ? "SADD"
-              : into_ == "string" ? "SET"
-                                  : "PUBLISH",
-              key, value_of(view)};
-    Command command{into_ == "hash" ? "HSET" : "XADD", key};
-    const auto add = [&](std::string name, std::string value) {
-      command.push_back(std::move(name));
-      command.push_back(std::move(value));
-    };
-    if (max_length_ > 0) add("MAXLEN", std::to_string(max_length_));
-    if (into_ == "stream") command.emplace_back("*");
-    for (const auto& [name, pattern] : fields_) add(name, pattern.text(view));
-    if (!fields_.empty()) return command;
-    if (into_ == "stream") return add("value", value_of(view)), command;
-    for (const auto& [name, value] : database::fields_of(value_of(view))) add(name, database::text_of(value));
-    if (command.size() == 2) throw Refused("it has no fields");
-    return command;
+    return {into_ == "list"     ? "RPUSH"
+            : into_ == "set"    ? "SADD"
+            : into_ == "string" ? "SET"
+                                : "PUBLISH",
+            key, value_of(view)};
+  }
+
+  Json::Object fields_of(const ItemView& view) const {
+    Json::Object fields;
+    for (const auto& [name, pattern] : fields_) fields.emplace_back(name, pattern.value(view));
+    if (!fields_.empty()) return fields;
+    if (into_ == "stream") return {{"value", value_of(view)}};
+    std::string types;
+    const std::string text = value_ ? value_->text(view, &types) : std::string();
+    return database::fields_of(value_ ? read_document(text, types) : view.document());
+  }
+
+  /// Redis has no null. So a null field is left out of a stream entry, and is deleted from a hash.
+  std::vector<Command> writing_fields(const std::string& key, const ItemView& view) const {
+    Command setting{into_ == "hash" ? "HSET" : "XADD", key}, deleting{"HDEL", key};
+    if (max_length_ > 0) setting.insert(setting.end(), {"MAXLEN", std::to_string(max_length_)});
+    if (into_ == "stream") setting.emplace_back("*");
+    const std::size_t without_fields = setting.size();
+    for (const auto& [name, value] : fields_of(view)) {
+      if (!value.get<std::nullptr_t>())
+        setting.insert(setting.end(), {name, field_text(value)});
+      else if (into_ == "hash" && !values::is_missing(value))
+        deleting.push_back(name);
+    }
+    std::vector<Command> commands;
+    if (setting.size() > without_fields) commands.push_back(std::move(setting));
+    if (deleting.size() > 2) commands.push_back(std::move(deleting));
+    if (commands.empty()) throw Refused("it has no fields");
+    return commands;
   }
 
   std::string into_, positions_;
@@ -78,7 +103,8 @@ class Commands {
 
 class RedisSink final : public Sink {
  public:
-  explicit RedisSink(const Task& task) : options_(task.options), commands_(task.options), connection_(task) {}
+  explicit RedisSink(const Task& task)
+      : task_(task), options_(task.options), commands_(task.options), connection_(task) {}
 
   std::vector<Rejection> write(std::span<const Item> items) override {
     const std::string position_key = position_key_of(items.front());
@@ -93,14 +119,16 @@ class RedisSink final : public Sink {
         rejections.push_back({index, error.what()});
       }
     }
-    reject_wrong_types(commands, written, rejections);
+    reject_wrong_types(commands, !position_key.empty(), rejections);
+    stop_at_long_run(task_, items, rejections);
     std::vector<std::size_t> items_of_commands;
     connection_.send({"MULTI"});
     for (std::size_t index = written; index < items.size(); ++index) {
       for (const Command& each : commands[index]) connection_.send(each);
       items_of_commands.insert(items_of_commands.end(), commands[index].size(), index);
     }
-    position.pass(items.subspan(written));
+    // The position stays before refusals at the end, so that a sink that holds there can try them again.
+    if (!items_of_commands.empty()) position.pass(items.subspan(written, items_of_commands.back() + 1 - written));
     if (!position_key.empty())
       connection_.send({"SET", position_key, std::to_string(position.next) + " " + std::to_string(position.newest_ms)});
     const std::vector<Reply> replies = execute(items_of_commands.size() + !position_key.empty());
@@ -126,25 +154,24 @@ class RedisSink final : public Sink {
     return {std::stoll(numbers[0]), std::stoll(numbers.at(1))};
   }
 
-  /// Asks beforehand where the transaction would not tell: DEL and PEXPIRE take a key of any type, and what was written
-  /// before is not sent again, though its dead letter may have been lost with a crash.
-  void reject_wrong_types(std::vector<std::vector<Command>>& commands, std::size_t written,
+  /// Asks beforehand where the transaction would not tell, or would tell too late: DEL and PEXPIRE take a key of any
+  /// type, and a position moves in the same transaction.
+  void reject_wrong_types(std::vector<std::vector<Command>>& commands, bool has_position,
                           std::vector<Rejection>& rejections) {
     const std::string& into = options_.text("into");
     if (into == "string" || into == "channel") return;
-    std::vector<std::size_t> asked;
+    std::map<std::string, std::string> types;
+    for (const std::vector<Command>& each : commands)
+      if (!each.empty() && (has_position || each.back()[0] == "DEL" || each.back()[0] == "PEXPIRE"))
+        types.try_emplace(each.back()[1]);
+    for (const auto& each : types) connection_.send({"TYPE", each.first});
+    for (auto& each : types) each.second = connection_.next_reply().text;
     for (std::size_t index = 0; index < commands.size(); ++index) {
-      if (commands[index].empty()) continue;
-      const Command& last = commands[index].back();
-      if (index >= written && last[0] != "DEL" && last[0] != "PEXPIRE") continue;
-      connection_.send({"TYPE", last[1]});
-      asked.push_back(index);
+      const auto found = commands[index].empty() ? types.end() : types.find(commands[index].back()[1]);
+      if (found == types.end() || found->second == "none" || found->second == into) continue;
+      rejections.push_back({index, "its key is a " + found->second});
+      commands[index].clear();
     }
-    for (const std::size_t index : asked)
-      if (const std::string type = connection_.next_reply().text; type != "none" && type != into) {
-        rejections.push_back({index, "its key is a " + type});
-        commands[index].clear();
-      }
   }
 
   /// The answers to so many commands behind MULTI. A key of another type is the only error that a message can be blamed
@@ -160,6 +187,7 @@ class RedisSink final : public Sink {
     return std::move(all.parts);
   }
 
+  const Task& task_;
   const Options& options_;
   Commands commands_;
   Connection connection_;

@@ -14,6 +14,7 @@ void compile_entry(const std::string& name, Entry& entry, const Book* before) {
     const Entry& old = before->entries.at(name);
     entry.figures = old.figures;
     if (old.text() == entry.text()) entry.rule = old.rule;
+    if (*old.stored != *entry.stored) entry.figures->note_success();
   }
   if (entry.rule) return;
   if (auto read = read_rules(entry.text()))
@@ -32,6 +33,8 @@ void Figures::count(Of what, ext::Broker& broker) {
     metrics_[passed] = broker.counter("passed", "Messages and events for which a rule produced rows.", labels);
     metrics_[failed] = broker.counter("failed", "Times that a rule's SQL or one of its actions has failed.", labels);
     metrics_[sent] = broker.counter("sent", "Messages that a rule's actions have stored or published.", labels);
+    metrics_[not_json] =
+        broker.counter("not_json", "Messages that a rule could not read because they are not JSON.", labels);
   });
   ++counts_[what];
   if (metrics_[what]) ++*metrics_[what];
@@ -39,8 +42,21 @@ void Figures::count(Of what, ext::Broker& broker) {
 
 void Figures::note_failure(std::string_view why, ext::Broker& broker) {
   count(failed, broker);
+  ++failures_in_a_row_;
   const std::lock_guard lock(mutex_);
   last_failure_ = why.substr(0, kMostFailureBytes);
+}
+
+bool Figures::is_failing() const {
+  constexpr std::int64_t kFailingAfter = 3;
+  return failures_in_a_row_ >= kFailingAfter;
+}
+
+void Figures::age() {
+  constexpr std::int64_t kForgetAfterS = 300;
+  const std::int64_t failures = value(failed);
+  quiet_s_ = std::exchange(failures_seen_, failures) == failures ? quiet_s_ + 1 : 0;
+  if (quiet_s_ >= kForgetAfterS) note_success();
 }
 
 std::string Figures::last_failure() const {

@@ -4,7 +4,7 @@
 // compiles each generation of it once, on another thread, into a Book that never changes.
 #pragma once
 
-#include <braid/extension.hpp>
+#include <braid/built_in.hpp>
 #include <mutex>
 
 #include "connect/rules/rule.hpp"
@@ -20,7 +20,7 @@ inline constexpr char kEnabled = '+', kDisabled = '-';
 /// Of a rule on this node. They outlive changes of it, and are at /metrics from their first count on.
 class Figures {
  public:
-  enum Of : std::uint8_t { passed, failed, sent };
+  enum Of : std::uint8_t { passed, failed, sent, not_json };
   /// `places` is the same for all of a node: who is at /metrics keeps a copy, so it tells how many are.
   explicit Figures(std::string rule, std::weak_ptr<void> places) : rule_(std::move(rule)), places_(std::move(places)) {}
 
@@ -29,14 +29,25 @@ class Figures {
   std::int64_t value(Of what) const { return counts_[what]; }
   std::string last_failure() const;
 
+  /// All actions for a message have succeeded, or the rule has been changed.
+  void note_success() {
+    if (failures_in_a_row_.load(std::memory_order_relaxed) != 0) failures_in_a_row_ = 0;
+  }
+  /// Whether it has failed several times since its last success, most recently in the last five minutes.
+  bool is_failing() const;
+  /// Called once a second, always from the same thread.
+  void age();
+
  private:
   const std::string rule_;
   const std::weak_ptr<void> places_;
-  ext::Metric counts_[3] = {};
+  ext::Metric counts_[4] = {};
 
   std::once_flag is_shown_;
   std::shared_ptr<void> place_;
-  std::shared_ptr<ext::Metric> metrics_[3];
+  std::shared_ptr<ext::Metric> metrics_[4];
+  std::atomic<std::int64_t> failures_in_a_row_ = 0;
+  std::int64_t failures_seen_ = 0, quiet_s_ = 0;  ///< For `age`.
 
   mutable std::mutex mutex_;
   std::string last_failure_;
@@ -49,6 +60,7 @@ struct Entry {
   std::string mistake = {};
 
   bool is_enabled() const { return stored->starts_with(kEnabled); }
+  bool is_failing() const { return is_enabled() && (!rule || figures->is_failing()); }
   std::string_view text() const { return std::string_view(*stored).substr(1); }
 };
 using Entries = std::map<std::string, Entry, std::less<>>;

@@ -5,7 +5,7 @@
 // it is made again when the answer has come.
 #pragma once
 
-#include <braid/extension.hpp>
+#include <braid/built_in.hpp>
 
 #include "rules/evaluation.hpp"
 
@@ -25,19 +25,24 @@ class Circumstances final : public rules::Surroundings {
   /// Nothing: it has no schema.
   std::optional<rules::Value> decode_payload(std::string_view topic, rules::Evaluation& evaluation) const;
 
+  /// Nothing: it has no schema ID, or does not fit that schema.
+  std::optional<rules::Value> decode_key(std::string_view topic, std::string_view key,
+                                         rules::Evaluation& evaluation) const;
   bool wants_more() const { return wanted_.has_value(); }
 
  private:
   friend class Workshop;
   struct Question {
     std::string topic, value, subject, type;
+    ext::BuiltInBroker::Part part;
   };
-  ext::Decoded ask(const ext::Encoded& encoded, rules::Evaluation& evaluation) const;
+  ext::TypedDecoded ask(const ext::Encoded& encoded, rules::Evaluation& evaluation,
+                        ext::BuiltInBroker::Part part = ext::BuiltInBroker::Part::value) const;
 
   ext::Host* host_ = nullptr;  ///< null away from the loop
   std::int64_t time_ms_ = 0;
   mutable std::uint64_t dice_ = 0;
-  std::vector<std::pair<Question, ext::Decoded>> answers_;
+  std::vector<std::pair<Question, ext::TypedDecoded>> answers_;
   mutable std::optional<Question> wanted_;
 };
 

@@ -2,12 +2,15 @@
 //
 // The extension's one shard: it keeps the rules, and answers under /ext/rules/v1 (docs/rules.md has the calls). A
 // change is answered when it is committed and every loop of the node goes by it.
+//
+// The shard is created for the first rule. Until then a desk without a shard answers, as if there were no rules.
 #include <algorithm>
 #include <charconv>
 #include <set>
 
 #include "connect/built_in.hpp"
 #include "connect/driver/inbox.hpp"
+#include "connect/rules/health.hpp"
 #include "connect/rules/live.hpp"
 #include "connect/rules/runner.hpp"
 #include "connect/rules/trial.hpp"
@@ -62,19 +65,19 @@ Json::Object json_of_entry(const std::string& name, const Entry& entry) {
           {"passed", entry.figures->value(Figures::passed)},
           {"failed", entry.figures->value(Figures::failed)},
           {"sent", entry.figures->value(Figures::sent)},
+          {"not_json", entry.figures->value(Figures::not_json)},
+          {"failing", entry.is_failing()},
           {"last_failure", entry.rule ? entry.figures->last_failure() : entry.mistake}};
 }
 
 class Desk {
  public:
-  Desk(ext::Shard& shard, std::shared_ptr<Shelf> shelf) : shard_(shard), shelf_(std::move(shelf)), workshop_(shard) {
-    shard_.on_request([this](const ext::Request& request, const Respond& respond) {
-      if (open_ == kMostAtOnce)
-        return respond(refusal_of(503, "unavailable", "too many requests about rules are open"));
-      ++open_;
-      const Respond counted = [this, respond](ext::Response response) { --open_, respond(std::move(response)); };
-      when_in_force(counted, [this, request, counted](const BookRef& book) { route(request, book, counted); });
-    });
+  /// The desk of the node. It passes requests on to the shard, once that exists.
+  explicit Desk(ext::Host& host) : host_(host), workshop_(host) { take_requests(); }
+  Desk(ext::Shard& shard, std::shared_ptr<Shelf> shelf, ext::Metric* failing)
+      : host_(shard), shard_(&shard), shelf_(std::move(shelf)), workshop_(shard) {
+    health_.emplace(shard, shelf_, *failing);
+    take_requests();
   }
 
  private:
@@ -86,20 +89,43 @@ class Desk {
   };
   using FileRef = std::shared_ptr<const File>;
 
+  ext::BuiltInBroker& broker() { return ext::BuiltInBroker::of(host_.broker()); }
+
+  void take_requests() {
+    host_.on_request([this](const ext::Request& request, const Respond& respond) {
+      if (!shard_ && broker().shards() != 0) return pass_on(request, respond);
+      if (open_ == kMostAtOnce)
+        return respond(refusal_of(503, "unavailable", "too many requests about rules are open"));
+      ++open_;
+      const Respond counted = [this, respond](ext::Response response) { --open_, respond(std::move(response)); };
+      if (!shard_) return route(request, std::make_shared<const Book>(), counted);
+      when_in_force(counted, [this, request, counted](const BookRef& book) { route(request, book, counted); });
+    });
+  }
+
+  void pass_on(const ext::Request& request, const Respond& respond) {
+    broker().ask("rules", 0, request, [respond](ext::Response answer) {
+      respond(answer.is_json ? std::move(answer) : refusal_of(503, "unavailable", "the rules are starting; try again"));
+    });
+  }
+
   /// All that is committed.
   void when_in_force(const Respond& respond, const std::function<void(const BookRef&)>& then,
                      std::int64_t waited_ms = 0) {
-    const auto stored = shard_.state().find(kGenerationKey);
+    const auto stored = shard_->state().find(kGenerationKey);
     const BookRef book = shelf_->in_force();
-    if (book && (stored == shard_.state().end() || book->generation >= number_or<std::int64_t>(stored->second, 0)))
+    if (book && (stored == shard_->state().end() || book->generation >= number_or<std::int64_t>(stored->second, 0)))
       return then(book);
     if (waited_ms >= kLongestLookMs)
       return respond(refusal_of(503, "unavailable", "the stored rules have not been applied yet"));
-    shard_.after(kLookAgainMs, [=, this] { when_in_force(respond, then, waited_ms + kLookAgainMs); });
+    host_.after(kLookAgainMs, [=, this] { when_in_force(respond, then, waited_ms + kLookAgainMs); });
   }
 
   void route(const ext::Request& request, const BookRef& book, const Respond& respond) {
     const std::string call = request.method + " " + request.path;
+    if (call == "POST /v1/apply" && !shard_)
+      return broker().create_shards(
+          [=, this](const ext::Status& status) { status ? pass_on(request, respond) : respond(refusal_of(status)); });
     if (call == "GET /v1/rules") return list(request.query, book, respond);
     if (call == "GET /v1/explain") return explain_by_query(request.query, book, respond);
     if (call == "POST /v1/apply" || call == "POST /v1/test" || call == "POST /v1/explain")
@@ -146,11 +172,11 @@ class Desk {
   std::string topic_storing(const Json& message, const std::string& tenant) {
     if (message.find("event") || (message.find("exchange") && message.text("exchange") != "amq.topic")) return {};
     const std::string name = name_of_routing_key(message.text("exchange"), message.text("topic"));
-    const std::string whole = name.empty() ? "" : shard_.broker().topic_storing(whole_mqtt_name(tenant, name));
+    const std::string whole = name.empty() ? "" : host_.broker().topic_storing(whole_mqtt_name(tenant, name));
     return std::string(name_within(tenant, whole).value_or(""));
   }
   Written written(const Json& message, const std::string& tenant) {
-    Written made = written_down(message, tenant, shard_.time_ms());
+    Written made = written_down(message, tenant, host_.time_ms());
     made.stored_in = topic_storing(message, tenant);
     return made;
   }
@@ -225,7 +251,14 @@ class Desk {
       for (const Rule& rule : file->rules)
         for (const Action& action : rule.actions) topics->insert(rule.fixed_topic(action));
       topics->erase("");
-      make_topics(topics, respond, [=, this] { store(file, respond); });
+      make_topics(topics, respond, [=, this] {
+        // No partition may be led elsewhere once the rules are in force, since other nodes do not apply them.
+        const auto lease = std::make_shared<ext::Lease>();
+        *lease = broker().gather_leaders([=, this](const ext::Status& status) {
+          if (!status) return respond(refusal_of(status));
+          store(file, [lease, respond](ext::Response answer) { respond(std::move(answer)); });
+        });
+      });
     };
     answer_elsewhere(tested, [file, then_applies](const Circumstances& circumstances) {
       Json::Array results;
@@ -245,10 +278,10 @@ class Desk {
 
   void make_topics(const std::shared_ptr<std::set<std::string>>& topics, const Respond& respond,
                    const std::function<void()>& then) {
-    while (!topics->empty() && shard_.partitions(*topics->begin()) > 0) topics->erase(topics->begin());
+    while (!topics->empty() && host_.partitions(*topics->begin()) > 0) topics->erase(topics->begin());
     if (topics->empty()) return then();
     const std::string name = topics->extract(topics->begin()).value();
-    shard_.create_topic(name, kInboxPartitions, [=, this](const ext::Status& status) {
+    host_.create_topic(name, kInboxPartitions, [=, this](const ext::Status& status) {
       status ? make_topics(topics, respond, then)
              : respond(refusal_of({status.code, "the topic " + name + ": " + status.text}));
     });
@@ -257,13 +290,14 @@ class Desk {
   /// `fill` changes nothing when it refuses.
   void commit(std::function<ext::Response(ext::Transaction&)> fill, const Respond& respond) {
     const auto response = std::make_shared<ext::Response>();
-    shard_.commit(
+    shard_->commit(
         [response, fill](ext::Transaction& transaction) {
           if ((*response = fill(transaction)).status != 200) return;
           const auto before = number_or<std::int64_t>(transaction.get(kGenerationKey).value_or(""), 0);
           transaction.put(std::string(kGenerationKey), std::to_string(before + 1));
         },
         [=, this](const ext::Status& status) {
+          health_->follow_state();
           status ? when_in_force(respond, [=](const BookRef&) { respond(*response); }) : respond(refusal_of(status));
         });
   }
@@ -271,8 +305,8 @@ class Desk {
   void store(const FileRef& file, const Respond& respond) {
     commit(
         [this, file](ext::Transaction& transaction) {
-          std::size_t count = shard_.state().size() - shard_.state().count(kGenerationKey);
-          for (const Rule& rule : file->rules) count += 1 - shard_.state().count(std::string(kRulePrefix) + rule.name);
+          std::size_t count = shard_->state().size() - shard_->state().count(kGenerationKey);
+          for (const Rule& rule : file->rules) count += 1 - shard_->state().count(std::string(kRulePrefix) + rule.name);
           if (count > kMostRules) return refusal_of(400, "refused", "there may be at most 10,000 rules");
           Json::Array changes;
           for (const Rule& rule : file->rules) {
@@ -304,8 +338,10 @@ class Desk {
         respond);
   }
 
-  ext::Shard& shard_;
+  ext::Host& host_;
+  ext::Shard* const shard_ = nullptr;  ///< Null for the desk of the node, and so are the next two.
   const std::shared_ptr<Shelf> shelf_;
+  std::optional<RulesHealth> health_;
   Workshop workshop_;
   std::size_t open_ = 0;  ///< requests
 };
@@ -319,5 +355,7 @@ void braid::connect::define_rules(ext::Definition& it) {
   it.fail_closed();
   const auto shelf = std::make_shared<ruling::Shelf>();
   it.on_each_loop([shelf](ext::Host& host) { host.keep<ruling::Runner>(host, shelf); });
-  it.at_each_shard(1, [shelf](ext::Shard& shard) { shard.keep<ruling::Desk>(shard, shelf); });
+  it.on_each_node([](ext::Host& host) { host.keep<ruling::Desk>(host); });
+  ext::Metric* const failing = &it.gauge("failing", "Enabled rules that cannot be read, or that keep failing.");
+  it.at_each_shard(1, [shelf, failing](ext::Shard& shard) { shard.keep<ruling::Desk>(shard, shelf, failing); });
 }

@@ -2,6 +2,7 @@
 #include "connect/rules/plan.hpp"
 
 #include "codecs/mqtt/topic.hpp"
+#include "connect/driver/inbox.hpp"
 #include "model/names.hpp"
 #include "model/tenant.hpp"
 #include "rules/json_text.hpp"
@@ -24,25 +25,49 @@ void check_target(Action::Kind kind, std::string_view name) {
 /// Throws a Problem.
 Deed deed_of(const Action& action, rules::Value row, rules::Evaluation& evaluation, Allowance& allowance) {
   std::size_t bytes = 0;
-  const auto text_of = [&](const rules::Pattern& pattern) {
-    auto text = pattern.text(evaluation, row);
+  const auto text_of = [&](const rules::Pattern& pattern, std::string* type_marks = nullptr) {
+    auto text = pattern.text(evaluation, row, type_marks);
     if (!text) throw text.error();
     bytes += text->size();
     return std::move(*text);
   };
   evaluation.spend(kStepsOfSending);
   Deed deed{&action};
+  const bool is_typed = action.kind == Action::Kind::connector;
+  std::string value_types, key_types;
   if (action.target)
-    deed.outgoing = {.topic = text_of(*action.target), .value = text_of(*action.payload), .retain = action.retain};
+    deed.outgoing = {.topic = text_of(*action.target),
+                     .value = text_of(*action.payload, is_typed ? &value_types : nullptr),
+                     .retain = action.retain};
   check_target(action.kind, deed.outgoing.topic);
   if (std::string key = action.key ? text_of(*action.key) : ""; !key.empty()) deed.outgoing.key = std::move(key);
+  // The inbox has no schemas, so the sink could not decode the key any more.
+  if (const auto key = is_typed && action.passes_key ? evaluation.message().decoded_key(evaluation) : std::nullopt) {
+    rules::TextBuilder text(evaluation, &key_types);
+    deed.outgoing.key = (key->logical_type() == LogicalType::none ? text.add_plain(*key) : text.add_json(*key)).take();
+    bytes += deed.outgoing.key->size();
+  }
   for (const auto& [name, pattern] : action.headers)
     deed.outgoing.headers.emplace_back(name, pattern ? text_of(*pattern) : "");
+  bytes += value_types.size() + key_types.size();
+  if (!value_types.empty()) deed.outgoing.headers.emplace_back(kValueTypesHeader, std::move(value_types));
+  if (!key_types.empty()) deed.outgoing.headers.emplace_back(kKeyTypesHeader, std::move(key_types));
   if (allowance.messages == 0 || allowance.bytes < bytes)
     rules::fail("the message leads to too many actions, or too large ones");
   --allowance.messages;
   allowance.bytes -= bytes;
   return deed;
+}
+
+/// The index skips rules whose WHERE cannot be true, so those that FROM alone selects are looked up again.
+void note_missing_json(Plan& plan, const Book::Chapter& chapter, const Subject& subject,
+                       rules::Evaluation& evaluation) {
+  constexpr std::size_t kMostCounted = 100;
+  if (!evaluation.lacks_document() || evaluation.field(rules::Field::payload).is_missing()) return;
+  const auto found = subject.candidates(chapter.index, evaluation, false);
+  for (std::size_t i = 0; found && i < std::min(found->size(), kMostCounted); ++i)
+    if (const Entry* entry = chapter.entries[(*found)[i]]; entry->rule->statement.reads_document())
+      plan.without_json.push_back(entry);
 }
 
 void note_outcome(Plan& plan, const Entry* entry, Outcome outcome) {
@@ -59,6 +84,12 @@ std::optional<rules::Value> Subject::decoded_payload(rules::Evaluation& evaluati
     if (const rules::Value read = rules::read_json(payload, evaluation); !read.is_missing()) return read;
   const std::string topic = stored_in();
   return topic.empty() ? std::nullopt : circumstances.decode_payload(whole_name(tenant(), topic), evaluation);
+}
+
+std::optional<rules::Value> Subject::decoded_key(rules::Evaluation& evaluation) const {
+  const std::string_view key = evaluation.field(rules::Field::key).text();
+  const std::string topic = key.starts_with('\0') ? stored_in() : "";
+  return topic.empty() ? std::nullopt : circumstances.decode_key(whole_name(tenant(), topic), key, evaluation);
 }
 
 std::optional<rules::Index::Found> Subject::candidates(const rules::Index& index, rules::Evaluation& evaluation,
@@ -120,6 +151,7 @@ Plan try_plan(const Book::Chapter& chapter, const Subject& subject) {
     const Entry* const entry = chapter.entries[(*found)[i]];
     note_outcome(plan, entry, apply_rule(*entry->rule, evaluation, allowance));
   }
+  note_missing_json(plan, chapter, subject, evaluation);
   return plan;
 }
 
@@ -142,6 +174,7 @@ Plan make_plan(const Book::Chapter& chapter, const Subject& subject, rules::Budg
     note_outcome(plan, entry, std::move(outcome));
     ++i;
   }
+  note_missing_json(plan, chapter, subject, *evaluation);
   return plan;
 }
 

@@ -18,6 +18,7 @@ class Subject : public rules::Message {
   virtual std::vector<std::string> queues() const = 0;
   virtual std::string_view tenant() const = 0;
   std::optional<rules::Value> decoded_payload(rules::Evaluation& evaluation) const final;
+  std::optional<rules::Value> decoded_key(rules::Evaluation& evaluation) const final;
 
   /// The numbers of the rules that it may meet, in their order. Nothing when the budget was spent before that was
   /// known. Without `by_where` only their FROM counts.
@@ -88,6 +89,8 @@ Outcome apply_rule(const Rule& rule, rules::Evaluation& evaluation, Allowance& a
 struct Plan {
   /// Of the rules that have made rows, or have failed.
   std::vector<std::pair<const Entry*, Outcome>> outcomes = {};
+  /// The rules that wanted to read the payload, if it is not JSON.
+  std::vector<const Entry*> without_json = {};
   bool is_over_budget = false;
 };
 

@@ -6,6 +6,7 @@
 
 #include "config/suggest.hpp"
 #include "connect/driver/inbox.hpp"
+#include "model/decimal.hpp"
 #include "model/names.hpp"
 #include "model/tenant.hpp"
 #include "rules/fields.hpp"
@@ -33,6 +34,7 @@ Json json_of(const YamlNode& node) {
   if (node.kind != Is::scalar)
     return node.kind == Is::sequence ? Json(items) : node.kind == Is::mapping ? Json(members) : Json();
   const auto read = parse_json(node.text, 0);
+  if (is_json_number(node.text) && !(read && read->get<std::int64_t>())) return Json::Value(Json::Number{node.text});
   return read && !read->get<std::string>() ? *read : Json(node.text);
 }
 
@@ -96,6 +98,7 @@ class RuleReader {
     };
     made.payload = pattern_or("payload", "${.}");
     if (made.kind != Action::Kind::publish) made.key = pattern_or("key", "${key}");
+    made.passes_key = made.key && !member_named(how, "key");
     if (const YamlNode* it = member_named(how, "headers")) made.headers = headers(*it, false);
     if (const YamlNode* it = member_named(how, "retain")) made.retain = is_second(*it, "false", "true");
     return made;

@@ -14,6 +14,7 @@ struct Action {
   /// Of the first three. The target is an MQTT name, a topic, or a connector.
   std::optional<rules::Pattern> target = {}, key = {}, payload = {};
   bool retain = false;
+  bool passes_key = false;  ///< It has no `key` of its own.
   /// Without a pattern the header is removed.
   std::vector<std::pair<std::string, std::optional<rules::Pattern>>> headers = {};
 };

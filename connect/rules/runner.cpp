@@ -135,7 +135,7 @@ Verdict Runner::judge(ext::Message& message, WaitingRef waiting) {
   const LiveSubject subject(message, host_, circumstances);
   Plan plan = try_plan(*chapter, subject);
   if (!plan.is_over_budget && !circumstances.wants_more())
-    return plan.outcomes.empty() ? Verdict::pass : carry_out(plan, &message);
+    return plan.outcomes.empty() && plan.without_json.empty() ? Verdict::pass : carry_out(plan, &message);
   judge_elsewhere(std::make_shared<Written>(subject.written()), waiting ? waiting : postpone(message));
   return Verdict::later;
 }
@@ -253,6 +253,7 @@ Verdict Runner::verdict_of(const Plan& plan, ext::Message* message) {
 }
 
 Verdict Runner::carry_out(Plan& plan, ext::Message* message) {
+  for (const Entry* entry : plan.without_json) entry->figures->count(Figures::not_json, host_.broker());
   const Verdict verdict = verdict_of(plan, message);
   if (verdict == Verdict::refuse) return verdict;
   const bool sends = !message || !message->is_will();  // that may never be published
@@ -261,6 +262,10 @@ Verdict Runner::carry_out(Plan& plan, ext::Message* message) {
     if (outcome.rows > 0) entry->figures->count(Figures::passed, host_.broker());
     // Of a message that is dropped the outputs are all that is left.
     const bool is_vital = entry->rule->refuses_on_failure || verdict == Verdict::drop;
+    const auto outputs =
+        std::ranges::count_if(outcome.deeds, [](const Deed& it) { return it.action->target.has_value(); });
+    if (outcome.rows > 0 && outputs == 0) entry->figures->note_success();
+    const auto unsent = outputs > 1 ? std::make_shared<std::ptrdiff_t>(outputs) : nullptr;
     for (Deed& deed : outcome.deeds) {
       const Action& action = *deed.action;
       for (std::size_t i = 0; action.kind == Action::Kind::set_headers && i < action.headers.size(); ++i)
@@ -269,9 +274,11 @@ Verdict Runner::carry_out(Plan& plan, ext::Message* message) {
       if (!action.target || !sends) continue;
       if (message && !all) all = std::make_shared<Answer>(*message);
       if (message) all->expect(deed.outgoing, *message);
-      send(*entry, deed, [all, is_vital](const ext::Status& status, bool would_fail_again) {
-        if (all) all->take(would_fail_again && !is_vital ? ext::Status() : status);
-      });
+      send(*entry, deed,
+           [all, is_vital, unsent, figures = entry->figures](const ext::Status& status, bool would_fail_again) {
+             if (status && (!unsent || --*unsent == 0)) figures->note_success();
+             if (all) all->take(would_fail_again && !is_vital ? ext::Status() : status);
+           });
     }
   }
   return verdict;

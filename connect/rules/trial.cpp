@@ -4,6 +4,8 @@
 #include <algorithm>
 
 #include "connect/rules/live.hpp"
+#include "connect/values/scalars.hpp"
+#include "rules/json_text.hpp"
 
 namespace braid::connect::ruling {
 namespace {
@@ -47,12 +49,15 @@ bool is_as_expected(const YamlNode& expected, const Json& got) {
   if (expected.kind == YamlNode::Kind::null) return got == Json();
   if (expected.kind == YamlNode::Kind::scalar) {
     if (text) return *text == expected.text;
-    const Json read = parse_json(expected.text).value_or(Json(expected.text));
-    return read == got ||
-           (read.get<std::int64_t>() && Json(Json::Value(static_cast<double>(*read.get<std::int64_t>()))) == got);
+    const Json read = rules::parse_document(expected.text).value_or(Json(expected.text));
+    if (const auto* computed = got.get<double>(); computed && values::is_number(read))
+      return Decimal::parse(expected.text).value_or(Decimal()).to_double() == *computed;
+    return values::is_number(read) && values::is_number(got)
+               ? Decimal::parse(expected.text) == Decimal::parse(to_json(got))
+               : read == got;
   }
   if (text) {  // a payload
-    const auto read = parse_json(*text);
+    const auto read = rules::parse_document(*text);
     return read && !read->get<std::string>() && is_as_expected(expected, *read);
   }
   if (const auto* items = got.get<Json::Array>(); expected.kind == YamlNode::Kind::sequence)

@@ -23,6 +23,8 @@ void add_partitions(const ext::TopicInfo& topic, bool is_by_names, std::vector<I
 Connector::Connector(ext::Shard& shard, NodeShare& node, std::string name, std::function<void()> gone)
     : ground_(shard, node, std::move(name)), gone_(std::move(gone)) {
   ground_.stirred = [this] { measure_soon(); };
+  ground_.erred = [this] { health_.note_error(); };
+  if (exists()) leaders_ = ground_.broker.gather_leaders({});
   if (exists()) change({[](const Decide& decide) { decide({}, {}); }, [](const ext::Response&) {}});
 }
 
@@ -72,6 +74,7 @@ void Connector::conclude_change(const Fill& fill, const ext::Response& answer) {
       changes_.front().respond(final_answer);
       changes_.pop_front();
       if (!exists()) ground_.forget();
+      if (!exists()) leaders_.reset();
       if (!changes_.empty()) return void(ground_.shard.after(0, alive([this] { change_next(); })));
       exists() ? start_tasks() : gone_();
     });
@@ -86,7 +89,9 @@ void Connector::conclude_change(const Fill& fill, const ext::Response& answer) {
 
 void Connector::plan_for(Settings given, std::function<void(const Result<PlanRef, std::vector<Mistake>>&)> done) {
   const auto made = std::make_shared<Result<PlanRef, std::vector<Mistake>>>(PlanRef());
-  ground_.shard.offload([made, given = std::move(given)] { *made = make_plan(given); },
+  const Defaults defaults =
+      exists() && !ground_.stored(Ground::kCurrentDefaults) ? Defaults::earlier : Defaults::current;
+  ground_.shard.offload([made, defaults, given = std::move(given)] { *made = make_plan(given, defaults); },
                         alive([made, done] { done(*made); }));
 }
 
@@ -94,6 +99,7 @@ void Connector::start_from_state(std::function<void()> then) {
   const auto planned = [this, then](const Result<PlanRef, std::vector<Mistake>>& plan) {
     plan_ = plan.value_or(nullptr);
     mistakes_ = plan ? "" : describe_mistakes(plan.error());
+    health_.set_broken(!plan && exists());
     inputs_.clear();
     if (!plan && exists()) ground_.say("it cannot run: " + mistakes_, true);
     if (!plan) return then();
@@ -110,6 +116,7 @@ void Connector::start_tasks() {
   measure_soon();
   if (plan_) remember_storing_topics();
   if (!plan_ || wanted() != "running") return;
+  ground_.forget_warnings();
   const Turn turn = ground_.node.take_turn(ground_.name);
   const auto make = is_sink(*plan_->preset) ? make_sink_task : make_source_task;
   while (std::ssize(tasks_) < plan_->options.number("tasks"))
@@ -212,6 +219,7 @@ void Connector::forget_deleted_topics(std::vector<Input> read_before) {
         ground_.put_offset(transaction, Ground::kPosition, each, -1);
         ground_.put_landmark(transaction, each, 0, std::nullopt);
         ground_.put_ends(transaction, each, {});
+        ground_.put_offset(transaction, Ground::kRefused, each, -1);
       }
     });
     ground_.broker.find_offset(topic, 0, ext::Broker::kLatest,

@@ -4,6 +4,7 @@
 // a transaction is committed, and it starts from that state, as it does after a crash or on another node.
 #pragma once
 
+#include "connect/runtime/health.hpp"
 #include "connect/runtime/running_task.hpp"
 
 namespace braid::connect {
@@ -21,6 +22,8 @@ class Connector : private Mortal {
   // connector_status.cpp
   void describe(bool with_details, std::function<void(Json)> done);
   Json logs(std::uint64_t after) const;
+  /// Waits up to `within_ms` for the first attempt of each task. `done` gets the error of one that failed, if any.
+  void await_start(std::int64_t within_ms, std::function<void(std::string)> done);
 
   // connector_changes.cpp
   /// `wanted`: of a new one.
@@ -30,6 +33,8 @@ class Connector : private Mortal {
   void set_wanted(std::string wanted, Respond respond);
   void reset(Json where, Respond respond);
   void replay_dead_letters(Respond respond);
+  /// Lets the messages before which it holds become dead letters.
+  void stop_holding(Respond respond);
   void probe_target(Respond respond);
   void take_call(const ext::Request& request, std::string path, Respond respond);
 
@@ -63,10 +68,13 @@ class Connector : private Mortal {
     Input input;
     std::int64_t position = 0, end = 0;
     std::int64_t gone = 0;  ///< offsets before these that it has not read
+    std::int64_t expiring = 0;
   };
   void measure(std::function<void(const std::vector<Measured>&)> done);
   void measure_soon();
   std::string state() const;
+  std::string error() const;
+  bool is_holding() const;
   Json::Array source_positions() const;
   std::vector<std::string> missing_topics() const;
 
@@ -82,6 +90,8 @@ class Connector : private Mortal {
   void reset_source(std::span<const Json> places, const Decide& decide);
 
   Ground ground_;
+  ConnectorHealth health_{ground_, [this] { return is_holding(); }};
+  ext::Lease leaders_;  ///< Held while it exists, or is about to.
   const std::function<void()> gone_;
   PlanRef plan_;
   std::string mistakes_;  ///< why there is none: its settings are not those of this version

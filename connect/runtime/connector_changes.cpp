@@ -41,7 +41,12 @@ void Connector::apply(Settings given, bool must_be_new, std::string wanted_at_fi
   if (is_at_rest() && exists() && given == before) return respond(result_of(ground_.name, "unchanged"));
   const auto prepare = [=, this](const Decide& decide) {
     plan_for(given, [=, this](const Result<PlanRef, std::vector<Mistake>>& plan) {
-      plan ? apply_plan(*plan, must_be_new, wanted_at_first, decide) : decide({}, refusal_of(plan.error()));
+      if (!plan) return decide({}, refusal_of(plan.error()));
+      if (exists()) return apply_plan(*plan, must_be_new, wanted_at_first, decide);
+      leaders_ = ground_.broker.gather_leaders(alive([=, this](const ext::Status& status) {
+        status ? apply_plan(*plan, must_be_new, wanted_at_first, decide)
+               : decide({}, problem(503, "not_changed", status.text));
+      }));
     });
   };
   change({prepare, std::move(respond), true});
@@ -64,6 +69,7 @@ void Connector::apply_plan(const PlanRef& plan, bool must_be_new, const std::str
   const Fill fill = [=, this](ext::Transaction& transaction) {
     transaction.put(ground_.key(Ground::kSettings), to_json(settings_json(plan->given)));
     if (is_new) transaction.put(ground_.key(Ground::kWanted), wanted_at_first);
+    if (is_new) transaction.put(ground_.key(Ground::kCurrentDefaults), "current");
   };
   const ext::Response answer = is_new ? result_of(plan->name, "created", 201) : result_of(plan->name, "changed");
   if (!is_new) ground_.say("its settings are changed");
@@ -217,6 +223,18 @@ void Connector::replay_dead_letters(Respond respond) {
     aim_at(std::move(aims), Ground::kReplayUntil, {}, result_of(ground_.name, "replaying"), decide);
   };
   change({prepare, std::move(respond)});
+}
+
+void Connector::stop_holding(Respond respond) {
+  if (!is_holding()) return respond(result_of(ground_.name, "not holding"));
+  measure([this, respond](const std::vector<Measured>& measured) {
+    std::vector<Input> backlog;
+    for (const Measured& each : measured)
+      if (!each.input.is_replay) backlog.emplace_back(each.input).until = each.end;
+    ground_.say("it continues, and refused messages become dead letters");
+    for (const auto& each : tasks_) each->stop_holding(backlog);
+    respond(result_of(ground_.name, "continuing"));
+  });
 }
 
 // -- what changes nothing ---------------------------------------------------------------------------------------------

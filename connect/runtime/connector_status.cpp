@@ -24,11 +24,16 @@ void Connector::measure(std::function<void(const std::vector<Measured>&)> done) 
       it.position = ground_.offset(Ground::kind_of(it.input), it.input).value_or(0);
       it.end = std::max(std::min(end, it.input.until), it.position);
       if (it.position == it.end) return next();
+      const auto have_expiring = alive([all, &it, next](std::int64_t offset) {
+        it.expiring = std::clamp(offset, it.position, it.end) - it.position;
+        next();
+      });
       ground_.broker.find_offset(it.input.topic.name, it.input.partition, ext::Broker::kEarliest,
-                                 alive([all, &it, next](const ext::Status&, std::int64_t first) {
+                                 alive([this, &it, have_expiring](const ext::Status&, std::int64_t first) {
                                    it.gone = std::clamp(first, it.position, it.end) - it.position;
                                    it.position += it.gone;
-                                   next();
+                                   ground_.broker.find_expiring(it.input.topic.name, it.input.partition, first, it.end,
+                                                                have_expiring);
                                  }));
     };
     ground_.broker.find_offset(input.topic.name, input.partition, ext::Broker::kLatest, alive(have_end));
@@ -36,9 +41,13 @@ void Connector::measure(std::function<void(const std::vector<Measured>&)> done) 
   const auto measure_these = [this, all, step, done](const std::vector<Input>& inputs) {
     for (const Input& each : inputs) all->push_back({each});
     for_each_step(all->size(), kMeasuredAtOnce, step, [this, all, done] {
-      std::int64_t lag = 0;
-      for (const Measured& each : *all) lag += each.end - each.position;
+      std::int64_t lag = 0, expiring = 0;
+      for (const Measured& each : *all) {
+        lag += each.end - each.position;
+        expiring += each.expiring;
+      }
       *ground_.lag = lag;
+      *ground_.expiring = expiring;
       done(*all);
     });
   };
@@ -62,6 +71,21 @@ std::string Connector::state() const {
   if (*ground_.failing != 0) return "retrying";
   const bool have_begun = std::ranges::all_of(tasks_, [](const auto& each) { return each->has_begun(); });
   return tasks_.empty() || !have_begun ? "starting" : "running";
+}
+
+std::string Connector::error() const {
+  for (const auto& each : tasks_)
+    if (!each->error().empty()) return each->error();
+  return mistakes_;
+}
+
+bool Connector::is_holding() const {
+  return std::ranges::any_of(tasks_, [](const auto& each) { return each->is_holding(); });
+}
+
+void Connector::await_start(std::int64_t within_ms, std::function<void(std::string)> done) {
+  if (!exists() || (is_at_rest() && state() != "starting") || within_ms <= 0) return done(error());
+  ground_.shard.after(kDescribeAgainMs, alive([=, this] { await_start(within_ms - kDescribeAgainMs, done); }));
 }
 
 Json::Array Connector::source_positions() const {
@@ -92,10 +116,8 @@ void Connector::describe(bool with_details, std::function<void(Json)> done) {
     const Settings given = plan_ ? plan_->given : settings();
     const Preset* const preset = given.contains("type") ? find_preset(given.at("type")) : nullptr;
     const bool has_lag = plan_ && is_sink(*preset);
-    std::string error = mistakes_;
     Json::Array tasks, positions = plan_ && !has_lag ? source_positions() : Json::Array(), notes;
     for (const auto& each : tasks_) {
-      if (error.empty()) error = each->error();
       const char* const how = !each->error().empty() ? "retrying" : each->has_begun() ? "running" : "starting";
       tasks.push_back(
           Json::Object{{"task", std::int64_t{std::ssize(tasks)}}, {"state", how}, {"error", each->error()}});
@@ -105,11 +127,14 @@ void Connector::describe(bool with_details, std::function<void(Json)> done) {
     for (const Measured& each : measured)
       each.input.is_replay ? replaying += each.end - each.position : gone += each.gone;
     if (gone != 0) notes.push_back(std::to_string(gone) + " offsets were deleted that it has not delivered");
+    for (std::string& each : ground_.notes()) notes.emplace_back(std::move(each));
     Json::Object it{{"name", ground_.name},
                     {"type", given.contains("type") ? given.at("type") : ""},
                     {"direction", preset ? direction_of(*preset) : ""},
                     {"state", state()},
-                    {"error", error},
+                    {"error", error()},
+                    {"failing", health_.is_failing()},
+                    {"holding", is_holding()},
                     {"notes", std::move(notes)},
                     {"node", ground_.shard.node()},
                     {"shard", static_cast<std::int64_t>(ground_.shard.index())},
@@ -121,6 +146,10 @@ void Connector::describe(bool with_details, std::function<void(Json)> done) {
                     {"replaying", replaying},
                     {"failures", ground_.failures->load()},
                     {"missed", ground_.missed->load()},
+                    {"gaps", ground_.gaps->load()},
+                    {"ignored_fields", ground_.ignored_values->load()},
+                    {"expiring", has_lag ? Json(ground_.expiring->load()) : Json()},
+                    {"earlier_defaults", plan_ && plan_->defaults == Defaults::earlier},
                     {"dead_letter_topic", plan_ ? plan_->dead_letters : ""},
                     {"tasks", std::move(tasks)},
                     {"settings", settings_json(shown_settings(given))}};

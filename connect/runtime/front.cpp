@@ -36,7 +36,10 @@ void define_connect(ext::Definition& it) {
       "shards", 8, 1, 256, "The number of shards that the connectors are spread over. It is fixed at the first start.");
   const auto memory = it.size_bytes("memory", 0, 0, INT64_MAX,
                                     "The memory limit for all tasks of a node. 0: an eighth of the memory budget.");
-  set_files_root(it.text("files", "", "The folder below which connectors may read and write files. Empty: none."));
+  const std::string usual_files = ext::BuiltInDefinition::of(it).data_directory() + "/files";
+  const std::string files =
+      it.text("files", usual_files, "The folder below which connectors may read and write files. Empty: none.");
+  set_files_root(files, files == usual_files);
   set_secrets_folder(it.text("secrets", "/run/secrets", "The folder below which ${file:PATH} may read. Empty: none."));
   it.go_on_when_slow();
   it.take_requests_of_all();
@@ -68,19 +71,36 @@ void Front::answer_ours(const ext::Request& request, std::span<const std::string
     return with_plans(request.body, respond, [this, respond](const auto& plans) { probe_all(plans, respond); });
   if (what != "POST validate")
     return respond(problem(404, "not_found", "there is no such path, or not for this method"));
-  with_plans(request.body, respond, [respond](const std::vector<PlanRef>& plans) {
-    Json::Array all;
-    for (const PlanRef& each : plans) all.push_back(Json::Object{{"name", each->name}, {"result", "valid"}});
-    respond(json_answer(connectors_json(std::move(all))));
-  });
+  with_plans(request.body, respond, [this, respond](const auto& plans) { validate(plans, respond); });
 }
 
+void Front::validate(const std::vector<PlanRef>& plans, const Respond& respond) {
+  compute(
+      [plans] {
+        Json::Array all;
+        for (const PlanRef& each : plans) {
+          Json::Object result{{"name", each->name}, {"result", "valid"}};
+          if (std::string obstacle = Worker(each, 0, {}).check_node(); !obstacle.empty())
+            result.emplace_back("problem", std::move(obstacle));
+          all.emplace_back(std::move(result));
+        }
+        return json_answer(connectors_json(std::move(all)));
+      },
+      respond);
+}
+
+/// The shards are created for the first connector.
 void Front::pass_on(const std::string& name, ext::Request request, Respond respond) {
-  host_.broker().ask(
-      extension_, shard_of(name, host_.broker().shards()), std::move(request), [respond](ext::Response answer) {
-        respond(answer.is_json ? std::move(answer)
-                               : problem(answer.status, "unavailable", "the connectors are starting; try again"));
-      });
+  const bool defines = request.method == "PUT" && !request.is_of_anybody && parts_of(request.path).size() == 3;
+  if (!defines && host_.broker().shards() == 0) return respond(no_such_connector(name));
+  const auto send = [this, name, request = std::move(request), respond](const ext::Status& status) {
+    if (!status) return respond(problem(503, "unavailable", status.text));
+    host_.broker().ask(extension_, shard_of(name, host_.broker().shards()), request, [respond](ext::Response answer) {
+      respond(answer.is_json ? std::move(answer)
+                             : problem(answer.status, "unavailable", "the connectors are starting; try again"));
+    });
+  };
+  defines ? ext::BuiltInBroker::of(host_.broker()).create_shards(send) : send({});
 }
 
 void Front::ask(const std::string& name, std::string method, const std::string& rest, std::string body, Respond respond,
@@ -96,7 +116,7 @@ void Front::compute(std::function<ext::Response()> work, Respond respond) {
 }
 
 void Front::list(std::function<Json(Json::Array)> shape, const Respond& respond) {
-  const auto answers = std::make_shared<std::vector<ext::Response>>(std::max<std::size_t>(host_.broker().shards(), 1));
+  const auto answers = std::make_shared<std::vector<ext::Response>>(host_.broker().shards());
   const auto step = [this, answers](std::size_t i, const std::function<void()>& next) {
     host_.broker().ask(extension_, i, {"GET", "/v1/connectors", {}, {}, {}}, [answers, i, next](ext::Response answer) {
       (*answers)[i] = std::move(answer);
@@ -139,7 +159,7 @@ void Front::apply(const std::vector<PlanRef>& plans, const Respond& respond) {
       next();
     });
   };
-  for_each_step(plans.size(), kAskedAtOnce, step, [plans, answers, respond] {
+  for_each_step(plans.size(), kAskedAtOnce, step, [this, plans, answers, respond] {
     Json::Array all;
     for (const ext::Response& each : *answers) {
       Json said = parse_json(each.body).value_or({});
@@ -147,8 +167,27 @@ void Front::apply(const std::vector<PlanRef>& plans, const Respond& respond) {
         return respond(problem(each.status, said.text("code"), plans[all.size()]->name + ": " + said.text("detail")));
       all.push_back(std::move(said));
     }
-    respond(json_answer(connectors_json(std::move(all))));
+    report_starts(std::move(all), respond);
   });
+}
+
+/// A connector that cannot start is stored all the same, since its target may only be down for a while.
+void Front::report_starts(Json::Array results, const Respond& respond) {
+  const auto all = std::make_shared<Json::Array>(std::move(results));
+  const std::int64_t deadline_us = host_.now_us() + 1000 * kLongestStartMs;
+  const auto step = [this, all, deadline_us](std::size_t i, const std::function<void()>& next) {
+    const auto answered = [all, i, next](const ext::Response& answer) {
+      if (std::string error = parse_json(answer.body).value_or({}).text("error"); !error.empty()) {
+        Json::Object result = *(*all)[i].get<Json::Object>();
+        result.emplace_back("problem", std::move(error));
+        (*all)[i] = std::move(result);
+      }
+      next();
+    };
+    ask((*all)[i].text("name"), "GET", "/start", "", answered,
+        {{"within_ms", std::to_string((deadline_us - host_.now_us()) / 1000)}});
+  };
+  for_each_step(all->size(), kAskedAtOnce, step, [all, respond] { respond(json_answer(connectors_json(*all))); });
 }
 
 void Front::probe_all(const std::vector<PlanRef>& plans, const Respond& respond) {

@@ -27,6 +27,8 @@ class Front {
   void with_plans(const std::string& file, const Respond& respond,
                   std::function<void(const std::vector<PlanRef>&)> then);
   void apply(const std::vector<PlanRef>& plans, const Respond& respond);
+  void report_starts(Json::Array results, const Respond& respond);
+  void validate(const std::vector<PlanRef>& plans, const Respond& respond);
   void probe_all(const std::vector<PlanRef>& plans, const Respond& respond);
 
   ext::Host& host_;

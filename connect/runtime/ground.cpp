@@ -43,7 +43,7 @@ std::size_t NodeShare::bytes_of_task(const ext::Broker& broker) const {
 
 Ground::Ground(ext::Shard& its_shard, NodeShare& its_node, std::string its_name)
     : shard(its_shard),
-      broker(shard.broker()),
+      broker(ext::BuiltInBroker::of(shard.broker())),
       node(its_node),
       name(std::move(its_name)),
       messages(broker.counter("messages", "Messages that were delivered and committed.", {{"connector", name}})),
@@ -53,7 +53,13 @@ Ground::Ground(ext::Shard& its_shard, NodeShare& its_node, std::string its_name)
       failures(broker.counter("failures", "Retried attempts.", {{"connector", name}})),
       missed(broker.counter("missed", "Offsets that were deleted before they were read.", {{"connector", name}})),
       lag(broker.gauge("lag", "A sink's lag: offsets after its committed positions.", {{"connector", name}})),
-      failing(broker.gauge("failing", "Tasks whose last attempt has failed.", {{"connector", name}})) {}
+      failing(broker.gauge("failing", "Tasks whose last attempt has failed.", {{"connector", name}})),
+      gaps(broker.counter("gaps", "Times that a source could not continue where it had stopped.",
+                          {{"connector", name}})),
+      ignored_values(broker.counter("ignored_fields", "Fields that were left out because they have no column.",
+                                    {{"connector", name}})),
+      expiring(broker.gauge("expiring", "Unread offsets that are in the last fifth of their retention.",
+                            {{"connector", name}})) {}
 
 std::optional<std::string> Ground::stored(std::string_view what) const {
   const auto found = shard.state().find(key(what));
@@ -112,8 +118,36 @@ void Ground::put_ends(ext::Transaction& transaction, const Input& input, const s
 }
 
 void Ground::forget() {
-  for (const auto& each : {messages, bytes, filtered, dead_letters, failures, missed, lag}) *each = 0;
+  for (const auto& each :
+       {messages, bytes, filtered, dead_letters, failures, missed, lag, gaps, ignored_values, expiring})
+    *each = 0;
+  noticed_ = {};
   lines_.clear();
+}
+
+void Ground::take_notices(Notices notices) {
+  *gaps += std::ssize(notices.gaps);
+  *ignored_values += notices.ignored_values;
+  for (const std::string& each : notices.gaps) say(each, true);
+  if (!notices.gaps.empty()) noticed_.gaps = {format_moment(shard.time_ms()) + ": " + notices.gaps.back()};
+  for (const std::string& each : notices.warnings)
+    if (noticed_.warnings.size() < Notices::kMostKept && noticed_.warnings.insert(each).second) say(each, true);
+  for (const std::string& each : notices.ignored_fields)
+    if (noticed_.ignored_fields.size() < Notices::kMostKept && noticed_.ignored_fields.insert(each).second)
+      say("the field '" + each + "' has no column, and is left out", true);
+}
+
+void Ground::forget_warnings() {
+  noticed_ = {.gaps = std::move(noticed_.gaps)};
+}
+
+std::vector<std::string> Ground::notes() const {
+  std::vector<std::string> all = noticed_.gaps;
+  all.insert(all.end(), noticed_.warnings.begin(), noticed_.warnings.end());
+  std::string names;
+  for (const std::string& each : noticed_.ignored_fields) names.append(names.empty() ? "" : ", ").append(each);
+  if (!names.empty()) all.push_back("these fields have no column, and are left out: " + names);
+  return all;
 }
 
 void Ground::say(std::string text, bool is_warning) {

@@ -56,7 +56,7 @@ class Ground {
   Ground(ext::Shard& its_shard, NodeShare& its_node, std::string its_name);
 
   ext::Shard& shard;
-  ext::Broker& broker;
+  ext::BuiltInBroker& broker;
   NodeShare& node;
   const std::string name;
 
@@ -81,6 +81,10 @@ class Ground {
   void put_ends(ext::Transaction& transaction, const Input& input, const std::set<std::int64_t>& offsets) const;
   static constexpr std::string_view kSettings = "settings", kWanted = "wanted";
   static constexpr std::string_view kPosition = "position/", kReplayed = "replayed/", kReplayUntil = "until/";
+  /// It is stored with every new connector. Without it, the connector has Defaults::earlier.
+  static constexpr std::string_view kCurrentDefaults = "defaults";
+  /// Before the number of refused messages that directly precede a position.
+  static constexpr std::string_view kRefused = "refused/";
   /// Before a topic to which a route has led some of `from.names`.
   static constexpr std::string_view kStoring = "storing/";
   static std::string_view kind_of(const Input& input) { return input.is_replay ? kReplayed : kPosition; }
@@ -97,11 +101,21 @@ class Ground {
   const std::deque<Line>& lines() const { return lines_; }
 
   const std::shared_ptr<ext::Metric> messages, bytes, filtered, dead_letters, failures, missed, lag, failing;
-  /// Something has happened that bears on the last two.
+  const std::shared_ptr<ext::Metric> gaps, ignored_values, expiring;
+  /// Something has happened that bears on `lag` or `failing`.
   std::function<void()> stirred;
+  /// A task has reported an error.
+  std::function<void()> erred;
+
+  /// Logs and counts what a driver has reported, and keeps it for `notes`.
+  void take_notices(Notices notices);
+  /// Its tasks start again, and will repeat what still holds.
+  void forget_warnings();
+  std::vector<std::string> notes() const;
 
  private:
   std::deque<Line> lines_;  ///< the last ones
+  Notices noticed_;         ///< Of its gaps, only the last.
 };
 
 }  // namespace braid::connect

@@ -70,6 +70,12 @@ void Keeper::answer_about(Connector& connector, const ext::Request& request, con
   if (what == "GET logs")
     return respond(json_answer(connector.logs(
         static_cast<std::uint64_t>(after == request.query.end() ? 0 : parse_integer(after->second).value_or(0)))));
+  if (const auto within = request.query.find("within_ms"); what == "GET start" && within != request.query.end())
+    return connector.await_start(std::min(parse_integer(within->second).value_or(0), kLongestStartMs),
+                                 [respond](const std::string& error) {
+                                   respond(json_answer(Json::Object{{"error", error}}));
+                                 });
+  if (what == "POST continue") return connector.stop_holding(respond);
   if (what == "DELETE") return connector.remove(respond);
   if (what == "POST pause") return connector.set_wanted("paused", respond);
   if (what == "POST stop") return connector.set_wanted("stopped", respond);

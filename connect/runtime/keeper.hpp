@@ -7,6 +7,9 @@
 
 namespace braid::connect {
 
+/// How long `apply` waits to report whether the connectors of a file have started.
+inline constexpr std::int64_t kLongestStartMs = 2000;
+
 class Keeper {
  public:
   Keeper(ext::Shard& shard, std::shared_ptr<NodeShare> node);

@@ -11,6 +11,7 @@
 #include "config/suggest.hpp"
 #include "config/units.hpp"
 #include "connect/driver/inbox.hpp"
+#include "connect/values/conversion.hpp"
 #include "model/names.hpp"
 
 namespace braid::connect {
@@ -109,18 +110,27 @@ std::vector<std::string_view> secrets_in(std::string_view text) {
   return found;
 }
 
+constexpr std::pair<std::string_view, std::string_view> kEarlierDefaults[] = {
+    {"escape_formulas", "false"}, {"round", "true"}, {"time_zone", "target"}};
+
 /// Makes Options of settings.
 class Filling {
  public:
   /// With `secrets` references are read; without, what rests on one is taken on trust.
-  Filling(const Preset& preset, const Settings& given, std::vector<std::string>* secrets)
+  Filling(const Preset& preset, const Settings& given, Defaults defaults, std::vector<std::string>* secrets)
       : preset_(preset), schema_(schema_of(preset)), secrets_(secrets) {
     for (const auto& [name, text] : given) take_given(name, text);
     for (const Option& each : schema_)
       if (!each.name.ends_with('*') && !given.contains(each.name)) take_usual(each);
     for (const auto& [name, text] : preset.usual)
       if (!given.contains(name)) values.insert_or_assign(std::string(name), with_others(name, text));
+    for (const auto& [name, text] : kEarlierDefaults)
+      if (defaults == Defaults::earlier && !given.contains(name) && values.contains(name))
+        values[std::string(name)] = text;
     for (auto& [name, text] : values) convert(name, text);
+    if (const auto zone = values.find("time_zone");
+        zone != values.end() && !unread_.contains("time_zone") && !values::Conversion::is_time_zone(zone->second))
+      mistakes.push_back({"time_zone", "expected UTC, an offset such as +08:00, or target"});
     if (mistakes.empty() && preset.driver->check) ask_driver();
   }
 
@@ -279,12 +289,12 @@ std::optional<Mistake> check_whole(const Settings& given) {
 
 }  // namespace
 
-Result<PlanRef, std::vector<Mistake>> make_plan(const Settings& given) {
+Result<PlanRef, std::vector<Mistake>> make_plan(const Settings& given, Defaults defaults) {
   if (const auto mistake = check_whole(given)) return Unexpected{std::vector{*mistake}};
   const Preset& preset = *find_preset(given.find("type")->second);
-  Filling filled(preset, given, nullptr);
+  Filling filled(preset, given, defaults, nullptr);
   if (!filled.mistakes.empty()) return Unexpected{filled.mistakes};
-  const auto plan = std::make_shared<Plan>(Plan{given, &preset, Options(std::move(filled.values))});
+  const auto plan = std::make_shared<Plan>(Plan{given, &preset, Options(std::move(filled.values)), defaults});
   plan_common(*plan, filled.mistakes);
   is_sink(preset) ? plan_sink(*plan, filled.mistakes) : plan_source(*plan, filled.mistakes);
   if (!filled.mistakes.empty()) return Unexpected{filled.mistakes};
@@ -296,7 +306,7 @@ void set_secrets_folder(std::string folder) {
 }
 
 Options resolve_options(const Plan& plan, std::vector<std::string>& secrets) {
-  Filling filled(*plan.preset, plan.given, &secrets);
+  Filling filled(*plan.preset, plan.given, plan.defaults, &secrets);
   // One may be a part of another, whose rest would be left to be seen.
   std::ranges::sort(secrets, std::greater(), [](const std::string& each) { return each.size(); });
   if (!filled.mistakes.empty()) throw Unavailable(describe_mistakes(filled.mistakes));

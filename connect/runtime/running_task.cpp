@@ -1,6 +1,7 @@
 // Braid, Apache-2.0.
 #include "connect/runtime/running_task.hpp"
 
+#include <algorithm>
 #include "config/units.hpp"
 
 namespace braid::connect {
@@ -82,32 +83,51 @@ void RunningTask::show_error(std::string error, const char* outlook) {
   if (error_.empty()) ++*ground_.failing;
   if (error != error_) ground_.say("task " + std::to_string(index_) + outlook + error, true);
   error_ = std::move(error);
+  ground_.erred();
 }
 
 void RunningTask::look_for_hold_up() {
   if (std::string why = worker_->take_hold_up(); !why.empty()) show_error(std::move(why), " waits: ");
 }
 
-void RunningTask::fail(std::string error, std::function<void()> again) {
-  if (is_ending_) return have_ended();
+void RunningTask::take_notices() {
+  Notices notices = worker_->notices.take();
+  std::erase_if(notices.gaps, [this](const std::string& each) { return std::ranges::count(gaps_, each) != 0; });
+  if (gaps_.size() >= Notices::kMostKept) gaps_.clear();
+  gaps_.insert(gaps_.end(), notices.gaps.begin(), notices.gaps.end());
+  ground_.take_notices(std::move(notices));
+}
+
+std::string RunningTask::why_holding(std::string_view first_reason) const {
+  return std::to_string(refusal_limit_) +
+         " messages in a row were refused, so it holds its position until that is fixed or `braid connect continue " +
+         plan_->name + "` is run: " + std::string(first_reason);
+}
+
+std::int64_t RunningTask::note_failure(std::string error) {
   has_begun_ = true;
   ++*ground_.failures;
   show_error(std::move(error), " will try again: ");
   pause_ms_ =
       std::min(std::max(2 * pause_ms_, plan_->options.number("retry.first")), plan_->options.number("retry.most"));
+  ground_.stirred();
   // Not all tasks come back to a server in the same moment.
-  const auto earlier_ms =
-      static_cast<std::int64_t>(ground_.shard.random() % static_cast<std::uint64_t>(pause_ms_ / 4 + 1));
+  return pause_ms_ - static_cast<std::int64_t>(ground_.shard.random() % static_cast<std::uint64_t>(pause_ms_ / 4 + 1));
+}
+
+void RunningTask::fail(std::string error, std::function<void()> again) {
+  if (is_ending_) return have_ended();
   ++pausing_;
-  ground_.shard.after(pause_ms_ - earlier_ms, alive([this, again] {
+  ground_.shard.after(note_failure(std::move(error)), alive([this, again] {
                         --pausing_;
                         if (!is_ending_) again();
                       }));
-  ground_.stirred();
 }
 
 void RunningTask::succeed(bool has_progressed) {
   has_begun_ = true;
+  if (is_holding()) return;
+  if (has_progressed) gaps_.clear();
   if (has_progressed && pausing_ == 0) pause_ms_ = 0;
   if (error_.empty() || pausing_ != 0) return;
   error_.clear();

@@ -43,6 +43,11 @@ class RunningTask : protected Mortal {
   const std::string& error() const { return error_; }
   bool has_begun() const { return has_begun_; }
 
+  /// Whether it waits before a run of refused messages.
+  virtual bool is_holding() const = 0;
+  /// Lets those messages become dead letters. For a sink that applies to the inputs up to their `until`.
+  virtual void stop_holding(std::span<const Input> backlog) = 0;
+
  protected:
   /// Does what can be done now.
   virtual void advance() = 0;
@@ -51,6 +56,12 @@ class RunningTask : protected Mortal {
 
   /// `again` runs after a pause; not when the task ends, and then that is all.
   void fail(std::string error, std::function<void()> again);
+  /// Counts and shows a failure, and returns how long to pause.
+  std::int64_t note_failure(std::string error);
+  /// The error of a task that holds its position.
+  std::string why_holding(std::string_view first_reason) const;
+  /// Passes on what the driver has reported.
+  void take_notices();
   /// Before a failure that has got further than the last: its pause is half as long, not twice.
   void shorten_pause() { pause_ms_ /= 4; }
   /// Without progress the next pause is longer still: a source may open, and fail again at once.
@@ -70,11 +81,13 @@ class RunningTask : protected Mortal {
   const std::size_t index_;
   const std::shared_ptr<ext::Thread> thread_;
   const std::shared_ptr<Worker> worker_;
+  const std::size_t refusal_limit_ = static_cast<std::size_t>(plan_->options.number("hold_after"));
 
  private:
   void show_error(std::string error, const char* outlook);
 
   std::string error_;
+  std::vector<std::string> gaps_;  ///< Since its last progress. Each retry finds them again.
   std::int64_t pause_ms_ = 0, held_bytes_ = 0, most_letter_bytes_ = 0;
   std::size_t pausing_ = 0;
   bool has_begun_ = false, is_ending_ = false;

@@ -9,6 +9,9 @@
 //
 // A topic that is not synced may lose its end, and give those offsets to other records. So a lane first fetches the
 // landmark of its position.
+//
+// A batch that ends in a long run of refusals is cut before that run. Its lane then holds: it drops what it has read
+// ahead, and after a pause reads from there again.
 #include <algorithm>
 #include <list>
 
@@ -44,6 +47,10 @@ struct Lane {
   bool is_hungry = false;            ///< it waits for its turn to fetch
   bool is_busy = false;              ///< a batch of it is not committed
   bool is_gone = false;
+  std::size_t refusals = 0;       ///< Dead letters in a row, directly before its position.
+  std::int64_t waived_until = 0;  ///< Before this offset it does not hold.
+  bool is_holding = false;
+  std::uint64_t pause = 0;  ///< The timer of a lane that holds.
 };
 using LaneRef = std::shared_ptr<Lane>;
 
@@ -62,12 +69,26 @@ class SinkTask final : public RunningTask {
       if (lanes_.insert(before.extract(key)).inserted) continue;
       const std::int64_t position = ground_.offset(Ground::kind_of(each), each).value_or(0);
       const std::set<std::int64_t> ends = ground_.ends(each);
-      ask_for_more(lanes_[key] = std::make_shared<Lane>(Lane{
-                       each, position, {ends.upper_bound(position), ends.end()}, ground_.landmark(each, position)}));
+      const LaneRef lane = lanes_[key] = std::make_shared<Lane>(
+          Lane{each, position, {ends.upper_bound(position), ends.end()}, ground_.landmark(each, position)});
+      lane->refusals = static_cast<std::size_t>(ground_.offset(Ground::kRefused, each).value_or(0));
+      ask_for_more(lane);
     }
     for (const auto& [key, lane] : before) drop_lane(lane);
     // A batch of nothing opens the driver: what is wrong is known before there is a message.
     if (!std::exchange(has_opened_, true)) write({nullptr, std::make_shared<SinkBatch>()});
+    advance();
+  }
+
+  bool is_holding() const override { return holding_lanes_ != 0; }
+
+  void stop_holding(std::span<const Input> backlog) override {
+    for (const Input& each : backlog) {
+      const auto found = lanes_.find({each.topic.id, each.partition, false});
+      if (found == lanes_.end()) continue;
+      found->second->waived_until = each.until;
+      end_pause(found->second);
+    }
     advance();
   }
 
@@ -85,7 +106,14 @@ class SinkTask final : public RunningTask {
 
   void drop_lane(const LaneRef& lane) {
     lane->is_gone = true;
-    ground_.shard.cancel(lane->fetch);
+    ground_.shard.cancel(lane->pause);
+    drop_read_ahead(lane);
+    if (std::exchange(lane->is_holding, false) && --holding_lanes_ == 0 && !is_writing_ && !is_committing_) succeed();
+  }
+
+  void drop_read_ahead(const LaneRef& lane) {
+    ground_.shard.cancel(std::exchange(lane->fetch, 0));
+    lane->count = lane->bytes = 0;
     for (const Lane::Part& part : std::exchange(lane->parts, {}))
       count_memory(-static_cast<std::int64_t>(part.fetched->bytes));
     filled_.remove(lane);
@@ -114,7 +142,9 @@ class SinkTask final : public RunningTask {
   // -- reading --------------------------------------------------------------------------------------------------------
 
   void ask_for_more(const LaneRef& lane) {
-    if (lane->fetch != 0 || lane->is_hungry || has_whole_batch(*lane) || lane->read_to >= lane->input.until) return;
+    if (lane->fetch != 0 || lane->pause != 0 || lane->is_hungry || has_whole_batch(*lane) ||
+        lane->read_to >= lane->input.until)
+      return;
     lane->is_hungry = true;
     hungry_.push_back(lane);
   }
@@ -127,7 +157,7 @@ class SinkTask final : public RunningTask {
       const LaneRef lane = std::move(hungry_.front());
       hungry_.pop_front();
       lane->is_hungry = false;
-      if (lane->is_gone) continue;
+      if (lane->is_gone || lane->pause != 0) continue;
       if (std::exchange(lane->doubts_position, false))
         fetch_landmark(lane);
       else
@@ -227,6 +257,10 @@ class SinkTask final : public RunningTask {
     filled_.erase(place);
     const auto batch = std::make_shared<SinkBatch>(SinkBatch{lane->input});
     const std::int64_t end = lane->ends.empty() ? INT64_MAX : *lane->ends.begin();
+    const std::span<const ext::Record> next_records = lane->parts.front().records;
+    const bool is_waived = (next_records.empty() ? lane->read_to : next_records.front().offset) < lane->waived_until;
+    batch->refusal_limit = lane->input.is_replay || is_waived ? 0 : refusal_limit_;
+    batch->refusals_before = std::max(lane->refusals, refusals_);
     std::size_t count = 0;
     const auto takes = [&](const ext::Record& next) {
       return count < most_count_ && batch->bytes < most_bytes_ && next.offset < end;
@@ -272,22 +306,25 @@ class SinkTask final : public RunningTask {
                          }));
   }
 
-  /// From that record of that slice on; then it is written.
-  void decode_from(const Job& job, std::size_t slice, std::size_t record) {
+  /// From that step of that slice on; then it is written. Each record has a step for its value and one for its key.
+  void decode_from(const Job& job, std::size_t slice, std::size_t step) {
+    using Part = ext::BuiltInBroker::Part;
     is_writing_ = true;
     SinkBatch& batch = *job.batch;
     const std::int64_t until_us = ground_.shard.now_us() + kDecodeUs;
-    for (; decodes_ && slice < batch.slices.size(); ++slice, record = 0)
-      while (record < batch.slices[slice].records.size()) {
+    for (; decodes_ && slice < batch.slices.size(); ++slice, step = 0)
+      while (step < 2 * batch.slices[slice].records.size()) {
         if (ground_.shard.now_us() > until_us)
-          return void(ground_.shard.after(0, alive([=, this] { decode_from(job, slice, record); })));
-        const ext::Record& next = batch.slices[slice].records[record++];
-        const auto later = alive([=, this](const ext::Decoded& decoded) {
+          return void(ground_.shard.after(0, alive([=, this] { decode_from(job, slice, step); })));
+        const ext::Record& next = batch.slices[slice].records[step / 2];
+        const Part part = step++ % 2 == 0 ? Part::value : Part::key;
+        const auto later = alive([=, this](const ext::TypedDecoded& decoded) {
           keep_decoded(*job.batch, decoded);
-          decode_from(job, slice, record);
+          decode_from(job, slice, step);
         });
         const std::optional<Item> letter = batch.input.is_replay ? revived(next, plan_->name) : std::nullopt;
-        ext::Decoded decoded = ground_.broker.decode({letter ? letter->topic : next.topic, next.value}, later);
+        ext::TypedDecoded decoded = ground_.broker.decode_typed(
+            {letter ? letter->topic : next.topic, part == Part::key ? next.key : next.value}, part, later);
         if (decoded.is == ext::Decoded::Is::later) return;
         keep_decoded(batch, std::move(decoded));
       }
@@ -295,10 +332,11 @@ class SinkTask final : public RunningTask {
   }
 
   /// A few bytes of Avro may be megabytes of JSON.
-  void keep_decoded(SinkBatch& batch, ext::Decoded decoded) {
-    if (batch.decoded_bytes + decoded.text.size() > kMostDecodedBytes + 32 * most_bytes_)
-      decoded = {ext::Decoded::Is::failed, "decoded, its batch is too large"};
-    const std::size_t bytes = sizeof decoded + decoded.text.size();
+  void keep_decoded(SinkBatch& batch, ext::TypedDecoded decoded) {
+    if (decoded.is == ext::Decoded::Is::json &&
+        batch.decoded_bytes + decoded.text.size() > kMostDecodedBytes + 32 * most_bytes_)
+      decoded = {{ext::Decoded::Is::failed, "decoded, its batch is too large"}};
+    const std::size_t bytes = sizeof decoded + decoded.text.size() + decoded.type_marks.size();
     batch.decoded_bytes += bytes;
     batch.bytes += bytes;
     count_memory(static_cast<std::int64_t>(bytes));
@@ -314,16 +352,41 @@ class SinkTask final : public RunningTask {
   }
 
   void have_written(const Job& job, std::size_t answered_before) {
+    take_notices();
     if (!job.batch->error.empty()) {
       // So the tries find the pace at which a full queue is emptied.
       if (job.batch->answered() > answered_before) shorten_pause();
       return fail(job.batch->error, [this, job] { write(job); });
     }
     is_writing_ = false;
+    if (job.lane && !job.lane->is_gone && !job.lane->input.is_replay) follow_refusals(job.lane, *job.batch);
     if (!cannot_commit_ && !cannot_read_) succeed();
     if (job.lane) written_.push_back(job);
     if (!is_committing_) commit_written();
     advance();
+  }
+
+  // -- holding --------------------------------------------------------------------------------------------------------
+
+  void follow_refusals(const LaneRef& lane, const SinkBatch& batch) {
+    for (std::size_t* run : {&lane->refusals, &refusals_})
+      *run = batch.refusal_limit == 0 ? 0 : (batch.has_accepted ? 0 : *run) + batch.trailing_refusals.size();
+    holding_lanes_ -= std::exchange(lane->is_holding, batch.hold_reason.has_value()) ? 1 : 0;
+    if (!lane->is_holding) return;
+    ++holding_lanes_;
+    drop_read_ahead(lane);
+    lane->read_to = batch.next;
+    lane->landmark.reset();
+    lane->pause = ground_.shard.after(note_failure(why_holding(*batch.hold_reason)), alive([this, lane] {
+                                        end_pause(lane);
+                                        advance();
+                                      }));
+  }
+
+  void end_pause(const LaneRef& lane) {
+    if (lane->pause == 0) return;
+    ground_.shard.cancel(std::exchange(lane->pause, 0));
+    ask_for_more(lane);
   }
 
   // -- committing -----------------------------------------------------------------------------------------------------
@@ -361,6 +424,9 @@ class SinkTask final : public RunningTask {
       if (i >= whole || written_[i].lane->is_gone) continue;
       ground_.put_offset(transaction, Ground::kind_of(batch.input), batch.input, batch.next);
       ground_.put_landmark(transaction, batch.input, batch.next, written_[i].lane->landmark);
+      if (const auto refusals = static_cast<std::int64_t>(written_[i].lane->refusals);
+          !batch.input.is_replay && refusals != ground_.offset(Ground::kRefused, batch.input).value_or(0))
+        ground_.put_offset(transaction, Ground::kRefused, batch.input, refusals == 0 ? -1 : refusals);
     }
   }
 
@@ -398,6 +464,8 @@ class SinkTask final : public RunningTask {
   std::list<LaneRef> filled_;  ///< those with parts, which take turns
   std::deque<Job> written_;    ///< and not committed
   bool has_opened_ = false, is_writing_ = false, is_committing_ = false, cannot_read_ = false, cannot_commit_ = false;
+  std::size_t refusals_ = 0;  ///< Dead letters in a row, over all its lanes.
+  std::size_t holding_lanes_ = 0;
   std::uint64_t timer_ = 0;
   std::int64_t timer_due_us_ = 0;
 };

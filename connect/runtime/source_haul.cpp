@@ -24,6 +24,7 @@ void route(Haul& haul, const Worker& worker, Item given, std::size_t call = 0) {
                     (plan.is_to_name ? "' is not a valid MQTT topic" : "' is not a valid topic name"));
   } catch (const Refused& refusal) {
     routed.refusal = worker.harmless(refusal.what());
+    routed.is_refusal_final = true;
   }
   haul.bytes += sizeof routed + size_of(routed.item) + (routed.transformed ? routed.transformed->size() : 0);
   haul.items.push_back(std::move(routed));
@@ -39,7 +40,8 @@ void Haul::fetch(Worker& worker) {
     const bool is_news = !fetched.items.empty() || (!fetched.position.empty() && fetched.position != position);
     if (!fetched.position.empty()) position = std::move(fetched.position);
     for (Item& each : fetched.items) route(*this, worker, std::move(each));
-    if (is_news) return;
+    can_wait = worker.source->can_wait();
+    if (is_news || worker.notices.has_news()) return;
     std::this_thread::sleep_for(std::chrono::milliseconds(1));  // for a driver that has not waited
   }
 }

@@ -16,6 +16,7 @@ struct Haul {
     std::size_t call = 0;                    ///< that it came with
     std::string topic = {};                  ///< that will have it; empty: none stores its name
     std::string refusal = {};                ///< why it is a dead letter
+    bool is_refusal_final = false;           ///< The settings refuse it, whatever its topic does.
   };
   struct Called {
     Call call;
@@ -26,7 +27,7 @@ struct Haul {
 
   // On the thread; one of them. They throw what the driver throws.
 
-  /// Returns when it has items or a position, or when the task ends.
+  /// Returns when it has items, a position or a notice, or when the task ends.
   void fetch(Worker& worker);
   void take_calls(Worker& worker);
   void revive(Worker& worker, std::span<const ext::Record> dead_letters, std::int64_t until);
@@ -36,6 +37,7 @@ struct Haul {
   std::string position, error;
   std::int64_t filtered = 0;
   std::size_t bytes = 0;
+  bool can_wait = false;  ///< The other side keeps its messages while this haul is not stored.
 };
 
 }  // namespace braid::connect

@@ -4,6 +4,7 @@
 // can go back to a position delivers once. A source that is called has its calls in the place of a fetch.
 #include <algorithm>
 
+#include "config/units.hpp"
 #include "connect/runtime/answers.hpp"
 #include "connect/runtime/source_haul.hpp"
 
@@ -29,8 +30,12 @@ class SourceTask final : public RunningTask {
   void read_from(const std::vector<Input>& inputs) override {
     if (std::exchange(has_inputs_, true)) return;
     if (index_ == 0) replays_ = inputs;
+    refusals_ = static_cast<std::size_t>(parse_integer(ground_.stored(refusals_key()).value_or("")).value_or(0));
     open();
   }
+
+  bool is_holding() const override { return is_holding_; }
+  void stop_holding(std::span<const Input>) override { is_waived_ = is_holding_; }
 
   void take_call(const ext::Request& request, std::string path, Respond respond) {
     if (is_ending() || !error().empty())
@@ -51,6 +56,7 @@ class SourceTask final : public RunningTask {
     return static_cast<std::int64_t>(bytes);
   }
   std::string position_key() const { return std::string(Ground::kPosition) + std::to_string(index_); }
+  std::string refusals_key() const { return std::string(Ground::kRefused) + std::to_string(index_); }
   std::string position() const { return ground_.stored(position_key()).value_or(""); }
 
   /// Runs `work` with an open driver, and `then` unless that fails.
@@ -63,6 +69,7 @@ class SourceTask final : public RunningTask {
       haul->error = worker->attempt(haul->position, [&] { work(*worker, *haul); });
     };
     thread_->run(attempt, alive([this, then] {
+                   take_notices();
                    if (haul_->error.empty()) return then();
                    const std::string error = haul_->error;
                    for (Haul::Called& each : haul_->calls)
@@ -192,7 +199,33 @@ class SourceTask final : public RunningTask {
       if (!known->second) return make_topic(each.topic, first);
       check_fit(each, *known->second);
     }
-    publish(first, end);
+    if (!holds_before(first, end)) publish(first, end);
+  }
+
+  /// True if these items contain a long run of refusals. None of them is stored then, and they are tried again.
+  bool holds_before(std::size_t first, std::size_t end) {
+    if (refusal_limit_ == 0 || is_waived_ || !haul_->can_wait) return false;
+    std::size_t run = refusals_;
+    for (const Haul::Routed& each : std::span(haul_->items).subspan(first, end - first)) {
+      run = each.refusal.empty() ? 0 : run + 1;
+      if (run < refusal_limit_) continue;
+      is_holding_ = true;
+      fail(why_holding(each.refusal), [this, first] {
+        for (Haul::Routed& again : std::span(haul_->items).subspan(first))
+          if (!again.is_refusal_final) again.refusal.clear();
+        store_from(first);
+      });
+      return true;
+    }
+    return false;
+  }
+
+  /// The length of the run of refusals after these items.
+  std::size_t refusals_after(std::span<const Haul::Routed> items) const {
+    if (!haul_->can_wait) return refusals_;
+    std::size_t run = refusals_;
+    for (const Haul::Routed& each : items) run = each.refusal.empty() || is_waived_ ? 0 : run + 1;
+    return run;
   }
 
   void check_fit(Haul::Routed& routed, const ext::TopicInfo& topic) const {
@@ -247,7 +280,11 @@ class SourceTask final : public RunningTask {
     const auto dead = std::make_shared<std::vector<DeadLetter>>();
     for (const Haul::Routed& each : items)
       if (!each.refusal.empty()) dead->push_back({each.item, each.refusal});
-    const auto fill = [this, items, dead, end](ext::Transaction& transaction) {
+    const std::size_t refusals = refusals_after(items);
+    const auto fill = [this, items, dead, end, refusals](ext::Transaction& transaction) {
+      if (refusals != refusals_)
+        transaction.put(ground_.key(refusals_key()),
+                        refusals == 0 ? std::nullopt : std::optional(std::to_string(refusals)));
       for (const Haul::Routed& each : items) {
         if (!each.refusal.empty() || each.topic.empty()) continue;
         ext::Record record = record_of(each.item, each.topic);
@@ -258,11 +295,14 @@ class SourceTask final : public RunningTask {
       for (const DeadLetter& each : *dead) append_dead_letter(transaction, each);
       if (end == haul_->items.size()) conclude_(transaction);
     };
-    const auto committed = [this, items, dead, first, end](const ext::Status& status) {
+    const auto committed = [this, items, dead, first, end, refusals](const ext::Status& status) {
       if (status.code == ext::Status::Code::invalid && items.size() > dead->size())
         return narrow_down(first, end, status.text);
       most_items_ = std::min(2 * most_items_, kItemsAtOnce);
       if (!status) return fail("it cannot commit: " + status.text, [this, first] { store_from(first); });
+      refusals_ = refusals;
+      is_holding_ = false;
+      if (items.size() > dead->size()) is_waived_ = false;
       succeed();
       count_dead_letters(*dead);
       *ground_.messages += std::ssize(items) - std::ssize(*dead);
@@ -316,6 +356,9 @@ class SourceTask final : public RunningTask {
   }
 
   bool has_inputs_ = false, is_busy_ = true, owes_acknowledgement_ = false;
+  std::size_t refusals_ = 0;  ///< Dead letters in a row, directly before its position.
+  bool is_holding_ = false;
+  bool is_waived_ = false;  ///< It does not hold until a message is accepted.
   std::size_t most_items_ = kItemsAtOnce;
   std::vector<Input> replays_;
   std::deque<std::pair<Haul::Called, Respond>> called_;  ///< that wait

@@ -1,5 +1,9 @@
 // Braid, Apache-2.0.
 #include "connect/runtime/worker.hpp"
+#include "connect/values/times.hpp"
+#include "rules/json_text.hpp"
+
+#include <unistd.h>
 
 #include <algorithm>
 #include <chrono>
@@ -28,7 +32,11 @@ std::shared_ptr<Worker> Worker::start(ext::Thread& thread, PlanRef plan, std::si
 Worker::Worker(PlanRef its_plan, std::size_t index, Turn turn)
     : plan(std::move(its_plan)),
       task{plan->options, index, static_cast<std::size_t>(plan->options.number("tasks"))},
-      turn_(std::move(turn)) {
+      turn_(std::move(turn)),
+      writes_times_as_text_(plan->options.has("time_format") && plan->options.text("time_format") == "text") {
+  task.report_gap = [this](std::string why) { notices.add_gap(harmless(std::move(why))); };
+  task.warn = [this](std::string text) { notices.add_warning(harmless(std::move(text))); };
+  task.report_ignored_field = [this](std::string_view name) { notices.add_ignored_field(name); };
   task.held_up = [this](std::string why) { exchange_hold_up(harmless(std::move(why))); };
 }
 
@@ -85,11 +93,32 @@ std::string Worker::harmless(std::string text) const {
   return text.erase(text.find_last_not_of(' ') + 1);
 }
 
+std::string Worker::check_node() try {
+  const Options options = resolve_options(*plan, secrets_);
+  for (const char* name : {"tls.ca", "tls.certificate", "tls.key"})
+    if (options.has(name) && !options.text(name).empty() && ::access(options.text(name).c_str(), R_OK) != 0)
+      throw Unavailable(std::string(name) + ": the broker cannot read '" + options.text(name) + "'");
+  if (plan->preset->driver->check_node) plan->preset->driver->check_node(options);
+  return {};
+} catch (const std::exception& thrown) {
+  return harmless(thrown.what());
+}
+
 bool Worker::shape(Item& item) const {
-  if (!plan->filter && !plan->transform) return true;
-  const ItemView view(item);
-  if (plan->filter && !plan->filter->is_true(view)) return false;
-  if (plan->transform && item.value) item.value = plan->transform->text(view);
+  if (plan->filter || plan->transform) {
+    const ItemView view(item);
+    if (plan->filter && !plan->filter->is_true(view)) return false;
+    if (plan->transform && item.value) {
+      std::string types;
+      item.value = plan->transform->text(view, &types);
+      item.value_types = std::move(types);
+    }
+  }
+  // A transform may have made something else than JSON.
+  if (writes_times_as_text_ && item.value && !item.value_types.empty() && rules::check_document(*item.value).empty()) {
+    const Json converted = values::with_times_as_text(read_document(*item.value, std::exchange(item.value_types, {})));
+    item.value = to_typed_json(converted, item.value_types);
+  }
   return true;
 }
 

@@ -3,9 +3,10 @@
 // The part of a task that lives on its thread: the driver, and the secrets that it was opened with.
 #pragma once
 
-#include <braid/extension.hpp>
+#include <braid/built_in.hpp>
 #include <mutex>
 
+#include "connect/runtime/notices.hpp"
 #include "connect/runtime/plan.hpp"
 
 namespace braid::connect {
@@ -27,7 +28,9 @@ class Worker {
   std::string attempt(std::string_view position, const std::function<void()>& work);
   /// Fit to be shown: short, and without secrets.
   std::string harmless(std::string text) const;
-  /// Applies `filter` and `transform`. False: it is passed over. Throws Refused.
+  /// What would keep the driver from opening on this node, as far as that shows without connecting. Empty: nothing.
+  std::string check_node();
+  /// Applies `filter`, `transform` and `time_format`. False: it is passed over. Throws Refused.
   bool shape(Item& item) const;
   /// For the loop: what `held_up` was told within the attempt that is under way, if that is news.
   std::string take_hold_up() { return exchange_hold_up({}); }
@@ -35,6 +38,7 @@ class Worker {
   const PlanRef plan;
   Task task;                                  ///< its `is_ending` is for the loop too
   std::atomic<bool> fetches_no_more = false;  ///< so is this. What was fetched can still be acknowledged
+  NoticeBox notices;
   std::unique_ptr<Sink> sink;
   std::unique_ptr<Source> source;
 
@@ -44,6 +48,7 @@ class Worker {
   std::string exchange_hold_up(std::string why);
 
   Turn turn_;
+  const bool writes_times_as_text_;
   bool is_open_ = false;
   std::vector<std::string> secrets_;
   std::mutex mutex_;

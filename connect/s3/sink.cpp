@@ -24,7 +24,7 @@ std::unique_ptr<objects::Store> store_of(const Task& task) {
 
 class ObjectSink final : public Sink {
  public:
-  explicit ObjectSink(const Task& task) : layout_(task.options), store_(store_of(task)) {
+  explicit ObjectSink(const Task& task) : layout_(task), store_(store_of(task)) {
     const auto listed = store_->list(".probe/");
     if (listed) return;
     // Who may only write is known all the same.
@@ -35,10 +35,8 @@ class ObjectSink final : public Sink {
 
   std::vector<Rejection> write(std::span<const Item> items) override {
     std::vector<Rejection> rejected;
-    for (const formats::Layout::Part& part : layout_.parts_of(items, rejected)) {
-      const formats::Layout::Whole whole = layout_.whole_of(part, items, rejected);
-      if (whole.content.empty()) continue;
-      const auto put = store_->put(part.folder + whole.name, {&whole.content, 1});
+    for (const formats::Layout::Whole& whole : layout_.files_of(items, rejected)) {
+      const auto put = store_->put(whole.folder + whole.name, {&whole.content, 1});
       if (!put) throw Unavailable(put.error().text);
     }
     return rejected;
@@ -76,7 +74,8 @@ const Driver& driver() {
       .options = options,
       .open_sink = [](const Task& task) -> std::unique_ptr<Sink> { return std::make_unique<ObjectSink>(task); },
       .check = check,
-      .replaces = true};
+      .replaces = true,
+      .skips_tombstones = true};
   return driver;
 }
 

@@ -73,6 +73,37 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The group {{ $labels.group }} is {{ $value | humanizeDuration }} behind in {{ $labels.topic }}."
+      - alert: BraidConnectorFailing
+        expr: max by (connector) (braid_extension_connect_failing) > 0
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "The connector {{ $labels.connector }} keeps failing. See `braid connect describe`."
+      - alert: BraidConnectorDeadLetters
+        expr: sum by (connector) (increase(braid_extension_connect_dead_letters_total[15m])) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "The connector {{ $labels.connector }} has new dead letters. See `braid connect dead-letters`."
+      - alert: BraidConnectorNearRetention
+        expr: max by (connector) (braid_extension_connect_expiring) > 0
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "Retention will soon delete {{ $value }} messages that the connector {{ $labels.connector }} has not written."
+      - alert: BraidConnectorMissedMessages
+        # A source finds a gap when it starts, so the counter can be above 0 at its first scrape.
+        expr: >-
+          increase(braid_extension_connect_missed_total[15m]) > 0 or increase(braid_extension_connect_gaps_total[15m]) > 0
+          or (braid_extension_connect_gaps_total > 0 unless braid_extension_connect_gaps_total offset 15m)
+        labels: {severity: warning}
+        annotations:
+          summary: "The connector {{ $labels.connector }} may have missed messages. See `braid connect logs`."
+      - alert: BraidRuleFailing
+        expr: braid_extension_rules_failing > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value }} rules keep failing. See `braid doctor`."
       - alert: BraidLoginsRefused
         expr: rate(braid_logins_total{outcome!="accepted"}[5m]) > 1
         for: 10m

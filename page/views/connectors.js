@@ -16,7 +16,7 @@ const pathOf = (name) => path`ext/connect/v1/connectors/${name}`;
 const TONES = { running: 'good', retrying: 'bad', failed: 'bad', paused: 'warn', stopped: 'warn' };
 const stateOf = (it) => state(it.state, TONES[it.state]);
 const ifOff = (error) =>
-  error.status === 404 ? note('Connectors are disabled. Set extensions: [connect] and restart.') : problem(error);
+  error.status === 404 ? note('Connectors are disabled by the setting extensions.connect.enabled.') : problem(error);
 
 /** What `promise` yields, when it is there. */
 function later(promise) {
@@ -52,9 +52,9 @@ function editor(settings, options) {
       text: 'It replaces any connector of the same name, and continues from its positions.',
       verb: 'Apply',
       async run() {
-        const [{ name, result }] = (await post(`${API}/apply`, { text: text() })).connectors;
+        const [{ name, result, problem: obstacle }] = (await post(`${API}/apply`, { text: text() })).connectors;
         go('connectors', { name });
-        return `The connector ${name} is ${result}.`;
+        return `The connector ${name} is ${result}${obstacle ? `, but cannot start: ${obstacle}` : ''}.`;
       },
     });
   const buttons = h('div.actions', h('button', 'Probe'), adminAction('Apply', apply, 'primary'));
@@ -93,6 +93,7 @@ function describe([it, { lines }]) {
   const behind = [...it.positions].sort((a, b) => b.lag - a.lag).slice(0, 20);
   const orders = [
     order(name, it.state === 'paused' || it.state === 'stopped' ? 'Resume' : 'Pause'),
+    it.holding && order(name, 'Continue', 'The refused messages of its backlog become dead letters.'),
     order(name, 'Reset', 'Messages will be repeated or skipped.', () => field('To', 'to', { choices: ends })),
     order(name, 'Replay', 'Its dead letters are tried again.'),
   ];

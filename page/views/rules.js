@@ -105,6 +105,7 @@ const describe = (rule) => [
   facts({
     State: stateOf(rule.state),
     Passed: number(rule.passed),
+    'Not JSON': rule.not_json ? number(rule.not_json) : null,
     Failed: number(rule.failed),
     Sent: number(rule.sent),
     'Last failure': rule.last_failure || null,
@@ -160,7 +161,7 @@ const allRules = () => [
       }),
     ),
     (error) =>
-      error.status === 404 ? note('SQL rules are disabled. Set extensions: [rules] and restart.') : problem(error),
+      error.status === 404 ? note('SQL rules are disabled by the setting extensions.rules.enabled.') : problem(error),
   ),
 ];
 

@@ -48,7 +48,7 @@ std::string shortened(const Call& call) {
 
 Value to_real(const Call& call) {
   const Value number = call.has(1) ? number_in(shortened(call)) : number_of(call);
-  return Value::of_real(number.is_missing() ? number_of(call).real() : number.real());  // too long to have a fraction
+  return finite(number.is_missing() ? number_of(call).real() : number.real());  // too long to have a fraction
 }
 
 Value to_boolean(const Call& call) {
@@ -140,6 +140,7 @@ std::string with_decimals(double number, int decimals, bool is_compact, Evaluati
 Value as_text(Value value, Evaluation& evaluation) {
   if (value.is(Kind::text)) return value;
   if (value.is_missing()) return Value::of_text("undefined");
+  if (value.digits().size() > max_digits_of_real) return Value::of_text(value.digits());
   if (value.is(Kind::real)) return evaluation.copy(with_decimals(value.real(), 10, true, evaluation));
   return TextBuilder(evaluation).add_json(value).value();
 }

@@ -49,10 +49,11 @@ struct Type {
   std::map<std::string, std::size_t> field_numbers;
   std::set<std::string> symbols;
   std::vector<std::string_view> symbols_in_order;
-  std::optional<std::int64_t> scale;  ///< of bytes or a fixed that is a decimal
-  bool has_default = false;           ///< of an enum
-  std::int64_t size = 0;              ///< of a fixed
-  std::vector<const Type*> parts;     ///< the branches of a union; the items of an array, the values of a map
+  std::optional<std::int64_t> scale;             ///< of bytes or a fixed that is a decimal
+  LogicalType logical_type = LogicalType::none;  ///< of an int or a long that is a date or a time
+  bool has_default = false;                      ///< of an enum
+  std::int64_t size = 0;                         ///< of a fixed
+  std::vector<const Type*> parts;  ///< the branches of a union; the items of an array, the values of a map
 
   bool is_named() const { return sort == Sort::record || sort == Sort::enumeration || sort == Sort::fixed; }
   std::string_view short_name() const { return std::string_view(name).substr(name.rfind('.') + 1); }

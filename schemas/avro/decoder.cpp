@@ -3,20 +3,13 @@
 // Reads a payload with the schema that wrote it (Avro 1.12, "Binary Encoding"). Its JSON is the plain one that people
 // write paths into, not Avro's own: a union is its branch's value.
 #include <bit>
-#include <cmath>
 #include <utility>
 
+#include "model/decimal.hpp"
 #include "schemas/avro/avro.hpp"
 
 namespace braid::schemas::avro {
 namespace {
-
-/// Big-endian, in two's complement.
-Json decimal_json(std::string_view bytes, std::int64_t scale) {
-  long double unscaled = !bytes.empty() && (bytes.front() & 0x80) != 0 ? -1 : 0;
-  for (const char byte : bytes) unscaled = unscaled * 256 + static_cast<std::uint8_t>(byte);
-  return real_json(static_cast<double>(unscaled / std::pow(10.0L, static_cast<long double>(scale))));
-}
 
 class Decoding {
  public:
@@ -41,7 +34,8 @@ class Decoding {
         return yield(boolean(at));
       case Sort::int32:
       case Sort::int64:
-        return yield(integer(type.sort, at));
+        yield(integer(type.sort, at));
+        return into ? into->set_logical_type(type.logical_type) : void();
       case Sort::float32: {
         const auto number = std::bit_cast<float>(static_cast<std::uint32_t>(input_.little_endian(4, at)));
         return into ? yield(real_json(number)) : void();
@@ -92,11 +86,14 @@ class Decoding {
   }
 
   void read_binary(const Type& type, const Step* at, Json* into) {
-    constexpr std::size_t kMostDecimalBytes = 64;
+    constexpr std::size_t kMostDecimalBytes = 1024;
     const std::string_view bytes =
         type.sort == Sort::fixed ? input_.take(static_cast<std::uint64_t>(type.size), at) : counted_bytes(at);
-    if (!into || !type.scale || bytes.size() > kMostDecimalBytes) return read_bytes(bytes, into, work_);
-    *into = decimal_json(bytes, *type.scale);
+    if (!into || !type.scale) return read_bytes(bytes, into, work_);
+    if (bytes.size() > kMostDecimalBytes) mismatch(at, "a decimal has more than 1024 bytes");
+    work_.spend(bytes.size() * bytes.size() / 4 + static_cast<std::size_t>(*type.scale) / 4);
+    *into = Json::Value(Json::Number{Decimal::from_unscaled(bytes, *type.scale).text(*type.scale)});
+    into->set_logical_type(LogicalType::decimal);
   }
 
   void read_record(const Type& type, const Step* at, Json* into) {

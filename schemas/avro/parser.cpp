@@ -70,7 +70,31 @@ void add_if_given(Json::Object& spelled, const Json& given, const char* name) {
 std::optional<std::int64_t> scale_of(const Json& given) {
   if (given.text("logicalType") != "decimal") return std::nullopt;
   const Json* scale = given.find("scale");
-  return scale && scale->get<std::int64_t>() ? std::clamp<std::int64_t>(*scale->get<std::int64_t>(), 0, 300) : 0;
+  return scale && scale->get<std::int64_t>() ? std::clamp<std::int64_t>(*scale->get<std::int64_t>(), 0, 10'000) : 0;
+}
+
+/// By `logicalType`, or by the `connect.name` that Debezium writes instead. Avro ignores one on the wrong base type.
+LogicalType time_type_of(const Json& given, std::string_view base) {
+  struct Known {
+    std::string_view base, name, connect_name;
+    LogicalType type;
+  };
+  constexpr Known kKnown[] = {
+      {"int", "date", "io.debezium.time.Date", LogicalType::date},
+      {"int", "time-millis", "io.debezium.time.Time", LogicalType::time_ms},
+      {"long", "time-micros", "io.debezium.time.MicroTime", LogicalType::time_us},
+      {"long", "timestamp-millis", "org.apache.kafka.connect.data.Timestamp", LogicalType::timestamp_ms},
+      {"long", "timestamp-micros", "", LogicalType::timestamp_us},
+      {"long", "timestamp-nanos", "", LogicalType::timestamp_ns},
+      {"long", "local-timestamp-millis", "io.debezium.time.Timestamp", LogicalType::local_timestamp_ms},
+      {"long", "local-timestamp-micros", "io.debezium.time.MicroTimestamp", LogicalType::local_timestamp_us},
+      {"long", "local-timestamp-nanos", "io.debezium.time.NanoTimestamp", LogicalType::local_timestamp_ns}};
+  const std::string name = given.text("logicalType"), connect_name = given.text("connect.name");
+  for (const Known& each : kKnown)
+    if (each.base == base &&
+        (each.name == name || (name.empty() && !connect_name.empty() && each.connect_name == connect_name)))
+      return each.type;
+  return LogicalType::none;
 }
 
 class AvroSchema final : public Schema {
@@ -117,6 +141,10 @@ class AvroSchema final : public Schema {
     } else if (sort == "bytes" && scale_of(given)) {
       Type& made = make(Sort::bytes);
       made.scale = scale_of(given);
+      type = &made;
+    } else if (const LogicalType logical_type = time_type_of(given, sort); logical_type != LogicalType::none) {
+      Type& made = make(*primitive_named(sort));
+      made.logical_type = logical_type;
       type = &made;
     } else {
       type = read_name(sort, space, members.front().second);

@@ -39,7 +39,17 @@ OnWire wire_type_of(const FieldOf& field) {
 }
 
 Json unsigned_json(std::uint64_t number) {
-  return number > INT64_MAX ? real_json(static_cast<double>(number)) : Json(static_cast<std::int64_t>(number));
+  return number > INT64_MAX ? Json(Json::Value(Json::Number{std::to_string(number)}))
+                            : Json(static_cast<std::int64_t>(number));
+}
+
+LogicalType logical_type_of(const pb::Descriptor& type) {
+  const std::string& name = type.full_name();
+  if (name == "google.protobuf.Timestamp") return LogicalType::timestamp_message;
+  if (name == "google.type.Date") return LogicalType::date_message;
+  if (name == "google.type.TimeOfDay") return LogicalType::time_message;
+  if (name == "google.type.Decimal" || name == "confluent.type.Decimal") return LogicalType::decimal_message;
+  return type.file()->name() == "google/protobuf/wrappers.proto" ? LogicalType::wrapper_message : LogicalType::none;
 }
 
 Json number_json(const FieldOf& field, std::uint64_t bits) {
@@ -84,7 +94,9 @@ class Decoding {
       const Step step(at, field.name());
       read_field(field, {first, next}, &step, into ? &members.emplace_back(field.name(), Json()).second : nullptr);
     }
-    if (into) *into = std::move(members);
+    if (!into) return;
+    *into = std::move(members);
+    into->set_logical_type(logical_type_of(type));
   }
 
  private:

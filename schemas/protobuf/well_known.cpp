@@ -1,7 +1,7 @@
 // Braid, Apache-2.0.
 //
 // Serializers import these files without naming them as references. They never change and are never handed out, so of
-// their types the names are enough; only options need their fields, to be understood.
+// their types the names are enough; only options, dates, times and decimals need their fields, to be understood.
 #include "schemas/protobuf/protobuf.hpp"
 
 namespace braid::schemas::protobuf {
@@ -10,10 +10,10 @@ std::string well_known_file(std::string_view name) {
   constexpr std::pair<std::string_view, std::string_view> kFiles[] = {
       {"google/type/calendar_period.proto", "enum CalendarPeriod { CALENDAR_PERIOD_UNSPECIFIED = 0; }"},
       {"google/type/color.proto", "message Color {}"},
-      {"google/type/date.proto", "message Date {}"},
+      {"google/type/date.proto", "message Date { int32 year = 1; int32 month = 2; int32 day = 3; }"},
       {"google/type/datetime.proto", "message DateTime {} message TimeZone {}"},
       {"google/type/dayofweek.proto", "enum DayOfWeek { DAY_OF_WEEK_UNSPECIFIED = 0; }"},
-      {"google/type/decimal.proto", "message Decimal {}"},
+      {"google/type/decimal.proto", "message Decimal { string value = 1; }"},
       {"google/type/expr.proto", "message Expr {}"},
       {"google/type/fraction.proto", "message Fraction {}"},
       {"google/type/interval.proto", "message Interval {}"},
@@ -24,8 +24,9 @@ std::string well_known_file(std::string_view name) {
       {"google/type/phone_number.proto", "message PhoneNumber { message ShortCode {} }"},
       {"google/type/postal_address.proto", "message PostalAddress {}"},
       {"google/type/quaternion.proto", "message Quaternion {}"},
-      {"google/type/timeofday.proto", "message TimeOfDay {}"},
-      {"confluent/type/decimal.proto", "message Decimal {}"},
+      {"google/type/timeofday.proto",
+       "message TimeOfDay { int32 hours = 1; int32 minutes = 2; int32 seconds = 3; int32 nanos = 4; }"},
+      {"confluent/type/decimal.proto", "message Decimal { bytes value = 1; uint32 precision = 2; int32 scale = 3; }"},
       {"confluent/type/variant.proto", "message Variant {}"},
       {"confluent/meta.proto",
        "import 'google/protobuf/descriptor.proto';"

@@ -75,4 +75,16 @@ void check_queue(Call& call) {
   check.report();
 }
 
+void check_connector(Call& call) {
+  Check check(call);
+  const Json connector = call.ask("GET", "/ext/connect/v1/connectors/" + escape_path(call.operands[0]));
+  if (const std::string state = connector.text("state"), error = connector.text("error"); state != "running")
+    check.note_problem("it is " + state + (error.empty() ? "" : ": " + error));
+  if (member_of(connector, "expiring") != Json() && number_of(connector, "expiring") > 0)
+    check.note_problem("retention will soon delete messages that it has not written");
+  check.hold_count(connector, "lag", "max-lag");
+  check.hold_count(connector, "dead_letters", "max-dead-letters");
+  check.report();
+}
+
 }  // namespace braid::cli

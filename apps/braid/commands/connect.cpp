@@ -30,7 +30,7 @@ Json ask_connect(Call& call, const std::string& method, const std::string& path,
   const Json said = parse_json(answer.body).value_or({});
   if (answer.status == 200) return said;
   if (answer.status == 404 && said.text("code") == "not_found")
-    fail("connectors are disabled; restart the broker with --set 'extensions=[connect]'");
+    fail("connectors are disabled by the setting extensions.connect.enabled");
   std::vector<connect::Mistake> mistakes;
   for (const Json& each : said.items("mistakes"))
     mistakes.push_back({each.text("option"), each.text("text"), static_cast<int>(number_of(each, "line")),
@@ -67,12 +67,32 @@ void connect_plugins(Call& call) {
   call.show_list(it, it.items("options"), {"option", "kind", "REQUIRED=needed", "DEFAULT=usual", "about"});
 }
 
+void warn_of_problems(Call& call, std::span<const Json> connectors) {
+  for (const Json& each : connectors)
+    if (each.find("problem"))
+      print_table(call.err, {{"warning: " + each.text("name") + " cannot start: " + each.text("problem")}});
+}
+
+/// What the broker says about its secrets, folders and libraries. Null if it cannot be asked.
+Json check_at_broker(Call& call, const std::string& file) try {
+  const AdminClient::Answer answer =
+      call.admin().exchange("POST", "/ext/connect/v1/validate", Json::Object{{"text", file}});
+  return answer.status == 200 ? parse_json(answer.body).value_or({}) : Json();
+} catch (const Failure&) {
+  if (call.has("broker")) throw;
+  return {};
+}
+
 void connect_validate(Call& call) {
-  const auto plans = connect::read_plans(read_input(call.operands[0], most_connector_file_bytes));
+  const std::string file = read_input(call.operands[0], most_connector_file_bytes);
+  const auto plans = connect::read_plans(file);
   if (!plans) fail_with_mistakes(call, plans.error());
-  Json::Array all;
-  for (const connect::PlanRef& each : *plans) all.push_back(Json::Object{{"name", each->name}, {"result", "valid"}});
+  const Json checked = call.has("offline") ? Json() : check_at_broker(call, file);
+  Json::Array all(checked.items("connectors").begin(), checked.items("connectors").end());
+  if (all.empty())
+    for (const connect::PlanRef& each : *plans) all.push_back(Json::Object{{"name", each->name}, {"result", "valid"}});
   call.show_list(all, {"name", "result"});
+  warn_of_problems(call, all);
 }
 
 void connect_probe(Call& call) {
@@ -92,6 +112,7 @@ void connect_probe(Call& call) {
 void connect_apply(Call& call) {
   const Json answer = ask_connect(call, "POST", "apply", connector_file(call));
   call.show_list(answer, answer.items("connectors"), {"name", "result"});
+  warn_of_problems(call, answer.items("connectors"));
 }
 
 void connect_list(Call& call) {
@@ -105,7 +126,7 @@ void connect_describe(Call& call) {
   call.show(it, [&] {
     print_members(call.out, it,
                   {"name", "type", "direction", "state", "error", "notes", "node", "lag", "messages", "filtered",
-                   "dead_letters", "failures", "missed"});
+                   "dead_letters", "failures", "missed", "gaps", "ignored_fields"});
     Json::Array settings;
     for (const auto& [name, value] : connect::settings_from(member_of(it, "settings")).value_or(connect::Settings()))
       settings.push_back(Json::Object{{"option", name}, {"value", value}});
@@ -218,15 +239,17 @@ std::vector<Command> connect_commands(const Options& asking, const Options& list
        "braid connect plugins\n"
        "braid connect plugins postgresql",
        printing},
-      {"connect validate", "FILE", connect_validate, "Validate a connector file, without contacting a broker",
-       "braid connect validate archive.yaml", printing},
+      {"connect validate", "FILE", connect_validate,
+       "Validate a connector file\n"
+       "If a broker answers, it also warns of a missing secret, folder or library. The target is not contacted.",
+       "braid connect validate archive.yaml", beside(listing, {{"--offline", "Do not contact a broker"}})},
       {"connect probe", "WHAT", connect_probe,
        "Test the connection and authentication to the remote system, without changing anything\n"
        "WHAT is a file, or the name of an existing connector. The exit code is 1 if the test fails.",
        "braid connect probe archive.yaml", listing},
       {"connect apply", "FILE", connect_apply,
        "Create or update the connectors in a file\n"
-       "An existing connector keeps its positions. The broker needs the extension `connect`.",
+       "An existing connector keeps its positions. One that cannot start is stored, and reported in a warning.",
        "braid connect apply archive.yaml", listing},
       {"connect list", "", connect_list, "List the connectors, with their state and lag", "braid connect list",
        listing},
@@ -245,6 +268,10 @@ std::vector<Command> connect_commands(const Options& asking, const Options& list
                {"--task N", "For a source: the task whose position to move"}})},
       {"connect resume", "CONNECTOR", connect_order, "Resume a connector from its positions",
        "braid connect resume archive", asking},
+      {"connect continue", "CONNECTOR", connect_order,
+       "Let a connector go on that holds before a run of refused messages\n"
+       "The refused messages of its backlog become dead letters.",
+       "braid connect continue archive", asking},
       {"connect restart", "CONNECTOR", connect_order, "Restart a connector's tasks, and reload its secrets",
        "braid connect restart archive", asking},
       {"connect logs", "CONNECTOR", connect_logs, "Show a connector's last 100 events", "braid connect logs archive",

@@ -29,6 +29,22 @@ bool is_own_broker_ready(Call& call, const Settings& settings) try {
   return false;
 }
 
+constexpr std::string_view kDemoRule = R"(name: warm-rooms
+about: Reports rooms that are warmer than 21 degrees
+sql: SELECT topic, payload.celsius AS celsius FROM "sensors/+/temperature" WHERE payload.celsius > 21
+actions:
+  - publish: {name: alerts/warm}
+)";
+constexpr std::string_view kDemoConnector = R"(name: temperatures
+type: sqlite
+from: {names: [sensors/+/temperature]}
+file: plant.db
+table: temperatures
+columns: sensor, celsius double
+fields: {sensor: "${key}"}
+batch: {time: 1s}
+)";
+
 void build_plant(Call& call) {
   for (const char* topic : {"sensors", "orders"})
     call.ask("POST", "/api/v1/topics",
@@ -43,6 +59,9 @@ void build_plant(Call& call) {
           {{"x-message-ttl", 5000}, {"x-dead-letter-exchange", ""}, {"x-dead-letter-routing-key", "alarms.dead"}});
   call.ask("POST", "/api/bindings/%2F/e/amq.topic/q/alarms", Json::Object{{"routing_key", "sensors.*.alarm"}});
   call.ask("POST", "/api/v1/groups/billing/seek", Json::Object{{"to", "start"}, {"topic", "orders"}});
+  // The settings may have disabled these.
+  call.admin().exchange("POST", "/ext/rules/v1/apply", Json::Object{{"text", kDemoRule}});
+  call.admin().exchange("POST", "/ext/connect/v1/apply", Json::Object{{"text", kDemoConnector}});
 }
 
 void run_plant(Call& call, const std::stop_token& stop) {
@@ -59,8 +78,8 @@ void run_plant(Call& call, const std::stop_token& stop) {
   printer.consume("invoices");
   call.out << "\nSensors publish over MQTT, a shop produces over Kafka, and an office uses AMQP queues. Try:\n\n"
            << "  http://" << call.place().broker << "/\n  braid tail 'sensors/#'\n  braid consume sensors\n"
-           << "  braid trace start\n  braid queue redrive alarms.dead\n\nCtrl-C ends it, and nothing is kept."
-           << std::endl;
+           << "  braid trace start\n  braid queue redrive alarms.dead\n  braid rule list\n  braid connect list\n\n"
+           << "Ctrl-C ends it, and nothing is kept." << std::endl;
   const TakeRecord ignore = [](const Record&) { return true; };
   for (int beat = 0; !stop.stop_requested(); ++beat, std::this_thread::sleep_for(kBeat)) {
     const std::string room = std::string("sensors/") + kRooms[beat % 3], number = std::to_string(1000 + beat);

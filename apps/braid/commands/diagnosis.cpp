@@ -55,6 +55,27 @@ void examine_from_outside(Call& call, const std::function<void(const Finding&)>&
   }
 }
 
+/// Any node answers for the whole cluster here, whereas a health report is about one node.
+void examine_connectors_and_rules(Call& call, const std::function<void(const Finding&)>& note) {
+  const Json connectors = parse_json(call.admin().exchange("GET", "/ext/connect/v1/connectors").body).value_or({});
+  for (const Json& each : connectors.items("connectors")) {
+    const std::string name = each.text("name");
+    if (!each.text("error").empty())
+      note({"connectors", member_of(each, "failing") == Json(true) ? Verdict::problem : Verdict::warning,
+            name + " is " + each.text("state") + ": " + each.text("error")});
+    for (const auto& [figure, what] : {std::pair{"dead_letters", " dead letters"},
+                                       {"missed", " offsets that were deleted before it read them"},
+                                       {"expiring", " unread offsets that retention will soon delete"}})
+      if (const auto* count = member_of(each, figure).get<std::int64_t>(); count && *count > 0)
+        note({"connectors", Verdict::warning, name + " has " + std::to_string(*count) + what});
+    for (const Json& text : each.items("notes")) note({"connectors", Verdict::warning, name + ": " + text_of(text)});
+  }
+  const Json rules = parse_json(call.admin().exchange("GET", "/ext/rules/v1/rules").body).value_or({});
+  for (const Json& each : rules.items("rules"))
+    if (member_of(each, "failing") == Json(true))
+      note({"rules", Verdict::problem, each.text("name") + " is failing: " + each.text("last_failure")});
+}
+
 Json::Array examine(Call& call) {
   Json::Array findings;
   const auto note = [&](const Finding& finding) { findings.push_back(finding.as_json()); };
@@ -76,6 +97,7 @@ Json::Array examine(Call& call) {
   findings.assign(answer.items("findings").begin(), answer.items("findings").end());
   note(compare_clocks(before_ms, number_of(answer, "time"), wall_clock_ms()));
   examine_from_outside(call, note);
+  examine_connectors_and_rules(call, note);
   return findings;
 }
 

@@ -26,7 +26,7 @@ Json ask_rules(Call& call, const std::string& method, const std::string& path, c
   if (answer.status == 200) return said;
   const std::string code = said.text("code"), detail = said.text("detail");
   if (answer.status == 404 && code == "not_found")
-    fail("SQL rules are disabled; restart the broker with --set 'extensions=[rules]'");
+    fail("SQL rules are disabled by the setting extensions.rules.enabled");
   if (said.find("excerpt")) print_lines(call.err, said.text("excerpt"), "");
   if (code == "invalid_rule" && call.has("sql")) fail(detail.substr(detail.find(": ") + 2));  // its line is ours
   if (code == "invalid_rule" || code == "failed_test") fail((file.empty() ? "" : file + ", ") + detail);
@@ -74,7 +74,7 @@ void rule_list(Call& call) {
 void rule_show(Call& call) {
   const Json rule = ask_rules(call, "GET", rule_path(call));
   call.show(rule, [&] {
-    print_members(call.out, rule, {"state", "passed", "failed", "sent", "last_failure"});
+    print_members(call.out, rule, {"state", "passed", "failed", "sent", "not_json", "last_failure"});
     print_lines(call.out << '\n', rule.text("text"), "");
   });
 }

@@ -1,0 +1,52 @@
+// Braid, Apache-2.0.
+//
+// The calls that only built-in extensions have (<braid/built_in.hpp>).
+#include "actors/extensions/broker_verbs.hpp"
+
+namespace braid {
+namespace {
+
+constexpr std::int64_t kCheckAgainMs = 10;
+
+}  // namespace
+
+void BrokerVerbs::await(std::function<bool()> condition, const char* failure, std::int64_t deadline_ms,
+                        ext::Done done) {
+  if (condition()) return it_.finish(done, {});
+  if (it_.loop().now_ms() >= deadline_ms) return it_.finish(done, {ext::Status::Code::unavailable, failure});
+  it_.start_timer(kCheckAgainMs, [=, this] { await(condition, failure, deadline_ms, done); });
+}
+
+void BrokerVerbs::find_expiring(const std::string& topic, std::int32_t partition, std::int64_t first, std::int64_t end,
+                                std::function<void(std::int64_t)> done) {
+  const TopicRef found = it_.services.directory.find(topic);
+  const bool deletes = found && found->settings.deletes_old();
+  // A partition that has been trimmed is taken to be at its size limit.
+  const std::int64_t by_size =
+      deletes && found->settings.retention_bytes >= 0 && first > 0 ? first + (end - first) / 5 : 0;
+  const std::int64_t retention_ms = deletes ? found->settings.retention_ms : -1, now_ms = it_.loop().wall_clock().value;
+  if (retention_ms < 0 || retention_ms / 5 * 4 >= now_ms)
+    return it_.soon([=, this] { it_.run([&] { done(by_size); }); });
+  find_offset(topic, partition, now_ms - retention_ms / 5 * 4,
+              [=](const ext::Status& status, std::int64_t by_time) { done(std::max(by_size, status ? by_time : 0)); });
+}
+
+void BrokerVerbs::create_shards(ext::Done done) {
+  it_.when_ready([this, done = std::move(done)] {
+    if (!std::exchange(it_.creates_state_topic_, true)) it_.create_state_topic();
+    await([this] { return shards() != 0 && it_.extension.loaded_shards >= shards(); },
+          "the log for its definitions is not available yet; try again",
+          it_.loop().now_ms() + Lending::kAwaitHomecomingMs, done);
+  });
+}
+
+ext::Lease BrokerVerbs::gather_leaders(ext::Done done) {
+  ++it_.extension.leader_leases;
+  it_.when_ready([this, done = std::move(done)] {
+    await([this] { return !it_.services.is_replicated() || it_.services.lending.claim_all(); }, Lending::kNotGathered,
+          it_.loop().now_ms() + Lending::kAwaitHomecomingMs, done);
+  });
+  return {this, [extension = it_.extension.shared_from_this()](const void*) { --extension->leader_leases; }};
+}
+
+}  // namespace braid

@@ -1,0 +1,57 @@
+// Braid, Apache-2.0.
+//
+// What the broker offers to its own extensions, `connect` and `rules`, beyond <braid/extension.hpp>. This header is not
+// installed and can change in any release.
+//
+// A built-in extension runs by default, and must cost nothing until it is used. So the broker creates the log of its
+// shards only on request, and starts its `on_each_loop` instances only on the data node, once that log exists.
+#pragma once
+
+#include <braid/extension.hpp>
+
+namespace braid::ext {
+
+/// The result of `decode`, with the logical types of its JSON (model/logical_type.hpp).
+struct TypedDecoded : Decoded {
+  std::string type_marks = {};
+};
+
+/// What it was returned for lasts until its last copy is destroyed.
+using Lease = std::shared_ptr<const void>;
+
+class BuiltInBroker : public Broker {
+ public:
+  static BuiltInBroker& of(Broker& broker) { return static_cast<BuiltInBroker&>(broker); }
+
+  enum class Part : std::uint8_t { value, key };
+  /// Like `decode`. For a key, `encoded.value` holds the key, and its subject is TOPIC-key.
+  virtual TypedDecoded decode_typed(const Encoded& encoded, Part part,
+                                    std::function<void(const TypedDecoded&)> later) = 0;
+
+  /// Finds the offset before which a partition's records are in the last fifth of their retention. It is 0 if none are.
+  virtual void find_expiring(const std::string& topic, std::int32_t partition, std::int64_t first, std::int64_t end,
+                             std::function<void(std::int64_t offset)> done) = 0;
+
+  /// Creates the log of the extension's shards unless it exists. `done` runs when all shards answer requests.
+  virtual void create_shards(Done done) = 0;
+  /// Makes the data node lead all partitions while the lease lasts. `done`, if given, runs when it leads them.
+  virtual Lease gather_leaders(Done done) = 0;
+  /// Shows a sentence in the node's health report while the lease lasts. It does not affect readiness.
+  virtual Lease report_problem(std::string sentence) = 0;
+
+ protected:
+  ~BuiltInBroker() = default;
+};
+
+class BuiltInDefinition : public Definition {
+ public:
+  static BuiltInDefinition& of(Definition& definition) { return static_cast<BuiltInDefinition&>(definition); }
+
+  /// The setting `storage.path`.
+  virtual std::string data_directory() const = 0;
+
+ protected:
+  ~BuiltInDefinition() = default;
+};
+
+}  // namespace braid::ext
