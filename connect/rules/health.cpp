@@ -29,7 +29,7 @@ void RulesHealth::review() {
       entry.figures->age();
       if (entry.is_failing() && std::cmp_less(failing++, kMostNamed))
         problems.push_back(
-            broker.report_problem("the rule " + name + " is failing: see `braid rule describe " + name + "`"));
+            broker.report_problem("the rule " + name + " is failing: see `braid rule show " + name + "`"));
     }
   if (std::cmp_greater(failing, kMostNamed))
     problems.push_back(broker.report_problem(std::to_string(failing) + " rules are failing: see `braid rule list`"));

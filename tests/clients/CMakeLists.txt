@@ -267,7 +267,7 @@ set_tests_properties("clients: python hooks" PROPERTIES LABELS "clients;long")
 
 # Connectors: the runtime, and each family with its real server. `./dev test long connect` has them away for longer.
 foreach(part
-    runtime management
+    runtime management holding
     rules
     kafka mqtt amqp nats
     postgresql postgresql_changes mysql redis mongodb
@@ -291,7 +291,7 @@ foreach(kind targets large_targets)
     COMMAND ${python} -B ${CMAKE_CURRENT_SOURCE_DIR}/targets/prepare.py ${kind} --cache ${BRAID_CLIENTS_CACHE})
   set_tests_properties("clients: ${kind} packages" PROPERTIES FIXTURES_SETUP clients_${kind} LABELS clients TIMEOUT 1800)
 endforeach()
-foreach(part http influx s3 files kinesis large)
+foreach(part http influx s3 files kinesis values text large)
   braid_python_suite("connect ${part}" PACKAGES ${CMAKE_CURRENT_SOURCE_DIR}:${BRAID_CLIENTS_CACHE}/python/packages
     MODULES connect_${part}_test ENVIRONMENT BRAID_CLIENTS_CACHE=${BRAID_CLIENTS_CACHE})
   set_property(TEST "clients: python connect ${part}" APPEND PROPERTY FIXTURES_REQUIRED clients_targets clients_moto)

@@ -39,6 +39,11 @@ HOURS = {
     "BraidDropsMessages": {'braid_messages_dropped_total{reason="queue_full"}': ("7x60", "0+1x60")},
     "BraidGroupBehind": {"braid_group_lag_seconds": ("60x60", "0+60x60")},
     "BraidLoginsRefused": {'braid_logins_total{outcome="refused"}': ("0+5x60", "0+100x60")},
+    "BraidConnectorFailing": {'braid_extension_connect_failing{connector="a"}': ("0x60", "1x60")},
+    "BraidConnectorDeadLetters": {'braid_extension_connect_dead_letters_total{connector="a"}': ("7x60", "0+1x60")},
+    "BraidConnectorNearRetention": {'braid_extension_connect_expiring{connector="a"}': ("0x60", "9x60")},
+    "BraidConnectorMissedMessages": {'braid_extension_connect_gaps_total{connector="a"}': ("1x60", "_x55 1x5")},
+    "BraidRuleFailing": {"braid_extension_rules_failing": ("0x60", "1x60")},
     "BraidCertificateRunsOut": {"braid_tls_expiry_timestamp_seconds": ("0x60", "86400x60")},
 }
 
@@ -46,6 +51,10 @@ HOURS = {
 class Monitoring(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
+        rule = '{name: all, sql: SELECT * FROM "orders"}'
+        for path, text in (("connect", "{name: archive, type: file, from: {topics: [orders]}}"), ("rules", rule)):
+            urllib.request.urlopen(urllib.request.Request(
+                f"http://{HOST}:{HTTP}/ext/{path}/v1/apply", json.dumps({"text": text}).encode(), {"Content-Type": "application/json"})).close()
         producer = kafka.KafkaProducer(bootstrap_servers=BOOTSTRAP)
         producer.send("orders", b"1").get(30)
         producer.close()

@@ -36,6 +36,7 @@ PRINTS = {
     "connect probe": "archive +reached", "connect apply": "archive +created", "connect list": "archive +file ",
     "connect describe": "\nsensors +0 ", "connect pause": "is paused", "connect reset": "is reset", "connect resume": "is resumed",
     "connect restart": "is restarted", "connect logs": "it is paused", "connect replay": "without dead letters",
+    "check connector": "^ok", "connect continue": "continue",
     "connect discard": "are deleted", "connect delete": "is deleted", "connect reference": "Options of all sinks",
     "rule apply": "hot +created", "rule list": "hot +enabled +sensors/#", "rule show": "WHERE payload.t > 30", "rule test": r"hot +\d+ +true",
     ("rule test", 1): "says no: payload.t is 21", ("rule test", 2): '"loud":"HELLO"', "rule explain": "hot +true +1 row; then publish",
@@ -79,8 +80,7 @@ class Table(CommandCase):
     def prepare_the_world_of_the_examples(self):
         self.held = launch.Ports()
         self.held_for_nodes = launch.Ports()
-        self.start(f"listeners.cluster.port={self.held_for_nodes.numbers[0]}", "extensions=[connect, rules]",
-                   f"extensions.connect.files={self.here}")
+        self.start(f"listeners.cluster.port={self.held_for_nodes.numbers[0]}", f"extensions.connect.files={self.here}")
         (self.here / "archive.yaml").write_text("{name: archive, type: file, from: {topics: [sensors]}}")
         for protocol, port in zip(("MQTT", "KAFKA", "AMQP", "HTTP"), self.held.numbers):
             self.env[f"BRAID_LISTENERS__{protocol}__PORT"] = str(port)
@@ -170,7 +170,7 @@ class Table(CommandCase):
         self.assertEqual(self.sh("timeout 4 braid complete -- consume se"), "")
 
     def test_older_names_work_but_only_the_reference_shows_them(self):
-        self.start("extensions=[connect]", f"extensions.connect.files={self.here}")
+        self.start(f"extensions.connect.files={self.here}")
         (self.here / "archive.yaml").write_text("{name: archive, type: file, from: {topics: [sensors]}}")
         self.sh("braid topic create sensors; braid connect apply archive.yaml")
         reference = self.sh("braid reference")

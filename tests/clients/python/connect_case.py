@@ -1,6 +1,6 @@
 # Braid, Apache-2.0.
 #
-# What the tests of connectors share: a broker of their own with the extension, its commands, a server that can be
+# What the tests of connectors share: a broker of their own, its commands, a server that can be
 # killed, and the proof that nothing is lost meanwhile.
 import json
 import os
@@ -288,12 +288,10 @@ class Connecting:
 
 
 class ConnectCase(Connecting, unittest.TestCase):
-    EXTENSIONS = "connect"
-
     def start(self, *settings, environment={}):
         """A broker for this test; `self.folder` is for whatever else it needs."""
         warnings.simplefilter("ignore", ResourceWarning)
-        self.broker = launch.Broker(os.environ["BRAID_BINARY"], ["node.loops=2", f"extensions=[{self.EXTENSIONS}]", *settings])
+        self.broker = launch.Broker(os.environ["BRAID_BINARY"], ["node.loops=2", *settings])
         self.broker.before_command = ["env", *(f"{name}={value}" for name, value in environment.items())]
         self.folder = self.broker.directory
         self.addCleanup(self.end_broker, self.broker)

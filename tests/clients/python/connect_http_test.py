@@ -13,6 +13,7 @@ import jwt
 from cryptography.hazmat.primitives import serialization
 from cryptography.hazmat.primitives.asymmetric import rsa
 
+import web_databases
 from authority import Authority
 from broker import HOST, eventually
 from connect_case import free_port, reading
@@ -292,14 +293,9 @@ class StandIns(WebCase):
 class ClickHouse(WebCase):
     def test_nothing_is_lost_when_it_is_killed_and_what_it_cannot_parse_is_a_dead_letter(self):
         self.begin(partitions=3)
-        folder, port = self.scratch(), free_port()
-        (folder / "config.xml").write_text(f"""<yandex><logger><level>warning</level><console>1</console></logger><path>{folder}/</path>
-            <listen_host>{HOST}</listen_host><http_port>{port}</http_port><mark_cache_size>1000000</mark_cache_size><timezone>UTC</timezone>
-            <profiles><default/></profiles><quotas><default/></quotas><users><default><password>a pass:word</password>
-            <networks><ip>{HOST}</ip></networks><profile>default</profile><quota>default</quota></default></users></yandex>""")
-        url = f"http://{HOST}:{port}"
-        sql = lambda text: ask(f"{url}/?password=a%20pass:word", text)
-        server = self.serve(["/usr/sbin/clickhouse-server", f"--config-file={folder}/config.xml"], port, lambda: sql("SELECT 1")[0] == 200, cwd=folder)
+        server = web_databases.ClickHouse()
+        self.addCleanup(server.remove)
+        url, sql = server.url, server.ask
         self.assertIn("password", self.probe(self.example_settings("clickhouse", url=url, password="wrong")).lower())
         bad = [b'{"n": "many"}', b'{"unit": "F"}', b'{"pairs.a": [1], "pairs.b": [1, 2]}']
         self.produce("sensors", [("a", each) for each in bad])

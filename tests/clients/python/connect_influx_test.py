@@ -5,6 +5,7 @@ import base64
 import json
 import urllib.parse
 
+import web_databases
 from broker import HOST, eventually
 from connect_case import free_port
 from connect_web_case import StandIn, WebCase, ask
@@ -14,19 +15,9 @@ LOGIN = {"u": "braid", "p": "a pass:word"}
 
 class InfluxDb(WebCase):
     def setUp(self):
-        folder, port = self.scratch(), free_port()
-        (folder / "conf").write_text(f"""reporting-enabled = false\nbind-address = "{HOST}:{free_port()}"\n[meta]\ndir = "{folder}/meta"
-            [data]\ndir = "{folder}/data"\nwal-dir = "{folder}/wal"\n[monitor]\nstore-enabled = false
-            [http]\nbind-address = "{HOST}:{port}"\nauth-enabled = true\nlog-enabled = false\n""")
-        self.url = f"http://{HOST}:{port}"
-        self.server = self.serve(["influxd", "-config", folder / "conf"], port, lambda: ask(self.url + "/ping")[0] == 204)
-        self.rows("CREATE USER braid WITH PASSWORD 'a pass:word' WITH ALL PRIVILEGES")
-        self.rows("CREATE DATABASE plant")
-
-    def rows(self, text):
-        status, said = ask(f"{self.url}/query?" + urllib.parse.urlencode({"q": text, "db": "plant", "epoch": "ns", **LOGIN}), "")
-        self.assertEqual(status, 200, said)
-        return [dict(zip(each["columns"], row)) for each in json.loads(said)["results"][0].get("series", []) for row in each["values"]]
+        self.server = web_databases.InfluxDb()
+        self.addCleanup(self.server.remove)
+        self.url, self.rows = self.server.url, self.server.rows
 
     def test_each_point_is_there_once_when_it_was_killed(self):
         self.begin(partitions=3)

@@ -10,7 +10,7 @@ import requests
 from kafka_connect import KafkaConnect
 
 from broker import HOST, eventually
-from connect_case import EXAMPLES, ConnectCase
+from connect_case import ConnectCase, EXAMPLES, ConnectCase
 from connect_runtime_case import RuntimeCase
 from secured import PASSWORD, basic, rule
 
@@ -99,10 +99,11 @@ class Settings(RuntimeCase):
         eventually(lambda: call("hall") == 200)
         self.assertEqual(call("vault"), 403)
 
-    def test_the_commands_say_how_to_turn_it_on(self):
-        self.EXTENSIONS, self.await_connect = "", lambda: None
-        self.start()
-        self.assertIn("extensions=[connect]", self.tries("connect", "list").stderr)
+    def test_the_commands_say_what_has_turned_it_off(self):
+        self.await_connect = lambda: None
+        ConnectCase.start(self, "extensions.connect.enabled=false", "extensions.rules.enabled=false")
+        self.assertIn("extensions.connect.enabled", self.tries("connect", "list").stderr)
+        self.assertIn("extensions.rules.enabled", self.tries("rule", "list").stderr)
 
 
 class KafkaConnectsClient(RuntimeCase):

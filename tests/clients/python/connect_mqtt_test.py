@@ -126,6 +126,16 @@ class Mqtt(PeerCase):
         self.assert_all_here("shared", 100, once=True)
         self.assertEqual(self.post_file("apply", self.status("shared")["settings"] | {"tasks": 1})[1]["code"], "fewer_tasks")
 
+    def test_a_source_counts_a_gap_when_its_session_is_gone(self):
+        self.mosquitto()
+        name = self.source()
+        self.send_numbers(range(3))
+        self.assertEqual(self.wait_for(name, lambda status: status["messages"] == 3)["gaps"], 0)
+        self.far.kill()
+        self.far.start()
+        self.assertIn("dropped the session", self.wait_for(name, lambda status: status["gaps"] == 1)["notes"][0])
+        self.assertIn(f'braid_extension_connect_gaps_total{{connector="{name}"}} 1', self.http("GET", "/metrics")[1])
+
     def test_a_sink_loses_nothing_when_mosquitto_is_killed(self):
         self.mosquitto()
         far = self.client("site7/#", 0)  # so it gets each before Mosquitto acknowledges it

@@ -77,6 +77,29 @@ class Changes(DatabaseCase):
         self.drained(self.apply(self.sink_settings("copied", table="copied", keys="id", row="${payload.after}", **{"from.topics": "kinds"})))
         self.assertEqual(self.sql("SELECT * FROM copied ORDER BY id"), self.sql("SELECT * FROM kinds ORDER BY id"))
 
+    def test_the_documented_copy_equals_the_table(self):
+        columns = "id INT GENERATED ALWAYS AS IDENTITY PRIMARY KEY, n INT, large TEXT NOT NULL, doc JSONB"
+        large = "(SELECT string_agg(md5(i::text), '') FROM generate_series(1, 500) i)"
+        self.sql(f"CREATE TABLE origin ({columns}); CREATE TABLE twin ({columns});"
+                 "INSERT INTO origin (large) VALUES ('from the snapshot')")
+        self.records(self.source("origin"), 1)
+        self.apply(self.sink_settings("twin", table="twin", row="${payload.after}", keys="id", truncate="payload.op = 't'",
+                                      **{"from.topics": "origin"}))
+        rows = lambda table: self.sql(f"SELECT id, n, md5(large), doc FROM {table} ORDER BY id")
+        for change in (f"INSERT INTO origin (large, doc) VALUES ({large}, 'null'), ('a', NULL), ('b', '[89014103211118510720, 1.10]')",
+                       "UPDATE origin SET n = 1", "UPDATE origin SET id = DEFAULT WHERE id = 2", "DELETE FROM origin WHERE id = 3",
+                       "TRUNCATE origin; INSERT INTO origin (large, doc) VALUES ('c', '\"text\"')"):
+            self.sql(change)
+            eventually(lambda: rows("twin") == rows("origin"), lambda: (change, rows("twin"), rows("origin"), self.status("twin")))
+        self.assertEqual(self.status("twin")["dead_letters"], 0)
+
+    def test_a_statement_timeout_does_not_end_the_snapshot(self):
+        self.sql("CREATE TABLE slow (n INT PRIMARY KEY); INSERT INTO slow SELECT generate_series(1, 200000)")
+        self.server.sql("ALTER ROLE braid SET statement_timeout = '150ms'", role="admin")
+        self.addCleanup(self.server.sql, "ALTER ROLE braid RESET statement_timeout", role="admin")
+        status = self.wait_for(self.source("slow"), lambda it: it["messages"] >= 200000)
+        self.assertEqual(status["messages"], 200000)
+
     def test_the_example_reads_what_a_publication_of_the_users_says(self):
         self.sql("CREATE TABLE customers (id INT PRIMARY KEY, name TEXT, secret TEXT); CREATE TABLE payments (id INT PRIMARY KEY);"
                  "INSERT INTO customers VALUES (1, 'a', 'x'), (-1, 'b', 'x'); INSERT INTO payments VALUES (7);"

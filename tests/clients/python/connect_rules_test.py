@@ -124,8 +124,6 @@ class Ruling(connect_case.Connecting):
 
 
 class RulesCase(Ruling, connect_case.ConnectCase):
-    EXTENSIONS = "rules"
-
 
 class Messages(RulesCase):
     def test_one_rule_meets_every_protocol_and_each_reads_what_it_makes(self):
@@ -322,8 +320,6 @@ class Hostile(RulesCase):
 
 
 class ToConnectors(RulesCase):
-    EXTENSIONS = "connect, rules"
-
     def await_connect(self):
         super().await_connect()
         connect_case.ConnectCase.await_connect(self)
@@ -391,7 +387,7 @@ class Commands(RulesCase):
 class Rights(SecuredCase):
     def test_only_administrators_change_rules_and_tenants_stay_apart(self):
         warnings.simplefilter("ignore", ResourceWarning)
-        self.start("extensions=[rules]")
+        self.start()
         self.user("watcher", roles=["monitoring"])
         for tenant in ("red", "blue"):
             self.assertEqual(self.braid("vhost", "create", tenant).returncode, 0)
@@ -464,7 +460,7 @@ class Crashes(RulesCase):
 class InCluster(Ruling, ClusterCase):
     def test_rules_are_applied_at_any_node_and_outlive_the_leader_with_all_their_outputs(self):
         warnings.simplefilter("ignore", ResourceWarning)
-        nodes = self.formed("extensions=[rules]")
+        nodes = self.formed()
         leader = self.serving(*nodes)
         others = [node for node in nodes if node is not leader]
         self.broker = others[0]

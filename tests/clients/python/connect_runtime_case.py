@@ -79,7 +79,7 @@ class RuntimeCase(ConnectCase):
         self.files = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
 
     def start(self, *settings, **more):
-        super().start(*[f"extensions.connect.{each}={self.files}" for each in ("files", "secrets") if self.EXTENSIONS], *settings, **more)
+        super().start(*[f"extensions.connect.{each}={self.files}" for each in ("files", "secrets")], *settings, **more)
 
     def metric(self, name, connector="out"):
         found = re.search(rf'^braid_extension_connect_{name}{{connector="{connector}"}} (\d+)$', self.http("GET", "/metrics")[1], re.M)

@@ -383,7 +383,7 @@ class Sources(RuntimeCase):
 class Cluster(Connecting, ClusterCase):
     def test_connectors_move_with_their_shards_and_lose_nothing(self):
         folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
-        target, nodes = Target(self), self.formed("extensions=[connect]", f"extensions.connect.files={folder}")
+        target, nodes = Target(self), self.formed(f"extensions.connect.files={folder}")
         self.broker = next(node for node in nodes if not node.leads())
         self.kafka = lambda: {"bootstrap.servers": ",".join(f"{HOST}:{node.ports['kafka']}" for node in nodes), "log_level": 0}
         self.topic("in", 4)
@@ -409,7 +409,7 @@ class Cluster(Connecting, ClusterCase):
         self.assertEqual([int(each.value()) for each in lines], list(range(count)))
 
     def test_a_data_node_that_wakes_up_deposed_begins_no_write(self):
-        target, nodes = Target(self), self.formed("extensions=[connect]")
+        target, nodes = Target(self), self.formed()
         old = self.broker = self.serving(*nodes)
         self.topic("in", 2)
         self.produce("in", map(reading, range(100)))

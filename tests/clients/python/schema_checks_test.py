@@ -287,7 +287,6 @@ class TenantTest(SecuredCase):
 
 
 class ExtensionsTest(ConnectCase):
-    EXTENSIONS = "connect, rules"
     BARE = {"confluent.value.schema.validation": "true", "schema.payload.format": "bare"}
 
     def await_connect(self):

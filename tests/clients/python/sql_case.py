@@ -33,6 +33,52 @@ class SqlSinkTests:
         self.drained("typed")
         self.assertEqual(self.sql("SELECT unknown FROM typed WHERE n = 3"), [("6",)])
 
+    def test_case_does_not_matter_and_a_field_without_a_column_is_reported(self):
+        self.sql("CREATE TABLE cased (deviceid TEXT, n INT)")
+        self.sink("cased", ['{"deviceId": "a", "N": 2, "n": 1, "colour": "red"}'], table="cased")
+        self.assertEqual(self.sql("SELECT * FROM cased"), [("a", "1")])
+        status = self.wait_for("cased", lambda it: it["ignored_fields"] == 2)
+        self.assertIn("N, colour", status["notes"][0])
+
+    def test_a_time_has_a_unit_and_an_implausible_one_is_a_dead_letter(self):
+        counts = {"s": 1767225600, "ms": 1767225600_000, "us": 1767225600_000_000, "ns": 1767225600_000_000_000}
+        for unit in counts:
+            self.sql(f"CREATE TABLE in_{unit} (unit TEXT, at {self.TIME})")
+            self.sink(f"in_{unit}", [json.dumps({"unit": each, "at": count}) for each, count in counts.items()],
+                      table=f"in_{unit}", time_unit=unit)
+            self.assertEqual([(each, at[:19]) for each, at in self.sql(f"SELECT * FROM in_{unit}")],
+                             [(unit, "2026-01-01 00:00:00")])
+            self.assertEqual(["plausible" in reason for _, reason in self.dead_letters(f"in_{unit}", 3)], 3 * [True])
+
+    def test_a_zone_can_be_set_and_rounding_allowed(self):
+        self.sql(f"CREATE TABLE zoned (at {self.TIME}, price DECIMAL(5, 2))")
+        self.sink("zoned", ['{"at": "2026-01-01 08:00:00", "price": 1.005}'], table="zoned", time_zone="+08:00", round=True)
+        self.assertEqual([(at[:19], price) for at, price in self.sql("SELECT * FROM zoned")], [("2026-01-01 00:00:00", "1.01")])
+
+    def test_only_an_explicit_null_deletes_a_row(self):
+        self.sql("CREATE TABLE copied (id INT PRIMARY KEY)")
+        self.sink("copied", [("1", '{"after": {}}'), ("2", '{"after": {}}'), ("1", '{"other": 1}'), ("2", '{"after": null}')],
+                  table="copied", keys="id", row="${payload.after}")
+        self.assertEqual((self.sql("SELECT * FROM copied"), self.status("copied")["dead_letters"]), ([("1",)], 1))
+
+    def test_a_key_is_decoded_by_its_schema(self):
+        schema = {"type": "record", "name": "Key", "fields": [{"name": "id", "type": "int"}]}
+        number = self.http("POST", "/subjects/coded-key/versions", {"schema": json.dumps(schema)})[1]["id"]
+        one, two = (b"\0" + number.to_bytes(4, "big") + each for each in (b"\2", b"\4"))
+        self.sql("CREATE TABLE coded (id INT PRIMARY KEY, n INT)")
+        self.sink("coded", [(one, '{"n": 1}'), (two, '{"n": 2}'), (one, None)], table="coded", keys="id", **{"from.decode": True})
+        self.assertEqual(self.sql("SELECT * FROM coded"), [("2", "2")])
+
+    def test_a_long_run_of_bad_rows_holds_it_until_the_table_takes_them(self):
+        self.sql("CREATE TABLE held (n INT, CONSTRAINT small CHECK (n < 10))")
+        self.produce(self.topic("held"), [json.dumps({"n": n}) for n in [*range(200), -1]])
+        self.apply(self.sink_settings("held", table="held", positions="positions"))
+        self.assertEqual(self.wait_for("held", lambda it: it["holding"] and it["failures"] > 1)["dead_letters"], 0)
+        self.assertCountEqual(self.numbers("held"), range(10))
+        self.sql("ALTER TABLE held DROP CONSTRAINT small")
+        self.drained("held")
+        self.assertCountEqual(self.numbers("held"), range(-1, 200))
+
     def test_patterns_fill_columns_with_any_bytes(self):
         self.sql(f"CREATE TABLE blobs (n BIGINT, who TEXT, raw {self.BYTES})")
         values = [bytes([each, 0, 255, 92]) for each in range(40)]
@@ -62,11 +108,11 @@ class SqlSinkTests:
                          [("0", "0", "NULL"), ("1", "5", "kept"), ("2", "4", "NULL"), ("4", "8", "NULL"), ("5", "9", "NULL")])
         self.assertCountEqual([value for value, _ in self.dead_letters("stock", 2)], [None, b'{"n": 10}'])
 
-    def test_a_damaged_payload_deletes_no_row_and_a_rounded_key_takes_none(self):
+    def test_a_damaged_payload_deletes_no_row_and_a_long_key_stays_whole(self):
         self.sql("CREATE TABLE wide (id DECIMAL(30) PRIMARY KEY)")
         self.sink("wide", [("1", '{"after": {}}'), ("1", '{"after": {'), (None, '{"after": {"id": 18446744073709551615}}')],
                   table="wide", keys="id", row="${payload.after}")
-        self.assertEqual(self.sql("SELECT * FROM wide"), [("1",)])
+        self.assertEqual(self.sql("SELECT * FROM wide ORDER BY id"), [("1",), ("18446744073709551615",)])
 
     def test_an_upsert_never_takes_the_row_of_another_key(self):
         self.sql("CREATE TABLE people (site INT, id INT, mail VARCHAR(9) UNIQUE, PRIMARY KEY (site, id))")
