@@ -36,7 +36,7 @@ PRINTS = {
     "connect probe": "archive +reached", "connect apply": "archive +created", "connect list": "archive +file ",
     "connect describe": "\nsensors +0 ", "connect pause": "is paused", "connect reset": "is reset", "connect resume": "is resumed",
     "connect restart": "is restarted", "connect logs": "it is paused", "connect replay": "without dead letters",
-    "check connector": "^ok", "connect continue": "continue",
+    "check connector": "^ok", "connect continue": "is not holding",
     "connect discard": "are deleted", "connect delete": "is deleted", "connect reference": "Options of all sinks",
     "rule apply": "hot +created", "rule list": "hot +enabled +sensors/#", "rule show": "WHERE payload.t > 30", "rule test": r"hot +\d+ +true",
     ("rule test", 1): "says no: payload.t is 21", ("rule test", 2): '"loud":"HELLO"', "rule explain": "hot +true +1 row; then publish",
@@ -129,6 +129,8 @@ class Table(CommandCase):
                     if name in ("serve", "dev", "demo", "tail", "trace start") and "--check" not in example:
                         self.run_until_stopped(example)
                         continue
+                    if name == "check connector":
+                        self.sh("braid connect apply archive.yaml")
                     if name == "check group":
                         self.commit("billing", "sensors", int(self.json("braid topic describe sensors")["partitions"][0]["end"]))
                     code, pattern = REFUSED.get(name, (0, expected.pop((name, number), "")))

@@ -7,11 +7,14 @@ import shutil
 import signal
 import struct
 import tempfile
+import threading
 import time
 import unittest
 
 import pika
 import proton
+import proton.handlers
+import proton.reactor
 from pika import frame, spec
 from proton.utils import BlockingConnection
 
@@ -143,6 +146,47 @@ class Amqp(PeerCase):
         dropping = self.connector("rabbitmq", self.port, name="dropping", exchange=exchange, routing_key="lost", unroutable="drop")
         self.assertEqual(self.drained(dropping)["dead_letters"], 0)
         self.complains(self.connector("rabbitmq", self.port, name="astray", exchange="nowhere"), "NOT_FOUND")
+
+    def test_a_source_keeps_the_properties_and_reports_a_queue_that_was_deleted(self):
+        exchange = self.exchange(queue := unique("own"))
+        name = self.connector("rabbitmq-source", self.port, exchange=exchange, queue=queue)
+        properties = {"content_encoding": "gzip", "type": "order", "priority": 3, "app_id": "shop"}
+        self.channel().basic_publish(exchange, "order.1", b"a", pika.BasicProperties(**properties))
+        self.assertEqual({key: value.decode() for key, value in self.records("all-orders", 1)[0].headers()},
+                         {key.replace("_", "-"): str(value) for key, value in properties.items()})
+        self.assertEqual(self.status(name)["gaps"], 0)
+        with self.paused(name):
+            self.channel().queue_delete(queue)
+        self.assert_gap(name, "was deleted")
+
+    def test_a_source_continues_at_its_offset_in_a_stream(self):
+        channel, stream = self.channel(), unique("stream")
+        channel.queue_declare(stream, durable=True, arguments={"x-queue-type": "stream"})
+        channel.confirm_delivery()
+        name = self.connector("rabbitmq-source", self.port, queue=stream, exchange=None, binding_keys=None)
+        eventually(lambda: channel.basic_publish("", stream, b"first") or self.status(name).get("messages"))
+        with self.paused(name):
+            channel.basic_publish("", stream, b"meanwhile")
+        self.records("all-orders", lambda got: got and got[-1].value() == b"meanwhile")
+
+    def test_only_a_rejection_that_is_known_to_be_final_makes_a_dead_letter(self):
+        port, taken, conditions = free_port(), [], {b"later": ["amqp:precondition-failed"] * 3, b"never": ["amqp:decode-error"] * 9}
+        class Peer(proton.handlers.MessagingHandler):
+            def on_start(self, event):
+                event.container.listen(f"{HOST}:{port}")
+
+            def on_link_opening(self, event):
+                event.link.target.address = event.link.remote_target.address
+
+            def on_message(self, event):
+                if not conditions[body := bytes(event.message.body)]:
+                    return taken.append(body), self.accept(event.delivery)
+                event.delivery.local.condition = proton.Condition(conditions[body].pop())
+                self.reject(event.delivery)
+        threading.Thread(target=proton.reactor.Container(Peer(auto_accept=False)).run, daemon=True).start()
+        self.produce(self.topic("orders"), list(conditions))
+        name = self.connector("amqp10", port, user=None, password=None)
+        self.assertEqual((self.drained(name)["dead_letters"], taken, self.dead_letters(name, 1)[0][0]), (1, [b"later"], b"never"))
 
     def test_a_full_queue_holds_a_sink_up(self):
         self.channel().queue_declare("jobs", durable=True, arguments={"x-max-length": 2, "x-overflow": "reject-publish"})

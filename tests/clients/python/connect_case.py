@@ -2,6 +2,7 @@
 #
 # What the tests of connectors share: a broker of their own, its commands, a server that can be
 # killed, and the proof that nothing is lost meanwhile.
+import contextlib
 import json
 import os
 import pathlib
@@ -191,6 +192,16 @@ class Connecting:
     def drained(self, name, timeout_s=PATIENCE_S):
         """Until a sink has committed all that its topics have now."""
         return self.wait_for(name, lambda status: status["lag"] == 0, timeout_s)
+
+    @contextlib.contextmanager
+    def paused(self, name):
+        self.braid("connect", "pause", name)
+        self.wait_for(name, lambda status: status["state"] == "paused")
+        yield
+        self.braid("connect", "resume", name)
+
+    def assert_gap(self, name, words):
+        self.assertIn(words, self.wait_for(name, lambda status: status["gaps"] > 0)["notes"][0])
 
     def topic(self, name, partitions=1, **config):
         status, answer = self.http("POST", "/api/v1/topics", {"name": name, "partitions": partitions, "config": config})

@@ -232,6 +232,25 @@ class StandIns(WebCase):
         time_ms = self.records("sensors", 1)[0].timestamp()[1]
         self.assertEqual(events[0], {"time": time_ms / 1000, "source": "device-0", "sourcetype": "_json", "event": READINGS[0]})
 
+    def test_equal_batches_for_clickhouse_have_different_tokens_and_a_repeated_one_the_same(self):
+        self.begin()
+        self.produce("sensors", ['{"open": 1}'] * 2)
+        failures = [503]
+        server = StandIn(self, lambda request: (failures.pop(), "") if request.body and failures else "")
+        self.run_example("clickhouse", url=server.url, **{"batch.count": 1})
+        first, again, second = (urllib.parse.parse_qs(each.path)["insert_deduplication_token"] for each in server.posted() if each.body)
+        self.assertEqual((first == again, first == second), (True, False))
+
+    def test_each_partition_is_a_stream_of_loki(self):
+        self.begin(readings=40, partitions=3)
+        loki = StandIn(self, lambda request: (204, ""))
+        self.run_example("loki", url=loki.url, labels=None)
+        self.assertEqual({stream["stream"]["partition"] for each in loki.requests for stream in json.loads(each.body)["streams"]}, set("012"))
+
+    def test_a_key_that_may_only_write_passes_the_probe(self):
+        self.begin()
+        self.assertEqual(self.probe(self.example_settings("elasticsearch", url=StandIn(self, lambda request: (403, "{}")).url)), "")
+
     def test_loki_and_slack(self):
         self.begin(readings=40)
         loki, slack = StandIn(self, lambda request: (204, "")), StandIn(self, lambda request: "ok")

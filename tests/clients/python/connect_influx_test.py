@@ -54,6 +54,15 @@ class InfluxDb(WebCase):
             self.assertCountEqual([(each["id"], each["n"]) for each in self.rows(f"SELECT * FROM {preset}")], [(f"device-{n % 16}", n) for n in range(40)])
 
 
+class QuestDb(WebCase):
+    def test_points_of_one_millisecond_differ_in_their_microseconds(self):
+        self.begin()
+        self.produce("sensors", [("k", '{"t": 1}')] * 1500, timestamp=1_800_000_000_000)
+        server = StandIn(self, lambda request: (204, ""))
+        self.run_example("questdb", url=server.url)
+        self.assertEqual(len({int(line.split()[-1]) // 1000 for each in server.requests for line in each.body.splitlines()}), 1500)
+
+
 class VictoriaMetrics(WebCase):
     def test_the_example(self):
         port = free_port()

@@ -157,6 +157,19 @@ class Kafka(PeerCase):
         self.far_sender(far, partition=1)([1])
         self.assert_all_here("back", 2, once=True)
 
+    def test_records_that_were_deleted_before_a_source_read_them_are_a_gap(self):
+        send = self.far_sender(far := self.far_topic())
+        send(range(3))
+        name = self.connector("kafka-source", self.port, topics=far, **{"to.topic": "back"})
+        self.assertEqual(self.wait_for(name, lambda status: status["messages"] == 3)["gaps"], 0)
+        with self.paused(name):
+            send(range(3, 10))
+            admin = AdminClient(self.reach)
+            for each in admin.delete_records([confluent_kafka.TopicPartition(far, 0, 8)]).values():
+                each.result(PATIENCE_S)
+        self.assert_gap(name, "offsets 3 to 7")
+        self.assertEqual([number_in(each.value()) for each in self.records("back", 5)], [0, 1, 2, 8, 9])
+
     def test_nothing_is_lost_when_either_is_killed_and_a_source_brings_each_once(self):
         far = self.far_topic(3)
         self.topic("orders", 2)

@@ -107,6 +107,15 @@ class PartialFailures(WebCase):
         self.assertEqual([n for n in numbers if n % 16 != 3], [n for n in range(600) if n % 16 != 3])
         self.assert_gives_up_on_a_frozen_server("kinesis")
 
+    def test_an_ordered_request_has_each_key_once(self):
+        self.begin(readings=40)
+        requests = []
+        def take(asked, _):
+            requests.append([json.loads(base64.b64decode(each["Data"]))["n"] for each in asked["Records"]])
+            return {"Records": [{} for _ in asked["Records"]]}
+        self.run_against("kinesis", take, ordered=True)
+        self.assertEqual(requests, [list(range(16)), list(range(16, 32)), list(range(32, 40))])
+
     def test_queues_topics_and_tables_say_which_have_failed(self):
         self.begin(readings=16)
         got = []

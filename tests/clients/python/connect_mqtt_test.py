@@ -133,7 +133,7 @@ class Mqtt(PeerCase):
         self.assertEqual(self.wait_for(name, lambda status: status["messages"] == 3)["gaps"], 0)
         self.far.kill()
         self.far.start()
-        self.assertIn("dropped the session", self.wait_for(name, lambda status: status["gaps"] == 1)["notes"][0])
+        self.assert_gap(name, "dropped the session")
         self.assertIn(f'braid_extension_connect_gaps_total{{connector="{name}"}} 1', self.http("GET", "/metrics")[1])
 
     def test_a_sink_loses_nothing_when_mosquitto_is_killed(self):

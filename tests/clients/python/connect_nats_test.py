@@ -138,6 +138,19 @@ class Nats(PeerCase):
         self.braid("connect", "resume", name)
         got = self.records("all-orders", lambda got: got and number_in(got[-1].value()) == 9)
         self.assertEqual([number_in(each.value()) for each in got], list(range(10)))
+        self.assert_gap(name, "created again")
+
+    def test_what_a_source_could_not_read_is_a_gap(self):
+        self.jetstream()
+        self.do(self.js.add_stream(name="ORDERS", subjects=["orders.>"], max_msgs=3))
+        self.send(range(3))
+        stream, core = self.connector("nats-jetstream-source", self.port), self.connector("nats-source", self.port)
+        eventually(lambda: self.do(self.client.publish("sensors.1", b"1")) or self.status(core).get("messages"))
+        self.assertEqual(self.wait_for(stream, lambda status: status["messages"] == 3)["gaps"], 0)
+        with self.paused(stream), self.paused(core):
+            self.send(range(3, 10))
+        self.assert_gap(stream, "4 to 7")
+        self.assert_gap(core, "stores nothing")
 
     def test_a_batch_gets_through_a_stream_that_is_shorter(self):
         self.jetstream()

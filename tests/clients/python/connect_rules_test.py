@@ -124,6 +124,8 @@ class Ruling(connect_case.Connecting):
 
 
 class RulesCase(Ruling, connect_case.ConnectCase):
+    pass
+
 
 class Messages(RulesCase):
     def test_one_rule_meets_every_protocol_and_each_reads_what_it_makes(self):

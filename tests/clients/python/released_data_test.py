@@ -113,6 +113,7 @@ class ReleasedCase(ClusterCase):
             device.publish("sensors/room", '{"t": 40}')
             self.assertEqual(device.take(1), [("alarms/hot", '{"t":40}')])
         eventually(lambda: site.written_by_connector() == [*data.READINGS, '{"t": 40}'], site.written_by_connector)
+        self.assertTrue(site.nodes[0].braid("connect", "describe", "archive")["earlier_defaults"])
 
     def opens(self, name, release="45a63ad7"):
         site = self.site_of(name, release)
