@@ -130,12 +130,12 @@ class Sinks(FilesCase):
     def test_parquet_has_types_nulls_and_bounds(self):
         self.begin()
         rows = [{"n": n - 5, "t": n if n % 2 else n / 4, "ok": n % 3 == 0 if n % 4 else None, "text": "é" * n, "deep": {"a": [n]}, "mixed": n or "none",
-                 "at": "2031-05-01T12:00:00.5Z" if n else 1500} | {f"c{i}": i for i in range(n)} for n in range(19)]
+                 "at": "2031-05-01T12:00:00.5Z" if n else 1700000001500} | {f"c{i}": i for i in range(n)} for n in range(19)]
         self.produce("sensors", [*map(json.dumps, rows), "[1]", '{"n": 0.5}'])
         for codec in ("none", "snappy", "gzip", "zstd"):
             name = self.run_example("parquet-file", name=codec, compression=codec, path=codec, columns="n long, t double, ok boolean, text, deep json, at timestamp, never long")
             self.assertEqual(query(f"SELECT n, t, ok, text, deep, epoch_ms(\"at\"), never FROM '{self.out}/{codec}/*.parquet'"),
-                             [(each["n"], each["t"], each["ok"], each["text"], f'{{"a":[{n}]}}', 1935403200500 if n else 1500, None) for n, each in enumerate(rows)])
+                             [(each["n"], each["t"], each["ok"], each["text"], f'{{"a":[{n}]}}', 1935403200500 if n else 1700000001500, None) for n, each in enumerate(rows)])
         self.assertEqual([why for _, why in self.dead_letters(name, 2)], ["it is a list, not a JSON object", "'n' is a number that is no long"])
         self.assertEqual(query(f"SELECT stats_min_value, stats_max_value, stats_null_count, compression FROM parquet_metadata('{self.out}/zstd/*') WHERE column_id IN (0, 2)"),
                          [("-5", "13", 0, "ZSTD"), (None, None, 5, "ZSTD")])
@@ -242,7 +242,7 @@ asyncio.run(serve())"""
 
 class Walls(FilesCase):
     def test_without_a_root_there_are_no_files(self):
-        WebCase.begin(self)
+        WebCase.begin(self, "extensions.connect.files=")
         self.assertIn("extensions.connect.files", self.probe(self.example_settings("file")))
 
     def test_no_setting_link_or_message_leads_out_of_the_root(self):

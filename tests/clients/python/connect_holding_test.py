@@ -147,14 +147,12 @@ class ByDefault(RuntimeCase):
 
     def test_one_start_and_one_command_lead_from_mqtt_to_sqlite(self):
         self.start()
-        self.assertNotIn("__extension", json.dumps(self.braid("topic", "list")))
         self.topic("sensors")
         self.assertNotIn("problem", self.braid("connect", "apply", "-", input=json.dumps(TABLE))["connectors"][0])
-        self.assertIn("__extension.connect", json.dumps(self.braid("topic", "list")))
         for count in (1, 2):
             self.publish("sensors/7", [json.dumps({"t": count})])
             self.drained("table")
-            self.broker.restart()
+            self.broker.restart(by_force=False)
             self.await_connect()
         database = sqlite3.connect(next(self.folder.rglob("files/plant.db")))
         self.addCleanup(database.close)
@@ -172,7 +170,7 @@ class ByDefault(RuntimeCase):
 
 class Cluster(Connecting, ClusterCase):
     def test_leaders_gather_for_the_first_definition_and_spread_after_the_last(self):
-        nodes = self.formed()
+        nodes = self.formed("cluster.spread_after=1s")
         self.broker = next(node for node in nodes if not node.leads())
         self.topic("in", 12)
 

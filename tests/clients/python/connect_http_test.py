@@ -43,21 +43,21 @@ class Templates(WebCase):
         self.assertEqual(json.loads(last.body)["reading"], {"t": 12345678901234567890123})
         self.assertEqual([value for value, _ in self.dead_letters(name, 2)], [b"{}", b"\xff"])
 
-    def test_a_message_that_would_leave_a_segment_of_its_path_empty_or_rounded_is_a_dead_letter(self):
+    def test_a_message_that_would_leave_a_segment_of_its_path_empty_is_a_dead_letter(self):
         self.begin()
-        refused = ["{}", '{"id": ""}', '{"id": null}', '{"id": 18446744073709551615}']
-        self.produce("sensors", [("k", each) for each in [*refused, '{"id": 7}']])
+        refused = ["{}", '{"id": ""}', '{"id": null}']
+        self.produce("sensors", [("k", each) for each in [*refused, '{"id": 18446744073709551615}']])
         server = StandIn(self)
         name = self.run_example("webhook", url=server.url, path="/things/${payload.id}?note=${payload.note}")
-        self.assertEqual([each.path for each in server.requests], ["/things/7?note="])
-        self.assertEqual([value.decode() for value, _ in self.dead_letters(name, 4)], refused)
+        self.assertEqual([each.path for each in server.requests], ["/things/18446744073709551615?note="])
+        self.assertEqual([value.decode() for value, _ in self.dead_letters(name, 3)], refused)
         self.run_example("webhook", name="prefixed", url=server.url, path="/d-${payload.id}")
-        self.assertEqual([each.path for each in server.requests[1:]], ["/d-", "/d-7"])
+        self.assertEqual([each.path for each in server.requests[1:]], ["/d-", "/d-18446744073709551615"])
         search = StandIn(self, lambda request: {"items": [{"index": {"status": 201}}] * (request.body.count(b"\n") // 2)})
         self.run_example("opensearch", url=search.url, id="d-${payload.id}")
-        self.assertEqual([line["index"]["_id"] for each in search.posted() for line in lines_of(each.body)[::2]], ["d-", "d-7"])
+        self.assertEqual([line["index"]["_id"] for each in search.posted() for line in lines_of(each.body)[::2]], ["d-", "d-18446744073709551615"])
         self.produce("sensors", ["{}"], timestamp=-1)  # the usual id does without a time
-        self.assertEqual(self.status(self.run_example("opensearch", name="usual", url=search.url))["messages"], 6)
+        self.assertEqual(self.status(self.run_example("opensearch", name="usual", url=search.url))["messages"], 5)
 
     def test_batches_are_cut_by_path_and_count_and_a_refused_one_is_halved(self):
         self.begin(readings=40)

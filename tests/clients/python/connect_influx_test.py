@@ -30,12 +30,13 @@ class InfluxDb(WebCase):
     def test_names_types_and_times_arrive_as_they_were(self):
         self.begin()
         odd = {"time": "2031-05-01T14:00:00.25+02:00", "a b,c=d": 'say "x\\" ,y', "ok": True, "n": 2**62, "t": 21, "deep": {"a": [1]}, "none": None}
-        bad = [("k", '{"time": 5, "t": "warm"}'), ("k\nreadings t=1", '{"time": 5, "t": 1}'), ("k\\", '{"time": 5, "t": 1}'), ("k", '{"time": 5, "n": 0.5}'),
-               ("k", '{"time": 5}'), ("k", '{"t": 1}'), ("k", '{"time": 1e18, "t": 1}')]
-        self.produce("sensors", [("a b,c=d\\é", json.dumps(odd)), ("k", '{"time": 1.5, "t": 21.5, "text": "a\\nb"}'), *bad])
+        bad = [("k", '{"time": 1700000005, "t": "warm"}'), ("k\nreadings t=1", '{"time": 1700000005, "t": 1}'), ("k\\", '{"time": 1700000005, "t": 1}'), ("k", '{"time": 1700000005, "n": 0.5}'),
+               ("k", '{"time": 1700000005}'), ("k", '{"t": 1}'), ("k", '{"time": 1e18, "t": 1}'),
+               ("k", '{"time": 5, "t": 1}'), ("k", '{"time": 1700000005, "text": "a\\nb"}')]
+        self.produce("sensors", [("a b,c=d\\é", json.dumps(odd)), ("k", '{"time": 1700000001.5, "t": 21.5}'), *bad])
         name = self.run_example("influxdb", url=self.url, time="${payload.time}", time_unit="s", measurement="a, b=${topic}")
         self.assertEqual([{name: value for name, value in row.items() if value is not None} for row in self.rows('SELECT * FROM "a, b=sensors"')], [
-            {"time": 1_500_000_000, "id": "k", "t": 21.5, "text": "a\\nb"},
+            {"time": 1700000001_500_000_000, "id": "k", "t": 21.5},
             {"time": 1935403200_250_000_000, "id": "a b,c=d\\é", "a b,c=d": odd["a b,c=d"], "ok": True, "n": 2**62, "t": 21, "deep": '{"a":[1]}'}])
         dead = dict(self.dead_letters(name, len(bad)))
         self.assertEqual(set(dead), {value.encode() for _, value in bad})
@@ -57,7 +58,7 @@ class InfluxDb(WebCase):
 class QuestDb(WebCase):
     def test_points_of_one_millisecond_differ_in_their_microseconds(self):
         self.begin()
-        self.produce("sensors", [("k", '{"t": 1}')] * 1500, timestamp=1_800_000_000_000)
+        self.produce("sensors", [("k", '{"t": 1}')] * 1500, timestamp=1_700_000_000_000)
         server = StandIn(self, lambda request: (204, ""))
         self.run_example("questdb", url=server.url)
         self.assertEqual(len({int(line.split()[-1]) // 1000 for each in server.requests for line in each.body.splitlines()}), 1500)

@@ -138,6 +138,6 @@ class PartialFailures(WebCase):
             puts = asked["RequestItems"]["devices"]
             got.extend(int(each["PutRequest"]["Item"]["n"]["N"]) for each in puts[is_first:])
             return {"UnprocessedItems": {"devices": puts[:1]} if is_first else {}}
-        self.produce("sensors", ['{"id": 18446744073709551615, "n": 16}'])  # it would be rounded to another's key
+        self.produce("sensors", ['{"id": 18446744073709551615, "n": 16}'])
         self.run_against("dynamodb", to_table, {"Table": {"KeySchema": [{"AttributeName": "id"}]}})
-        self.assertCountEqual(got, range(16))
+        self.assertCountEqual(got, range(17))

@@ -8,6 +8,7 @@ import sys
 import unittest
 
 import pymongo
+from bson import Decimal128
 
 from broker import HOST
 from connect_case import reading
@@ -79,11 +80,12 @@ class Sink(DatabaseCase):
         self.assertEqual(self.documents("kept"), [{"_id": "a", "n": 1}])
         self.assertEqual([value.decode() for value, _ in self.dead_letters("kept", 3)], odd)
 
-    def test_ids_that_would_be_rounded_to_one_are_dead_letters(self):
-        self.sink("wide", [json.dumps({"id": each}) for each in (2**64 - 1, 2**64 - 2, {"of": 2**64}, 2**63 - 1)], id="${payload.id}")
-        self.assertEqual([each["_id"] for each in self.documents("wide")], [2**63 - 1])
+    def test_long_ids_stay_apart(self):
+        self.sink("wide", [json.dumps({"id": each}) for each in (2**64 - 1, 2**64 - 2, {"of": 2**64 + 1}, 2**63 - 1)], id="${payload.id}")
+        self.assertEqual([each["_id"] for each in self.documents("wide")],
+                         [Decimal128(str(2**64 - 1)), Decimal128(str(2**64 - 2)), {"of": Decimal128(str(2**64 + 1))}, 2**63 - 1])
         self.sink("parts", ["{}", json.dumps({"id": 2**64}), '{"id": 1}'], id="d-${payload.id}")
-        self.assertEqual([each["_id"] for each in self.documents("parts")], ["d-1"])
+        self.assertEqual([each["_id"] for each in self.documents("parts")], [f"d-{2**64}", "d-1"])
 
     def test_a_publisher_gets_no_operator_in(self):
         self.sink("hostile", map(json.dumps, [{"id": 1, "doc": {"n": 1}}, {"id": {"$ne": None}}, {"id": 1, "doc": {"$set": {"n": 2}}}]),

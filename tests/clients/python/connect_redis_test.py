@@ -65,6 +65,10 @@ class Sink(DatabaseCase):
         self.assertEqual((self.ask("HGETALL", "h:a"), self.ask("GET", "s:a")), ({"t": "3.5", "s": "x"}, '{"t": 3.5}'))
         self.assertEqual((self.ask("TTL", "s:a"), 3000 < self.ask("TTL", "h:a") <= 3600), (-1, True))
 
+    def test_a_null_deletes_the_field_of_a_hash(self):
+        self.sink("hash", ['{"a": 1, "b": 2, "c": 3}', '{"a": null, "c": "null"}'], into="hash", key="h")
+        self.assertEqual(self.ask("HGETALL", "h"), {"b": "2", "c": "null"})
+
     def test_a_channel_reaches_its_subscriber(self):
         with subprocess.Popen(["timeout", "60", *self.server.client_command("SUBSCRIBE", "news")], stdout=subprocess.PIPE, text=True) as listener:
             lines = lambda count: [listener.stdout.readline().strip() for _ in range(count)]
@@ -77,15 +81,15 @@ class Sink(DatabaseCase):
     def test_a_key_of_another_type_makes_a_dead_letter_and_with_positions_nothing_comes_twice(self):
         self.ask("SET", "taken", "x")
         self.sink("mixed", [("l", "1"), ("taken", "2"), (None, "3"), ("l", "4")], into="list", key="${key}", positions="at", max_length=9)
-        self.assertIn("WRONGTYPE", dict(self.dead_letters("mixed", 2))[b"2"])
+        self.assertIn("its key is a string", dict(self.dead_letters("mixed", 2))[b"2"])
         self.read_again("mixed")
         self.assertEqual(self.ask("LRANGE", "l", "0", "-1"), ["1", "4"])
         self.assertCountEqual([value for value, _ in self.dead_letters("mixed", 4)], [b"2", b"3"] * 2)
 
-    def test_keys_that_would_be_rounded_to_one_or_lack_a_part_are_dead_letters(self):
+    def test_long_keys_stay_apart_and_those_that_lack_a_part_are_dead_letters(self):
         rows = [json.dumps({"id": each}) for each in (2**64 - 1, 2**64 - 2, None, 2**63 - 1)] + ['{"n": 1}']
         self.sink("wide", rows, into="hash", key="h:${payload.id}${coalesce(payload.more, '')}")
-        self.assertEqual(self.ask("KEYS", "*"), [f"h:{2**63 - 1}"])
+        self.assertCountEqual(self.ask("KEYS", "*"), [f"h:{each}" for each in (2**64 - 1, 2**64 - 2, 2**63 - 1)])
         self.sink("added", ["{}", "{}"], into="list", key="l:${payload.id}")  # there none takes another's place
         self.assertEqual(self.ask("LRANGE", "l:", "0", "-1"), ["{}", "{}"])
 
