@@ -189,10 +189,10 @@ std::string Decimal::to_unscaled(std::int64_t scale) const {
 std::strong_ordering operator<=>(const Decimal& left, const Decimal& right) {
   const auto sign = [](const Decimal& it) { return it.digits_.empty() ? 0 : it.is_negative_ ? -1 : 1; };
   if (sign(left) != sign(right)) return sign(left) <=> sign(right);
-  std::strong_ordering order =
-      std::ssize(left.digits_) + left.exponent_ <=> std::ssize(right.digits_) + right.exponent_;
-  if (order == 0) order = left.digits_ <=> right.digits_;
-  return left.is_negative_ ? 0 <=> order : order;
+  const auto magnitude = [](const Decimal& it) {
+    return std::pair(std::ssize(it.digits_) + it.exponent_, std::string_view(it.digits_));
+  };
+  return left.is_negative_ ? magnitude(right) <=> magnitude(left) : magnitude(left) <=> magnitude(right);
 }
 
 }  // namespace braid

@@ -10,8 +10,8 @@ constexpr std::int64_t kCheckAgainMs = 10;
 
 }  // namespace
 
-void BrokerVerbs::await(std::function<bool()> condition, const char* failure, std::int64_t deadline_ms,
-                        ext::Done done) {
+void BrokerVerbs::await(const std::function<bool()>& condition, const char* failure, std::int64_t deadline_ms,
+                        const ext::Done& done) {
   if (condition()) return it_.finish(done, {});
   if (it_.loop().now_ms() >= deadline_ms) return it_.finish(done, {ext::Status::Code::unavailable, failure});
   it_.start_timer(kCheckAgainMs, [=, this] { await(condition, failure, deadline_ms, done); });

@@ -50,7 +50,8 @@ class BrokerVerbs final : public ext::BuiltInBroker {
 
  private:
   /// Checks the condition regularly, and fails with `failure` if it is still false at the deadline.
-  void await(std::function<bool()> condition, const char* failure, std::int64_t deadline_ms, ext::Done done);
+  void await(const std::function<bool()>& condition, const char* failure, std::int64_t deadline_ms,
+             const ext::Done& done);
   void read_state(std::int32_t shard, Offset from, bool is_current, const Watcher& each);
   std::shared_ptr<ext::Metric> figure(Extension::LabelledFigure wanted);
 

@@ -7,6 +7,10 @@ namespace {
 constexpr std::int64_t kReviewEveryMs = 1000;
 constexpr std::size_t kMostNamed = 10;
 
+std::string problem_of(const std::string& rule) {
+  return "the rule " + rule + " is failing: see `braid rule show " + rule + "`";
+}
+
 }  // namespace
 
 RulesHealth::RulesHealth(ext::Shard& shard, std::shared_ptr<Shelf> shelf, ext::Metric& failing)
@@ -28,8 +32,7 @@ void RulesHealth::review() {
     for (const auto& [name, entry] : book->entries) {
       entry.figures->age();
       if (entry.is_failing() && std::cmp_less(failing++, kMostNamed))
-        problems.push_back(
-            broker.report_problem("the rule " + name + " is failing: see `braid rule show " + name + "`"));
+        problems.push_back(broker.report_problem(problem_of(name)));
     }
   if (std::cmp_greater(failing, kMostNamed))
     problems.push_back(broker.report_problem(std::to_string(failing) + " rules are failing: see `braid rule list`"));

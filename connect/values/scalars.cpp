@@ -27,7 +27,7 @@ std::string decoded_base64(std::string_view text) {
 
 /// Confluent's message has unscaled bytes and a scale, and Google's has a string.
 std::string decimal_text_of(const Json& message) {
-  const std::string value = message.text("value");
+  std::string value = message.text("value");
   if (const Json* scale = message.find("scale")) {
     const std::string bytes = decoded_base64(value);
     const auto* places = scale->get<std::int64_t>();

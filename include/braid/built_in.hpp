@@ -7,7 +7,7 @@
 // shards only on request, and starts its `on_each_loop` instances only on the data node, once that log exists.
 #pragma once
 
-#include <braid/extension.hpp>
+#include "extension.hpp"
 
 namespace braid::ext {
 

@@ -57,7 +57,7 @@ class Leaders(SpreadCase):
         with self.load(nodes, topic, enable_idempotence=False) as sent:
             for _ in range(2):
                 placed = [random.choice(nodes).id for _ in range(PARTITIONS)]
-                for shard, leader in zip(shards, placed):
+                for shard, leader in zip(shards, placed, strict=True):
                     self.assertEqual(random.choice(nodes).braid("shard", "move", shard, leader)["leader"], leader)
                 self.assertEqual(self.leaders(nodes[0], topic), placed)
         self.has_each_once(nodes[0], topic, sent)

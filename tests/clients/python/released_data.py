@@ -109,8 +109,8 @@ class Deployment:
         if self.has_login:
             settings += ["security.authentication=required", f"security.admin_password={PASSWORD}"]
         if self.fixture.has_integrations:
-            settings += [f"tier.stores=[{{name: cold, kind: directory, url: {self.root}/store}}]", "tier.object_bytes=64KiB",
-                         "tier.upload_interval=300ms", "extensions=[connect, rules]",
+            settings += [f"tier.stores=[{{name: cold, kind: directory, url: {self.root}/store}}]",
+                         "tier.object_bytes=64KiB", "tier.upload_interval=300ms", "extensions=[connect, rules]",
                          f"extensions.connect.files={self.root}/files"]
         if self.fixture.nodes > 1:
             settings += [SECRET, f"cluster.advertised={self.address_of(number)}",
@@ -137,7 +137,8 @@ class Deployment:
 
     def wait_until_healthy(self):
         for node in self.nodes:
-            eventually(lambda node=node: (node.status() or {}).get("state") == "healthy" and node.probe("/readyz") == 200,
+            eventually(lambda node=node: (node.status() or {}).get("state") == "healthy"
+                       and node.probe("/readyz") == 200,
                        node.status, pause_s=0.1)
 
     def end_all_at_once(self, number):
@@ -197,7 +198,8 @@ class Deployment:
         return Device(self.nodes[-1].ports["mqtt"], client_id, version, (user, password) if self.has_login else None)
 
     def written_by_connector(self):
-        return [line for path in sorted(self.root.glob("files/sensors/*.txt")) for line in path.read_text().splitlines()]
+        return [line for path in sorted(self.root.glob("files/sensors/*.txt"))
+                for line in path.read_text().splitlines()]
 
 
 class Device:

@@ -79,7 +79,8 @@ class Writer:
     def create(self, topic, partitions=1, **config):
         admin = self.site.kafka(confluent_kafka.admin.AdminClient)
         config = {name.replace("_", "."): value for name, value in config.items()}
-        admin.create_topics([confluent_kafka.admin.NewTopic(topic, partitions, config=config)])[topic].result(PATIENCE_S)
+        wanted = confluent_kafka.admin.NewTopic(topic, partitions, config=config)
+        admin.create_topics([wanted])[topic].result(PATIENCE_S)
 
     def is_placed_as_named(self):
         """Returns whether guests lead partitions of `plain`, or its replicas are spread, if the fixture says so."""
@@ -97,7 +98,8 @@ class Writer:
     def write_plain_topic(self):
         self.create("plain", data.PARTITIONS)
         eventually(self.is_placed_as_named, "the partitions are spread", timeout_s=300, pause_s=1)
-        self.site.produce("plain", [{"partition": partition, "key": value.upper(), "value": value, "headers": {"h": value}}
+        self.site.produce("plain", [{"partition": partition, "key": value.upper(), "value": value,
+                                     "headers": {"h": value}}
                                     for partition, values in data.PLAIN.items() for value in values])
         # Offsets expire at most ten years after their group has become empty. So this group keeps its member.
         member = self.site.kafka(confluent_kafka.Consumer, group_id="billing", enable_auto_commit=False)

@@ -19,7 +19,7 @@ NOON = datetime.datetime(2031, 5, 1, 12, 0, 0, 123456, UTC)
 NOON_MS = NOON.replace(microsecond=123000)
 TEXT = 'grüße "🚀" \\ a,b'
 
-# `json` is the value's own text, `avro` is a type, and `protobuf` is a type or (type, value). None: the format has none.
+# `json` is the value's own text, `avro` is a type, and `protobuf` is a type or (type, value). None: no such type.
 Case = collections.namedtuple("Case", "column value json avro protobuf")
 
 
