@@ -333,7 +333,7 @@ describe('the page', { timeout: IS_LONG ? 850_000 : 280_000 }, () => {
     await tab.enter({ 'Connector, in YAML': source });
     await tab.press('Probe');
     await tab.sees('failed', '[role=status]');
-    await tab.act('Apply', {}, 'Apply', 'The connector hook is created.');
+    await tab.act('Apply', {}, 'Apply', 'The connector hook is created, but cannot start');
     await tab.sees('retrying');
     await tab.sees('will try again');
     assert.match(await tab.page.locator('textarea').inputValue(), /password: "\[hidden\]"/);

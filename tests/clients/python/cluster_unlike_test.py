@@ -1,6 +1,8 @@
 # Braid, Apache-2.0.
 #
 # Nodes that are not alike: what one has acknowledged, its successor keeps (docs/cluster.md, "Shared settings").
+import os
+import pathlib
 import time
 
 from broker import eventually
@@ -58,7 +60,8 @@ class Unlike(ShardsCase):
         self.assertEqual(retained(), [])
 
     def test_what_cannot_be_shared_is_compared(self):
-        settings = ("extensions=[rules]", "limits.memory_budget_bytes=32MiB", "mqtt.session_durability=os")
+        probe = pathlib.Path(os.environ["BRAID_BINARY"]).parent / "examples" / "probe.so"
+        settings = (f"extensions=[{probe}]", "limits.memory_budget_bytes=32MiB", "mqtt.session_durability=os")
         first, *_ = nodes = self.with_others(*settings)
         told = lambda: [sentence.split()[3] for sentence in first.status()["differences"]]
         eventually(lambda: told() == [setting.split("=")[0] + ":" for setting in settings], told)

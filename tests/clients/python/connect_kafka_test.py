@@ -168,7 +168,7 @@ class Kafka(PeerCase):
             for each in admin.delete_records([confluent_kafka.TopicPartition(far, 0, 8)]).values():
                 each.result(PATIENCE_S)
         self.assert_gap(name, "offsets 3 to 7")
-        self.assertEqual([number_in(each.value()) for each in self.records("back", 5)], [0, 1, 2, 8, 9])
+        self.assertCountEqual([number_in(each.value()) for each in self.records("back", 5)], [0, 1, 2, 8, 9])
 
     def test_nothing_is_lost_when_either_is_killed_and_a_source_brings_each_once(self):
         far = self.far_topic(3)

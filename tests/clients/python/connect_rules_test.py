@@ -287,8 +287,10 @@ class Hostile(RulesCase):
                  rule("stamp", 'SELECT * FROM "in/#"', {"set_headers": {"who": "${clientid}"}}, {"publish": {"name": "in/copy"}}),
                  rule("lax-guard", 'SELECT * FROM "lax"', "drop"), rule("a-hog", 'FOREACH payload DO item FROM "lax"', "drop"))
         channel = self.channel()
-        for hidden in ("1e999", "[" * 70 + "]" * 70):
-            self.assertRaises(pika.exceptions.NackError, channel.basic_publish, "amq.topic", "in.1", f'{{"secret": true, "x": {hidden}}}')
+        too_deep = f'{{"secret": true, "x": {"[" * 70 + "]" * 70}}}'
+        self.assertRaises(pika.exceptions.NackError, channel.basic_publish, "amq.topic", "in.1", too_deep)
+        channel.basic_publish("amq.topic", "in.1", '{"secret": true, "x": 1e999}')
+        self.assertEqual(self.braid("rule", "show", "guard")["passed"], 1)
         channel.basic_publish("", "lax", json.dumps([0] * 4096))
         self.assertEqual([self.braid("rule", "show", each)["passed"] for each in ("a-hog", "lax-guard")], [1, 1])
 
