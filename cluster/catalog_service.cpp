@@ -11,6 +11,7 @@
 
 #include "cluster/catalog_door.hpp"
 #include "cluster/catalog_space.hpp"
+#include "cluster/topic_usage.hpp"
 #include "model/internal_topics.hpp"
 #include "model/names.hpp"
 #include "persistence/catalog/applier.hpp"
@@ -18,9 +19,13 @@
 #include "runtime/log.hpp"
 #include "runtime/pinned.hpp"
 #include "runtime/post_ahead.hpp"
+#include "runtime/rounds.hpp"
 
 namespace braid {
 namespace {
+
+/// About: a topic, with its place in each directory, and a partition, with its place in a journal.
+constexpr std::uint64_t kTopicBytes = 512, kDirectoryBytes = 96, kPartitionBytes = 192;
 
 constexpr char kObjectsWouldStay[] =
     "a topic leaves the object store with remote.log.delete.on.disable=true, which deletes what only the store has; to "
@@ -71,12 +76,14 @@ class Waiter {
  public:
   virtual ~Waiter() = default;
   virtual void answer(ApplyResult result) = 0;
+  TopicUsage::Reservation reserved;
 };
 template <class Reply>
 class WaiterFor : public Waiter {
  public:
   explicit WaiterFor(Promise<Reply> promise) : promise_(std::move(promise)) {}
   void answer(ApplyResult result) override {
+    reserved.clear();
     Reply reply;
     reply.error = result.error;
     reply.reason = std::move(result.reason);
@@ -100,11 +107,13 @@ class CatalogService : public Pinned<CatalogActor::base> {
         topics_(topics),
         space_(options.budget ? options.budget->limit_bytes() : UINT64_MAX) {
     if (options.budget) memory_.emplace(*options.budget, MemoryOf::topics);
+    if (options.usage && topics) usage_.emplace(*options.usage, *topics, topic_bytes(), kPartitionBytes);
   }
   const char* name() const override { return "catalog"; }
 
   behavior_type make_behavior() override {
     resume_ahead(loop(), typeid(*this));
+    if (usage_) watch_tenants();
     backend_->open(guard(
         [this](CatalogUpdate update, std::function<void()> seen) { publish(std::move(update), std::move(seen)); }));
     return {
@@ -139,12 +148,16 @@ class CatalogService : public Pinned<CatalogActor::base> {
     std::function<void()> seen;
   };
 
-  /// About: a topic, with its place in each directory, and a partition, with its place in a journal.
+  std::uint64_t topic_bytes() const { return kTopicBytes + kDirectoryBytes * directories_.size(); }
   void count_memory() {
-    constexpr std::uint64_t topic_bytes = 512, directory_bytes = 96, partition_bytes = 192;
     if (memory_)
-      memory_->set(static_cast<std::uint64_t>(state_.topics) * (topic_bytes + directory_bytes * directories_.size()) +
-                   static_cast<std::uint64_t>(state_.partitions) * partition_bytes);
+      memory_->set(static_cast<std::uint64_t>(state_.topics) * topic_bytes() +
+                   static_cast<std::uint64_t>(state_.partitions) * kPartitionBytes);
+  }
+  void watch_tenants() {
+    constexpr std::int64_t interval_ms = 1000;
+    timer_ = after(until_next_round(loop(), interval_ms), [this] { watch_tenants(); });
+    if (publications_.empty()) usage_->recount_for_new_tenants();
   }
   static TopicsApplied no_room() {
     return {Errc::invalid_partitions, "topics have used up their share of limits.memory_budget_bytes", {}};
@@ -241,9 +254,18 @@ class CatalogService : public Pinned<CatalogActor::base> {
     CatalogGrowth growth;
     if constexpr (requires { growth_by(request, *topics_); })
       if (topics_) growth = growth_by(request, *topics_);
+    TopicUsage::Reservation reserved;
+    if constexpr (requires { usage_->reserve(request); })
+      if (usage_) {
+        auto granted = usage_->reserve(request);
+        if (!granted) return TopicsApplied{Errc::over_quota, granted.error().text(), {}};
+        reserved = std::move(*granted);
+      }
     Promise<Reply> promise(this);
     const auto later = promise.later();
-    enqueue_command(encode(request), growth, std::make_unique<WaiterFor<Reply>>(std::move(promise)));
+    auto waiter = std::make_unique<WaiterFor<Reply>>(std::move(promise));
+    waiter->reserved = std::move(reserved);
+    enqueue_command(encode(request), growth, std::move(waiter));
     return later;
   }
 
@@ -289,6 +311,7 @@ class CatalogService : public Pinned<CatalogActor::base> {
     // A replica that takes over from the node's own store begins with all that the directories have.
     const bool is_news = !update.change->empty() && update.state != state_;
     space_.follow(update);
+    if (usage_ && is_news) usage_->follow(*update.change);
     state_ = std::move(update.state);
     settings_ = std::move(update.settings);
     count_memory();
@@ -365,6 +388,8 @@ class CatalogService : public Pinned<CatalogActor::base> {
   CatalogState state_;  ///< as of the last batch; the store's own belongs to the worker while one runs
   ClusterSettings settings_;
   std::optional<DefinedMemory> memory_;
+  std::optional<TopicUsage> usage_;
+  Timer timer_;
   std::deque<Queued> queue_;
   std::size_t queued_bytes_ = 0;
   std::vector<WaiterRef> in_flight_;

@@ -21,6 +21,10 @@
 
 namespace braid {
 
+namespace usage {
+class Ledger;
+}
+
 class CatalogStore;
 
 /// Answer to CreateTopics, DeleteTopics, CreatePartitions and AlterTopicConfig.
@@ -86,6 +90,8 @@ struct CatalogServiceOptions {
   std::size_t max_queued_bytes = 128u << 20;
   /// Where topics are counted, about; none are created when they take too much of it.
   MemoryBudget* budget = nullptr;
+  /// Where topics are counted for their owners, if the service has a directory.
+  usage::Ledger* usage = nullptr;
   /// Names of the node's object stores: topics are not given another.
   std::vector<std::string> stores = {};
 };

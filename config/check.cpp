@@ -172,6 +172,7 @@ void check_tls(const Settings& settings, std::vector<SettingsConflict>& conflict
   needs("tls.client_ca", !tls.client_ca.empty(), "tls.certificate", tls.certificate);
   needs("tls.client_certificates", tls.client_certificates != ClientCertificates::automatic, "tls.client_ca",
         tls.client_ca);
+  needs("tls.chain", !tls.chain.empty(), "tls.certificate", tls.certificate);
   needs("tls.crl", !tls.crl.empty(), "tls.client_ca", tls.client_ca);
   needs("kafka.advertised_tls", !settings.kafka_protocol.advertised_tls.empty() && !tls.is_set(), "tls.certificate",
         tls.certificate);

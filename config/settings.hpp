@@ -161,6 +161,8 @@ struct BridgeTopic {
   std::string remote_prefix;
 };
 
+enum class SessionOwnership : std::uint8_t { automatic, on, off };
+
 struct MqttSettings {
   std::uint32_t max_packet_bytes = 4u << 20;
   std::uint16_t receive_maximum = 1024;      ///< QoS 1 publishes that a client may have unacknowledged
@@ -176,6 +178,7 @@ struct MqttSettings {
   Durability session_durability = Durability::sync;
   std::uint32_t max_session_expiry_s = 0xFFFFFFFF;
   std::uint64_t max_offline_sessions = 1000000;
+  SessionOwnership session_ownership = SessionOwnership::automatic;
   std::uint64_t max_retained_bytes = 1ull << 30;
   std::uint16_t topic_alias_maximum = 64;
   std::string response_information;      ///< what CONNACK answers to Request Response Information; empty: nothing
@@ -229,6 +232,7 @@ struct AmqpSettings {
 
 struct LimitSettings {
   std::uint32_t max_connections = 100000;
+  std::uint32_t tenant_share_percent = 50;
   std::uint32_t max_connections_per_address = 0;      ///< 0: no limit
   std::int64_t handshake_timeout_ms = 10000;          ///< until the first valid request or CONNECT
   std::int64_t idle_timeout_ms = 600000;              ///< Kafka connections without a request
@@ -290,6 +294,8 @@ enum class ClientCertificates : std::uint8_t { automatic, wanted, required };
 struct TlsSettings {
   std::string certificate;  ///< comma between several; empty: no TLS
   std::string key;          ///< one for each certificate
+  std::string chain;        ///< Authorities from which each certificate's chain is completed.
+  std::string ciphers;      ///< For TLS 1.2, in OpenSSL's format. Empty: the default.
   std::string client_ca;    ///< empty: no client is asked for a certificate
   ClientCertificates client_certificates = ClientCertificates::automatic;
   std::string crl;

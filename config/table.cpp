@@ -245,6 +245,9 @@ void add_limits(std::vector<Setting>& t) {
                                 "Publishers are blocked while the volume of `storage.path` has less free space than "
                                 "this. Half as much again is reserved for deletes and restarts."),
                            "off", 0));
+  t.push_back(integer("limits.tenant_share_percent", BRAID_FIELD(limits.tenant_share_percent), 1, 100,
+                      "How much of each shared pool a tenant may use unless a quota says otherwise "
+                      "([limits.md](limits.md#tenants-and-users)). With 100, only quotas limit tenants."));
   t.push_back(duration("limits.max_delay", BRAID_FIELD(limits.max_delay_ms), second, 3650 * day,
                        "The maximum delay that an MQTT or Kafka message may request."));
   t.push_back(size("limits.max_delayed_bytes", BRAID_FIELD(limits.max_delayed_bytes), kib, 1024 * tib,
@@ -292,6 +295,8 @@ bool must_not_differ(std::string_view name) {
                                              "kafka.producer_id_expiration",
                                              "kafka.share_",
                                              "kafka.transaction",
+                                             "limits.tenant_share_percent",
+                                             "mqtt.session_ownership",
                                              "mqtt.max_subscriptions",
                                              "mqtt.max_queued_",
                                              "mqtt.max_session_expiry_s",

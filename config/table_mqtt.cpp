@@ -46,6 +46,10 @@ void add_mqtt(std::vector<Setting>& t) {
       "is synced and survives a power failure. The same applies to the QoS 2 acknowledgements of these sessions."));
   t.push_back(integer("mqtt.max_offline_sessions", BRAID_FIELD(mqtt_protocol.max_offline_sessions), 0, 100000000,
                       "The maximum number of offline sessions. Above it, a session ends with its connection."));
+  t.push_back(enumeration(
+      "mqtt.session_ownership", BRAID_FIELD(mqtt_protocol.session_ownership), {"auto", "on", "off"},
+      "Whether only the user who created a session may resume it, replace it or take over its connection. `auto`: on "
+      "if the data directory required authentication when it was new, else off."));
   t.push_back(size("mqtt.max_retained_bytes", BRAID_FIELD(mqtt_protocol.max_retained_bytes), 0, tib,
                    "The maximum size of all retained messages together. Above it, new ones are rejected."));
   t.push_back(integer("mqtt.topic_alias_maximum", BRAID_FIELD(mqtt_protocol.topic_alias_maximum), 0, 65535,

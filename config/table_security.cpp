@@ -102,6 +102,14 @@ void add_tls(std::vector<Setting>& t) {
   t.push_back(boolean("tls.user_as_client_id", BRAID_FIELD(tls.user_as_client_id),
                       "Uses the user name from an MQTT client's certificate or pre-shared key as its client "
                       "identifier, instead of the one that it sends."));
+  file("tls.chain", BRAID_FIELD(tls.chain),
+       "A PEM file with CA certificates. The intermediate ones that `tls.certificate` needs and lacks are sent with "
+       "it.");
+  t.push_back(with_default_text(
+      row<std::string>("tls.ciphers", SettingKind::text, BRAID_FIELD(tls.ciphers),
+                       "The cipher suites for TLS 1.2, in OpenSSL's format, such as `DEFAULT` for old devices. Suites "
+                       "without encryption or authentication are never used."),
+      "ECDHE with AES-GCM or ChaCha20"));
   file("tls.psk_file", BRAID_FIELD(tls.psk_file),
        "A file of pre-shared keys, with one `USER:HEX` per line. Setting it opens the TLS ports.");
   file("tls.crl", BRAID_FIELD(tls.crl),

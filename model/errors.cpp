@@ -53,6 +53,10 @@ std::string_view to_string(Errc error) {
       return "timed out";
     case Errc::damaged:
       return "damaged";
+    case Errc::not_allowed:
+      return "denied";
+    case Errc::over_quota:
+      return "over quota";
   }
   return "unknown error";
 }

@@ -34,7 +34,9 @@ enum class Errc : std::uint8_t {
   overloaded = 20,  ///< a limit in bytes or requests was met; trying again later may succeed
   shutting_down = 21,
   timed_out = 22,
-  damaged = 23,  ///< what is stored there does not match its checksum
+  damaged = 23,      ///< what is stored there does not match its checksum
+  not_allowed = 24,  ///< The caller lacks a permission.
+  over_quota = 25,   ///< A tenant or a user has reached one of its limits.
 };
 
 std::string_view to_string(Errc);

@@ -10,7 +10,7 @@
 //   has begun, deliveries that it does not acknowledge, subscriptions, wills, what members of groups say of themselves.
 //   All of it may take half of the budget, and less while definitions and caches take more than a quarter. Past that
 //   whoever keeps most is asked to give it up, then the next, until it is enough: who keeps little never pays for who
-//   keeps much.
+//   keeps much. Holders can form groups, one for each tenant. Then the group that keeps most is asked first.
 // - What was defined (DefinedMemory) and is nobody's in particular any more: topics, queues and bindings, retained
 //   messages, committed offsets. The broker has promised to keep it, so all that can be done is to refuse more of it,
 //   once it takes a quarter.
@@ -36,9 +36,12 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
 #include <mutex>
 #include <set>
+#include <string>
+#include <string_view>
 #include <utility>
 
 #include "runtime/memory_reserve.hpp"
@@ -85,15 +88,22 @@ class MemoryBudget {
   friend class KeptMemory;
   static constexpr std::uint64_t kSmallBytes = 4 << 10;
   /// Somebody who keeps enough to be asked.
+  struct Group;
   struct Holder {
-    Holder(Loop& on, std::function<void()> ask) : loop(on), give_up(std::move(ask)) {}
+    Holder(Loop& on, std::function<void()> ask, Group& in) : loop(on), give_up(std::move(ask)), group(&in) {}
     Loop& loop;
     const std::function<void()> give_up;
+    Group* group;  ///< Guarded by the mutex.
     std::atomic<std::uint64_t> bytes{0};
-    std::atomic<std::uint64_t> filed{0};     ///< its place in by_size_; 0: it has none
+    std::atomic<std::uint64_t> filed{0};     ///< its place in its group; 0: it has none
     std::atomic<std::uint64_t> promised{0};  ///< it was asked, and had so many
   };
   using HolderRef = std::shared_ptr<Holder>;
+  struct Group {
+    std::atomic<std::uint64_t> bytes{0};  ///< Not counted for `others_`.
+    std::uint64_t promised = 0;
+    std::set<std::pair<std::uint64_t, HolderRef>> by_size;  ///< none of them was asked
+  };
 
   std::uint64_t moving_bytes() const { return in_flight_bytes_.load(std::memory_order_relaxed) + kept_bytes(); }
   std::uint64_t cached_bytes() const { return cached_bytes_.load(std::memory_order_relaxed); }
@@ -116,6 +126,9 @@ class MemoryBudget {
   /// holder after the other goes until there is room for it.
   bool keeps_too_much() const;
   void ask_the_largest();
+  /// Null if no group has a holder that can be asked.
+  Group* largest_group();
+  void promise(Holder& holder, std::uint64_t bytes);
   void file(const HolderRef& holder);
   void forget(const HolderRef& holder);
   void take_out(const HolderRef& holder);
@@ -125,7 +138,8 @@ class MemoryBudget {
   std::atomic<std::uint64_t> inherited_bytes_{0}, window_bytes_{UINT64_MAX};
   std::array<std::atomic<std::uint64_t>, kKindsOfDefined> defined_bytes_{};
   std::mutex mutex_;  ///< taken when a holder has grown to twice its size, when memory is short, and at its end
-  std::set<std::pair<std::uint64_t, HolderRef>> by_size_;  ///< none of them was asked
+  std::map<std::string, Group, std::less<>> groups_;
+  Group others_;
 };
 
 /// One connection's part of what is on its way, given back when it is destroyed. Told the connection's total once per
@@ -213,6 +227,10 @@ class KeptMemory {
     if (!holder_ && bytes >= kLeastAskedBytes) hold(loop, std::move(give_up));
     tell(bytes);
   }
+  /// Joins the group of that name, unless it is in one.
+  void join(std::string_view group) {
+    if (!group_ && budget_) enter(group);
+  }
   /// In place of the first `set`, with a budget. From then on it is judged only by what it keeps beyond so much.
   void inherit(std::uint64_t bytes) { beyond_inherited(found_ = bytes); }
   /// For what the next start would inherit, or each start would make room for more.
@@ -237,8 +255,10 @@ class KeptMemory {
   }
   void hold(Loop& loop, std::function<void()> give_up);
   void tell(std::uint64_t bytes);
+  void enter(std::string_view group);
 
   MemoryBudget* budget_;
+  MemoryBudget::Group* group_ = nullptr;
   std::uint64_t bytes_ = 0, found_ = 0, inherited_ = 0;
   MemoryBudget::HolderRef holder_;  ///< once there was enough to be asked for
 };

@@ -50,6 +50,12 @@ bool Accounts::has_administrator() const {
   });
 }
 
+bool Accounts::denies_anonymous() const {
+  for (const std::string& subject : {std::string(kEverybody), user_subject(kAnonymous)})
+    if (const auto account = find(subject); account && account->rules.has_denial()) return true;
+  return false;
+}
+
 std::vector<const Accounts::Bucket::value_type*> Accounts::sorted() const {
   std::vector<const Bucket::value_type*> all;
   for (const auto& bucket : buckets_)
@@ -80,7 +86,7 @@ void Accounts::change(const std::string& subject, const std::function<void(Accou
   Bucket& bucket = unshared(buckets_[bucket_of(subject)]);
   Account& account = unshared(bucket[subject]);
   work(account);
-  if (!account.user && account.rules.empty() && !account.was_bound) bucket.erase(subject);
+  if (!account.user && account.rules.empty() && !account.deleted) bucket.erase(subject);
 }
 
 Outcome<std::string> Accounts::put_user(std::string_view name, User user) {
@@ -93,7 +99,7 @@ Outcome<std::string> Accounts::put_user(std::string_view name, User user) {
     return Unexpected{"a tenant name must be 1 to 64 letters, digits and '-'"};
   change(user_subject(name), [&](Account& account) {
     account.user = std::move(user);
-    account.was_bound = false;
+    account.deleted.reset();
   });
   if (secret.empty()) secret = random_word();
   return ok;
@@ -101,15 +107,15 @@ Outcome<std::string> Accounts::put_user(std::string_view name, User user) {
 
 void Accounts::remove_user(std::string_view name) {
   change(user_subject(name), [](Account& account) {
-    if (account.user) account.was_bound = !account.user->tenant.empty();
+    if (account.user) account.deleted = {!account.user->tenant.empty(), account.user->tenant};
     account.user.reset();
   });
 }
 
-void Accounts::forget_user(std::string_view name, bool was_bound) {
+void Accounts::forget_user(std::string_view name, const std::optional<DeletedUser>& deleted) {
   change(user_subject(name), [&](Account& account) {
     account.user.reset();
-    account.was_bound = was_bound;
+    account.deleted = deleted;
   });
 }
 
@@ -134,7 +140,10 @@ void Accounts::remove_rule(const std::string& subject, const Rule& rule) {
 
 std::size_t Accounts::remove_rules(const std::string& subject, const std::function<bool(const Rule&)>& unwanted) {
   std::size_t removed = 0;
-  change(subject, [&](Account& account) { removed = std::erase_if(account.rules, unwanted); });
+  change(subject, [&](Account& account) {
+    for (const RuleSet before = account.rules; const Rule& rule : before)
+      if (unwanted(rule)) account.rules.erase(rule), ++removed;
+  });
   return removed;
 }
 

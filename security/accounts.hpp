@@ -13,7 +13,7 @@
 #include <vector>
 
 #include "security/password.hpp"
-#include "security/rule.hpp"
+#include "security/rule_set.hpp"
 
 namespace braid::security {
 
@@ -25,22 +25,30 @@ inline constexpr std::string_view kAdministrator = "administrator", kMonitoring 
 using Roles = std::set<std::string, std::less<>>;
 
 struct User {
-  std::string serial = random_word();  ///< tells it from an earlier user of the same name
+  /// Tells it from an earlier user of the same name. A new serial closes its connections on all nodes.
+  std::string serial = random_word();
   Password password = {};
   Roles roles = {};
   std::string tenant = {};
   std::string token_digest = {};  ///< SHA-256 of its bearer token; empty: it has none
+  bool is_disabled = false;
 
-  bool administers_all() const { return tenant.empty() && roles.contains(kAdministrator); }
+  bool administers_all() const { return !is_disabled && tenant.empty() && roles.contains(kAdministrator); }
   friend bool operator==(const User&, const User&) = default;
+};
+
+struct DeletedUser {
+  bool had_tenant = false;
+  std::string tenant = {};  ///< Empty if it had none, or if an older version deleted it.
+  friend bool operator==(const DeletedUser&, const DeletedUser&) = default;
 };
 
 /// What there is of one subject.
 struct Account {
   std::optional<User> user;
-  std::set<Rule> rules;
-  /// A tenant's user of this name was deleted. Its certificate must not come back as somebody without a tenant.
-  bool was_bound = false;
+  RuleSet rules;
+  /// Set if a user of this name was deleted, so that its certificate or key does not let it return.
+  std::optional<DeletedUser> deleted;
 
   /// `visit(rule)` for the rules of a kind that are not literal.
   template <class Visit>
@@ -62,6 +70,8 @@ class Accounts {
   /// Of any user that has some, the same for the same `dice`; null when none has.
   const ScramKeys* some_keys(Hash hash, std::uint32_t dice) const;
   bool has_administrator() const;
+  /// Whether any ACL denies something to clients that have not logged in.
+  bool denies_anonymous() const;
   bool ever_had_users() const { return !secret.empty(); }
   /// These two in the order of names. With many users they are not for a loop.
   void each_user(const std::function<void(std::string_view name, const User&)>& visit) const;
@@ -74,7 +84,7 @@ class Accounts {
   /// Its rules stay.
   void remove_user(std::string_view name);
   /// There is no such user; what is left of it is as said.
-  void forget_user(std::string_view name, bool was_bound);
+  void forget_user(std::string_view name, const std::optional<DeletedUser>& deleted);
   Outcome<std::string> add_rule(const std::string& subject, const Rule& rule);
   void remove_rule(const std::string& subject, const Rule& rule);
   /// Says how many.
@@ -89,6 +99,8 @@ class Accounts {
   std::string secret;
   /// Another with each change that is stored, so that of two nodes that change them at once one has to begin again.
   std::string revision;
+  /// What `mqtt.session_ownership=auto` means here. It is decided when the first administrator is created.
+  bool sessions_have_owners = false;
 
  private:
   using Bucket = std::map<std::string, std::shared_ptr<Account>, std::less<>>;

@@ -50,7 +50,8 @@ bool Rights::refresh(const Accounts& accounts) {
   if (revoked_) return false;
   const User* user = accounts.find_user(principal_.name);
   // Also when a user is made under the name that a source vouched for: that may be somebody else.
-  revoked_ = user ? user->serial != principal_.serial || user->tenant != principal_.tenant : !principal_.serial.empty();
+  revoked_ = user ? user->serial != principal_.serial || user->tenant != principal_.tenant || user->is_disabled
+                  : !principal_.serial.empty();
   Roles roles = principal_.roles;
   if (user) roles.insert(user->roles.begin(), user->roles.end());
   administrator_ = roles.contains(kAdministrator);
@@ -103,7 +104,7 @@ Decision Rights::by_rules(Verb verb, const Resource& resource, Overlap to_allow,
       if (rule.names.overlap(resource.name, values(resource)) >= (rule.allows ? to_allow : to_deny))
         decision = {rule.allows, held.subject, &rule};
     };
-    const std::set<Rule>& rules = held.account->rules;
+    const RuleSet& rules = held.account->rules;
     if (rules.empty()) continue;
     held.account->each_pattern(resource.kind, consider);
     if (resource.kind == Kind::mqtt) continue;

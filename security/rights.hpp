@@ -45,7 +45,8 @@ class Rights {
   void set_client(std::string_view client_id) { client_ = client_id; }
   /// True when anything is otherwise for this client.
   bool refresh(const Accounts& accounts);
-  /// Its user is gone or has another tenant, or its time is over: nothing is allowed any more.
+  bool administers_tenant() const { return !revoked_ && administrator_ && !principal_.tenant.empty(); }
+  /// Its user is gone, disabled or has another tenant, or its time is over: nothing is allowed any more.
   bool is_revoked() const { return revoked_; }
   void revoke() { revoked_ = true; }
 

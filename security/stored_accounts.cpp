@@ -8,7 +8,15 @@ namespace braid::security {
 namespace {
 
 constexpr const char* kKeyFields[] = {"scram_sha_256", "scram_sha_512"};
-constexpr std::string_view kWasBound = "was bound";
+/// The values of a deleted user's key. The tenant follows the second; older versions wrote the first.
+constexpr std::string_view kWasBound = "was bound", kDeleted = "deleted:";
+constexpr std::string_view kOwnersKey = "session owners";
+
+std::optional<std::string> stored_deletion(const std::optional<DeletedUser>& deleted) {
+  if (!deleted) return std::nullopt;
+  return deleted->had_tenant && deleted->tenant.empty() ? std::string(kWasBound)
+                                                        : std::string(kDeleted) + deleted->tenant;
+}
 
 std::string user_sentence(const std::string& subject, const std::optional<User>& was, const User& is) {
   std::string sentence = (was ? "changed " : "created ") + subject + ", roles:";
@@ -17,6 +25,8 @@ std::string user_sentence(const std::string& subject, const std::optional<User>&
   if (!is.tenant.empty()) sentence += ", tenant " + is.tenant;
   if (was && was->password != is.password) sentence += ", another password";
   if (was && was->token_digest != is.token_digest) sentence += ", another token";
+  if (is.is_disabled != (was && was->is_disabled)) sentence += is.is_disabled ? ", disabled" : ", enabled";
+  if (was && was->serial != is.serial) sentence += ", disconnected";
   return sentence;
 }
 
@@ -30,6 +40,7 @@ Json stored_user(const User& user) {
   if (!user.password.foreign_hash.empty()) object.emplace_back("foreign_hash", user.password.foreign_hash);
   if (!user.tenant.empty()) object.emplace_back("tenant", user.tenant);
   if (!user.token_digest.empty()) object.emplace_back("token_digest", to_base64(user.token_digest));
+  if (user.is_disabled) object.emplace_back("disabled", true);
   return object;
 }
 
@@ -47,25 +58,26 @@ std::optional<User> read_stored_user(const Json& object) {
     if (object.find(kKeyFields[i]) && !user.password.keys[i]) return std::nullopt;
   }
   user.password.keys_apart = object.find("keys_apart") != nullptr;
+  user.is_disabled = object.find("disabled") != nullptr;
   return user;
 }
 
 std::vector<StoredChange> changes_between(const Accounts& before, const Accounts& after) {
   std::vector<StoredChange> changes;
   if (before.secret != after.secret) changes.push_back({"secret", after.secret, {}});
+  if (after.sessions_have_owners && !before.sessions_have_owners)
+    changes.push_back({std::string(kOwnersKey), "on", {}});
   after.each_change(before, [&](const std::string& subject, const Account& was, const Account& is) {
     if (is.user && is.user != was.user)
       changes.push_back({subject, to_json(stored_user(*is.user)), user_sentence(subject, was.user, *is.user)});
-    if (!is.user && (was.user || was.was_bound != is.was_bound))
-      changes.push_back(
-          {subject, is.was_bound ? std::optional<std::string>(kWasBound) : std::nullopt, "deleted " + subject});
+    if (!is.user && (was.user || was.deleted != is.deleted))
+      changes.push_back({subject, stored_deletion(is.deleted), "deleted " + subject});
     for (const bool added : {false, true})
-      for (const Rule& rule : (added ? is : was).rules) {
-        if ((added ? was : is).rules.contains(rule)) continue;
+      (added ? is : was).rules.each_not_in((added ? was : is).rules, [&](const Rule& rule) {
         const std::string value = to_json(to_json_object(subject, rule));
         changes.push_back({"rule:" + digest(Hash::sha256, value), added ? std::optional(value) : std::nullopt,
                            (added ? "added: " : "removed: ") + to_string(subject, rule)});
-      }
+      });
   });
   return changes;
 }
@@ -76,8 +88,13 @@ Outcome<std::string> restore(Accounts& accounts, std::string_view key, std::stri
     (kind == "secret" ? accounts.secret : accounts.revision) = value;
     return ok;
   }
-  if (kind == "user" && (is_gone || value == kWasBound)) {
-    accounts.forget_user(key, !is_gone);
+  if (kind == kOwnersKey) {
+    accounts.sessions_have_owners = !is_gone;
+    return ok;
+  }
+  if (kind == "user" && (is_gone || value == kWasBound || value.starts_with(kDeleted))) {
+    const std::string tenant(value.starts_with(kDeleted) ? value.substr(kDeleted.size()) : "");
+    accounts.forget_user(key, is_gone ? std::nullopt : std::optional(DeletedUser{value != kDeleted, tenant}));
     return ok;
   }
   const Json object = parse_json(value).value_or({});

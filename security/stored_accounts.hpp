@@ -2,10 +2,11 @@
 //
 // Accounts as keys and values of the catalog.
 //
-//   "user:NAME"     the user, in JSON
+//   "user:NAME"     the user, in JSON; or "deleted:TENANT"
 //   "rule:DIGEST"   the rule, in JSON; its key follows from that, so each is there once
 //   "secret"        Accounts::secret
 //   "revision"      Accounts::revision
+//   "session owners"  Accounts::sessions_have_owners
 #pragma once
 
 #include "security/accounts.hpp"

@@ -13,6 +13,13 @@ const SessionQuotas* ConnectionAccess::quotas_for(std::optional<std::string_view
   return &meter_->quotas;
 }
 
+std::optional<usage::Excess> ConnectionAccess::count_connection(const usage::OwnerRef& owner) {
+  if (connection_ || !owner) return std::nullopt;
+  auto excess = owner->check(usage::Resource::connections);
+  if (!excess) connection_ = std::make_unique<usage::Charge>(owner, usage::Resource::connections);
+  return excess;
+}
+
 QuotaBucket* ConnectionAccess::find_bucket(Direction direction) {
   const SessionQuotas* quotas = quotas_for(std::nullopt);
   return !quotas ? nullptr : direction == Direction::produce ? quotas->produce() : quotas->consume();

@@ -40,6 +40,9 @@ class ConnectionAccess : public Caller {
   }
   bool is_over_any_quota() const { return is_over_quota(Direction::produce) || is_over_quota(Direction::consume); }
 
+  /// Counts the connection for `owner`, unless that has too many. Only the first call that succeeds has an effect.
+  std::optional<usage::Excess> count_connection(const usage::OwnerRef& owner);
+
  protected:
   /// Null while the cluster has none. Without a client id only those of users count.
   const SessionQuotas* quotas_for(std::optional<std::string_view> client_id);
@@ -65,6 +68,7 @@ class ConnectionAccess : public Caller {
     std::array<Timer, 2> pauses;
   };
   std::unique_ptr<Meter> meter_;
+  std::unique_ptr<usage::Charge> connection_;
 };
 
 }  // namespace braid

@@ -10,6 +10,7 @@
 #include "actors/vhosts/definitions/policy.hpp"
 #include "actors/vhosts/topic_names.hpp"
 #include "actors/vhosts/topology/vhost.hpp"
+#include "model/usage/ledger.hpp"
 #include "security/effort.hpp"
 
 namespace braid::amqp {
@@ -234,6 +235,35 @@ Granted<DefinitionsActor> Access::open(OpenVhost& request) {
       fmt::format("access to vhost '{}' refused for user '{}'", std::exchange(vhost_name_, {}), principal().name)}};
 }
 
+Refusal Access::admit_connection() {
+  const usage::OwnerRef in_vhost = services_.usage->owner_in_vhost(vhost_name_, owner());
+  channels_ = usage::Charge(in_vhost, usage::Resource::channels, 0);
+  const auto excess = count_connection(in_vhost);
+  if (!excess) return {};
+  // These are RabbitMQ's words.
+  return TopologyError{ReplyCode::not_allowed,
+                       excess->account->is_user()
+                           ? fmt::format("connection refused for user '{}': user connection limit ({}) is reached",
+                                         principal().name, excess->limit)
+                           : fmt::format("access to vhost '{}' refused for user '{}': connection limit ({}) is reached",
+                                         vhost_name_, principal().name, excess->limit),
+                       true};
+}
+
+Refusal Access::count_channels(std::size_t channels) {
+  const auto wanted = static_cast<std::int64_t>(channels);
+  if (const auto excess = channels_.check(wanted))
+    return TopologyError{
+        ReplyCode::not_allowed,
+        excess->account->is_user()
+            ? fmt::format("number of channels opened for user '{}' has reached the maximum allowed user limit of ({})",
+                          principal().name, excess->limit)
+            : excess->text(),
+        true};
+  channels_.set(wanted);
+  return {};
+}
+
 Granted<DefinitionsActor> Access::define(const DefineExchange& request) {
   const auto alternate = text_argument(request.arguments, "alternate-exchange");
   // The default exchange leads to every stream, also for what was delayed or dead and has no client to ask.
@@ -358,6 +388,10 @@ Routed Access::route(ExchangeNumber exchange, const Publication& publication) {
 }
 
 bool Access::check_routed(const Publication& publication, const Routed& routed) {
+  if (const auto excess = routed.queues.empty() && routed.delayed.empty() ? std::nullopt : check_disk()) {
+    refusal_ = {ReplyCode::precondition_failed, excess->text(), true};
+    return false;
+  }
   return std::all_of(routed.queues.begin(), routed.queues.end(), [&](QueueNumber queue) {
     const QueuePlace& place = vhost_->place(queue);
     if (place.type == QueueType::stream) return need_topic(Verb::write, vhost_->topology().queue_name(queue));

@@ -40,6 +40,10 @@ class Access final : public ConnectionAccess {
   /// When that was answered; null: it is gone.
   std::shared_ptr<VhostView> opened() { return vhost_ = services_.amqp.find(vhost_name_); }
   bool may_stay() const;
+  /// Counts the connection for its user and its opened virtual host, unless one of them has too many.
+  Refusal admit_connection();
+  /// Counts a new number of channels or sessions. An increase may be refused.
+  Refusal count_channels(std::size_t channels);
 
   /// One for each request: another does not compile.
   Granted<DefinitionsActor> define(const DefineExchange& request);
@@ -103,6 +107,7 @@ class Access final : public ConnectionAccess {
   std::shared_ptr<VhostView> vhost_;
   PublishWays ways_{services_};
   TopologyError refusal_;
+  usage::Charge channels_;
   /// The last publish that was allowed; most are like the one before.
   struct {
     std::string exchange, key;

@@ -7,6 +7,7 @@
 #include "actors/routing/mapping.hpp"
 #include "codecs/mqtt/topic.hpp"
 #include "model/names.hpp"
+#include "runtime/log.hpp"
 
 namespace braid::mqtt {
 
@@ -65,9 +66,29 @@ bool Access::allow_publish(std::string_view& name) {
   return note(Verb::write, {Kind::mqtt, last.said}, last.decision);
 }
 
+void Access::make_publisher() {
+  publisher_ = std::make_unique<CheckedPublisher>(services_, client_number(whole_id_), tenant());
+  publisher_->set_owner(owner());
+}
+
+bool Access::takes_disk(std::string_view whole_name, const Publish& message) const {
+  if (message.retain) return !message.payload.empty();
+  return message.qos != QoS::at_most_once || services_.settings.mqtt_protocol.queue_qos0 ||
+         services_.routes.topic_for(whole_name, services_.directory);
+}
+
+bool Access::refuse_over_quota(Acknowledger& acknowledger, Acknowledger::Receipt receipt) {
+  BRAID_LOG_LIMITED(warning, "mqtt", {{"user", principal().name}}, "a message is refused: max_disk_bytes is reached");
+  ++services_.metrics.mqtt_dropped;
+  acknowledger.expect(receipt);
+  acknowledger.finish(receipt, ReasonCode::quota_exceeded);
+  return true;
+}
+
 bool Access::publish_later(DelayedName delayed, const Publish& message, Acknowledger& acknowledger,
                            Acknowledger::Receipt receipt, Timestamp now) {
   if (!allow_publish(delayed.name)) return false;
+  if (check_disk()) return refuse_over_quota(acknowledger, receipt);
   if (!delays_) delays_ = std::make_unique<CheckedDelays>(services_, tenant());
   acknowledger.expect(receipt);
   // Later there is nobody to tell.

@@ -55,8 +55,12 @@ class Access final : public ConnectionAccess {
   /// False, and nothing is done, when that is not allowed. Else as Publisher::add.
   bool publish(std::string_view name, const Publish& message, Acknowledger& acknowledger, Acknowledger::Receipt receipt,
                Timestamp now, const PublishOnce& once) {
-    if (!is_unlimited() && !allow_publish(name)) return false;
-    if (!publisher_) publisher_ = std::make_unique<CheckedPublisher>(services_, client_number(whole_id_), tenant());
+    if (!is_unlimited()) {
+      if (!allow_publish(name)) return false;
+      if (check_disk() && takes_disk(name, message)) [[unlikely]]
+        return refuse_over_quota(acknowledger, receipt);
+    }
+    if (!publisher_) make_publisher();
     publisher_->add(name, message, acknowledger, receipt, now, once);
     return true;
   }
@@ -109,6 +113,11 @@ class Access final : public ConnectionAccess {
   /// Forgotten when anything has changed.
   LastName& last_name(Verb verb);
   bool may_receive(std::string_view& name);
+  void make_publisher();
+  /// Whether a topic, a session or the keeper of retained messages may store it.
+  bool takes_disk(std::string_view whole_name, const Publish& message) const;
+  /// Returns true, since the message was allowed.
+  bool refuse_over_quota(Acknowledger& acknowledger, Acknowledger::Receipt receipt);
   security::Decision decide_filter(std::string_view filter, bool shared) const;
   const ClientRegistry& own_registry() const {
     return services_.clients[services_.loop_of(client_shard(services_, whole_id_))];

@@ -2,9 +2,11 @@
 //
 // Users, rules and sessions, in our own words.
 #include "actors/admin/conditional.hpp"
+#include "actors/admin/http_login.hpp"
 #include "actors/admin/paging.hpp"
 #include "model/tenant.hpp"
 #include "security/spellings/mosquitto.hpp"
+#include "security/tenant_accounts.hpp"
 #include "security/text.hpp"
 
 namespace braid {
@@ -34,7 +36,14 @@ Json user_object(std::string_view name, const User& user) {
                       {"roles", Json::Array(user.roles.begin(), user.roles.end())},
                       {"tenant", user.tenant},
                       {"password", password},
-                      {"token", !user.token_digest.empty()}};
+                      {"token", !user.token_digest.empty()},
+                      {"disabled", user.is_disabled}};
+}
+
+/// Null also if it belongs to another tenant than the one whose administrator asks.
+const User* find_user(const Accounts& accounts, const std::string& name, const std::string& tenant) {
+  const User* user = accounts.find_user(name);
+  return user && (tenant.empty() || user->tenant == tenant) ? user : nullptr;
 }
 
 /// What the body does not say stays.
@@ -50,10 +59,13 @@ Outcome<std::string> read_user(const Json& body, std::uint32_t iterations, User&
       user.tenant = *text;
     else if (field == "roles" && value.get<Json::Array>())
       user.roles = security::read_roles(&value);
+    else if (field == "disabled" && value.get<bool>())
+      user.is_disabled = *value.get<bool>();
     else if (field != "name")
       return Unexpected{
           "'" + field +
-          "': a user has a name, a password (a text that is not empty, or null), roles (a list) and a tenant"};
+          "': a user has a name, a password (a text that is not empty, or null), roles (a list), a tenant, and "
+          "disabled (true or false)"};
   }
   return ok;
 }
@@ -78,16 +90,18 @@ void put_user(AdminApi& api, const AdminRequest& request, AdminAnswer reply) {
   const bool is_new = request.names.empty();
   const std::string name = is_new ? request.body->text("name") : request.names[0];
   request.change_accounts(
-      [is_new, name, body = request.body, iterations = request.iterations](Accounts& accounts) {
+      [is_new, name, tenant = request.own_tenant(), body = request.body,
+       iterations = request.iterations](Accounts& accounts) {
         const User* known = accounts.find_user(name);
         if (known && is_new) return error_response(409, "user_exists", "the user '" + name + "' exists");
-        if (!known && !is_new) return unknown_user(name);
-        User user = known ? *known : User();
+        if (!is_new && !find_user(accounts, name, tenant)) return unknown_user(name);
+        User user = known ? *known : User{.tenant = tenant};
         Outcome<std::string> done = read_user(*body, iterations, user);
         if (done) done = accounts.put_user(name, user);
         return done ? AdminResponse{is_new ? 201 : 200, user_object(name, user), {}} : invalid(done.error());
       },
-      with_vhost(api, request.body->text("tenant"), request.accounts->find_user(name), reply));
+      with_vhost(api, request.own_tenant().empty() ? request.body->text("tenant") : "",
+                 request.accounts->find_user(name), reply));
 }
 
 void list_users(AdminApi&, const AdminRequest& request, AdminAnswer reply) {
@@ -95,9 +109,10 @@ void list_users(AdminApi&, const AdminRequest& request, AdminAnswer reply) {
   if (!wish) return reply(wish.error());
   reply(page_made_elsewhere<const User*>(
       "users", *wish,
-      [accounts = request.accounts, front = security::user_subject({}).size()](auto& pager) {
+      [accounts = request.accounts, tenant = request.own_tenant(),
+       front = security::user_subject({}).size()](auto& pager) {
         accounts->each_account([&](std::string_view subject, const security::Account& account) {
-          if (account.user && pager.wish.matches(subject.substr(front)))
+          if (account.user && belongs_to(account, tenant) && pager.wish.matches(subject.substr(front)))
             pager.offer(subject.substr(front), [&] { return &*account.user; });
         });
       },
@@ -105,7 +120,7 @@ void list_users(AdminApi&, const AdminRequest& request, AdminAnswer reply) {
 }
 
 void show_user(AdminApi&, const AdminRequest& request, AdminAnswer reply) {
-  const User* user = request.accounts->find_user(request.names[0]);
+  const User* user = find_user(*request.accounts, request.names[0], request.own_tenant());
   if (!user) return reply(unknown_user(request.names[0]));
   const Json shown = user_object(request.names[0], *user);
   // A new password has a new salt.
@@ -116,9 +131,10 @@ void show_user(AdminApi&, const AdminRequest& request, AdminAnswer reply) {
 
 void delete_user(AdminApi&, const AdminRequest& request, AdminAnswer reply) {
   request.change_accounts(
-      [name = request.names[0]](Accounts& accounts) {
-        return remove_with_rules(accounts, name) ? AdminResponse{200, Json::Object{{"deleted", name}}, {}}
-                                                 : unknown_user(name);
+      [name = request.names[0], tenant = request.own_tenant()](Accounts& accounts) {
+        return find_user(accounts, name, tenant) && remove_with_rules(accounts, name)
+                   ? AdminResponse{200, Json::Object{{"deleted", name}}, {}}
+                   : unknown_user(name);
       },
       std::move(reply));
 }
@@ -126,8 +142,8 @@ void delete_user(AdminApi&, const AdminRequest& request, AdminAnswer reply) {
 template <bool wanted>
 void set_token(AdminApi&, const AdminRequest& request, AdminAnswer reply) {
   request.change_accounts(
-      [name = request.names[0]](Accounts& accounts) {
-        if (!accounts.find_user(name)) return unknown_user(name);
+      [name = request.names[0], tenant = request.own_tenant()](Accounts& accounts) {
+        if (!find_user(accounts, name, tenant)) return unknown_user(name);
         User user = *accounts.find_user(name);
         user.token_digest.clear();
         Json token;  // not by `?:`, with which GCC 12 leaves a constant without its value
@@ -138,6 +154,31 @@ void set_token(AdminApi&, const AdminRequest& request, AdminAnswer reply) {
       std::move(reply));
 }
 
+void disconnect_user(AdminApi&, const AdminRequest& request, AdminAnswer reply) {
+  request.change_accounts(
+      [name = request.names[0], tenant = request.own_tenant()](Accounts& accounts) {
+        if (!find_user(accounts, name, tenant)) return unknown_user(name);
+        User user = *accounts.find_user(name);
+        user.serial = security::random_word();
+        const auto put = accounts.put_user(name, std::move(user));
+        return put ? AdminResponse{200, Json::Object{{"disconnected", name}}, {}} : invalid(put.error());
+      },
+      std::move(reply));
+}
+
+/// The request must carry the present password, so that a stolen token or cookie cannot replace it.
+void change_own_password(AdminApi&, const AdminRequest& request, AdminAnswer reply) {
+  const auto claim = claim_of(*request.head);
+  std::string password = request.body->text("password");
+  if (password.empty()) return reply(invalid("expected a password that is not empty"));
+  request.caller->change_own_password(
+      claim ? claim->secret : "", std::move(password),
+      [reply, name = request.rights.principal().name](Errc error, const std::string& reason) {
+        reply(error == Errc::none ? AdminResponse{200, Json::Object{{"user", name}}, {}}
+                                  : error_response(status_of(error), "not_changed", reason));
+      });
+}
+
 // -- rules ------------------------------------------------------------------------------------------------------------
 
 void list_rules(AdminApi&, const AdminRequest& request, AdminAnswer reply) {
@@ -146,8 +187,9 @@ void list_rules(AdminApi&, const AdminRequest& request, AdminAnswer reply) {
   if (!wish) return reply(wish.error());
   AdminResponse response = page_made_elsewhere<Found>(
       "rules", *wish,
-      [accounts = request.accounts](auto& pager) {
+      [accounts = request.accounts, tenant = request.own_tenant()](auto& pager) {
         accounts->each_account([&](const std::string& subject, const security::Account& account) {
+          if (!belongs_to(account, tenant)) return;
           for (const security::Rule& rule : account.rules) {
             // From "allow SUBJECT VERB RESOURCE ..." to "SUBJECT VERB RESOURCE ...\nallow".
             std::string key = to_string(subject, rule);
@@ -164,18 +206,23 @@ void list_rules(AdminApi&, const AdminRequest& request, AdminAnswer reply) {
 /// {"add": [...], "remove": [...]}, all or nothing.
 void change_rules(AdminApi&, const AdminRequest& request, AdminAnswer reply) {
   request.change_accounts(
-      [body = request.body](Accounts& accounts) {
+      [body = request.body, tenant = request.own_tenant()](Accounts& accounts) {
         std::size_t changed = 0;
         for (const bool adds : {false, true})
           for (const Json& each : body->items(adds ? "add" : "remove")) {
             const auto read = security::read_rule(each);
             if (!read) return invalid(read.error());
-            if (const auto added = adds ? accounts.add_rule(read->subject, read->rule) : ok; !added)
-              return invalid(added.error());
-            if (!adds && accounts.remove_rules(read->subject,
-                                               [&](const security::Rule& rule) { return rule == read->rule; }) == 0)
+            auto account = accounts.find(read->subject);
+            // Before anything else, so that no answer tells which ACLs others have.
+            if (!belongs_to(account ? *account : security::Account(), tenant))
+              return error_response(403, "denied", read->subject + " is not a user of the tenant " + tenant);
+            if (!adds && !(account && account->rules.contains(read->rule)))
               return error_response(404, "unknown_rule",
                                     "there is no ACL '" + to_string(read->subject, read->rule) + "'");
+            account.reset();  // A shared account would be copied for the change.
+            if (!adds) accounts.remove_rule(read->subject, read->rule);
+            if (const auto added = adds ? accounts.add_rule(read->subject, read->rule) : ok; !added)
+              return invalid(added.error());
             ++changed;
           }
         return changed != 0 ? counted("rules", changed)
@@ -194,6 +241,8 @@ void test_rules(AdminApi& api, const AdminRequest& request, AdminAnswer reply) {
   if (!security::is_valid_name(user) || !kind || !verb || !from)
     return reply(invalid(
         "expected a user, an operation such as read, a resource such as topic:orders, and optionally an address"));
+  if (!request.own_tenant().empty() && !find_user(*request.accounts, user, request.own_tenant()))
+    return reply(unknown_user(user));
   security::Rights rights(complete({user}, *request.accounts), *from, *request.accounts);
   rights.set_client(body.text("client_id"));
   const std::string& tenant = rights.principal().tenant;
@@ -217,9 +266,13 @@ void test_rules(AdminApi& api, const AdminRequest& request, AdminAnswer reply) {
 void import_mosquitto(AdminApi&, const AdminRequest& request, AdminAnswer reply) {
   request.change_accounts(
       [body = request.body](Accounts& accounts) {
-        const auto users = import_mosquitto_passwords(accounts, body->text("passwords"));
-        const auto rules = users ? import_mosquitto_acl(accounts, body->text("acl")) : users;
-        return rules ? counted("lines", *users + *rules) : invalid(rules.error());
+        security::SkippedUsers skipped;
+        const auto users = import_mosquitto_passwords(accounts, body->text("passwords"), &skipped);
+        const auto rules = users ? import_mosquitto_acl(accounts, body->text("acl"), skipped) : users;
+        if (!rules) return invalid(rules.error());
+        Json::Object result{{"lines", count_json(*users + *rules - skipped.size())},
+                            {"skipped", Json::Array(skipped.begin(), skipped.end())}};
+        return AdminResponse{200, std::move(result), {}};
       },
       std::move(reply));
 }
@@ -259,21 +312,23 @@ void end_session(AdminApi&, const AdminRequest& request, AdminAnswer reply) {
 }
 
 constexpr AdminRoute kAccountRoutes[] = {
-    {"GET", "/api/v1/users", kLookAtCluster, list_users},
+    {"GET", "/api/v1/users", kLookAtTenant, list_users},
     // The body may name a tenant, whose virtual host only the data node can make.
-    at_data_node({"POST", "/api/v1/users", kAdminister, put_user, AdminRoute::Body::needed}),
-    {"GET", "/api/v1/users/*", kLookAtCluster, show_user},
-    at_data_node({"PATCH", "/api/v1/users/*", kAdminister, put_user, AdminRoute::Body::needed}),
-    {"DELETE", "/api/v1/users/*", kAdminister, delete_user},
-    {"POST", "/api/v1/users/*/token", kAdminister, set_token<true>, AdminRoute::Body::optional},
-    {"DELETE", "/api/v1/users/*/token", kAdminister, set_token<false>},
-    {"GET", "/api/v1/rules", kLookAtCluster, list_rules},
-    {"POST", "/api/v1/rules", kAdminister, change_rules, AdminRoute::Body::needed, kFileBytes},
-    {"POST", "/api/v1/rules/test", kLookAtCluster, test_rules, AdminRoute::Body::needed},
+    at_data_node({"POST", "/api/v1/users", kAdministerTenant, put_user, AdminRoute::Body::needed}),
+    {"GET", "/api/v1/users/*", kLookAtTenant, show_user},
+    at_data_node({"PATCH", "/api/v1/users/*", kAdministerTenant, put_user, AdminRoute::Body::needed}),
+    {"DELETE", "/api/v1/users/*", kAdministerTenant, delete_user},
+    {"POST", "/api/v1/users/*/token", kAdministerTenant, set_token<true>, AdminRoute::Body::optional},
+    {"DELETE", "/api/v1/users/*/token", kAdministerTenant, set_token<false>},
+    {"POST", "/api/v1/users/*/disconnect", kAdministerTenant, disconnect_user, AdminRoute::Body::optional},
+    {"GET", "/api/v1/rules", kLookAtTenant, list_rules},
+    {"POST", "/api/v1/rules", kAdministerTenant, change_rules, AdminRoute::Body::needed, kFileBytes},
+    {"POST", "/api/v1/rules/test", kLookAtTenant, test_rules, AdminRoute::Body::needed},
     {"GET", "/api/v1/mosquitto", kLookAtCluster, export_mosquitto},
     {"POST", "/api/v1/mosquitto", kAdminister, import_mosquitto, AdminRoute::Body::needed, kFileBytes},
     at_data_node({"GET", "/api/v1/session", kLogIn, describe_session}),
     at_data_node({"POST", "/api/v1/session", kLogIn, begin_session, AdminRoute::Body::optional}),
+    {"POST", "/api/v1/session/password", kLogIn, change_own_password, AdminRoute::Body::needed},
     at_data_node({"DELETE", "/api/v1/session", kLogIn, end_session}),
 };
 

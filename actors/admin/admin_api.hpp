@@ -38,6 +38,7 @@ struct NewTopicRequest {
   std::string name;
   std::optional<std::int32_t> partitions;  ///< none: the setting kafka.default_partitions
   TopicConfig config;
+  std::string owner = {};  ///< As in Topic.
 };
 
 /// Of all partitions together.

@@ -8,6 +8,7 @@
 #include "actors/admin/amqp_table.hpp"
 #include "actors/admin/definitions.hpp"
 #include "actors/admin/definitions_json.hpp"
+#include "actors/admin/usage/rabbitmq_limits.hpp"
 #include "actors/vhosts/bridge_interface.hpp"
 #include "actors/vhosts/definitions/policy.hpp"
 #include "actors/vhosts/definitions/stored.hpp"
@@ -47,6 +48,12 @@ class Export : public std::enable_shared_from_this<Export> {
 
   void export_vhost(const amqp::VhostView& view) {
     vhosts_.push_back(to_json_object(info_of(view.definition())));
+    if (const auto limits = limits_.find(view.name()); limits != limits_.end()) {
+      Json::Object parameter = named(view, "limits");
+      parameter.emplace_back("component", "vhost-limits");
+      parameter.emplace_back("value", limits->second);
+      parameters_.push_back(std::move(parameter));
+    }
     for (const bool of_operator : {false, true})
       for (const auto& [name, policy] : view.policies(of_operator)) {
         const Json whole = to_json_object(info_of(policy->definition()));
@@ -168,6 +175,7 @@ class Export : public std::enable_shared_from_this<Export> {
   const std::optional<std::string> only_;
   const AdminReply<Json> reply_;
   std::map<std::string, Progress> names_;  ///< of virtual hosts that are not done
+  const std::map<std::string, Json::Object> limits_ = kVhostLimits.find_all(*services_.directory.quotas());
   Json::Array vhosts_, parameters_, policies_, queues_, exchanges_, bindings_;
 };
 

@@ -13,6 +13,7 @@
 #include "actors/admin/amqp_table.hpp"
 #include "actors/admin/definitions.hpp"
 #include "actors/admin/definitions_json.hpp"
+#include "actors/admin/usage/rabbitmq_limits.hpp"
 #include "actors/vhosts/definitions/policy.hpp"
 #include "runtime/log.hpp"
 
@@ -164,7 +165,30 @@ class Import : public std::enable_shared_from_this<Import> {
     const Json* value = each.find("value");
     if (text(each, "component") == "operator_policy" && value)
       return set_policy(*value, text(each, "name"), vhost(each), true);
+    if (text(each, "component") == "vhost-limits" && value && value->get<Json::Object>())
+      return set_limits(vhost(each), *value->get<Json::Object>());
     leave_out(named("parameter " + text(each, "component"), each) + ": there is no such plugin");
+  }
+  void set_limits(const std::string& vhost, const Json::Object& limits) {
+    const std::string what = "the limits of vhost '" + vhost + "'";
+    AlterClientQuotas request;
+    for (const auto& [key, value] : limits) {
+      const auto change = kVhostLimits.change(vhost, key, &value);
+      change ? request.changes.push_back(*change) : leave_out("'" + key + "' of " + what + ": " + change.error());
+    }
+    ++missing_;
+    const auto finish = [self = shared_from_this(), what](Errc error, const std::string& reason) {
+      if (error != Errc::none) self->fail(what, {error, reason});
+      if (--self->missing_ == 0) self->go_on();
+    };
+    ask(
+        self_, services_.catalog, std::move(request),
+        [finish](const ClientQuotasAltered& done) {
+          for (const ChangeOutcome& each : done.changes)
+            if (each.error != Errc::none) return finish(each.error, each.reason);
+          finish(done.error, done.reason);
+        },
+        [finish](const caf::error&) { finish(Errc::shutting_down, "the broker is stopping"); });
   }
   void set_policy(const Json& body, const std::string& name, const std::string& vhost, bool of_operator) {
     const std::string what = (of_operator ? "operator policy '" : "policy '") + name + "' in vhost '" + vhost + "'";

@@ -1,6 +1,7 @@
 // Braid, Apache-2.0.
 #include "actors/admin/extension_routes.hpp"
 
+#include <braid/built_in.hpp>
 #include "actors/admin/routes.hpp"
 #include "actors/hooks/hooks.hpp"
 #include "actors/log/routes.hpp"
@@ -67,6 +68,13 @@ void add_rights(ext::Request& asked, const security::Rights& given, const Settin
   };
 }
 
+void audit_definitions(Caller& caller, const Json& answer) {
+  if (answer.find("name")) caller.note_change("created connector " + answer.text("name"));
+  for (const auto& [list, kind] : {std::pair{"connectors", " connector "}, {"rules", " rule "}})
+    for (const Json& each : answer.items(list))
+      if (each.text("result") != "unchanged") caller.note_change(each.text("result") + kind + each.text("name"));
+}
+
 void ask_extension(AdminApi&, const AdminRequest& request, AdminAnswer reply) {
   LoopServices& services = request.caller->loop_services();
   const std::string& path = request.names.front();
@@ -96,9 +104,17 @@ void ask_extension(AdminApi&, const AdminRequest& request, AdminAnswer reply) {
   for (const auto& [field, value] : request.head->fields)
     if (field != "authorization" && field != "cookie") asked.headers.emplace(field, value);
   asked.is_of_anybody = is_of_anybody;
+  if (!is_of_anybody && !request.rights.decide(Verb::alter, kCluster)) asked.headers[ext::kRestrictedHeader] = "true";
   add_rights(asked, request.rights, services.settings);
-  const auto respond = [&home = services.loop, reply](ext::Response response) {
-    home.post([reply, response = std::move(response)] { reply(response_of(response)); });
+  // Other requests name what they change in their path, which is audited already.
+  const bool defines = asked.method == "POST" &&
+                       (path == "connect/v1/apply" || path == "rules/v1/apply" || path == "connect/connectors");
+  const auto auditor = defines ? std::make_shared<Caller>(request.caller->deputy()) : nullptr;
+  const auto respond = [&home = services.loop, reply, auditor](ext::Response response) {
+    home.post([reply, auditor, response = std::move(response)] {
+      if (auditor && response.status < 300) audit_definitions(*auditor, parse_json(response.body).value_or({}));
+      reply(response_of(response));
+    });
   };
   responder->loop->post([answer = responder->answer, asked = std::move(asked), respond] { answer(asked, respond); });
 }

@@ -100,7 +100,8 @@ std::optional<AdminResponse> HttpSession::check_head(std::optional<Login> login)
     return refusal;
   }
   if (!route_.route) return std::move(route_.refusal);
-  if (const Need need = route_.route->need; need.of == Need::Of::cluster && !caller_.allow(need.verb, kCluster))
+  if (const Need need = route_.route->need;
+      need.of == Need::Of::cluster && !is_within_tenant(need) && !caller_.allow(need.verb, kCluster))
     return denied(need.verb, kCluster);
   if (route_.route->body == AdminRoute::Body::none) return {};
   if (!head.has_body && !head.length && route_.route->body == AdminRoute::Body::needed)
@@ -229,9 +230,13 @@ void HttpSession::run(Result<Json, std::string> body) {
   call(route_, std::move(query_values_), std::move(given), reply);
 }
 
+bool HttpSession::is_within_tenant(Need need) const {
+  return need.admits_tenant_administrator && caller_.rights().administers_tenant();
+}
+
 /// False: it is denied, and that is answered.
 bool HttpSession::meets(Need need, const std::string& name) {
-  if (need.of < Need::Of::cluster) return true;
+  if (need.of < Need::Of::cluster || is_within_tenant(need)) return true;
   const std::string_view topic = need.of == Need::Of::subject ? schemas::topic_of(name) : std::string_view(name);
   return allows(need.verb, need.of == Need::Of::cluster ? kCluster : Resource{Kind::topic, topic});
 }
@@ -244,7 +249,7 @@ void HttpSession::call(const FoundRoute& found, std::map<std::string, std::strin
       .query = std::move(query),
       .body = std::move(body),
       .rights = caller_.rights(),
-      .accounts = is_of_cluster ? caller_.read_accounts() : nullptr,
+      .accounts = is_of_cluster ? caller_.read_accounts(found.route->need.admits_tenant_administrator) : nullptr,
       .change_accounts = guard([this](const AccountsRoute& edit, const AdminAnswer& to) { change_accounts(edit, to); }),
       .iterations = services_.settings.security.scram_iterations,
       .caller = &caller_,
@@ -283,9 +288,11 @@ void HttpSession::change_accounts(const AccountsRoute& edit, const AdminAnswer& 
         return ok;
       },
       [reply, response, path = path_](Errc error, const std::string& reason) {
+        if (error == Errc::not_allowed) return reply(error_at(path, 403, "denied", reason));
         const bool is_its_own = error == Errc::none || response->status >= 400;
         reply(is_its_own ? std::move(*response) : error_at(path, status_of(error), "not_changed", reason));
-      });
+      },
+      route_.route->need.admits_tenant_administrator);
   if (!allowed) reply(denied(Verb::alter, kCluster));
 }
 

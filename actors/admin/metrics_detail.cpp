@@ -4,6 +4,7 @@
 #include <string_view>
 
 #include "actors/admin/data/figures.hpp"
+#include "actors/admin/usage/quota_routes.hpp"
 #include "actors/metrics/prometheus_text.hpp"
 
 namespace braid {
@@ -93,7 +94,7 @@ std::string detail_reference() {
       "|---|---|---|\n";
   add_rows(page, "`topic`", kOfTopics);
   add_rows(page, "`group`", kOfGroups);
-  return page + figures_reference();
+  return page + tenant_metrics_reference() + figures_reference();
 }
 
 }  // namespace braid

@@ -170,6 +170,7 @@ void NodeAdmin::create_topic(const NewTopicRequest& request, AdminReply<TopicInf
     topic.name = request.name;
     topic.partitions = request.partitions.value_or(services_.settings.kafka_protocol.default_partitions);
     topic.config = request.config;
+    topic.owner = request.owner;
     create.topics.push_back(std::move(topic));
     ask(
         self, services_.catalog, std::move(create),

@@ -4,6 +4,7 @@
 #include "actors/admin/data/figures.hpp"
 #include "actors/admin/metrics_detail.hpp"
 #include "actors/admin/routes.hpp"
+#include "actors/admin/usage/quota_routes.hpp"
 #include "actors/metrics/prometheus_text.hpp"
 
 namespace braid {
@@ -27,9 +28,11 @@ AdminResponse figures(Found found) {
 
 void detail(AdminApi& api, const AdminRequest& request, AdminAnswer reply) {
   const auto topic = request.query.find("topic"), group = request.query.find("group"), none = request.query.end();
-  if ((topic != none) + (group != none) + request.query.count("queue") != 1)
-    return reply(error_response(400, "bad_request", "expected one of ?topic=NAME, ?group=NAME and ?queue=NAME",
+  if ((topic != none) + (group != none) + request.query.count("queue") + request.query.count("tenant") != 1)
+    return reply(error_response(400, "bad_request",
+                                "expected one of ?topic=NAME, ?group=NAME, ?queue=NAME and ?tenant=NAME",
                                 "* stands for all"));
+  if (request.query.contains("tenant")) return task_of_any_node<tenant_metrics>(api, request, std::move(reply));
   if (request.query.contains("queue")) return task<figures_of_queues>(api, request, std::move(reply));
   if (topic != none && topic->second == "*") return task<figures_of_topics>(api, request, std::move(reply));
   const auto is_forbidden = [rights = request.rights](Kind kind, std::string_view name) {

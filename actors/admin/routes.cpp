@@ -52,6 +52,7 @@ constexpr RouteTableOf kRouteTables[] = {
     {exchange_routes, About::data},
     {binding_routes, About::data},
     {account_routes, About::catalog},
+    {quota_routes, About::data},
     {rabbitmq_routes, About::data},
     {rabbitmq_broker_routes, About::data},
     {rabbitmq_account_routes, About::catalog},
@@ -217,6 +218,10 @@ int status_of(Errc code) {
     case Errc::invalid_record:
     case Errc::invalid_timestamp:
       return 400;
+    case Errc::not_allowed:
+      return 403;
+    case Errc::over_quota:
+      return 429;
     case Errc::batch_too_large:
       return 413;
     case Errc::storage_failed:

@@ -76,6 +76,8 @@ struct AdminRequest {
   std::size_t body_bytes = 0;    ///< of memory
   const AdminRoute* route = nullptr;
   const http::RequestHead* head = nullptr;  ///< until the route returns
+
+  const std::string& own_tenant() const { return rights.principal().tenant; }
 };
 
 /// What the session checks before a route is called.
@@ -89,9 +91,12 @@ struct Need {
   };
   Of of;
   Verb verb = Verb::all;
+  bool admits_tenant_administrator = false;  ///< The route must then keep to `AdminRequest::own_tenant`.
 };
 inline constexpr Need kNothing{Need::Of::nothing}, kLogIn{Need::Of::login};
 inline constexpr Need kLookAtCluster{Need::Of::cluster, Verb::describe}, kAdminister{Need::Of::cluster, Verb::alter};
+inline constexpr Need kLookAtTenant{Need::Of::cluster, Verb::describe, true},
+    kAdministerTenant{Need::Of::cluster, Verb::alter, true};
 
 struct AdminRoute {
   enum class Body { none, optional, needed };
@@ -135,6 +140,7 @@ std::span<const AdminRoute> topic_routes();
 std::span<const AdminRoute> rabbitmq_routes();
 std::span<const AdminRoute> account_routes();
 std::span<const AdminRoute> rabbitmq_account_routes();
+std::span<const AdminRoute> quota_routes();
 std::span<const AdminRoute> schema_routes();
 std::span<const AdminRoute> overview_routes();
 std::span<const AdminRoute> client_routes();

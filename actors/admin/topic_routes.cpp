@@ -96,6 +96,10 @@ Result<NewTopicRequest, std::string> read_new_topic(const Json& body) {
 void create_topic(AdminApi& api, const AdminRequest& request, AdminAnswer reply) {
   auto wanted = read_new_topic(*request.body);
   if (!wanted) return reply(bad_request(wanted.error()));
+  for (const auto& [key, value] : wanted->config)
+    if (request.caller && !request.caller->allow_topic_setting(wanted->name, key, value))
+      return reply(error_response(403, "denied", "no ACL allows writing to the topic " + wanted->name + "-dlq"));
+  if (request.caller) wanted->owner = request.caller->owner_key();
   const std::string said = std::exchange(wanted->name, whole_name(request.rights.principal().tenant, wanted->name));
   api.create_topic(*wanted, [reply = std::move(reply), said](Result<TopicInfo, AdminError> created) {
     if (created) created->name = said;

@@ -19,6 +19,7 @@
 #include "actors/amqp/direct_reply.hpp"
 #include "actors/hooks/fate.hpp"
 #include "actors/vhosts/stream_reader.hpp"
+#include "actors/vhosts/topology/pattern_walk.hpp"
 #include "actors/vhosts/traffic/publish_batches.hpp"
 #include "actors/vhosts/traffic/unacknowledged.hpp"
 #include "codecs/amqp/content.hpp"
@@ -120,6 +121,7 @@ struct Channel {
   std::unique_ptr<std::deque<Bytes>> backlog;  ///< frames that wait for that
 
   ContentAssembler content;
+  MatchProgress matching;
   BasicPublish publish;  ///< whose content is being assembled
 
   bool touched = false;            ///< the session has it on its list of those that something happened to

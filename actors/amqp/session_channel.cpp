@@ -71,6 +71,8 @@ void Session::open_channel(const Frame& frame) {
                            fmt::format("number of channels opened ({}) has reached the negotiated channel_max ({})",
                                        channels_.size(), channel_max_),
                            ChannelOpen::info.id);
+  if (const Refusal refused = access_.count_channels(channels_.size() + 1))
+    return fail_connection(refused->code, refused->text, ChannelOpen::info.id);
   auto made = std::make_unique<Channel>(frame.channel, next_serial_++, next_consumer_++);
   last_channel_ = made.get();
   touch(*made);

@@ -165,6 +165,7 @@ void Session::forget(ChannelNumber number) {
   if (last_channel_ == found->second.get()) last_channel_ = nullptr;
   kept_bytes_ -= found->second->kept_bytes;
   channels_.erase(found);
+  access_.count_channels(channels_.size());
   --services_.metrics.amqp_channels;
 }
 

@@ -121,6 +121,7 @@ void Session::handle(Channel& channel, const QueueDeclare& method) {
   request.auto_delete = method.auto_delete;
   request.arguments = copy_of(method.arguments);
   request.session = QueueConsumer(SessionActor(this));
+  request.owner = access_.owner_key();
   const bool exclusive = method.exclusive && !method.passive, nowait = method.nowait;
   auto declare = [this, request = std::move(request), exclusive, nowait](Channel& there) {
     await_definitions<QueueDefined>(

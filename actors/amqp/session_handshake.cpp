@@ -134,6 +134,9 @@ void Session::opened(const std::string& name, const Defined& reply) {
   vhost_ = access_.opened();
   if (!vhost_)
     return fail_connection(ReplyCode::not_allowed, fmt::format("vhost {} not found", name), ConnectionOpen::info.id);
+  if (const Refusal refused = access_.admit_connection())
+    return fail_connection(refused->code, refused->text, ConnectionOpen::info.id);
+  if (!access_.tenant().empty()) kept_.join(access_.tenant());
   write(0, ConnectionOpenOk{});
   phase_ = Phase::running;
   counted_ = true;

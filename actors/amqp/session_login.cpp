@@ -63,7 +63,7 @@ void Session::log_in(std::string_view response) {
 
 void Session::verified(Login login) {
   if (login == Login::accepted) {
-    if (!access_.is_unlimited()) user_ = access_.principal().name;
+    if (access_.has_name() || access_.needs_login()) user_ = access_.principal().name;
     access_.watch(this, [this] { turn([this] { rights_changed(); }); });
     return say_tune();
   }
@@ -101,7 +101,8 @@ void Session::handle(const ConnectionUpdateSecret& method) {
 void Session::rights_changed() {
   if (access_.has_run_out()) return fail_connection(ReplyCode::connection_forced, "credential expired");
   if (access_.rights().is_revoked())
-    return fail_connection(ReplyCode::connection_forced, fmt::format("user '{}' is deleted", user_));
+    return fail_connection(ReplyCode::connection_forced,
+                           fmt::format("user '{}' is deleted, disabled or disconnected", user_));
   if (!is_open()) return;
   if (!access_.may_stay())
     return fail_connection(ReplyCode::not_allowed,

@@ -58,6 +58,14 @@ bool Session::check_publish(Channel& channel, const BasicProperties& properties,
 }
 
 void Session::publish(Channel& channel, const Bytes& read) {
+  if (Vhost& topology = vhost_->topology(); topology.may_match_long()) [[unlikely]] {
+    const auto exchange = topology.find_exchange(channel.publish.exchange);
+    const Publication publication{channel.publish.routing_key, channel.content.header().properties};
+    if (exchange && !topology.prepare(*exchange, publication, channel.matching)) {
+      channel.content.keep(pin(read));
+      return settle_in_next_turn(channel, [this](Channel& there) { publish(there, {}); });
+    }
+  }
   ++services_.metrics.amqp_published;
   services_.store_hooks ? publish_hooked(channel, read) : publish_message(channel, read, Reach::unknown);
 }

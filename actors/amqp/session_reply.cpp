@@ -15,10 +15,16 @@ namespace {
 /// The number of a consumer of replies: random, and beyond those that the system numbers its actors with.
 constexpr std::uint64_t kSecretBit = 1ull << 63;
 
+/// The key in the actor registry depends on the virtual host, so that an address means nothing in another one. Whoever
+/// alters the secret to make up for that is turned away in `take_replies`.
+std::uint64_t registry_key(const VhostView& vhost, std::uint64_t secret) {
+  return (secret ^ std::hash<std::string>{}(vhost.name())) | kSecretBit;
+}
+
 /// The session whose channel still waits for replies at this address.
-caf::strong_actor_ptr asker(caf::actor_system& system, const ReplyAddress& address) {
+caf::strong_actor_ptr asker(caf::actor_system& system, const VhostView& vhost, const ReplyAddress& address) {
   if (!(address.secret & kSecretBit)) return nullptr;
-  auto found = system.registry().get(address.secret);
+  auto found = system.registry().get(registry_key(vhost, address.secret));
   return found && found->id() == address.session ? found : nullptr;
 }
 
@@ -40,14 +46,14 @@ void Session::consume_replies(Channel& channel, const BasicConsume& method) {
   channel.takes_replies = true;
   channel.reply_secret = loop().random() | kSecretBit;
   // It is taken out in stop_replies, or by the end of this actor.
-  system().registry().put(channel.reply_secret, caf::strong_actor_ptr(ctrl()));
+  system().registry().put(registry_key(*vhost_, channel.reply_secret), caf::strong_actor_ptr(ctrl()));
   channel.reply_tag = method.consumer_tag.empty() ? make_tag() : std::string(method.consumer_tag);
   if (!method.nowait) write(channel.number, BasicConsumeOk{channel.reply_tag});
 }
 
 void Session::stop_replies(Channel& channel) {
   if (!std::exchange(channel.takes_replies, false)) return;
-  system().registry().erase(channel.reply_secret);
+  system().registry().erase(registry_key(*vhost_, channel.reply_secret));
   channel.reply_tag.clear();
 }
 
@@ -62,7 +68,7 @@ bool Session::publish_reply(Channel& channel, const ContentHeader& header) {
   ByteWriter body(std::max<std::size_t>(static_cast<std::size_t>(header.body_bytes), 1));
   for (const auto piece : pieces) body.raw(piece);
   reply.body = body.finish();
-  if (!asker(system(), *address)) {
+  if (!asker(system(), *vhost_, *address)) {
     channel.publish.mandatory ? return_and_confirm(channel, header.encoded) : confirm_at_once(channel);
     return true;
   }
@@ -87,7 +93,7 @@ void Session::send_replies() {
   for (auto& [session, replies] : std::exchange(replies_, {}))
     // They may be for several channels of that session, of which some have closed.
     for (const DirectReply& reply : replies.replies)
-      if (const auto there = asker(system(), reply.to)) {
+      if (const auto there = asker(system(), *vhost_, reply.to)) {
         send(caf::actor_cast<SessionActor>(there), std::move(replies));
         break;
       }
@@ -118,7 +124,7 @@ void Session::write_reply(Channel& channel, const DirectReply& reply) {
 bool Session::declare_reply_queue(Channel& channel, const QueueDeclare& method) {
   const auto address = parse_reply_address(method.queue);
   if (method.queue != reply_queue && !address) return false;
-  if (address && !asker(system(), *address)) {
+  if (address && !asker(system(), *vhost_, *address)) {
     fail(channel, vhost_->no_queue(method.queue), QueueDeclare::info.id);
     return true;
   }

@@ -22,6 +22,7 @@ constexpr std::size_t kMostConfirmations = 1024;
 }  // namespace
 
 Error error_of(const amqp::TopologyError& refusal) {
+  if (refusal.is_over_quota) return {condition::resource_limit_exceeded, refusal.text};
   switch (refusal.code) {
     case amqp::ReplyCode::access_refused:
       return {condition::unauthorized_access, refusal.text};

@@ -244,6 +244,9 @@ class Connection : public ConnectionActor<ConnectionHandle::base>, public Connec
   void take_transfer(Link& link, const Transfer& transfer, std::string_view payload);
   void take_delivery(Link& link, const Arrival& arrival, std::string_view encoded);
   void publish(Link& link, const Arrival& arrival, std::string_view encoded, bool may_declare);
+  /// See Vhost::prepare.
+  bool prepare_route(const Node& node, const Message& message);
+  void publish_in_next_turn(Link& link, const Arrival& arrival, std::string_view encoded);
   void publish_batch(Link& link, const Arrival& arrival, const Message& batch);
   Result<Node, Error> addressee(const Message& message) const;
   /// Adds the batches that it went to, to `parts`.
@@ -384,6 +387,7 @@ class Connection : public ConnectionActor<ConnectionHandle::base>, public Connec
 
   amqp::Settlements settlements_;
   std::size_t runs_left_ = portion(amqp::runs_in_turn);
+  amqp::MatchProgress matching_;
   std::list<std::function<bool()>> tasks_;            ///< see `in_portions`
   std::vector<Transaction::Retirement> unconfirmed_;  ///< of this turn, for receivers that settle second
   std::size_t confirmations_ = 0;                     ///< earlier turns whose outcomes wait for the disk

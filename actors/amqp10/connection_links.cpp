@@ -33,6 +33,7 @@ void Connection::take_begin(std::uint16_t channel, const Begin& begin) {
     return fail({condition::framing_error, "a channel beyond channel-max"});
   if (begin.remote_channel || sessions_.contains(channel))
     return fail({condition::illegal_state, "a begin on a channel that is in use, or as an answer"});
+  if (const amqp::Refusal refused = access_.count_channels(sessions_.size() + 1)) return fail(error_of(*refused));
   Session& session = *(sessions_[channel] = std::make_unique<Session>(channel, next_number_++));
   session.next_incoming_id = begin.next_outgoing_id;
   session.remote_window = begin.incoming_window;
@@ -50,6 +51,7 @@ void Connection::take_end(Session& session) {
       while (!session.links.empty()) forget(*session.links.begin()->second);
       kept_bytes_ -= session.kept_bytes;
       sessions_.erase(channel);
+      access_.count_channels(sessions_.size());
       --services_.metrics.amqp_channels;
     });
   });

@@ -42,7 +42,8 @@ void Connection::take_header(std::string_view header) {
   } else if (header == amqp_header && (!is_first || access_.enter_unnamed())) {
     out().bytes().raw(amqp_header);
     phase_ = Phase::open;
-    user_ = access_.is_unlimited() ? (user_.empty() ? std::string(kGuest) : user_) : access_.principal().name;
+    user_ = !access_.has_name() && !access_.needs_login() ? (user_.empty() ? std::string(kGuest) : user_)
+                                                          : access_.principal().name;
     access_.watch(this, [this] { turn([this] { rights_changed(); }); });
   } else {
     if (header == amqp_header) access_.note_unnamed();
@@ -152,6 +153,8 @@ void Connection::take_open(const Open& open) {
     turn([&] {
       if (!reply.refusal) vhost_ = access_.opened();
       if (!vhost_) return fail({condition::not_found, amqp::no_vhost(name).text});
+      if (const amqp::Refusal refused = access_.admit_connection()) return fail(error_of(*refused));
+      if (!access_.tenant().empty()) kept_.join(access_.tenant());
       phase_ = Phase::running;
       is_counted_ = true;
       access_.announce(container_);

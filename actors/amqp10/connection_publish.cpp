@@ -95,7 +95,9 @@ void Connection::publish(Link& link, const Arrival& arrival, std::string_view en
   has_published_ = true;
   Message message;
   if (const auto error = decode_message(encoded, message)) return reject(link, arrival, *error);
-  if (arrival.format == kBatchFormat && link.in.node) return publish_batch(link, arrival, message);
+  if (arrival.format == kBatchFormat && link.in.node)
+    return prepare_route(*link.in.node, message) ? publish_batch(link, arrival, message)
+                                                 : publish_in_next_turn(link, arrival, encoded);
   if (arrival.format != 0) return reject(link, arrival, {condition::not_implemented, "an unknown message-format"});
   std::optional<Node> named;
   if (!link.in.node) {
@@ -109,10 +111,29 @@ void Connection::publish(Link& link, const Arrival& arrival, std::string_view en
         queue_request(node.key), [this, &link, arrival, kept = Bytes::copy(encoded)](const amqp::QueueDefined& made) {
           made.refusal ? reject(link, arrival, error_of(*made.refusal)) : publish(link, arrival, kept.view(), false);
         });
+  if (!prepare_route(node, message)) return publish_in_next_turn(link, arrival, encoded);
   if (services_.store_hooks) return publish_hooked(link, arrival, node, encoded, false);
   std::size_t parts = 0;
   auto error = store(link, arrival, node, message, parts);
   conclude(link, arrival, node, parts, std::move(error));
+}
+
+bool Connection::prepare_route(const Node& node, const Message& message) {
+  amqp::Vhost& topology = vhost_->topology();
+  const auto exchange = topology.may_match_long() ? topology.find_exchange(node.exchange) : std::nullopt;
+  if (!exchange) return true;
+  converter_.convert(message);
+  return topology.prepare(*exchange, {node.key, converter_.properties()}, matching_);
+}
+
+void Connection::publish_in_next_turn(Link& link, const Arrival& arrival, std::string_view encoded) {
+  ++waits_;
+  loop().post(guard([this, number = link.number, arrival, kept = Bytes::copy(encoded)] {
+    turn([&] {
+      --waits_;
+      if (Link* still = is_open() ? find(number) : nullptr) publish(*still, arrival, kept.view(), false);
+    });
+  }));
 }
 
 void Connection::publish_batch(Link& link, const Arrival& arrival, const Message& batch) {

@@ -73,7 +73,8 @@ amqp::DefineQueue Connection::queue_request(std::string name) {
           .name = std::move(name),
           .durable = !is_own,
           .exclusive = is_own,
-          .session = as_consumer()};
+          .session = as_consumer(),
+          .owner = access_.owner_key()};
 }
 
 void Connection::attach_target(Node node) {

@@ -44,6 +44,7 @@ class ConnectionGate {
     memory_.set(--connections_ * connection_bytes);
     if (auto at = by_address_.find(ip); at != by_address_.end() && --at->second == 0) by_address_.erase(at);
   }
+  std::uint64_t limit() const { return limit_; }
   std::uint64_t connections() const {
     const std::lock_guard lock(mutex_);
     return connections_;

@@ -2,6 +2,7 @@
 #include "actors/core/services.hpp"
 
 #include "cluster/shards/loans.hpp"
+#include "model/usage/ledger.hpp"
 
 namespace braid {
 
@@ -11,6 +12,7 @@ LoopServices::LoopServices(Loop& own_loop, std::size_t number_of_loops, const Se
       loops(number_of_loops),
       settings(node_settings),
       budget(memory_budget),
+      usage(std::make_shared<usage::Ledger>()),
       loans(std::make_shared<const cluster::Loans>()) {}
 
 LoopServices::~LoopServices() = default;

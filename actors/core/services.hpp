@@ -34,6 +34,9 @@ class SpanRecorder;
 namespace cluster {
 struct Loans;
 }
+namespace usage {
+class Ledger;
+}
 
 struct LoopServices {
   LoopServices(Loop& own_loop, std::size_t number_of_loops, const Settings& node_settings, MemoryBudget& memory_budget);
@@ -45,6 +48,7 @@ struct LoopServices {
   const Settings& settings;        ///< as in force: shared ones change between two handlers
   MemoryBudget& budget;
   std::shared_ptr<DiskSpace> disk_space = std::make_shared<DiskSpace>();  ///< of all loops
+  std::shared_ptr<usage::Ledger> usage;                                   ///< Never null, and shared by all loops.
   std::string cluster_id;
   std::optional<cluster::KafkaEndpoints> data_elsewhere;  ///< set until a node of a cluster has residents
   std::shared_ptr<const cluster::Loans> loans;            ///< never null

@@ -39,8 +39,12 @@ class SessionRegistry {
     emptied_ = std::move(done);
     end_all();
   }
-  void end_all() {
-    for (const auto& [id, entry] : sessions_) caf::anon_send(entry.session, DrainSession{});
+  void end_all() { end_up_to(newest()); }
+  caf::actor_id newest() const { return sessions_.empty() ? 0 : sessions_.rbegin()->first; }
+  /// Asks that session and all older ones to finish.
+  void end_up_to(caf::actor_id last) {
+    for (const auto& [id, entry] : sessions_)
+      if (id <= last) caf::anon_send(entry.session, DrainSession{});
   }
 
  private:

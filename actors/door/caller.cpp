@@ -5,6 +5,9 @@
 #include "actors/door/caller_view.hpp"
 #include "actors/door/door.hpp"
 #include "actors/hooks/hooks.hpp"
+#include "config/topic_settings.hpp"
+#include "model/usage/ledger.hpp"
+#include "persistence/catalog/commands.hpp"
 
 namespace braid {
 
@@ -33,6 +36,7 @@ Caller Caller::deputy() const {
   made.limited_ = std::make_unique<Limited>();
   made.limited_->rights = rights();
   made.limited_->seen = limited_->seen;
+  made.limited_->owner = limited_->owner;
   return made;
 }
 
@@ -94,12 +98,19 @@ bool Caller::enter_unnamed() {
     ++loop_services().metrics.logins_accepted;
     return true;
   }
-  if (!needs_login()) return unlimited_ = true;
+  if (!needs_login()) return enter_without_login();
   return takes_anonymous() && adopt({Login::accepted}) == Login::accepted;
 }
 
+/// An administrator needs no allow, and is still subject to denies.
+bool Caller::enter_without_login() {
+  if (is_in()) return true;
+  if (!door_.limits_anonymous()) return unlimited_ = true;
+  return adopt({Login::accepted, {}, {.roles = {std::string(security::kAdministrator)}}}) == Login::accepted;
+}
+
 bool Caller::enter_again(const std::optional<security::Principal>& proved) {
-  return proved ? adopt({Login::accepted, {}, *proved}) == Login::accepted : (unlimited_ = !needs_login());
+  return proved ? adopt({Login::accepted, {}, *proved}) == Login::accepted : !needs_login() && enter_without_login();
 }
 
 void Caller::note_unnamed() {
@@ -135,6 +146,7 @@ Login Caller::adopt(const security::Verdict& verdict) {
   limited_->seen = door_.version();
   limited_->changes_told = ++limited_->changes;
   limited_->run_out = false;
+  if (has_name() && !limited_->owner) limited_->owner = loop_services().usage->owner(proved.tenant, proved.name);
   watch_expiry();
   return Login::accepted;
 }
@@ -266,15 +278,70 @@ void Caller::note_change(std::string what) {
   door_.audit().note(std::move(event));
 }
 
-security::AccountsRef Caller::read_accounts() {
-  return allow(Verb::describe, kCluster) ? door_.accounts() : nullptr;
+void Caller::note_setting(std::string_view of, std::string_view key, const std::optional<std::string>& value) {
+  constexpr std::size_t most_bytes = 200;
+  const std::string what = std::string(key.substr(0, most_bytes)) + " of " + std::string(of.substr(0, 2 * most_bytes));
+  note_change(value ? "set " + what + " to " + value->substr(0, most_bytes) : "remove " + what);
 }
 
-bool Caller::change_accounts(AccountsEdit edit, AccountsChanged done) {
-  if (!allow(Verb::alter, kCluster)) return false;
-  tell_from_outside(door_.house().keeper,
-                    ChangeAccounts{as_event(), std::move(edit), &loop_services().loop, std::move(done)});
+void Caller::note_quota_change(const QuotaChange& change) {
+  for (const auto& edit : change.edits)
+    note_setting("the quota " + encode_quota_entity(change.entity), edit.key,
+                 edit.value ? std::optional(encode_quota_value(*edit.value)) : std::nullopt);
+}
+
+std::optional<usage::Excess> Caller::check_disk_of_owner() const {
+  return loop_services().usage->limits_disk() ? limited_->owner->check(usage::Resource::disk_bytes) : std::nullopt;
+}
+
+void Caller::note_denial(std::string what, std::string why) {
+  ++loop_services().metrics.access_denied;
+  door_.audit().note({principal().name, address().text(), protocol_, "denied", std::move(what), std::move(why)});
+}
+
+bool Caller::allow_topic_setting(std::string_view topic, std::string_view key, std::string_view value) {
+  if (unlimited_ || key != "schema.validation.action") return true;
+  if (const auto action = normalize_topic_config(key, value); !action || *action != "dead-letter") return true;
+  return allow(Verb::write, {Kind::topic, std::string(topic) + "-dlq"});
+}
+
+bool Caller::respects_session_owners() const {
+  const SessionOwnership setting = loop_services().settings.mqtt_protocol.session_ownership;
+  return limited_ && (setting == SessionOwnership::automatic ? door_.accounts()->sessions_have_owners
+                                                             : setting == SessionOwnership::on);
+}
+
+const usage::OwnerRef& Caller::owner() const {
+  static const usage::OwnerRef nobody;
+  return limited_ ? limited_->owner : nobody;
+}
+
+security::AccountsRef Caller::read_accounts(bool admits_tenant_administrator) {
+  const bool is_of_tenant = admits_tenant_administrator && rights().administers_tenant();
+  return is_of_tenant || allow(Verb::describe, kCluster) ? door_.accounts() : nullptr;
+}
+
+bool Caller::change_accounts(AccountsEdit edit, AccountsChanged done, bool admits_tenant_administrator) {
+  const bool is_of_tenant = admits_tenant_administrator && rights().administers_tenant();
+  if (!is_of_tenant && !allow(Verb::alter, kCluster)) return false;
+  tell_from_outside(door_.house().keeper, ChangeAccounts{as_event(), std::move(edit), &loop_services().loop,
+                                                         std::move(done), is_of_tenant, std::string(tenant())});
   return true;
+}
+
+void Caller::change_own_password(std::string present, std::string wanted, AccountsChanged done) {
+  const auto edit = [name = principal().name, present = std::move(present), wanted = std::move(wanted),
+                     iterations = loop_services().settings.security.scram_iterations](
+                        security::Accounts& accounts) -> Outcome<std::string> {
+    const security::User* known = accounts.find_user(name);
+    if (!known || known->is_disabled || !known->password.is_set() || !known->password.matches(present))
+      return Unexpected{"to change your password, authenticate with your present password"};
+    security::User user = *known;
+    user.password = security::Password::of(wanted, iterations);
+    return accounts.put_user(name, std::move(user));
+  };
+  tell_from_outside(door_.house().keeper,
+                    ChangeAccounts{as_event(), edit, &loop_services().loop, std::move(done), true});
 }
 
 }  // namespace braid

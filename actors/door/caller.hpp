@@ -11,6 +11,7 @@
 
 #include "actors/core/connection_gate.hpp"
 #include "actors/door/keeper.hpp"
+#include "model/usage/owner.hpp"
 #include "runtime/stream.hpp"
 #include "security/login/sasl.hpp"
 #include "security/login/verifier.hpp"
@@ -19,6 +20,7 @@ namespace braid {
 
 struct ClientFacts;
 struct LoginAttempt;
+struct QuotaChange;
 
 using security::kCluster;
 using security::Kind;
@@ -59,8 +61,8 @@ class Caller {
   /// `done(Login)` runs in the context of `self`, the session, at once or later. Who is in already has to be the same.
   template <class Self, class Done>
   void log_in(Self* self, security::Claim claim, Done done) {
-    if (!needs_login() && !limited_ && !can_judge(claim)) {
-      unlimited_ = true;
+    if (!needs_login() && !has_name() && !can_judge(claim)) {
+      enter_without_login();
       return done(Login::accepted);
     }
     verify(std::move(claim),
@@ -81,6 +83,18 @@ class Caller {
 
   bool is_in() const { return unlimited_ || limited_; }
   bool is_unlimited() const { return unlimited_; }
+  /// Whether it has logged in as a user.
+  bool has_name() const { return limited_ && limited_->rights.principal().name != security::kAnonymous; }
+  /// Whether an MQTT session may be taken over only by the user who created it.
+  bool respects_session_owners() const;
+  /// The accounts that what it keeps is counted in. Null if it has no name.
+  const usage::OwnerRef& owner() const;
+  std::string owner_key() const { return owner() ? owner()->key : std::string(); }
+  /// The limit on disk space that keeps it from publishing, if there is one.
+  std::optional<usage::Excess> check_disk() const {
+    if (!limited_ || !limited_->owner) return std::nullopt;
+    return check_disk_of_owner();
+  }
   /// As of now.
   const security::Rights& rights() const;
   const security::Principal& principal() const { return rights().principal(); }
@@ -105,10 +119,19 @@ class Caller {
   /// Audits a change whose verb does not say what it is.
   void note_change(std::string what);
 
-  /// Null unless it may describe the cluster.
-  security::AccountsRef read_accounts();
-  /// False, and `done` is not called, unless it may alter the cluster.
-  [[nodiscard]] bool change_accounts(AccountsEdit edit, AccountsChanged done);
+  /// Audits that a setting or a quota is set, or is removed if there is no value.
+  void note_setting(std::string_view of, std::string_view key, const std::optional<std::string>& value);
+  void note_quota_change(const QuotaChange& change);
+  /// Audits a refusal that no ACL has decided.
+  void note_denial(std::string what, std::string why);
+  /// For a setting of a topic that it creates or alters. Whoever sends dead letters to a topic must be allowed to write
+  /// there, since they are not checked later.
+  bool allow_topic_setting(std::string_view topic, std::string_view key, std::string_view value);
+  /// Null unless it may describe the cluster, or administers a tenant where that is enough.
+  security::AccountsRef read_accounts(bool admits_tenant_administrator = false);
+  /// False, and `done` is not called, unless it may alter the cluster, or administers a tenant where that is enough.
+  [[nodiscard]] bool change_accounts(AccountsEdit edit, AccountsChanged done, bool admits_tenant_administrator = false);
+  void change_own_password(std::string present, std::string wanted, AccountsChanged done);
   /// Of the admin port. Empty when it `has_changed`.
   std::string begin_session();
   void end_session(std::string_view secret);
@@ -128,6 +151,7 @@ class Caller {
     std::uint64_t seen = 0;  ///< the door's version
     std::uint64_t changes = 1, changes_told = 1;
     std::string client_id;
+    usage::OwnerRef owner;
     std::function<void()> changed;
     std::uint64_t watch = 0;
     TimerId expiry;
@@ -138,6 +162,8 @@ class Caller {
   Caller(Door& door, const char* protocol, std::nullptr_t) : door_(door), protocol_(protocol), stream_(nullptr) {}
   security::AddressRange address() const;
   void verify(security::Claim claim, std::function<void(const security::Verdict&)> done);
+  bool enter_without_login();
+  std::optional<usage::Excess> check_disk_of_owner() const;
   Login adopt(const security::Verdict& verdict);
   void watch(std::function<void()> changed);
   void watch_expiry();

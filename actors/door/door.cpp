@@ -4,6 +4,7 @@
 #include "actors/door/caller.hpp"
 #include "actors/hooks/hooks.hpp"
 #include "config/check.hpp"
+#include "model/usage/ledger.hpp"
 
 namespace braid {
 
@@ -223,8 +224,19 @@ void Door::answer(const Attempt& attempt) {
 // -- changes ----------------------------------------------------------------------------------------------------------
 
 void Door::put_in_force(security::AccountsRef accounts) {
+  const bool was_open = !needs_login() && !limits_anonymous();
+  if (services_.loop.index().value == 0)
+    accounts->each_change(*accounts_, [this](const std::string&, const auto&, const security::Account& is) {
+      if (is.user && !is.user->tenant.empty()) services_.usage->add_tenant(is.user->tenant);
+    });
   accounts_ = std::move(accounts);
   ++version_;
+  // A client without limits never looks at ACLs, so it has to connect again. Whoever has made the change gets the
+  // answer first.
+  constexpr std::int64_t time_to_answer_ms = 500;
+  if (was_open && limits_anonymous())
+    services_.loop.after(time_to_answer_ms,
+                         [this, last = services_.sessions.newest()] { services_.sessions.end_up_to(last); });
   if (watched_.empty() || std::exchange(telling_due_, true)) return;
   services_.loop.after(kTellAfterMs, [this] {
     telling_due_ = false;

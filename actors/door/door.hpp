@@ -61,6 +61,8 @@ class Door {
   void put_in_force(security::AccountsRef accounts);
 
   bool needs_login() const { return terms_.needs_login; }
+  /// Whether clients that need not log in are still subject to some deny.
+  bool limits_anonymous() const { return !terms_.is_off && accounts_->denies_anonymous(); }
   /// When it has changed who has to log in, all connections end, and come through the door again.
   void follow_settings();
 

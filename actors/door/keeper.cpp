@@ -6,11 +6,13 @@
 #include "actors/core/work_elsewhere.hpp"
 #include "actors/door/door.hpp"
 #include "actors/door/follower.hpp"
+#include "actors/hooks/hooks.hpp"
 #include "actors/log/services.hpp"
 #include "runtime/log.hpp"
 #include "runtime/pinned.hpp"
 #include "runtime/rounds.hpp"
 #include "security/stored_accounts.hpp"
+#include "security/tenant_accounts.hpp"
 
 namespace braid {
 
@@ -19,7 +21,7 @@ namespace {
 using security::Accounts;
 
 /// Changes that share a sync, and that may wait for one.
-constexpr std::size_t kEditsAtOnce = 64, kMostEditsWaiting = 10'000;
+constexpr std::size_t kEditsAtOnce = 64, kMostEditsWaiting = 10'000, kMostRestrictedEdits = 8;
 
 bool loses_last_administrator(const Accounts& before, const Accounts& after) {
   bool touches_one = false;
@@ -33,21 +35,27 @@ struct EditBatch {
   security::AccountsRef before;
   std::shared_ptr<Accounts> after;
   std::vector<ChangeAccounts> changes;
-  std::vector<std::string> errors;  ///< by change; empty: none
+  std::vector<std::pair<Errc, std::string>> errors;  ///< by change
+  bool adds_rule = false;
   AlterDefinitions stored;
   AuditRecords audit;
 
-  void apply(bool needs_administrator, Timestamp now) {
+  void apply(bool needs_administrator, bool has_external_users, Timestamp now) {
     after = std::make_shared<Accounts>(*before);
     for (ChangeAccounts& change : changes) {
       Accounts tried = *after;
       Outcome<std::string> done = change.edit(tried);
       if (done && needs_administrator && loses_last_administrator(*after, tried))
         done = Unexpected{"the last administrator cannot be removed; create another one first"};
-      errors.push_back(done ? std::string() : done.error());
+      Errc error = done ? Errc::none : Errc::invalid_setting;
+      if (done && !change.tenant.empty() &&
+          !(done = security::check_change_by_tenant(*after, tried, change.tenant, has_external_users)))
+        error = Errc::not_allowed;
+      errors.emplace_back(error, done ? std::string() : done.error());
       if (!done) continue;
       change.by.event = "changed";
       for (security::StoredChange& each : changes_between(*after, tried)) {
+        adds_rule |= each.value && each.key.starts_with("rule:");
         change.by.what = std::move(each.sentence);
         if (!change.by.what.empty()) audit.add(change.by, 1, now);
       }
@@ -67,7 +75,8 @@ class Keeper : public Pinned<AccountKeeper::base> {
   behavior_type make_behavior() override {
     refresh_keys();
     return {[this](ChangeAccounts& change) {
-              if (waiting_.size() >= kMostEditsWaiting)
+              if (waiting_.size() >= kMostEditsWaiting ||
+                  (change.is_restricted && waiting_of(change) >= kMostRestrictedEdits))
                 return answer(change, Errc::overloaded, "too many changes are pending; try again later");
               waiting_.push_back(std::move(change));
               if (!batch_) begin_batch();
@@ -81,13 +90,35 @@ class Keeper : public Pinned<AccountKeeper::base> {
         [done = std::exchange(change.done, nullptr), error, reason = std::move(reason)] { done(error, reason); });
   }
 
+  /// The changes of all users of a tenant count together, since its administrator can create more users.
+  std::size_t waiting_of(const ChangeAccounts& change) const {
+    const auto tenant_of = [this](const ChangeAccounts& it) {
+      const security::User* user = door_.accounts()->find_user(it.by.user);
+      return user ? std::string_view(user->tenant) : std::string_view(it.tenant);
+    };
+    const std::string_view tenant = tenant_of(change);
+    return static_cast<std::size_t>(std::ranges::count_if(waiting_, [&](const ChangeAccounts& each) {
+      return each.is_restricted && (tenant.empty() ? each.by.user == change.by.user : tenant_of(each) == tenant);
+    }));
+  }
+
+  bool has_external_users() const {
+    const Settings& settings = services_.settings;
+    return !settings.tls.client_ca.empty() || !settings.tls.psk_file.empty() || !settings.security.jwt.keys.empty() ||
+           !settings.security.sources.http_url.empty() || !settings.security.sources.ldap_url.empty() ||
+           (services_.hooks && !services_.hooks->sources.empty());
+  }
+
   void begin_batch() {
     batch_ = std::make_shared<EditBatch>();
     batch_->before = door_.accounts();
     for (; !waiting_.empty() && batch_->changes.size() < kEditsAtOnce; waiting_.pop_front())
       batch_->changes.push_back(std::move(waiting_.front()));
     work_elsewhere(
-        this, [batch = batch_, needed = door_.needs_login(), now = loop().wall_clock()] { batch->apply(needed, now); },
+        this,
+        [batch = batch_, needed = door_.needs_login(), external = has_external_users(), now = loop().wall_clock()] {
+          batch->apply(needed, external, now);
+        },
         [this] { store(); },
         [this] {
           batch_->after.reset();
@@ -118,9 +149,11 @@ class Keeper : public Pinned<AccountKeeper::base> {
   }
 
   void finish_batch(Errc error, const std::string& reason) {
+    if (error == Errc::none && batch_->adds_rule && services_.settings.security.authentication == Authentication::off)
+      log::warning("access", "an ACL was created, but no ACL is enforced while security.authentication is off");
     for (std::size_t i = 0; i < batch_->changes.size(); ++i)
-      if (error == Errc::none && !batch_->errors[i].empty())
-        answer(batch_->changes[i], Errc::invalid_setting, batch_->errors[i]);
+      if (error == Errc::none)
+        answer(batch_->changes[i], batch_->errors[i].first, batch_->errors[i].second);
       else
         answer(batch_->changes[i], error, reason);
     // Many accounts, and the file that an edit has read them from, take their time to fall.

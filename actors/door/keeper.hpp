@@ -25,6 +25,9 @@ struct ChangeAccounts {
   AccountsEdit edit;
   Loop* loop = nullptr;  ///< where `done` runs
   AccountsChanged done;
+  /// Set if the caller does not administer the broker. Each such user can have only a few changes waiting.
+  bool is_restricted = false;
+  std::string tenant = {};  ///< If it is set, the change must stay within that tenant, or fails with `not_allowed`.
 };
 /// Reads the keys for tokens, now and from time to time.
 struct RefreshKeys {};

@@ -314,11 +314,12 @@ std::shared_ptr<GroupCoordinatorActor::Commit> GroupCoordinatorActor::begin_comm
 void GroupCoordinatorActor::store(Shard& shard, std::shared_ptr<Commit> commit, std::vector<StateChange> changes) {
   const Timestamp now = loop().wall_clock();
   const std::uint64_t allowed = services_.settings.kafka_protocol.offset_metadata_max_bytes;
+  const bool is_full = memory_.is_full() || usage::check_metadata(*services_.usage, commit->request.group);
   const std::uint64_t most_metadata =
-      memory_.is_full() || services_.budget.exceeded() ? std::min(allowed, kShortMetadataBytes) : allowed;
+      is_full || services_.budget.exceeded() ? std::min(allowed, kShortMetadataBytes) : allowed;
   const ProducerId producer = commit->request.producer;
   const bool is_pending = producer.value >= 0;
-  std::size_t room = memory_.is_full() ? 0 : room_for_new_offsets(shard, commit->request.group);
+  std::size_t room = is_full ? 0 : room_for_new_offsets(shard, commit->request.group);
   for (std::size_t i = 0; i < commit->request.offsets.size(); ++i) {
     auto& [key, committed] = commit->request.offsets[i];
     if (committed.metadata.size() > most_metadata) {
@@ -326,8 +327,7 @@ void GroupCoordinatorActor::store(Shard& shard, std::shared_ptr<Commit> commit, 
       continue;
     }
     const bool is_new = !shard.table.find(commit->request.group, key.topic, key.partition);
-    if ((is_new && room == 0) ||
-        (memory_.is_full() && is_pending && shard.table.pending().bytes() > kFewPendingBytes)) {
+    if ((is_new && room == 0) || (is_full && is_pending && shard.table.pending().bytes() > kFewPendingBytes)) {
       commit->errors[i] = ErrorCode::invalid_commit_offset_size;
       continue;
     }

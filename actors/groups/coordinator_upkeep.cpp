@@ -50,7 +50,7 @@ void GroupCoordinatorActor::tell_whether_read() {
 
 void GroupCoordinatorActor::load(Shard& shard) {
   shard.state = Shard::State::loading;
-  shard.table = OffsetTable();
+  shard.table = OffsetTable(*services_.usage);
   shard.strange_records = shard.old_records = 0;
   shard.log = std::make_unique<StateLog>(services_.partitions, shard.partition, StateLog::Limits{});
   shard.log->recover(

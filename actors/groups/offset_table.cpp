@@ -44,12 +44,14 @@ bool OffsetTable::apply(const Bytes& key, const std::optional<Bytes>& value) {
 OffsetTable::Group& OffsetTable::add(const std::string& name) {
   const auto [group, fresh] = groups_.try_emplace(name);
   if (fresh) bytes_ += kGroupBytes + name.size();
+  count(name);
   return group->second;
 }
 
 OffsetTable::Groups::iterator OffsetTable::erase(Groups::iterator group) {
   forget_consumers(group->second);
   bytes_ -= kGroupBytes + group->first.size() + group->second.record.pinned();
+  count(group->first);
   return groups_.erase(group);
 }
 
@@ -73,6 +75,7 @@ void OffsetTable::commit(const std::string& group, const std::string& topic, std
   if (!fresh) bytes_ -= bytes_of(place->second);
   bytes_ += bytes_of(committed);
   place->second = std::move(committed);
+  count(group);
 }
 
 void OffsetTable::remove(std::string_view name, std::string_view topic, std::int32_t partition) {
@@ -85,6 +88,7 @@ void OffsetTable::remove(std::string_view name, std::string_view topic, std::int
     bytes_ -= kTopicBytes;
     group->second.topics.erase(offsets);
   }
+  count(name);
   if (group->second.topics.empty() && group->second.record.empty() && group->second.consumers.empty()) erase(group);
 }
 
@@ -121,6 +125,7 @@ void OffsetTable::keep_group(const std::string& name, const GroupOutline& outlin
   group.has_members = outline.has_members || has_consumers(group);
   group.protocol_type = outline.protocol_type;
   group.since = outline.since;
+  count(name);
 }
 
 void OffsetTable::keep_consumer(const std::string& name, const std::string& member,
@@ -132,6 +137,7 @@ void OffsetTable::keep_consumer(const std::string& name, const std::string& memb
   }
   if (record) bytes_ += bytes_of_consumer(*group.consumers.emplace(member, record->compact()).first);
   group.has_members = has_consumers(group);
+  count(name);
 }
 
 void OffsetTable::forget_consumers(Group& group) {
@@ -144,6 +150,7 @@ void OffsetTable::forget_group(std::string_view name) {
   if (group->second.topics.empty()) return void(erase(group));
   forget_consumers(group->second);
   bytes_ -= group->second.record.pinned();
+  count(name);
   auto topics = std::move(group->second.topics);
   group->second = Group();
   group->second.topics = std::move(topics);
@@ -162,6 +169,7 @@ std::vector<StateChange> OffsetTable::remove_offsets(
       return true;
     });
   }
+  count(name);
   return tombstones;
 }
 
@@ -185,6 +193,7 @@ bool OffsetTable::sweep(Place& place, const Rules& rules, std::vector<StateChang
         tombstones.push_back(offset_tombstone(name, topic->first, partition));
         return true;
       });
+      count(name);
     }
     ++group;
   }

@@ -19,6 +19,7 @@
 
 #include "actors/groups/offsets_records.hpp"
 #include "actors/log/state_log.hpp"
+#include "model/usage/ledger.hpp"
 
 namespace braid {
 
@@ -47,6 +48,10 @@ class OffsetTable {
     std::optional<std::string> consumer = {};               ///< the last one that was met
     std::optional<PendingOffsets::Partition> pending = {};  ///< likewise, behind all groups
   };
+
+  OffsetTable() = default;
+  /// It counts each group for its tenant.
+  explicit OffsetTable(usage::Ledger& ledger) : by_tenant_(&ledger) {}
 
   /// Takes a record of the log in; false when it is not one that we know.
   bool apply(const Bytes& key, const std::optional<Bytes>& value);
@@ -99,6 +104,11 @@ class OffsetTable {
   Group& add(const std::string& group);
   Groups::iterator erase(Groups::iterator group);
   void forget_consumers(Group& group);
+  /// Counts for that group's tenant what has changed since the last call.
+  void count(std::string_view group) {
+    if (bytes_ != counted_bytes_)
+      by_tenant_.add(group, static_cast<std::int64_t>(bytes_ - std::exchange(counted_bytes_, bytes_)));
+  }
   bool add_live_groups(Place& place, StateSlice& slice) const;
   /// Takes the partitions that match out of a topic, and the topic when none is left; returns the topic behind it.
   template <class Matches>
@@ -106,7 +116,8 @@ class OffsetTable {
 
   Groups groups_;
   PendingOffsets pending_;
-  std::uint64_t bytes_ = 0;
+  std::uint64_t bytes_ = 0, counted_bytes_ = 0;
+  usage::NamedMetadata by_tenant_;
 };
 
 /// Offsets without a time of their own live for `retention_ms` after their group lost its last member, or after their

@@ -43,6 +43,8 @@ bool Session::admits(ApiKey key) {
     return refuse("a request before authentication; this broker requires SASL or a certificate");
   if (access_.rights().is_revoked() || loop().now_ms() >= login_.ends_ms)
     return refuse("its authentication has expired");
+  if (const auto excess = access_.count_connection(access_.owner())) return refuse(excess->text());
+  if (!access_.tenant().empty()) kept_.join(access_.tenant());
   return true;
 }
 

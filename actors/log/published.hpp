@@ -13,6 +13,7 @@
 #include "model/bytes.hpp"
 #include "model/errors.hpp"
 #include "model/ids.hpp"
+#include "model/usage/owner.hpp"
 #include "persistence/catalog/topic.hpp"
 #include "runtime/spelling.hpp"
 
@@ -54,6 +55,7 @@ struct MessagesStored {
 struct StoreReceipt {
   std::uint64_t token = 0;
   caf::typed_actor<caf::reacts_to<MessagesStored>> waiter = {};
+  usage::OwnerRef owner = {};  ///< Only for the keeper of retained messages: whom they are counted for.
 };
 
 /// To the router of a loop: deliver to that loop's subscribers. Sent by the partition once the batch is committed, or

@@ -104,6 +104,7 @@ class Script {
 
   static int get_field(lua_State* state) {
     if (const auto text = of_message(message_of(state), text_at(state, 2))) return push_text(state, *text), 1;
+    if (text_at(state, 2) == "size") return lua_pushinteger(state, std::ssize(message_of(state).value())), 1;
     if (text_at(state, 2) == "is_will") return lua_pushboolean(state, message_of(state).is_will()), 1;
     if (lua_getfield(state, lua_upvalueindex(1), lua_tostring(state, 2)) == LUA_TNIL)
       luaL_error(state, "a message has no '%s'", lua_tostring(state, 2));
@@ -175,6 +176,8 @@ void define_lua(ext::Definition& it, const std::string& text, bool fails_closed)
       it.size_bytes("lua_memory", 16 << 20, 256 << 10, 1 << 30, "The script's memory limit on each event loop."),
       it.integer("lua_instructions", 100'000, 1000, 10'000'000, "The instruction limit of each call.")};
   ext::Metric& errors = it.counter("errors", "Calls that failed or exceeded a limit.");
+  // The sandbox ends a long call. Stopping the script for it would let one publisher stop it for everybody.
+  it.go_on_when_slow();
   lua::Script trial(limits, nullptr);
   if (const auto error = trial.load(text)) return it.mistake("lua", *error);
   if (!trial.has("before_store") && !trial.has("before_delivery") && !trial.has("on_event"))

@@ -38,7 +38,8 @@ Bytes share_settings(const Settings& own, const SharedSettings& shared);
 struct Administrator {
   std::string name;
   security::User user;
-  std::string random_password{};  ///< to be shown once; empty if somebody chose it
+  std::string random_password{};       ///< to be shown once; empty if somebody chose it
+  bool gives_sessions_owners = false;  ///< See Accounts::sessions_have_owners.
 
   static Administrator with(std::string name, const std::string& password, const Settings& settings);
   /// The one that a start with these settings makes, if it has to.

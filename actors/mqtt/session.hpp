@@ -33,6 +33,7 @@
 #include "actors/sessions/clients.hpp"
 #include "actors/sessions/publisher.hpp"
 #include "actors/sessions/session_state.hpp"
+#include "actors/sessions/session_usage.hpp"
 #include "codecs/mqtt/decoder.hpp"
 #include "codecs/mqtt/encoder.hpp"
 #include "codecs/mqtt/topic_alias.hpp"
@@ -424,6 +425,7 @@ class Session : public ConnectionActor<SessionActor::base>, public ConnectedClie
   std::unique_ptr<Gates> gates_;
   BudgetShare budget_;
   KeptMemory kept_;
+  std::unique_ptr<SessionUsage> usage_;  ///< Of its subscriptions, if the session ends with the connection.
   Acknowledger acknowledger_;
   std::unique_ptr<TopicAliases> topic_aliases_;      ///< that the client set
   std::size_t subscribing_ = 0, unsubscribing_ = 0;  ///< SUBSCRIBEs and UNSUBSCRIBEs that are not in force yet

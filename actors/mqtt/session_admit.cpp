@@ -96,7 +96,9 @@ const std::string& Session::redirect() const {
 }
 
 std::string_view Session::user() const {
-  return access_.is_in() && !access_.is_unlimited() ? access_.principal().name : said_user_;
+  return access_.has_name() || (access_.is_in() && !access_.is_unlimited() && access_.needs_login())
+             ? access_.principal().name
+             : said_user_;
 }
 
 void Session::draw_from_rates(std::size_t bytes) {

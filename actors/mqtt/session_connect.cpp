@@ -20,6 +20,10 @@ constexpr std::size_t kMostBriefedFilters = 1000;
 /// Mosquitto takes so many at a time unless it is told otherwise. Before MQTT 5 it cannot say so: beyond them it drops
 /// messages of QoS 2 and acknowledges them, or hangs up.
 constexpr std::uint16_t kMostInFlightToBridge = 20;
+
+std::string name_in(const std::string& owner_key) {
+  return security::user_subject(owner_key.substr(owner_key.find('/') + 1));
+}
 }  // namespace
 
 void Session::refuse(ReasonCode reason, std::string_view sentence) {
@@ -112,7 +116,8 @@ void Session::handle(const Connect& connect) {
 
 void Session::claim_client() {
   access_.connect(client_id_);
-  if (!access_.is_unlimited()) said_user_ = std::string();
+  if (access_.has_name() || access_.needs_login()) said_user_ = std::string();
+  if (!access_.tenant().empty()) kept_.join(access_.tenant());
   if (const auto refusal = check_client()) return refuse(refusal->reason, refusal->sentence);
   is_limited_ = pace_ || max_qos() != QoS::exactly_once || !takes_retained();
   access_.watch(this, [this] { rights_changed(); });
@@ -131,6 +136,7 @@ void Session::claim_with_will(bool is_rewritten) {
       WillMessage will = *said;
       will.topic = Bytes::copy(name);
       will.publisher = client_number(access_.whole_id());
+      will.owner = access_.owner();
       will_ = std::make_shared<WillMessage>(std::move(will));
     } else if (v5()) {
       return refuse(ReasonCode::not_authorized, "the will may not be published");
@@ -148,7 +154,7 @@ void Session::claim_with_will(bool is_rewritten) {
   ask(
       this, access_.registry(),
       ClaimClient{access_.whole_id(), id(), clean_start_, granted_expiry_s_, will_, TakeoverTarget(SessionActor(this)),
-                  find_briefed(stream()) ? kMostBriefedFilters : 0},
+                  find_briefed(stream()) ? kMostBriefedFilters : 0, access_.owner(), access_.respects_session_owners()},
       [this](const ClientClaimed& reply) { claimed(reply); },
       [this](caf::error) { refuse(ReasonCode::server_unavailable, "the registry of clients is gone"); });
   if (!in_read_) put_back_pressure();
@@ -182,9 +188,17 @@ void Session::claimed(const ClientClaimed& reply) {
       phase_ = Phase::ended;
       return quit();
     }
+    if (reply.excess) return refuse(ReasonCode::quota_exceeded, reply.excess->text());
+    if (reply.is_foreign) {
+      access_.note_denial("take over the session " + client_id_, "it belongs to " + name_in(reply.other_user));
+      return refuse(ReasonCode::not_authorized, "the client identifier belongs to another user");
+    }
     if (reply.failed) return refuse(ReasonCode::server_unavailable, "the session cannot be stored");
     return refuse(ReasonCode::server_busy, "a newer connection has the client identifier");
   }
+  if (reply.took_over || !reply.other_user.empty())
+    access_.note_change("take over the session " + client_id_ +
+                        (reply.other_user.empty() ? "" : " of " + name_in(reply.other_user)));
   state_.number = id();
   state_.router = static_cast<std::uint8_t>(loop().index().value);
   if (reply.lasting) {

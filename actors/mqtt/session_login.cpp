@@ -94,7 +94,7 @@ void Session::rights_changed() {
   if (access_.has_run_out()) return end(ReasonCode::maximum_connect_time, "the token has expired");
   // Before, a hook may have it, under the name that the client has said.
   if (accepted_) judge_will();
-  if (is_revoked()) return end(ReasonCode::not_authorized, "the user was deleted");
+  if (is_revoked()) return end(ReasonCode::not_authorized, "the user was deleted, disabled or disconnected");
   if (phase_ == Phase::connected) judge_shares();
 }
 

@@ -154,6 +154,8 @@ void Session::subscribe(const std::shared_ptr<Subscribing>& work, const Bytes& k
     if (!lasting_ && !state_.filters.contains(filter.view())) {
       if (state_.filters.size() >= settings.max_subscriptions || !state_.filters.has_room_for(filter.view()))
         return answer(ReasonCode::quota_exceeded);
+      if (!usage_ && access_.owner()) usage_ = std::make_unique<SessionUsage>(access_.owner(), false);
+      if (usage_ && !usage_->add_subscription(filter.view())) return answer(ReasonCode::quota_exceeded);
       state_.filters.insert(filter.view(), state_.filters.empty() ? loop().random() : 0);
     }
     const QoS qos =
@@ -353,6 +355,9 @@ void Session::unsubscribe(const std::shared_ptr<Subscribing>& work, const Bytes&
   const bool all = take_lines<UnsubscriptionRequest>(
       kept, lines, take, [this, work](const Bytes& rest) { this->unsubscribe(work, rest, rest.view()); });
   forget_retained(forgotten);
+  if (usage_)
+    usage_->set(state_.filters.size(),
+                2 * state_.filters.memory_bytes() + state_.filters.size() * indexed_filter_bytes);
   for (const Bytes& filter : forgotten) brief_filter(filter.view(), nullptr);
   for (auto& part : changes.parts()) {
     ++work->missing;

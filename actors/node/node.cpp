@@ -9,6 +9,7 @@
 #include "actors/admin/node_admin.hpp"
 #include "actors/admin/routes.hpp"
 #include "actors/admin/upkeep/backups.hpp"
+#include "actors/admin/usage/usage_meter.hpp"
 #include "actors/amqp/session.hpp"
 #include "actors/core/listener.hpp"
 #include "actors/core/spans.hpp"
@@ -45,6 +46,7 @@
 #include "config/ports.hpp"
 #include "config/version.hpp"
 #include "model/eras.hpp"
+#include "model/usage/ledger.hpp"
 #include "runtime/log.hpp"
 #include "runtime/machine_facts.hpp"
 #include "security/login/http_post.hpp"
@@ -98,6 +100,7 @@ Node::~Node() {
 
 Outcome<std::string> Node::open(NodeCertificates certificates) {
   const auto disk_space = std::make_shared<DiskSpace>();
+  const auto usage = std::make_shared<usage::Ledger>();
   const auto health = std::make_shared<NodeHealth>(loops_.size());
   const auto quota_buckets = std::make_shared<QuotaBuckets>(settings_.kafka_protocol.quota_window_ms);
   const auto telemetry = std::make_shared<ClientTelemetry>();
@@ -118,6 +121,7 @@ Outcome<std::string> Node::open(NodeCertificates certificates) {
     services_.back()->telemetry = telemetry;
     services_.back()->backups = backups;
     services_.back()->disk_space = disk_space;
+    services_.back()->usage = usage;
     services_.back()->health = health;
     services_.back()->lasting_sessions = lasting_sessions;
     mqtt_extensions_.push_back(std::make_unique<mqtt::Extensions>(*services_.back(), connect_counts, has_lost_term_));
@@ -321,6 +325,9 @@ void Node::spawn_actors() {
     all.push_back(services.get());
   }
   if (settings_.limits.disk_free_bytes != 0 && start_.duty != cluster::Duty::waiting) spawn_disk_watch(all);
+  std::vector<Services*> whole;
+  for (auto& services : services_) whole.push_back(services.get());
+  guard_against_failure("the usage meter", spawn_usage_meter(whole, gate_.limit(), has_journals()));
   gatehouse_.audit_writer = spawn_audit_writer(*all.front());
   gatehouse_.keeper = spawn_account_keeper(*all.front(), *doors_.front());
   if (doors_.front()->needs_login())

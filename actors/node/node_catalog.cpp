@@ -10,6 +10,7 @@
 #include "cluster/shards/lane.hpp"
 #include "config/check.hpp"
 #include "model/eras.hpp"
+#include "model/usage/ledger.hpp"
 #include "runtime/log.hpp"
 
 namespace braid {
@@ -128,6 +129,9 @@ Outcome<std::string> Node::open_doors() {
                  "users exist, but unauthenticated clients have full access; set security.authentication=required to "
                  "prevent that");
   const auto shared = std::make_shared<const security::Accounts>(std::move(accounts));
+  shared->each_user([&](std::string_view, const security::User& user) {
+    if (!user.tenant.empty()) services_.front()->usage->add_tenant(user.tenant);
+  });
   for (auto& services : services_) doors_.push_back(std::make_unique<Door>(*services, gatehouse_, shared));
   return ok;
 }
@@ -149,7 +153,7 @@ CatalogActor Node::spawn_catalog(DirectoryActor accounts) {
     growing_ = growing;
     backend = growing;
   }
-  CatalogServiceOptions options{.budget = &budget_};
+  CatalogServiceOptions options{.budget = &budget_, .usage = services_.front()->usage.get()};
   for (const StoreSetting& store : settings_.tier.stores) options.stores.push_back(store.name);
   return spawn_catalog_door(home, backend, std::move(directories), std::move(options), &services_.front()->directory);
 }

@@ -271,8 +271,8 @@ void QueueHostActor::describe(const DescribeQueues& request, Promise<QueuesDescr
   };
   const auto job = std::make_shared<Job>(Job{std::move(promise), request.queues});
   if (request.queues.empty()) rows_.each([&](QueueId id, Row&) { job->queues.push_back(id); });
-  if (!request.only_depths) job->reply.queues.reserve(job->queues.size());
-  const auto describe_some = [this, job, only_depths = request.only_depths] {
+  if (!request.only_depths && !request.only_delays) job->reply.queues.reserve(job->queues.size());
+  const auto describe_some = [this, job, only_depths = request.only_depths, only_delays = request.only_delays] {
     for (; job->next < job->queues.size(); ++job->next, gate_.spend(1)) {
       if (gate_.steps_left() == 0) return false;
       const Row* row = find(job->queues[job->next]);
@@ -280,7 +280,7 @@ void QueueHostActor::describe(const DescribeQueues& request, Promise<QueuesDescr
         job->reply.depths.push_back(!row          ? 0
                                     : row->active ? row->active->queue.ready() + row->active->queue.held()
                                                   : row->ready);
-      else if (row)
+      else if (row && (!only_delays || parse_delay_queue_name(row->queue.name)))
         job->reply.queues.push_back(describe(*row));
     }
     job->promise.deliver(std::move(job->reply));

@@ -132,6 +132,7 @@ struct PurgeQueue {
 struct DescribeQueues {
   std::vector<QueueId> queues;
   bool only_depths = false;
+  bool only_delays = false;  ///< Leaves out all queues but those of delays.hpp.
 };
 struct QueueDescription {
   QueueId queue;

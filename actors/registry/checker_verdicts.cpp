@@ -26,8 +26,11 @@ schemas::Question check_of(const Topic& topic, std::optional<std::string_view> k
   return {schemas::Question::Is::check, topic.name, topic.settings.schemas, key, value};
 }
 
+/// The reason for a mismatch can quote the message, so only its sender is told.
 void log_failure(const Topic& topic, const schemas::Reading& failed) {
-  BRAID_LOG_LIMITED(info, "schemas", {{"topic", topic.name}}, "a message is not stored: {}", failed.reason);
+  BRAID_LOG_LIMITED(
+      info, "schemas", {{"topic", topic.name}}, "a message is not stored: {}",
+      failed.is == schemas::Reading::Is::mismatch ? "it does not match its schema" : std::string_view(failed.reason));
 }
 
 }  // namespace

@@ -170,12 +170,16 @@ class RegistryKeeper final : public Pinned<SchemaRegistry::base> {
     next_ = Offset{0};
     lost_records_ = 0;
     memory_->set(0);
-    loop().offload([old = std::exchange(tables_, std::make_shared<schemas::Tables>())]() mutable { old.reset(); },
+    loop().offload([old = std::exchange(
+                        tables_, std::make_shared<schemas::Tables>(services_.usage.get()))]() mutable { old.reset(); },
                    [] {});
   }
 
   void work_on(Job& job, std::function<void(const Worked&)> then) {
     job.request->has_room = !memory_->is_full() && !services_.disk_space->low();
+    if (const auto excess = usage::check(services_.usage->owner(job.request->rights.principal().tenant, {}),
+                                         usage::Resource::metadata_bytes))
+      job.request->over_quota = excess->text();
     const auto worked = std::make_shared<Worked>();
     loop().offload(
         [tables = tables_, request = job.request, worked, now = loop().wall_clock()] {
@@ -254,7 +258,7 @@ class RegistryKeeper final : public Pinned<SchemaRegistry::base> {
   LogServices& services_;
   const RegistryChanges changes_;
   std::optional<DefinedMemory> memory_{std::in_place, services_.budget, MemoryOf::schemas};
-  std::shared_ptr<schemas::Tables> tables_ = std::make_shared<schemas::Tables>();
+  std::shared_ptr<schemas::Tables> tables_ = std::make_shared<schemas::Tables>(services_.usage.get());
   TopicId topic_;  ///< that they are of; zero: there is none
   Offset next_{0};
   std::int64_t lost_records_ = 0;  ///< passed over, and not yet counted as ids

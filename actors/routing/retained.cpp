@@ -8,6 +8,7 @@
 #include "codecs/mqtt/topic.hpp"
 #include "model/internal_topics.hpp"
 #include "model/portion.hpp"
+#include "model/usage/ledger.hpp"
 #include "runtime/log.hpp"
 
 namespace braid {
@@ -22,10 +23,15 @@ constexpr std::size_t kSweptAtOnce = 1000;
 constexpr std::int64_t kSweepOnMs = 50, kSweepAgainMs = 1000;
 
 // In the log a retained message is a byte of publish flags and a record batch that holds it alone: the form in which
-// all messages travel, so nothing else has to know how properties are written.
-Bytes encode(std::uint8_t flags, const Bytes& batch) {
-  ByteWriter writer(batch.size() + 1);
-  writer.u8(flags);
+// all messages travel, so nothing else has to know how properties are written. With this flag, the key of its owner
+// stands between them.
+constexpr std::uint8_t kHasOwner = 0x80;
+
+Bytes encode(std::uint8_t flags, const usage::OwnerRef& owner, const Bytes& batch) {
+  const std::string_view key = owner ? std::string_view(owner->key) : "";
+  ByteWriter writer(batch.size() + 1 + (key.empty() ? 0 : sizeof(std::uint32_t) + key.size()));
+  writer.u8(key.empty() ? flags : flags | kHasOwner);
+  if (!key.empty()) writer.sized(key);
   writer.raw(batch);
   return writer.finish();
 }
@@ -42,6 +48,24 @@ bool is_figure(std::string_view topic) {
 
 std::size_t cost(const Publication& message) {
   return message.topic.size() + message.payload.size() + message.properties.size() + sizeof(Publication);
+}
+
+/// `sign` is 1 or -1.
+void charge(const usage::OwnerRef& owner, const Publication& message, std::int64_t sign) {
+  if (!owner) return;
+  const auto bytes = static_cast<std::int64_t>(cost(message));
+  const auto levels = std::ranges::count(message.topic.view(), '/');
+  owner->add(usage::Resource::retained_messages, sign);
+  owner->add(usage::Resource::retained_bytes, sign * bytes);
+  owner->add(usage::Resource::metadata_bytes,
+             sign * (bytes + std::int64_t{kIndexedBytes} + levels * std::int64_t{kInnerLevelBytes}));
+}
+
+/// What does not grow always fits.
+std::optional<usage::Excess> check_growth(const usage::OwnerRef& owner, bool is_new, std::int64_t more_bytes) {
+  auto excess = usage::check(owner, usage::Resource::retained_messages, is_new ? 1 : 0);
+  if (!excess) excess = usage::check(owner, usage::Resource::retained_bytes, more_bytes);
+  return excess ? excess : usage::check(owner, usage::Resource::metadata_bytes, more_bytes);
 }
 
 /// A message that is kept for long must not pin the large block it came in.
@@ -103,26 +127,38 @@ void RetainedKeeper::recover() {
 
 void RetainedKeeper::replay(const Bytes& topic, const std::optional<Bytes>& value) {
   if (!value) {
-    index_.erase(topic.view());
+    erase(topic.view());
     return;
   }
   if (value->empty()) return;
-  const Bytes batch = value->slice(1);
+  ByteReader in(*value);
+  const std::uint8_t flags = in.u8();
+  const std::string owner((flags & kHasOwner) != 0 ? in.take_sized() : "");
+  const Bytes batch = in.take(in.remaining());
   auto walker = BatchWalker::open(batch, batch.size());
   RecordView record;
   if (!walker || !walker->next(record) || !record.key) {
     log::error("retained", {{"topic", topic.view()}}, "a retained message in the log is malformed and is skipped");
     return;
   }
-  put(mqtt::to_publication(topic, *walker, record, (*value)[0], 0), 0);
+  put(mqtt::to_publication(topic, *walker, record, static_cast<std::uint8_t>(flags & ~kHasOwner), 0), 0,
+      services_.usage->owner_of(owner, topic.view()));
 }
 
-RetainedKeeper::Message RetainedKeeper::put(Message message, std::uint64_t sequence) {
+usage::OwnerRef RetainedKeeper::owner_of(std::string_view topic, const usage::OwnerRef& publisher) const {
+  if (publisher && (publisher->tenant || !services_.usage->tenant_of(topic))) return publisher;
+  return services_.usage->owner_of(publisher ? std::string_view(publisher->key) : "", topic);
+}
+
+RetainedKeeper::Message RetainedKeeper::put(Message message, std::uint64_t sequence, usage::OwnerRef owner) {
   message = compacted(message);
   const std::size_t bytes = cost(*message);
   may_expire_ = may_expire_ || message->expiry_interval_s;
   const std::string_view topic = message->topic.view();
-  if (!index_.put(topic, Kept{message, sequence}, bytes) && mqtt::is_broker_topic(topic)) ++own_;
+  if (const Kept* before = has_owners_ ? index_.find(topic) : nullptr) charge(before->owner, *before->message, -1);
+  has_owners_ = has_owners_ || owner;
+  charge(owner, *message, 1);
+  if (!index_.put(topic, Kept{message, sequence, std::move(owner)}, bytes) && mqtt::is_broker_topic(topic)) ++own_;
   return message;
 }
 
@@ -154,7 +190,7 @@ bool RetainedKeeper::keep_some(Keeping& keeping) {
     if (flags & PublishFlags::retain)
       keep(flags & PublishFlags::key_within_tenant ? whole_name_of_key(*record.key, *published.topic)
                                                    : walker->share(*record.key),
-           *walker, record, flags, keeping.unstored);
+           *walker, record, flags, keeping.receipt->receipt.owner, keeping.unstored);
     gate_.spend(kStepsPerMessage + record.value.value_or("").size() / kCopiedBytesPerStep);
     if (gate_.steps_left() > 0) continue;
     store(std::exchange(keeping.unstored, {}), keeping.receipt);
@@ -169,7 +205,7 @@ bool RetainedKeeper::keep_some(Keeping& keeping) {
 }
 
 void RetainedKeeper::keep(const Bytes& topic, const BatchWalker& walker, const RecordView& record, std::uint8_t flags,
-                          Unstored& unstored) {
+                          const usage::OwnerRef& publisher, Unstored& unstored) {
   const Kept* const kept = index_.find(topic.view());
   const Message before = kept ? kept->message : nullptr;
   ++last_sequence_;
@@ -190,6 +226,16 @@ void RetainedKeeper::keep(const Bytes& topic, const BatchWalker& walker, const R
   }
   Message offered = mqtt::to_publication(topic, walker, record, flags, 0);
   const std::size_t bytes = cost(*offered), bytes_before = before ? cost(*before) : 0;
+  usage::OwnerRef owner = owner_of(topic.view(), publisher);
+  // Otherwise the message is new to this user.
+  const bool is_own = kept && owner && kept->owner && kept->owner->user == owner->user;
+  if (const auto excess =
+          check_growth(owner, !is_own, static_cast<std::int64_t>(bytes - (is_own ? bytes_before : 0)))) {
+    BRAID_LOG_LIMITED(warning, "retained", {{"topic", topic.view()}}, "not retained: {}", excess->text());
+    ++services_.metrics.mqtt_retained_refused;
+    add_error(unstored.refused, Errc::overloaded);
+    return;
+  }
   // What does not grow is taken beyond the limits too: they may have been lowered.
   if (bytes > bytes_before && !is_figure(topic.view()) &&
       (index_.bytes() - bytes_before + bytes > services_.settings.mqtt_protocol.max_retained_bytes ||
@@ -201,7 +247,7 @@ void RetainedKeeper::keep(const Bytes& topic, const BatchWalker& walker, const R
     add_error(unstored.refused, Errc::overloaded);
     return;
   }
-  const Message now = put(std::move(offered), last_sequence_);
+  const Message now = put(std::move(offered), last_sequence_, owner);
   if (mqtt::is_broker_topic(topic.view())) return;  // of no use after a restart
   unstored.shown.push_back(unsettled_.begin(topic.view(), before, now));
   BatchBuilder one;
@@ -209,7 +255,7 @@ void RetainedKeeper::keep(const Bytes& topic, const BatchWalker& walker, const R
   HeaderReader reader = record.headers;
   for (HeaderView header; reader.next(header);) headers.push_back(header);
   one.add(record.timestamp, record.key, record.value, headers);
-  unstored.changes.push_back({topic, encode(flags, one.finish())});
+  unstored.changes.push_back({topic, encode(flags, owner, one.finish())});
 }
 
 const char* RetainedKeeper::limit_in_the_way(std::string_view topic, std::size_t payload_bytes, bool is_new) const {
@@ -224,6 +270,7 @@ const char* RetainedKeeper::limit_in_the_way(std::string_view topic, std::size_t
 }
 
 void RetainedKeeper::erase(std::string_view topic) {
+  if (const Kept* kept = has_owners_ ? index_.find(topic) : nullptr) charge(kept->owner, *kept->message, -1);
   if (index_.erase(topic) && mqtt::is_broker_topic(topic)) --own_;
 }
 
@@ -278,7 +325,7 @@ void RetainedKeeper::store(Unstored unstored, const std::shared_ptr<Receipt>& re
   log_->put(this, std::move(unstored.changes), loop().wall_clock(), [this, shown, receipt](Errc error) {
     unsettled_.end(*shown, error == Errc::none, [this](const std::string& topic, const Message& message) {
       if (message)
-        put(message, 0);
+        put(message, 0, owner_of(topic, nullptr));
       else
         erase(topic);
       count();
@@ -368,7 +415,7 @@ bool RetainedKeeper::add_live(routing::RetainedIndex<Kept>::Place& at, StateSlic
     encoder.add(one, message->published, message->topic.view(), message->payload.view(), properties);
     const auto flags =
         static_cast<std::uint8_t>(message->qos | (message->retain ? PublishFlags::retain : std::uint8_t{0}));
-    slice.add({message->topic, encode(flags, one.finish())});
+    slice.add({message->topic, encode(flags, kept.owner, one.finish())});
     return true;
   });
   return at != index_.last;

@@ -50,6 +50,7 @@ class RetainedKeeper : public Pinned<RetainedActor::base> {
   struct Kept {
     Message message;
     std::uint64_t sequence = 0;  ///< in the order of keeping, see MarkRetained; 0: found by every look-up
+    usage::OwnerRef owner = {};
     explicit operator bool() const { return message != nullptr; }
   };
 
@@ -84,7 +85,7 @@ class RetainedKeeper : public Pinned<RetainedActor::base> {
   /// True when all of it is kept; then it is routed, too.
   bool keep_some(Keeping& keeping);
   void keep(const Bytes& topic, const BatchWalker& walker, const RecordView& record, std::uint8_t flags,
-            Unstored& unstored);
+            const usage::OwnerRef& publisher, Unstored& unstored);
   /// Null, or the setting that has no room for it.
   const char* limit_in_the_way(std::string_view topic, std::size_t payload_bytes, bool is_new) const;
   void erase(std::string_view topic);
@@ -96,7 +97,9 @@ class RetainedKeeper : public Pinned<RetainedActor::base> {
   void find(const FindRetained& request, Promise<RetainedFound> promise);
   void queue(const QueueRetained& request, Promise<RetainedQueued> promise);
   /// Returns what is kept.
-  Message put(Message message, std::uint64_t sequence);
+  Message put(Message message, std::uint64_t sequence, usage::OwnerRef owner);
+  /// The publisher, or else the tenant that the name belongs to.
+  usage::OwnerRef owner_of(std::string_view topic, const usage::OwnerRef& publisher) const;
   void store(Unstored unstored, const std::shared_ptr<Receipt>& receipt);
   void one_stored(Receipt& receipt, Errc error);
   void snapshot();
@@ -113,6 +116,7 @@ class RetainedKeeper : public Pinned<RetainedActor::base> {
   RequestGate gate_;         ///< open when the log has been read
   std::size_t own_ = 0;      ///< messages under $SYS, which no limit counts
   bool may_expire_ = false;  ///< some message does
+  bool has_owners_ = false;  ///< some message has had one
   Timer retry_, sweep_;
 };
 

@@ -6,6 +6,7 @@
 //   clients_lasting.cpp   sessions that outlive their connection: what changes in them, and when they are due
 //   clients_ending.cpp    their end
 //   clients_restore.cpp   all that in the log: the start, and snapshots
+//   clients_owners.cpp    whose they are, and what they count as
 //   clients_facts.cpp     what an operator sees of them
 #pragma once
 
@@ -25,6 +26,7 @@
 #include "actors/sessions/services.hpp"
 #include "actors/sessions/session_log.hpp"
 #include "actors/sessions/session_state.hpp"
+#include "actors/sessions/session_usage.hpp"
 #include "runtime/pinned.hpp"
 
 namespace braid::mqtt {
@@ -41,6 +43,8 @@ class Registry : public Pinned<ClientRegistry::base> {
   struct Claim {
     ClaimClient request;
     Promise<ClientClaimed> granted;
+    std::string other_user = {};  ///< as in ClientClaimed
+    bool takes_over = false;
     bool pending() const { return granted.pending(); }
   };
   /// A session that outlives its connection. There may be a million, most without their client.
@@ -59,6 +63,7 @@ class Registry : public Pinned<ClientRegistry::base> {
     std::shared_ptr<const WillMessage> will;  ///< of its connection, or waiting for its delay
     std::unique_ptr<Fifo<RetainedCursor>> retained;
     KeptMemory kept;
+    std::unique_ptr<SessionUsage> usage;  ///< Null if it has neither a user nor a tenant.
     /// Messages of shared subscriptions may wait for it, which others are to get when it ends.
     bool was_member() const { return has_left_share || has_shared_filters(filters); }
     /// False behind a start, for a client that went when the broker did: its time begins when it can be back.
@@ -93,7 +98,8 @@ class Registry : public Pinned<ClientRegistry::base> {
   struct Presence {
     std::uint64_t connection = 0;  ///< 0: nobody is connected
     TakeoverTarget owner;
-    std::unique_ptr<Claim> next;  ///< waits for the connection to end
+    std::unique_ptr<usage::Charge> charge;  ///< Of the connection that is there or being opened, if it has a user.
+    std::unique_ptr<Claim> next;            ///< waits for the connection to end
     std::unique_ptr<Opening> opening;
     std::unique_ptr<Before> before;  ///< of the connection that is there or being opened
     std::unique_ptr<LoneWill> lone;  ///< likewise, and until it is stored as a message
@@ -232,6 +238,17 @@ class Registry : public Pinned<ClientRegistry::base> {
   void count_kept(Entry& entry);
   void end_for_memory(Entry& entry);
 
+  // clients_owners.cpp
+  /// The key of the user who has the session, else the connection, else the waiting claim. Empty if there is none.
+  static std::string_view holder_of(const Client& client);
+  /// Counts the connection of the waiting claim. False if a limit refuses it, which answers the claim.
+  bool admit(Client& client);
+  /// Without a user, the session is counted for the tenant of its client identifier.
+  void set_owner(Entry& entry, usage::OwnerRef owner);
+  void count_usage(Entry& entry);
+  /// Measures the queues of some more sessions, in `turns` turns.
+  void measure_disk(int turns);
+
   // clients_facts.cpp
   struct Walk;
   void walk(const WalkSessions& request, Promise<SessionsWalked> promise);
@@ -306,6 +323,7 @@ class Registry : public Pinned<ClientRegistry::base> {
   std::int64_t armed_us_ = INT64_MAX;
   std::int64_t next_portion_us_ = INT64_MIN;  ///< when more was due than `fire` takes: not before then
   Timer timer_, tick_;
+  std::size_t measured_shard_ = 0, measured_bucket_ = 0;  ///< Where `measure_disk` goes on.
 
   // At the start:
   std::size_t reading_ = 0;               ///< shards

@@ -110,9 +110,17 @@ void Registry::claim(const ClaimClient& request, Promise<ClientClaimed> promise)
   if (!client.presence) client.presence = std::make_unique<Presence>();
   Presence& presence = *client.presence;
   if (presence.connection == request.connection) return claim_again(entry, request, std::move(promise));
+  std::string other_user(holder_of(client));
+  if (request.user && other_user == request.user->key) other_user.clear();
+  const bool is_over = client.session && client.session->is_over(loop().now_us());
+  if (request.respects_owner && !other_user.empty() && !is_over) {
+    promise.deliver(ClientClaimed{.lasting = nullptr, .is_foreign = true, .other_user = std::move(other_user)});
+    return go_on(entry);
+  }
   // Of several that wait only the newest matters.
   if (client.waits()) presence.next->granted.deliver(ClientClaimed{});
-  presence.next = std::make_unique<Claim>(Claim{request, std::move(promise)});
+  presence.next =
+      std::make_unique<Claim>(Claim{request, std::move(promise), std::move(other_user), client.is_connected()});
   if (client.is_connected())
     send(presence.owner, TakenOver{request.clean_start});
   else
@@ -122,6 +130,7 @@ void Registry::claim(const ClaimClient& request, Promise<ClientClaimed> promise)
 void Registry::go_on(Entry& entry) {
   Client& client = entry.second;
   if (client.is_opening() || client.is_connected()) return;
+  if (client.presence) client.presence->charge.reset();
   // Behind a start a client may be back before the timer has come.
   if (client.waits() && client.session) {
     begin_time(entry);
@@ -144,6 +153,7 @@ void Registry::go_on(Entry& entry) {
     if (!std::exchange(client.presence->is_in_line, true)) waiting_.push_back(entry.first);
     return;
   }
+  if (!admit(client)) return go_on(entry);
   if (client.session && (request.clean_start || client.session->is_over(loop().now_us()))) end(entry);
   if (client.has_will_under_way()) return;  // of the session that has just ended
   // That there is no session must hold whatever becomes of the broker. A new one's record says so as well.
@@ -212,6 +222,8 @@ void Registry::grant(Entry& entry, Claim claim) {
   presence.owner = claim.request.owner;
   ClientClaimed reply;
   reply.granted = true;
+  reply.other_user = std::move(claim.other_user);
+  reply.took_over = claim.takes_over;
   if (client.session) {
     const Lasting& session = *client.session;
     reply.resumed = presence.before->existed;
@@ -287,6 +299,7 @@ void Registry::publish(const std::shared_ptr<const WillMessage>& held, std::stri
   if (!services_.has_residents && will.qos == QoS::at_most_once) kept_in = nullptr;
   const auto receipt = kept_in ? will_receipts_.open({}, will.qos) : Acknowledger::none;
   publisher_.speak_for(will.publisher, tenant_of_client(client_id));
+  publisher_.set_owner(will.owner);
   publisher_.add(will.topic.view(), publish, will_receipts_, receipt, loop().wall_clock());
   // Its parts are counted here, with one for this call: an acknowledger would let one client's will wait for another's.
   for (; will_receipts_.waiting() != 0; will_receipts_.drain([](const auto&) {})) {

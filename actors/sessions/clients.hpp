@@ -58,6 +58,8 @@ struct ClaimClient {
   std::shared_ptr<const WillMessage> will = {};
   TakeoverTarget owner = {};
   std::size_t most_told_filters = 0;  ///< the session's are told if it has no more
+  usage::OwnerRef user = {};
+  bool respects_owner = false;  ///< It is refused if another user has the session or the connection.
 };
 /// A session that outlives its connection, as its actor has to know it.
 struct LastingSession {
@@ -74,6 +76,10 @@ struct ClientClaimed {
   bool failed = false;   ///< the latter
   bool resumed = false;
   std::shared_ptr<const LastingSession> lasting;  ///< null: the session ends with this connection
+  bool is_foreign = false;                        ///< It is refused, because `other_user` has the client identifier.
+  std::string other_user = {};               ///< The key of the user who has or had it, unless that is the claimer.
+  bool took_over = false;                    ///< Another connection was ended for it.
+  std::optional<usage::Excess> excess = {};  ///< It is refused for this limit.
 };
 
 /// The connection ended, if it had claimed.

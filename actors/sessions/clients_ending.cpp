@@ -38,6 +38,7 @@ void Registry::end(Entry& entry) {
   tell_of_session(session->is_over(loop().now_us()) ? "session/expired" : "session/ended", entry);
   if (session->will) publish(session->will, entry.first, &entry);
   session->kept.set(this, 0, [] {});
+  session->usage.reset();
   if (!session->is_away) rebind(*session, SubscriberActor(), [] {});
   if (!entry.second.keeps_will_under_way()) return note_end(entry, session);
   Presence& presence = *entry.second.presence;
@@ -220,6 +221,7 @@ bool Registry::may_keep(const Entry& entry, std::uint64_t bytes) {
 
 void Registry::count_kept(Entry& entry) {
   Lasting& session = *entry.second.session;
+  count_usage(entry);
   std::uint64_t bytes = session_bytes(entry);
   if (const Presence* presence = entry.second.presence.get(); presence && presence->before && presence->before->will)
     bytes += presence->before->will->memory_bytes();

@@ -48,6 +48,8 @@ void Registry::open(Entry& entry, Claim claim) {
   session.expiry_s = claim.request.expiry_s;
   session.will = claim.request.will;  // that of before is not to come [MQTT-3.1.3-9]
   session.away_since_ms = session.away_since_us = 0;
+  // A connection of the broker itself, such as one that deletes the session, leaves it to its owner.
+  if (claim.request.user || !session.usage) set_owner(entry, claim.request.user);
   const SubscriberActor subscriber(claim.request.owner);
   ++opening_;
   presence.opening = std::make_unique<Opening>(Opening{std::move(claim)});
@@ -209,7 +211,8 @@ void Registry::change(const ChangeSubscriptions& request, Promise<SubscriptionsC
     }
     if (!line.existed) {
       line.refused = session.filters.size() >= limit || !session.filters.has_room_for(filter.view()) ||
-                     !may_keep(*entry, session_bytes(*entry) + 2 * filter.size());
+                     !may_keep(*entry, session_bytes(*entry) + 2 * filter.size()) ||
+                     (session.usage && !session.usage->add_subscription(filter.view()));
       if (line.refused) continue;
       session.filters.insert(filter.view(), session.filters.empty() ? loop().random() : 0, subscription_note_bytes);
     }

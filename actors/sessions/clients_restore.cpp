@@ -12,6 +12,7 @@
 #include "model/internal_topics.hpp"
 #include "model/portion.hpp"
 #include "model/tenant.hpp"
+#include "model/usage/ledger.hpp"
 #include "persistence/journal/shard_log.hpp"
 #include "runtime/log.hpp"
 #include "runtime/rounds.hpp"
@@ -33,6 +34,8 @@ constexpr std::size_t kBytesOfBatch = 1024, kBytesOfPut = 128, kBytesOfChange = 
 /// By that count. One handler goes on with all that waited for a batch.
 constexpr std::size_t kGatheredBytes = 32 << 10;
 constexpr std::size_t kFewFiltersBytes = 512;
+/// In each tick.
+constexpr int kMeasuringTurns = 20;
 }  // namespace
 
 // -- writing ----------------------------------------------------------------------------------------------------------
@@ -75,6 +78,7 @@ void Registry::append_gathered(Shard& shard) {
 StoredSession Registry::record_of(const Entry& entry) const {
   const Lasting& session = *entry.second.session;
   StoredSession record{entry.first, session.expiry_s, 0, session.will};
+  if (session.usage) record.owner = session.usage->owner()->key;
   if (entry.second.keeps_will_under_way()) record.will = entry.second.presence->will_under_way;
   // Of a session that never ends it does not matter, so it is not written each time that its client comes and goes.
   if (session.expiry_s != never_expires || record.will) record.away_since_ms = session.away_since_ms;
@@ -195,6 +199,7 @@ void Registry::tick() {
   tick_ = after(until_next_round(loop(), kTickMs), [this] { tick(); });
   for (const auto& [entry, session] : std::exchange(unstored_ends_, {})) store_end(*entry, session);
   look_after_logs(false);
+  if (services_.usage->limits_disk() && services_.clients_may_come.is_open()) measure_disk(kMeasuringTurns);
   services_.publish_names.trim(services_.expiry_clock.now());
 }
 
@@ -314,6 +319,7 @@ void Registry::adopt(Shard& shard, Loading loading) {
     unschedule(*at);
     count_away(-1);
     at->second.session->kept.set(this, 0, [] {});
+    at->second.session->usage.reset();
     note_end(*at, std::move(at->second.session));
   } else {
     ++services_.lasting_sessions->all;
@@ -340,6 +346,7 @@ void Registry::adopt(Shard& shard, Loading loading) {
     return true;
   });
   session.kept.inherit(session_bytes(*at));
+  set_owner(*at, services_.usage->owner_of(record.owner));
   schedule(*at);
   // Until its end is stored it would take its turn in shared subscriptions, and an exclusive one from its next holder.
   if (!session.filters.empty() && !session.is_over(loop().now_us())) restoring_.push_back(&*at);

@@ -49,6 +49,8 @@ class Publisher {
     tenant_ = tenant;
     way_is_known_ = false;
   }
+  /// Whom the retained messages of the next flush are counted for.
+  void set_owner(usage::OwnerRef owner) { owner_ = std::move(owner); }
   /// All that was flushed has been given to the routers that it concerns, and is stored where it is to be.
   bool idle() const { return storing_.empty() && in_flight_bytes_ == 0; }
 
@@ -126,6 +128,7 @@ class Publisher {
   RoutingServices& services_;
   std::uint64_t publisher_;
   std::string tenant_;
+  usage::OwnerRef owner_;
   RecordEncoder encoder_;
   Way way_;                      ///< of the last message; mostly the next one of the read has the same name
   bool way_is_known_ = false;    ///< in the current read
@@ -188,7 +191,7 @@ template <class Self, class Done>
 void Publisher::send(Self* self, Sealed sealed, LoopSet loops, const Done& done) {
   StoreReceipt retained;
   if (sealed.retains) {
-    retained = {next_token_++, self};
+    retained = {next_token_++, self, owner_};
     storing_.push_back({retained.token, std::move(sealed.retained)});
     // The keeper answers before the disk has them, and nothing else counts its copies: to show, as a change, as a
     // batch.

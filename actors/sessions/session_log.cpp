@@ -6,7 +6,7 @@
 namespace braid::mqtt {
 namespace {
 
-constexpr std::uint8_t kVersion = 1;
+constexpr std::uint8_t kVersion = 1, kVersionWithOwner = 2;
 constexpr unsigned kNoLocal = 4, kRetainAsPublished = 8, kRetainedToCome = 16;
 
 }  // namespace
@@ -41,8 +41,9 @@ StateChange left_share_record(std::uint64_t session) {
 
 Bytes encode_session(const StoredSession& session) {
   ByteWriter out(64 + session.client_id.size() + (session.will ? session.will->bytes() : 0));
-  out.u8(kVersion);
+  out.u8(session.owner.empty() ? kVersion : kVersionWithOwner);
   out.sized(session.client_id);
+  if (!session.owner.empty()) out.sized(session.owner);
   out.u32(session.expiry_s);
   out.i64(session.away_since_ms);
   out.u8(session.will ? 1 : 0);
@@ -59,9 +60,11 @@ Bytes encode_session(const StoredSession& session) {
 
 std::optional<StoredSession> decode_session(const Bytes& value) {
   ByteReader in(value);
-  if (in.u8() != kVersion) return std::nullopt;
+  const std::uint8_t version = in.u8();
+  if (version != kVersion && version != kVersionWithOwner) return std::nullopt;
   StoredSession session;
   session.client_id = in.take_sized();
+  if (version == kVersionWithOwner) session.owner = in.take_sized();
   session.expiry_s = in.u32();
   session.away_since_ms = in.i64();
   if (in.u8() != 0) {

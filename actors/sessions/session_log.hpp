@@ -2,7 +2,7 @@
 //
 // What of sessions with an expiry is in the log of their shard, as keys and values of a state log (`__sessions`):
 //
-//   'S' session              client identifier, expiry, since when its client is away, will
+//   'S' session              client identifier, owner, expiry, since when its client is away, will
 //   'F' session filter       the options of a subscription, and whether its retained messages are still to be sent
 //   'I' session identifier   the name of a QoS 2 publish that was not released, and the era that it is of
 //
@@ -25,6 +25,7 @@ struct StoredSession {
   /// Wall clock. 0: the client is connected, or it does not matter since nothing is due.
   std::int64_t away_since_ms = 0;
   std::shared_ptr<const WillMessage> will = {};  ///< of the connection, or waiting for its delay
+  std::string owner = {};  ///< The user who created it (usage::Owner::key). Only records of version 2 have one.
 };
 
 struct SessionKey {

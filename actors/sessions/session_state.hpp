@@ -20,6 +20,7 @@
 #include "codecs/mqtt/types.hpp"
 #include "model/bytes.hpp"
 #include "model/fifo.hpp"
+#include "model/usage/owner.hpp"
 
 namespace braid::mqtt {
 
@@ -33,6 +34,7 @@ struct WillMessage {
   bool retain = false;
   std::uint32_t delay_s = 0;
   std::uint64_t publisher = 0;  ///< client_number
+  usage::OwnerRef owner = {};
   std::size_t bytes() const { return topic.size() + payload.size() + properties.size(); }
   /// With the record and the batch that are made of it. All connections may end at once, and nothing can hold their
   /// wills back then: the room has to be there.

@@ -49,6 +49,8 @@ Result<Credentials, std::string> read_credentials(const TlsSettings& settings) {
   static_assert(static_cast<int>(UserField::none) == static_cast<int>(CertificateUser::none));
   credentials.user_field = static_cast<UserField>(settings.user_from);
   if (!settings.psk_file.empty()) credentials.shared_keys = read("tls.psk_file", settings.psk_file);
+  if (!settings.chain.empty()) credentials.chain = read("tls.chain", settings.chain);
+  credentials.ciphers = settings.ciphers;
   if (!first_error.empty()) return Unexpected{first_error};
   return credentials;
 }

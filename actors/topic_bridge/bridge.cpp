@@ -13,6 +13,7 @@
 #include "actors/vhosts/topic_names.hpp"
 #include "codecs/mqtt/topic.hpp"
 #include "model/batch_builder.hpp"
+#include "model/fifo.hpp"
 #include "model/murmur2.hpp"
 #include "runtime/log.hpp"
 #include "runtime/memory_budget.hpp"
@@ -370,11 +371,35 @@ class Bridge : public Pinned<TopicBridge::base> {
   }
 
   void to_queues(const std::vector<Delivery>& deliveries, Promise<DeliveriesTaken> promise) {
-    const auto vhost = services_.amqp.find(default_vhost);
-    const auto exchange = vhost ? vhost->topology().find_exchange(bridge_exchange) : std::nullopt;
-    if (!exchange) return promise.deliver({});
     const auto arriving = std::make_shared<Arriving>();
     arriving->promise = std::move(promise);
+    const std::size_t routed = unrouted_.empty() ? route_some(deliveries, arriving) : 0;
+    if (routed == deliveries.size()) return one_arrived(*arriving);
+    Unrouted rest{{deliveries.begin() + static_cast<std::ptrdiff_t>(routed), deliveries.end()}, arriving};
+    for (const Delivery& each : rest.deliveries)
+      rest.bytes += sizeof(braid::Publication) + each.publication->payload.size();
+    unrouted_bytes_ += rest.bytes;
+    unrouted_.push_back(std::move(rest));
+    if (unrouted_.size() == 1) loop().post(guard([this] { route_waiting(); }));
+  }
+
+  /// Routers do not wait for the bridge. So when much is waiting, it goes on without yielding, and loses nothing.
+  void route_waiting() {
+    do {
+      Unrouted& first = unrouted_.front();
+      first.next += route_some(std::span(first.deliveries).subspan(first.next), first.arriving);
+      if (first.next < first.deliveries.size()) continue;
+      unrouted_bytes_ -= first.bytes;
+      one_arrived(*unrouted_.pop_front().arriving);
+    } while (unrouted_bytes_ > kMaxInFlightBytes);
+    if (!unrouted_.empty()) loop().post(guard([this] { route_waiting(); }));
+  }
+
+  /// Returns how many it has routed before a long match interrupted it.
+  std::size_t route_some(std::span<const Delivery> deliveries, const std::shared_ptr<Arriving>& arriving) {
+    const auto vhost = services_.amqp.find(default_vhost);
+    const auto exchange = vhost ? vhost->topology().find_exchange(bridge_exchange) : std::nullopt;
+    if (!exchange) return deliveries.size();
     BatchBuilder batch;
     std::vector<QueuePlace> targets, next;
     bool persistent = false;
@@ -395,7 +420,12 @@ class Bridge : public Pinned<TopicBridge::base> {
         for (const HeaderView& one : headers) seen.add(one);
       // Wildcards pass these by [MQTT-4.7.2-1], and bindings are allowed with that in mind.
       const bool is_reserved = key->starts_with('$');
-      for (const QueueNumber number : vhost->topology().route(*exchange, {*key, seen.finish(), is_reserved}).queues) {
+      const Publication routed{*key, seen.finish(), is_reserved};
+      if (!vhost->topology().prepare(*exchange, routed, matching_)) {
+        flush_queues();
+        return static_cast<std::size_t>(&each - deliveries.data());
+      }
+      for (const QueueNumber number : vhost->topology().route(*exchange, routed).queues) {
         const QueuePlace& place = vhost->place(number);
         // A stream has what its topic has: it would be there twice.
         const TopicRef own =
@@ -415,7 +445,7 @@ class Bridge : public Pinned<TopicBridge::base> {
       batch.add(arrived, *key, publication.payload.view(), headers);
     }
     flush_queues();
-    one_arrived(*arriving);
+    return deliveries.size();
   }
 
   void publish(Bytes batch, const std::vector<QueuePlace>& targets, bool persistent,
@@ -461,6 +491,15 @@ class Bridge : public Pinned<TopicBridge::base> {
   std::unordered_map<std::uint64_t, Storing> storing_;
   std::uint64_t next_token_ = 1;
   BudgetShare in_flight_;  ///< to queues
+  /// Deliveries that wait for a long match of the first of them.
+  struct Unrouted {
+    std::vector<Delivery> deliveries;
+    std::shared_ptr<Arriving> arriving;
+    std::size_t next = 0, bytes = 0;
+  };
+  Fifo<Unrouted> unrouted_;
+  std::size_t unrouted_bytes_ = 0;
+  MatchProgress matching_;
 };
 
 }  // namespace

@@ -235,7 +235,7 @@ void TransactionCoordinatorActor::begin_step(const std::string& id, Step step, b
   auto found = shard->entries.find(id);
   if (found == shard->entries.end()) {
     if (!makes_id) return step.then(ErrorCode::invalid_producer_id_mapping, {}, nullptr);
-    if (memory_.is_full()) {
+    if (memory_.is_full() || usage::check_metadata(*services_.usage, id)) {
       BRAID_LOG_LIMITED(warning, "transactions", {{"id", id}}, "refused: transactional ids take too much memory");
       return step.then(ErrorCode::policy_violation, {}, nullptr);
     }
@@ -299,6 +299,7 @@ void TransactionCoordinatorActor::note_change(Entry& entry) {
 void TransactionCoordinatorActor::account(Entry& entry) {
   const Transaction& transaction = entry.transaction;
   const std::uint64_t bytes = kEntryBytes + 2 * entry.id.size() + kPartitionBytes * transaction.partition_count();
+  by_tenant_.add(entry.id, static_cast<std::int64_t>(bytes - entry.bytes));
   memory_.set(memory_.bytes() + bytes - std::exchange(entry.bytes, bytes));
   const bool is_open = transaction.is_ongoing() || transaction.ending();
   services_.metrics.kafka_open_transactions += is_open;
@@ -320,6 +321,7 @@ void TransactionCoordinatorActor::account(Entry& entry) {
 
 void TransactionCoordinatorActor::erase(Entry& entry) {
   const EntryRef alive = entry.shared_from_this();
+  by_tenant_.add(entry.id, -static_cast<std::int64_t>(entry.bytes));
   memory_.set(memory_.bytes() - entry.bytes);
   entry.shard.entries.erase(entry.id);
 }

@@ -19,6 +19,7 @@
 #include "actors/log/services.hpp"
 #include "actors/log/state_log.hpp"
 #include "actors/transactions/interface.hpp"
+#include "model/usage/ledger.hpp"
 #include "runtime/pinned.hpp"
 
 namespace braid {
@@ -151,6 +152,7 @@ class TransactionCoordinatorActor : public Pinned<TransactionCoordinator::base> 
   std::map<std::int32_t, Shard> shards_;  ///< by index
   std::int32_t partitions_ = 0;           ///< of the whole topic
   DefinedMemory memory_;
+  usage::NamedMetadata by_tenant_{services_.usage.get()};
   Timer next_expiry_;
   std::size_t markers_under_way_ = 0;
   bool is_stopping_ = false;

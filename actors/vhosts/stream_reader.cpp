@@ -3,13 +3,14 @@
 
 #include <algorithm>
 #include <cstdint>
-#include <deque>
 #include <vector>
 
 #include "actors/core/damaged_batch.hpp"
 #include "actors/core/inflation.hpp"
 #include "actors/vhosts/interval.hpp"
 #include "actors/vhosts/traffic/reader_limits.hpp"
+#include "model/fifo.hpp"
+#include "model/portion.hpp"
 #include "model/record_batch.hpp"
 #include "runtime/pinned.hpp"
 #include "runtime/rounds.hpp"
@@ -22,6 +23,7 @@ constexpr std::uint32_t kReadBytes = 256u << 10;
 /// One read may inflate to gigabytes. Its batches behind so much are read again when it is their turn.
 constexpr std::size_t kEnoughOpenedBytes = 2u << 20;
 constexpr std::int64_t kStreamRetryMs = 1000, kStreamRoomMs = 100, kStreamLookMs = 2000;
+constexpr std::size_t kRequestsPerTurn = 500;
 
 class StreamReaderActor : public Pinned<StreamReader::base> {
  public:
@@ -63,7 +65,7 @@ class StreamReaderActor : public Pinned<StreamReader::base> {
         [this](const StopStream&) { stop(); },
         [this](const Wake& wake) {
           if (wake.token >= sources_.size()) return;
-          sources_[wake.token].parked = false;
+          change(wake.token).parked = false;
           pump();
         },
     };
@@ -76,10 +78,39 @@ class StreamReaderActor : public Pinned<StreamReader::base> {
     StreamOffset::From from{};  ///< where it begins
     Offset end_before{-1};      ///< of the search for a timestamp: where it begins if that finds nothing
     bool reading = false, parked = false, failed = false;
-    std::deque<std::pair<BatchHeader, Bytes>> unopened = {};  ///< no bytes: it was aborted
-    std::size_t opened_bytes = 0;                             ///< of the same read
-    std::deque<MessageRun> ready = {};
+    Fifo<std::pair<BatchHeader, Bytes>> unopened = {};  ///< no bytes: it was aborted
+    std::size_t opened_bytes = 0;                       ///< of the same read
+    Fifo<MessageRun> ready = {};
+    /// What `recount` has last seen of it.
+    bool is_changed = false, is_awaited = false, is_at_end = false, is_in_ready = false, is_in_unread = false;
   };
+
+  /// There may be a hundred thousand sources, so the totals and lists below follow those that have changed.
+  Source& change(std::size_t index) {
+    if (!std::exchange(sources_[index].is_changed, true)) changed_.push_back(index);
+    return sources_[index];
+  }
+
+  void recount() {
+    const auto count = [](std::size_t& total, bool& counted, bool now) {
+      total += std::size_t{now} - std::size_t{std::exchange(counted, now)};
+    };
+    while (!changed_.empty()) {
+      const std::size_t index = changed_.pop_front();
+      Source& source = sources_[index];
+      source.is_changed = false;
+      // The end moves, so a consumer that begins there waits for a partition that fails. Other places stay the same.
+      const bool begins_at_end = source.from == StreamOffset::From::next || source.from == StreamOffset::From::last;
+      count(awaited_, source.is_awaited, source.next.value < 0 && !source.failed && (source.reading || begins_at_end));
+      count(at_end_, source.is_at_end, source.parked || source.failed);
+      if (!source.ready.empty() && !std::exchange(source.is_in_ready, true)) ready_.push_back(index);
+      if (can_be_read(source) && !std::exchange(source.is_in_unread, true)) unread_.push_back(index);
+    }
+  }
+
+  static bool can_be_read(const Source& source) {
+    return !source.reading && !source.parked && !source.failed && source.ready.empty() && source.next.value >= 0;
+  }
 
   /// The reads of connections that have gone are among what it may have to wait for.
   void begin_all() {
@@ -89,7 +120,14 @@ class StreamReaderActor : public Pinned<StreamReader::base> {
     }
     for (const PartitionPlacement& placement : consumer_.topic->partitions)
       sources_.push_back({placement.id, Offset{-1}, consumer_.begin.from});
-    for (std::size_t i = 0; i < sources_.size(); ++i) begin(i);
+    begin_some();
+  }
+
+  void begin_some() {
+    if (unwanted_answers_ > 0) return;
+    for (std::size_t left = portion(kRequestsPerTurn); left > 0 && has_sources_to_begin(); --left)
+      begin(begun_sources_++);
+    if (has_sources_to_begin()) return loop().post(guard([this] { begin_some(); }));
     if (has_begun()) begun_.deliver({});
     follow_topic();
   }
@@ -111,16 +149,17 @@ class StreamReaderActor : public Pinned<StreamReader::base> {
     begun_.deliver({});
     unwanted_answers_ = reading_sources();
     if (unwanted_answers_ == 0) return quit();
-    retries_.clear();
+    retry_timer_.cancel();
     look_timer_.cancel();
     for (Source& source : sources_) source.ready.clear();
+    ready_bytes_ = 0;
     count_kept();
     remains_.set(sources_.size() * kStreamPartitionBytes);
   }
 
   /// What a source has waited for is there. False: it was stopped meanwhile.
   bool take_answer(std::size_t index) {
-    sources_[index].reading = false;
+    change(index).reading = false;
     if (unwanted_answers_ == 0) return true;
     if (--unwanted_answers_ == 0) quit();
     return false;
@@ -132,7 +171,7 @@ class StreamReaderActor : public Pinned<StreamReader::base> {
 
   void begin(std::size_t index) {
     using From = StreamOffset::From;
-    Source& source = sources_[index];
+    Source& source = change(index);
     if (source.from == From::offset) {
       source.next = Offset(consumer_.begin.value);
       return pump_source(index);
@@ -164,13 +203,11 @@ class StreamReaderActor : public Pinned<StreamReader::base> {
     pump();
   }
 
-  /// The end moves, so who begins there waits for a partition that fails. The other places are the same when it
-  /// answers.
-  bool has_begun() const {
-    return !sources_.empty() && std::ranges::none_of(sources_, [](const Source& source) {
-      const bool is_at_end = source.from == StreamOffset::From::next || source.from == StreamOffset::From::last;
-      return source.next.value < 0 && !source.failed && (source.reading || is_at_end);
-    });
+  bool has_sources_to_begin() const { return begun_sources_ < consumer_.topic->partitions.size(); }
+
+  bool has_begun() {
+    recount();
+    return !has_sources_to_begin() && awaited_ == 0;
   }
 
   void take_error(std::size_t index, Errc error) {
@@ -178,54 +215,77 @@ class StreamReaderActor : public Pinned<StreamReader::base> {
     // The loop of one that was just added may hear of it later than this one.
     if (index >= consumer_.topic->partitions.size() && services_.directory.find(consumer_.topic->id))
       return retry(index);
-    sources_[index].failed = true;
-    if (!std::ranges::all_of(sources_, &Source::failed)) return;
+    failed_ += !std::exchange(change(index).failed, true);
+    if (failed_ < sources_.size()) return;
     begun_.deliver({});
     send(consumer_.session, ConsumerCancelled{QueueId(0), consumer_.consumer});
     quit();
   }
 
   void retry(std::size_t index) {
-    retries_.push_back(after(kStreamRetryMs, [this, index] {
-      if (sources_[index].next.value < 0)
-        begin(index);
-      else
-        pump();
-    }));
-    std::erase_if(retries_, [](const Timer& timer) { return !timer.running(); });
+    // Until then it is not read, whatever else happens.
+    if (sources_[index].next.value >= 0) sources_[index].is_in_unread = true;
+    retries_.push_back(index);
+    if (!retry_timer_.running()) retry_timer_ = after(kStreamRetryMs, [this] { retry_some(retries_.size()); });
+  }
+
+  void retry_some(std::size_t due) {
+    for (std::size_t left = portion(kRequestsPerTurn); left > 0 && due > 0; --left, --due) {
+      const std::size_t index = retries_.pop_front();
+      change(index).is_in_unread = false;
+      if (sources_[index].next.value < 0) begin(index);
+    }
+    if (!retries_.empty())
+      retry_timer_ = after(due > 0 ? 1 : kStreamRetryMs, [this, due] { retry_some(due > 0 ? due : retries_.size()); });
+    pump();
   }
 
   /// Hands out what is there, in turns, and reads on where there is credit and nothing.
   void pump() {
     if (unwanted_answers_ > 0) return;
+    recount();
     DeliverMessages out;
     out.consumer = consumer_.consumer;
-    for (std::size_t empty = 0; empty < sources_.size() && credit_ > 0;) {
-      Source& source = sources_[turn_++ % sources_.size()];
-      empty = source.ready.empty() ? empty + 1 : 0;
-      if (empty == 0) take(source, out);
+    while (credit_ > 0 && !ready_.empty()) {
+      const std::size_t index = ready_.pop_front();
+      Source& source = change(index);
+      source.is_in_ready = false;
+      if (!source.ready.empty()) take(source, out);
+      recount();
     }
-    const auto is_at_end = [](const Source& source) { return source.parked || source.failed; };
-    if (is_draining_ && std::all_of(sources_.begin(), sources_.end(), is_at_end))
-      out.unused = std::exchange(credit_, 0);
+    if (is_draining_ && at_end_ == sources_.size()) out.unused = std::exchange(credit_, 0);
     is_draining_ &= credit_ > 0;
     if (out.messages > 0 || out.unused > 0) send(consumer_.session, std::move(out));
     count_kept();
-    for (std::size_t i = 0; i < sources_.size(); ++i) pump_source(i);
+    read_some();
+  }
+
+  void read_some() {
+    if (is_read_due_) return;
+    for (std::size_t left = portion(kRequestsPerTurn); credit_ > 0 && !unread_.empty(); --left) {
+      if (left == 0) {
+        is_read_due_ = true;
+        return loop().post(guard([this] {
+          is_read_due_ = false;
+          pump();
+        }));
+      }
+      const std::size_t index = unread_.pop_front();
+      sources_[index].is_in_unread = false;
+      pump_source(index);
+    }
   }
 
   /// What is there for a consumer without credit. When memory is short it is read again once there is credit.
   void count_kept() {
-    std::uint64_t bytes = 0;
-    for (const Source& source : sources_)
-      for (const MessageRun& run : source.ready) bytes += run.records.size();
-    kept_.set(this, bytes, [this] {
-      for (Source& source : sources_) {
-        if (source.reading || source.ready.empty()) continue;
+    kept_.set(this, ready_bytes_, [this] {
+      for (std::size_t index = 0; index < sources_.size(); ++index) {
+        if (sources_[index].reading || sources_[index].ready.empty()) continue;
+        Source& source = change(index);
         // Compaction leaves gaps, which `first` does not count.
         RecordView record;
         source.next = RunWalker(source.ready.front()).next(record) ? record.offset : source.ready.front().first;
-        source.ready.clear();
+        while (!source.ready.empty()) ready_bytes_ -= source.ready.pop_front().records.size();
       }
       count_kept();
     });
@@ -246,16 +306,15 @@ class StreamReaderActor : public Pinned<StreamReader::base> {
       source.ready.pop_front();
     }
     credit_ -= part.count;
+    ready_bytes_ -= part.records.size();
     out.messages += part.count;
     out.bytes += part.records.size();
     out.runs.push_back(std::move(part));
   }
 
   void pump_source(std::size_t index) {
-    Source& source = sources_[index];
-    if (credit_ == 0 || source.reading || source.parked || source.failed || !source.ready.empty() ||
-        source.next.value < 0)
-      return;
+    Source& source = change(index);
+    if (credit_ == 0 || !can_be_read(source)) return;
     source.reading = true;
     ReadBatches request;
     request.from = source.next;
@@ -284,8 +343,8 @@ class StreamReaderActor : public Pinned<StreamReader::base> {
     source.opened_bytes = 0;
     for (const Bytes& bytes : read.batches)
       for (BatchSequence batches(bytes); batches.next();)
-        source.unopened.emplace_back(batches.header(),
-                                     is_aborted(read.aborted, batches.header()) ? Bytes() : batches.batch());
+        source.unopened.push_back(
+            {batches.header(), is_aborted(read.aborted, batches.header()) ? Bytes() : batches.batch()});
     open(index);
   }
 
@@ -294,8 +353,7 @@ class StreamReaderActor : public Pinned<StreamReader::base> {
     Source& source = sources_[index];
     std::size_t here_bytes = inflated_here_bytes;
     while (!source.unopened.empty() && source.opened_bytes < kEnoughOpenedBytes) {
-      const auto [header, batch] = std::move(source.unopened.front());
-      source.unopened.pop_front();
+      const auto [header, batch] = source.unopened.pop_front();
       const Offset from = std::exchange(source.next, header.next_offset());
       if (batch.empty() || header.is_control() || header.record_count == 0) continue;
       auto records = batch_records(batch, header, here_bytes);
@@ -340,6 +398,7 @@ class StreamReaderActor : public Pinned<StreamReader::base> {
       if (before == run.count) return;
       run = walker.rest(before);
     }
+    ready_bytes_ += run.records.size();
     source.ready.push_back(std::move(run));
   }
 
@@ -348,9 +407,13 @@ class StreamReaderActor : public Pinned<StreamReader::base> {
   std::uint32_t credit_;
   bool is_draining_ = false;
   std::vector<Source> sources_;
-  std::size_t turn_ = 0;  ///< goes on from credit to credit, or a small prefetch would all be the first partition's
+  /// These are indexes of sources. `ready_` takes turns, or a small prefetch would all be the first partition's.
+  Fifo<std::size_t> changed_, ready_, unread_, retries_;
+  std::size_t begun_sources_ = 0, awaited_ = 0, at_end_ = 0, failed_ = 0;
+  std::uint64_t ready_bytes_ = 0;
+  bool is_read_due_ = false;
   Promise<StreamBegun> begun_;
-  std::vector<Timer> retries_;
+  Timer retry_timer_;
   Timer look_timer_;                  ///< for room to begin, then for new partitions
   std::size_t unwanted_answers_ = 0;  ///< that it waits for since it was stopped
   KeptMemory kept_;

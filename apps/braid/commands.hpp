@@ -41,8 +41,11 @@ Run policy_set, policy_list, policy_delete, vhost_create, vhost_list, vhost_dele
 // queue.cpp
 Run queue_list, queue_create, queue_describe, queue_purge, queue_redrive, queue_delete, exchange_list, exchange_create,
     exchange_delete, binding_list, binding_create, binding_delete;
+/// For the answer to an import of Mosquitto's files.
+void warn_of_skipped_users(Call& call, const Json& answer);
+
 // quota.cpp
-Run quota_list, quota_change;
+Run quota_list, quota_change, quota_usage;
 // settings.cpp
 Run serve, dev, settings_list, settings_set, settings_show, settings_explain, settings_page, log_levels;
 Run extension_list;
@@ -54,7 +57,7 @@ Run simulate;
 Run topic_create, topic_alter, topic_list, topic_describe, topic_partitions, topic_trim, topic_delete, group_list,
     group_describe, group_seek, group_delete;
 // user.cpp
-Run user_put, user_list, user_delete, user_token, user_reset;
+Run user_put, user_enable, user_disconnect, user_password, user_list, user_delete, user_token, user_reset;
 
 /// The rows of connect.cpp and rule.cpp, with the options that all such commands have.
 std::vector<Command> connect_commands(const Options& asking, const Options& listing, const Options& destroying);

@@ -238,7 +238,18 @@ std::vector<Command> CommandRows::make() const {
       {"user token", "NAME", user_token, "Print a new API token for a user, and revoke the previous one",
        "BRAID_TOKEN=$(braid user token ada)",
        with(asking, {{"--revoke", "Revoke the token without creating a new one"}})},
-      {"user import", "FILE", mosquitto_import, "Import a Mosquitto password file",
+      {"user password", "FILE", user_password,
+       "Change your own password to the first line of a file\n"
+       "You must log in with your present password.",
+       "BRAID_USER=ada BRAID_PASSWORD=$(cat ada.txt) braid user password new-password.txt", asking},
+      {"user disable", "NAME", user_enable, "Refuse a user's logins and close its connections, but keep its ACLs",
+       "braid user disable pump-7", asking},
+      {"user enable", "NAME", user_enable, "Let a disabled user log in again", "braid user enable pump-7", asking},
+      {"user disconnect", "NAME", user_disconnect, "Close a user's connections, on all nodes and over all protocols",
+       "braid user disconnect pump-7", asking},
+      {"user import", "FILE", mosquitto_import,
+       "Import a Mosquitto password file\n"
+       "Users who exist and have a role are skipped.",
        "braid user import mosquitto.passwd", asking},
       {"user delete", "NAME", user_delete, "Delete a user and its ACLs, and close its connections",
        "braid user delete pump-7", destroying},
@@ -271,12 +282,20 @@ std::vector<Command> CommandRows::make() const {
       {"acl export", "", acl_export, "Print the MQTT ACLs as a Mosquitto ACL file", "braid acl export > mosquitto.acl",
        asking},
       {"quota set", "RATE=NUMBER...", quota_change,
-       "Set quotas for a user, a client ID, or both\n"
-       "The rates are producer_byte_rate, consumer_byte_rate, request_percentage and controller_mutation_rate.",
-       "braid quota set producer_byte_rate=1MiB consumer_byte_rate=2MiB --user ada", of_quota},
+       "Set quotas for a user, a client ID, or a tenant\n"
+       "The rates of users and client IDs are producer_byte_rate, consumer_byte_rate, request_percentage and "
+       "controller_mutation_rate. The limits of users and tenants are max_ and a resource that `braid quota usage` "
+       "shows; their value may be `unlimited`.",
+       "braid quota set producer_byte_rate=1MiB consumer_byte_rate=2MiB --user ada\n"
+       "braid quota set max_partitions=500 max_disk_bytes=20GiB --tenant red",
+       of_quota},
       {"quota delete", "RATE...", quota_change, "Remove quotas", "braid quota delete consumer_byte_rate --user ada",
        of_quota},
       {"quota list", "", quota_list, "List the quotas", "braid quota list", with(listing, {address})},
+      {"quota usage", "", quota_usage, "Show what tenants or users use, and their limits",
+       "braid quota usage\nbraid quota usage --users --tenant red",
+       with(listing,
+            {{"--users", "Show users instead of tenants"}, {"--tenant NAME", "Show only this tenant, or its users"}})},
       {"ban add", "", ban_change,
        "Ban MQTT clients, and close their connections\n"
        "A client is banned if it matches all the given options.",
@@ -482,7 +501,7 @@ constexpr Noun kNouns[] = {
     {"rule", "Manage SQL rules that filter, transform and forward messages"},
     {"user", "Create, change, list and delete the users of all protocols"},
     {"acl", "Manage the ACLs of all protocols"},
-    {"quota", "Limit the throughput of users and clients"},
+    {"quota", "Limit what tenants, users and clients use"},
     {"ban", "Ban MQTT clients"},
     {"migrate", "Convert another broker's configuration"},
     {"storage", "Show and check tiered storage"},

@@ -78,6 +78,7 @@ struct SharedOptions {
   const Options of_quota =
       with(asking, {{"--user NAME", "The user; * is the default for users without their own quota"},
                     {"--client-id ID", "Likewise"},
+                    {"--tenant NAME", "The tenant or virtual host; * is the default for all tenants"},
                     address});
 };
 

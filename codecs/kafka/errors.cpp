@@ -63,6 +63,10 @@ ErrorCode to_error_code(Errc error) {
       return ErrorCode::not_leader_or_follower;
     case Errc::timed_out:
       return ErrorCode::request_timed_out;
+    case Errc::not_allowed:
+      return ErrorCode::cluster_authorization_failed;
+    case Errc::over_quota:
+      return ErrorCode::policy_violation;
     case Errc::damaged:
       // Consumers tell their application about this one; kafka_storage_error they would retry for ever in silence.
       return ErrorCode::corrupt_message;

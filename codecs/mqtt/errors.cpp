@@ -134,6 +134,10 @@ ReasonCode reason_code(Errc error) {
     case Errc::timed_out:
     case Errc::damaged:
       return ReasonCode::unspecified_error;
+    case Errc::not_allowed:
+      return ReasonCode::not_authorized;
+    case Errc::over_quota:
+      return ReasonCode::quota_exceeded;
   }
   return ReasonCode::unspecified_error;
 }

@@ -5,6 +5,7 @@
 
 #include <algorithm>
 
+#include "codecs/tls/chain.hpp"
 #include "codecs/tls/pem.hpp"
 
 namespace braid::tls {
@@ -71,6 +72,7 @@ struct Context::Parts {
   /// are not in it: a connection has them for its handshake only.
   Owned<SSL_CTX> common = own(SSL_CTX_new(TLS_method()));
   std::vector<Identity> identities;
+  std::string ciphers = kCiphers12;
   std::vector<Owned<X509>> authorities;
   Owned<X509_STORE> trusted = own(X509_STORE_new());
   std::vector<Validity> validities;
@@ -91,6 +93,14 @@ struct Context::Parts {
     const char* const dialled = SSL_get_servername(ssl, TLSEXT_NAMETYPE_host_name);
     const Identity* const named = dialled ? parts.identity_named(dialled) : nullptr;
     return (named ? *named : parts.identities.front()).show_on(ssl) ? 1 : 0;
+  }
+
+  Outcome<std::string> set_ciphers(const std::string& wanted) {
+    ciphers = wanted + ":!aNULL:!eNULL";
+    if (SSL_CTX_set_cipher_list(common.get(), ciphers.c_str()) != 1)
+      return Unexpected{"tls.ciphers names no cipher suite that can be used (" + take_error() + ")"};
+    SSL_CTX_set_dh_auto(common.get(), 1);
+    return ok;
   }
 
   Outcome<std::string> add_identity(const IdentityFiles& files) {
@@ -132,7 +142,7 @@ struct Context::Parts {
     // To TLS 1.3 a key is a session, and where certificates are asked for OpenSSL takes none without this.
     constexpr unsigned char sessions[] = "braid";
     if (SSL_CTX_set_session_id_context(common.get(), sessions, sizeof sessions) != 1 ||
-        SSL_CTX_set_cipher_list(common.get(), (std::string(kSharedKeyCiphers12) + kCiphers12).c_str()) != 1)
+        SSL_CTX_set_cipher_list(common.get(), (kSharedKeyCiphers12 + ciphers).c_str()) != 1)
       return Unexpected{file.name + " cannot be used (" + take_error() + ")"};
     return ok;
   }
@@ -169,8 +179,14 @@ Result<std::shared_ptr<const Context>, std::string> Context::make(const Credenti
   Parts& parts = *context->parts_;
   if (!set_policy(parts.common.get())) return Unexpected{"this OpenSSL lacks what Braid needs (" + take_error() + ")"};
   Outcome<std::string> added = ok;
-  for (const IdentityFiles& files : credentials.identities)
+  if (!credentials.ciphers.empty()) added = parts.set_ciphers(credentials.ciphers);
+  for (IdentityFiles files : credentials.identities) {
+    const auto whole =
+        credentials.chain ? with_intermediates(files.certificate, *credentials.chain) : files.certificate;
+    if (!whole) return Unexpected{whole.error()};
+    files.certificate = *whole;
     if (added) added = parts.add_identity(files);
+  }
   if (added && credentials.client_ca)
     added = parts.add_authorities(*credentials.client_ca, credentials.client_certificate_required);
   if (added && credentials.crl) added = parts.add_revocation_lists(*credentials.crl);

@@ -30,6 +30,8 @@ struct Credentials {
   bool client_certificate_required = true;  ///< with a client_ca
   UserField user_field = UserField::common_name;
   std::optional<PemFile> shared_keys = {};  ///< no PEM: "USER:HEX" in each line
+  std::optional<PemFile> chain = {};
+  std::string ciphers = {};
   friend bool operator==(const Credentials&, const Credentials&) = default;
 };
 

@@ -198,8 +198,11 @@ class Reader {
     if (option == "keyfile") return take_file(tls.key, value, "tls.key");
     if (option == "cafile" || option == "crlfile") {
       client_checks_.back().files.emplace_back(made_.findings.size(), value);
-      return Verdict{needless, "its listener requires no certificate"};  // unless finish_tls finds that it does
+      // These verdicts stand unless finish_tls finds that its listener requires a certificate.
+      if (option == "crlfile") return Verdict{needless, "its listener requires no certificate"};
+      return take_file(tls.chain, value, "tls.chain");
     }
+    if (option == "ciphers") return take_file(tls.ciphers, value, "tls.ciphers");
     if (option == "require_certificate" && means_true(value))
       return client_checks_.back().is_required = true, Verdict{taken, "tls.client_ca, for all listeners with TLS"};
     if (option == "require_certificate")
@@ -211,6 +214,7 @@ class Reader {
 
   void finish_tls() {
     Settings& settings = made_.settings;
+    if (settings.tls.certificate.empty()) settings.tls.chain.clear();
     std::erase_if(client_checks_, [](const ClientCheck& check) { return !check.is_required; });
     if (client_checks_.empty()) return;
     for (const ClientCheck& check : client_checks_)

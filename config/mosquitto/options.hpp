@@ -48,7 +48,7 @@ inline constexpr std::string_view kAlwaysStored = "acknowledged data is always s
                                   kOneLog = "the log goes to the standard error; see log.level and log.format",
                                   kNoPlugins =
                                       "there are no plugins; see security.http.url, security.ldap, security.jwt",
-                                  kFixedTls = "Braid uses TLS 1.2 and 1.3 with a fixed set of ciphers",
+                                  kFixedTls = "Braid always offers TLS 1.2 and 1.3",
                                   kOneFile = "CA certificates must be in one file";
 
 inline constexpr OtherOption kOtherOptions[] = {
@@ -75,7 +75,6 @@ inline constexpr OtherOption kOtherOptions[] = {
     {"clientid_prefixes", "", "see mqtt.bans, which says who may not connect"},
     {"plugin", "", kNoPlugins},
     {"auth_plugin", "", kNoPlugins},
-    {"ciphers", "", kFixedTls},
     {"tls_version", "tlsv1.2", kFixedTls},
     {"capath", "", kOneFile},
     {"bridge_insecure", "false", "the remote broker's certificate must always match its host name"},

@@ -51,7 +51,8 @@ Number number_or(std::string_view text, Number otherwise) {
   return otherwise;
 }
 
-Json::Object json_of_entry(const std::string& name, const Entry& entry) {
+Json::Object json_of_entry(const std::string& name, const Entry& entry, bool is_restricted) {
+  const std::string failure = entry.figures->last_failure();  // It can quote a message.
   Json::Array from;
   for (const rules::Origin& each : entry.rule ? entry.rule->statement.origins() : std::span<const rules::Origin>())
     from.push_back(entry.rule->statement.source().substr(each.place.offset + 1, each.place.length - 2));
@@ -67,7 +68,9 @@ Json::Object json_of_entry(const std::string& name, const Entry& entry) {
           {"sent", entry.figures->value(Figures::sent)},
           {"not_json", entry.figures->value(Figures::not_json)},
           {"failing", entry.is_failing()},
-          {"last_failure", entry.rule ? entry.figures->last_failure() : entry.mistake}};
+          {"last_failure", !entry.rule                         ? entry.mistake
+                           : is_restricted && !failure.empty() ? ext::kWithheld
+                                                               : failure}};
 }
 
 class Desk {
@@ -123,10 +126,11 @@ class Desk {
 
   void route(const ext::Request& request, const BookRef& book, const Respond& respond) {
     const std::string call = request.method + " " + request.path;
+    const bool is_restricted = request.headers.contains(ext::kRestrictedHeader);
     if (call == "POST /v1/apply" && !shard_)
       return broker().create_shards(
           [=, this](const ext::Status& status) { status ? pass_on(request, respond) : respond(refusal_of(status)); });
-    if (call == "GET /v1/rules") return list(request.query, book, respond);
+    if (call == "GET /v1/rules") return list(request.query, is_restricted, book, respond);
     if (call == "GET /v1/explain") return explain_by_query(request.query, book, respond);
     if (call == "POST /v1/apply" || call == "POST /v1/test" || call == "POST /v1/explain")
       return with_body(request, book, respond);
@@ -135,7 +139,7 @@ class Desk {
       const std::string verb = request.method + rest.substr(name.size());
       const auto found = book->entries.find(name);
       if (found == book->entries.end()) return respond(no_such_rule());
-      Json::Object shown = json_of_entry(name, found->second);
+      Json::Object shown = json_of_entry(name, found->second, is_restricted);
       shown.emplace_back("text", found->second.text());
       if (verb == "GET") return respond(answer_of(std::move(shown)));
       if (verb == "DELETE") return change_one(name, 0, respond);
@@ -152,18 +156,20 @@ class Desk {
                   [response, respond] { respond(std::move(*response)); });
   }
 
-  void list(std::map<std::string, std::string> query, const BookRef& book, const Respond& respond) {
+  void list(std::map<std::string, std::string> query, bool is_restricted, const BookRef& book, const Respond& respond) {
     const std::size_t limit = std::clamp<std::size_t>(number_or(query["limit"], kMostListed), 1, kMostListed);
-    answer_elsewhere(respond, [book, limit, search = query["search"], after = query["after"]](const Circumstances&) {
-      Json::Array page;
-      Json next;
-      std::int64_t total = 0;
-      for (const auto& [name, entry] : book->entries) {
-        if (name.find(search) == std::string::npos || (++total, name <= after)) continue;
-        page.size() < limit ? page.push_back(json_of_entry(name, entry)) : void(next = page.back().text("name"));
-      }
-      return answer_of({{"rules", std::move(page)}, {"total", total}, {"next", std::move(next)}});
-    });
+    answer_elsewhere(
+        respond, [book, limit, is_restricted, search = query["search"], after = query["after"]](const Circumstances&) {
+          Json::Array page;
+          Json next;
+          std::int64_t total = 0;
+          for (const auto& [name, entry] : book->entries) {
+            if (name.find(search) == std::string::npos || (++total, name <= after)) continue;
+            page.size() < limit ? page.push_back(json_of_entry(name, entry, is_restricted))
+                                : void(next = page.back().text("name"));
+          }
+          return answer_of({{"rules", std::move(page)}, {"total", total}, {"next", std::move(next)}});
+        });
   }
 
   // -- trying

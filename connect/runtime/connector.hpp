@@ -21,7 +21,7 @@ class Connector : private Mortal {
 
   // connector_status.cpp
   void describe(bool with_details, std::function<void(Json)> done);
-  Json logs(std::uint64_t after) const;
+  Json logs(std::uint64_t after, bool with_details) const;
   /// Waits up to `within_ms` for the first attempt of each task. `done` gets the error of one that failed, if any.
   void await_start(std::int64_t within_ms, std::function<void(std::string)> done);
 

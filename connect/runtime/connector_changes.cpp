@@ -22,14 +22,34 @@ std::optional<std::int64_t> number_in(const Json& object, std::string_view name)
   return member && member->get<std::int64_t>() ? std::optional(*member->get<std::int64_t>()) : std::nullopt;
 }
 
+/// Returns an option that differs and decides who receives the connector's secrets, or an empty text.
+std::string changed_destination(const Settings& before, const Settings& after) {
+  constexpr std::string_view kNames[] = {"type",    "url",     "uri",    "host",    "port",
+                                         "servers", "webhook", "region", "account", "mechanism"};
+  for (const auto& [one, other] : {std::pair{&before, &after}, {&after, &before}})
+    for (const auto& [name, text] : *one) {
+      const bool is_destination = std::ranges::count(kNames, name) != 0 || name.ends_with(".url") ||
+                                  name.starts_with("tls.") || name.starts_with("properties.");
+      if (const auto same = other->find(name); is_destination && (same == other->end() || same->second != text))
+        return name;
+    }
+  return {};
+}
+
 }  // namespace
 
 void Connector::apply(Settings given, bool must_be_new, std::string wanted_at_first, Respond respond) {
   // Who sends back what was shown keeps the secrets that were hidden in it.
   const Settings before = settings();
+  std::string kept_secret;
   for (const auto& [name, shown] : shown_settings(before))
-    if (const auto said = given.find(name); said != given.end() && said->second == shown)
+    if (const auto said = given.find(name); said != given.end() && said->second == shown) {
+      if (shown != before.at(name)) kept_secret = name;
       said->second = before.at(name);
+    }
+  if (const std::string changed = kept_secret.empty() ? "" : changed_destination(before, given); !changed.empty())
+    return respond(refusal_of(
+        std::vector{Mistake{kept_secret, "a hidden value is not kept when " + changed + " changes; give it again"}}));
   for (const auto& [name, text] : given)
     if (hides_secret(text)) {
       if (!exists()) gone_();

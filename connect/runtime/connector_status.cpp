@@ -166,14 +166,16 @@ void Connector::describe(bool with_details, std::function<void(Json)> done) {
   });
 }
 
-Json Connector::logs(std::uint64_t after) const {
+Json Connector::logs(std::uint64_t after, bool with_details) const {
   Json::Array lines;
   for (const Ground::Line& each : ground_.lines())
     if (each.number > after || after > ground_.lines().back().number)
       lines.push_back(Json::Object{{"number", static_cast<std::int64_t>(each.number)},
                                    {"time", format_moment(each.time_ms)},
                                    {"level", each.is_warning ? "warn" : "info"},
-                                   {"text", each.text}});
+                                   {"text", with_details || each.public_bytes == each.text.size()
+                                                ? each.text
+                                                : each.text.substr(0, each.public_bytes) + ext::kWithheld}});
   return Json::Object{{"lines", std::move(lines)}};
 }
 

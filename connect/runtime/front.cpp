@@ -28,6 +28,21 @@ ext::Response plugins_answer(std::span<const std::string> path) {
   return json_answer(Json::Object{{"plugins", std::move(all)}});
 }
 
+/// Errors and notes can quote messages. This replaces them anywhere in an answer, including Kafka Connect's.
+Json without_errors(const Json& value, bool is_withheld = false) {
+  if (const auto* text = value.get<std::string>(); text && is_withheld && !text->empty()) return ext::kWithheld;
+  if (const auto* items = value.get<Json::Array>()) {
+    Json::Array kept;
+    for (const Json& each : *items) kept.push_back(without_errors(each, is_withheld));
+    return kept;
+  }
+  if (!value.get<Json::Object>()) return value;
+  Json::Object kept;
+  for (const auto& [name, each] : *value.get<Json::Object>())
+    kept.emplace_back(name, without_errors(each, name == "error" || name == "trace" || name == "notes"));
+  return kept;
+}
+
 }  // namespace
 
 void define_connect(ext::Definition& it) {
@@ -49,7 +64,19 @@ void define_connect(ext::Definition& it) {
 }
 
 Front::Front(ext::Host& host, std::string extension) : host_(host), extension_(std::move(extension)) {
-  host.on_request([this](const ext::Request& request, const Respond& respond) { answer(request, respond); });
+  host.on_request([this](const ext::Request& request, const Respond& respond) {
+    request.headers.contains(ext::kRestrictedHeader) && !request.is_of_anybody ? answer_without_errors(request, respond)
+                                                                               : answer(request, respond);
+  });
+}
+
+void Front::answer_without_errors(const ext::Request& request, const Respond& respond) {
+  answer(request, [this, respond](ext::Response whole) {
+    if (!whole.is_json || whole.status >= 300) return respond(std::move(whole));
+    compute([whole = std::move(
+                 whole)] { return json_answer(without_errors(parse_json(whole.body).value_or({})), whole.status); },
+            respond);
+  });
 }
 
 void Front::answer(const ext::Request& request, const Respond& respond) {

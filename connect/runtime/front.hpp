@@ -22,6 +22,7 @@ class Front {
 
  private:
   void answer(const ext::Request& request, const Respond& respond);
+  void answer_without_errors(const ext::Request& request, const Respond& respond);
   void answer_ours(const ext::Request& request, std::span<const std::string> path, const Respond& respond);
   void pass_on(const std::string& name, ext::Request request, Respond respond);
   void with_plans(const std::string& file, const Respond& respond,

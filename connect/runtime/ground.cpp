@@ -134,7 +134,7 @@ void Ground::take_notices(Notices notices) {
     if (noticed_.warnings.size() < Notices::kMostKept && noticed_.warnings.insert(each).second) say(each, true);
   for (const std::string& each : notices.ignored_fields)
     if (noticed_.ignored_fields.size() < Notices::kMostKept && noticed_.ignored_fields.insert(each).second)
-      say("the field '" + each + "' has no column, and is left out", true);
+      say("a field has no column, and is left out: ", true, each);
 }
 
 void Ground::forget_warnings() {
@@ -150,9 +150,12 @@ std::vector<std::string> Ground::notes() const {
   return all;
 }
 
-void Ground::say(std::string text, bool is_warning) {
-  is_warning ? shard.warn(name + ": " + text) : shard.log(name + ": " + text);
-  lines_.push_back({lines_.empty() ? 1 : lines_.back().number + 1, shard.time_ms(), is_warning, std::move(text)});
+void Ground::say(std::string text, bool is_warning, const std::string& detail) {
+  const std::string logged = name + ": " + text + (detail.empty() ? "" : "(see `braid connect logs " + name + "`)");
+  is_warning ? shard.warn(logged) : shard.log(logged);
+  const std::size_t public_bytes = text.size();
+  lines_.push_back({lines_.empty() ? 1 : lines_.back().number + 1, shard.time_ms(), is_warning,
+                    std::move(text) + detail, public_bytes});
   if (lines_.size() > kKeptLines) lines_.pop_front();
 }
 

@@ -94,8 +94,10 @@ class Ground {
     std::int64_t time_ms;
     bool is_warning;
     std::string text;
+    std::size_t public_bytes = 0;  ///< The detail begins here.
   };
-  void say(std::string text, bool is_warning = false);
+  /// `detail` may quote a message, so it is kept from the broker's log and from everybody but administrators.
+  void say(std::string text, bool is_warning = false, const std::string& detail = {});
   /// It was deleted: the next one of its name begins with no figures and no log.
   void forget();
   const std::deque<Line>& lines() const { return lines_; }

@@ -69,7 +69,8 @@ void Keeper::answer_about(Connector& connector, const ext::Request& request, con
   if (what == "GET") return connector.describe(true, [respond](const Json& it) { respond(json_answer(it)); });
   if (what == "GET logs")
     return respond(json_answer(connector.logs(
-        static_cast<std::uint64_t>(after == request.query.end() ? 0 : parse_integer(after->second).value_or(0)))));
+        static_cast<std::uint64_t>(after == request.query.end() ? 0 : parse_integer(after->second).value_or(0)),
+        !request.headers.contains(ext::kRestrictedHeader))));
   if (const auto within = request.query.find("within_ms"); what == "GET start" && within != request.query.end())
     return connector.await_start(std::min(parse_integer(within->second).value_or(0), kLongestStartMs),
                                  [respond](const std::string& error) {

@@ -25,6 +25,17 @@ bool is_reference(std::string_view text) {
 
 std::string secrets_folder;
 
+/// Links within the folder are followed, since Kubernetes mounts secrets that way.
+bool leads_out_of_secrets(const std::string& path) {
+  using Path = std::unique_ptr<char, void (*)(void*)>;
+  const Path file(::realpath(path.c_str(), nullptr), ::free),
+      folder(::realpath(secrets_folder.c_str(), nullptr), ::free);
+  if (!file || !folder) return false;  // Reading it fails, with the reason.
+  const std::string_view within = folder.get();
+  return !std::string_view(file.get())
+              .starts_with(within.ends_with('/') ? std::string(within) : std::string(within) + '/');
+}
+
 /// As for the broker's settings, but not its own secrets: whoever writes a connector says where they are sent.
 std::string read_reference(const std::string& reference) {
   const std::size_t begin = reference.find(':') + 1;
@@ -35,7 +46,8 @@ std::string read_reference(const std::string& reference) {
     if (!value) throw Unavailable("the broker's environment has no variable '" + name + "'");
     return value;
   }
-  if (secrets_folder.empty() || !name.starts_with(secrets_folder) || name.find("/../") != std::string::npos)
+  if (secrets_folder.empty() || !name.starts_with(secrets_folder) || name.find("/../") != std::string::npos ||
+      leads_out_of_secrets(name))
     throw Unavailable("'" + name + "' is not below the folder that the setting extensions.connect.secrets names");
   std::string content(kMostSecretBytes, '\0');
   const std::unique_ptr<std::FILE, int (*)(std::FILE*)> file(std::fopen(name.c_str(), "re"), std::fclose);

@@ -81,7 +81,7 @@ void RunningTask::have_ended() {
 
 void RunningTask::show_error(std::string error, const char* outlook) {
   if (error_.empty()) ++*ground_.failing;
-  if (error != error_) ground_.say("task " + std::to_string(index_) + outlook + error, true);
+  if (error != error_) ground_.say("task " + std::to_string(index_) + outlook, true, error);
   error_ = std::move(error);
   ground_.erred();
 }
@@ -178,9 +178,8 @@ void RunningTask::append_dead_letter(ext::Transaction& transaction, const DeadLe
 void RunningTask::count_dead_letters(std::span<const DeadLetter> letters) {
   if (letters.empty()) return;
   *ground_.dead_letters += std::ssize(letters);
-  ground_.say(
-      std::to_string(letters.size()) + " to " + plan_->dead_letters + ", the first because: " + letters.front().reason,
-      true);
+  ground_.say(std::to_string(letters.size()) + " to " + plan_->dead_letters + ", the first because: ", true,
+              letters.front().reason);
 }
 
 }  // namespace braid::connect

@@ -1,5 +1,6 @@
 // Braid, Apache-2.0.
 #include "connect/runtime/worker.hpp"
+#include "connect/http/client.hpp"
 #include "connect/values/times.hpp"
 #include "rules/json_text.hpp"
 
@@ -55,6 +56,9 @@ void Worker::open(std::string_view position) {
   turn_.before.clear();
   secrets_.clear();
   task.options = resolve_options(*plan, secrets_);
+  // A server may quote the request's Authorization header.
+  if (task.options.has("user") && task.options.has("password") && !task.options.text("password").empty())
+    secrets_.insert(secrets_.begin(), http::base64_of(task.options.text("user") + ':' + task.options.text("password")));
   const Driver& driver = *plan->preset->driver;
   if (driver.open_sink) sink = driver.open_sink(task);
   if (driver.open_source) source = driver.open_source(task, position);

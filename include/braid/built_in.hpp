@@ -11,6 +11,11 @@
 
 namespace braid::ext {
 
+/// The broker adds this header to a request whose sender may not administer it. Such a sender may have no right to read
+/// messages, so the answer must not quote errors, which can contain them.
+inline constexpr const char* kRestrictedHeader = "braid-restricted";
+inline constexpr const char* kWithheld = "only administrators may read this text";
+
 /// The result of `decode`, with the logical types of its JSON (model/logical_type.hpp).
 struct TypedDecoded : Decoded {
   std::string type_marks = {};

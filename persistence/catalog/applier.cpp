@@ -151,7 +151,7 @@ Applier::Verdict Applier::apply(const catalog_wire::AlterTopicConfig& command, A
 std::string Applier::room_problem(std::int64_t topic_partitions, std::int64_t new_partitions) const {
   if (topic_partitions > settings_.max_partitions_per_topic)
     return "a topic may have at most " + std::to_string(settings_.max_partitions_per_topic) + " partitions";
-  if (state_.partitions + new_partitions > settings_.max_partitions)
+  if (new_partitions != 0 && state_.partitions + new_partitions > settings_.max_partitions)
     return "the cluster may have at most " + std::to_string(settings_.max_partitions) + " partitions and has " +
            std::to_string(state_.partitions);
   return {};
@@ -199,10 +199,11 @@ TopicOutcome Applier::create(const catalog_wire::NewTopic& wanted) {
     return refused(std::move(outcome), Errc::topic_exists, "the topic id is not a new one");
   if (wanted.partitions() < 1)
     return refused(std::move(outcome), Errc::invalid_partitions, "a topic must have at least one partition");
-  if (state_.topics >= settings_.max_topics)
+  if (!wanted.uses_reserve() && state_.topics >= settings_.max_topics)
     return refused(std::move(outcome), Errc::invalid_partitions,
                    "the cluster may have at most " + std::to_string(settings_.max_topics) + " topics");
-  if (auto problem = room_problem(wanted.partitions(), wanted.partitions()); !problem.empty())
+  if (auto problem = room_problem(wanted.partitions(), wanted.uses_reserve() ? 0 : wanted.partitions());
+      !problem.empty())
     return refused(std::move(outcome), Errc::invalid_partitions, std::move(problem));
   if (wanted.placement() && wanted.placement()->size() > static_cast<std::size_t>(wanted.partitions()))
     return refused(std::move(outcome), Errc::invalid_partitions, "the placement must name one shard per partition");
@@ -214,6 +215,7 @@ TopicOutcome Applier::create(const catalog_wire::NewTopic& wanted) {
   topic->id = outcome.id;
   topic->name = name;
   topic->internal = wanted.internal();
+  topic->owner = GetStringView(wanted.owner());
   if (auto problem = edit_config(topic->config, wanted.config()); !problem.empty())
     return refused(std::move(outcome), Errc::invalid_setting, std::move(problem));
   if (auto problem = topic_config_conflict(topic->config, settings_.topic_defaults); !problem.empty())

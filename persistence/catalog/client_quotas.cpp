@@ -1,5 +1,6 @@
 // Braid, Apache-2.0.
 #include "persistence/catalog/client_quotas.hpp"
+#include "model/usage/resource.hpp"
 
 #include <arpa/inet.h>
 
@@ -67,8 +68,10 @@ std::span<const QuotaInfo> quota_table() {
 std::string quota_entity_problem(const QuotaEntity& entity) {
   if (entity.empty()) return "a quota requires an entity";
   for (const auto& [type, name] : entity) {
-    if (type != kQuotaUser && type != kQuotaClientId && type != kQuotaIp)
-      return "there are no quotas for \"" + type.substr(0, 100) + "\", only for a user, a client-id and an ip";
+    if (type != kQuotaUser && type != kQuotaClientId && type != kQuotaIp && type != kQuotaTenant)
+      return "there are no quotas for \"" + type.substr(0, 100) +
+             "\", only for a user, a client-id, an ip and a tenant";
+    if (type == kQuotaTenant && entity.size() > 1) return "a tenant cannot be combined with other entity types";
     if (type == kQuotaIp && entity.size() > 1) return "an ip cannot be combined with other entity types";
     if (type == kQuotaIp && name && plain_address(*name) != name) return "an ip must be a numeric address";
     if (name && name->empty()) return "the name of a " + type + " must not be empty";
@@ -89,8 +92,14 @@ std::optional<std::string> plain_address(const std::string& text) {
 }
 
 std::string quota_value_problem(const QuotaEntity& entity, std::string_view key, double value) {
+  if (usage::resource_of_quota(key) && entity.size() == 1 &&
+      (entity.contains(kQuotaUser) || entity.contains(kQuotaTenant))) {
+    constexpr double largest = 1e18;
+    const bool is_valid = value >= -1 && value <= largest && value == std::floor(value);
+    return is_valid ? "" : "quota " + std::string(key) + " has to be a whole number, or -1 for no limit";
+  }
   const auto row = std::ranges::find(quota_rows, key, &QuotaInfo::key);
-  if (row == quota_rows.end() || row->of_address != entity.contains(kQuotaIp))
+  if (row == quota_rows.end() || entity.contains(kQuotaTenant) || row->of_address != entity.contains(kQuotaIp))
     return "there is no quota \"" + std::string(key.substr(0, 100)) + "\" of that kind of client";
   if (!std::isfinite(value) || value <= 0) return "quota " + std::string(key) + " has to be greater than 0";
   if ((key.ends_with("_byte_rate") || row->of_address) && value != std::floor(value))

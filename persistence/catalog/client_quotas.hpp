@@ -2,7 +2,7 @@
 //
 // How much Kafka clients may ask of the cluster, by who they are: rates for a user, for a client id, for both together,
 // or for all that have no rate of their own (KIP-13, KIP-546); and for an address (KIP-612). Kept in the catalog, held
-// to by every node's sessions.
+// to by every node's sessions. The limits on what a tenant or a user keeps (model/usage/) are stored as quotas too.
 #pragma once
 
 #include <cstdint>
@@ -19,6 +19,8 @@ namespace braid {
 
 /// Kafka's words for whom a quota is.
 inline constexpr std::string_view kQuotaUser = "user", kQuotaClientId = "client-id", kQuotaIp = "ip";
+/// Not one of Kafka's. It also stands for a virtual host.
+inline constexpr std::string_view kQuotaTenant = "tenant";
 
 /// Type to name; no name stands for everybody of that type who has no quota of their own.
 using QuotaEntity = std::map<std::string, std::optional<std::string>, std::less<>>;

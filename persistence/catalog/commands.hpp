@@ -28,6 +28,7 @@ struct NewTopic {
   bool internal = false;
   /// One shard per partition; empty: spread evenly over all shards.
   std::vector<ShardId> placement;
+  std::string owner = {};  ///< As in Topic.
 };
 /// Topics succeed or fail one by one, as Kafka's CreateTopics does.
 struct CreateTopics {

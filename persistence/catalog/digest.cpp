@@ -45,6 +45,7 @@ std::uint32_t checksum(const Topic& topic, std::string& scratch) {
     put(scratch, partition.shard.value);
     put(scratch, partition.epoch.value);
   }
+  if (!topic.owner.empty()) put_text(scratch, topic.owner);
   return crc32c(std::string_view(scratch));
 }
 

@@ -61,7 +61,9 @@ Offset<catalog_wire::NewTopic> write(FlatBufferBuilder& builder, const NewTopic&
     config = edits(builder, entries);
   }
   const auto placement = shards(builder, topic.placement);
-  return catalog_wire::CreateNewTopic(builder, name, &id, topic.partitions, config, topic.internal, placement);
+  const auto owner = topic.owner.empty() ? 0 : text(builder, topic.owner);
+  return catalog_wire::CreateNewTopic(builder, name, &id, topic.partitions, config, topic.internal, placement, owner,
+                                      topic.internal);
 }
 
 }  // namespace

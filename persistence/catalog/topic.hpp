@@ -29,6 +29,7 @@ struct Topic {
   TopicConfig config;      ///< what was set on the topic, as text
   TopicSettings settings;  ///< `config` over the node's defaults
   bool internal = false;   ///< belongs to the broker (`__consumer_offsets`): clients neither create nor delete it
+  std::string owner = {};  ///< Who created it (usage::Owner::key). Empty if that is not known.
 
   /// The placement, or null when the topic has no such partition (indexes come from clients).
   const PartitionPlacement* partition(PartitionIndex index) const {

@@ -15,6 +15,13 @@
 namespace braid {
 namespace {
 
+/// The owner is a row among the topic's settings. No setting has this name.
+constexpr std::string_view kOwnerKey = "@owner";
+
+void read_setting(std::string_view key, std::string_view value, Topic& topic) {
+  key == kOwnerKey ? void(topic.owner = value) : void(topic.config.emplace(key, value));
+}
+
 std::span<const std::uint8_t> bytes_of(const TopicId& id) {
   return {id.bytes.data(), id.bytes.size()};
 }
@@ -99,7 +106,7 @@ std::shared_ptr<Topic> TopicTable::load(std::int64_t number) {
   const auto stored_checksum = select_.integer(3);
   select_.reset();
   select_config_.bind(1, number);
-  while (select_config_.step()) topic->config.emplace(select_config_.text(0), select_config_.text(1));
+  while (select_config_.step()) read_setting(select_config_.text(0), select_config_.text(1), *topic);
   select_partitions_.bind(1, number);
   while (select_partitions_.step())
     if (!read_partition(select_partitions_, 0, *topic)) damaged("the partitions of a topic are not in order");
@@ -124,7 +131,7 @@ std::vector<TopicRef> TopicTable::load_all() {
     topic->name = topics.text(2);
     topic->internal = topics.integer(3) != 0;
     for (; more_configs && configs.integer(0) == number; more_configs = configs.step())
-      topic->config.emplace(configs.text(1), configs.text(2));
+      read_setting(configs.text(1), configs.text(2), *topic);
     for (; more_partitions && partitions.integer(0) == number; more_partitions = partitions.step())
       if (!read_partition(partitions, 1, *topic))
         damaged("the partitions of topic \"" + topic->name + "\" are not in order");
@@ -183,6 +190,7 @@ void TopicTable::update(std::int64_t number, const Topic& before, const Topic& a
 
 void TopicTable::insert_config(std::int64_t number, const Topic& topic) {
   for (const auto& [key, value] : topic.config) insert_config_.bind(1, number).bind(2, key).bind(3, value).run();
+  if (!topic.owner.empty()) insert_config_.bind(1, number).bind(2, kOwnerKey).bind(3, topic.owner).run();
 }
 void TopicTable::insert_partitions(std::int64_t number, const Topic& topic, std::size_t first) {
   insert_partition_.bind(1, number);

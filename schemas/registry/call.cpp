@@ -171,6 +171,7 @@ void Call::demand_writable() const {
 }
 
 void Call::demand_room() const {
+  if (!request.over_quota.empty()) throw Refusal{Code::not_permitted, request.over_quota};
   if (!request.has_room) throw Refusal{Code::store_failed, "The broker is low on memory or disk space"};
 }
 

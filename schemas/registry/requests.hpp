@@ -24,7 +24,8 @@ struct Request {
   std::shared_ptr<const Json> body = std::make_shared<const Json>();
   /// What the route says of the subject in the path has been checked. These decide the rest: lists, ids, references.
   security::Rights rights = security::Rights::unlimited();
-  bool has_room = true;  ///< else nothing is taken that makes the tables grow
+  bool has_room = true;         ///< else nothing is taken that makes the tables grow
+  std::string over_quota = {};  ///< If it is set, likewise, for this reason.
 };
 
 /// What a caller was found to lack.

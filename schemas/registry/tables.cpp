@@ -82,6 +82,7 @@ void Tables::put(const SubjectVersion& at, Version version, Content content) {
   entry.versions.insert(at);
   subjects_[at.subject][at.version] = version;
   bytes_ += bytes_of(at.subject);
+  by_tenant_.add(at.subject, static_cast<std::int64_t>(bytes_of(at.subject) + bytes_of(entry.content)));
   highest_id_ = std::max(highest_id_, version.id);
 }
 
@@ -92,6 +93,7 @@ void Tables::erase(const SubjectVersion& at) {
   if (subjects_[at.subject].empty()) subjects_.erase(at.subject);
   bytes_ -= bytes_of(at.subject);
   Entry& entry = entries_.at(id);
+  by_tenant_.add(at.subject, -static_cast<std::int64_t>(bytes_of(at.subject) + bytes_of(entry.content)));
   entry.versions.erase(at);
   if (!entry.versions.empty()) return;
   for (const Reference& reference : entry.content.references) {
@@ -105,6 +107,7 @@ void Tables::erase(const SubjectVersion& at) {
 
 template <class T>
 void Tables::set(std::map<std::string, T>& table, const std::string& subject, std::optional<T> value) {
+  by_tenant_.add(subject, (value.has_value() - table.contains(subject)) * static_cast<std::int64_t>(bytes_of(subject)));
   bytes_ -= table.erase(subject) * bytes_of(subject);
   if (!value) return;
   table.emplace(subject, *value);

@@ -7,6 +7,7 @@
 #include <map>
 #include <set>
 
+#include "model/usage/ledger.hpp"
 #include "schemas/registry/types.hpp"
 
 namespace braid::schemas {
@@ -32,6 +33,9 @@ struct Entry {
 
 class Tables {
  public:
+  /// With a ledger, each subject is counted for its tenant.
+  explicit Tables(usage::Ledger* ledger = nullptr) : by_tenant_(ledger) {}
+
   /// False when the record is none that is understood, which changes nothing.
   bool apply(std::string_view key, std::optional<std::string_view> value);
 
@@ -72,6 +76,7 @@ class Tables {
   std::map<std::string, Mode> modes_;
   SchemaId highest_id_ = 0;
   std::size_t bytes_ = 0;
+  usage::NamedMetadata by_tenant_;
 };
 
 }  // namespace braid::schemas

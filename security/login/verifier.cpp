@@ -21,8 +21,9 @@ Verdict refused(std::string why) {
 
 Verdict accepted(Principal principal, const Accounts& accounts) {
   if (!is_valid_name(principal.name) || principal.name == kAnonymous) return refused("the user name is invalid");
-  if (const auto account = accounts.find(user_subject(principal.name));
-      account && account->was_bound && principal.tenant.empty())
+  const auto account = accounts.find(user_subject(principal.name));
+  if (account && account->user && account->user->is_disabled) return refused("the user is disabled");
+  if (account && account->deleted && account->deleted->had_tenant && principal.tenant.empty())
     return refused("that user of a tenant was deleted");
   return {Verdict::Is::accepted, {}, complete(std::move(principal), accounts)};
 }
@@ -90,6 +91,8 @@ std::optional<Verdict> Verifier::recall(const Question& question) {
       return refused(claim.user.empty() ? "the client's authentication message is malformed"
                                         : "wrong password, or no keys for that mechanism");
     case Claim::By::transport:
+      if (const auto account = accounts->find(user_subject(claim.user)); account && account->deleted)
+        return refused("that user was deleted");
       return accepted({claim.user}, *accounts);
     case Claim::By::scram:
       return password && password->stamp() == claim.secret ? accepted({claim.user}, *accounts)

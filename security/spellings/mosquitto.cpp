@@ -66,24 +66,30 @@ std::optional<std::string> plain_filter(std::string_view filter) {
 
 }  // namespace
 
-Result<std::size_t, std::string> import_mosquitto_passwords(Accounts& accounts, std::string_view text) {
+Result<std::size_t, std::string> import_mosquitto_passwords(Accounts& accounts, std::string_view text,
+                                                            SkippedUsers* skipped) {
   return each_line(text, [&](std::string_view line) -> Outcome<std::string> {
     const std::string_view name = take_until(line, ':');
     auto password = Password::of_foreign(line);
     if (!password) return Unexpected{"expected NAME:$6$... or NAME:$7$..., as mosquitto_passwd writes them"};
     const User* known = accounts.find_user(name);
+    if (known && !known->roles.empty()) {
+      if (skipped) skipped->emplace(name);
+      return ok;
+    }
     User user = known ? *known : User();
     user.password = std::move(*password);
     return accounts.put_user(name, std::move(user));
   });
 }
 
-Result<std::size_t, std::string> import_mosquitto_acl(Accounts& accounts, std::string_view text) {
+Result<std::size_t, std::string> import_mosquitto_acl(Accounts& accounts, std::string_view text,
+                                                      const SkippedUsers& skipped) {
   std::string subject = user_subject(kAnonymous);
   return each_line(text, [&](std::string_view line) -> Outcome<std::string> {
     const std::string_view keyword = take_word(line);
     if (keyword == "user" && is_valid_name(line)) {
-      subject = user_subject(line);
+      subject = skipped.contains(line) ? "" : user_subject(line);
       return ok;
     }
     if (keyword != "topic" && keyword != "pattern") return Unexpected{"expected user NAME, topic or pattern"};
@@ -93,6 +99,7 @@ Result<std::size_t, std::string> import_mosquitto_acl(Accounts& accounts, std::s
     if (access == std::end(kAccessWords)) return Unexpected{"expected read, write, readwrite or deny"};
     auto names = Pattern::make(Pattern::Form::filter, keyword == "topic" ? without_variables(line) : std::string(line));
     if (!names) return Unexpected{names.error()};
+    if (keyword == "topic" && subject.empty()) return ok;
     return accounts.add_rule(keyword == "topic" ? subject : std::string(kEverybody),
                              {Kind::mqtt, std::move(*names), access->verb, access->allows});
   });

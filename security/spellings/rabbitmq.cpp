@@ -131,8 +131,13 @@ Outcome<std::string> import_accounts(Accounts& accounts, const Json& from, std::
       left_out.push_back("the password of " + what + ": its hash type is unknown");
       user = Json::Object{{"tags", user.find("tags") ? *user.find("tags") : Json()}};
     }
+    const User* const known = accounts.find_user(name);
+    const std::optional<User> with_role = known && !known->roles.empty() ? std::optional(*known) : std::nullopt;
     if (const auto put = put_rabbitmq_user(accounts, name, user, iterations); !put)
       return Unexpected{what + ": " + put.error()};
+    if (!with_role || *accounts.find_user(name) == *with_role) continue;
+    left_out.push_back(what + ": it exists and has a role, so it is not replaced");
+    if (const auto restored = accounts.put_user(name, *with_role); !restored) return restored;
   }
   for (const Json& each : from.items("braid_rules")) {
     const auto read = read_rule(each);

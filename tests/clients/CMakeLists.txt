@@ -122,9 +122,10 @@ foreach(part clients certificates stream)
     ENVIRONMENT BRAID_OPTIMIZED=$<CONFIG:Release>)
 endforeach()
 # Log-in and rules, likewise. The table is walked with the clients of all three languages.
-foreach(part login login_sources rules detours access_table)
+foreach(part login login_sources rules detours access_table accounts disclosure tenant_limits tenant_borders
+    bounded_work tls_chain)
   braid_python_suite("security ${part}" PACKAGES ${CMAKE_CURRENT_SOURCE_DIR}:${BRAID_CLIENTS_CACHE}/python/packages
-    MODULES ${part}_test ENVIRONMENT BRAID_CLIENTS_CACHE=${BRAID_CLIENTS_CACHE})
+    MODULES ${part}_test ENVIRONMENT BRAID_CLIENTS_CACHE=${BRAID_CLIENTS_CACHE} BRAID_OPTIMIZED=$<CONFIG:Release>)
 endforeach()
 set_tests_properties("clients: python security access_table" PROPERTIES TIMEOUT 900
   FIXTURES_REQUIRED "clients_python;clients_node;clients_java")

@@ -77,6 +77,10 @@ bool AdminCall::allow(Verb verb, const Resource& resource) {
 }
 
 bool AdminCall::has_room_to_publish() {
+  if (const auto excess = caller.check_disk()) {
+    fail(429, "over_quota", excess->text(), "delete messages, or raise the limit with `braid quota set`");
+    return false;
+  }
   // Quotas delay the answer, for which a client need not wait.
   if (const ClientQuotasRef& all = services.directory.quotas(); !all->empty()) {
     SessionQuotas own;

@@ -32,7 +32,12 @@ void alter_topic(AdminCall& call) {
     change.edits.push_back({name, std::nullopt});
     if (value != Json())
       change.edits.back().value = value.get<std::string>() ? *value.get<std::string>() : to_json(value);
+    if (!call.caller.allow_topic_setting(said, name, change.edits.back().value.value_or("")))
+      return call.deny(Verb::write, {Kind::topic, said + "-dlq"});
   }
+  for (const ConfigEdit& edit : change.edits)
+    if (!call.given.flag("dry_run"))
+      call.caller.note_setting(to_string(Resource{Kind::topic, said}), edit.key, edit.value);
   // Partitions cannot be taken back, so both changes are tried before either is made.
   TopicInfo& changed = call.keep<TopicInfo>(info_of(*topic));
   const auto step = [=, &call, &changed](std::size_t i, const AdminAgent::Then& next) {

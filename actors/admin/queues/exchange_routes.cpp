@@ -267,28 +267,35 @@ void route_judged(AdminCall& call, amqp::Access& access, amqp::VhostView& vhost,
   send_routed(call, access, vhost, routed, message, properties);
 }
 
+void publish_in(AdminCall& call, amqp::Access& access, amqp::VhostView& vhost, amqp::MatchProgress& matching) {
+  const std::string name = exchange_named(call.names[1]), key = call.given.text("routing_key");
+  const auto payload = read_bytes(call.given.body(), "payload", "payload_encoding");
+  if (!payload) return call.invalid(payload.error());
+  const Json none, *given = call.given.body().find("properties");
+  if (given && !is_soon_written(*given)) return call.invalid("the properties are too many or too long");
+  PropertiesOfJson read{given ? *given : none};
+  amqp::BasicProperties::describe(read);
+  const amqp::BasicProperties& properties = read.properties;
+  const std::string_view body = payload->value();
+  if (std::string problem = publish_problem(call, read, key, body.size()); !problem.empty())
+    return call.invalid(std::move(problem));
+  if (const auto from = vhost.topology().find_exchange(name);
+      from && !vhost.topology().prepare(*from, {key, properties}, matching))
+    return call.later([&] { publish_in(call, access, vhost, matching); });
+  if (!access.allow_exchange(name, key, properties)) return refuse(call, access.refusal());
+  const auto exchange = vhost.topology().publishable(name);
+  if (!exchange) return refuse(call, exchange.error());
+  if (!call.has_room_to_publish()) return;
+  ByteWriter encoded;
+  encode_properties(encoded, properties);
+  judge_publish(call, hooked_amqp(vhost.name(), name, key, properties, encoded.view(), body, true),
+                {200, Json::Object{{"routed", true}}, {}},
+                [&call, &access, &vhost](const HookedMessage& judged) { route_judged(call, access, vhost, judged); });
+}
+
 void publish_to_exchange(AdminCall& call) {
   open_vhost(call, [&call](amqp::Access& access, amqp::VhostView& vhost) {
-    const std::string name = exchange_named(call.names[1]), key = call.given.text("routing_key");
-    const auto payload = read_bytes(call.given.body(), "payload", "payload_encoding");
-    if (!payload) return call.invalid(payload.error());
-    const Json none, *given = call.given.body().find("properties");
-    if (given && !is_soon_written(*given)) return call.invalid("the properties are too many or too long");
-    PropertiesOfJson read{given ? *given : none};
-    amqp::BasicProperties::describe(read);
-    const amqp::BasicProperties& properties = read.properties;
-    const std::string_view body = payload->value();
-    if (std::string problem = publish_problem(call, read, key, body.size()); !problem.empty())
-      return call.invalid(std::move(problem));
-    if (!access.allow_exchange(name, key, properties)) return refuse(call, access.refusal());
-    const auto exchange = vhost.topology().publishable(name);
-    if (!exchange) return refuse(call, exchange.error());
-    if (!call.has_room_to_publish()) return;
-    ByteWriter encoded;
-    encode_properties(encoded, properties);
-    judge_publish(call, hooked_amqp(vhost.name(), name, key, properties, encoded.view(), body, true),
-                  {200, Json::Object{{"routed", true}}, {}},
-                  [&call, &access, &vhost](const HookedMessage& judged) { route_judged(call, access, vhost, judged); });
+    publish_in(call, access, vhost, call.keep<amqp::MatchProgress>());
   });
 }
 

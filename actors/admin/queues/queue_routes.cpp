@@ -169,9 +169,11 @@ void put_queue(AdminCall& call) {
       arguments =
           Bytes::copy(std::string(arguments->view())
                           .append(amqp::TableWriter().put("x-queue-type", std::string_view(type)).table().encoded()));
-    const amqp::DefineQueue request{
-        vhost.name(), call.names[1], false, call.given.flag("durable", true), false, call.given.flag("auto_delete"),
-        *arguments};
+    const amqp::DefineQueue request{vhost.name(), call.names[1],
+                                    false,        call.given.flag("durable", true),
+                                    false,        call.given.flag("auto_delete"),
+                                    *arguments,   {},
+                                    false,        call.caller.owner_key()};
     define<amqp::QueueDefined>(call, access, request, [&call, status = vhost.find_queue(request.name) ? 204 : 201] {
       call.answer(Json(), status);
     });

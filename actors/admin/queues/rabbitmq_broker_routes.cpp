@@ -221,7 +221,6 @@ constexpr AdminRoute kRabbitmqBrokerRoutes[] = {
     {"GET", "/api/nodes", kLookAtCluster, task_of_any_node<rabbitmq_nodes>},
     {"GET", "/api/nodes/*", kLookAtCluster, task_of_any_node<rabbitmq_nodes>},
     {"GET", "/api/parameters", kLookAtCluster, none_of_these},
-    {"GET", "/api/vhost-limits", kLookAtCluster, none_of_these},
     {"GET", "/api/health/checks/alarms", kLogIn, task_of_any_node<check_alarms>},
     {"GET", "/api/health/checks/local-alarms", kLogIn, task_of_any_node<check_alarms>},
     {"GET", "/api/health/checks/virtual-hosts", kLogIn, task<check_ready>},

@@ -61,6 +61,7 @@ void open_vhost(AdminCall& call, std::function<void(amqp::Access&, amqp::VhostVi
 }
 
 void refuse(AdminCall& call, const amqp::TopologyError& error) {
+  if (error.is_over_quota) return call.fail(429, "over_quota", error.text);
   switch (error.code) {
     case amqp::ReplyCode::access_refused:
       return call.answer(

@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include "actors/tls/files.hpp"
+#include "codecs/tls/chain.hpp"
 #include "runtime/machine_facts.hpp"
 
 namespace braid {
@@ -81,6 +82,8 @@ void examine_certificates(const TlsSettings& files, std::int64_t now_ms, std::ve
   if (!files.is_set()) return;
   const auto loaded = tls::load_files(files);
   if (!loaded) return findings.push_back({"certificate", Verdict::problem, loaded.error()});
+  for (const tls::ChainFault& fault : tls::find_chain_faults((*loaded)->credentials))
+    findings.push_back({"certificate chain", fault.is_certain ? Verdict::problem : Verdict::warning, fault.text});
   for (const tls::Validity& each : (*loaded)->context->validities()) {
     const std::int64_t left_s = each.until_s - now_ms / 1000;
     const std::int64_t warning_s = each.is_revocation_list ? 24 * 3600 : files.expiry_warning_ms / 1000;

@@ -66,6 +66,7 @@ void alter_client_quotas(Session& session, const Call& call, AlterClientQuotasRe
       work->refuse(i, ErrorCode::invalid_request, problem);
       continue;
     }
+    if (!request.validate_only) session.access().note_quota_change(change);
     alter.changes.push_back(std::move(change));
     work->places.push_back(i);
   }

@@ -131,7 +131,18 @@ void change_configs(Session& session, std::vector<ConfigChange> changes, bool va
     refusal = change.refusal ? change.refusal : open.refusal;
     if (refusal) continue;
     catalog = open.catalog;
-    if (change.resource_type == static_cast<std::int8_t>(ConfigResource::topic)) {
+    const bool is_topic = change.resource_type == static_cast<std::int8_t>(ConfigResource::topic);
+    for (const ConfigEdit& edit : change.edits)
+      if (is_topic && !session.access().allow_topic_setting(change.resource_name, edit.key, edit.value.value_or("")))
+        refusal = {ErrorCode::topic_authorization_failed, "the topic for its dead letters may not be written"};
+    if (refusal) continue;
+    for (const ConfigEdit& edit : change.edits)
+      if (!validate_only)
+        session.access().note_setting(is_topic                       ? "topic:" + change.resource_name
+                                      : change.resource_name.empty() ? "the cluster"
+                                                                     : change.resource_name,
+                                      edit.key, edit.value);
+    if (is_topic) {
       topics.topics.push_back({open.topic->name, std::move(change.edits), change.replace});
       topic_places.push_back(i);
       continue;

@@ -113,7 +113,11 @@ struct CreateWork {
     if (named[wanted.name.view()] > 1) refusal = {ErrorCode::invalid_request, "the request names the topic twice"};
     if (refusal.error != ErrorCode::none) return refuse(i, refusal.error, refusal.reason);
     NewTopic topic = translate(wanted, session.settings());
+    for (const auto& [key, value] : topic.config)
+      if (!session.access().allow_topic_setting(wanted.name.view(), key, value))
+        return refuse(i, ErrorCode::topic_authorization_failed, "the dead-letter topic may not be written");
     topic.name = session.access().whole_topic(wanted.name.view());
+    topic.owner = session.access().owner_key();
     if (!request.validate_only && !session.take_mutations(static_cast<std::size_t>(topic.partitions),
                                                           call.version >= kFirstCreateTopicsWithQuotaError))
       return refuse(i, ErrorCode::throttling_quota_exceeded, "the quota controller_mutation_rate is used up");

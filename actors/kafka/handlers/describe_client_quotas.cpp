@@ -19,7 +19,7 @@ std::pair<ErrorCode, std::string_view> check(const DescribeClientQuotasRequest& 
   for (const DescribeClientQuotasRequest::Component& component : request.components) {
     const std::string_view type = component.entity_type.view();
     if (type.empty()) return {ErrorCode::invalid_request, "a component has no type"};
-    if (type != kQuotaUser && type != kQuotaClientId && type != kQuotaIp)
+    if (type != kQuotaUser && type != kQuotaClientId && type != kQuotaIp && type != kQuotaTenant)
       return {ErrorCode::unsupported_version, "there is no such type of entity"};
     if (!components.emplace(type, &component).second)
       return {ErrorCode::invalid_request, "two components have the same type"};

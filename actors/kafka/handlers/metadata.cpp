@@ -150,6 +150,7 @@ ErrorCode creation_error(Errc error) {
     case Errc::invalid_topic_name:
     case Errc::invalid_partitions:
     case Errc::invalid_setting:
+    case Errc::over_quota:
       return to_error_code(error);
     default:
       return ErrorCode::leader_not_available;
@@ -169,6 +170,7 @@ void create_missing(const std::shared_ptr<MetadataWork>& work) {
     catalog = granted;
     NewTopic topic;
     topic.name = session.access().whole_topic(name);
+    topic.owner = session.access().owner_key();
     topic.partitions = session.settings().default_partitions;
     session.take_mutations(static_cast<std::size_t>(topic.partitions), false);
     create.topics.push_back(std::move(topic));

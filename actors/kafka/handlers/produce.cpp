@@ -194,6 +194,11 @@ class Appender {
           work_->session.access().open_transaction(Verb::write, request_.transactional_id->view()));
       if (transaction_->is_denied()) refused_ = transaction_->error;
     }
+    if (const auto excess = refused_ == ErrorCode::none ? work_->session.access().check_disk() : std::nullopt) {
+      refused_ = ErrorCode::policy_violation;
+      reason_ = excess->account->is_user() ? "the user has reached its limit max_disk_bytes"
+                                           : "the tenant has reached its limit max_disk_bytes";
+    }
     if (refused_ != ErrorCode::none || !work_->session.services().disk_space->low()) return;
     if (lacks_residents_ && !work_->session.borrows()) return;
     // Every client tries this one again, for as long as it was told to (delivery.timeout.ms).

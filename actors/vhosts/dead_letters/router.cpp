@@ -48,6 +48,10 @@ struct Routing {
   std::size_t held_back = 0;    ///< of these: no queue was asked
   /// MQTT names under which only subscribers would get letters; whether there are any, once routers have been asked.
   std::map<std::string, std::optional<bool>> subscribed;
+  MatchProgress matching;
+  /// The letter at which a long match has interrupted the routing, until the next turn.
+  std::optional<std::uint32_t> interrupted_at;
+  bool may_be_interrupted = true;
 };
 
 class DeadLetterRouter : public Pinned<QueueListener::base> {
@@ -112,20 +116,51 @@ class DeadLetterRouter : public Pinned<QueueListener::base> {
     else  // a policy may have changed that, and then nothing else would forget those that waited
       part_arrivals_.erase(letters.queue);
     const auto later = routing->promise.later();
-    if (const auto delayed = parse_delay_queue_name(letters.name)) {
-      go_on(letters, *delayed, routing);
-    } else {
+    if (!parse_delay_queue_name(letters.name))
       for (const MessageRun& run : letters.runs) routing->deaths += run.count;
-      bury(letters, routing);
+    if (const auto waiting = interrupted_.find(letters.queue); waiting != interrupted_.end()) {
+      waiting->second.push_back({letters, routing});
+    } else if (!route_some(letters, routing)) {
+      interrupted_[letters.queue].push_back({letters, routing});
+      resume_later(letters.queue);
     }
+    return later;
+  }
+
+  /// Returns false if it was interrupted.
+  bool route_some(const DeadLetters& letters, const std::shared_ptr<Routing>& routing) {
+    const std::uint32_t first = std::exchange(routing->interrupted_at, std::nullopt).value_or(0);
+    const auto delayed = parse_delay_queue_name(letters.name);
+    delayed ? go_on(letters, *delayed, routing, first) : bury(letters, routing, first);
     flush(routing);
+    if (routing->interrupted_at) return false;
+    routing->may_be_interrupted = false;
     if (routing->subscribed.empty()) {
       one_finished(*routing);
     } else {
       unsure_.push_back({letters, routing});
       if (unsure_.size() == 1) find_subscribers();
     }
-    return later;
+    return true;
+  }
+
+  void resume_later(QueueId queue) {
+    loop().post(guard([this, queue] {
+      Fifo<Unsure>& waiting = interrupted_.at(queue);
+      if (route_some(waiting.front().letters, waiting.front().routing)) waiting.pop_front();
+      waiting.empty() ? void(interrupted_.erase(queue)) : resume_later(queue);
+    }));
+  }
+
+  /// Returns false if the letter has to wait for the next turn.
+  static bool prepare(Routing& routing, std::uint32_t place, Vhost& topology, ExchangeNumber exchange,
+                      const MessageRecordEncoder::Publish& publish, const BasicProperties& properties) {
+    if (!routing.may_be_interrupted || !topology.may_match_long()) return true;
+    with_bcc(properties, publish.bcc, [&](const BasicProperties& seen) {
+      if (!topology.prepare(exchange, {publish.routing_key, seen}, routing.matching)) routing.interrupted_at = place;
+    });
+    if (routing.interrupted_at && !routing.letters.empty()) routing.letters[place].is_routed = false;
+    return !routing.interrupted_at;
   }
 
   /// Whether amq.topic's own queue, which takes everything, leads to a topic or a subscriber. Nothing: not known yet.
@@ -161,7 +196,7 @@ class DeadLetterRouter : public Pinned<QueueListener::base> {
 
   void bury_unsure() {
     const auto [letters, routing] = unsure_.pop_front();
-    bury(letters, routing);
+    bury(letters, routing, 0);
     // A policy may have given them other names meanwhile.
     for (Routing::Letter& letter : routing->letters) letter.kept |= !letter.is_routed;
     flush(routing);
@@ -216,7 +251,7 @@ class DeadLetterRouter : public Pinned<QueueListener::base> {
   }
 
   /// If its exchange is not there a dead letter is just gone, as in RabbitMQ, unless it has to arrive.
-  void bury(const DeadLetters& letters, const std::shared_ptr<Routing>& routing) {
+  void bury(const DeadLetters& letters, const std::shared_ptr<Routing>& routing, std::uint32_t first) {
     const auto name = parse_host_name(letters.name);
     const auto definition = QueueDefinition::decode(letters.definition);
     const auto vhost = name && definition ? services_.amqp.find(name->vhost) : nullptr;
@@ -239,7 +274,7 @@ class DeadLetterRouter : public Pinned<QueueListener::base> {
     const auto is_barred = [&](const QueuePlace& to) {
       return chooses && (to.exclusive_to == bridge_owner || (to.type == QueueType::stream && !target->routing_key));
     };
-    for_each(letters, [&](const MessageRecord& message, std::uint32_t place) {
+    for_each(letters, *routing, first, [&](const MessageRecord& message, std::uint32_t place) {
       if (letters.keep && std::exchange(routing->letters[place].is_routed, true)) return;
       if (!history_.record(message, death, loop().wall_clock())) return;
       MessageRecordEncoder::Publish publish;
@@ -252,6 +287,7 @@ class DeadLetterRouter : public Pinned<QueueListener::base> {
       publish.dead_lettered = true;
       std::vector<Target> targets;
       Vhost& topology = vhost->topology();
+      if (!prepare(*routing, place, topology, *exchange, publish, history_.properties())) return;
       with_bcc(history_.properties(), publish.bcc, [&](const BasicProperties& properties) {
         // A dead letter does not wait, wherever it is sent.
         for (const QueueNumber number : find_queues(*vhost, *exchange, publish, properties))
@@ -278,11 +314,12 @@ class DeadLetterRouter : public Pinned<QueueListener::base> {
   }
 
   /// As if it were published now: its time to live begins, and "x-delay" says by its sign that it has waited.
-  void go_on(const DeadLetters& letters, const DelayQueue& waited, const std::shared_ptr<Routing>& routing) {
+  void go_on(const DeadLetters& letters, const DelayQueue& waited, const std::shared_ptr<Routing>& routing,
+             std::uint32_t first) {
     const auto vhost = services_.amqp.find(waited.space);
     const auto exchange = vhost ? vhost->topology().find_exchange(waited.destination) : std::nullopt;
     if (!exchange) return;
-    for_each(letters, [&](const MessageRecord& message, std::uint32_t place) {
+    for_each(letters, *routing, first, [&](const MessageRecord& message, std::uint32_t place) {
       BasicProperties before, now;
       if (decode_properties(message.properties, stored_limits, before)) return;
       const std::string_view encoded =
@@ -297,6 +334,7 @@ class DeadLetterRouter : public Pinned<QueueListener::base> {
       publish.bcc = message.bcc;
       publish.envelope = message.envelope;
       publish.dead_lettered = message.dead_lettered;
+      if (!prepare(*routing, place, vhost->topology(), *exchange, publish, now)) return;
       // Its topic has had it since it was published. Of other exchanges nobody knows where they led then.
       const bool was_carried = vhost->name() == default_vhost && message.exchange == bridge_exchange;
       const auto served = was_carried ? find_own_stream(services_, *vhost, message.routing_key) : std::nullopt;
@@ -329,17 +367,19 @@ class DeadLetterRouter : public Pinned<QueueListener::base> {
         targets.end());
   }
 
-  /// `each(message, place among them)`
+  /// Calls `each(message, place among them)` from `first` on, until the routing is interrupted.
   template <class Each>
-  void for_each(const DeadLetters& letters, Each&& each) {
+  void for_each(const DeadLetters& letters, const Routing& routing, std::uint32_t first, Each&& each) {
     std::uint32_t place = 0;
     for (const MessageRun& run : letters.runs) {
       RunWalker walker(run);
       RecordView record;
       MessageRecord message;
-      while (walker.next(record)) {
+      for (; walker.next(record); ++place) {
+        if (place < first) continue;
         reader_.read(record, run.amendment, message);
-        each(message, place++);
+        each(message, place);
+        if (routing.interrupted_at) return;
       }
     }
   }
@@ -448,6 +488,8 @@ class DeadLetterRouter : public Pinned<QueueListener::base> {
     std::shared_ptr<Routing> routing;
   };
   Fifo<Unsure> unsure_;
+  /// The first of each queue has a long match. The others wait, so that a queue's letters stay in order.
+  std::map<QueueId, Fifo<Unsure>> interrupted_;
   std::string scratch_;
 };
 

@@ -8,6 +8,7 @@
 #include "actors/vhosts/definitions/sizes.hpp"
 #include "actors/vhosts/topic_names.hpp"
 #include "cluster/catalog_service.hpp"
+#include "model/usage/ledger.hpp"
 #include "runtime/log.hpp"
 
 namespace braid::amqp {
@@ -238,14 +239,23 @@ void DefinitionsKeeper::finish_batch() {
 Refusal DefinitionsKeeper::check_limit(std::string_view verb, std::string_view kind, const std::string& name,
                                        std::string_view counted, const VhostView& view, std::size_t there,
                                        std::size_t limit) const {
-  if (there < limit) return check_memory(verb, kind, name);
+  if (there < limit) return check_memory(verb, kind, name, &view);
   return TopologyError{ReplyCode::precondition_failed, "cannot " + std::string(verb) + " " + std::string(kind) + " '" +
                                                            name + "': " + std::string(counted) + " limit in vhost '" +
                                                            view.name() + "' (" + std::to_string(limit) +
                                                            ") is reached"};
 }
 
-Refusal DefinitionsKeeper::check_memory(std::string_view verb, std::string_view kind, const std::string& name) const {
+Refusal DefinitionsKeeper::check_memory(std::string_view verb, std::string_view kind, const std::string& name,
+                                        const VhostView* view) const {
+  if (view) {
+    count_usage(*view);
+    const usage::Charge& bytes = usage_.at(view->name()).bytes;
+    if (const auto excess = bytes.check(bytes.amount() + 1))
+      return TopologyError{
+          ReplyCode::precondition_failed,
+          "cannot " + std::string(verb) + " " + std::string(kind) + " '" + name + "': " + excess->text(), true};
+  }
   if (!memory_.is_full()) return {};
   return TopologyError{ReplyCode::precondition_failed,
                        "cannot " + std::string(verb) + " " + std::string(kind) + " '" + name +
@@ -264,8 +274,29 @@ Refusal DefinitionsKeeper::check_room() {
 
 void DefinitionsKeeper::count_memory() {
   std::size_t bytes = 0;
-  services_.amqp.for_each([&](const VhostView& view) { bytes += view.memory_bytes(); });
+  services_.amqp.for_each([&](const VhostView& view) {
+    bytes += view.memory_bytes();
+    count_usage(view);
+  });
   memory_.set(bytes * services_.loops);
+  std::erase_if(usage_, [this](const auto& each) { return !services_.amqp.find(each.first); });
+}
+
+void DefinitionsKeeper::count_usage(const VhostView& view) const {
+  VhostUsage& counted = usage_[view.name()];
+  if (!counted.queues.owner()) {
+    const usage::OwnerRef owner = services_.usage->owner_in_vhost(view.name(), nullptr);
+    counted = {{owner, usage::Resource::queues, 0}, {owner, usage::Resource::metadata_bytes, 0}};
+  }
+  counted.queues.set(static_cast<std::int64_t>(view.topology().queues() - own_objects(view)));
+  counted.bytes.set(static_cast<std::int64_t>(view.memory_bytes() * services_.loops));
+}
+
+std::shared_ptr<const usage::Charge> DefinitionsKeeper::charge_user(const std::string& owner_key) const {
+  const usage::OwnerRef owner = services_.usage->owner_of(owner_key);
+  if (!owner) return nullptr;
+  return std::make_shared<usage::Charge>(std::make_shared<usage::Owner>(usage::Owner{nullptr, owner->user, owner_key}),
+                                         usage::Resource::queues);
 }
 
 std::size_t DefinitionsKeeper::own_objects(const VhostView& view) {

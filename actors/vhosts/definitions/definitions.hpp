@@ -107,7 +107,12 @@ class DefinitionsKeeper : public Pinned<DefinitionsActor::base> {
   Refusal check_limit(std::string_view verb, std::string_view kind, const std::string& name, std::string_view counted,
                       const VhostView& view, std::size_t there, std::size_t limit) const;
   /// Whether there is memory for one more.
-  Refusal check_memory(std::string_view verb, std::string_view kind, const std::string& name) const;
+  Refusal check_memory(std::string_view verb, std::string_view kind, const std::string& name,
+                       const VhostView* view = nullptr) const;
+  /// Brings the account of a virtual host up to date.
+  void count_usage(const VhostView& view) const;
+  /// Null for an empty key. The virtual host has its own count.
+  std::shared_ptr<const usage::Charge> charge_user(const std::string& owner_key) const;
   void count_memory();
   /// Whether the catalog has room for one more, behind those on their way to it.
   Refusal check_room();
@@ -193,9 +198,10 @@ class DefinitionsKeeper : public Pinned<DefinitionsActor::base> {
     DefineQueue request;
     QueueDefinition wanted;
     QueueType type = QueueType::classic;
-    RulesRef rules = {};                 ///< of a new queue
-    std::uint64_t policies_version = 0;  ///< that they are from
-    QueueId found{0};                    ///< what had the name in the directory
+    RulesRef rules = {};                               ///< of a new queue
+    std::uint64_t policies_version = 0;                ///< that they are from
+    QueueId found{0};                                  ///< what had the name in the directory
+    std::shared_ptr<const usage::Charge> charge = {};  ///< of a new queue
   };
   static void add_default_type(const VhostView& view, DefineQueue& request);
   void declare(const DefineQueue& request, Promise<QueueDefined> promise);
@@ -263,6 +269,10 @@ class DefinitionsKeeper : public Pinned<DefinitionsActor::base> {
   RequestGate restored_;
   std::size_t gathering_bytes_ = 0;  ///< of bindings that wait for shards which are kept apart
 
+  struct VhostUsage {
+    usage::Charge queues, bytes;
+  };
+  mutable std::map<std::string, VhostUsage> usage_;
   DefinedMemory memory_;           ///< of all loops' directories
   CatalogRoom room_;               ///< counted in a cluster only
   std::size_t edits_in_room_ = 0;  ///< the first so many of the next batch are counted

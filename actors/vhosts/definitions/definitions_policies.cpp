@@ -32,7 +32,8 @@ void DefinitionsKeeper::define(const DefinePolicy& request, Promise<Defined> pro
   if (!there.contains(request.name) && there.size() >= kMaxPolicies)
     return refuse("a vhost has at most " + std::to_string(kMaxPolicies) +
                   (request.of_operator ? " operator policies" : " policies"));
-  if (auto full = check_memory("set", "policy", request.name)) return promise.deliver({std::move(full)});
+  if (auto full = check_memory("set", "policy", request.name, services_.amqp.find(request.vhost).get()))
+    return promise.deliver({std::move(full)});
   if (auto full = check_room()) return promise.deliver({std::move(full)});
   DefinePolicy policy = request;
   policy.definition = request.definition.compact();

@@ -7,6 +7,7 @@
 
 #include "actors/vhosts/definitions/definitions.hpp"
 #include "actors/vhosts/definitions/policy.hpp"
+#include "model/usage/ledger.hpp"
 
 namespace braid::amqp {
 
@@ -98,6 +99,19 @@ void DefinitionsKeeper::declare(const DefineQueue& given, Promise<QueueDefined> 
   if (auto full = check_limit("declare", "queue", request.name, "queue", *view, there,
                               services_.settings.amqp_protocol.max_queues))
     return refuse(std::move(*full));
+  const usage::Charge& in_vhost = usage_.at(request.vhost).queues;
+  auto excess = in_vhost.check(static_cast<std::int64_t>(there) + 1);
+  if (const usage::OwnerRef owner = services_.usage->owner_of(request.owner); owner && !excess)
+    excess = usage::Owner{nullptr, owner->user, {}}.check(usage::Resource::queues);
+  if (excess) {
+    // For a virtual host these are RabbitMQ's words.
+    const std::string why = excess->account->is_user() ? excess->text()
+                                                       : "queue limit in vhost '" + request.vhost + "' (" +
+                                                             std::to_string(excess->limit) + ") is reached";
+    return refuse({ReplyCode::precondition_failed, "cannot declare queue '" + request.name + "': " + why, true});
+  }
+  declaration.wanted.owner = request.owner;
+  declaration.charge = charge_user(request.owner);
   declaration.type = rules->type;
   declare_new(std::move(declaration), rules->settings, std::move(promise));
 }
@@ -192,11 +206,11 @@ void DefinitionsKeeper::declared(const Declaration& declaration, const QueueDecl
           declared(declaration, answer, std::move(*held));
         });
   if (!known) {
-    apply(
-        {AddQueue{request.vhost, request.name,
-                  QueuePlace{answer.queue, host, answer.settings.max_priority, type, wanted.durable, wanted.auto_delete,
-                             answer.settings.single_active_consumer, connection_number(answer.exclusive_to),
-                             consumer_timeout_ms_of(wanted), declaration.rules, dead_letter_arguments(wanted)}}});
+    apply({AddQueue{request.vhost, request.name,
+                    QueuePlace{answer.queue, host, answer.settings.max_priority, type, wanted.durable,
+                               wanted.auto_delete, answer.settings.single_active_consumer,
+                               connection_number(answer.exclusive_to), consumer_timeout_ms_of(wanted),
+                               declaration.rules, dead_letter_arguments(wanted), declaration.charge}}});
     if (declaration.policies_version != view->policies_version()) set_rules_anew(request.vhost, request.name, type);
     if (type == QueueType::stream)
       send(bridge_, StartBridge{answer.queue, host, stream_topic(request.vhost, request.name)});

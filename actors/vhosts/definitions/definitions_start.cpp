@@ -111,7 +111,8 @@ void DefinitionsKeeper::restore_queue(std::size_t index) {
                    connection_number(queue.exclusive_to),
                    consumer_timeout_ms_of(*definition),
                    nullptr,
-                   dead_letter_arguments(*definition)};
+                   dead_letter_arguments(*definition),
+                   charge_user(definition->owner)};
   apply({AddQueue{std::string(name->vhost), std::string(name->queue), place}});
   if (place.type == QueueType::stream)
     send(bridge_, StartBridge{place.queue, place.loop, stream_topic(name->vhost, name->queue)});

@@ -51,10 +51,11 @@ NewTopic topic_of(const std::string& name, const Table& arguments, const Setting
 }
 
 TopologyError topic_problem(const std::string& queue, Errc error, const std::string& reason) {
-  const bool refused =
-      error == Errc::invalid_topic_name || error == Errc::invalid_setting || error == Errc::invalid_partitions;
+  const bool refused = error == Errc::invalid_topic_name || error == Errc::invalid_setting ||
+                       error == Errc::invalid_partitions || error == Errc::over_quota;
   return {refused ? ReplyCode::precondition_failed : ReplyCode::internal_error,
-          "no topic for stream queue '" + queue + "': " + (reason.empty() ? std::string(to_string(error)) : reason)};
+          "no topic for stream queue '" + queue + "': " + (reason.empty() ? std::string(to_string(error)) : reason),
+          error == Errc::over_quota};
 }
 
 }  // namespace
@@ -93,6 +94,7 @@ void DefinitionsKeeper::declare_stream(const Declaration& declaration, DeclareQu
   }
   CreateTopics create;
   create.topics.push_back(topic_of(topic_name, declaration.wanted.table(), services_.settings));
+  create.topics.back().owner = request.owner;
   create.topics.back().id = new_id_for(request, loop().random());
   const auto held = std::make_shared<Promise<QueueDefined>>(std::move(promise));
   ask(

@@ -26,6 +26,7 @@
 #include "actors/vhosts/topology/vhost.hpp"
 #include "model/bytes.hpp"
 #include "model/ids.hpp"
+#include "model/usage/owner.hpp"
 #include "runtime/spelling.hpp"
 
 namespace braid {
@@ -69,6 +70,7 @@ struct QueuePlace {
   std::int64_t consumer_timeout_ms = 0;           ///< its own (x-consumer-timeout); 0: it says nothing of it
   std::shared_ptr<const PolicyRules> rules = {};  ///< of its policies; null when it has none
   std::shared_ptr<const DeadLetterArguments> dead_letters = {};  ///< null when they say nothing
+  std::shared_ptr<const usage::Charge> charge = {};  ///< For the user who declared it. Null if there was none.
 
   bool usable_by(ConnectionNumber who) const { return exclusive_to == ConnectionNumber::none || exclusive_to == who; }
 };
@@ -236,6 +238,7 @@ struct DefineQueue {
   Bytes arguments = {};
   QueueConsumer session = {};  ///< the connection that asks; an exclusive queue goes when it ends
   bool from_export = false;    ///< a broker may have named it
+  std::string owner = {};      ///< Who declares it (usage::Owner::key).
 };
 struct QueueDefined {
   Refusal refusal;

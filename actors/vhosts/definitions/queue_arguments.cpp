@@ -327,12 +327,16 @@ constexpr std::uint8_t queue_durable_bit = 1, queue_exclusive_bit = 2, queue_aut
 
 }  // namespace
 
+/// The owner follows the bits, before the arguments.
+constexpr std::uint8_t kHasOwnerBit = 0x80;
+
 Bytes QueueDefinition::encode() const {
   ByteWriter out(2 + arguments.size());
   out.u8(layout_version);
   out.u8(static_cast<std::uint8_t>((durable ? queue_durable_bit : 0) | (exclusive ? queue_exclusive_bit : 0) |
-                                   (auto_delete ? queue_auto_delete_bit : 0) |
-                                   (owns_topic ? queue_owns_topic_bit : 0)));
+                                   (auto_delete ? queue_auto_delete_bit : 0) | (owns_topic ? queue_owns_topic_bit : 0) |
+                                   (owner.empty() ? 0 : kHasOwnerBit)));
+  if (!owner.empty()) out.sized(owner);
   out.raw(arguments);
   return out.finish();
 }
@@ -341,9 +345,10 @@ std::optional<QueueDefinition> QueueDefinition::decode(const Bytes& encoded) {
   ByteReader in(encoded);
   const bool known = in.u8() == layout_version;
   const std::uint8_t bits = in.u8();
-  QueueDefinition definition{(bits & queue_durable_bit) != 0, (bits & queue_exclusive_bit) != 0,
+  std::string owner((bits & kHasOwnerBit) != 0 ? in.take_sized() : "");
+  QueueDefinition definition{(bits & queue_durable_bit) != 0,     (bits & queue_exclusive_bit) != 0,
                              (bits & queue_auto_delete_bit) != 0, in.take(in.remaining()),
-                             (bits & queue_owns_topic_bit) != 0};
+                             (bits & queue_owns_topic_bit) != 0,  std::move(owner)};
   const TableLimits limits{.max_bytes = 64u << 20, .max_depth = 64};
   if (!known || in.failed() || check_table(definition.arguments.view(), limits)) return std::nullopt;
   return definition;

@@ -22,6 +22,7 @@ struct QueueDefinition {
   bool durable = false, exclusive = false, auto_delete = false;
   Bytes arguments;
   bool owns_topic = false;  ///< a stream whose declaration has made its topic, which goes with it
+  std::string owner = {};   ///< Who declared it (usage::Owner::key).
 
   Table table() const { return Table(arguments.view()); }
   Bytes encode() const;

@@ -3,6 +3,8 @@
 // See key_index.hpp.
 #include "actors/vhosts/topology/key_index.hpp"
 
+#include <algorithm>
+#include <atomic>
 #include <cassert>
 
 namespace braid::amqp {
@@ -14,16 +16,10 @@ namespace {
 constexpr std::string_view any_word = "*";
 constexpr std::string_view any_words = "#";
 
-/// Calls `each(word)`; an empty text has no words, as RabbitMQ has it, but "." has two empty ones.
-template <class Each>
-void for_each_word(std::string_view text, Each&& each) {
-  if (text.empty()) return;
-  for (;;) {
-    const std::size_t dot = text.find('.');
-    each(text.substr(0, dot));
-    if (dot == std::string_view::npos) return;
-    text.remove_prefix(dot + 1);
-  }
+/// Versions are unique in the process, so a walk cannot be taken for one of another index.
+std::uint64_t next_version() {
+  static std::atomic<std::uint64_t> last = 0;
+  return ++last;
 }
 
 std::uint64_t pair_of(std::uint32_t node, Destination destination) {
@@ -31,6 +27,12 @@ std::uint64_t pair_of(std::uint32_t node, Destination destination) {
 }
 
 }  // namespace
+
+KeyIndex::Root KeyIndex::make_root() {
+  const Root root = nodes_.take();
+  nodes_[root].version = next_version();
+  return root;
+}
 
 std::uint32_t KeyIndex::child(std::uint32_t node, std::string_view word) const {
   if (nodes_[node].edges == 0) return none;
@@ -45,7 +47,9 @@ std::uint32_t KeyIndex::make_child(std::uint32_t node, std::string_view word) {
     if (there != none) return there;
   }
   const std::uint32_t made = nodes_.take();
-  edges_.insert(node, words_.retain(word), made);
+  const NameTable::Name name = words_.retain(word);
+  edges_.insert(node, name, made);
+  nodes_[node].edge_names ^= name;
   ++nodes_[node].edges;
   return made;
 }
@@ -105,8 +109,15 @@ void KeyIndex::normalize(std::string_view pattern) {
   if (hash) pattern_.push_back(any_words);
 }
 
+std::size_t KeyIndex::count_words_after_wildcard() const {
+  const auto first = std::ranges::find_if(pattern_, [](auto word) { return word == any_word || word == any_words; });
+  return first == pattern_.end() ? 0 : static_cast<std::size_t>(pattern_.end() - first) - 1;
+}
+
 void KeyIndex::bind_pattern(Root root, std::string_view pattern, Destination destination) {
   normalize(pattern);
+  nodes_[root].version = next_version();
+  words_after_wildcards_ += count_words_after_wildcard();
   std::uint32_t node = root;
   for (const std::string_view word : pattern_)
     node = word == any_word || word == any_words ? make_wildcard(node, word) : make_child(node, word);
@@ -115,6 +126,8 @@ void KeyIndex::bind_pattern(Root root, std::string_view pattern, Destination des
 
 void KeyIndex::unbind_pattern(Root root, std::string_view pattern, Destination destination) {
   normalize(pattern);
+  nodes_[root].version = next_version();
+  words_after_wildcards_ -= count_words_after_wildcard();
   path_.clear();
   std::uint32_t node = root;
   for (const std::string_view word : pattern_) {
@@ -140,46 +153,12 @@ void KeyIndex::prune_path() {
       edges_.erase(step.parent, step.word);
       words_.release(step.word);
       --parent.edges;
+      parent.edge_names ^= step.word;
     } else {
       (parent.hash == step.child ? parent.hash : parent.star) = none;
     }
     nodes_.give(step.child);
   }
-}
-
-/// A node joins the set of this step once, and with it the node of the '#' behind it, which may stand for no word.
-void KeyIndex::enter(std::vector<std::uint32_t>& set, std::uint32_t node) {
-  for (; node != none && nodes_[node].visited != step_; node = nodes_[node].hash) {
-    nodes_[node].visited = step_;
-    set.push_back(node);
-  }
-}
-
-/// Leaves in frontier_ the nodes whose patterns match the whole key.
-void KeyIndex::collect(Root root, std::string_view key, bool by_first_word) {
-  frontier_.clear();
-  ++step_;
-  by_first_word ? frontier_.push_back(root) : enter(frontier_, root);
-  for_each_word(key, [&](std::string_view word) {
-    next_.clear();
-    ++step_;
-    NameTable::Name name = NameTable::none;
-    bool looked_up = false;
-    for (const std::uint32_t at : frontier_) {
-      const Node& node = nodes_[at];
-      if (node.is_hash) enter(next_, at);
-      if (node.star != none && !(by_first_word && at == root)) enter(next_, node.star);
-      if (node.edges == 0) continue;
-      if (!looked_up) {
-        looked_up = true;
-        name = words_.find(word);
-      }
-      if (name == NameTable::none) continue;
-      const std::uint32_t named = edges_.find(at, name);
-      if (named != none) enter(next_, named);
-    }
-    frontier_.swap(next_);
-  });
 }
 
 std::size_t KeyIndex::memory_bytes() const {

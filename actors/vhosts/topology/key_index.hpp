@@ -6,9 +6,8 @@
 // fanout exchange has its destinations at the root.
 //
 // '*' and '#' are fields of a node, as '+' is in the index of MQTT's subscriptions (actors/routing/index, whose tables
-// are used here). But AMQP's '#' stands for any number of words in the middle too, so a match is a walk over sets of
-// nodes, one set per word: a node is looked at once per word however many ways lead to it, and no pattern that somebody
-// binds makes a publish cost more than words times nodes reached.
+// are used here). But AMQP's '#' stands for any number of words in the middle too, so a match follows all ways
+// through a node at once (pattern_walk.hpp).
 //
 // A plain data structure: one owner, no locks.
 #pragma once
@@ -25,6 +24,7 @@
 #include "actors/routing/index/name_table.hpp"
 #include "actors/routing/index/posting_lists.hpp"
 #include "actors/routing/index/slot_pool.hpp"
+#include "actors/vhosts/topology/pattern_walk.hpp"
 #include "actors/vhosts/topology/types.hpp"
 
 namespace braid::amqp {
@@ -36,7 +36,7 @@ class KeyIndex {
   /// The seed keeps clients from choosing keys that collide.
   explicit KeyIndex(std::uint64_t seed) : words_(seed), edges_(seed) {}
 
-  Root make_root() { return nodes_.take(); }
+  Root make_root();
   /// Nothing may be bound to it any more.
   void drop_root(Root root) { nodes_.give(root); }
 
@@ -59,8 +59,7 @@ class KeyIndex {
   /// `by_first_word`: patterns that begin with a wildcard are left out.
   template <class Each>
   void match_pattern(Root root, std::string_view key, Each&& each, bool by_first_word = false) {
-    collect(root, key, by_first_word);
-    for (const std::uint32_t node : frontier_) visit(node, each);
+    for (const std::uint32_t node : collect(root, key, by_first_word)) visit(node, each);
   }
   template <class Each>
   void match_all(Root root, Each&& each) {
@@ -71,11 +70,19 @@ class KeyIndex {
     matched_.clear();
   }
 
+  /// Whether a key can reach many nodes. Up to its first wildcard, a pattern lies on the key's own path.
+  bool may_match_long() const { return words_after_wildcards_ > kFewWords; }
+  /// Between these two, matches work within the budget of `progress`, and an unfinished one matches nothing. The second
+  /// returns whether all have finished. Later matches then use the results, until `progress` serves another message.
+  void begin_preparing(MatchProgress& progress);
+  bool end_preparing();
+
   std::size_t memory_bytes() const;
 
  private:
   using List = routing::PostingLists::List;
   static constexpr std::uint32_t none = UINT32_MAX;
+  static constexpr std::size_t kFewWords = 500;
 
   struct Node {
     std::uint32_t star = none;
@@ -83,7 +90,9 @@ class KeyIndex {
     std::uint32_t edges = 0;    ///< children by word
     bool is_hash = false;       ///< stands for any number of words
     bool has_matched = false;   ///< is in matched_
-    std::uint64_t visited = 0;  ///< the step of the walk that met it last
+    std::uint64_t version = 0;  ///< Of a root. It changes with the patterns below it.
+    /// The XOR of the names of its edges, which is the name itself if there is one edge.
+    routing::NameTable::Name edge_names = 0;
     List here = routing::PostingLists::empty;
     bool unused() const { return star == none && hash == none && edges == 0 && here == routing::PostingLists::empty; }
   };
@@ -108,8 +117,17 @@ class KeyIndex {
   void remove(std::uint32_t node, Destination);
   void prune_path();
   void normalize(std::string_view pattern);
-  void collect(Root root, std::string_view key, bool by_first_word);
-  void enter(std::vector<std::uint32_t>& set, std::uint32_t node);
+  std::size_t count_words_after_wildcard() const;
+
+  // key_index_walk.cpp
+  std::span<const std::uint32_t> collect(Root root, std::string_view key, bool by_first_word);
+  std::span<const std::uint32_t> collect_in_parts(Root root, std::string_view key, bool by_first_word);
+  void begin_walk(PatternWalk& walk, Root root, std::string_view key, bool by_first_word) const;
+  /// Returns false if the steps have run out before the walk's end.
+  bool advance(PatternWalk& walk, std::string_view key, std::int64_t& steps_left) const;
+  /// The node's mask must follow that of the last frame.
+  void enter(PatternWalk& walk, std::uint32_t node) const;
+  void find_names(PatternWalk& walk, std::string_view key) const;
 
   routing::NameTable words_;  ///< one reference per edge
   routing::EdgeTable edges_;
@@ -118,9 +136,11 @@ class KeyIndex {
   /// (node, destination) that are bound more than once, and how often more.
   std::unordered_map<std::uint64_t, std::uint32_t> more_;
 
-  std::uint64_t step_ = 0;
-  std::vector<std::uint32_t> frontier_;
-  std::vector<std::uint32_t> next_;
+  std::size_t words_after_wildcards_ = 0;
+  PatternWalk walk_;
+  MatchProgress* preparing_ = nullptr;
+  std::int64_t short_steps_ = 0;  ///< Of the walks that have finished at once while preparing.
+  std::weak_ptr<MatchProgress::Walks> prepared_;
   std::vector<std::uint32_t> matched_;
   std::vector<std::string_view> pattern_;
   std::vector<PathStep> path_;

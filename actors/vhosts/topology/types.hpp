@@ -50,6 +50,7 @@ class Destination {
 struct TopologyError {
   ReplyCode code = ReplyCode::internal_error;
   std::string text;
+  bool is_over_quota = false;  ///< AMQP 1.0 and HTTP have their own error for it.
 };
 using Refusal = std::optional<TopologyError>;
 inline TopologyError no_vhost(const std::string& name) {

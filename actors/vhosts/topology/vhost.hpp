@@ -128,6 +128,12 @@ class Vhost {
   Routed route_after_delay(ExchangeNumber exchange, const Publication& publication) {
     return route(exchange, publication, true);
   }
+  /// Does a part of the matching that routing this message needs. If it returns false, call it again in a later turn.
+  /// After it has returned true, routing the message in the same handler takes no long match.
+  bool prepare(ExchangeNumber exchange, const Publication& publication, MatchProgress& progress) {
+    return !may_match_long() || prepare_matches(exchange, publication, progress);
+  }
+  bool may_match_long() const { return keys_.may_match_long(); }
   /// The last route's result anew, without this queue.
   Routed leave_out(QueueNumber queue);
 
@@ -239,6 +245,7 @@ class Vhost {
 
   // vhost_route.cpp
   Routed route(ExchangeNumber, const Publication&, bool after_delay);
+  bool prepare_matches(ExchangeNumber exchange, const Publication& publication, MatchProgress& progress);
   void route_through(Exchange&, ExchangeNumber, const Publication&, bool by_first_word);
   void deliver(Destination);
   void to_ring(Exchange&, ExchangeNumber, const Publication&);

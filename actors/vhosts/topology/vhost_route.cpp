@@ -93,6 +93,18 @@ Routed Vhost::route(ExchangeNumber from, const Publication& publication, bool af
   return {routed_, delayed_, steps};
 }
 
+bool Vhost::prepare_matches(ExchangeNumber from, const Publication& publication, MatchProgress& progress) {
+  if (check_sender_selected(publication.properties)) return true;
+  keys_.begin_preparing(progress);
+  try {
+    route(from, publication, true);
+  } catch (const std::bad_alloc&) {
+    keys_.end_preparing();
+    throw;
+  }
+  return keys_.end_preparing();
+}
+
 Routed Vhost::leave_out(QueueNumber number) {
   const bool was_among_them = std::erase(routed_, number) > 0;
   return {routed_, delayed_, 0, was_among_them ? queue_name(number) : std::string_view()};

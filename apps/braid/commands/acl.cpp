@@ -50,11 +50,17 @@ void acl_test(Call& call) {
   if (!allowed) call.exit_code = exit_code::error;
 }
 
+void warn_of_skipped_users(Call& call, const Json& answer) {
+  for (const Json& name : answer.items("skipped"))
+    print_table(call.err, {{"warning: skipped the user " + text_of(name) + ", who exists here and has a role"}});
+}
+
 void mosquitto_import(Call& call) {
   const std::string text = read_input(call.operands[0]);
   if (!is_mqtt_utf8(text)) fail("'" + call.operands[0] + "' is not valid UTF-8");
   const Json answer =
       call.ask("POST", api_mosquitto, Json::Object{{call.command.noun() == "user" ? "passwords" : "acl", text}});
+  warn_of_skipped_users(call, answer);
   call.say(answer, "took " + text_of(answer, "lines") + " lines");
 }
 

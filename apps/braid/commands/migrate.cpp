@@ -57,9 +57,13 @@ void migrate_mosquitto(Call& call) {
     if (exists(call.text("write"))) fail("'" + call.text("write") + "' already exists");
     replace_file(call.text("write"), mosquitto::to_settings_file(migration.settings));
   }
-  if (call.has("import")) call.ask("POST", "/api/v1/mosquitto", Json::Object{{"passwords", passwords}, {"acl", acl}});
+  const Json imported =
+      call.has("import") ? call.ask("POST", "/api/v1/mosquitto", Json::Object{{"passwords", passwords}, {"acl", acl}})
+                         : Json();
+  warn_of_skipped_users(call, imported);
 
-  const auto user_count = static_cast<std::int64_t>(*users), line_count = static_cast<std::int64_t>(*rules);
+  const auto user_count = static_cast<std::int64_t>(*users - imported.items("skipped").size()),
+             line_count = static_cast<std::int64_t>(*rules);
   call.show(
       Json::Object{{"options", findings}, {"conflicts", conflicts}, {"users", user_count}, {"acl_lines", line_count}},
       [&] {

@@ -54,13 +54,33 @@ void user_list(Call& call) {
                                  {"password", user.text("password")},
                                  {"token", member_of(user, "token") == Json(true) ? "set" : "none"},
                                  {"tenant", user.text("tenant")},
-                                 {"roles", text_of(user, "roles")}});
-  call.show_list(answer, users, {"user", "password", "token", "tenant", "roles"});
+                                 {"roles", text_of(user, "roles")},
+                                 {"state", member_of(user, "disabled") == Json(true) ? "disabled" : ""}});
+  Columns columns{"user", "password", "token", "tenant", "roles"};
+  if (std::ranges::any_of(users, [](const Json& user) { return !user.text("state").empty(); }))
+    columns.push_back("state");
+  call.show_list(answer, users, columns);
 }
 
 void user_delete(Call& call) {
   call.confirm("Delete the user " + call.operands[0] + " and its ACLs?");
   call.say(call.ask("DELETE", path_of_user(call)), "deleted user " + call.operands[0] + " and its ACLs");
+}
+
+void user_enable(Call& call) {
+  const bool disables = call.command.verb() == "disable";
+  call.say(call.ask("PATCH", path_of_user(call), Json::Object{{"disabled", disables}}),
+           (disables ? "disabled user " : "enabled user ") + call.operands[0]);
+}
+
+void user_disconnect(Call& call) {
+  call.say(call.ask("POST", path_of_user(call) + "/disconnect"), "disconnected user " + call.operands[0]);
+}
+
+void user_password(Call& call) {
+  const Json answer =
+      call.ask("POST", "/api/v1/session/password", Json::Object{{"password", read_password(call.operands[0])}});
+  call.say(answer, "changed the password of " + answer.text("user"));
 }
 
 void user_token(Call& call) {

@@ -42,9 +42,10 @@ PRINTS = {
     ("rule test", 1): "says no: payload.t is 21", ("rule test", 2): '"loud":"HELLO"', "rule explain": "hot +true +1 row; then publish",
     "rule disable": "disabled", "rule enable": "enabled", "rule delete": "deleted",
     "user create": "created", "user set": "changed", "user list": "ada +set +none +operators", "user import": "took 1",
+    "user disable": "disabled", "user enable": "enabled", "user disconnect": "pump-7", "user password": "changed",
     "user delete": "deleted", "user reset": "administrator", "acl allow": "added", "acl deny": "added", "acl test": "^allowed",
     "acl remove": "removed", "acl list": "role:devices", "acl import": "took",
-    "quota list": r"\nuser=ada +producer_byte_rate=1048576.0\n$", "settings show": "log.level +warn +braid.yaml",
+    "quota list": r"\nuser=ada +producer_byte_rate=1048576.0\n$", "quota usage": "red +partitions +0 +500", "settings show": "log.level +warn +braid.yaml",
     "settings diff": r"^SETTING.*\n(.*(BRAID_|braid.yaml).*\n)+$", "settings explain": "default +64MiB",
     "settings list": "topic_defaults.retention", "settings set": "= 3d", "settings reset": "= 7d", "health": "^ok",
     "check ready": "^ok\n$", "check queue": r"^ok \| messages=\d", "check group": "^ok",
@@ -87,6 +88,7 @@ class Table(CommandCase):
         (self.here / "braid.yaml").write_text("storage:\n  path: data\nlog:\n  level: warn\n")
         (self.here / "hot.yaml").write_text((DOCS / "rules.md").read_text().split("```yaml\n")[1].split("```")[0])
         (self.here / "ada.txt").write_text("a long password\n")
+        (self.here / "new-password.txt").write_text("a long password\n")
         (self.here / "scenario.yaml").write_text("duration: 3s\nclients: {name: pump, protocol: mqtt, publish: a/b}\n")
         (self.here / "mosquitto.acl").write_text("user ada\ntopic read news/#\n")
         (self.here / "mosquitto.conf").write_text("listener 1883\npassword_file mosquitto.passwd\nacl_file mosquitto.acl\n")

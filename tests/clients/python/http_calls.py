@@ -34,6 +34,8 @@ def example(request, name):
         r"PUT /api/users/\*": {"password": PASSWORD, "tags": ""},
         r"PUT /api/permissions/.*": {"configure": "", "write": "", "read": ".*"},
         r"PUT /api/topic-permissions/.*": {"exchange": name, "write": "", "read": ".*"},
+        r"PUT /api/.*-limits/.*": {"value": -1},
+        r"POST /api/v1/session/password": {"password": PASSWORD},
         r"POST /api/v1/users": {"name": name + "-new"},
         r"POST /api/v1/rules": {"add": [rule]},
         r"POST /api/v1/rules/test": {"user": name, "verb": "read", "resource": "topic:t"},

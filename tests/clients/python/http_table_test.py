@@ -19,8 +19,9 @@ ROOT = pathlib.Path(__file__).parents[3]
 REFUSED = {"DELETE /api/v1/nodes/*": 400, "POST /api/v1/cluster/join-tokens": 400, "PUT /api/v1/nodes/*/drain": 400,
            "DELETE /api/v1/nodes/*/drain": 400, "PUT /api/v1/cluster/replicas": 400, "DELETE /api/v1/cluster/replicas": 400,
            "PUT /api/v1/cluster/leader": 400, "PUT /api/v1/shards/*/leader": 404, "POST /api/v1/storage/restore": 404}
-# Not a GET, and no change of anything.
-HARMLESS = {"POST /api/v1/session", "DELETE /api/v1/session", "POST /api/v1/rules/test", "POST /subjects/*",
+# Not a GET, and no change of anything but the caller's own session or password.
+HARMLESS = {"POST /api/v1/session", "DELETE /api/v1/session", "POST /api/v1/session/password",
+            "POST /api/v1/rules/test", "POST /subjects/*",
             "POST /compatibility/subjects/*/versions", "POST /compatibility/subjects/*/versions/*"}
 
 
@@ -44,7 +45,7 @@ class HttpTableTest(HttpCase):
     def things(self, request):
         """One of everything that the request may be about: the values for the names in its path."""
         name, about = unique("n"), lambda pattern: request == "GET" or re.search(pattern, request)
-        values = dict(vhost="/", node="self" if "v1" in request else "braid@1", version="1")
+        values = dict(vhost="/", node="self" if "v1" in request else "braid@1", version="1", limit="max-connections")
         if about("topics|groups|metrics") and request != "POST /api/v1/topics":
             self.topic(name)
             self.admin("POST", f"/api/v1/topics/{name}/messages", {"key": "k", "value": "v", "headers": [{"name": "a", "value": None}]})
@@ -64,7 +65,7 @@ class HttpTableTest(HttpCase):
             values["connection"] = self.get("/api/connections?sort=connected_at")[-1]["name"]
             values["channel"] = values["connection"] + " (1)"
             values["client"] = self.get("/api/v1/clients?protocol=amqp")["clients"][-1]["id"]
-        if about("users|permissions|rules"):
+        if about("user-limits|users|permissions|rules"):
             self.user(name)
             for kind in ("permissions", "topic-permissions"):
                 self.admin("PUT", f"/api/{kind}/%2F/{name}", example(f"PUT /api/{kind}/*", name)[1])

@@ -44,6 +44,16 @@ struct Holders {
 
 }  // namespace
 
+TEST_CASE("the group that keeps most is asked first, even if another has the largest holder") {
+  Holders holders(12);
+  holders.kept[0].join("red");
+  holders.set(0, 3 * mib);
+  holders.set(1, 2 * mib);
+  for (std::size_t i = 1; i < 12; ++i) holders.kept[i].join("blue");
+  for (std::size_t i = 2; i < 8; ++i) holders.set(i, mib);
+  CHECK(holders.asked == std::vector<std::size_t>{1});
+}
+
 TEST_CASE("Past half of the budget whoever keeps most gives way, not who came last") {
   Holders holders(4);
   holders.set(0, 2 * mib);
