@@ -57,8 +57,7 @@ OwnerRef Ledger::owner(std::string_view tenant, std::string_view user) {
 
 OwnerRef Ledger::owner_of(std::string_view key, std::string_view whole_name) {
   const std::size_t slash = key.find('/');
-  const OwnerRef stored =
-      slash == std::string_view::npos ? nullptr : owner(key.substr(0, slash), key.substr(slash + 1));
+  OwnerRef stored = slash == std::string_view::npos ? nullptr : owner(key.substr(0, slash), key.substr(slash + 1));
   AccountRef tenant = stored && stored->tenant ? nullptr : tenant_of(whole_name);
   if (!tenant) return stored;
   return std::make_shared<Owner>(Owner{std::move(tenant), stored ? stored->user : nullptr, std::string(key)});

@@ -69,7 +69,8 @@ class Accounts(TenantCase):
         ran = run(self.broker.binary, "user", "password", file, "--broker", f"{HOST}:{self.broker.ports['http']}",
                   env=dict(os.environ, BRAID_USER="red", BRAID_PASSWORD=PASSWORD))
         self.assertEqual(ran.returncode, 0, ran.stderr)
-        self.assertEqual([self.http("GET", "/api/v1/session", None, basic("red", each))[0] for each in (PASSWORD, "a new one")],
+        self.assertEqual([self.http("GET", "/api/v1/session", None, basic("red", each))[0]
+                          for each in (PASSWORD, "a new one")],
                          [401, 200])
 
     def test_the_administrator_of_a_tenant_manages_only_that_tenant(self):
@@ -82,20 +83,24 @@ class Accounts(TenantCase):
         self.assertEqual(status("POST", "/api/v1/users", {"name": "pump", "password": PASSWORD}), 201)
         self.assertEqual(status("POST", "/api/v1/rules", {"add": [rule("allow user:pump write mqtt:a/#")]}), 200)
         self.assertEqual([self.device("pump").send(name) for name in ("a/1", "b/1")], [0, NOT_AUTHORIZED])
-        self.assertEqual([each["name"] for each in self.ask("boss", "GET", "/api/v1/users")[1]["users"]], ["boss", "pump", "red"])
-        self.assertEqual({each["subject"] for each in self.ask("boss", "GET", "/api/v1/rules")[1]["rules"]}, {"user:pump", "user:red"})
+        self.assertEqual([each["name"] for each in self.ask("boss", "GET", "/api/v1/users")[1]["users"]],
+                         ["boss", "pump", "red"])
+        self.assertEqual({each["subject"] for each in self.ask("boss", "GET", "/api/v1/rules")[1]["rules"]},
+                         {"user:pump", "user:red"})
         before = self.admin("GET", "/api/definitions")
         for body in ({"roles": ["administrator"]}, {"roles": ["monitoring"]}, {"tenant": "blue"}, {"tenant": ""}):
             self.assertEqual(status("PATCH", "/api/v1/users/pump", body), 403, body)
             self.assertEqual(status("POST", "/api/v1/users", {"name": "new", **body}), 403, body)
-        for text in ("user:pump alter cluster", "role:monitoring read topic:*", "* read topic:*", "user:blue read topic:a",
+        for text in ("user:pump alter cluster", "role:monitoring read topic:*", "* read topic:*",
+                     "user:blue read topic:a",
                      "user:nobody read topic:a"):
             self.assertEqual(status("POST", "/api/v1/rules", {"add": [rule("allow " + text)]}), 403, text)
         for name in ("blue", "admin"):
             for method, rest, body in (("GET", "", None), ("PATCH", "", {"password": "mine"}), ("DELETE", "", None),
                                        ("POST", "/token", None), ("POST", "/disconnect", None)):
                 self.assertEqual(status(method, f"/api/v1/users/{name}{rest}", body), 404)
-        for request in (("PUT", "/api/users/x", {"tags": "administrator"}), ("POST", "/api/v1/mosquitto", {"acl": "pattern #"}),
+        for request in (("PUT", "/api/users/x", {"tags": "administrator"}),
+                        ("POST", "/api/v1/mosquitto", {"acl": "pattern #"}),
                         ("PUT", "/api/vhost-limits/red/max-queues", {"value": -1}), ("GET", "/metrics")):
             self.assertEqual(status(*request), 403, request)
         self.assertEqual(self.admin("GET", "/api/definitions"), before)
@@ -119,7 +124,8 @@ class Accounts(TenantCase):
         def takeovers():
             return {(each["event"], each["what"]) for each in self.audit() if "session billing" in each["what"]}
 
-        expected = {("denied", "take over the session billing"), ("allowed", "take over the session billing of user:red")}
+        expected = {("denied", "take over the session billing"),
+                    ("allowed", "take over the session billing of user:red")}
         eventually(lambda: takeovers() >= expected, takeovers)
 
 

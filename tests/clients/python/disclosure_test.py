@@ -43,7 +43,8 @@ class Disclosure(TenantCase):
         self.url = f"http://{HOST}:{server.server_port}"
 
     def apply(self, password, path=""):
-        text = f"name: siphon\ntype: webhook\nfrom.topics: pay\nurl: {self.url}{path}\nuser: ada\npassword: '{password}'\n"
+        text = f"name: siphon\ntype: webhook\nfrom.topics: pay\nurl: {self.url}{path}\n"
+        text += f"user: ada\npassword: '{password}'\n"
         return self.http("POST", CONNECT + "/apply", {"text": text})
 
     def test_errors_that_quote_a_message_reach_only_administrators(self):
@@ -79,7 +80,8 @@ class Disclosure(TenantCase):
 
     def test_the_audit_log_names_what_has_changed(self):
         self.apply("hunter2")
-        self.admin("POST", "/ext/rules/v1/apply", {"text": 'name: swallow\nsql: SELECT * FROM "pay"\nactions: [drop]\n'})
+        self.admin("POST", "/ext/rules/v1/apply",
+                   {"text": 'name: swallow\nsql: SELECT * FROM "pay"\nactions: [drop]\n'})
         self.admin("PATCH", "/api/v1/topics/pay", {"config": {"retention.ms": "1000"}})
         self.braid("quota", "set", "max_queues=7", "--tenant", "red")
         self.braid("settings", "set", "mqtt.max_subscriptions", "9")
@@ -100,7 +102,8 @@ class Disclosure(TenantCase):
                       ("tail", "--queue", "q", "-f", "%v", "--count", "1")):
             ours, theirs = pty.openpty()
             with subprocess.Popen([self.broker.binary, *words], stdout=theirs, env=environment) as command:
-                eventually(lambda c=command: channel.basic_publish("", "q", hostile) or c.poll() is not None, pause_s=0.1)
+                eventually(lambda c=command: channel.basic_publish("", "q", hostile) or c.poll() is not None,
+                           pause_s=0.1)
             shown = os.read(ours, 10000)
             os.close(ours)
             os.close(theirs)

@@ -372,7 +372,7 @@ include_dir conf.d
         written = self.migrated("listener 8884", *tls, "cafile public.pem", "crlfile public.crl",
                                 "listener 8885", *tls, "cafile devices.pem", "require_certificate true")
         self.assertRegex(written, "tls.client_ca: .?devices.pem")
-        self.assertNotIn("public", written)
+        self.assertEqual([line for line in written.splitlines() if "public" in line], ["tls.chain: public.pem"])
 
     def test_a_bridge_whose_kind_of_tls_is_left_out_does_not_go_without(self):
         bridge = "connection hq", "address hq:8883", "topic # out", "remote_username site", "remote_password hush"

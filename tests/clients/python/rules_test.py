@@ -254,7 +254,7 @@ class RulesTest(SecuredCase):
                 channel.basic_qos(prefetch_count=1)
                 self.assertEqual(next(channel.consume("orders", arguments={"x-stream-offset": "first"}))[2].decode(), own[0])
             self.assertEqual([each["name"] for each in self.http("GET", "/api/v1/topics", headers=basic(tenant))[1]["topics"]], ["orders"])
-            self.assertEqual(self.http("GET", "/api/v1/users", headers=basic(tenant))[0], 403)
+            self.assertEqual(self.http("GET", "/api/users", headers=basic(tenant))[0], 403)
             self.assertTrue(client.messages.empty())
         self.assertRaises(pika.exceptions.ProbableAccessDeniedError, self.pika, "dev", vhost="ops")
 

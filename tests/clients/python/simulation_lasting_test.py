@@ -54,7 +54,7 @@ class Lasting(unittest.TestCase):
         readers = [{"name": "reader-" + name, "protocol": "kafka", "subscribe": name} for name in TOPICS]
         for node in 1, 2:
             with self.subTest(node=node):
-                self.check_pauses(node, readers, beside=KAFKA, of="received", settings={"storage.tail_cache_bytes": 0},
+                self.check_pauses(node + 1, readers, beside=KAFKA, of="received", settings={"storage.tail_cache_bytes": 0},
                                   faults=[{"at": "8s", "do": "hang_reads", "node": node, "for": "1m"}])
 
     def test_a_data_node_that_is_cut_off_from_two_of_five_makes_way(self):

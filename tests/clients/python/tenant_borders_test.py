@@ -98,7 +98,8 @@ class Borders(TenantCase):
             for key in (address, private):
                 with self.assertRaises(pika.exceptions.UnroutableError):
                     self.channel(user).basic_publish("", key, "foreign", mandatory=True)
-            self.assertRaisesRegex(pika.exceptions.ChannelClosedByBroker, "404", self.channel(user).queue_declare, address, True)
+            self.assertRaisesRegex(pika.exceptions.ChannelClosedByBroker, "404",
+                                   self.channel(user).queue_declare, address, True)
         self.channel("red").basic_publish("", address, "own")
         eventually(lambda: asker.connection.process_data_events() or replies)
         self.assertEqual(replies, [b"own"])
@@ -108,7 +109,8 @@ class Borders(TenantCase):
         self.user("ada", "all topic:orders", tenant="blue")
         self.assertEqual(self.create_topic("ada", "orders", config=DEAD_LETTERS), 403)
         admin = AdminClient(self.librdkafka("ada"))
-        self.assertIsNotNone(admin.create_topics([NewTopic("orders", 1, config=DEAD_LETTERS)])["orders"].exception(PATIENCE_S))
+        creation = admin.create_topics([NewTopic("orders", 1, config=DEAD_LETTERS)])["orders"]
+        self.assertIsNotNone(creation.exception(PATIENCE_S))
         self.assertEqual(self.create_topic("ada", "orders"), 201)
         self.assertEqual(self.ask("ada", "PATCH", "/api/v1/topics/orders", {"config": DEAD_LETTERS})[0], 403)
         resource = ConfigResource("topic", "orders", DEAD_LETTERS)

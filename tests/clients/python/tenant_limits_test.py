@@ -61,7 +61,8 @@ class Quotas(LimitsCase):
             self.user(name, *EVERYTHING)
         self.limit("max_partitions=2", "max_queues=1", "--user", "*")
         self.limit("max_partitions=unlimited", "--user", "bob")
-        self.assertEqual([self.create_topic(each, each, partitions=3) for each in ("ada", "bob", "red")], [429, 201, 429])
+        self.assertEqual([self.create_topic(each, each, partitions=3) for each in ("ada", "bob", "red")],
+                         [429, 201, 429])
         channel = self.channel("ada")
         channel.queue_declare("first")
         self.assertRaisesRegex(ClosedChannel, "406.*user 'ada'.*max_queues", channel.queue_declare, "second")
@@ -149,7 +150,8 @@ class Quotas(LimitsCase):
                  lambda: device.send("$delayed/3600/a", large))
         for count, step in enumerate(steps, 1):
             step()
-            eventually(lambda count=count: self.used("blue")["disk_bytes"] // 100000 == count, lambda: self.used("blue"))
+            eventually(lambda count=count: self.used("blue")["disk_bytes"] // 100000 == count,
+                       lambda: self.used("blue"))
         self.assertEqual(self.used("red")["disk_bytes"], 0)
 
     def test_metadata_of_every_kind_is_counted_and_limited(self):
@@ -170,7 +172,8 @@ class Quotas(LimitsCase):
         def begin(name):
             confluent_kafka.Producer(settings | {"transactional.id": name}).init_transactions(PATIENCE_S)
 
-        makers = {commit: confluent_kafka.KafkaException, register: AssertionError, begin: confluent_kafka.KafkaException,
+        makers = {commit: confluent_kafka.KafkaException, register: AssertionError,
+                  begin: confluent_kafka.KafkaException,
                   lambda name: channel.exchange_declare(name * 200): ClosedChannel}
         for make in makers:
             before = self.used("blue")["metadata_bytes"]
@@ -208,7 +211,8 @@ class Quotas(LimitsCase):
         self.limit("max_partitions=4", "--tenant", "blue")
         self.assertEqual([self.create_topic("blue", name, partitions=3) for name in "ab"], [201, 429])
         self.assertRegex(self.braid("quota", "usage").stdout, r"\nblue +partitions +3 +4\n")
-        self.assertRegex(self.braid("quota", "usage", "--users", "--tenant", "blue").stdout, r"\nblue +blue +partitions +3")
+        self.assertRegex(self.braid("quota", "usage", "--users", "--tenant", "blue").stdout,
+                         r"\nblue +blue +partitions +3")
         metrics = self.admin("GET", "/metrics/detail?tenant=*")
         for line in ('usage{tenant="blue",resource="partitions"} 3', 'limit{tenant="blue",resource="partitions"} 4',
                      'refusals_total{tenant="blue"} 1', 'usage{tenant="red",resource="partitions"} 0'):
@@ -231,7 +235,8 @@ class Quotas(LimitsCase):
                          [{"user": "ada", "value": {"max-connections": 1, "max-channels": 2}}])
         self.assertRegex(self.braid("quota", "list").stdout, "tenant=/ .*max_queues=1")
         self.assertEqual([self.http("PUT", "/api/" + path, {"value": 1})[0] for path in
-                          ("vhost-limits/none/max-queues", "user-limits/none/max-channels", "user-limits/ada/max-mice")],
+                          ("vhost-limits/none/max-queues", "user-limits/none/max-channels",
+                           "user-limits/ada/max-mice")],
                          [404, 404, 400])
         connection = self.pika("ada")
         self.assertRaisesRegex(ClosedConnection, r"user connection limit \(1\) is reached", self.pika, "ada")
