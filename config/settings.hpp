@@ -192,6 +192,7 @@ struct MqttSettings {
   std::uint32_t max_retained_payload_bytes = 0;
   std::int64_t retained_expiry_ms = 0;
   bool delayed_publishes = true;
+  bool sparkplug_aware = true;
   bool queue_subscriptions = true;
   bool exclusive_subscriptions = true;
   SharedStrategy shared_strategy = SharedStrategy::round_robin;

@@ -65,7 +65,7 @@ void add_kafka(std::vector<Setting>& t) {
                       "Whether a group's own timeouts and limits must be within Kafka's default ranges. If off, the "
                       "ranges of Braid's settings apply."));
   t.push_back(duration("kafka.transaction_max_timeout", BRAID_FIELD(kafka_protocol.transaction_max_timeout_ms), 1,
-                       24 * day, "The maximum `transaction.timeout.ms` that a producer may request."));
+                       INT32_MAX, "The maximum `transaction.timeout.ms` that a producer may request."));
   t.push_back(duration("kafka.transactional_id_expiration", BRAID_FIELD(kafka_protocol.transactional_id_expiration_ms),
                        1000, 3650 * day, "How long an idle transactional ID is remembered."));
   t.push_back(enumeration("kafka.transaction_durability", BRAID_FIELD(kafka_protocol.transaction_durability),

@@ -72,6 +72,8 @@ void add_mqtt(std::vector<Setting>& t) {
 void add_mqtt_extensions(std::vector<Setting>& t) {
   t.push_back(integer("mqtt.max_qos", BRAID_FIELD(mqtt_protocol.max_qos), 0, 2,
                       "The maximum QoS for publishes and subscriptions."));
+  t.push_back(boolean("mqtt.sparkplug_aware", BRAID_FIELD(mqtt_protocol.sparkplug_aware),
+                      "Whether Sparkplug births are retained under `$sparkplug/certificates/`."));
   t.push_back(boolean("mqtt.retain_available", BRAID_FIELD(mqtt_protocol.retain_available),
                       "Whether clients may publish retained messages."));
   t.push_back(with_special(

@@ -7,6 +7,7 @@
 #include "config/table.hpp"
 #include "config/units.hpp"
 #include "config/yaml.hpp"
+#include "config/yaml_boolean.hpp"
 
 namespace braid {
 namespace {
@@ -104,8 +105,7 @@ Result<SettingValue, std::string> parse_setting(const Setting& setting, std::str
   auto unexpected = [&] { return Unexpected{"expected " + expectation(setting) + ", not " + quoted(text)}; };
   switch (setting.kind) {
     case SettingKind::boolean:
-      if (text == "true") return SettingValue(true);
-      if (text == "false") return SettingValue(false);
+      if (const auto flag = parse_yaml_boolean(text)) return SettingValue(*flag);
       return unexpected();
     case SettingKind::integer:
     case SettingKind::size:

@@ -71,10 +71,8 @@ constexpr std::array plain_configs{
     row("index.interval.bytes", Type::int32, "4096", "0 to 2147483647", whole_number<0, largest_int>, files),
     row("leader.replication.throttled.replicas", Type::list, "", some_replicas, replicas, replication),
     row("preallocate", Type::boolean, "false", yes_or_no, boolean, files),
-    row("segment.bytes", Type::int32, "1073741824", "1048576 to 2147483647", whole_number<1 << 20, largest_int>, files),
     row("segment.index.bytes", Type::int32, "10485760", "4 to 2147483647", whole_number<4, largest_int>, files),
     row("segment.jitter.ms", Type::int64, "0", from_0, whole_number<0, largest_long>, files),
-    row("segment.ms", Type::int64, "604800000", from_1, whole_number<1, largest_long>, files),
     row("unclean.leader.election.enable", Type::boolean, "false", yes_or_no, boolean, replication),
 };
 static_assert(std::is_sorted(plain_configs.begin(), plain_configs.end(),

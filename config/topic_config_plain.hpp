@@ -2,8 +2,9 @@
 //
 // Settings of a topic that Kafka has and that change nothing here, so that they have no place in TopicSettings: how it
 // lays a partition out in files, tiers, replicas. Tools and frameworks set them on every topic (Kafka Streams its
-// `segment.bytes`), and compare what is told with what they set. So each takes what Kafka takes, is kept and told; the
-// reference says that nothing comes of it. Refused is only what would change what a topic's users see, as tiers do.
+// `segment.index.bytes`), and compare what is told with what they set. So each takes what Kafka takes, is kept and
+// told; the reference says that nothing comes of it. Refused is only what would change what a topic's users see, as
+// tiers do.
 #pragma once
 
 #include <optional>

@@ -114,7 +114,7 @@ constexpr auto int64_min = std::numeric_limits<std::int64_t>::min();
 constexpr auto int64_max = std::numeric_limits<std::int64_t>::max();
 constexpr auto int32_max = std::numeric_limits<std::int32_t>::max();
 
-constexpr std::array<Row, 30> rows{{
+constexpr std::array<Row, 32> rows{{
     {{"cleanup.policy", Type::list, "`delete`, `compact`, both, or nothing (records are kept forever)", "`delete`",
       "How old records are removed: by age and size, or when a newer record has the same key."},
      set_cleanup_policy,
@@ -242,6 +242,14 @@ constexpr std::array<Row, 30> rows{{
       "What happens to a message that fails validation. Dead letters go to the topic `NAME-dlq`."},
      [](TopicSettings& s, std::string_view text) { return set_enum(s.schemas.action, text, schema_actions); },
      [](const TopicSettings& s) { return std::string(schema_actions.at(static_cast<std::size_t>(s.schemas.action))); }},
+    {{"segment.bytes", Type::int32, "1048576 to 2147483647", "`1073741824`",
+      "Compaction begins when a partition has this much new data, and spares about the newest half of that."},
+     [](TopicSettings& s, std::string_view text) { return set_number(s.segment_bytes, text, 1 << 20, int32_max); },
+     [](const TopicSettings& s) { return std::to_string(s.segment_bytes); }},
+    {{"segment.ms", Type::int64, "1 to 9223372036854775807", "`604800000`",
+      "Compaction begins when a partition's oldest new record has this age, and spares those of under half that age."},
+     [](TopicSettings& s, std::string_view text) { return set_number(s.segment_ms, text, 1, int64_max); },
+     [](const TopicSettings& s) { return std::to_string(s.segment_ms); }},
     {{"storage", Type::text, "`disk`, `object`", "`disk`",
       "With `object`, a write is acknowledged when the object store has it, and the disks store only a reference."},
      [](TopicSettings& s, std::string_view text) { return set_enum(s.storage, text, storages); },

@@ -74,6 +74,8 @@ struct TopicSettings {
   std::int64_t tombstones_stay_ms = 24 * 3600 * 1000;  ///< after what they delete has gone
   std::int64_t min_compaction_lag_ms = 0;
   std::int64_t max_compaction_lag_ms = std::numeric_limits<std::int64_t>::max();
+  std::int64_t segment_ms = 7 * 24 * 3600 * 1000;  ///< These two decide which new records compaction spares.
+  std::int32_t segment_bytes = 1 << 30;
   double min_dirty_ratio = 0.5;  ///< of a log that has not been compacted yet, before it is worth while
   std::int32_t max_message_bytes = 5 << 20;
   std::int32_t min_in_sync_replicas = 1;

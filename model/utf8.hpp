@@ -8,6 +8,12 @@
 
 namespace braid {
 
+/// Editors on Windows put a byte order mark at the start of a file.
+constexpr std::string_view without_byte_order_mark(std::string_view text) {
+  constexpr std::string_view mark = "\xEF\xBB\xBF";
+  return text.starts_with(mark) ? text.substr(mark.size()) : text;
+}
+
 /// Well-formed UTF-8 (RFC 3629: shortest form, no surrogates, at most U+10FFFF).
 bool is_utf8(std::string_view text);
 

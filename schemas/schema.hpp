@@ -50,6 +50,8 @@ class Schema {
   virtual std::string identity() const { return text(); }
   /// A text that is equal also for schemas that say the same in another order.
   virtual std::string normalized(Work& work) const = 0;
+  /// For `format=resolved`, which only Avro has: the text with each imported type defined where it is first used.
+  virtual std::string resolved(Work&) const { return text(); }
   /// For `format=serialized`, which only Protobuf has.
   virtual std::string serialized() const { return text(); }
   /// Nothing when this one reads all that `writer`, of the same language, writes.

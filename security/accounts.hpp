@@ -21,6 +21,8 @@ namespace braid::security {
 inline constexpr std::string_view kAnonymous = "ANONYMOUS";
 /// Roles that need no rules; RabbitMQ's tags of these names mean about the same.
 inline constexpr std::string_view kAdministrator = "administrator", kMonitoring = "monitoring";
+/// RabbitMQ's tags. They open parts of its management API, for the virtual hosts that the user has permissions in.
+inline constexpr std::string_view kManagement = "management", kPolicymaker = "policymaker";
 
 using Roles = std::set<std::string, std::less<>>;
 

@@ -96,7 +96,8 @@ bool Access::need_way(std::string_view exchange, std::string_view key) {
 }
 
 std::string Access::topic_of(std::string_view queue) const {
-  return tenant().empty() ? stream_topic(vhost_name_, as_defined(queue)) : as_defined(queue);
+  const std::string topic = stream_topic(vhost_name_, as_defined(queue));
+  return tenant().empty() ? topic : topic.substr(stream_topic(vhost_name_, "").size());
 }
 
 bool Access::need_topic(Verb verb, std::string_view queue) {

@@ -56,6 +56,13 @@ class Access final : public ConnectionAccess {
 
   /// As the topology does, but by one way into each topic.
   Routed route(ExchangeNumber exchange, const Publication& publication);
+  /// Leaves out the subscriptions whose filters reject the message.
+  std::span<const QueueNumber> apply_subscription_filters(std::span<const QueueNumber> queues,
+                                                          const MessageRecordEncoder::Publish& message,
+                                                          const Publisher& publisher = {}) {
+    if (!vhost_->has_subscription_filters()) return queues;
+    return services_.subscription_matcher.select(services_, *vhost_, queues, message, publisher);
+  }
   /// Before a message is routed (the first may route it too), and behind that. False, or null: `refusal` says why.
   bool allow_exchange(std::string_view exchange, std::string_view key, const BasicProperties& properties) {
     return is_unlimited() || check_exchange(exchange, key, properties);

@@ -5,6 +5,7 @@
 
 #include "actors/access/services.hpp"
 #include "actors/routing/mapping.hpp"
+#include "codecs/mqtt/sparkplug.hpp"
 #include "codecs/mqtt/topic.hpp"
 #include "model/names.hpp"
 #include "runtime/log.hpp"
@@ -83,6 +84,16 @@ bool Access::refuse_over_quota(Acknowledger& acknowledger, Acknowledger::Receipt
   acknowledger.expect(receipt);
   acknowledger.finish(receipt, ReasonCode::quota_exceeded);
   return true;
+}
+
+void Access::retain_if_birth(std::string_view name, const Publish& message, Acknowledger& acknowledger, Timestamp now) {
+  const auto certificate = sparkplug_certificate_name(name);
+  if (!certificate || !services_.settings.mqtt_protocol.sparkplug_aware || !publisher_ || check_disk()) return;
+  const std::string whole = whole_mqtt_name(tenant(), *certificate);
+  if (whole.size() > max_string_bytes) return;
+  Publish copy = message;
+  copy.retain = true;
+  publisher_->add(whole, copy, acknowledger, Acknowledger::none, now);
 }
 
 bool Access::publish_later(DelayedName delayed, const Publish& message, Acknowledger& acknowledger,

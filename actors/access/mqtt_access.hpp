@@ -64,7 +64,9 @@ class Access final : public ConnectionAccess {
     publisher_->add(name, message, acknowledger, receipt, now, once);
     return true;
   }
-  /// The same for a message that is to come later. What counts is what the client may now.
+  /// After `publish` has allowed it: retains a copy of a Sparkplug birth. The client needs no permission for the copy.
+  void retain_if_birth(std::string_view name, const Publish& message, Acknowledger& acknowledger, Timestamp now);
+  /// The same as `publish` for a message that is to come later. What counts is what the client may now.
   bool publish_later(DelayedName delayed, const Publish& message, Acknowledger& acknowledger,
                      Acknowledger::Receipt receipt, Timestamp now);
   /// The same check for a will. `name` becomes the whole one, until the next call.

@@ -153,7 +153,12 @@ class Import : public std::enable_shared_from_this<Import> {
 
   void take_vhost(const Json& each) {
     const std::string name = text(each, "name"), what = "vhost '" + name + "'";
-    const auto vhost = read_vhost(each, name);
+    Json::Object fields = each.get<Json::Object>() ? *each.get<Json::Object>() : Json::Object();
+    if (const Json* limits = each.find("limits"); limits && limits->get<Json::Object>()) {
+      set_limits(name, *limits->get<Json::Object>());
+      std::erase_if(fields, [](const auto& field) { return field.first == "limits"; });
+    }
+    const auto vhost = read_vhost(each.get<Json::Object>() ? Json(std::move(fields)) : each, name);
     if (!vhost) return fail(what, {Errc::invalid_setting, vhost.error()});
     const auto request = vhost_request(*vhost);
     if (!request) return fail(what, {Errc::invalid_setting, request.error()});
@@ -174,7 +179,8 @@ class Import : public std::enable_shared_from_this<Import> {
     AlterClientQuotas request;
     for (const auto& [key, value] : limits) {
       const auto change = kVhostLimits.change(vhost, key, &value);
-      change ? request.changes.push_back(*change) : leave_out("'" + key + "' of " + what + ": " + change.error());
+      if (!change) return fail(what, {Errc::invalid_setting, change.error()});
+      request.changes.push_back(*change);
     }
     ++missing_;
     const auto finish = [self = shared_from_this(), what](Errc error, const std::string& reason) {
@@ -193,8 +199,17 @@ class Import : public std::enable_shared_from_this<Import> {
   void set_policy(const Json& body, const std::string& name, const std::string& vhost, bool of_operator) {
     const std::string what = (of_operator ? "operator policy '" : "policy '") + name + "' in vhost '" + vhost + "'";
     auto policy = read_policy(body, vhost, name, of_operator);
-    if (!policy) return leave_out(what + ": " + policy.error());
-    // What is said of streams, or to plugins, does not keep the rest from being in force.
+    // Without such a policy, queues or streams would grow until the disk is full.
+    const auto skip = [&](const std::string& why) {
+      const Json* rules = body.find("definition");
+      for (const char* key : {"max-length", "max-length-bytes", "max-age", "message-ttl", "expires"})
+        if (rules && rules->find(key)) return fail(what, {Errc::invalid_setting, why});
+      leave_out(what + ": " + why);
+    };
+    if (!policy) return skip(policy.error());
+    for (const auto& [key, value] : policy->definition)
+      if (key == "max-age" && of_operator) return skip("an operator policy cannot set max-age");
+    // What is said to plugins does not keep the rest from being in force.
     std::erase_if(policy->definition, [&](const auto& key) {
       if (amqp::is_policy_key(key.first, of_operator)) return false;
       leave_out("'" + key.first + "' of " + what + ": there is no such policy setting");
@@ -203,7 +218,7 @@ class Import : public std::enable_shared_from_this<Import> {
     // It still keeps weaker ones off its queues, whose limits would drop messages. None may be empty.
     if (policy->definition.empty()) policy->definition.emplace("queue-mode", "default");
     const auto request = policy_request(*policy);
-    if (!request) return leave_out(what + ": " + request.error());
+    if (!request) return skip(request.error());
     define<amqp::Defined>(what, *request);
   }
 
@@ -234,6 +249,7 @@ class Import : public std::enable_shared_from_this<Import> {
     const auto view = services_.amqp.find(request.vhost);
     if (view && view->topology().find_exchange(request.name)) return;
     const std::string what = named("exchange", each);
+    if (request.name.starts_with("amq.")) return leave_out(what + ": its name is reserved");
     const auto table = arguments(what, each);
     if (!table) return;
     request.arguments = *table;

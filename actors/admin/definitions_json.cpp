@@ -68,13 +68,19 @@ Json to_json_object(const PolicyInfo& policy) {
                            {"priority", Json(policy.priority)}});
 }
 
-/// Exports repeat what is said under "metadata"; rabbitmqadmin adds its own "vhost" to everything.
+/// Exports have the fields under "metadata", and some repeat them outside. rabbitmqadmin adds its own "vhost" to
+/// everything.
 Result<VhostInfo, std::string> read_vhost(const Json& body, const std::string& name) {
   VhostInfo vhost{name};
   if (body.get<std::nullptr_t>()) return vhost;
   const auto* members = body.get<Json::Object>();
   if (!members) return Unexpected{"expected an object, not " + std::string(body.type_name())};
-  for (const auto& [key, value] : *members) {
+  Json::Object fields;
+  if (const Json* metadata = body.find("metadata"))
+    for (const char* key : {"description", "tags", "default_queue_type"})
+      if (const Json* value = metadata->find(key)) fields.emplace_back(key, *value);
+  fields.insert(fields.end(), members->begin(), members->end());
+  for (const auto& [key, value] : fields) {
     if (is_nothing(value) || key == "name" || key == "vhost" || key == "metadata") continue;
     const auto* text = value.get<std::string>();
     if (key == "tags") {
@@ -116,6 +122,7 @@ Result<PolicyInfo, std::string> read_policy(const Json& body, const std::string&
     } else if (key == "pattern" || key == "apply-to" || key == "vhost" || key == "name") {
       const auto* text = value.get<std::string>();
       if (!text) return Unexpected{expected(key, "a text", value)};
+      if (text->empty() && key != "pattern") continue;  // Clients in Go send what is not set.
       if ((key == "vhost" && *text != vhost) || (key == "name" && *text != name))
         return Unexpected{"'" + key + "' is not the one in the path"};
       if (key == "pattern") policy.pattern = *text;

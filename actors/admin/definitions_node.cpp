@@ -35,10 +35,8 @@ Result<amqp::DefineVhost, std::string> vhost_request(const VhostInfo& vhost) {
 Result<amqp::DefinePolicy, std::string> policy_request(const PolicyInfo& policy) {
   const auto target = amqp::policy_target(policy.apply_to);
   if (!target)
-    return Unexpected{policy.apply_to == "streams"
-                          ? std::string("a stream is a topic, and its limits are the topic's own settings")
-                          : "'apply-to': expected queues, classic_queues, quorum_queues, exchanges or all, not '" +
-                                policy.apply_to + "'"};
+    return Unexpected{"'apply-to': expected queues, classic_queues, quorum_queues, streams, exchanges or all, not '" +
+                      policy.apply_to + "'"};
   auto definition = to_table(Json(Json::Object(policy.definition.begin(), policy.definition.end())));
   if (!definition) return Unexpected{"'definition': " + definition.error()};
   return amqp::DefinePolicy{policy.vhost,           policy.name,       policy.pattern, *target, policy.priority,

@@ -100,8 +100,8 @@ std::optional<AdminResponse> HttpSession::check_head(std::optional<Login> login)
     return refusal;
   }
   if (!route_.route) return std::move(route_.refusal);
-  if (const Need need = route_.route->need;
-      need.of == Need::Of::cluster && !is_within_tenant(need) && !caller_.allow(need.verb, kCluster))
+  if (const Need need = route_.route->need; need.of == Need::Of::cluster && !is_within_tenant(need) &&
+                                            !has_tag_for(need) && !caller_.allow(need.verb, kCluster))
     return denied(need.verb, kCluster);
   if (route_.route->body == AdminRoute::Body::none) return {};
   if (!head.has_body && !head.length && route_.route->body == AdminRoute::Body::needed)
@@ -230,20 +230,30 @@ void HttpSession::run(Result<Json, std::string> body) {
   call(route_, std::move(query_values_), std::move(given), reply);
 }
 
+bool HttpSession::has_tag_for(Need need) const {
+  const security::Rights& rights = caller_.rights();
+  if (!need.admits_tags || rights.is_revoked()) return false;
+  const security::Roles roles = rights.roles();
+  // A deny for the cluster overrides the tag. A tenant has no permission on the cluster anyway.
+  if (rights.principal().tenant.empty() && rights.decide(need.verb, kCluster).is_forbidden()) return false;
+  return roles.contains(security::kPolicymaker) ||
+         (need.verb == Verb::describe && roles.contains(security::kManagement));
+}
+
 bool HttpSession::is_within_tenant(Need need) const {
   return need.admits_tenant_administrator && caller_.rights().administers_tenant();
 }
 
 /// False: it is denied, and that is answered.
 bool HttpSession::meets(Need need, const std::string& name) {
-  if (need.of < Need::Of::cluster || is_within_tenant(need)) return true;
+  if (need.of < Need::Of::cluster || is_within_tenant(need) || has_tag_for(need)) return true;
   const std::string_view topic = need.of == Need::Of::subject ? schemas::topic_of(name) : std::string_view(name);
   return allows(need.verb, need.of == Need::Of::cluster ? kCluster : Resource{Kind::topic, topic});
 }
 
 void HttpSession::call(const FoundRoute& found, std::map<std::string, std::string> query,
                        std::shared_ptr<const Json> body, AdminAnswer reply) {
-  const bool is_of_cluster = found.route->need.of == Need::Of::cluster;
+  const bool is_of_cluster = found.route->need.of == Need::Of::cluster && !has_tag_for(found.route->need);
   const AdminRequest request{
       .names = found.names,
       .query = std::move(query),

@@ -74,6 +74,7 @@ class HttpSession final : public ConnectionActor<DrainTarget::base> {
   void parse_body();
   void run(Result<Json, std::string> body);
   bool is_within_tenant(Need need) const;
+  bool has_tag_for(Need need) const;
   bool meets(Need need, const std::string& name);
   void call(const FoundRoute& found, std::map<std::string, std::string> query, std::shared_ptr<const Json> body,
             AdminAnswer reply);

@@ -3,6 +3,7 @@
 // The files of the page.
 #include "actors/admin/page.hpp"
 #include "actors/admin/routes.hpp"
+#include "codecs/http/request_parser.hpp"
 
 namespace braid {
 namespace {
@@ -21,8 +22,20 @@ void serve_page(AdminApi&, const AdminRequest& request, AdminAnswer reply) {
   reply({200, Json(), {}, std::string(file), media_type_of(path)});
 }
 
+/// Clients of a schema registry probe its root, and expect an empty object.
+void serve_root(AdminApi& api, const AdminRequest& request, AdminAnswer reply) {
+  const std::string_view accepted = request.head->field("accept");
+  if (accepted.find("json") == std::string_view::npos || accepted.find("text/html") != std::string_view::npos)
+    return serve_page(api, request, std::move(reply));
+  reply({200,
+         Json(),
+         {},
+         "{}",
+         accepted.find(kRegistryType) != std::string_view::npos ? kRegistryType : "application/json"});
+}
+
 constexpr AdminRoute kPageRoutes[] = {
-    {"GET", "/", kNothing, serve_page},
+    {"GET", "/", kNothing, serve_root},
     {"GET", "/page/*", kNothing, serve_page},
     {"GET", "/page/*/*", kNothing, serve_page},
 };

@@ -33,20 +33,35 @@ bool has_vhost(const Policies& all, const std::string& vhost) {
   return std::find(all.vhosts.begin(), all.vhosts.end(), vhost) != all.vhosts.end();
 }
 
+AdminResponse not_its_vhost(const security::Rights& rights) {
+  return denial_at("/api/vhosts", rights.principal().name, "the user has no permissions in that vhost");
+}
+
+/// Only there is amq.topic connected to MQTT and to topics.
+bool may_lead_into_topics(const PolicyInfo& policy) {
+  const auto& keys = policy.definition;
+  return policy.vhost == "/" && (keys.contains("dead-letter-exchange") || keys.contains("dead-letter-routing-key") ||
+                                 keys.contains("alternate-exchange"));
+}
+
 /// Operator policies are the same under paths of their own.
 template <bool of_operator>
 struct PolicyRoutes {
   static void list(AdminApi& api, const AdminRequest& request, AdminAnswer reply) {
-    api.list_policies(of_operator, [vhosts = request.names, reply](const Result<Policies, AdminError>& all) {
-      if (!all) return reply(rabbitmq_error(all.error()));
-      if (!vhosts.empty() && !has_vhost(*all, vhosts[0])) return reply(object_not_found());
-      Json::Array list;
-      for (const PolicyInfo& policy : all->policies)
-        if (vhosts.empty() || policy.vhost == vhosts[0]) list.push_back(to_json_object(policy));
-      reply({200, Json(std::move(list)), {}});
-    });
+    api.list_policies(
+        of_operator, [vhosts = request.names, rights = request.rights, reply](const Result<Policies, AdminError>& all) {
+          if (!all) return reply(rabbitmq_error(all.error()));
+          if (!vhosts.empty() && !may_manage(rights, Verb::describe, vhosts[0])) return reply(not_its_vhost(rights));
+          if (!vhosts.empty() && !has_vhost(*all, vhosts[0])) return reply(object_not_found());
+          Json::Array list;
+          for (const PolicyInfo& policy : all->policies)
+            if (vhosts.empty() ? may_manage(rights, Verb::describe, policy.vhost) : policy.vhost == vhosts[0])
+              list.push_back(to_json_object(policy));
+          reply({200, Json(std::move(list)), {}});
+        });
   }
   static void get(AdminApi& api, const AdminRequest& request, AdminAnswer reply) {
+    if (!may_manage(request.rights, Verb::describe, request.names[0])) return reply(not_its_vhost(request.rights));
     api.list_policies(of_operator, [names = request.names, reply](const Result<Policies, AdminError>& all) {
       if (!all) return reply(rabbitmq_error(all.error()));
       for (const PolicyInfo& policy : all->policies)
@@ -55,7 +70,13 @@ struct PolicyRoutes {
     });
   }
   static void put(AdminApi& api, const AdminRequest& request, AdminAnswer reply) {
+    if (!may_manage(request.rights, Verb::alter, request.names[0])) return reply(not_its_vhost(request.rights));
     auto policy = read_policy(*request.body, request.names[0], request.names[1], of_operator);
+    if (policy && may_lead_into_topics(*policy) && !request.rights.decide(Verb::alter, kCluster) &&
+        !request.rights.decide_all_topics(Verb::write))
+      return reply(denial_at(
+          "/api/policies", request.rights.principal().name,
+          "in the vhost '/', dead letters and alternate exchanges need the permission to write to all topics"));
     api.list_policies(of_operator, [&api, policy, reply](const Result<Policies, AdminError>& all) {
       if (!all) return reply(rabbitmq_error(all.error()));
       if (!policy) return reply(bad_rabbitmq_request(policy.error()));
@@ -64,16 +85,18 @@ struct PolicyRoutes {
     });
   }
   static void remove(AdminApi& api, const AdminRequest& request, AdminAnswer reply) {
+    if (!may_manage(request.rights, Verb::alter, request.names[0])) return reply(not_its_vhost(request.rights));
     api.delete_policy(request.names[0], request.names[1], of_operator,
                       [reply](const Result<bool, AdminError>& done) { reply(after_delete(done)); });
   }
 };
 
-void list_vhosts(AdminApi& api, const AdminRequest&, AdminAnswer reply) {
-  api.list_vhosts([reply](const Result<std::vector<VhostInfo>, AdminError>& all) {
+void list_vhosts(AdminApi& api, const AdminRequest& request, AdminAnswer reply) {
+  api.list_vhosts([reply, rights = request.rights](const Result<std::vector<VhostInfo>, AdminError>& all) {
     if (!all) return reply(rabbitmq_error(all.error()));
     Json::Array list;
-    for (const VhostInfo& vhost : *all) list.push_back(to_json_object(vhost));
+    for (const VhostInfo& vhost : *all)
+      if (may_manage(rights, Verb::describe, vhost.name)) list.push_back(to_json_object(vhost));
     reply({200, Json(std::move(list)), {}});
   });
 }
@@ -116,6 +139,7 @@ void page_policies(AdminApi& api, const AdminRequest& request, AdminAnswer reply
 }
 
 void get_vhost(AdminApi& api, const AdminRequest& request, AdminAnswer reply) {
+  if (!may_manage(request.rights, Verb::describe, request.names[0])) return reply(not_its_vhost(request.rights));
   api.list_vhosts([name = request.names[0], reply](const Result<std::vector<VhostInfo>, AdminError>& all) {
     if (!all) return reply(rabbitmq_error(all.error()));
     for (const VhostInfo& vhost : *all)
@@ -202,19 +226,19 @@ constexpr auto kNeeded = AdminRoute::Body::needed;
 constexpr AdminRoute kRabbitmqRoutes[] = {
     {"GET", "/api/v1/vhosts", kLookAtCluster, page_vhosts},
     {"GET", "/api/v1/policies", kLookAtCluster, page_policies},
-    {"GET", "/api/vhosts", kLookAtCluster, list_vhosts},
-    {"GET", "/api/vhosts/*", kLookAtCluster, get_vhost},
+    {"GET", "/api/vhosts", kLookAtVhosts, list_vhosts},
+    {"GET", "/api/vhosts/*", kLookAtVhosts, get_vhost},
     {"PUT", "/api/vhosts/*", kAdminister, put_vhost, AdminRoute::Body::optional},
     {"DELETE", "/api/vhosts/*", kAdminister, delete_vhost},
     {"GET", "/api/definitions", kAdminister, get_definitions},
     {"GET", "/api/definitions/*", kAdminister, get_definitions},
     {"POST", "/api/definitions", kAdminister, post_definitions, kNeeded, kDefinitionsBytes},
     {"POST", "/api/definitions/*", kAdminister, post_definitions, kNeeded, kDefinitionsBytes},
-    {"GET", "/api/policies", kLookAtCluster, Policy::list},
-    {"GET", "/api/policies/*", kLookAtCluster, Policy::list},
-    {"GET", "/api/policies/*/*", kLookAtCluster, Policy::get},
-    {"PUT", "/api/policies/*/*", kAdminister, Policy::put, kNeeded},
-    {"DELETE", "/api/policies/*/*", kAdminister, Policy::remove},
+    {"GET", "/api/policies", kLookAtVhosts, Policy::list},
+    {"GET", "/api/policies/*", kLookAtVhosts, Policy::list},
+    {"GET", "/api/policies/*/*", kLookAtVhosts, Policy::get},
+    {"PUT", "/api/policies/*/*", kMakePolicies, Policy::put, kNeeded},
+    {"DELETE", "/api/policies/*/*", kMakePolicies, Policy::remove},
     {"GET", "/api/operator-policies", kLookAtCluster, OperatorPolicy::list},
     {"GET", "/api/operator-policies/*", kLookAtCluster, OperatorPolicy::list},
     {"GET", "/api/operator-policies/*/*", kLookAtCluster, OperatorPolicy::get},

@@ -55,6 +55,8 @@ constexpr RouteTableOf kRouteTables[] = {
     {quota_routes, About::data},
     {rabbitmq_routes, About::data},
     {rabbitmq_broker_routes, About::data},
+    {rabbitmq_node_health_routes, About::this_node},
+    {rabbitmq_data_health_routes, About::data},
     {rabbitmq_account_routes, About::catalog},
     {schema_routes, About::data},
     {page_routes, About::this_node},
@@ -202,6 +204,13 @@ std::optional<std::map<std::string, std::string>> parse_query(std::string_view q
     values.insert_or_assign(std::move(*name), std::move(*value));
   }
   return values;
+}
+
+bool may_manage(const security::Rights& rights, Verb verb, std::string_view vhost) {
+  if (rights.decide(verb, kCluster)) return true;
+  const std::string& tenant = rights.principal().tenant;
+  return (tenant.empty() || tenant == vhost) && (rights.has_any(Verb::all, {Kind::queue, {}, vhost}) ||
+                                                 rights.has_any(Verb::all, {Kind::exchange, {}, vhost}));
 }
 
 int status_of(Errc code) {

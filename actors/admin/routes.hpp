@@ -92,7 +92,15 @@ struct Need {
   Of of;
   Verb verb = Verb::all;
   bool admits_tenant_administrator = false;  ///< The route must then keep to `AdminRequest::own_tenant`.
+  /// Admits RabbitMQ's tags, if the verb is `describe` both, and else `policymaker`. The route must then keep to
+  /// `may_manage`.
+  bool admits_tags = false;
 };
+inline constexpr Need kLookAtVhosts{Need::Of::cluster, Verb::describe, false, true},
+    kMakePolicies{Need::Of::cluster, Verb::alter, false, true};
+/// Whether the rights allow that verb on the whole cluster, or anything in that virtual host.
+bool may_manage(const security::Rights& rights, Verb verb, std::string_view vhost);
+
 inline constexpr Need kNothing{Need::Of::nothing}, kLogIn{Need::Of::login};
 inline constexpr Need kLookAtCluster{Need::Of::cluster, Verb::describe}, kAdminister{Need::Of::cluster, Verb::alter};
 inline constexpr Need kLookAtTenant{Need::Of::cluster, Verb::describe, true},
@@ -154,6 +162,8 @@ std::span<const AdminRoute> redrive_routes();
 std::span<const AdminRoute> exchange_routes();
 std::span<const AdminRoute> binding_routes();
 std::span<const AdminRoute> rabbitmq_broker_routes();
+std::span<const AdminRoute> rabbitmq_node_health_routes();
+std::span<const AdminRoute> rabbitmq_data_health_routes();
 std::span<const AdminRoute> upkeep_routes();
 std::span<const AdminRoute> backup_routes();
 std::span<const AdminRoute> storage_routes();

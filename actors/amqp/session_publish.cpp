@@ -149,15 +149,20 @@ void Session::publish_message(Channel& channel, const Bytes& read, Reach asked) 
     }
     return conclude();
   }
+  const auto queues = access_.apply_subscription_filters(routed.queues, message.publish);
+  if (queues.empty() && routed.delayed.empty()) {
+    confirm_at_once(channel);
+    return conclude();
+  }
   const std::uint64_t number = channel.confirming ? channel.confirms.open() : 0;
   if (arrived_.value < 0) arrived_ = loop().wall_clock();
   const Timestamp arrived = channel.transaction ? Timestamp(0) : arrived_;  // in a transaction: with its commit
   const Receipt receipt{channel.number, channel.serial, number, 1, 0};
   PublishBatches& batches = channel.transaction ? channel.transaction->batches : batches_;
   const Receipt* wanted = number != 0 || channel.transaction ? &receipt : nullptr;
-  const std::size_t parts = routed.delayed.size() + (routed.queues.empty() ? 0 : 1);
+  const std::size_t parts = routed.delayed.size() + (queues.empty() ? 0 : 1);
   if (number != 0 && parts > 1) channel.in_parts.emplace(number, InParts{parts});
-  bool fits = routed.queues.empty() || batches.add(*vhost_, routed.queues, message, arrived, wanted);
+  bool fits = queues.empty() || batches.add(*vhost_, queues, message, arrived, wanted);
   for (const ExchangeNumber waiting : routed.delayed)
     fits = fits && batches.add_delayed(vhost_->topology().exchange_name(waiting), delay_ms(properties), message,
                                        arrived, wanted);

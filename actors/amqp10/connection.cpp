@@ -314,7 +314,7 @@ void Connection::count_kept(Link& link) {
   if (link.in.ledger) bytes += link.in.ledger->memory_bytes();
   kept_bytes_ += bytes - std::exchange(link.kept_bytes, bytes);
   Session& session = link.session;
-  bytes = session.unsettled.memory_bytes() + session.taken_back.memory_bytes() +
+  bytes = session.unsettled.memory_bytes() + session.taken_back.memory_bytes() + session.detached.memory_bytes() +
           session.remembered.size() * Ledgers::entry_bytes;
   if (session.unfinished)
     for (const Bytes& piece : session.unfinished->pieces) bytes += piece.pinned();
@@ -365,6 +365,7 @@ bool Connection::describe_client(ClientFacts& facts, bool with_details) {
   facts.version = "1.0";
   facts.client_id = container_;
   facts.software = software_;
+  facts.properties = properties_;
   facts.vhost = vhost_->name();
   facts.keep_alive_s = peer_idle_ms_ / 1000;
   facts.channel_count = sessions_.size();

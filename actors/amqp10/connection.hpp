@@ -203,11 +203,6 @@ class Connection : public ConnectionActor<ConnectionHandle::base>, public Connec
   void attach_target(Node node);
   void attach_source(const Node& node);
   void attach_dynamic();
-  void subscribe(const Node& topic);
-  void bind_subscription(const Node& topic, const std::string& queue);
-  void find_subscription();
-  std::string subscription_name(bool is_global, bool is_durable) const;
-  std::vector<Node> bindings_of(std::string_view queue) const;
   void consume(const std::string& queue);
   void consume_stream(const std::string& queue);
   amqp::DefineQueue queue_request(std::string name);
@@ -215,11 +210,26 @@ class Connection : public ConnectionActor<ConnectionHandle::base>, public Connec
   void accept_attach(Link::Kind kind);
   void refuse_attach(const Error& error);
 
+  // connection_subscriptions.cpp: subscriptions and temporary topics
+  amqp::DefineQueue subscription_request();
+  void subscribe(const Node& topic);
+  void bind_subscription(const Node& topic, const std::string& queue);
+  void find_subscription();
+  std::string subscription_name(bool is_global, bool is_durable) const;
+  std::vector<Node> bindings_of(std::string_view queue) const;
+  Node temporary_topic_of(std::string_view marker_queue) const;
+  /// Returns why a temporary topic cannot be used. Other nodes pass.
+  std::optional<Error> check_temporary_topic(const Node& node, bool is_source) const;
+
   // connection_resume.cpp: links that are resumed
   using Outcomes = std::map<DeliveryTag::Place, Settlement>;
   void resume_receiver();
   void apply_outcomes(const std::shared_ptr<Outcomes>& outcomes);
   void claim_and_settle(Link& link, const std::vector<MessageRun>& ready, const Outcomes& outcomes);
+  void remember_detached(Session& session, const amqp::Held& held);
+  /// Applies an outcome for messages that went back to their queue with a detach. No frame is taken until it is done.
+  void take_late_outcome(Transaction::Retirement outcome);
+  void apply_late_outcomes();
   void resume_sender();
   void await_ledger(std::int64_t until_ms);
   void tell_unsettled(Link& link, Attach& attach, ByteWriter& room);
@@ -353,6 +363,7 @@ class Connection : public ConnectionActor<ConnectionHandle::base>, public Connec
 
   // as agreed on
   std::string peer_, user_, container_, software_;
+  std::vector<std::pair<std::string, std::string>> properties_;
   std::uint32_t max_frame_bytes_ = least_max_frame_bytes;  ///< of those that are sent
   std::uint32_t peer_idle_ms_ = 0;
   std::size_t tag_bytes_ = 4;  ///< of tags that name no message
@@ -369,7 +380,8 @@ class Connection : public ConnectionActor<ConnectionHandle::base>, public Connec
   const amqp::PublishWays* ways_ = nullptr;  ///< since the first publish that was allowed
   amqp::PublishBatches batches_;
   PropertiesOfMessage converter_;
-  Timestamp arrived_{-1};  ///< of this turn's publishes
+  bool was_filtered_out_ = false;  ///< The message being stored was routed, but no subscription's filter took it.
+  Timestamp arrived_{-1};          ///< of this turn's publishes
   std::uint64_t flights_ = 0, in_flight_bytes_ = 0;
   std::uint64_t overdrawn_bytes_ = 0;  ///< have come on links that were told that they have no credit
   std::function<void()> after_publishes_;
@@ -390,7 +402,8 @@ class Connection : public ConnectionActor<ConnectionHandle::base>, public Connec
   amqp::MatchProgress matching_;
   std::list<std::function<bool()>> tasks_;            ///< see `in_portions`
   std::vector<Transaction::Retirement> unconfirmed_;  ///< of this turn, for receivers that settle second
-  std::size_t confirmations_ = 0;                     ///< earlier turns whose outcomes wait for the disk
+  std::list<Transaction::Retirement> late_outcomes_;
+  std::size_t confirmations_ = 0;  ///< earlier turns whose outcomes wait for the disk
   std::map<std::string, Transaction, std::less<>> transactions_;
   std::unique_ptr<Commit> commit_;
   bool commit_failed_ = false;

@@ -211,6 +211,8 @@ Written Connection::compose(Link& link, const MessageRun& run, const RecordView&
   Outgoing message{stored.exchange, stored.routing_key,   stored.properties, stored.envelope,
                    stored.body,     stored.dead_lettered, !run.redelivered,  run.deliveries};
   if (link.out.reads == Reads::stream) message.stream_offset = record.offset.value;
+  message.annotates_count = link.out.is_quorum;
+  message.arrived_ms = record.timestamp.value;
   scratch_.truncate(0);
   const Written written = write_before_payload(scratch_, message);
   steps_ += kStepsOfMessage + kStepsOfHeadByte * written.head_bytes;
@@ -418,6 +420,7 @@ void Connection::stop_consuming(Link& link) {
     const auto each = [&](const amqp::Held& held) {
       settle_by_default(held);
       if (comes_again && link.is_detached) link.session.taken_back.put_back(held);
+      if (comes_again && link.is_suspended) remember_detached(link.session, held);
     };
     return link.out.unsettled == 0 || link.session.unsettled.take_of(link.number, from_tag, runs_left_, each);
   });

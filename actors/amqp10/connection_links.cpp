@@ -143,6 +143,7 @@ void Connection::take_detach(Link& link, bool closed) {
     const bool has_to_go = !link.is_detached && !link.own_queue.empty() && (closed || !link.own_queue_lasts);
     const std::string queue = std::exchange(link.own_queue, {});
     if (closed && link.in.ledger) link.in.ledger->close();
+    link.is_suspended = !closed && !has_to_go;
     release(link);
     in_portions([this, &link, from_tag = std::uint64_t{0}]() mutable {
       return link.session.taken_back.take_of(link.number, from_tag, runs_left_, [](const amqp::Held&) {});
@@ -186,11 +187,15 @@ void Connection::release(Link& link) {
   link.out.replies.clear();
   touch(link);
   // An exclusive queue goes with the connection anyway.
-  if (link.own_queue.empty() || link.own_queue_lasts || !is_open()) return;
-  const amqp::DropQueue request{vhost_->name(), std::exchange(link.own_queue, {}), false, false,
-                                amqp::connection_number(id())};
-  if (const auto definitions = access_.define(request))
-    inquire<amqp::QueueDropped>(**definitions, request, [](const amqp::QueueDropped&) {});
+  if (!is_open()) return;
+  const auto drop = [this](std::string& queue) {
+    const amqp::DropQueue request{vhost_->name(), std::exchange(queue, {}), false, false,
+                                  amqp::connection_number(id())};
+    if (const auto definitions = access_.define(request))
+      inquire<amqp::QueueDropped>(**definitions, request, [](const amqp::QueueDropped&) {});
+  };
+  if (!link.own_queue.empty() && !link.own_queue_lasts) drop(link.own_queue);
+  if (!link.topic_marker.empty()) drop(link.topic_marker);
 }
 
 void Connection::forget(Link& link) {

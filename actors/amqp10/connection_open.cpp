@@ -21,7 +21,7 @@ constexpr std::string_view kRabbitmq = "RabbitMQ", kRabbitmqVersion = "4.2.0";
 constexpr std::int64_t kCloseMs = 1000;
 constexpr std::uint32_t kLeastIdleMs = 100;
 constexpr std::int64_t kLongestTickMs = 30'000, kTimeoutTickMs = 500;
-constexpr std::size_t kMostFactBytes = 128;
+constexpr std::size_t kMostFactBytes = 128, kMostProperties = 16;
 /// What is cut off there is too long for a subscription's name, so two containers never meet in one.
 constexpr std::size_t kMostContainerBytes = amqp::max_short_string_bytes;
 
@@ -136,6 +136,9 @@ void Connection::rights_changed() {
 void Connection::take_open(const Open& open) {
   container_ = open.container_id.substr(0, kMostContainerBytes);
   software_ = open.properties.find("product").text().substr(0, kMostFactBytes);
+  for (Items items(open.properties); !items.empty() && properties_.size() < kMostProperties;)
+    if (const Value name = items.next(), value = items.next(); name.is_text() && value.is_text())
+      properties_.emplace_back(name.text().substr(0, kMostFactBytes), value.text().substr(0, kMostFactBytes));
   if (open.max_frame_bytes < least_max_frame_bytes)
     return fail({condition::invalid_field, "max-frame-size must be at least 512"});
   if (open.idle_timeout_ms != 0 && open.idle_timeout_ms < kLeastIdleMs)
@@ -152,6 +155,11 @@ void Connection::take_open(const Open& open) {
     --waits_;
     turn([&] {
       if (!reply.refusal) vhost_ = access_.opened();
+      // RabbitMQ sends no `close` here. Its Python client would answer one by reconnecting without end.
+      if (!vhost_ && settings().product == kRabbitmq) {
+        BRAID_LOG_LIMITED(info, "amqp", {{"peer", peer_}}, "refused: {}", amqp::no_vhost(name).text);
+        return end();
+      }
       if (!vhost_) return fail({condition::not_found, amqp::no_vhost(name).text});
       if (const amqp::Refusal refused = access_.admit_connection()) return fail(error_of(*refused));
       if (!access_.tenant().empty()) kept_.join(access_.tenant());
@@ -179,7 +187,7 @@ void Connection::write_open() {
   const std::string& product = settings().product;
   ByteWriter said;
   Writer to(said);
-  constexpr std::string_view capabilities[] = {"LINK_PAIR_V1_0", "ANONYMOUS-RELAY", "SHARED-SUBS"};
+  constexpr std::string_view capabilities[] = {"LINK_PAIR_V1_0", "ANONYMOUS-RELAY", "SHARED-SUBS", "DELAYED_DELIVERY"};
   const auto properties = to.symbols(capabilities).open_map();
   to.symbol("product").string(product).symbol("version").string(product == kRabbitmq ? kRabbitmqVersion : version);
   to.symbol("platform").string("C++").symbol("cluster_name").string(services_.cluster_id);

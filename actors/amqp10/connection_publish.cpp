@@ -7,6 +7,7 @@
 
 #include "actors/amqp10/connection.hpp"
 #include "actors/core/spans.hpp"
+#include "codecs/amqp10/schedule.hpp"
 #include "runtime/turn_time.hpp"
 
 namespace braid::amqp10 {
@@ -87,7 +88,7 @@ void Connection::take_transfer(Link& link, const Transfer& transfer, std::string
 void Connection::take_delivery(Link& link, const Arrival& arrival, std::string_view encoded) {
   if (link.kind == Link::Kind::messages) return publish(link, arrival, encoded, true);
   Message request;
-  if (const auto error = decode_message(encoded, request)) return reject(link, arrival, *error);
+  if (const auto error = decode_request(encoded, request)) return reject(link, arrival, *error);
   link.kind == Link::Kind::coordinator ? coordinate(link, arrival, request) : take_request(link, arrival, request);
 }
 
@@ -166,6 +167,7 @@ std::optional<Error> Connection::store(Link& link, const Arrival& arrival, const
   if (!access_.allow_exchange(node.exchange, node.key, properties)) return error_of(access_.refusal());
   const auto exchange = vhost_->topology().publishable(node.exchange);
   if (!exchange) return error_of(exchange.error());
+  if (auto missing = check_temporary_topic(node, false)) return missing;
   if (const auto refused = check_sender_selected(properties)) return error_of(*refused);
   if (const Value user = message.property(Property::user_id); !user.bytes().empty() && user.bytes() != user_)
     return Error{condition::unauthorized_access, fmt::format("user-id is not that of the user '{}'", user_)};
@@ -185,7 +187,8 @@ std::optional<Error> Connection::store(Link& link, const Arrival& arrival, const
        .expiration = properties.expiration,
        .body = {&message.payload, 1},
        .envelope = scratch_.view(),
-       .own_stream = routed.left_out},
+       .own_stream = routed.left_out,
+       .group = node.is_bare ? message.property(Property::group_id).text() : std::string_view()},
       message.header.durable,
       static_cast<std::uint8_t>(message.header.priority.value_or(Header::default_priority))};
   if (arrived_.value < 0) arrived_ = loop().wall_clock();
@@ -194,7 +197,14 @@ std::optional<Error> Connection::store(Link& link, const Arrival& arrival, const
   const amqp::Receipt* wanted = transaction || !arrival.settled ? &receipt : nullptr;
   amqp::PublishBatches& batches = transaction ? transaction->batches : batches_;
   const auto count = [&parts](bool fits) { return fits && ++parts; };
-  bool fits = routed.queues.empty() || count(batches.add(*vhost_, routed.queues, record, arrived, wanted));
+  const auto queues =
+      access_.apply_subscription_filters(routed.queues, record.publish, {amqp::connection_number(id()), container_});
+  was_filtered_out_ = queues.empty() && !routed.queues.empty();
+  const Schedule schedule = schedule_of(message, arrived_.value);
+  bool fits =
+      queues.empty() || count(schedule.delay_ms > 0 ? batches.add_scheduled(*vhost_, queues, schedule.delay_ms,
+                                                                            schedule.ttl_ms, record, arrived, wanted)
+                                                    : batches.add(*vhost_, queues, record, arrived, wanted));
   for (const amqp::ExchangeNumber waiting : routed.delayed)
     fits = fits && count(batches.add_delayed(vhost_->topology().exchange_name(waiting), delay_ms(properties), record,
                                              arrived, wanted));
@@ -206,13 +216,19 @@ std::optional<Error> Connection::store(Link& link, const Arrival& arrival, const
 
 void Connection::conclude(Link& link, const Arrival& arrival, const Node& node, std::size_t parts,
                           std::optional<Error> error) {
+  const bool was_filtered = std::exchange(was_filtered_out_, false);
   const bool waits_for_queues = parts > 0 && !arrival.settled && !arrival.transaction;
   if (waits_for_queues && (parts > 1 || error)) link.in.in_parts[arrival.id + std::uint64_t{1}] = {parts, !error};
   if (waits_for_queues) return;
+  if (error && link.in.node && error->condition == condition::not_found) {
+    // The link's target is gone, so no later message can succeed either.
+    reject(link, arrival, *error);
+    return fail(link, *error);
+  }
   if (error) return reject(link, arrival, *error);
-  if (parts == 0) ++services_.metrics.amqp_unroutable;
+  if (parts == 0 && !was_filtered) ++services_.metrics.amqp_unroutable;
   // A topic of JMS needs no subscribers.
-  const bool is_taken = parts > 0 || (node.is_bare && !node.is_queue());
+  const bool is_taken = parts > 0 || was_filtered || (node.is_bare && !node.is_queue());
   answer(link, arrival, {is_taken ? Descriptor::accepted : Descriptor::released});
   if (is_taken || !link.in.node || !node.is_queue()) return;
   if (Transaction* transaction = arrival.transaction ? find_transaction(*arrival.transaction) : nullptr)

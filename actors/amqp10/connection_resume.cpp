@@ -78,6 +78,51 @@ void Connection::claim_and_settle(Link& link, const std::vector<MessageRun>& rea
   if (!claim.runs.empty()) send((*hosts_)[out.loop], std::move(claim));
 }
 
+// -- outcomes after a detach (2.7.6) ----------------------------------------------------------------------------------
+
+void Connection::remember_detached(Session& session, const amqp::Held& held) {
+  session.detached.put_back(held);
+  std::size_t excess = session.detached.runs() > amqp::runs_in_turn ? 1 : 0;
+  session.detached.take_all(excess, [](const amqp::Held&) {});
+}
+
+void Connection::take_late_outcome(Transaction::Retirement outcome) {
+  outcome.disposition.state.annotations = {};  // They lie in the frame.
+  if (outcome.settlement != Settlement::acknowledge && outcome.settlement != Settlement::reject)
+    return confirm(outcome);
+  late_outcomes_.push_back(std::move(outcome));
+  if (late_outcomes_.size() == 1) apply_late_outcomes();
+}
+
+void Connection::apply_late_outcomes() {
+  if (late_outcomes_.empty()) return;
+  const amqp::Held held = late_outcomes_.front().held;
+  const PeekQueue request{held.queue, held.priority, held.first, std::min(held.count, kPeekedAtOnce)};
+  await<QueuePeeked>((*hosts_)[held.loop], request, [this, held](const QueuePeeked& peeked) {
+    if (peeked.error != QueueErrc::none && peeked.error != QueueErrc::unknown_queue)
+      return give_no_answer("outcomes could not be stored");
+    // What is not found has gone, or is another consumer's by now.
+    const std::int64_t end = held.first.value + held.count;
+    const std::int64_t next =
+        peeked.next >= peeked.end ? end : std::clamp(peeked.next.value, held.first.value + 1, end);
+    RemoveMessages removal{held.queue, peeked.runs, late_outcomes_.front().settlement == Settlement::reject};
+    std::erase_if(removal.runs, [end](const MessageRun& one) { return one.first.value >= end; });
+    const auto count = static_cast<std::uint32_t>(next - held.first.value);
+    await<QueueEmptied>((*hosts_)[held.loop], std::move(removal), [this, count](const QueueEmptied& removed) {
+      if (removed.error != QueueErrc::none && removed.error != QueueErrc::unknown_queue)
+        return give_no_answer("outcomes could not be stored");
+      Transaction::Retirement applied = late_outcomes_.front();
+      applied.held.count = count;
+      confirm(applied);
+      amqp::Held& rest = late_outcomes_.front().held;
+      rest.first.value += count;
+      rest.first_tag += count;
+      if ((rest.count -= count) == 0) late_outcomes_.pop_front();
+      apply_late_outcomes();
+    });
+  });
+}
+
 // -- senders ----------------------------------------------------------------------------------------------------------
 
 void Connection::resume_sender() {

@@ -73,6 +73,11 @@ bool Connection::settle_between(Session& session, const Disposition& disposition
   // What the transaction has made of these would be there twice.
   const auto doom = [transaction](const amqp::Held&) { transaction->is_doomed = true; };
   if (transaction && !session.taken_back.take_between(first, last, runs_left_, doom)) return false;
+  const auto settle_late = [&](const amqp::Held& held) {
+    transaction ? doom(held)
+                : take_late_outcome({session.channel, session.serial, held, settlement_of(state), disposition});
+  };
+  if (!session.detached.take_between(first, last, runs_left_, settle_late)) return false;
   return session.unsettled.take_between(first, last, runs_left_, [&](const amqp::Held& held) {
     Link& link = *find(held.consumer);
     link.out.unsettled -= held.count;

@@ -2,9 +2,6 @@
 //
 // What a link is attached to (3.5): a queue, an exchange, a stream, a node that is made for it, a subscription, or one
 // of the broker's services. Each way ends in `accept_attach` or `refuse_attach`; no frame is taken until then.
-//
-// A subscription is a queue that is bound to the exchange which the source names: the link's own, or for a durable or
-// shared one (AMQP JMS Mapping, 5.3) one that is named after the client and the link.
 #include <fmt/format.h>
 
 #include "actors/amqp10/connection.hpp"
@@ -24,6 +21,8 @@ std::optional<amqp::StreamOffset> stream_offset_of(const Value& said, Timestamp 
   if (said.is_null()) return amqp::StreamOffset{};
   if (said.type() == Type::timestamp)
     return amqp::StreamOffset{amqp::StreamOffset::From::timestamp, std::max<std::int64_t>(said.as_integer(), 0)};
+  if (said.type() == Type::unsigned_integer && said.as_integer() < 0)  // It is 2^63 or more.
+    return parse_stream_offset(amqp::FieldValue::integer(INT64_MAX), now);
   return parse_stream_offset(
       said.is_integer() ? amqp::FieldValue::integer(said.as_integer()) : amqp::FieldValue::text(said.text()), now);
 }
@@ -81,6 +80,7 @@ void Connection::attach_target(Node node) {
   if (!access_.allow_exchange(node.exchange, node.key, {})) return refuse_attach(error_of(access_.refusal()));
   const auto exchange = vhost_->topology().publishable(node.exchange);
   if (!exchange) return refuse_attach(error_of(exchange.error()));
+  if (const auto missing = check_temporary_topic(node, false)) return refuse_attach(*missing);
   if (node.is_queue() && !vhost_->find_queue(node.key)) return refuse_attach(error_of(vhost_->no_queue(node.key)));
   attaching_->link.in.node = std::move(node);
   resume_sender();
@@ -88,6 +88,9 @@ void Connection::attach_target(Node node) {
 
 void Connection::attach_source(const Node& node) {
   if (!node.is_queue()) return subscribe(node);
+  // JMS clients do not check whether a filter is in force.
+  if (attaching_->filters.no_local)
+    return refuse_attach({condition::not_implemented, "no-local is supported only for subscriptions"});
   Outbound& out = attaching_->link.out;
   if (!attaching_->filters.condition.empty()) out.reads = Outbound::Reads::selection;
   if (attaching_->terminus.copies) out.reads = Outbound::Reads::copies;
@@ -102,93 +105,14 @@ void Connection::attach_dynamic() {
     attaching_->link.in.node = node;
     accept_attach(Link::Kind::messages);
   };
-  if (is_topic(attaching_->terminus))
-    return made({"amq.topic", fmt::format("temporary-{:016x}{:016x}", loop().random(), loop().random()),
-                 settings().bare_addresses});
   define<amqp::QueueDefined>(queue_request({}), [this, made](const amqp::QueueDefined& declared) {
     if (declared.refusal) return refuse_attach(error_of(*declared.refusal));
-    attaching_->link.own_queue = declared.name;
-    made({{}, declared.name});
+    Link& link = attaching_->link;
+    const bool makes_topic = is_topic(attaching_->terminus);
+    // A receiver's own queue is going to be its subscription.
+    (makes_topic && link.is_outbound ? link.topic_marker : link.own_queue) = declared.name;
+    made(makes_topic ? temporary_topic_of(declared.name) : Node{{}, declared.name});
   });
-}
-
-// -- subscriptions ----------------------------------------------------------------------------------------------------
-
-std::string Connection::subscription_name(bool is_global, bool is_durable) const {
-  // Behind the bar a JMS client tells its links of one subscription apart.
-  const std::string& name = attaching_->link.name;
-  return fmt::format("{}:{}:{}", is_durable ? "subscription" : "shared", is_global ? "" : percent_encoded(container_),
-                     percent_encoded(name.substr(0, name.find('|'))));
-}
-
-std::vector<Node> Connection::bindings_of(std::string_view queue) const {
-  std::vector<Node> bindings;
-  const amqp::Vhost& topology = vhost_->topology();
-  if (const auto number = topology.find_queue(queue))
-    topology.each_binding_to(*number, [&](const amqp::Binding& binding) {
-      bindings.push_back({std::string(topology.exchange_name(binding.source)), binding.key});
-      return bindings.size() < 2;
-    });
-  return bindings;
-}
-
-void Connection::subscribe(const Node& topic) {
-  const Terminus& terminus = attaching_->terminus;
-  const bool is_shared = terminus.capabilities.has_text("shared");
-  amqp::DefineQueue request = queue_request({});
-  if (terminus.is_durable || is_shared) {
-    request = queue_request(subscription_name(terminus.capabilities.has_text("global"), terminus.is_durable));
-    request.durable = terminus.is_durable;
-    request.auto_delete = !terminus.is_durable;
-    attaching_->is_alone = !is_shared;
-    // A link cannot name a type, so the virtual host's default must not come between it and its queue.
-    const amqp::QueuePlace* there = vhost_->find_queue(request.name);
-    amqp::TableWriter arguments;
-    arguments.put("x-queue-type", name_of(there ? there->type : amqp::QueueType::classic));
-    request.arguments = Bytes::copy(arguments.table().encoded());
-  }
-  const auto declare = [this, topic, request](const amqp::QueueDropped& dropped) {
-    if (dropped.refusal) return refuse_attach(error_of(*dropped.refusal));
-    define<amqp::QueueDefined>(request, [this, topic, request](const amqp::QueueDefined& declared) {
-      if (declared.refusal) return refuse_attach(error_of(*declared.refusal));
-      if (!request.auto_delete) attaching_->link.own_queue = declared.name;
-      attaching_->link.own_queue_lasts = request.durable;
-      bind_subscription(topic, declared.name);
-    });
-  };
-  // The same name for another topic is a new subscription.
-  const std::vector<Node> before = bindings_of(request.name);
-  if (before.size() != 1 || (before[0].exchange == topic.exchange && before[0].key == topic.key)) return declare({});
-  // The old one keeps its messages if the new one cannot be.
-  const auto may_bind =
-      access_.define(amqp::DefineBinding{vhost_->name(), false, topic.exchange, request.name, topic.key});
-  if (!may_bind) return refuse_attach(error_of(may_bind.error()));
-  if (const auto missing = vhost_->topology().check_exchange(topic.exchange)) return refuse_attach(error_of(*missing));
-  define<amqp::QueueDropped>(amqp::DropQueue{vhost_->name(), request.name, true, false, amqp::connection_number(id())},
-                             declare);
-}
-
-void Connection::bind_subscription(const Node& topic, const std::string& queue) {
-  define<amqp::Defined>(
-      amqp::DefineBinding{vhost_->name(), false, topic.exchange, queue, topic.key, {}, amqp::connection_number(id())},
-      [this, queue](const amqp::Defined& bound) {
-        bound.refusal ? refuse_attach(error_of(*bound.refusal)) : consume(queue);
-      });
-}
-
-/// A receiver without a source asks for what its name stands for; JMS clients do, in order to close it.
-void Connection::find_subscription() {
-  const std::string queue = subscription_name(attaching_->attach.desired_capabilities.has_text("global"), true);
-  if (!access_.consume(queue)) return refuse_attach(error_of(access_.refusal()));
-  const std::vector<Node> bindings = bindings_of(queue);
-  if (!vhost_->find_queue(queue))
-    return refuse_attach({condition::not_found, "there is no durable subscription of this name"});
-  // One whose exchange has been deleted still has its messages.
-  attaching_->terminus.address = attaching_->address =
-      address_of(bindings.empty() ? Node{{}, queue} : bindings.front());
-  attaching_->terminus.is_durable = attaching_->link.own_queue_lasts = true;
-  attaching_->link.own_queue = queue;
-  consume(queue);
 }
 
 // -- consumers --------------------------------------------------------------------------------------------------------
@@ -209,6 +133,7 @@ void Connection::consume(const std::string& queue) {
         {condition::invalid_field, fmt::format("queue '{}' is not a stream, so it has no offsets", queue)});
   out.queue = place->queue;
   out.loop = place->loop;
+  out.is_quorum = place->type == amqp::QueueType::quorum;
   if (out.scans()) out.scan.next.resize(place->max_priority + std::size_t{1}, Offset(0));
   if (out.reads == Outbound::Reads::copies) return accept_attach(Link::Kind::messages);
   out.timeout_ms = settle_timeout_ms(*place, settings());

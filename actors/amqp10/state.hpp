@@ -72,6 +72,7 @@ struct Outbound {
   std::string queue_name;
   QueueId queue;
   std::uint32_t loop = 0;
+  bool is_quorum = false;
   amqp::StreamReader stream;
   rules::Selector filter;
   Scan scan;
@@ -123,12 +124,14 @@ struct Link {
   const bool is_outbound;
   Kind kind = Kind::nothing;
   bool is_detached = false;                                       ///< by the broker; the client has yet to agree
+  bool is_suspended = false;                                      ///< The client has detached it without closing it.
   bool is_due = false, is_postponed = false, is_blocked = false;  ///< it is on the list of those
   bool is_incomplete = false;  ///< an unsettled map was: no new delivery until it is attached again (2.7.3)
 
   std::uint32_t delivery_count = 0, credit = 0;
   std::string own_queue;          ///< goes with the link
   bool own_queue_lasts = false;   ///< only when the link is closed, and nobody else reads it
+  std::string topic_marker;       ///< The queue that marks a receiver's temporary topic. It goes with the link too.
   std::uint64_t fixed_bytes = 0;  ///< what its attach makes us keep
   std::uint64_t kept_bytes = 0;   ///< what the connection has counted for it
 
@@ -164,6 +167,8 @@ struct Session {
   amqp::Unacknowledged unsettled;
   /// Back in their queues since the broker has detached their link; until the client is known to have heard of that.
   amqp::Unacknowledged taken_back;
+  /// Back in their queues since the client has detached their link without closing it. It may still settle them.
+  amqp::Unacknowledged detached;
   /// Deliveries of links with a ledger that the client has not settled, by id.
   struct Remembered {
     LinkNumber link = 0;

@@ -8,6 +8,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 namespace braid {
@@ -48,6 +49,8 @@ struct ClientFacts {
     std::string link, address;  ///< without an address each message has its own
     std::uint32_t credit = 0;
   };
+  /// The texts that an AMQP 1.0 client has sent in its `open`.
+  std::vector<std::pair<std::string, std::string>> properties;
   // Details.
   std::vector<std::string> filters;
   std::vector<Channel> channels;

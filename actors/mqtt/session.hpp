@@ -36,6 +36,7 @@
 #include "actors/sessions/session_usage.hpp"
 #include "codecs/mqtt/decoder.hpp"
 #include "codecs/mqtt/encoder.hpp"
+#include "codecs/mqtt/sparkplug.hpp"
 #include "codecs/mqtt/topic_alias.hpp"
 #include "config/json.hpp"
 #include "runtime/connection_actor.hpp"
@@ -482,6 +483,8 @@ class Session : public ConnectionActor<SessionActor::base>, public ConnectedClie
 [[gnu::always_inline]] inline bool Session::publish_now(std::string_view topic, const Publish& publish,
                                                         Acknowledger::Receipt receipt) {
   if (!access_.publish(topic, publish, acknowledger_, receipt, loop().wall_clock(), once_)) return false;
+  if (topic.starts_with(kSparkplugNamespace) && takes_retained()) [[unlikely]]
+    access_.retain_if_birth(topic, publish, acknowledger_, loop().wall_clock());
   if (services_.spans) [[unlikely]]
     services_.spans->note_mqtt(SpanRecorder::Step::receive, topic, publish.properties.block, access_.whole_id(),
                                {id()});

@@ -134,6 +134,7 @@ QueueDescription QueueHostActor::describe(const Row& row) const {
   description.settings = row.queue.settings;
   description.definition = row.queue.definition;
   description.exclusive_to = row.exclusive_to;
+  if (row.traffic) description.traffic = row.traffic->figures(services_.loop.now_ms());
   description.ready = row.active ? row.active->queue.ready() : row.ready;
   description.bytes = row.active ? row.active->queue.bytes() : row.bytes;
   if (row.active) {

@@ -114,6 +114,7 @@ class QueueHostActor : public Pinned<QueueHost::base> {
     std::uint64_t unstored_bytes = 0;          ///< of its log, in memory and nowhere else, about
     std::uint64_t trim_at_bytes = kTrimBytes;  ///< when there are so many, what was acknowledged of them goes
     std::uint64_t amended_bytes = 0;           ///< as they are counted
+    std::unique_ptr<QueueTraffic> traffic;     ///< Null until an AMQP queue has had some.
     bool had_consumers = false;
     std::int64_t used_ms = 0;  ///< for QueueSettings::expires_ms
     Timer expiry;
@@ -168,6 +169,16 @@ class QueueHostActor : public Pinned<QueueHost::base> {
     std::uint64_t serial = 0;
     std::uint8_t priority = 0;
   };
+
+  void count_traffic(Row& row, QueueTraffic::Event event, std::uint64_t messages) {
+    if (row.queue.owner != QueueOwner::amqp) return;
+    if (!row.traffic) row.traffic = std::make_unique<QueueTraffic>();
+    row.traffic->add(event, messages, loop().now_ms());
+  }
+  void count_delivered(Row& row, const MessageRun& run) {
+    count_traffic(row, QueueTraffic::Event::delivered, run.count);
+    if (run.redelivered) count_traffic(row, QueueTraffic::Event::redelivered, run.count);
+  }
 
   // host.cpp
   void declare(const DeclareQueue& request, Promise<QueueDeclared> promise);

@@ -224,6 +224,7 @@ bool QueueHostActor::settle_some(const Settle& settle, SettlePlace& place) {
       const Offset first(range.first.value + place.messages);
       place.messages += count;
       if (!settle.amendment.empty()) amend(*row, settle, {range.queue, range.consumer, first, count, range.priority});
+      if (range.settlement == Settlement::acknowledge) count_traffic(*row, QueueTraffic::Event::acknowledged, count);
       if (!row->active->queue.settle(key, range.priority, first, count, range.settlement)) continue;
       forget(row->id, key);
       break;
@@ -298,6 +299,7 @@ void QueueHostActor::pump(Row& row) {
   for (auto& delivery : out.deliveries) {
     const auto session = sessions_.find(delivery.to.session);
     if (session == sessions_.end()) continue;  // its end is in our mailbox, and gives them back
+    for (const MessageRun& run : delivery.runs) count_delivered(row, run);
     send(session->second.handle,
          DeliverMessages{row.id, delivery.to.consumer, std::move(delivery.runs), delivery.messages, delivery.bytes,
                          delivery.unused, delivery.wants, delivery.returned});
@@ -306,6 +308,7 @@ void QueueHostActor::pump(Row& row) {
     active.gets.erase(got.token);
     if (auto get = gets_.extract(got.token)) {
       MessageGot reply;
+      if (got.run) count_delivered(row, *got.run);
       if (got.run) reply.runs.push_back(std::move(*got.run));
       reply.ready = got.ready;
       if (!active.queue.knows(get.mapped().key)) forget(row.id, get.mapped().key);

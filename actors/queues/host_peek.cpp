@@ -85,8 +85,10 @@ void QueueHostActor::remove_messages(const RemoveMessages& request, Promise<Queu
   for (const MessageRun& run : request.runs) {
     RecordView record;
     for (RunWalker walker(run); walker.next(record);)
-      removed += queue.take_out(run.priority, record.offset, record.value.value_or("").size()) ? 1 : 0;
+      removed +=
+          queue.take_out(run.priority, record.offset, record.value.value_or("").size(), request.are_rejected) ? 1 : 0;
   }
+  if (request.are_rejected) schedule_pump(*row);
   emptied(*row, removed, std::move(promise));
 }
 

@@ -166,6 +166,7 @@ void QueueHostActor::append(const std::shared_ptr<PublishJob>& job, Journal& jou
     for (std::size_t i = 0; i < targets.size(); ++i) {
       Row& row = *rows[from + i];
       row.active->queue.arrived(priority_of(targets[i].partition), batch, targets[i].base_offset, count, bytes);
+      count_traffic(row, QueueTraffic::Event::published, count);
       if (row.queue.settings.max_length_bytes) mark_dirty(row);  // how many bytes are ready is part of the state
       if (durability == Durability::memory) {
         row.unstored_bytes += batch.size();

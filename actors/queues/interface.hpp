@@ -19,6 +19,7 @@
 #include <string_view>
 #include <vector>
 
+#include "actors/queues/traffic.hpp"
 #include "model/bytes.hpp"
 #include "model/ids.hpp"
 #include "model/types.hpp"
@@ -143,6 +144,7 @@ struct QueueDescription {
   std::uint64_t exclusive_to = 0;
   std::uint64_t ready = 0, unacknowledged = 0, consumers = 0;
   std::uint64_t bytes = 0;  ///< of ready messages, approximately
+  QueueTraffic::Figures traffic = {};
 };
 struct QueuesDescribed {
   std::vector<QueueDescription> queues;    ///< unknown ones are left out
@@ -324,6 +326,7 @@ struct QueuePeeked {
 struct RemoveMessages {
   QueueId queue;
   std::vector<MessageRun> runs;  ///< as they were peeked at
+  bool are_rejected = false;     ///< They become dead letters, if the queue has a place for those.
 };
 
 // -- what a protocol does for its queues ------------------------------------------------------------------------------

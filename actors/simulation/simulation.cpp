@@ -67,6 +67,7 @@ class Run {
     if (stage_.scenario.compacted.contains(next->first))
       topic.emplace_back("config", Json::Object{{"cleanup.policy", "compact"},
                                                 {"min.cleanable.dirty.ratio", "0.01"},
+                                                {"segment.ms", "1"},
                                                 {"delete.retention.ms", kTombstonesStayMs}});
     if (stage_.scenario.in_memory.contains(next->first))
       topic.emplace_back("config", Json::Object{{"durability", "memory"}});

@@ -416,7 +416,7 @@ class Bridge : public Pinned<TopicBridge::base> {
       const Timestamp arrived = time_in_queue(publication, now);
       const auto headers = encoder_.headers_in_queue(publication, arrived);
       ForeignProperties seen(arrived);
-      if (by_headers)
+      if (by_headers || vhost->has_subscription_filters())
         for (const HeaderView& one : headers) seen.add(one);
       // Wildcards pass these by [MQTT-4.7.2-1], and bindings are allowed with that in mind.
       const bool is_reserved = key->starts_with('$');
@@ -425,11 +425,13 @@ class Bridge : public Pinned<TopicBridge::base> {
         flush_queues();
         return static_cast<std::size_t>(&each - deliveries.data());
       }
-      for (const QueueNumber number : vhost->topology().route(*exchange, routed).queues) {
+      for (const QueueNumber number : find_queues(*vhost, *exchange, routed, publication.payload.view())) {
         const QueuePlace& place = vhost->place(number);
         // A stream has what its topic has: it would be there twice.
         const TopicRef own =
-            place.type == QueueType::stream ? services_.directory.find(vhost->topology().queue_name(number)) : nullptr;
+            place.type == QueueType::stream
+                ? services_.directory.find(stream_topic(default_vhost, vhost->topology().queue_name(number)))
+                : nullptr;
         const bool there = own && own->id == publication.stored_in;
         if (place.exclusive_to != bridge_owner && !there) next.push_back(place);
       }
@@ -446,6 +448,16 @@ class Bridge : public Pinned<TopicBridge::base> {
     }
     flush_queues();
     return deliveries.size();
+  }
+
+  std::span<const QueueNumber> find_queues(VhostView& vhost, ExchangeNumber exchange, const Publication& message,
+                                           std::string_view payload) {
+    const auto queues = vhost.topology().route(exchange, message).queues;
+    if (!vhost.has_subscription_filters()) return queues;
+    ByteWriter properties;
+    encode_properties(properties, message.properties);
+    return services_.subscription_matcher.select(
+        services_, vhost, queues, {bridge_exchange, message.routing_key, properties.view(), {}, {&payload, 1}});
   }
 
   void publish(Bytes batch, const std::vector<QueuePlace>& targets, bool persistent,

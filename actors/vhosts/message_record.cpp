@@ -9,6 +9,7 @@
 #include "actors/vhosts/interval.hpp"
 #include "actors/vhosts/topic_names.hpp"
 #include "codecs/amqp10/amendment.hpp"
+#include "persistence/queue/message_reader.hpp"
 
 namespace braid::amqp {
 
@@ -51,13 +52,14 @@ void append_own_header(std::string& to, const MessageRecordEncoder::Publish& pub
 bool MessageRecordEncoder::add(BatchBuilder& batch, Timestamp arrived, const Publish& publish) {
   own_.clear();
   append_own_header(own_, publish);
-  std::array<HeaderView, 5> headers;
+  std::array<HeaderView, 6> headers;
   std::size_t count = 0;
   headers[count++] = {header::amqp, own_};
   if (!publish.expiration.empty()) headers[count++] = {header::expiration, publish.expiration};
   if (!publish.bcc.empty()) headers[count++] = {header::bcc, publish.bcc.encoded()};
   if (!publish.envelope.empty()) headers[count++] = {header::amqp10, publish.envelope};
   if (!publish.own_stream.empty()) headers[count++] = {header::own_stream, publish.own_stream};
+  if (!publish.group.empty()) headers[count++] = {kGroupHeader, publish.group};
   return batch.add_pieces(arrived, publish.routing_key, publish.body, std::span(headers).first(count));
 }
 
@@ -85,6 +87,8 @@ void MessageRecordReader::read(const RecordView& record, MessageRecord& message)
       message.bcc = Array(value);
     } else if (one.key == header::own_stream) {
       message.own_stream = value;
+    } else if (one.key == kGroupHeader) {
+      message.group = value;
     }
   }
   if (!own) topic_name = message.routing_key.find('/') != std::string_view::npos;

@@ -8,6 +8,7 @@
 //   braid.expiration  milliseconds, decimal; only when the message has an expiration
 //   braid.bcc         the fields of the "BCC" array, which readers must not see; only when there was one
 //   braid.amqp10      of a message that came by AMQP 1.0, its envelope (codecs/amqp10/message.hpp)
+//   braid.group       the message group, whose messages all go to one consumer; in queues only
 //   braid.own-stream  a stream that is to get it by way of amq.topic's own queue (bridge_interface.hpp); in queues only
 //
 // so a message costs no conversion on its way through a queue. A record that another protocol wrote has no such header:
@@ -27,6 +28,10 @@
 
 namespace braid::amqp {
 
+/// The destination of delayed messages that are routed already. No exchange can have this name. While such a message
+/// waits, its `bcc` has the names of its queues, after its remaining time to live if it has one.
+inline constexpr std::string_view scheduled_destination = "amq.scheduled";
+
 /// Adds messages to batches; keeps its scratch memory from message to message.
 class MessageRecordEncoder {
  public:
@@ -41,6 +46,7 @@ class MessageRecordEncoder {
     std::string_view envelope = {};               ///< of AMQP 1.0
     std::uint8_t doublings = 0;                   ///< of a dead letter (dead_letters/copies.hpp), below 64
     std::string_view own_stream = {};             ///< Routed::left_out
+    std::string_view group = {};
   };
   /// False when the batch is full (BatchBuilder::add). The one copy of the body.
   bool add(BatchBuilder& batch, Timestamp arrived, const Publish& publish);
@@ -55,7 +61,7 @@ struct MessageRecord {
   std::string_view properties;  ///< flags and properties: what encode_content takes
   std::string_view body;        ///< RunWalker::share makes a slice of it
   std::string_view envelope;    ///< of AMQP 1.0; whoever passes the message on, passes this on
-  std::string_view own_stream;
+  std::string_view own_stream, group;
   Array bcc;
   bool dead_lettered = false;
   std::uint8_t doublings = 0;

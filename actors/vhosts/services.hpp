@@ -5,6 +5,7 @@
 
 #include "actors/routing/services.hpp"
 #include "actors/vhosts/definitions/interface.hpp"
+#include "actors/vhosts/subscription_filter.hpp"
 
 namespace braid {
 
@@ -15,6 +16,7 @@ struct VhostServices : virtual RoutingServices {
 
   amqp::VhostDirectory amqp{loop.random()};  ///< kept by the actor below and its replica on this loop
   amqp::DefinitionsActor amqp_definitions;
+  amqp::SubscriptionMatcher subscription_matcher;
 };
 
 }  // namespace braid

@@ -196,7 +196,7 @@ std::vector<Command> CommandRows::make() const {
        "braid policy set limits --pattern '^jobs' --define max-length=100000 --define overflow=reject-publish",
        with(asking, {{"--pattern PATTERN", "A regular expression that selects queues or exchanges by name", needed},
                      {"--define NAME=VALUE...", "A policy key and its value, as in RabbitMQ", needed},
-                     {"--apply-to WHAT", "queues, classic_queues, quorum_queues, exchanges or all (default)"},
+                     {"--apply-to WHAT", "queues, classic_queues, quorum_queues, streams, exchanges or all (default)"},
                      {"--priority N", "The matching policy with the highest priority applies (default 0)"},
                      of_operator,
                      vhost})},

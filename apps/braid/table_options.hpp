@@ -58,9 +58,11 @@ struct SharedOptions {
   const Options destroying = with(asking, {{"-y, --yes", "Do not ask for confirmation"}});
   const Options waiting = with(destroying, {{"--no-wait", "Start the operation without waiting for it"},
                                             {"--timeout DURATION", "How long to wait (default 5m)"}});
-  const Options sending = with(asking, {{"-H, --header NAME=VALUE...", "A header for all messages"},
-                                        {"--file FILE", "Send the whole file as one value; - is standard input"},
-                                        address});
+  const Options sending =
+      with(asking, {{"-H, --header NAME=VALUE...", "A header for all messages"},
+                    {"--file FILE", "Send the whole file as one value; - is standard input"},
+                    {"--raw", "Keep a byte order mark and carriage returns in the lines of standard input"},
+                    address});
   const Options showing =
       with(asking, {format,
                     {"--filter CONDITION...", "Only messages that match this SQL condition, such as 'payload.t > 30'"},

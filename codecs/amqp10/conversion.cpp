@@ -5,6 +5,7 @@
 #include <set>
 
 #include "codecs/amqp10/address.hpp"
+#include "codecs/amqp10/deaths.hpp"
 #include "model/utf8.hpp"
 
 namespace braid::amqp10 {
@@ -19,6 +20,7 @@ using amqp::PropertyFlag;
 constexpr std::string_view kEncodedBody = "amqp-1.0";
 /// Where RabbitMQ puts the property `type`, for which 1.0 has no field.
 constexpr std::string_view kTypeAnnotation = "x-basic-type";
+constexpr std::string_view kCountAnnotation = "x-delivery-count";
 
 std::string uuid_text(std::string_view bytes) {
   constexpr std::string_view digits = "0123456789abcdef";
@@ -216,20 +218,28 @@ Header header_of(const amqp::BasicProperties& properties) {
 void write_annotations(Writer& to, const Outgoing& message, const Envelope* envelope,
                        const std::vector<amqp::Field>& fields, std::string_view type) {
   const auto map = to.descriptor(Descriptor::message_annotations).open_map();
+  const bool has_count = message.annotates_count && message.delivery_count > 0;
+  const auto is_replaced = [has_count](std::string_view name) {
+    return is_said_by_broker(name) || (has_count && name == kCountAnnotation);
+  };
   for (Items items(envelope ? envelope->head.annotations : Value()); !items.empty();) {
     const Value key = items.next(), value = items.next();
-    if (!is_said_by_broker(key.text()) && !(message.was_dead_lettered && tells_of_death(key.text())))
+    if (!is_replaced(key.text()) && !(message.was_dead_lettered && tells_of_death(key.text())))
       to.encoded(key.encoded()).encoded(value.encoded());
   }
   const bool says_type = !envelope && !type.empty();
   if (says_type) to.symbol(kTypeAnnotation).text_or_binary(type);
   for (const amqp::Field& field : fields) {
     if (says_type && field.name == kTypeAnnotation) continue;
+    if (message.was_dead_lettered && field.name == deaths_annotation) continue;
+    if (message.was_dead_lettered && field.name == "x-death" && field.value.type() == FieldType::array)
+      write_deaths(to.symbol(deaths_annotation), field.value.as_array(), message.arrived_ms);
     if (envelope ? tells_of_death(field.name)
-                 : field.name.starts_with("x-") && !is_said_by_broker(field.name) && is_utf8(field.name))
+                 : field.name.starts_with("x-") && !is_replaced(field.name) && is_utf8(field.name))
       write_field(to.symbol(field.name), field.value);
   }
   to.symbol("x-exchange").text_or_binary(message.exchange).symbol("x-routing-key").text_or_binary(message.routing_key);
+  if (has_count) to.symbol(kCountAnnotation).integer(message.delivery_count);
   if (message.stream_offset) to.symbol("x-stream-offset").integer(*message.stream_offset);
   to.close(map);
 }
@@ -285,7 +295,8 @@ bool is_said_by_broker(std::string_view annotation) {
 }
 
 bool tells_of_death(std::string_view name) {
-  return name == "x-death" || name.starts_with("x-first-death-") || name.starts_with("x-last-death-");
+  return name == "x-death" || name.starts_with("x-first-death-") || name.starts_with("x-last-death-") ||
+         name == deaths_annotation;
 }
 
 void put_entries(amqp::TableWriter& to, const Value& map) {
@@ -387,7 +398,7 @@ Written write_before_payload(ByteWriter& out, const Outgoing& message) {
     properties = {};
   Header header = has_envelope ? envelope.head.header : header_of(properties);
   if (message.was_dead_lettered) header.ttl_ms.reset();
-  header.first_acquirer = message.first_acquirer;
+  header.first_acquirer = message.first_acquirer && !message.was_dead_lettered;
   header.delivery_count = message.delivery_count;
   const std::size_t begin = out.size();
   const std::vector<amqp::Field> fields = first_of_each_name(properties.headers);

@@ -54,6 +54,8 @@ struct Outgoing {
   bool was_dead_lettered = false, first_acquirer = false;
   std::uint32_t delivery_count = 0;
   std::optional<std::int64_t> stream_offset = {};
+  bool annotates_count = false;  ///< A count above 0 is repeated in `x-delivery-count`, as quorum queues do.
+  std::int64_t arrived_ms = 0;   ///< When it entered its queue. For a dead letter that is the time of its last death.
 };
 struct Written {
   std::size_t head_bytes = 0;  ///< of what was written, whole sections before the body

@@ -1,6 +1,7 @@
 // Braid, Apache-2.0.
 #include "codecs/amqp10/filters.hpp"
 
+#include <utility>
 #include <vector>
 
 #include "codecs/amqp10/writer.hpp"
@@ -80,6 +81,9 @@ std::optional<std::string> add_filter(Filters& to, const Value& filter, const Va
     case Descriptor::stream_offset:
       to.stream_offset = value;
       return "";
+    case Descriptor::no_local_filter:
+      if (!std::exchange(to.no_local, true)) ++to.number;
+      return "";
     case Descriptor::stream_match_unfiltered:
       return "";
     default:
@@ -97,9 +101,6 @@ Result<Filters, Error> parse_filters(const Value& set) {
   std::size_t count = 0;
   for (Items items(set); !items.empty();) {
     const Value name = items.next(), filter = items.next();
-    // JMS clients do not look whether it is in force.
-    if (filter.descriptor() == Descriptor::no_local_filter)
-      return Unexpected{Error{condition::not_implemented, "no-local is not supported"}};
     const auto problem = count < kMostFilters ? add_filter(filters, filter, set) : "there are more than 16";
     if (!problem) continue;
     if (!problem->empty())

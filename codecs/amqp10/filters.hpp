@@ -14,6 +14,7 @@ struct Filters {
   Value stream_offset;       ///< shows the filter set; null: none
   std::string in_force;      ///< a map, encoded; empty: none
   std::uint64_t number = 0;  ///< a hash of these, whatever their names and order
+  bool no_local = false;
 };
 
 /// `set` is a well-formed map, or null.

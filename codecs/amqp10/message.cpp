@@ -114,6 +114,15 @@ std::optional<Error> decode_message(std::string_view encoded, Message& into) {
   return decode_sections(encoded, max_envelope_bytes, into);
 }
 
+std::optional<Error> decode_request(std::string_view encoded, Message& into) {
+  std::string_view rest = encoded;
+  const Value first = Value::take(rest);
+  if (first.descriptor() != Descriptor::value || rest.empty()) return decode_message(encoded, into);
+  if (auto error = decode_message(rest, into)) return error;
+  if (into.body.empty()) into.body = into.payload = first.encoded();
+  return {};
+}
+
 std::optional<Error> decode_own_head(std::string_view encoded, Message& into) {
   return decode_sections(encoded, encoded.size(), into);
 }

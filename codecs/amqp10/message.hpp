@@ -70,6 +70,8 @@ struct Message {
 
 /// What is inside of a body is not looked at. Delivery annotations are for this hop, and end here.
 std::optional<Error> decode_message(std::string_view encoded, Message& into);
+/// Decodes a request to a service. Its body may come first, which is how RabbitMQ's Python client sends an empty one.
+std::optional<Error> decode_request(std::string_view encoded, Message& into);
 /// Of a head that the broker has written, for a filter to look at. It may be larger than one that is taken: other
 /// protocols allow more, and annotations are added.
 std::optional<Error> decode_own_head(std::string_view encoded, Message& into);

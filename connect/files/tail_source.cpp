@@ -13,6 +13,7 @@
 #include "connect/files/folder.hpp"
 #include "connect/http/client.hpp"
 #include "model/crc32c.hpp"
+#include "model/utf8.hpp"
 
 namespace braid::connect::files {
 namespace {
@@ -158,8 +159,10 @@ class TailSource final : public Source {
       const std::size_t end = line.find('\n');
       if (end == line.npos && line.size() <= kLongestLine && !has_ended) break;
       line = line.substr(0, std::min(end, kLongestLine));
+      const bool is_first = at == 0 && tail.mark.offset == 0;
       at += line.size() + (end != line.npos);
-      if (line.ends_with('\r')) line.remove_suffix(1);
+      if (is_first && !is_raw_) line = without_byte_order_mark(line);
+      if (!is_raw_ && line.ends_with('\r')) line.remove_suffix(1);
       if (!line.empty()) items.push_back({.topic = tail.name, .key = tail.name, .value = std::string(line)});
     }
     if (at == 0) return 0;
@@ -169,6 +172,7 @@ class TailSource final : public Source {
   }
 
   const Task& task_;
+  const bool is_raw_ = task_.options.flag("raw");
   const std::vector<std::string_view> levels_;
   std::vector<Mark> marks_;  ///< of the position, until the first look has ended
   std::vector<Tail> tails_;  ///< the oldest first
@@ -192,7 +196,9 @@ const Driver& tail_driver() {
   static constexpr Option kOptions[] = {
       kDirectoryOption,
       {"files", Option::Kind::text, nullptr, "The files in that directory, with wildcards, such as `*/access.log`."},
-      {"start", Option::Kind::choice, "beginning", "Where to start in the files that already exist.", "beginning end"}};
+      {"start", Option::Kind::choice, "beginning", "Where to start in the files that already exist.", "beginning end"},
+      {"raw", Option::Kind::flag, "false",
+       "Keeps a file's byte order mark, and the carriage return at the end of a line."}};
   static constexpr Driver kDriver{
       .family = "Files",
       .about = "The lines of files that grow",

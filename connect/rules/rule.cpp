@@ -5,6 +5,7 @@
 #include <set>
 
 #include "config/suggest.hpp"
+#include "config/yaml_boolean.hpp"
 #include "connect/driver/inbox.hpp"
 #include "model/decimal.hpp"
 #include "model/names.hpp"
@@ -62,7 +63,7 @@ class RuleReader {
     if (const YamlNode* it = member_named(*root, "about")) rule.about = scalar(*it);
     if (const YamlNode* it = member_named(*root, "tenant"); it && !is_valid_tenant(rule.tenant = scalar(*it)))
       fail(*it, "a tenant must be 1 to 64 letters, digits and '-'");
-    if (const YamlNode* it = member_named(*root, "enabled")) rule.enabled = is_second(*it, "false", "true");
+    if (const YamlNode* it = member_named(*root, "enabled")) rule.enabled = flag(*it);
     if (const YamlNode* it = member_named(*root, "on_failure"))
       rule.refuses_on_failure = is_second(*it, "pass", "refuse");
     names_ = rule.statement.names();
@@ -100,7 +101,7 @@ class RuleReader {
     if (made.kind != Action::Kind::publish) made.key = pattern_or("key", "${key}");
     made.passes_key = made.key && !member_named(how, "key");
     if (const YamlNode* it = member_named(how, "headers")) made.headers = headers(*it, false);
-    if (const YamlNode* it = member_named(how, "retain")) made.retain = is_second(*it, "false", "true");
+    if (const YamlNode* it = member_named(how, "retain")) made.retain = flag(*it);
     return made;
   }
 
@@ -147,7 +148,7 @@ class RuleReader {
     RuleTest made{lines_before_ + node.line, written_message(message)};
     if (const YamlNode* it = member_named(node, "rows")) list(node, "rows"), made.rows = *it;
     if (const YamlNode* it = member_named(node, "actions")) list(node, "actions"), made.actions = *it;
-    if (const YamlNode* it = member_named(node, "fails")) made.fails = is_second(*it, "false", "true");
+    if (const YamlNode* it = member_named(node, "fails")) made.fails = flag(*it);
     if (!made.rows && !made.actions && !made.fails) fail(node, "expected 'rows', 'actions' or 'fails: true'");
     return made;
   }
@@ -175,6 +176,11 @@ class RuleReader {
   const std::string& scalar(const YamlNode& node) const {
     if (node.kind != Is::scalar) fail(node, "expected a string; quote it if it contains '{', ':' or '#'");
     return node.text;
+  }
+  bool flag(const YamlNode& node) const {
+    const auto value = parse_yaml_boolean(node.text);
+    if (!value) fail(node, "expected false or true");
+    return *value;
   }
   bool is_second(const YamlNode& node, const std::string& first, const std::string& second) const {
     if (node.text != first && node.text != second) fail(node, "expected " + first + " or " + second);

@@ -10,6 +10,7 @@
 #include "codecs/mqtt/topic.hpp"
 #include "config/suggest.hpp"
 #include "config/units.hpp"
+#include "config/yaml_boolean.hpp"
 #include "connect/driver/inbox.hpp"
 #include "connect/values/conversion.hpp"
 #include "model/names.hpp"
@@ -207,7 +208,8 @@ class Filling {
     if (option->kind <= Is::secret) return;
     if (option->kind == Is::pattern) return check_pattern(name, text);
     if (option->kind == Is::choice && std::ranges::count(split_list(option->choices, ' '), text) != 0) return;
-    if (option->kind == Is::flag && (text == "true" || text == "false")) return void(text = text == "true" ? "1" : "0");
+    if (const auto flag = parse_yaml_boolean(text); flag && option->kind == Is::flag)
+      return void(text = *flag ? "1" : "0");
     if (option->kind == Is::integer) number = parse_integer(text);
     if (option->kind == Is::duration) number = parse_duration_ms(text);
     if (option->kind == Is::size) number = parse_size_bytes(text);

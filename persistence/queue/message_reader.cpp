@@ -5,22 +5,28 @@
 #include <charconv>
 
 #include "model/batch_builder.hpp"
+#include "model/crc32c.hpp"
 #include "model/record_batch.hpp"
 
 namespace braid {
 namespace {
 
-std::int64_t expiration_of(const RawRecord& record) {
+/// Groups share buckets, so that a queue's memory does not grow with their number.
+constexpr std::uint32_t kGroupBuckets = 1024;
+
+void read_queue_headers(const RawRecord& record, MessageReader::Message& message) {
   HeaderReader headers(record.header_bytes, record.header_count);
   HeaderView header;
   while (headers.next(header)) {
-    if (header.key != kExpirationHeader || !header.value) continue;
+    if (!header.value) continue;
+    if (header.key == kGroupHeader)
+      message.group = static_cast<std::uint16_t>(1 + crc32c(*header.value) % kGroupBuckets);
+    if (header.key != kExpirationHeader || message.expiration_ms != MessageReader::kNever) continue;
     std::int64_t value = 0;
     const char* end = header.value->data() + header.value->size();
     const auto parsed = std::from_chars(header.value->data(), end, value);
-    if (parsed.ec == std::errc() && parsed.ptr == end && value >= 0) return value;
+    if (parsed.ec == std::errc() && parsed.ptr == end && value >= 0) message.expiration_ms = value;
   }
-  return MessageReader::kNever;
 }
 
 }  // namespace
@@ -67,7 +73,9 @@ bool MessageReader::step(Message& message) {
   message.end = static_cast<std::uint32_t>(loaded.bytes.size() - cursor.remaining());
   message.bytes = record.value ? static_cast<std::uint32_t>(record.value->size()) : 0;
   message.arrived = Timestamp(loaded.timestamp.value + record.timestamp_delta);
-  message.expiration_ms = record.header_count == 0 ? kNever : expiration_of(record);
+  message.expiration_ms = kNever;
+  message.group = 0;
+  if (record.header_count > 0) read_queue_headers(record, message);
   position_ = message.end;
   at_ = Offset(at_.value + 1);
   return true;

@@ -16,6 +16,8 @@ namespace braid {
 
 /// The header of a record that says after how many milliseconds it expires, in decimal.
 inline constexpr std::string_view kExpirationHeader = "braid.expiration";
+/// The header of a record that names its message group.
+inline constexpr std::string_view kGroupHeader = "braid.group";
 
 class MessageReader {
  public:
@@ -23,6 +25,7 @@ class MessageReader {
   struct Message {
     std::uint32_t begin = 0, end = 0;  ///< of its record, in the batch's bytes
     std::uint32_t bytes = 0;           ///< of its body
+    std::uint16_t group = 0;           ///< The bucket of its message group, from 1. It is 0 without a group.
     Timestamp arrived;
     std::int64_t expiration_ms = kNever;  ///< from its arrival
   };

@@ -115,7 +115,7 @@ std::uint32_t Queue::room(std::span<const std::uint32_t> sizes, bool may_drop) c
   std::uint64_t credit = 0, window = 0;
   for (const auto& [priority, line] : waiting_)
     for (const Holder number : line) {
-      if (settings_.overflow == Overflow::drop_head || credit >= ready() + count) break;
+      if (settings_.overflow == Overflow::drop_head || waits_for_group_ || credit >= ready() + count) break;
       const Consumer& it = holders_[number];
       credit += it.settings.granted || it.settings.on_demand ? std::min<std::uint64_t>(it.credit, UINT32_MAX)
                 : it.settings.no_ack || it.settings.prefetch == 0

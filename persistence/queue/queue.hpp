@@ -161,8 +161,8 @@ class Queue {
   Offset first_ready(std::uint8_t priority, Offset from) const;
   /// Fills in whether a ready message was delivered before, how often it came back, and with what amendment.
   void tell_past(MessageRun& one) const;
-  /// One that is ready leaves, as if it was acknowledged; `bytes` of its body. False when it is not ready.
-  bool take_out(std::uint8_t priority, Offset offset, std::uint64_t bytes);
+  /// One that is ready leaves, as if it was acknowledged or rejected; `bytes` of its body. False when it is not ready.
+  bool take_out(std::uint8_t priority, Offset offset, std::uint64_t bytes, bool is_rejected = false);
   /// One that is ready is held by a consumer that selects, and `one` says its past. False when it is not to be had.
   bool claim(const ConsumerKey& key, MessageRun& one);
 
@@ -314,6 +314,11 @@ class Queue {
   bool recall_dead();
   void serve_gets(QueueOutput& out);
   void serve_consumers(QueueOutput& out);
+  using Lines = std::map<std::int32_t, std::list<Holder>, std::greater<>>;
+  /// Returns the bytes that it has delivered.
+  std::uint64_t serve_first_of(Lines::iterator line, Head& head, QueueOutput& out);
+  /// Returns null if the group's messages have to wait for their consumer.
+  Consumer* choose_for_group(std::uint16_t group);
   void tell_on_demand(QueueOutput& out);
   void tell_selecting(Consumer& consumer, QueueOutput& out);
   QueueOutput::Delivery& delivery_to(Consumer& consumer, QueueOutput& out);
@@ -354,8 +359,10 @@ class Queue {
   std::vector<Consumer> holders_;  ///< by Holder; the first ones are the queue itself
   std::vector<Holder> free_;
   std::unordered_map<ConsumerKey, Holder, KeyHash> by_key_;
-  std::map<std::int32_t, std::list<Holder>, std::greater<>> waiting_;  ///< with credit, by priority, in turn
-  std::vector<Holder> on_demand_;                                      ///< and those that select, or drain
+  std::map<std::uint16_t, Holder> groups_;   ///< The consumer of each bucket of message groups.
+  bool waits_for_group_ = false;             ///< The head belongs to a consumer that cannot take it now.
+  Lines waiting_;                            ///< with credit, by priority, in turn
+  std::vector<Holder> on_demand_;            ///< and those that select, or drain
   std::uint64_t readied_ = 1, returns_ = 1;  ///< grow when something becomes ready; when it does so again
   std::size_t subscribed_ = 0;
   std::uint64_t subscriptions_ = 0;

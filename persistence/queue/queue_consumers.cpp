@@ -136,6 +136,21 @@ void Queue::delist(Consumer& consumer) {
   if (at->second.empty()) waiting_.erase(at);
 }
 
+/// A group moves on when its consumer has no credit and holds nothing: then an idle consumer stalls nobody, and still
+/// no two consumers work on one group at a time.
+Queue::Consumer* Queue::choose_for_group(std::uint16_t group) {
+  const auto assigned = groups_.find(group);
+  if (assigned != groups_.end()) {
+    Consumer& owner = holders_[assigned->second];
+    if (can_take(owner)) return &owner;
+    if (owner.held > 0) return nullptr;
+  }
+  for (const auto& [priority, line] : waiting_)
+    for (const Holder number : line)
+      if (can_take(holders_[number])) return &holders_[groups_[group] = number];
+  return nullptr;
+}
+
 void Queue::stop(const ConsumerKey& key, bool requeue, bool counted) {
   Consumer* consumer = find_consumer(key);
   if (!consumer) return;
@@ -145,6 +160,7 @@ void Queue::stop(const ConsumerKey& key, bool requeue, bool counted) {
     if (exclusive_ == consumer->number) exclusive_ = 0;
     delist(*consumer);
     std::erase(on_demand_, consumer->number);
+    std::erase_if(groups_, [consumer](const auto& group) { return group.second == consumer->number; });
   }
   if (requeue) {
     std::erase_if(gets_, [&](const Get& get) {

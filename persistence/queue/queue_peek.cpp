@@ -17,9 +17,17 @@ void Queue::tell_past(MessageRun& one) const {
   one.amendment = level.amendments.of(one.first);
 }
 
-bool Queue::take_out(std::uint8_t priority, Offset offset, std::uint64_t bytes) {
+bool Queue::take_out(std::uint8_t priority, Offset offset, std::uint64_t bytes, bool is_rejected) {
   Level* level = find_level(priority);
-  if (!level || !level->cursor.take_out(offset)) return false;
+  if (!level) return false;
+  if (is_rejected && settings_.dead_letter) {
+    if (offset >= level->cursor.end() || level->cursor.first_ready(offset) != offset) return false;
+    level->cursor.hold(offset, dead_holder(DeadReason::rejected), static_cast<std::uint32_t>(bytes));
+    level->held_bytes += bytes;
+    add_dead(*level, offset, DeadReason::rejected);
+  } else if (!level->cursor.take_out(offset)) {
+    return false;
+  }
   remove_ready(*level, level->is_counted(offset) ? bytes : 0);
   return true;
 }

@@ -40,7 +40,7 @@ void Queue::pump(Timestamp now, QueueOutput& out) {
   serve_consumers(out);
   if (!on_demand_.empty()) tell_on_demand(out);
   // What somebody waits for is not too much.
-  if (gets_.empty() && (waiting_.empty() || ready() == 0)) drop_over_limit(out);
+  if (gets_.empty() && (waiting_.empty() || ready() == 0 || waits_for_group_)) drop_over_limit(out);
   for (auto& each : levels_)
     if (each) each->arrived_from = Offset(INT64_MAX);
   if (!out.again) watch_head(out);
@@ -257,7 +257,7 @@ MessageRun Queue::take(Head& head, std::uint32_t messages, std::uint64_t bytes, 
   for (std::int64_t at = first.value; at < behind; ++at) {
     if (at > first.value) {
       if (taken >= bytes || reader.find(Offset(at), message) != MessageReader::Look::found ||
-          is_expired(level, Offset(at), message))
+          message.group != head.message.group || is_expired(level, Offset(at), message))
         break;
     }
     end = message.end;
@@ -316,6 +316,7 @@ std::uint32_t Queue::share(const Consumer& consumer) const {
 
 void Queue::serve_consumers(QueueOutput& out) {
   std::uint64_t sent = 0;
+  waits_for_group_ = false;
   while (!waiting_.empty()) {
     if (work_ >= portion(kPumpMessages) || sent >= kPumpBytes) {
       out.again = true;
@@ -323,26 +324,40 @@ void Queue::serve_consumers(QueueOutput& out) {
     }
     Head head;
     if (look(head, out) != Look::found) return;
-    auto ring = waiting_.begin();
-    Consumer& consumer = holders_[ring->second.front()];
-    ring->second.pop_front();
-    consumer.enlisted = false;
-    if (can_take(consumer)) {
-      std::uint64_t taken = 0;
-      MessageRun run = take(head, share(consumer), static_cast<std::uint64_t>(consumer.window), consumer.number,
-                            consumer.settings.no_ack, taken);
-      sent += taken;
-      if (!consumer.settings.no_ack) consumer.held += run.count;
-      if (consumer.settings.granted || consumer.settings.on_demand) consumer.credit -= run.count;
-      consumer.window -= static_cast<std::int64_t>(taken);
-      auto& delivery = delivery_to(consumer, out);
-      delivery.messages += run.count;
-      delivery.bytes += taken;
-      delivery.runs.push_back(std::move(run));
-      enlist(consumer);
+    if (head.message.group != 0) [[unlikely]] {
+      Consumer* owner = choose_for_group(head.message.group);
+      waits_for_group_ = !owner;
+      if (!owner) return;
+      // Its place in line moves to the front, and the line of its priority is the one that is served.
+      enlist(*owner);
+      const auto line = waiting_.find(owner->settings.priority);
+      line->second.splice(line->second.begin(), line->second, owner->in_line);
+      sent += serve_first_of(line, head, out);
+      continue;
     }
-    if (ring->second.empty()) waiting_.erase(ring);
+    sent += serve_first_of(waiting_.begin(), head, out);
   }
+}
+
+std::uint64_t Queue::serve_first_of(Lines::iterator line, Head& head, QueueOutput& out) {
+  Consumer& consumer = holders_[line->second.front()];
+  line->second.pop_front();
+  consumer.enlisted = false;
+  std::uint64_t taken = 0;
+  if (can_take(consumer)) {
+    MessageRun run = take(head, share(consumer), static_cast<std::uint64_t>(consumer.window), consumer.number,
+                          consumer.settings.no_ack, taken);
+    if (!consumer.settings.no_ack) consumer.held += run.count;
+    if (consumer.settings.granted || consumer.settings.on_demand) consumer.credit -= run.count;
+    consumer.window -= static_cast<std::int64_t>(taken);
+    auto& delivery = delivery_to(consumer, out);
+    delivery.messages += run.count;
+    delivery.bytes += taken;
+    delivery.runs.push_back(std::move(run));
+    enlist(consumer);
+  }
+  if (line->second.empty()) waiting_.erase(line);
+  return taken;
 }
 
 /// Credit of theirs is shared with other queues: what is of no use here goes back, and is asked for when it is.
@@ -354,7 +369,8 @@ void Queue::tell_on_demand(QueueOutput& out) {
       continue;
     }
     const bool drains = !consumer.settings.on_demand;  // and waits for its window
-    const bool finds = ready() > 0 && (is_open(consumer) || (drains && consumer.window <= 0));
+    const bool is_blocked = waits_for_group_ && is_open(consumer);
+    const bool finds = ready() > 0 && !is_blocked && (is_open(consumer) || (drains && consumer.window <= 0));
     if (consumer.credit > 0 && !finds) {
       delivery_to(consumer, out).unused = static_cast<std::uint32_t>(std::exchange(consumer.credit, 0));
       delist(consumer);

@@ -97,19 +97,53 @@ LogicalType time_type_of(const Json& given, std::string_view base) {
   return LogicalType::none;
 }
 
+/// Avro's library for Java accepts comments of both C++ kinds. They become blanks, so that an error keeps its position.
+Json parse_with_comments(std::string_view given) {
+  std::string text(given);
+  bool is_in_string = false;
+  for (std::size_t i = 0; i < text.size(); ++i) {
+    if (is_in_string && text[i] == '\\')
+      ++i;
+    else if (text[i] == '"')
+      is_in_string = !is_in_string;
+    if (is_in_string || (text.compare(i, 2, "//") != 0 && text.compare(i, 2, "/*") != 0)) continue;
+    const bool is_block = text[i + 1] == '*';
+    const std::size_t close = is_block ? text.find("*/", i + 2) : text.find_first_of("\r\n", i);
+    if (is_block && close == std::string::npos) invalid("a comment is not closed");
+    for (const std::size_t end = is_block ? close + 2 : std::min(close, text.size()); i < end; ++i)
+      if (text[i] != '\n') text[i] = ' ';
+    --i;
+  }
+  return parse_schema_json(text);
+}
+
 class AvroSchema final : public Schema {
+  /// A named type as an import defines it, and the namespace around it there.
+  struct Definition {
+    const Json* given;
+    std::string around;
+  };
+  using Definitions = std::map<std::string, Definition>;
+
  public:
   AvroSchema(std::string_view text, std::span<const Import> imports, Work& work) {
     for (const Import& import : imports) {
-      read(parse_schema_json(import.text), "", spelled_, work);
+      read(imports_.emplace_back(parse_with_comments(import.text)), "", spelled_, work);
       defined_.clear();
     }
-    root_ = read(parse_schema_json(text), "", spelled_, work);
+    is_reading_imports_ = false;
+    root_ = read(parse_with_comments(text), "", spelled_, work);
+  }
+  /// Reads `spelled` anew, and defines each type of `imported` where it is first named.
+  AvroSchema(const Json& spelled, const Definitions& imported, Work& work)
+      : to_inline_(&imported), is_reading_imports_(false) {
+    root_ = read(spelled, "", spelled_, work);
   }
 
   const Type& root() const { return *root_; }
   std::string text() const override { return to_json(spelled_); }
   std::string normalized(Work&) const override { return to_json(sorted(spelled_)); }
+  std::string resolved(Work& work) const override { return AvroSchema(spelled_, imported_, work).text(); }
   Breaks breaks_reading(const Schema& writer, Work& work) const override {
     return compare(*static_cast<const AvroSchema&>(writer).root_, *root_, work);
   }
@@ -124,11 +158,28 @@ class AvroSchema final : public Schema {
 
   /// `space`: the namespace around it.
   const Type* read(const Json& given, const std::string& space, Json& spelled, Work& work) {
+    // The nesting of one text is bounded, but that of imports within imports is not.
+    constexpr int most_levels = 256;
+    if (++depth_ > most_levels) invalid("its references are nested too deeply to be written out");
+    const Type* type = read_type(given, space, spelled, work);
+    --depth_;
+    return type;
+  }
+
+  const Type* read_type(const Json& given, const std::string& space, Json& spelled, Work& work) {
     work.spend((given.get<std::string>() ? 10 : 50) + space.size() / 8);
-    if (const auto* name = given.get<std::string>()) return read_name(*name, space, spelled);
+    if (const auto* name = given.get<std::string>()) {
+      const Definition* imported = find_to_inline(*name, space);
+      return imported ? read_imported(*imported, space, spelled, work) : read_name(*name, space, spelled);
+    }
     if (const auto* branches = given.get<Json::Array>()) return read_union(*branches, space, spelled, work);
     if (!given.get<Json::Object>()) invalid(std::string(given.type_name()) + " is not a type");
     const auto& sort = needed<std::string>(given, "type", given.find("name") ? given.text("name") : "an object");
+    if (const Definition* imported = find_to_inline(sort, space)) return read_imported(*imported, space, spelled, work);
+    // An imported type may contain the definition of one that has been written out already.
+    if (to_inline_ && given.find("name") && (sort == "record" || sort == "error" || sort == "enum" || sort == "fixed"))
+      if (const std::string name = name_of(given, sort, space); named_.contains(name))
+        return read_name(name, space, spelled);
     Json::Object members{{"type", sort}};
     const Type* type = nullptr;
     if (sort == "record" || sort == "error" || sort == "enum" || sort == "fixed") {
@@ -152,6 +203,31 @@ class AvroSchema final : public Schema {
     add_the_rest(members, given, type->is_named() ? "namespace" : "type");
     spelled = members.size() == 1 ? std::move(members.front().second) : Json(std::move(members));
     return type;
+  }
+
+  const Definition* find_to_inline(const std::string& name, const std::string& space) const {
+    if (!to_inline_ || primitive_named(name)) return nullptr;
+    for (const std::string& each : {full_name(name, space), name}) {
+      if (named_.contains(each)) return nullptr;
+      if (const auto found = to_inline_->find(each); found != to_inline_->end()) return &found->second;
+    }
+    return nullptr;
+  }
+
+  const Type* read_imported(const Definition& imported, const std::string& space, Json& spelled, Work& work) {
+    work.spend(to_json(*imported.given).size());
+    Json::Object members = *imported.given->get<Json::Object>();
+    if (const Json* own = imported.given->find("namespace"); !own || !own->get<std::string>()) {
+      std::erase_if(members, [](const auto& member) { return member.first == "namespace"; });
+      members.emplace_back("namespace", imported.around);
+    }
+    return read(Json(std::move(members)), space, spelled, work);
+  }
+
+  static std::string name_of(const Json& given, const std::string& sort, const std::string& around) {
+    const Json* own_space = given.find("namespace");
+    return full_name(needed<std::string>(given, "name", sort),
+                     own_space && own_space->get<std::string>() ? *own_space->get<std::string>() : around);
   }
 
   const Type* read_name(const std::string& name, const std::string& space, Json& spelled) {
@@ -185,14 +261,13 @@ class AvroSchema final : public Schema {
   const Type* read_named(const Json& given, const std::string& sort, const std::string& around, Json::Object& spelled,
                          Work& work) {
     Type& type = make(sort == "enum" ? Sort::enumeration : sort == "fixed" ? Sort::fixed : Sort::record);
-    const Json* own_space = given.find("namespace");
-    type.name = full_name(needed<std::string>(given, "name", sort),
-                          own_space && own_space->get<std::string>() ? *own_space->get<std::string>() : around);
+    type.name = name_of(given, sort, around);
     check_name(type.short_name());
     if (primitive_named(type.name) || type.name.starts_with('.')) invalid(in_quotes(type.name) + " cannot be defined");
     // Two imports may well bring the same type.
     if (!defined_.insert(type.name).second) invalid(in_quotes(type.name) + " is defined twice");
     named_[type.name] = &type;
+    if (is_reading_imports_) imported_[type.name] = {&given, around};
     const std::string space = space_of(type);
     spelled.emplace_back("name", type.short_name());
     if (space != around) spelled.emplace_back("namespace", space);
@@ -249,6 +324,11 @@ class AvroSchema final : public Schema {
     return spelled;
   }
 
+  std::deque<Json> imports_;
+  Definitions imported_;
+  const Definitions* to_inline_ = nullptr;
+  bool is_reading_imports_ = true;
+  int depth_ = 0;
   std::deque<Type> types_;
   std::array<const Type*, static_cast<std::size_t>(Sort::record)> primitives_{};
   std::map<std::string, const Type*> named_;

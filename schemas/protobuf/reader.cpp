@@ -9,6 +9,7 @@
 #include <map>
 #include <utility>
 
+#include "model/utf8.hpp"
 #include "schemas/protobuf/protobuf.hpp"
 #include "security/crypto.hpp"
 
@@ -94,6 +95,7 @@ void weigh(const pb::Message& part, std::size_t scope_bytes, bool is_compiled, W
 bool read_file(std::string_view text, pb::FileDescriptorProto& file, Work& work) {
   // It would write to the standard error what it thinks of a client's schema.
   [[maybe_unused]] static auto* const before = pb::SetLogHandler(nullptr);
+  text = without_byte_order_mark(text);
   const auto compiled = security::from_base64(text);
   if (compiled) {
     if (!file.ParseFromString(*compiled)) invalid("it is neither a .proto file nor a descriptor in base64");

@@ -205,8 +205,9 @@ std::unique_ptr<Schema> Call::parse(const Content& content) {
 std::string Call::text_of(const Content& content) {
   const std::string format = parameter("format");
   if (content.language == Language::protobuf && format == "serialized") return parse(content)->serialized();
-  if ((content.language == Language::protobuf && format == "ignore_extensions") ||
-      (content.language == Language::avro && format == "resolved" && !content.references.empty()))
+  if (content.language == Language::avro && format == "resolved" && !content.references.empty())
+    return parse(content)->resolved(work);
+  if (content.language == Language::protobuf && format == "ignore_extensions")
     throw Refusal{Code::not_permitted, "The format " + in_quotes(format) + " is not supported"};
   return content.text;
 }

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <limits>
 
+#include "schemas/payload.hpp"
 #include "schemas/registry/call.hpp"
 #include "security/crypto.hpp"
 
@@ -85,11 +86,30 @@ bool is_same(Call& call, const Offer& offer, const Entry& entry) {
   return digest == offer.digest;
 }
 
+/// A class that Avro generates has its schema with all references written out, and its serializer sends that.
+bool is_written_out(Call& call, const Offer& offer, const Content& kept) {
+  const Content& given = offer.content;
+  if (given.language != Language::avro || kept.language != Language::avro || !given.references.empty() ||
+      kept.references.empty() || (!given.metadata.empty() && given.metadata != kept.metadata) ||
+      (!given.rule_set.empty() && given.rule_set != kept.rule_set))
+    return false;
+  try {
+    const std::string text = call.parse(kept)->resolved(call.work);
+    return given.text == (offer.is_normalized ? to_json(sorted(parse_schema_json(text))) : text);
+  } catch (const Refusal& refusal) {
+    if (refusal.code != Code::invalid_schema) throw;
+    return false;
+  }
+}
+
 /// The latest version of the subject that is this schema.
 std::optional<SubjectVersion> find_offer(Call& call, const Offer& offer, bool even_deleted) {
   const Versions& versions = call.tables.versions(call.subject());
   for (auto at = versions.rbegin(); at != versions.rend(); ++at)
     if ((even_deleted || !at->second.deleted) && is_same(call, offer, call.tables.entry(at->second)))
+      return SubjectVersion{call.subject(), at->first};
+  for (auto at = versions.rbegin(); at != versions.rend(); ++at)
+    if ((even_deleted || !at->second.deleted) && is_written_out(call, offer, call.tables.entry(at->second).content))
       return SubjectVersion{call.subject(), at->first};
   return std::nullopt;
 }
@@ -207,6 +227,8 @@ Json register_schema(Call& call) {
     for (const std::string& one : objections) message.append(&one == &objections.front() ? "" : "; ").append(one);
     throw Refusal{Code::incompatible, std::move(message)};
   }
+  // A topic that checks its messages would refuse all of them if this failed later.
+  compile_reader(offer.content.language, offer.content.text, call.imports_of(offer.content), call.work);
   // A serializer that registers a new version does not take away the rules of the last.
   if (const auto latest = latest_of(call.tables.versions(call.subject()))) {
     const Content& before = call.tables.entry(call.tables.versions(call.subject()).at(*latest)).content;

@@ -129,6 +129,10 @@ foreach(part login login_sources rules detours access_table accounts disclosure 
 endforeach()
 set_tests_properties("clients: python security access_table" PROPERTIES TIMEOUT 900
   FIXTURES_REQUIRED "clients_python;clients_node;clients_java")
+foreach(part sparkplug saved_files management_api)
+  braid_python_suite(${part} PACKAGES ${CMAKE_CURRENT_SOURCE_DIR}:${BRAID_CLIENTS_CACHE}/python/packages
+    MODULES ${part}_test ENVIRONMENT BRAID_CLIENTS_CACHE=${BRAID_CLIENTS_CACHE})
+endforeach()
 # The commands, and what the broker tells other tools; likewise.
 foreach(part commands_table_test commands_test.Messages commands_test.Diagnosis backup_test traces_test idle_test
     standstill_test page_cache_test)
@@ -218,6 +222,17 @@ braid_client_suite("amqp10 node" KIND amqp10 SETTINGS amqp.bare_addresses=true
   ENVIRONMENT "NODE_PATH=${BRAID_CLIENTS_CACHE}/amqp10/node_modules:${CMAKE_CURRENT_SOURCE_DIR}/node"
   COMMAND node --test --test-concurrency=1 --test-reporter=spec ${CMAKE_CURRENT_SOURCE_DIR}/amqp10/azure.test.js
     ${CMAKE_CURRENT_SOURCE_DIR}/amqp10/rhea.test.js)
+# The same steps on Braid and on RabbitMQ, and RabbitMQ's own client for Python.
+add_test(NAME "clients: rabbitmq packages"
+  COMMAND ${python} -B ${CMAKE_CURRENT_SOURCE_DIR}/rabbitmq/prepare.py rabbitmq --cache ${BRAID_CLIENTS_CACHE})
+set_tests_properties("clients: rabbitmq packages" PROPERTIES FIXTURES_SETUP clients_rabbitmq LABELS clients TIMEOUT 1800)
+braid_python_suite("rabbitmq differences" PACKAGES ${CMAKE_CURRENT_SOURCE_DIR}:${BRAID_CLIENTS_CACHE}/python/packages
+  MODULES rabbitmq_differences_test ENVIRONMENT BRAID_CLIENTS_CACHE=${BRAID_CLIENTS_CACHE})
+braid_python_suite("rabbitmq client" PACKAGES ${BRAID_CLIENTS_CACHE}/rabbitmq/packages
+  MODULES rabbitmq_client_test SETTINGS amqp.product=RabbitMQ)
+set_property(TEST "clients: python rabbitmq differences" "clients: python rabbitmq client"
+  APPEND PROPERTY FIXTURES_REQUIRED clients_rabbitmq)
+braid_python_suite("amqp10 subscriptions" MODULES amqp10_subscriptions_test SETTINGS amqp.bare_addresses=true)
 # MQTT beyond the specification, on brokers of their own.
 foreach(part every_client extensions admission bridge workers)
   braid_python_suite("mqtt ${part}" PACKAGES ${CMAKE_CURRENT_SOURCE_DIR}:${BRAID_CLIENTS_CACHE}/python/packages
@@ -277,6 +292,7 @@ foreach(part
     MODULES connect_${part}_test ENVIRONMENT BRAID_CLIENTS_CACHE=${BRAID_CLIENTS_CACHE})
   set_tests_properties("clients: python connect ${part}" PROPERTIES LABELS "clients;long" TIMEOUT 1800)
 endforeach()
+set_property(TEST "clients: python connect amqp" APPEND PROPERTY FIXTURES_REQUIRED clients_rabbitmq)
 # The same against MySQL, Valkey and MongoDB themselves, which Debian does not have.
 add_test(NAME "clients: databases packages"
   COMMAND ${python} -B ${CMAKE_CURRENT_SOURCE_DIR}/databases/prepare.py databases --cache ${BRAID_CLIENTS_CACHE})

@@ -110,7 +110,7 @@ TEST_CASE("a compacted topic has each key's newest value after sudden deaths, an
   std::mt19937_64 random(seed);
   Broker broker({"storage.file_bytes=2MiB", "topic_defaults.max_message_bytes=1MiB",
                  "storage.retention_check_interval=100ms", "storage.checkpoint_interval=1s"});
-  broker.create_topic("t", 1, {"cleanup.policy=compact", "min.cleanable.dirty.ratio=0.2"});
+  broker.create_topic("t", 1, {"cleanup.policy=compact", "segment.ms=1", "min.cleanable.dirty.ratio=0.2"});
   Newest acknowledged;
   std::atomic<bool> stop{false};
   std::string trouble;
@@ -155,7 +155,7 @@ TEST_CASE("a log of very many keys, each written twice, is compacted in little m
           "[long][timed]") {
   const int keys = braid::how_many(100'000, 10'000'000);
   Broker broker({"limits.memory_budget_bytes=256MiB", "storage.retention_check_interval=1s"});
-  broker.create_topic("t", 1, {"cleanup.policy=compact", "min.cleanable.dirty.ratio=0.01"});
+  broker.create_topic("t", 1, {"cleanup.policy=compact", "segment.ms=1", "min.cleanable.dirty.ratio=0.01"});
   const auto began = std::chrono::steady_clock::now();
   const auto seconds = [&] { return std::chrono::duration<double>(std::chrono::steady_clock::now() - began).count(); };
   {

@@ -172,7 +172,7 @@ TEST_CASE("when the system has no more memory connections end, not the broker") 
 TEST_CASE("work on another thread that finds no memory fails, not the broker") {
   Broker broker({"limits.memory_budget_bytes=4GiB", "node.loops=1"});
   broker.create_topic("t", 1, {"max.message.bytes=16000000"});
-  broker.create_topic("keys", 1, {"max.message.bytes=16000000", "cleanup.policy=compact"});
+  broker.create_topic("keys", 1, {"max.message.bytes=16000000", "cleanup.policy=compact", "segment.ms=1"});
   const auto allow = [&](rlim_t bytes) {
     const rlimit limit{bytes, RLIM_INFINITY};
     REQUIRE(::prlimit(broker.pid(), RLIMIT_DATA, &limit, nullptr) == 0);

@@ -65,9 +65,10 @@ constexpr NamedShape kNamedShapes[] = {
     {"Queue",
      "{name:text vhost:text type:'classic'|'quorum'|'stream' durable:bool auto_delete:bool exclusive:bool "
      "arguments:object effective_policy_definition:object node:text state:text messages:int messages_ready:int "
-     "messages_unacknowledged:int message_bytes_ready:int consumers:int arrived:int message_stats:{publish:int} "
+     "messages_unacknowledged:int message_bytes_ready:int consumers:int arrived:int message_bytes:int policy?:text "
+     "operator_policy?:text message_stats:object "
      "dead_letter_exchange?:text topic?:text}",
-     "A queue. arrived: the total number of messages ever received. A stream's messages are in its topic"},
+     "A queue. arrived: the total number of messages ever received. A stream's messages are those of its topic"},
     {"Exchange",
      "{name:text vhost:text type:text durable:bool auto_delete:bool internal:bool arguments:object bindings:int}",
      "An exchange. In paths, the default exchange is amq.default"},
@@ -328,6 +329,20 @@ constexpr CallText kRabbitmqBrokerCalls[] = {
      "{..Listing}"},
     {"GET /api/nodes/{node}", "A node", "object", "{columns?:text}"},
     {"GET /api/parameters", "Always empty: there are none", "[object]"},
+    {"GET /api/feature-flags", "RabbitMQ's feature flags whose features Braid has", "[object]"},
+    {"PUT /api/feature-flags/{flag}/enable", "Succeeds for a listed flag, since those are always enabled"},
+    {"GET /api/global-parameters", "The cluster's id, as cluster_name and internal_cluster_id",
+     "[{name:text value:text}]"},
+    {"GET /api/global-parameters/{parameter}", "One of the two", "{name:text value:text}"},
+    {"GET /api/health/checks/port-listener/{port} /api/health/checks/protocol-listener/{protocol}",
+     "Whether this node has such a listener", "object", "", "", "200 503"},
+    {"GET /api/health/checks/certificate-expiration/{within}/{unit}",
+     "Fails if a certificate or revocation list expires within so many days, weeks, months or years",
+     "{status:text reason?:text}", "", "", "200 503"},
+    {"GET /api/health/checks/node-is-quorum-critical", "Fails if the cluster would lose a majority without this node",
+     "{status:text reason?:text}", "", "", "200 503"},
+    {"GET /api/health/checks/is-in-service /api/health/checks/ready-to-serve-clients",
+     "Whether this node is ready and not drained", "{status:text reason?:text}", "", "", "200 503"},
     {"GET /api/vhost-limits /api/vhost-limits/{vhost}", "The limits of virtual hosts", "[{vhost:text value:object}]"},
     {"PUT /api/vhost-limits/{vhost}/{limit}", "Sets max-connections or max-queues", "", "", "{value:int}"},
     {"DELETE /api/vhost-limits/{vhost}/{limit}", "Removes a limit of a virtual host"},
@@ -340,7 +355,7 @@ constexpr CallText kRabbitmqBrokerCalls[] = {
      "Whether this node serves its virtual hosts", "{status:text reason?:text}", "", "", "200 503"},
     {"GET /api/connections /api/vhosts/{vhost}/connections", "AMQP connections", "[object]|ListingPage", "{..Listing}"},
     {"GET /api/connections/{connection}", "A connection", "object", "{columns?:text}"},
-    {"DELETE /api/connections/{connection}", "Logs out"},
+    {"DELETE /api/connections/{connection}", "Closes a connection"},
     {"GET /api/channels /api/vhosts/{vhost}/channels /api/connections/{connection}/channels", "Channels",
      "[object]|ListingPage", "{..Listing}"},
     {"GET /api/channels/{channel}", "A channel", "object", "{columns?:text}"},

@@ -3,6 +3,8 @@
 
 #include <fmt/format.h>
 
+#include <map>
+
 namespace braid {
 namespace {
 
@@ -17,24 +19,30 @@ std::string connection_name(const ClientFacts& client) {
 }
 
 Json connection_json(const ClientFacts& client, const std::string& node) {
-  return Json::Object{{"name", connection_name(client)},
-                      {"node", node},
-                      {"vhost", client.vhost},
-                      {"user", client.user},
-                      {"state", "running"},
-                      {"type", "network"},
-                      {"protocol", client.version == "1.0" ? "AMQP 1-0" : "AMQP 0-9-1"},
-                      {"channels", count_json(client.channel_count.value_or(0))},
-                      {"host", client.local_ip},
-                      {"port", std::int32_t{client.local_port}},
-                      {"peer_host", client.peer_ip},
-                      {"peer_port", std::int32_t{client.peer_port}},
-                      {"ssl", client.encrypted},
-                      {"timeout", count_json(client.keep_alive_s.value_or(0))},
-                      {"send_pend", count_json(client.unsent_bytes)},
-                      {"connected_at", client.connected_ms},
-                      {"user_provided_name", client.client_id},
-                      {"client_properties", Json::Object{{"connection_name", client.client_id}}}};
+  std::map<std::string, std::string> said(client.properties.begin(), client.properties.end());
+  said.try_emplace("connection_name", client.client_id);
+  Json::Object properties;
+  for (const auto& [name, value] : said) properties.emplace_back(name, value);
+  Json::Object connection{{"name", connection_name(client)},
+                          {"node", node},
+                          {"vhost", client.vhost},
+                          {"user", client.user},
+                          {"state", "running"},
+                          {"type", "network"},
+                          {"protocol", client.version == "1.0" ? "AMQP 1-0" : "AMQP 0-9-1"},
+                          {"channels", count_json(client.channel_count.value_or(0))},
+                          {"host", client.local_ip},
+                          {"port", std::int32_t{client.local_port}},
+                          {"peer_host", client.peer_ip},
+                          {"peer_port", std::int32_t{client.peer_port}},
+                          {"ssl", client.encrypted},
+                          {"timeout", count_json(client.keep_alive_s.value_or(0))},
+                          {"send_pend", count_json(client.unsent_bytes)},
+                          {"connected_at", client.connected_ms},
+                          {"user_provided_name", said.at("connection_name")},
+                          {"client_properties", std::move(properties)}};
+  if (client.version == "1.0") connection.emplace_back("container_id", client.client_id);
+  return connection;
 }
 
 Json channel_json(const ClientFacts& client, const ClientFacts::Channel& channel, const std::string& node) {

@@ -20,6 +20,8 @@ Json policy_rules_json(const amqp::PolicyRules& rules) {
   put("expires", rules.expires_ms);
   put("max-length", rules.max_length);
   put("max-length-bytes", rules.max_length_bytes);
+  put("max-length-bytes", rules.max_stream_bytes);
+  put("max-age", rules.max_age);
   put("delivery-limit", rules.delivery_limit);
   put("consumer-timeout", rules.consumer_timeout_ms);
   put("dead-letter-exchange", rules.dead_letter_exchange);
@@ -56,6 +58,7 @@ void describe_some(AdminCall& call, const std::shared_ptr<QueueRows>& rows, std:
                                       row->ready = it->ready;
                                       row->unacknowledged = it->unacknowledged;
                                       row->consumers = it->consumers;
+                                      row->traffic = it->traffic;
                                       row->ready_bytes = it++->bytes;
                                     }
                                     one_less();
@@ -64,17 +67,40 @@ void describe_some(AdminCall& call, const std::shared_ptr<QueueRows>& rows, std:
   one_less();
 }
 
+void measure_streams(AdminCall& call, const std::shared_ptr<QueueRows>& rows, std::size_t first, std::size_t behind,
+                     const AdminAgent::Then& done) {
+  std::vector<AdminAgent::LogFigures> logs;
+  std::vector<QueueRow*> row_of_log;
+  for (std::size_t i = first; i < behind; ++i) {
+    QueueRow& row = (*rows)[i];
+    if (row.place.type != amqp::QueueType::stream) continue;
+    if (const TopicRef topic = call.services.directory.find(amqp::stream_topic(row.vhost, row.name)))
+      for (const PartitionPlacement& partition : topic->partitions) logs.push_back({partition.shard, partition.id});
+    row_of_log.resize(logs.size(), &row);
+  }
+  call.measure_logs(std::move(logs), [rows, row_of_log = std::move(row_of_log),
+                                      done](const std::vector<AdminAgent::LogFigures>& measured) {
+    for (std::size_t i = 0; i < measured.size(); ++i) {
+      row_of_log[i]->records += static_cast<std::uint64_t>(measured[i].end.value - measured[i].start.value);
+      row_of_log[i]->record_bytes += measured[i].bytes;
+    }
+    done();
+  });
+}
+
 void count_arrivals(AdminCall& call, const std::shared_ptr<QueueRows>& rows, std::size_t first, std::size_t behind,
                     const AdminAgent::Then& done) {
   std::vector<AdminAgent::LogFigures> logs;
   for (std::size_t i = first; i < behind; ++i) add_logs_of((*rows)[i].place, logs);
-  call.measure_logs(std::move(logs), [=](const std::vector<AdminAgent::LogFigures>& measured) {
+  call.measure_logs(std::move(logs), [=, &call](const std::vector<AdminAgent::LogFigures>& measured) {
     std::size_t row = first;
     for (const AdminAgent::LogFigures& log : measured) {
       if (queue_of(log.partition) != (*rows)[row].place.queue) ++row;
+      if (log.end > log.start)
+        (*rows)[row].average_bytes = log.bytes / static_cast<std::uint64_t>(log.end.value - log.start.value);
       (*rows)[row].arrived += static_cast<std::uint64_t>(log.end.value);
     }
-    done();
+    measure_streams(call, rows, first, behind, done);
   });
 }
 
@@ -136,10 +162,27 @@ void add_logs_of(const amqp::QueuePlace& place, std::vector<AdminAgent::LogFigur
     logs.push_back({shard_of(place.queue), queue_partition(place.queue, static_cast<std::uint8_t>(priority))});
 }
 
+Json::Object message_stats_json(const QueueTraffic::Figures& traffic) {
+  constexpr std::array<const char*, 4> names{"publish", "deliver_get", "redeliver", "ack"};
+  Json::Object stats;
+  for (std::size_t i = 0; i < names.size(); ++i) {
+    stats.emplace_back(names[i], count_json(traffic[i].count));
+    stats.emplace_back(std::string(names[i]) + "_details", Json::Object{{"rate", Json::Value(traffic[i].per_second)}});
+  }
+  return stats;
+}
+
 Json::Object queue_json(const QueueRow& row, const std::string& node) {
   const amqp::QueueDefinition definition =
       amqp::QueueDefinition::decode(row.definition).value_or(amqp::QueueDefinition{});
   const amqp::PolicyRules rules = row.place.rules ? *row.place.rules : amqp::PolicyRules{};
+  const bool is_stream = row.place.type == amqp::QueueType::stream;
+  const std::uint64_t ready = is_stream ? row.records : row.ready, unacknowledged = is_stream ? 0 : row.unacknowledged;
+  const std::uint64_t ready_bytes = is_stream ? row.record_bytes : row.ready_bytes;
+  QueueTraffic::Figures traffic = row.traffic;
+  // What a stream's queue delivers goes to its topic, and not to consumers.
+  if (is_stream) traffic = {traffic[0]};
+  traffic[0].count = row.arrived;
   Json::Object object{{"name", row.name},
                       {"vhost", row.vhost},
                       {"type", name_of(row.place.type)},
@@ -150,16 +193,19 @@ Json::Object queue_json(const QueueRow& row, const std::string& node) {
                       {"effective_policy_definition", policy_rules_json(rules)},
                       {"node", node},
                       {"state", "running"},
-                      {"messages", count_json(row.ready + row.unacknowledged)},
-                      {"messages_ready", count_json(row.ready)},
-                      {"messages_unacknowledged", count_json(row.unacknowledged)},
-                      {"message_bytes_ready", count_json(row.ready_bytes)},
+                      {"messages", count_json(ready + unacknowledged)},
+                      {"messages_ready", count_json(ready)},
+                      {"messages_unacknowledged", count_json(unacknowledged)},
+                      {"message_bytes", count_json(ready_bytes + unacknowledged * row.average_bytes)},
+                      {"message_bytes_ready", count_json(ready_bytes)},
                       {"consumers", count_json(row.consumers)},
                       {"arrived", count_json(row.arrived)},
-                      {"message_stats", Json::Object{{"publish", count_json(row.arrived)}}}};
+                      {"message_stats", message_stats_json(traffic)}};
+  if (!rules.policy.empty()) object.emplace_back("policy", rules.policy);
+  if (!rules.operator_policy.empty()) object.emplace_back("operator_policy", rules.operator_policy);
   if (const auto target = amqp::dead_letter_target(definition, rules))
     object.emplace_back("dead_letter_exchange", target->exchange);
-  if (row.place.type == amqp::QueueType::stream) object.emplace_back("topic", amqp::stream_topic(row.vhost, row.name));
+  if (is_stream) object.emplace_back("topic", amqp::stream_topic(row.vhost, row.name));
   return object;
 }
 

@@ -14,7 +14,11 @@ struct QueueRow {
   amqp::QueuePlace place;
   Bytes definition = {};
   std::uint64_t ready = 0, unacknowledged = 0, consumers = 0, ready_bytes = 0;
-  std::uint64_t arrived = 0;  ///< ever
+  std::uint64_t arrived = 0;        ///< ever
+  std::uint64_t average_bytes = 0;  ///< Of a message in its log. It is filled in with `arrived`.
+  QueueTraffic::Figures traffic = {};
+  /// Of a stream's topic. They are filled in with `arrived`.
+  std::uint64_t records = 0, record_bytes = 0;
 };
 using QueueRows = std::deque<QueueRow>;
 
@@ -30,6 +34,8 @@ void gather_queues(AdminCall& call, const std::optional<std::string>& vhost, boo
 /// One for each priority, the lowest first.
 void add_logs_of(const amqp::QueuePlace& place, std::vector<AdminAgent::LogFigures>& logs);
 
+/// RabbitMQ's `message_stats`.
+Json::Object message_stats_json(const QueueTraffic::Figures& traffic);
 /// With RabbitMQ's names.
 Json::Object queue_json(const QueueRow& row, const std::string& node);
 

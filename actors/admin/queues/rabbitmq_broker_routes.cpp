@@ -1,7 +1,7 @@
 // Braid, Apache-2.0.
 //
-// What RabbitMQ's management API says of the broker itself: overview, nodes, health, and AMQP's connections with their
-// channels and consumers. What Braid does not know is left out, not said to be 0.
+// What RabbitMQ's management API says of the broker itself: overview, nodes, feature flags, and AMQP's connections with
+// their channels and consumers. What Braid does not know is left out, not said to be 0.
 #include <unistd.h>
 
 #include "actors/admin/node_admin.hpp"
@@ -28,6 +28,20 @@ Json::Object queue_totals(const QueueRows& queues) {
           {"messages_unacknowledged", count_json(unacknowledged)}};
 }
 
+/// Rates are sums over the queues. So are the counters, unless the caller may see those of the whole node.
+Json::Object overall_stats(const QueueRows& queues, const LoopMetrics* node) {
+  QueueTraffic::Figures sum{};
+  for (const QueueRow& row : queues)
+    for (std::size_t i = 0; i < (row.place.type == amqp::QueueType::stream ? 1 : sum.size()); ++i)
+      sum[i] = {sum[i].count + row.traffic[i].count, sum[i].per_second + row.traffic[i].per_second};
+  if (!node) return message_stats_json(sum);
+  const std::array counts{node->amqp_published, node->amqp_delivered, node->amqp_redelivered, node->amqp_acknowledged};
+  for (std::size_t i = 0; i < sum.size(); ++i) sum[i].count = counts[i];
+  Json::Object stats = message_stats_json(sum);
+  stats.emplace_back("drop_unroutable", count_json(node->amqp_unroutable));
+  return stats;
+}
+
 void rabbitmq_overview(AdminCall& call) {
   gather_queues(call, std::nullopt, false, [&call](const std::shared_ptr<QueueRows>& queues) {
     call.node.gather_figures(call.guard([&call, queues](const NodeFigures& node) {
@@ -48,20 +62,23 @@ void rabbitmq_overview(AdminCall& call) {
           {"management_version", kRabbitmqVersion},
           {"cluster_name", call.services.cluster_id},
           {"node", node_name(call.services)},
-          {"rates_mode", "none"},
+          {"rates_mode", "basic"},
           {"listeners", std::move(listeners)},
-          {"message_stats", Json::Object{{"publish", count_json(all.amqp_published)},
-                                         {"deliver_get", count_json(all.amqp_delivered)},
-                                         {"redeliver", count_json(all.amqp_redelivered)},
-                                         {"ack", count_json(all.amqp_acknowledged)},
-                                         {"drop_unroutable", count_json(all.amqp_unroutable)}}},
           {"object_totals", Json::Object{{"connections", count_json(all.amqp_connections)},
                                          {"channels", count_json(all.amqp_channels)},
                                          {"consumers", count_json(all.amqp_consumers)},
                                          {"queues", count_json(node.queues)},
                                          {"exchanges", count_json(node.exchanges + node.vhosts * predeclared)}}}});
-      call.elsewhere([overview, queues] { overview->emplace_back("queue_totals", queue_totals(*queues)); },
-                     [&call, overview] { answer_columns(call, *overview); });
+      const bool sees_all = call.caller.may(Verb::describe, kCluster);
+      if (!sees_all)
+        std::erase_if(*overview,
+                      [](const auto& each) { return each.first == "listeners" || each.first == "object_totals"; });
+      call.elsewhere(
+          [overview, queues, all, sees_all] {
+            overview->emplace_back("message_stats", overall_stats(*queues, sees_all ? &all : nullptr));
+            overview->emplace_back("queue_totals", queue_totals(*queues));
+          },
+          [&call, overview] { answer_columns(call, *overview); });
     }));
   });
 }
@@ -78,7 +95,7 @@ void rabbitmq_nodes(AdminCall& call) {
                         {"type", "disc"},
                         {"running", each.text("state") != "unreachable"},
                         {"being_drained", each.text("drain") != "no"},
-                        {"rates_mode", "none"},
+                        {"rates_mode", "basic"},
                         {"enabled_plugins", Json::Array()},
                         // Of Erlang's processes, of which it has none. Clients in typed languages need them.
                         {"run_queue", 0},
@@ -119,25 +136,31 @@ void none_of_these(AdminApi&, const AdminRequest&, AdminAnswer reply) {
   reply({200, Json::Array(), {}});
 }
 
-// -- health -----------------------------------------------------------------------------------------------------------
+/// Those of RabbitMQ's flags whose features Braid has. Tools look for them before they use a feature.
+constexpr std::string_view kFeatureFlags[] = {"implicit_default_bindings", "quorum_queue", "stream_queue",
+                                              "user_limits", "virtual_host_metadata"};
 
-void answer_check(AdminCall& call, const std::string& problem) {
-  if (problem.empty()) return call.answer(Json::Object{{"status", "ok"}});
-  call.answer(Json::Object{{"status", "failed"}, {"reason", problem}}, 503);
+void list_feature_flags(AdminApi&, const AdminRequest&, AdminAnswer reply) {
+  Json::Array flags;
+  for (const std::string_view name : kFeatureFlags)
+    flags.push_back(
+        Json::Object{{"name", name}, {"state", "enabled"}, {"stability", "required"}, {"provided_by", "braid"}});
+  reply({200, std::move(flags), {}});
 }
 
-void check_alarms(AdminCall& call) {
-  answer_check(call, call.services.disk_space->low()   ? "low on disk"
-                     : call.services.budget.exceeded() ? "low on memory"
-                                                       : "");
+/// All that exist are enabled already.
+void enable_feature_flag(AdminApi&, const AdminRequest& request, AdminAnswer reply) {
+  const bool exists = std::ranges::count(kFeatureFlags, request.names[0]) != 0;
+  reply(exists ? AdminResponse{204, Json(), {}} : rabbitmq_error(400, "bad_request", "unsupported"));
 }
 
-void check_ready(AdminCall& call) {
-  find_vhosts(call, vhost_named(call), [&call](const std::vector<VhostRef>&) {
-    call.node.probe(Probe::ready, [&call](const HealthReport& report) {
-      answer_check(call, report.is_well() ? "" : "the node is not ready");
-    });
-  });
+void global_parameters(AdminApi& api, const AdminRequest& request, AdminAnswer reply) {
+  Json::Array found;
+  for (const char* name : {"cluster_name", "internal_cluster_id"})
+    if (request.names.empty() || request.names[0] == name)
+      found.push_back(Json::Object{{"name", name}, {"value", api.describe_cluster().text("cluster_id")}});
+  if (found.empty()) return reply(rabbitmq_error(404, "Object Not Found", "Not Found"));
+  reply({200, request.names.empty() ? Json(found) : found.front(), {}});
 }
 
 // -- connections ------------------------------------------------------------------------------------------------------
@@ -165,8 +188,17 @@ struct ConnectionRows {
 void gather_connections(AdminCall& call, Part part, const std::function<void(std::shared_ptr<ConnectionRows>)>& then) {
   const auto found = call.share<ConnectionRows>();
   const bool of_vhost = !call.names.empty() && (call.path.starts_with("/api/vhosts") || part == Part::consumers);
-  const auto add = [=, wanted = call.names.empty() ? std::nullopt : std::optional(call.names[0])](ClientFacts& facts) {
+  const bool sees_all = call.caller.may(Verb::describe, kCluster);
+  const auto add = [=, rights = call.caller.rights(),
+                    wanted = call.names.empty() ? std::nullopt : std::optional(call.names[0])](ClientFacts& facts) {
     if (facts.protocol != "amqp" || (of_vhost && facts.vhost != wanted)) return;
+    // RabbitMQ's tags show a user its own connections, and the consumers of its queues.
+    const bool is_own = facts.user == rights.principal().name && facts.tenant == rights.principal().tenant;
+    if (!sees_all && (part == Part::consumers ? !may_manage(rights, Verb::describe, facts.vhost) : !is_own)) return;
+    if (!sees_all && part == Part::consumers)
+      std::erase_if(facts.consumers, [&](const auto& each) {
+        return !rights.decide(Verb::describe, {Kind::queue, each.queue, facts.vhost});
+      });
     const std::string name = connection_name(facts);
     if (!of_vhost && wanted && wanted != name && !wanted->starts_with(name + " (")) return;
     const ClientFacts& client = found->clients.emplace_back(std::move(facts));
@@ -216,26 +248,25 @@ void close_connection(AdminCall& call) {
 }
 
 constexpr AdminRoute kRabbitmqBrokerRoutes[] = {
-    {"GET", "/api/overview", kLookAtCluster, task<rabbitmq_overview>},
+    {"GET", "/api/overview", kLookAtVhosts, task<rabbitmq_overview>},
     {"GET", "/api/cluster-name", kLogIn, cluster_name},
     {"GET", "/api/nodes", kLookAtCluster, task_of_any_node<rabbitmq_nodes>},
     {"GET", "/api/nodes/*", kLookAtCluster, task_of_any_node<rabbitmq_nodes>},
+    {"GET", "/api/feature-flags", kLookAtCluster, list_feature_flags},
+    {"PUT", "/api/feature-flags/*/enable", kAdminister, enable_feature_flag, AdminRoute::Body::optional},
+    {"GET", "/api/global-parameters", kLookAtCluster, global_parameters},
+    {"GET", "/api/global-parameters/*", kLookAtCluster, global_parameters},
     {"GET", "/api/parameters", kLookAtCluster, none_of_these},
-    {"GET", "/api/health/checks/alarms", kLogIn, task_of_any_node<check_alarms>},
-    {"GET", "/api/health/checks/local-alarms", kLogIn, task_of_any_node<check_alarms>},
-    {"GET", "/api/health/checks/virtual-hosts", kLogIn, task<check_ready>},
-    {"GET", "/api/healthchecks/node", kLogIn, task<check_ready>},
-    {"GET", "/api/aliveness-test/*", kLogIn, task<check_ready>},
-    {"GET", "/api/connections", kLookAtCluster, task<list_parts<Part::connections>>},
-    {"GET", "/api/vhosts/*/connections", kLookAtCluster, task<list_parts<Part::connections>>},
-    {"GET", "/api/connections/*", kLookAtCluster, task<show_part<Part::connections>>},
+    {"GET", "/api/connections", kLookAtVhosts, task<list_parts<Part::connections>>},
+    {"GET", "/api/vhosts/*/connections", kLookAtVhosts, task<list_parts<Part::connections>>},
+    {"GET", "/api/connections/*", kLookAtVhosts, task<show_part<Part::connections>>},
     {"DELETE", "/api/connections/*", kAdminister, task<close_connection>},
-    {"GET", "/api/channels", kLookAtCluster, task<list_parts<Part::channels>>},
-    {"GET", "/api/vhosts/*/channels", kLookAtCluster, task<list_parts<Part::channels>>},
-    {"GET", "/api/connections/*/channels", kLookAtCluster, task<list_parts<Part::channels>>},
-    {"GET", "/api/channels/*", kLookAtCluster, task<show_part<Part::channels>>},
-    {"GET", "/api/consumers", kLookAtCluster, task<list_parts<Part::consumers>>},
-    {"GET", "/api/consumers/*", kLookAtCluster, task<list_parts<Part::consumers>>},
+    {"GET", "/api/channels", kLookAtVhosts, task<list_parts<Part::channels>>},
+    {"GET", "/api/vhosts/*/channels", kLookAtVhosts, task<list_parts<Part::channels>>},
+    {"GET", "/api/connections/*/channels", kLookAtVhosts, task<list_parts<Part::channels>>},
+    {"GET", "/api/channels/*", kLookAtVhosts, task<show_part<Part::channels>>},
+    {"GET", "/api/consumers", kLookAtVhosts, task<list_parts<Part::consumers>>},
+    {"GET", "/api/consumers/*", kLookAtVhosts, task<list_parts<Part::consumers>>},
 };
 
 }  // namespace

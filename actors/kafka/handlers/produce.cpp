@@ -107,7 +107,10 @@ struct ProduceWork : std::enable_shared_from_this<ProduceWork> {
   void refused(ProduceResponse::Partition& place, const PartitionPlacement& partition, const Appended& appended) {
     const NumberedBatch* behind_gap = appended.error == Errc::out_of_order_sequence ? numbered_at(place) : nullptr;
     if (behind_gap && (would_overtake(behind_gap) || may_gap_close(*behind_gap)))
-      answer_with(place, ErrorCode::kafka_storage_error, "the previous batch has not arrived yet");
+      // In a cluster the usual cause is a leader move. Clients retry both errors in the same way.
+      answer_with(place,
+                  session.access().member_status() ? ErrorCode::not_leader_or_follower : ErrorCode::kafka_storage_error,
+                  "the previous batch has not arrived yet");
     else
       fail(place, to_error_code(appended.error), appended.reason);
     place.log_append_time_ms = -1;

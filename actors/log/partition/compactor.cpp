@@ -56,7 +56,23 @@ void Compactor::consider(const Topic& topic, const PartitionPlacement& partition
   if (state.end <= dirty_from || now < log.not_before) return;
   if (log.young_since && log.young_since->value > now.value - topic.settings.min_compaction_lag_ms) return;
   const std::uint64_t clean_bytes = std::min(log.compacted_bytes, state.bytes), dirty_bytes = state.bytes - clean_bytes;
-  const bool overdue = is_overdue(topic.settings, partition, dirty_from, now);
+  const TopicSettings& settings = topic.settings;
+  const bool spares_nothing = topic.internal || settings.segment_ms < 2;
+  const bool overdue = has_waited(settings.max_compaction_lag_ms, partition, dirty_from, now);
+  Spared spared;
+  // The new part stands for the active segment. Half of it is spared when it closes, so that a reader who is a little
+  // late never misses a value, and each run still has enough to do.
+  if (!spares_nothing && !overdue) {
+    if (has_waited(settings.segment_ms, partition, dirty_from, now)) {
+      spared.age_ms = settings.segment_ms / 2;
+    } else if (std::cmp_greater_equal(dirty_bytes, settings.segment_bytes)) {
+      const double share = settings.segment_bytes / 2.0 / static_cast<double>(dirty_bytes);
+      const auto offsets = static_cast<double>(state.end.value - dirty_from.value);
+      spared.from = Offset(state.end.value - static_cast<std::int64_t>(share * offsets));
+    } else {
+      return;
+    }
+  }
   const auto urgency = [&](Offset limit) {
     if (overdue) return kOverdue;
     // How many bytes are new is known of all that is behind; what lies before the limit has its share by offsets.
@@ -66,7 +82,7 @@ void Compactor::consider(const Topic& topic, const PartitionPlacement& partition
   };
   const Offset limit = journal.rewritable_end(partition.id, false);
   if (limit > dirty_from && urgency(limit) >= topic.settings.min_dirty_ratio)
-    candidates_.push_back({partition.id, urgency(limit)});
+    candidates_.push_back({partition.id, urgency(limit), true, spared});
   else if (urgency(state.end) >= topic.settings.min_dirty_ratio &&
            (dirty_bytes >= kWorthFileBytes || sweeps_ % kSweepsForSmallLogs == 0))
     journal.rewritable_end(partition.id, true);
@@ -79,19 +95,18 @@ void Compactor::consider_aborted(const PartitionPlacement& partition, Timestamp 
   candidates_.push_back({partition.id, kOverdue, false});
 }
 
-/// Whether the first record that is not compacted has waited for max.compaction.lag.ms. Its time is looked up once, and
-/// known in one of the next sweeps.
-bool Compactor::is_overdue(const TopicSettings& settings, const PartitionPlacement& partition, Offset dirty_from,
+/// Whether the first record that is not compacted has waited for so long. Its time is looked up once, and known in one
+/// of the next sweeps. One with a future date waits from then on.
+bool Compactor::has_waited(std::int64_t time_ms, const PartitionPlacement& partition, Offset dirty_from,
                            Timestamp now) {
-  if (settings.max_compaction_lag_ms == kNever) return false;
-  if (const auto oldest = known(partition.id).oldest_dirty)
-    return oldest->value < now.value - settings.max_compaction_lag_ms;
+  if (time_ms == kNever) return false;
+  if (const auto oldest = known(partition.id).oldest_dirty) return oldest->value < now.value - time_ms;
   services_.journal_of(partition.shard)
       .read({.partition = partition.id, .from = dirty_from, .limit = Offset(INT64_MAX), .max_bytes = 1},
-            host_.guard([this, id = partition.id](const ReadResult& result) {
+            host_.guard([this, now, id = partition.id](const ReadResult& result) {
               if (result.error != Errc::none || result.batches.empty()) return;
               if (const auto header = read_batch_header(result.batches.front()))
-                logs_[id].oldest_dirty = header->max_timestamp;
+                logs_[id].oldest_dirty = std::min(header->max_timestamp, now);
             }));
   return false;
 }
@@ -114,14 +129,16 @@ void Compactor::next_log() {
     candidates_.pop_back();
     const auto place = services_.directory.find_partition(candidate.partition);
     if (!place || (candidate.by_key && !place->topic->settings.compacts())) continue;
-    if (start(*place->topic, *place->topic->partition(place->index), candidate.by_key)) return;
+    if (start(*place->topic, *place->topic->partition(place->index), candidate)) return;
   }
   report();
 }
 
-bool Compactor::start(const Topic& topic, const PartitionPlacement& partition, bool by_key) {
+bool Compactor::start(const Topic& topic, const PartitionPlacement& partition, const Candidate& candidate) {
   Journal& journal = services_.journal_of(partition.shard);
   const TopicSettings& settings = topic.settings;
+  const bool by_key = candidate.by_key;
+  const std::int64_t lag_ms = std::max(settings.min_compaction_lag_ms, candidate.spared.age_ms);
   const Timestamp now = services_.expiry_clock.now();
   const LogState state = journal.state(partition.id);
   const Log log = known(partition.id);
@@ -133,11 +150,11 @@ bool Compactor::start(const Topic& topic, const PartitionPlacement& partition, b
   options.by_key = by_key;
   const TransactionIndex* transactions = journal.transactions(partition.id);
   const Offset stable = transactions ? transactions->first_unstable().value_or(state.end) : state.end;
-  options.limit = std::min(options.limit, stable);
-  // What has been here for min.compaction.lag.ms is old enough, whatever date its producer has given it.
-  const bool has_waited = by_key && log.young_since && log.seen_to > options.dirty_from &&
-                          log.young_since->value <= now.value - settings.min_compaction_lag_ms;
-  if (has_waited) options.limit = std::min(options.limit, log.seen_to);
+  options.limit = std::min({options.limit, stable, candidate.spared.from});
+  // What has been here for so long is old enough, whatever date its producer has given it.
+  const bool is_old_enough =
+      by_key && log.young_since && log.seen_to > options.dirty_from && log.young_since->value <= now.value - lag_ms;
+  if (is_old_enough) options.limit = std::min(options.limit, log.seen_to);
   if (transactions) options.aborted = transactions->as_of(state.end).aborted;
   if (!by_key) {
     options.dirty_from = options.limit;
@@ -154,8 +171,7 @@ bool Compactor::start(const Topic& topic, const PartitionPlacement& partition, b
                                          static_cast<std::uint64_t>(options.limit.value - options.dirty_from.value))}));
   options.now = now;
   options.tombstones_stay_ms = settings.tombstones_stay_ms;
-  if (settings.min_compaction_lag_ms > 0 && !has_waited)
-    options.youngest = Timestamp(now.value - std::min(settings.min_compaction_lag_ms, now.value));
+  if (lag_ms > 0 && !is_old_enough) options.youngest = Timestamp(now.value - std::min(lag_ms, now.value));
   options.max_inflated_bytes = max_inflated_bytes(settings, services_.budget);
   const auto wanted = [this, &journal, id = partition.id, shard = partition.shard, by_key] {
     const auto place = services_.directory.find_partition(id);

@@ -45,10 +45,16 @@ class Compactor {
     Offset seen_to{0};                           ///< if that is dated ahead: all before this was there by then
     std::optional<Timestamp> oldest_dirty = {};  ///< time of the first batch behind it, where somebody had to know
   };
+  /// The newest records, which a run leaves as they are, as Kafka leaves its active segment.
+  struct Spared {
+    Offset from{INT64_MAX};
+    std::int64_t age_ms = 0;  ///< Younger ones are spared too.
+  };
   struct Candidate {
     PartitionId partition;
     double urgency = 0;  ///< the part of it that is new; 2 when it has waited for too long
     bool by_key = true;
+    Spared spared = {};
   };
   /// What was taken from a topic since the last report.
   struct Taken {
@@ -58,10 +64,10 @@ class Compactor {
   Log known(PartitionId partition) const;
   /// Since `logs_` began: then it may be wrong, and so may the keys that a run has gathered.
   bool has_copied() const;
-  bool is_overdue(const TopicSettings& settings, const PartitionPlacement& partition, Offset dirty_from, Timestamp now);
+  bool has_waited(std::int64_t time_ms, const PartitionPlacement& partition, Offset dirty_from, Timestamp now);
   void next_log();
   /// False when there is nothing to do.
-  bool start(const Topic& topic, const PartitionPlacement& partition, bool by_key);
+  bool start(const Topic& topic, const PartitionPlacement& partition, const Candidate& candidate);
   void finished(PartitionId partition, const LogCompaction::Result& result, bool by_key, Offset limit);
   void report();
 

@@ -317,6 +317,7 @@ class DeadLetterRouter : public Pinned<QueueListener::base> {
   void go_on(const DeadLetters& letters, const DelayQueue& waited, const std::shared_ptr<Routing>& routing,
              std::uint32_t first) {
     const auto vhost = services_.amqp.find(waited.space);
+    if (vhost && waited.destination == scheduled_destination) return release_scheduled(letters, *vhost, routing);
     const auto exchange = vhost ? vhost->topology().find_exchange(waited.destination) : std::nullopt;
     if (!exchange) return;
     for_each(letters, *routing, first, [&](const MessageRecord& message, std::uint32_t place) {
@@ -345,6 +346,32 @@ class DeadLetterRouter : public Pinned<QueueListener::base> {
       });
       sort_uniquely(targets);
       append(publish, now, std::move(targets), routing, place);
+    });
+  }
+
+  /// Passes on messages that were routed before their delay.
+  void release_scheduled(const DeadLetters& letters, const VhostView& vhost, const std::shared_ptr<Routing>& routing) {
+    for_each(letters, *routing, 0, [&](const MessageRecord& message, std::uint32_t place) {
+      BasicProperties properties;
+      if (decode_properties(message.properties, stored_limits, properties)) return;
+      std::string expiration;
+      std::vector<Target> targets;
+      for (const Field& each : message.bcc) {
+        if (each.value.is_integer())
+          expiration = std::to_string(each.value.as_integer());
+        else if (const QueuePlace* queue = vhost.find_queue(each.value.as_text()))
+          targets.push_back(target_at(*queue));
+      }
+      sort_uniquely(targets);
+      append({.exchange = message.exchange,
+              .routing_key = message.routing_key,
+              .properties = message.properties,
+              .expiration = expiration,
+              .body = std::span(&message.body, 1),
+              .envelope = message.envelope,
+              .own_stream = message.own_stream,
+              .group = message.group},
+             properties, std::move(targets), routing, place);
     });
   }
 

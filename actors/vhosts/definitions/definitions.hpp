@@ -223,6 +223,8 @@ class DefinitionsKeeper : public Pinned<DefinitionsActor::base> {
 
   // definitions_streams.cpp
   void declare_stream(const Declaration& declaration, DeclareQueue to_host, Promise<QueueDefined> promise);
+  /// If the queue is a stream with a topic of its own: gives that topic the retention that its policies ask for.
+  void set_retention(const QueueDescription& queue, std::function<void()> finished);
   void declare_behind_end(const DefineQueue& request, Promise<QueueDefined> promise);
   struct VhostStream {
     std::string topic;
@@ -259,10 +261,11 @@ class DefinitionsKeeper : public Pinned<DefinitionsActor::base> {
   std::set<std::string> own_topics_;              ///< that declarations of streams have made
   std::map<std::string, StreamEnd> stream_ends_;  ///< by topic; for all of a virtual host, by that of the name ""
   std::map<std::string, TopicId> topic_ends_;     ///< that are noted, while the catalog is not asked to delete them
+  std::set<TopicId> limited_by_policy_;  ///< topics whose retention goes back to the arguments' with their policy
   std::deque<OpenSearch> searches_;
   std::deque<Refresh> refreshes_;
   bool matching_ = false;
-  std::map<std::pair<std::shared_ptr<const Policy>, std::shared_ptr<const Policy>>, RulesRef> merged_rules_;
+  std::map<std::tuple<std::shared_ptr<const Policy>, std::shared_ptr<const Policy>, bool>, RulesRef> merged_rules_;
   std::size_t answers_missing_ = 0;
   /// How often hosts were told to delete queues that have no virtual host any more, and how many of these are durable.
   std::uint64_t told_ends_ = 0, stored_ends_ = 0;

@@ -155,13 +155,15 @@ void DefinitionsKeeper::set_rules_anew(const std::string& vhost, const std::stri
 
 DefinitionsKeeper::RulesRef DefinitionsKeeper::rules_of(const PolicySearch& search) {
   const auto &policy = search.found(false), &of_operator = search.found(true);
+  const bool of_stream = search.is_for_stream();
   if (policy && of_operator) {
-    RulesRef& both = merged_rules_[{policy, of_operator}];
-    if (!both) both = std::make_shared<const PolicyRules>(merged(policy->rules(), of_operator->rules()));
+    RulesRef& both = merged_rules_[{policy, of_operator, of_stream}];
+    if (!both)
+      both = std::make_shared<const PolicyRules>(merged(policy->rules(of_stream), of_operator->rules(of_stream)));
     return both;
   }
   const auto& one = policy ? policy : of_operator;
-  return one ? RulesRef(one, &one->rules()) : nullptr;
+  return one ? RulesRef(one, &one->rules(of_stream)) : nullptr;
 }
 
 std::string DefinitionsKeeper::alternate_of(const PolicySearch& search) {
@@ -212,6 +214,8 @@ void DefinitionsKeeper::change_queues_at(std::uint32_t at, const std::shared_ptr
   };
   const auto change = [this, at, missing, one_less](const QueuesDescribed& described) {
     for (const QueueDescription& queue : described.queues) {
+      ++*missing;
+      set_retention(queue, one_less);
       const auto wanted = wanted_settings(queue);
       if (!wanted || *wanted == queue.settings) continue;
       ++*missing;

@@ -206,15 +206,17 @@ void DefinitionsKeeper::declared(const Declaration& declaration, const QueueDecl
           declared(declaration, answer, std::move(*held));
         });
   if (!known) {
-    apply({AddQueue{request.vhost, request.name,
-                    QueuePlace{answer.queue, host, answer.settings.max_priority, type, wanted.durable,
-                               wanted.auto_delete, answer.settings.single_active_consumer,
-                               connection_number(answer.exclusive_to), consumer_timeout_ms_of(wanted),
-                               declaration.rules, dead_letter_arguments(wanted), declaration.charge}}});
+    apply(
+        {AddQueue{request.vhost, request.name,
+                  QueuePlace{answer.queue, host, answer.settings.max_priority, type, wanted.durable, wanted.auto_delete,
+                             answer.settings.single_active_consumer, connection_number(answer.exclusive_to),
+                             consumer_timeout_ms_of(wanted), declaration.rules, dead_letter_arguments(wanted),
+                             declaration.charge, subscription_filter_of(wanted.table())}}});
     if (declaration.policies_version != view->policies_version()) set_rules_anew(request.vhost, request.name, type);
     if (type == QueueType::stream)
       send(bridge_, StartBridge{answer.queue, host, stream_topic(request.vhost, request.name)});
   }
+  if (type == QueueType::stream && declaration.rules) change_queues({{host, {answer.queue}}}, [] {});
   if (owns_topic)
     own_topics_.insert(stream_topic(request.vhost, request.name));
   else if (type == QueueType::stream)

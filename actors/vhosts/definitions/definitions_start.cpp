@@ -112,7 +112,8 @@ void DefinitionsKeeper::restore_queue(std::size_t index) {
                    consumer_timeout_ms_of(*definition),
                    nullptr,
                    dead_letter_arguments(*definition),
-                   charge_user(definition->owner)};
+                   charge_user(definition->owner),
+                   subscription_filter_of(definition->table())};
   apply({AddQueue{std::string(name->vhost), std::string(name->queue), place}});
   if (place.type == QueueType::stream)
     send(bridge_, StartBridge{place.queue, place.loop, stream_topic(name->vhost, name->queue)});
@@ -137,6 +138,7 @@ void DefinitionsKeeper::restore_policies() {
 /// A policy may have been stored and the process ended before its queues had the new rules.
 void DefinitionsKeeper::restore_rules(std::size_t index) {
   const QueueDescription& queue = found_[index];
+  set_retention(queue, [] {});
   if (const auto wanted = wanted_settings(queue); wanted && *wanted != queue.settings)
     ask(
         this, services_.queues[queue_loop(services_, queue.name)], ChangeQueue{queue.queue, *wanted},

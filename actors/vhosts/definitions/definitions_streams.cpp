@@ -6,8 +6,10 @@
 #include <algorithm>
 
 #include "actors/vhosts/definitions/definitions.hpp"
+#include "actors/vhosts/definitions/policy.hpp"
 #include "actors/vhosts/interval.hpp"
 #include "model/crc32c.hpp"
+#include "runtime/log.hpp"
 
 namespace braid::amqp {
 
@@ -73,6 +75,9 @@ void DefinitionsKeeper::declare_stream(const Declaration& declaration, DeclareQu
     return refuse(promise, {ReplyCode::precondition_failed,
                             "stream queue '" + request.name + "' in vhost '" + request.vhost + "': its topic '" +
                                 topic_name + "' is that of a stream in vhost '" + owner->name() + "'"});
+  if (const auto other = owner ? owner->find_stream_of(topic_name) : std::nullopt; other && *other != request.name)
+    return refuse(promise, {ReplyCode::precondition_failed, "stream queue '" + request.name + "': its topic '" +
+                                                                topic_name + "' is that of another stream"});
   // What an earlier stream has left goes first: this one would have its messages, or lose its topic to that deletion.
   if (is_left(topic_name))
     return drop_own_topic(
@@ -114,6 +119,41 @@ void DefinitionsKeeper::declare_stream(const Declaration& declaration, DeclareQu
       [held, refuse](const caf::error&) {
         refuse(*held, {ReplyCode::internal_error, "the node is shutting down"});
       });
+}
+
+void DefinitionsKeeper::set_retention(const QueueDescription& queue, std::function<void()> finished) {
+  const auto name = queue.owner == QueueOwner::amqp ? parse_host_name(queue.name) : std::nullopt;
+  const auto view = name ? services_.amqp.find(name->vhost) : nullptr;
+  const QueuePlace* place = view ? view->find_queue(name->queue) : nullptr;
+  if (!place || place->type != QueueType::stream) return finished();
+  const auto definition = QueueDefinition::decode(queue.definition);
+  const TopicRef topic = services_.directory.find(stream_topic(name->vhost, name->queue));
+  if (!definition || !topic || topic->id != marked(topic->id, {std::string(name->vhost), std::string(name->queue)}))
+    return finished();
+  const PolicyRules rules = place->rules ? *place->rules : PolicyRules{};
+  if (rules.max_age || rules.max_stream_bytes)
+    limited_by_policy_.insert(topic->id);
+  else if (limited_by_policy_.erase(topic->id) == 0)
+    return finished();
+  const TopicConfig of_arguments = topic_of(topic->name, definition->table(), services_.settings).config;
+  TopicConfigChange change{topic->name, {}};
+  const auto set = [&](const std::string& key, std::optional<std::int64_t> of_policy) {
+    const std::int64_t own = std::stoll(of_arguments.at(key));
+    const std::string value = std::to_string(!of_policy ? own : own < 0 ? *of_policy : std::min(own, *of_policy));
+    if (!topic->config.contains(key) || topic->config.at(key) != value) change.edits.push_back({key, value});
+  };
+  set("retention.ms", rules.max_age ? parse_interval_ms(*rules.max_age) : std::nullopt);
+  set("retention.bytes", rules.max_stream_bytes);
+  if (change.edits.empty()) return finished();
+  ask(
+      this, services_.catalog, AlterTopicConfig{{std::move(change)}},
+      [topic, finished](const TopicsApplied& applied) {
+        if (applied.error != Errc::none || applied.topics.at(0).error != Errc::none)
+          BRAID_LOG_LIMITED(error, "amqp", {{"topic", topic->name}},
+                            "the retention of a stream's policy could not be set; set the policy again");
+        finished();
+      },
+      [finished](const caf::error&) { finished(); });
 }
 
 void DefinitionsKeeper::declare_behind_end(const DefineQueue& request, Promise<QueueDefined> promise) {

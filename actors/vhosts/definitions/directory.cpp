@@ -2,8 +2,13 @@
 //
 // The definitions as one loop has them. Every loop applies the same changes in the same order, so all of them route
 // alike.
+#include <fmt/format.h>
+
 #include "actors/vhosts/definitions/interface.hpp"
 #include "actors/vhosts/definitions/policy.hpp"
+#include "actors/vhosts/subscription_filter.hpp"
+#include "model/crc32c.hpp"
+#include "model/names.hpp"
 
 namespace braid::amqp {
 
@@ -31,7 +36,8 @@ Refusal VhostView::check_access(std::string_view name, const QueuePlace& place, 
 }
 
 std::size_t VhostView::memory_bytes() const {
-  std::size_t bytes = sizeof(*this) + topology_.memory_bytes() + topology_.queues() * sizeof(QueuePlace);
+  std::size_t bytes =
+      sizeof(*this) + topology_.memory_bytes() + topology_.queues() * sizeof(QueuePlace) + subscription_filter_bytes_;
   for (const PolicyMap& policies : policies_)
     for (const auto& [name, policy] : policies)
       bytes += sizeof(Policy) + policy->definition().pattern.size() + policy->definition().definition.size();
@@ -42,24 +48,51 @@ VhostDirectory::VhostDirectory(std::uint64_t seed) : seed_(seed) {
   apply({DefineVhost{std::string(default_vhost)}});
 }
 
+namespace {
+
+/// Returns a part of a topic name that stands for a text which cannot be one.
+std::string substitute_name(std::string_view text) {
+  constexpr std::size_t most_kept_bytes = 100;
+  std::string name(text.substr(0, most_kept_bytes));
+  for (char& each : name)
+    if (!is_valid_topic_name({&each, 1})) each = '_';
+  return fmt::format("{}-{:08x}", name, crc32c(text));
+}
+
+}  // namespace
+
 std::string stream_topic(std::string_view vhost, std::string_view queue) {
-  if (vhost == default_vhost) return std::string(queue);
-  std::string topic(vhost);
-  topic += '.';
-  topic += queue;
-  return topic;
+  std::string prefix;
+  if (vhost != default_vhost) {
+    prefix = std::string(vhost) + '.';
+    if (!is_valid_topic_name(prefix + 'a')) prefix = substitute_name(vhost) + '.';
+  }
+  std::string topic = prefix + std::string(queue);
+  return queue.empty() || is_valid_topic_name(topic) ? topic : prefix + substitute_name(queue);
+}
+
+std::optional<std::string_view> VhostView::find_stream_of(std::string_view topic) const {
+  const auto found = streams_.find(topic);
+  return found == streams_.end() ? std::nullopt : std::optional<std::string_view>(found->second);
+}
+
+void VhostView::index_queue(std::string_view queue, bool is_added) {
+  const QueuePlace* place = find_queue(queue);
+  if (!place) return;
+  if (place->type == QueueType::stream) {
+    std::string topic = stream_topic(name(), queue);
+    is_added ? void(streams_.emplace(std::move(topic), queue)) : void(streams_.erase(topic));
+  }
+  if (!place->subscription || (place->subscription->selector.empty() && !place->subscription->no_local_container))
+    return;
+  const std::size_t bytes = sizeof(SubscriptionFilter) + place->subscription->selector.memory_bytes();
+  subscription_filters_ = is_added ? subscription_filters_ + 1 : subscription_filters_ - 1;
+  subscription_filter_bytes_ = is_added ? subscription_filter_bytes_ + bytes : subscription_filter_bytes_ - bytes;
 }
 
 const VhostView* VhostDirectory::stream_owner(std::string_view topic) const {
-  for (const auto& [name, vhost] : vhosts_) {
-    std::string_view queue = topic;
-    if (name != default_vhost) {
-      if (!topic.starts_with(name) || topic.size() <= name.size() + 1 || topic[name.size()] != '.') continue;
-      queue.remove_prefix(name.size() + 1);
-    }
-    const QueuePlace* place = vhost->find_queue(queue);
-    if (place && place->type == QueueType::stream) return vhost.get();
-  }
+  for (const auto& [name, vhost] : vhosts_)
+    if (vhost->find_stream_of(topic)) return vhost.get();
   return nullptr;
 }
 
@@ -184,7 +217,10 @@ Refusal VhostDirectory::apply(const DefinitionChange& change) {
           using What = std::decay_t<decltype(what)>;
           if constexpr (std::is_same_v<What, DefinePolicy> || std::is_same_v<What, DropPolicy>)
             ++view->policies_version_;
-          return Applier(view->topology_, view->places_, view->policies_, view->queues_keeping_keys_)(what);
+          if constexpr (std::is_same_v<What, RemoveQueue>) view->index_queue(what.name, false);
+          Refusal refusal = Applier(view->topology_, view->places_, view->policies_, view->queues_keeping_keys_)(what);
+          if constexpr (std::is_same_v<What, AddQueue>) view->index_queue(what.name, true);
+          return refusal;
         }
         return {};
       },

@@ -38,7 +38,8 @@ namespace braid::amqp {
 /// The virtual host that is always there.
 inline constexpr std::string_view default_vhost = "/";
 
-/// The topic that a stream queue stands for: `orders` in "/", `dev.orders` in the virtual host "dev".
+/// The topic that a stream queue stands for: `orders` in "/", `dev.orders` in the virtual host "dev". A name
+/// that no topic can have is changed: `app:orders` becomes `app_orders-` and a checksum.
 std::string stream_topic(std::string_view vhost, std::string_view queue);
 
 // -- what a loop knows ------------------------------------------------------------------------------------------------
@@ -49,6 +50,7 @@ enum class QueueType : std::uint8_t { classic = 0, quorum = 1, stream = 2 };
 
 class Policy;
 struct PolicyRules;
+struct SubscriptionFilter;
 struct DefineVhost;
 using PolicyMap = std::map<std::string, std::shared_ptr<const Policy>>;  ///< by name
 
@@ -71,6 +73,7 @@ struct QueuePlace {
   std::shared_ptr<const PolicyRules> rules = {};  ///< of its policies; null when it has none
   std::shared_ptr<const DeadLetterArguments> dead_letters = {};  ///< null when they say nothing
   std::shared_ptr<const usage::Charge> charge = {};  ///< For the user who declared it. Null if there was none.
+  std::shared_ptr<const SubscriptionFilter> subscription = {};  ///< Null unless its arguments have one.
 
   bool usable_by(ConnectionNumber who) const { return exclusive_to == ConnectionNumber::none || exclusive_to == who; }
 };
@@ -103,6 +106,9 @@ class VhostView {
   }
   /// Whether the dead letters of any queue go on under the keys that their publisher gave them.
   bool has_queue_keeping_keys() const { return queues_keeping_keys_ != 0; }
+  bool has_subscription_filters() const { return subscription_filters_ != 0; }
+  /// Returns the name of the stream queue that stands for this topic.
+  std::optional<std::string_view> find_stream_of(std::string_view topic) const;
   /// `each(name, place)`
   template <class Each>
   void for_each_queue(Each&& each) const {
@@ -127,11 +133,16 @@ class VhostView {
 
  private:
   friend class VhostDirectory;
+  /// Adds a queue to the counts and the index below, or removes it.
+  void index_queue(std::string_view queue, bool is_added);
+
   Vhost topology_;
   std::shared_ptr<const DefineVhost> definition_;
   std::vector<QueuePlace> places_;     ///< by QueueNumber
   std::array<PolicyMap, 2> policies_;  ///< those of operators are the second
   std::size_t queues_keeping_keys_ = 0;
+  std::size_t subscription_filters_ = 0, subscription_filter_bytes_ = 0;
+  std::map<std::string, std::string, std::less<>> streams_;  ///< The names of stream queues, by their topics.
   std::uint64_t version_ = 1, policies_version_ = 1;
   bool deleted_ = false;
 };
@@ -197,7 +208,14 @@ struct DropBinding {
   ConnectionNumber who = ConnectionNumber::none;
 };
 /// What a policy is for.
-enum class PolicyTarget : std::uint8_t { all = 0, queues = 1, classic_queues = 2, quorum_queues = 3, exchanges = 4 };
+enum class PolicyTarget : std::uint8_t {
+  all = 0,
+  queues = 1,
+  classic_queues = 2,
+  quorum_queues = 3,
+  exchanges = 4,
+  streams = 5
+};
 /// A policy, new or instead of one of the same name (policy.hpp). In force for what is there when it is answered.
 /// Refused with 406 and a sentence when it makes no sense.
 struct DefinePolicy {
@@ -207,6 +225,8 @@ struct DefinePolicy {
   std::int32_t priority = 0;  ///< the highest counts; of equals the first by name
   Bytes definition = {};      ///< the fields of a table
   bool of_operator = false;   ///< an operator policy: a limit to what other policies and arguments say
+  /// False for one that was stored before policies applied to streams, so that an upgrade deletes no messages.
+  bool covers_streams = true;
 };
 /// 404 when there is none.
 struct DropPolicy {

@@ -20,7 +20,8 @@ namespace {
 constexpr std::size_t kMaxPatternBytes = 4096;
 /// Of one match, in PCRE's steps: some hundreds are much for a name, and these take about a tenth of a millisecond.
 constexpr std::uint32_t kMatchLimit = 2'000, kMatchHeapKib = 1024;
-constexpr std::array<std::string_view, 5> kTargetNames{"all", "queues", "classic_queues", "quorum_queues", "exchanges"};
+constexpr std::array<std::string_view, 6> kTargetNames{"all",           "queues",    "classic_queues",
+                                                       "quorum_queues", "exchanges", "streams"};
 
 /// Takes a value of a definition into the rules; false when it is not one.
 using TakeValue = bool (*)(const FieldValue&, PolicyRules&);
@@ -62,6 +63,10 @@ constexpr std::array kPolicyKeys{
               [](const FieldValue& value, PolicyRules& rules) {
                 return take_number(value, 0, INT64_MAX, rules.max_length_bytes);
               }},
+    PolicyKey{"max-age", "maximum age", false,
+              [](const FieldValue& value, PolicyRules& rules) {
+                return take_text(value, rules.max_age) && parse_interval_ms(*rules.max_age).value_or(0) > 0;
+              }},
     PolicyKey{"overflow", "overflow value", true,
               [](const FieldValue& value, PolicyRules& rules) {
                 const auto overflow = value.is_text() ? overflow_of(value.as_text()) : std::nullopt;
@@ -92,7 +97,9 @@ constexpr std::array kPolicyKeys{
 };
 
 /// What real policies say as well, of where and how queues are kept: it is taken and changes nothing here.
-constexpr std::array<std::string_view, 14> kKeysWithoutEffect{"queue-mode",
+constexpr std::array<std::string_view, 16> kKeysWithoutEffect{"queue-mode",
+                                                              "stream-max-segment-size-bytes",
+                                                              "stream-filter-size-bytes",
                                                               "queue-version",
                                                               "queue-master-locator",
                                                               "queue-leader-locator",
@@ -180,6 +187,10 @@ Result<std::shared_ptr<const Policy>, std::string> Policy::make(const DefinePoli
   std::shared_ptr<Policy> policy(new Policy(definition));
   if (auto problem = read_rules(Table(definition.definition.view()), definition.of_operator, policy->rules_))
     return Unexpected{std::move(*problem)};
+  policy->stream_rules_.max_age = std::exchange(policy->rules_.max_age, std::nullopt);
+  policy->stream_rules_.max_stream_bytes = policy->rules_.max_length_bytes;
+  for (PolicyRules* rules : {&policy->rules_, &policy->stream_rules_})
+    (definition.of_operator ? rules->operator_policy : rules->policy) = definition.name;
   int error = 0;
   PCRE2_SIZE at = 0;
   Pattern& pattern = *policy->pattern_;
@@ -209,7 +220,7 @@ bool Policy::matches(std::string_view name) const {
 }
 
 bool Policy::is_for_queue(std::string_view name, QueueType type) const {
-  if (type == QueueType::stream) return false;  // what it holds is on its way to a topic
+  if (type == QueueType::stream && !definition_.covers_streams) return false;
   switch (definition_.apply_to) {
     case PolicyTarget::exchanges:
       return false;
@@ -217,6 +228,8 @@ bool Policy::is_for_queue(std::string_view name, QueueType type) const {
       return type == QueueType::classic && matches(name);
     case PolicyTarget::quorum_queues:
       return type == QueueType::quorum && matches(name);
+    case PolicyTarget::streams:
+      return type == QueueType::stream && matches(name);
     case PolicyTarget::all:
     case PolicyTarget::queues:
       return matches(name);
@@ -246,6 +259,8 @@ PolicyRules merged(const PolicyRules& policy, const PolicyRules& of_operator) {
   lower(rules.expires_ms, of_operator.expires_ms);
   lower(rules.max_length, of_operator.max_length);
   lower(rules.max_length_bytes, of_operator.max_length_bytes);
+  lower(rules.max_stream_bytes, of_operator.max_stream_bytes);
+  rules.operator_policy = of_operator.operator_policy;
   const auto limit = of_operator.delivery_limit;
   // One below 0 is none, so the other one is the smaller.
   if (limit && rules.delivery_limit && std::min(*limit, *rules.delivery_limit) < 0)

@@ -33,6 +33,9 @@ struct PolicyRules {
   std::optional<std::int64_t> consumer_timeout_ms;
   std::optional<Overflow> overflow;
   std::optional<std::string> dead_letter_exchange, dead_letter_routing_key, dead_letter_strategy, alternate_exchange;
+  std::optional<std::string> max_age;             ///< An interval, for streams.
+  std::optional<std::uint64_t> max_stream_bytes;  ///< A stream has this in place of `max_length_bytes`.
+  std::string policy, operator_policy;            ///< The names of those that apply.
 };
 
 /// Of a queue to which a policy and an operator policy apply.
@@ -47,7 +50,8 @@ class Policy {
   Policy& operator=(const Policy&) = delete;
 
   const DefinePolicy& definition() const { return definition_; }
-  const PolicyRules& rules() const { return rules_; }
+  /// A stream's rules are only those for its topic, since its queue has to pass every message on.
+  const PolicyRules& rules(bool of_stream = false) const { return of_stream ? stream_rules_ : rules_; }
   bool is_for_queue(std::string_view name, QueueType type) const;
   bool is_for_exchange(std::string_view name) const;
 
@@ -57,7 +61,7 @@ class Policy {
   bool matches(std::string_view name) const;
 
   DefinePolicy definition_;
-  PolicyRules rules_;
+  PolicyRules rules_, stream_rules_;
   std::unique_ptr<Pattern> pattern_;
 };
 

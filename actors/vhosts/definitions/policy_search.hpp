@@ -23,6 +23,7 @@ class PolicySearch {
   /// two calls; what was found is checked again then (DefinitionsKeeper::refresh_names).
   bool go_on(const VhostView& view, unsigned& patterns);
 
+  bool is_for_stream() const { return queue_ == QueueType::stream; }
   /// Null when none applies.
   const std::shared_ptr<const Policy>& found(bool of_operator = false) const { return best_[of_operator ? 1 : 0]; }
 

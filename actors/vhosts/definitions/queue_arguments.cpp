@@ -113,7 +113,7 @@ Problem check_type(const FieldValue& value, const Table&) {
                 value.is_text() ? "\"unsupported queue type '" + std::string(value.as_text()) + "'\"" : std::string());
 }
 Problem check_locator(const FieldValue& value, const Table&) {
-  constexpr std::array<std::string_view, 2> known{"client-local", "balanced"};
+  constexpr std::array<std::string_view, 4> known{"client-local", "balanced", "random", "least-leaders"};
   return one_of(value, known, "invalid_queue_locator_arg");
 }
 Problem check_age(const FieldValue& value, const Table&) {

@@ -54,12 +54,15 @@ DefinitionEdit store(const DefineBinding& binding) {
   return {DefinitionKind::amqp_binding, key.finish(), Bytes()};
 }
 
+/// In the byte of a policy's target.
+constexpr std::uint8_t kCoversStreams = 0x80;
+
 DefinitionEdit store(const DefinePolicy& policy) {
   ByteWriter key, value;
   key.sized(policy.vhost);
   key.sized(policy.name);
   value.sized(policy.pattern);
-  value.u8(static_cast<std::uint8_t>(policy.apply_to));
+  value.u8(static_cast<std::uint8_t>(policy.apply_to) | (policy.covers_streams ? kCoversStreams : 0));
   value.i32(policy.priority);
   value.raw(policy.definition);
   return {policy.of_operator ? DefinitionKind::amqp_operator_policy : DefinitionKind::amqp_policy, key.finish(),
@@ -120,10 +123,11 @@ std::optional<DefinitionChange> load(const Definition& stored) {
       policy.vhost = key.take_sized();
       policy.name = key.take_sized();
       policy.pattern = value.take_sized();
-      const std::uint8_t target = value.u8();
+      const std::uint8_t stored_target = value.u8(), target = stored_target & ~kCoversStreams;
+      policy.covers_streams = stored_target != target;
       policy.priority = value.i32();
       const auto definition = take_table(value);
-      if (!definition || key.failed() || value.failed() || target > static_cast<std::uint8_t>(PolicyTarget::exchanges))
+      if (!definition || key.failed() || value.failed() || target > static_cast<std::uint8_t>(PolicyTarget::streams))
         return std::nullopt;
       policy.apply_to = static_cast<PolicyTarget>(target);
       policy.definition = *definition;

@@ -81,6 +81,18 @@ bool PublishBatches::add_delayed(std::string_view exchange, std::int64_t delay_m
   return true;
 }
 
+bool PublishBatches::add_scheduled(const VhostView& vhost, std::span<const QueueNumber> queues, std::int64_t delay_ms,
+                                   std::optional<std::int64_t> ttl_ms, Message message, Timestamp arrived,
+                                   const Receipt* receipt) {
+  TableWriter plan;
+  plan.open_array("");
+  if (ttl_ms) plan.add(FieldValue::integer(*ttl_ms));
+  for (const QueueNumber number : queues) plan.add(FieldValue::text(vhost.topology().queue_name(number)));
+  plan.close();
+  message.publish.bcc = (*plan.table().begin()).value.as_array();
+  return add_delayed(scheduled_destination, delay_ms, message, arrived, receipt);
+}
+
 void PublishBatches::note(Open& open, const Receipt& receipt) {
   const auto record = static_cast<std::uint32_t>(open.builder.count() - 1);
   if (!open.receipts.empty()) {

@@ -65,6 +65,9 @@ class PublishBatches {
   /// One that waits before the exchange routes it (actors/queues/delays.hpp).
   bool add_delayed(std::string_view exchange, std::int64_t delay_ms, const Message& message, Timestamp arrived,
                    const Receipt* receipt);
+  /// One that is routed already, and waits before it enters these queues. It then has `ttl_ms` to live.
+  bool add_scheduled(const VhostView& vhost, std::span<const QueueNumber> queues, std::int64_t delay_ms,
+                     std::optional<std::int64_t> ttl_ms, Message message, Timestamp arrived, const Receipt* receipt);
   /// Closes all and gives them away.
   std::vector<SealedBatch> take();
   /// For the commit of a transaction, which may have a batch for each message: the first of them, as many as a turn

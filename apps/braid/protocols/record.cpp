@@ -162,13 +162,20 @@ std::int64_t read_records(Call& call, Record model, const std::function<void(Rec
   std::for_each(call.operands.begin() + 1, call.operands.end(), add);
   if (!records.empty()) return flush();
   std::string line;
+  const auto add_line = [&, is_raw = call.has("raw")] {
+    std::string_view text = line;
+    if (!is_raw && count == 0 && records.empty()) text = without_byte_order_mark(text);
+    if (!is_raw && text.ends_with('\r')) text.remove_suffix(1);
+    add(std::string(text));
+    line.clear();
+  };
   char part[1 << 16];
   for (ssize_t got; (got = ::read(STDIN_FILENO, part, sizeof part)) != 0; flush()) {
     if (got < 0) fail("the standard input cannot be read");
     for (const char c : std::string_view(part, static_cast<std::size_t>(got)))
-      c == '\n' ? add(std::exchange(line, {})) : line.push_back(c);
+      c == '\n' ? add_line() : line.push_back(c);
   }
-  if (!line.empty()) add(line);
+  if (!line.empty()) add_line();
   return flush();
 }
 

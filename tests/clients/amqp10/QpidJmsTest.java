@@ -143,7 +143,85 @@ class QpidJmsTest {
     shared.addAll(rest(other));
     Collections.sort(shared);
     assertEquals(List.of("a", "b"), shared);
-    assertThrows(JMSException.class, () -> session.createConsumer(topic, null, true));
+  }
+
+  @Test
+  void noLocalLeavesOutWhatTheOwnConnectionOrClientSent() throws JMSException {
+    MessageConsumer others = session.createConsumer(topic, null, true), all = session.createConsumer(topic);
+    String client = Broker.unique("client");
+    Connection first = connect(Broker.URL, client);
+    first.createSession().createDurableConsumer(topic, "mine", null, true).close();
+    first.close();
+    Session own = connect(Broker.URL, client).createSession();
+    send(session, topic, "from the session");
+    send(own, topic, "from the client");
+    assertEquals(List.of("from the client"), rest(others));
+    assertEquals(2, rest(all).size());
+    assertEquals(List.of("from the session"), rest(own.createDurableConsumer(topic, "mine", null, true)));
+  }
+
+  @Test
+  void anotherSelectorMakesANewDurableSubscription() throws Exception {
+    connections.remove(0).close();
+    Session own = connect("failover:(" + Broker.URL + ")", Broker.unique("client")).createSession();
+    own.createDurableConsumer(topic, "mine", "text LIKE 'eu%'", false).close();
+    Broker.crash();
+    send(own, topic, "eu 1", "us 1");
+    try (MessageConsumer same = own.createDurableConsumer(topic, "mine", "text LIKE 'eu%'", false)) {
+      assertEquals(List.of("eu 1"), rest(same));
+    }
+    send(own, topic, "eu 2", "us 2");
+    MessageConsumer changed = own.createDurableConsumer(topic, "mine", "text LIKE '%2'", false);
+    send(own, topic, "new 2");
+    assertEquals(List.of("new 2"), rest(changed));
+  }
+
+  @Test
+  void aDelayedMessageWaitsAndReachesOnlyThoseWhoSubscribedBeforeTheSend() throws JMSException {
+    MessageConsumer fromQueue = session.createConsumer(queue), early = session.createConsumer(topic);
+    MessageProducer producer = session.createProducer(null);
+    producer.setDeliveryDelay(2000);
+    for (String text : List.of("a", "b", "c"))
+      for (Destination to : List.of(queue, topic)) producer.send(to, session.createTextMessage(text));
+    MessageConsumer late = session.createConsumer(topic);
+    for (MessageConsumer consumer : List.of(fromQueue, early))
+      for (String text : List.of("a", "b", "c")) {
+        Message message = consumer.receive(Broker.PATIENCE_MS);
+        assertEquals(text, message.getBody(String.class));
+        assertTrue(System.currentTimeMillis() >= message.getJMSTimestamp() + 2000);
+      }
+    assertEquals(List.of(), rest(late));
+  }
+
+  void sendInGroup(String group, String text) throws JMSException {
+    Message message = session.createTextMessage(text);
+    message.setStringProperty("JMSXGroupID", group);
+    try (MessageProducer producer = session.createProducer(queue)) {
+      producer.send(message);
+    }
+  }
+
+  @Test
+  void aMessageGroupStaysWithOneConsumerUntilThatCloses() throws JMSException {
+    MessageConsumer one = session.createConsumer(queue), other = session(Session.AUTO_ACKNOWLEDGE).createConsumer(queue);
+    assertEquals(List.of(), rest(other));
+    for (String text : List.of("a1", "a2", "b1", "a3", "b2", "b3")) sendInGroup(text.substring(0, 1), text);
+    assertEquals(java.util.Set.of(List.of("a1", "a2", "a3"), List.of("b1", "b2", "b3")), java.util.Set.of(rest(one), rest(other)));
+    one.close();
+    for (String text : List.of("a4", "b4")) sendInGroup(text.substring(0, 1), text);
+    assertEquals(List.of("a4", "b4"), rest(other));
+  }
+
+  @Test
+  void aTemporaryTopicEndsWhenItIsDeleted() throws JMSException {
+    TemporaryTopic temporary = session.createTemporaryTopic();
+    Session stranger = session(Session.AUTO_ACKNOWLEDGE);
+    Topic named = stranger.createTopic(temporary.getTopicName());
+    assertThrows(JMSException.class, () -> stranger.createConsumer(named));
+    send(stranger, named, "while it exists");
+    temporary.delete();
+    assertThrows(InvalidDestinationException.class, () -> send(stranger, named, "afterwards"));
+    assertThrows(InvalidDestinationException.class, () -> stranger.createProducer(named));
   }
 
   @Test

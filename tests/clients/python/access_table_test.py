@@ -45,6 +45,7 @@ class AccessTableTest(SecuredCase):
     def setUp(self):
         super().setUp()
         self.start("security.failed_login_delay=off", "security.reauthenticate_after=" + ("2s" if "java" in self.id() else "off"),
+                   "mqtt.session_ownership=off",  # Several users try each request under one client identifier.
                    *showing(self.authority.issue("localhost", address="127.0.0.1")))
         self.encrypted = self.context()
         self.channel = self.pika("admin").channel()
@@ -305,6 +306,7 @@ class AccessTableTest(SecuredCase):
         def attempt(request, name, user, tls):
             query, body = http_calls.example(request, name)
             method, path = re.sub(r"(/(queues|exchanges|bindings)/)\*", r"\1%2F", request).replace("*", name).split()
+            path = path.replace(f"protocol-listener/{name}", "protocol-listener/amqp")
             if path.endswith(("/tail", "/steps")):
                 return {401: OUTSIDE, 403: DENIED, 200: DONE}[self.http("HEAD", path + query, None, basic(user) if user else {}, tls and self.encrypted)[0]]
             if request in ("GET /subjects", "GET /schemas") or request.startswith(("GET /schemas/ids", "GET /schemas/guids")):

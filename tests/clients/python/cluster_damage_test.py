@@ -109,7 +109,7 @@ class Damage(ShardsCase):
         for node, word in zip(nodes, words):
             node.has_written(word)
             spoil(node, word)
-        one.braid("topic", "alter", "keys", "--config", "cleanup.policy=compact")
+        one.braid("topic", "alter", "keys", "--config", "cleanup.policy=compact", "--config", "segment.ms=1")
         for node in nodes:
             node.says("repaired from another replica")
             self.assertNotIn("is damaged from offset", node.text())

@@ -1,6 +1,7 @@
 # Braid, Apache-2.0.
 """Operators see where each shard is led, move single leaders, and get no stale status."""
 import json
+import logging
 import random
 
 import confluent_kafka.admin
@@ -70,6 +71,54 @@ class Leaders(SpreadCase):
         eventually(lambda: self.leaders(nodes[0], topic) == placed, lambda: (self.leaders(nodes[0], topic), placed))
         nodes[1].braid("cluster", "rebalance")
         self.assertEqual({each["preferred_leader"] for each in nodes[0].braid("shard", "list")["shards"]}, {None})
+
+    def move_all(self, nodes, topic):
+        for each in nodes[0].braid("topic", "describe", topic)["partitions"]:
+            other = random.choice([node.id for node in nodes if node.id != each["leader"]])
+            nodes[0].braid("shard", "move", each["shard"], other)
+
+    def test_no_client_is_told_of_a_storage_error_when_leaders_move(self):
+        nodes = self.formed()
+        topic, logger = self.created(nodes, "orders"), logging.getLogger("librdkafka")
+        with self.assertLogs(logger, "DEBUG") as logs:
+            consumer = confluent_kafka.Consumer(kafka_settings(nodes, group_id="g", debug="fetch"), logger=logger)
+            consumer.assign([confluent_kafka.TopicPartition(topic, each, 0) for each in range(PARTITIONS)])
+            with self.load(nodes, topic, enable_idempotence=True, debug="msg", logger=logger) as sent:
+                for _ in range(4):
+                    self.move_all(nodes, topic)
+                    consumer.consume(100_000, 0.1)
+            consumer.close()
+        self.assertTrue(any("Not leader" in line for line in logs.output))
+        self.assertEqual([line for line in logs.output if "Disk error" in line or "STORAGE_ERROR" in line], [])
+        self.has_each_once(nodes[0], topic, sent)
+
+    def test_running_clients_follow_a_topic_that_is_deleted_and_created_again(self):
+        nodes = self.formed()
+        topic = self.created(nodes, "orders")
+        self.move_all(nodes, topic)
+        producer = confluent_kafka.Producer(kafka_settings(nodes))
+        consumer = confluent_kafka.Consumer(kafka_settings(nodes, group_id="g", auto_offset_reset="earliest"))
+        self.addCleanup(consumer.close)
+        consumer.subscribe([topic])
+
+        def passes_through_every_partition(value):
+            seen = set()
+
+            def exchange():
+                for partition in range(PARTITIONS):
+                    producer.produce(topic, value, partition=partition)
+                self.assertEqual(producer.flush(PATIENCE_S), 0)
+                seen.update(each.partition() for each in consumer.consume(100, 0.2) if each.value() == value)
+                return len(seen) == PARTITIONS
+
+            eventually(exchange, lambda: seen)
+
+        passes_through_every_partition(b"old")
+        highest = max(epoch for _, epoch in self.places(nodes[0], topic))
+        nodes[0].braid("topic", "delete", topic, "--yes")
+        self.created(nodes, topic)
+        self.assertGreater(min(epoch for _, epoch in self.places(nodes[0], topic)), highest)
+        passes_through_every_partition(b"new")
 
     def test_the_leader_of_a_shard_with_its_own_replica_set_moves_within_that_set(self):
         settings = ("cluster.spread_replicas=true", "cluster.spread_replicas_after=0s")

@@ -388,7 +388,7 @@ class Copies(ShardsCase):
 
     def test_a_node_that_was_away_gets_what_it_lacks_and_loses_what_is_gone(self):
         one, two, three = nodes = self.formed(*self.SMALL)
-        one.braid("topic", "create", "keys", "--config", "cleanup.policy=compact", "--config", "delete.retention.ms=1",
+        one.braid("topic", "create", "keys", "--config", "cleanup.policy=compact", "--config", "segment.ms=1", "--config", "delete.retention.ms=1",
                   "--config", "min.cleanable.dirty.ratio=0.01")
         values = [f"{number:0999}" for number in range(20_000)]
         self.fill(one, "long", values[:100])
@@ -412,7 +412,7 @@ class Copies(ShardsCase):
 
     def test_a_copy_of_a_compacted_log_knows_each_producers_next_sequence(self):
         one, two, three = nodes = self.formed(*self.SMALL, "cluster.spread_leaders=false")
-        one.braid("topic", "create", "keys", "--config", "cleanup.policy=compact", "--config", "min.cleanable.dirty.ratio=0.01")
+        one.braid("topic", "create", "keys", "--config", "cleanup.policy=compact", "--config", "segment.ms=1", "--config", "min.cleanable.dirty.ratio=0.01")
         producer, answers = confluent_kafka.Producer(kafka_settings(nodes, enable_idempotence=True)), []
 
         def send(key):
@@ -440,7 +440,7 @@ class Copies(ShardsCase):
         copied = lambda: three.figure("shard_copied_bytes_total")
         eventually(lambda: copied() > 1_000_000, pause_s=0.1)
         self.assertIn("wait for those that are behind", one.tries("node", "remove", two.id).stderr)  # nor is it left one copy
-        one.braid("topic", "alter", "keys", "--config", "cleanup.policy=compact")
+        one.braid("topic", "alter", "keys", "--config", "cleanup.policy=compact", "--config", "segment.ms=1")
         eventually(lambda: one.figure("records_superseded_total") or copied() > 8_000_000, pause_s=0.1)
         self.assertTrue(one.figure("records_superseded_total") == 0 or copied() > 12_000_000, copied())
         self.whole(*nodes)

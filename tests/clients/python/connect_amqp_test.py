@@ -1,15 +1,10 @@
 # Braid, Apache-2.0.
 #
 # Connectors to and from AMQP 0-9-1 and 1.0. The other side is another Braid, and with BRAID_LONG RabbitMQ.
-import os
-import pathlib
-import shutil
 import signal
 import struct
-import tempfile
 import threading
 import time
-import unittest
 
 import pika
 import proton
@@ -19,40 +14,19 @@ from pika import frame, spec
 from proton.utils import BlockingConnection
 
 from broker import HOST, eventually, unique
-from connect_case import LONG, PATIENCE_S, Server, free_port, reading
+from connect_case import LONG, PATIENCE_S, free_port, reading
 from connect_peer_case import FarBraid, PeerCase, number_in
+from rabbitmq_server import RabbitMQ
 
 NOW_S = int(time.time())
 
 
-class RabbitMQ(Server):
-    def __init__(self):
-        self.directory, port, names = pathlib.Path(tempfile.mkdtemp()), free_port(), free_port()
-        self.ports = {"amqp": port}
-        self.names = Server(["epmd", "-address", HOST, "-port", names], names).start()
-        (self.directory / "rabbitmq.conf").write_text(f"listeners.tcp.default = {HOST}:{port}\ndisk_free_limit.absolute = 50MB\n")
-        (self.directory / "plugins").write_text("[rabbitmq_amqp1_0].\n")
-        places = {"MNESIA_BASE": "data", "LOG_BASE": "logs", "CONFIG_FILE": "rabbitmq.conf", "ENABLED_PLUGINS_FILE": "plugins",
-                  "PID_FILE": "pid", "CONF_ENV_FILE": "none"}
-        environment = {f"RABBITMQ_{name}": str(self.directory / each) for name, each in places.items()} | {
-            "HOME": str(self.directory), "RABBITMQ_NODENAME": f"far{port}@localhost", "RABBITMQ_LOGS": "-",
-            "RABBITMQ_DIST_PORT": str(free_port()), "ERL_EPMD_PORT": str(names), "ERL_EPMD_ADDRESS": HOST,
-            "RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS": "+sbwt none -kernel inet_dist_use_interface {127,0,0,1}"}
-        super().__init__([max(pathlib.Path("/usr/lib/rabbitmq/lib").glob("*/sbin/rabbitmq-server"))], port, env=os.environ | environment)
-        self.start()
-
-    def end(self):
-        self.kill()
-        self.names.kill()
-        shutil.rmtree(self.directory)
-
-
 def queue_address(queue):
-    return f"/amq/queue/{queue}" if LONG else f"/queues/{queue}"
+    return f"/queues/{queue}"
 
 
 def exchange_address(exchange):
-    return f"/exchange/{exchange}/order.1" if LONG else f"/exchanges/{exchange}/order.1"
+    return f"/exchanges/{exchange}/order.1"
 
 
 def frames_of(*methods):
@@ -70,12 +44,6 @@ class Amqp(PeerCase):
         cls.far = RabbitMQ() if LONG else FarBraid()
         cls.addClassCleanup(cls.far.end)
         cls.port = cls.far.ports["amqp"]
-
-    def drained(self, name):
-        return super().drained(name, 10 * PATIENCE_S if LONG else PATIENCE_S)  # RabbitMQ 3 is slow at 1.0
-
-    def records(self, topic, count):
-        return super().records(topic, count, 10 * PATIENCE_S if LONG else PATIENCE_S)
 
     def channel(self):
         return pika.BlockingConnection(pika.ConnectionParameters(HOST, self.port, heartbeat=0)).channel()
@@ -212,7 +180,6 @@ class Amqp(PeerCase):
     def test_pauses_do_not_grow_while_each_try_gets_further(self):
         self.assert_passes_a_short_queue(lambda _: self.connector("lavinmq", self.port, routing_key="${key}", **{"retry.most": "1h"}), 40)
 
-    @unittest.skipIf(LONG, "over 1.0 RabbitMQ 3 takes no queue that has arguments")
     def test_a_batch_of_amqp10_gets_through_a_queue_that_is_shorter(self):
         self.assert_passes_a_short_queue(lambda queue: self.connector("amqp10", self.port, address=queue_address(queue), **{"from.topics": "jobs"}))
 
@@ -234,13 +201,10 @@ class Amqp(PeerCase):
         self.assertEqual([(each.key(), each.value(), dict(each.headers() or [])) for each in self.records("all-orders", 2)],
                          [(b"s", large, {"n": b"5", "yes": b"true", "message-id": b"7"}), (b"s", b"text", {})])
         self.complains(self.connector("amqp10-source", self.port, name="astray", address=queue_address("nowhere")), "ended the link")
-        if not LONG:  # RabbitMQ 3 accepts what it cannot route
-            name = self.connector("amqp10", self.port, name="lost", address=exchange_address(self.exchange()))
-            self.assertIn("no queue gets", self.dead_letters(name, 1)[0][1])
+        name = self.connector("amqp10", self.port, name="lost", address=exchange_address(self.exchange()))
+        self.assertIn("no queue gets", self.dead_letters(name, 1)[0][1])
 
     def test_a_source_of_amqp10_with_a_short_timeout_is_let_in(self):
-        if LONG:
-            self.skipTest("RabbitMQ 3 is too slow for it")
         queue = unique("hasty")
         self.exchange(queue)
         channel = self.channel()

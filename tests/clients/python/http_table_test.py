@@ -45,7 +45,8 @@ class HttpTableTest(HttpCase):
     def things(self, request):
         """One of everything that the request may be about: the values for the names in its path."""
         name, about = unique("n"), lambda pattern: request == "GET" or re.search(pattern, request)
-        values = dict(vhost="/", node="self" if "v1" in request else "braid@1", version="1", limit="max-connections")
+        values = dict(vhost="/", node="self" if "v1" in request else "braid@1", version="1", limit="max-connections",
+                      flag="quorum_queue", parameter="cluster_name", port=1, protocol="amqp", within=1, unit="days")
         if about("topics|groups|metrics") and request != "POST /api/v1/topics":
             self.topic(name)
             self.admin("POST", f"/api/v1/topics/{name}/messages", {"key": "k", "value": "v", "headers": [{"name": "a", "value": None}]})

@@ -108,18 +108,16 @@ class Definitions(AmqpTest):
             self.assertEqual(status, 400, answer)
             self.assertIn(reason, answer["reason"])
 
-    def test_what_a_policy_says_of_streams_does_not_keep_the_rest_out(self):
+    def test_what_a_policy_says_to_plugins_does_not_keep_the_rest_out(self):
         policy = {"vhost": "/", "pattern": "^jobs", "apply-to": "queues", "priority": 0}
         status, answer = http("POST", "/api/definitions", {"policies": [
             {**policy, "name": "events", "definition": {"max-age": "7D", "stream-max-segment-size-bytes": 500000}},
             {**policy, "name": "jobs", "definition": {"max-age": "7D", "federation-upstream-set": "all", "max-length": 5}}]})
         self.assertEqual(status, 200, answer)
-        self.assertEqual([text.split(" in vhost")[0] for text in sorted(answer["left_out"])], [
-            "'federation-upstream-set' of policy 'jobs'", "'max-age' of policy 'events'", "'max-age' of policy 'jobs'",
-            "'stream-max-segment-size-bytes' of policy 'events'"])
-        policies = http("GET", "/api/policies")[1]
-        self.assertEqual([(each["name"], each["definition"]) for each in policies],
-                         [("events", {"queue-mode": "default"}), ("jobs", {"max-length": 5})])
+        self.assertEqual([text.split(" in vhost")[0] for text in answer["left_out"]], ["'federation-upstream-set' of policy 'jobs'"])
+        self.assertEqual([(each["name"], each["definition"]) for each in http("GET", "/api/policies")[1]],
+                         [("events", {"max-age": "7D", "stream-max-segment-size-bytes": 500000}),
+                          ("jobs", {"max-age": "7D", "max-length": 5})])
 
     def test_a_policy_of_which_nothing_is_left_keeps_weaker_ones_off(self):
         channel = self.publisher()

@@ -55,7 +55,8 @@ class Policies(AmqpTest):
                              ({"pattern": "", "definition": {"federation-upstream-set": "all"}}, "'federation-upstream-set' is not"),
                              ({"pattern": "", "definition": {"max-length": "many"}}, "is not a valid maximum length"),
                              ({"pattern": "", "definition": {}}, "empty"),
-                             ({"pattern": "", "definition": {"expires": 5}, "apply-to": "streams"}, "stream"),
+                             ({"pattern": "", "definition": {"expires": 5}, "apply-to": "rivers"}, "streams"),
+                             ({"pattern": "", "definition": {"max-age": "soon"}}, "is not a valid maximum age"),
                              ({"definition": {"expires": 5}}, "'pattern' is missing")]:
             status, answer = http("PUT", path_of("refused"), body)
             self.assertEqual((status, answer["error"]), (400, "bad_request"))

@@ -205,7 +205,7 @@ class WaysTest(ChecksCase, ProtonClients):
         doubling = {f"d{n}": {"allOf": [{"$ref": f"#/$defs/d{n + 1}"}] * 2} for n in range(60)} | {"d60": True}
         for schema, language, payload, reason in (
                 ({"$defs": doubling, "$ref": "#/$defs/d0"}, "JSON", b"1", "too much work"), ({"$ref": "#"}, "JSON", b"1", "too much work"),
-                ({"pattern": "(?=a)"}, "JSON", b"1", "RE2"), ({}, "JSON", b"[" * 200 + b"]" * 200, "nested too deeply"),
+                ({}, "JSON", b"[" * 200 + b"]" * 200, "nested too deeply"),
                 ({"type": "array", "items": "null"}, "AVRO", b"\xfe" + b"\xff" * 7 + b"\x01\0", "too much work"),
                 (record("Loop", next="Loop").schema_str, "AVRO", b"\0", "nested too deeply"),
                 ("message M { optional M m = 1; }", "PROTOBUF", b"\x0b" * 1000, "nested too deeply")):

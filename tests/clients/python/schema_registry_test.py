@@ -359,7 +359,7 @@ class OwnBrokerTest(RegistryCase, SecuredCase):
     def test_no_id_comes_again_when_compaction_has_taken_its_schema(self):
         self.start("storage.retention_check_interval=100ms")
         # With the usual ratio a pass that comes in between leaves too little that is new for another.
-        self.admin("POST", "/api/v1/topics", {"name": "_schemas", "config": {"cleanup.policy": "compact", "min.cleanable.dirty.ratio": 0}})
+        self.admin("POST", "/api/v1/topics", {"name": "_schemas", "config": {"cleanup.policy": "compact", "min.cleanable.dirty.ratio": 0, "segment.ms": 1}})
         admin = self.registry("admin")
         self.assertEqual([admin.register_schema(name, record(name)) for name in ("stays", "goes")], [1, 2])
         admin.delete_subject("goes")

@@ -69,7 +69,7 @@ bool shrinks_to(KafkaWorld& world, const std::string& topic, std::size_t count) 
 
 TEST_CASE("a compacted topic keeps the newest record of each key at its offset, and a tombstone for its time") {
   KafkaWorld world(eager);
-  world.create_topic("t", 1, {{"cleanup.policy", "compact"}, {"delete.retention.ms", "600000"}});
+  world.create_topic("t", 1, {{"cleanup.policy", "compact"}, {"segment.ms", "1"}, {"delete.retention.ms", "600000"}});
   auto& client = world.client();
   for (int i = 0; i < 300; ++i)
     REQUIRE(produce_one(client, produce_to("t", 0, keyed_batch({{"key" + std::to_string(i % 7), std::to_string(i)}})))
@@ -104,10 +104,54 @@ TEST_CASE("a compacted topic keeps the newest record of each key at its offset, 
   CHECK_FALSE(read_log(world.client(), "t").contains(300));
 }
 
+TEST_CASE("compaction waits for segment.ms, and then spares the younger half, also after a restart") {
+  KafkaWorld world(eager);
+  world.create_topic("t", 1,
+                     {{"cleanup.policy", "compact"}, {"segment.ms", "400000"}, {"min.cleanable.dirty.ratio", "0"}});
+  const auto write = [&](std::int64_t time_ms) {
+    for (int i = 0; i < 20; ++i) {
+      BatchBuilder batch;
+      batch.add(Timestamp{kNow + time_ms}, "a", "x");
+      REQUIRE(produce_one(world.client(), produce_to("t", 0, batch.finish())).error_code == ErrorCode::none);
+    }
+  };
+  write(0);
+  world.world().run_for(380'000);
+  CHECK(read_log(world.client(), "t").size() == 20);
+  write(380'000);
+  world.world().run_for(60'000);
+  CHECK(read_log(world.client(), "t").size() == 21);
+  world.restart();
+  world.world().run_for(60'000);
+  CHECK(read_log(world.client(), "t").size() == 21);
+  world.world().run_for(300'000);
+  CHECK(shrinks_to(world, "t", 1));
+}
+
+TEST_CASE("compaction begins at segment.bytes, and spares the newest half of that") {
+  KafkaWorld world(eager);
+  world.create_topic("t", 1, {{"cleanup.policy", "compact"}, {"segment.bytes", "1048576"}});
+  const auto write = [&](int count) {
+    for (int i = 0; i < count; ++i)
+      REQUIRE(
+          produce_one(world.client(), produce_to("t", 0, keyed_batch({{"a", std::string(10'000, 'x')}}))).error_code ==
+          ErrorCode::none);
+    world.world().run_for(60'000);
+    return read_log(world.client(), "t").size();
+  };
+  CHECK(write(100) == 100);
+  const std::size_t left = write(20);
+  CHECK(left >= 50);
+  CHECK(left < 75);
+}
+
 TEST_CASE("who reads to the end gets there, though the last record is a tombstone whose time has passed") {
   KafkaWorld world(eager);
   world.create_topic("t", 1,
-                     {{"cleanup.policy", "compact"}, {"delete.retention.ms", "0"}, {"max.compaction.lag.ms", "1000"}});
+                     {{"cleanup.policy", "compact"},
+                      {"segment.ms", "1"},
+                      {"delete.retention.ms", "0"},
+                      {"max.compaction.lag.ms", "1000"}});
   for (int i = 0; i < 20; ++i)
     REQUIRE(produce_one(world.client(), produce_to("t", 0, keyed_batch({{"a", std::nullopt}}))).error_code ==
             ErrorCode::none);
@@ -122,6 +166,7 @@ TEST_CASE("a record that is dated ahead holds compaction back for min.compaction
     KafkaWorld world(eager);
     world.create_topic("t", 1,
                        {{"cleanup.policy", "compact"},
+                        {"segment.ms", "1"},
                         {"min.compaction.lag.ms", "100000"},
                         {"message.timestamp.after.max.ms", "9223372036854775807"}});
     BatchBuilder ahead;
@@ -138,7 +183,7 @@ TEST_CASE("a record that is dated ahead holds compaction back for min.compaction
 
 TEST_CASE("records without a key are refused where they could never be superseded") {
   KafkaWorld world(eager);
-  world.create_topic("t", 1, {{"cleanup.policy", "compact,delete"}});
+  world.create_topic("t", 1, {{"cleanup.policy", "compact,delete"}, {"segment.ms", "1"}});
   auto& client = world.client();
   for (const bool large : {false, true})
     for (const Compression codec : {Compression::none, Compression::zstd}) {
@@ -163,7 +208,7 @@ TEST_CASE("records without a key are refused where they could never be supersede
 
 TEST_CASE("an idempotent producer of which no record is left is still known, also over restarts") {
   KafkaWorld world(eager);
-  world.create_topic("t", 1, {{"cleanup.policy", "compact"}});
+  world.create_topic("t", 1, {{"cleanup.policy", "compact"}, {"segment.ms", "1"}});
   const auto send = [&](std::int32_t sequence) {
     return produce_one(
         world.client(),
@@ -191,7 +236,8 @@ TEST_CASE("whenever the power fails, each key has the newest value that was ackn
   for (std::uint64_t seed = first; seed < first + 12; ++seed) {
     CAPTURE(seed);
     KafkaWorld world(eager, seed);
-    world.create_topic("t", 1, {{"cleanup.policy", "compact"}, {"min.cleanable.dirty.ratio", "0.1"}});
+    world.create_topic("t", 1,
+                       {{"cleanup.policy", "compact"}, {"segment.ms", "1"}, {"min.cleanable.dirty.ratio", "0.1"}});
     std::map<std::string, int> acknowledged;  ///< the newest of each key
     std::map<int, std::string> sent;
     int next = 0;
@@ -229,7 +275,9 @@ TEST_CASE("whenever the power fails, each key has the newest value that was ackn
 TEST_CASE("a log with very many small batches is compacted without holding up anybody", "[timed]") {
   KafkaWorld world([](Settings& settings) { settings.storage.retention_check_interval_ms = 1000; });
   // The first run may come while the log still grows, and must not leave too little for a second one.
-  world.create_topic("t", 1, {{"cleanup.policy", "compact"}, {"durability", "os"}, {"min.cleanable.dirty.ratio", "0"}});
+  world.create_topic(
+      "t", 1,
+      {{"cleanup.policy", "compact"}, {"segment.ms", "1"}, {"durability", "os"}, {"min.cleanable.dirty.ratio", "0"}});
   auto& client = world.client();
   std::int32_t last = 0;
   std::int32_t sequence = 0;

@@ -74,7 +74,7 @@ class RegistryTest {
 
   @Test
   void everyRegistryReadsTheSameSchemasFromTheBeginning() throws Exception {
-    String topic = createTopic("schemas", 1, "cleanup.policy", "compact", "delete.retention.ms", "0");
+    String topic = createTopic("schemas", 1, "cleanup.policy", "compact", "delete.retention.ms", "0", "segment.ms", "1");
     Map<String, String> expected = new HashMap<>();
     try (Registry first = new Registry(topic)) {
       for (int i = 0; i < 300; ++i) {

@@ -51,7 +51,7 @@ TEST_CASE("a compaction among very many producers holds up nobody, and leaves th
     settings.kafka_protocol.max_producers_per_partition = 2 * count;
     settings.storage.retention_check_interval_ms = 1000;
   });
-  world.create_topic("t", 1, {{"cleanup.policy", "compact"}, {"max.compaction.lag.ms", "5000"}});
+  world.create_topic("t", 1, {{"cleanup.policy", "compact"}, {"segment.ms", "1"}, {"max.compaction.lag.ms", "5000"}});
   auto& client = world.client();
   for (const BatchProducer& producer :
        {BatchProducer{}, BatchProducer{ProducerId(count), ProducerEpoch(0), 0, false}, BatchProducer{}}) {

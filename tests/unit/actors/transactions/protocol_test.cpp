@@ -345,7 +345,7 @@ TEST_CASE("no more than sixteen transactions at once have an offset of one parti
 
 TEST_CASE("compaction stops at an open transaction, takes aborted records for nothing, and later their markers") {
   KafkaWorld world(small_files);
-  world.create_topic("t", 1, {{"cleanup.policy", "compact"}, {"min.cleanable.dirty.ratio", "0"}});
+  world.create_topic("t", 1, {{"cleanup.policy", "compact"}, {"segment.ms", "1"}, {"min.cleanable.dirty.ratio", "0"}});
   TransactionalClient producer(world, "a", true), slow(world, "slow", true, 900000);
   for (int i = 0; i < 20; ++i) {
     producer.write("t", std::to_string(i), "k");
