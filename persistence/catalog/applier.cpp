@@ -164,7 +164,8 @@ std::size_t Applier::count_state_shards() {
   return queues_->partitions.size();
 }
 
-void Applier::add_partitions(Topic& topic, std::size_t count, const std::vector<ShardId>& placement) {
+void Applier::add_partitions(Topic& topic, std::size_t count, const std::vector<ShardId>& placement,
+                             LeaderEpoch epoch) {
   topic.partitions.reserve(topic.partitions.size() + count);
   // The broker's own topics lie in the shards that queues are in, and clients' topics in the others, if there are any.
   const std::uint64_t of_state = count_state_shards();
@@ -176,7 +177,7 @@ void Applier::add_partitions(Topic& topic, std::size_t count, const std::vector<
     // Ids are consecutive, so this goes round the shards over all topics, the small ones included.
     const ShardId shard =
         placement.empty() ? ShardId{static_cast<std::uint32_t>(first + id.value % shards)} : placement[i];
-    topic.partitions.push_back({id, shard, LeaderEpoch{0}});
+    topic.partitions.push_back({id, shard, epoch});
   }
 }
 
@@ -223,7 +224,11 @@ TopicOutcome Applier::create(const catalog_wire::NewTopic& wanted) {
   auto settings = settings_.of_topic(topic->config, defaults_);
   if (!settings) return refused(std::move(outcome), Errc::invalid_setting, settings.error());
   topic->settings = std::move(*settings);
-  add_partitions(*topic, static_cast<std::size_t>(wanted.partitions()), placement);
+  // Leader epochs are indexes of the catalog, so this one is above all that a deleted topic of this name has had.
+  // Clients that still remember those would otherwise ignore the new leaders.
+  const std::uint64_t epoch = wanted.begins_epoch() ? std::min<std::uint64_t>(state_.applied_index, INT32_MAX) : 0;
+  add_partitions(*topic, static_cast<std::size_t>(wanted.partitions()), placement,
+                 LeaderEpoch{static_cast<std::int32_t>(epoch)});
   topics_.insert(*topic);
   outcome.event = TopicEvent::created;
   outcome.topic = std::move(topic);
@@ -268,7 +273,7 @@ TopicOutcome Applier::grow(const catalog_wire::MorePartitions& wanted) {
   if (auto problem = placement_problem(placement, added, state_.shards); !problem.empty())
     return refused(std::move(outcome), Errc::invalid_partitions, std::move(problem));
   auto after = std::make_shared<Topic>(*before);
-  add_partitions(*after, static_cast<std::size_t>(added), placement);
+  add_partitions(*after, static_cast<std::size_t>(added), placement, after->partitions.front().epoch);
   topics_.update(target->number, *before, *after);
   outcome.event = TopicEvent::altered;
   outcome.topic = std::move(after);

@@ -79,7 +79,7 @@ class Applier {
   template <class Command>
   bool is_as_expected(const Command& command, ApplyResult& result);
   std::size_t count_state_shards();
-  void add_partitions(Topic& topic, std::size_t count, const std::vector<ShardId>& placement);
+  void add_partitions(Topic& topic, std::size_t count, const std::vector<ShardId>& placement, LeaderEpoch epoch);
   std::string room_problem(std::int64_t topic_partitions, std::int64_t new_partitions) const;
 
   CatalogState& state_;

@@ -63,7 +63,7 @@ Offset<catalog_wire::NewTopic> write(FlatBufferBuilder& builder, const NewTopic&
   const auto placement = shards(builder, topic.placement);
   const auto owner = topic.owner.empty() ? 0 : text(builder, topic.owner);
   return catalog_wire::CreateNewTopic(builder, name, &id, topic.partitions, config, topic.internal, placement, owner,
-                                      topic.internal);
+                                      topic.internal, !topic.internal);
 }
 
 }  // namespace
