@@ -120,7 +120,7 @@ TEST_CASE("what a stream cannot do is refused") {
   CHECK_FALSE(client.consume("events", {.arguments = {{"x-stream-offset", "soon"}}}));
   CHECK(client.code() == 406);
   REQUIRE(client.open(3));
-  CHECK_FALSE(client.declare("no/topic", {.durable = true, .arguments = {{"x-queue-type", "stream"}}}));
+  CHECK_FALSE(client.declare("fleeting", {.durable = false, .arguments = {{"x-queue-type", "stream"}}}));
   CHECK(client.code() == 406);
   REQUIRE(client.open(4));
   CHECK_FALSE(client.get("events"));

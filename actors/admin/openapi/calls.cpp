@@ -66,7 +66,9 @@ constexpr NamedShape kNamedShapes[] = {
      "{name:text vhost:text type:'classic'|'quorum'|'stream' durable:bool auto_delete:bool exclusive:bool "
      "arguments:object effective_policy_definition:object node:text state:text messages:int messages_ready:int "
      "messages_unacknowledged:int message_bytes_ready:int consumers:int arrived:int message_bytes:int policy?:text "
-     "operator_policy?:text message_stats:object "
+     "operator_policy?:text message_stats:{publish:int publish_details:{rate:number} deliver_get:int "
+     "deliver_get_details:{rate:number} redeliver:int redeliver_details:{rate:number} ack:int "
+     "ack_details:{rate:number}} "
      "dead_letter_exchange?:text topic?:text}",
      "A queue. arrived: the total number of messages ever received. A stream's messages are those of its topic"},
     {"Exchange",

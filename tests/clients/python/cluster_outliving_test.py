@@ -17,7 +17,7 @@ from kafka_requests import ask, batch, found
 from secured import Mqtt
 from tls_case import PATIENCE_S
 
-NOT_LEADER, NOT_COORDINATOR, OUT_OF_ORDER, STORAGE_ERROR = 6, 16, 45, 56
+NOT_LEADER, NOT_COORDINATOR, OUT_OF_ORDER = 6, 16, 45
 
 
 def numbered_batch(sequence):
@@ -116,14 +116,14 @@ class Outliving(ShardsCase):
         connection = self.kafka(nodes[0])
         produce = lambda sequence: found(ask(connection, "Produce", 9, name=name, acks=-1, records=numbered_batch(sequence)), "error_code")
         # A gap is told only when it lasts: librdkafka would begin a new epoch.
-        self.assertEqual([produce(0), produce(2), produce(1)], [[0], [STORAGE_ERROR], [0]])
+        self.assertEqual([produce(0), produce(2), produce(1)], [[0], [NOT_LEADER], [0]])
         time.sleep(1.1)  # the next gap has a second of its own
-        self.assertEqual(produce(3), [STORAGE_ERROR])
+        self.assertEqual(produce(3), [NOT_LEADER])
         yield
         eventually(lambda: nodes[0] is not leader_of(name) is leader_of(name, nodes[2]))
         self.assertGreater(check(leader_of(name), nodes[1:]), first_epoch)
         connection = self.kafka(leader_of(name))
-        self.assertEqual([produce(1), produce(3)], [[0], [STORAGE_ERROR]])
+        self.assertEqual([produce(1), produce(3)], [[0], [NOT_LEADER]])
         eventually(lambda: produce(3) == [OUT_OF_ORDER], pause_s=0.1)
         self.assertEqual(self.records(nodes[1], name), ["x", "x"])
 

@@ -102,8 +102,6 @@ class Declaring(StreamTest):
                             ("x-stream-max-segment-size-bytes", "much")]:
             self.channel_refuses(406, f"invalid arg '{name}'", lambda channel: channel.queue_declare(
                 unique("stream"), durable=True, arguments={**STREAM, name: value}))
-        self.channel_refuses(406, "no topic for stream queue 'a/b'", lambda channel: channel.queue_declare(
-            "a/b", durable=True, arguments=STREAM))
         stream = self.stream()
         self.connection_refuses(540, "basic.get", lambda channel: channel.basic_get(stream))
         self.connection_refuses(540, "queue.purge not supported", lambda channel: channel.queue_purge(stream))

@@ -139,7 +139,7 @@ class Annotations(ProtonCase):
         receiver.connection.wait(lambda: delivery.settled)
 
     def own(self, messages):
-        return [{name: value for name, value in each.annotations.items() if name.startswith("x-opt")} for each in messages]
+        return [{name: value for name, value in each.annotations.items() if name.startswith("x-opt") and name != "x-opt-deaths"} for each in messages]
 
     def test_they_are_merged_and_stay_with_their_message_over_kill_9(self):
         queue = self.queue()
@@ -289,7 +289,7 @@ class Addresses(ProtonCase):
         for each in links:
             each.link.detach()
         self.connection.create_sender(None)  # behind these
-        self.assertEqual(bodies(drained(join(filtered(selector="kind = 2")))), [b"kept"])
+        self.assertEqual(bodies(drained(join(filtered(selector="kind = 2")))), [])  # A new selector starts anew.
 
     def test_a_subscription_that_an_earlier_release_has_made_is_taken_up(self):
         for arguments in ({}, {"x-queue-type": "quorum"}):

@@ -106,7 +106,7 @@ TEST_CASE("a policy that makes no sense is refused in a sentence") {
   CHECK(refusal_of("x", {}) == "no policy provided: the definition is empty");
   CHECK(refusal_of("x", [](auto& table) { table.put("ha-moode", "all"); }) ==
         "'ha-moode' is not a recognised policy setting; there are message-ttl, expires, max-length, max-length-bytes, "
-        "overflow, dead-letter-exchange, dead-letter-routing-key, dead-letter-strategy, delivery-limit, "
+        "max-age, overflow, dead-letter-exchange, dead-letter-routing-key, dead-letter-strategy, delivery-limit, "
         "consumer-timeout, alternate-exchange");
   CHECK(refusal_of("x", [](auto& table) { table.put("max-length", -1); }) == "-1 is not a valid maximum length");
   CHECK(refusal_of("x", [](auto& table) { table.put("max-length", "5"); }) == "'5' is not a valid maximum length");
