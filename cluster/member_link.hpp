@@ -64,6 +64,8 @@ class MemberRequests {
   /// The node listens; with an epoch as the data node.
   virtual void announce(KafkaEndpoints endpoints) = 0;
   virtual void send(NodeId to, Cargo cargo) = 0;
+  /// Closes the connections to a node that has sent something malformed.
+  virtual void disconnect(NodeId node, const std::string& sentence) = 0;
   /// `MemberLink::lanes` or its claims may have changed.
   virtual void look_at_lanes() = 0;
   /// The node stops: it gives up its loans, and nothing is to wait for a majority that is not there.

@@ -222,8 +222,8 @@ class Access final : public ConnectionAccess {
   bool has_borrowed(const Topic& topic, const PartitionPlacement& partition) const {
     return services_.has_borrowed(partition.shard) && services_.lending.may_be_lent(topic);
   }
-  /// Sends it to the data node, for what only residents can do. The client finds it there when it asks again.
-  void send_home(const OpenTopic& topic) { services_.lending.gather(&*topic); }
+  /// For the calls of actors/kafka/coordinator_calls.hpp, after the group or the transaction was opened.
+  LogServices& call_services() const { return services_; }
   LeaderEpoch start_epoch() const { return services_.start_epoch; }
   std::size_t loop_of(ShardId shard) const { return services_.loop_of(shard); }
   const std::shared_ptr<const ClusterSettings>& cluster_settings() const { return services_.directory.settings(); }

@@ -3,6 +3,7 @@
 
 #include "actors/core/work_elsewhere.hpp"
 #include "actors/log/cold_logs.hpp"
+#include "actors/log/partition/look_at.hpp"
 #include "persistence/journal/shard_log.hpp"
 
 namespace braid {
@@ -112,23 +113,22 @@ void AdminAgent::measure_logs(std::vector<LogFigures> wanted, std::function<void
 
 void AdminAgent::measure_apart(const cluster::Loans& loans, std::vector<LogFigures>& logs, std::size_t part,
                                const Then& then) {
-  static_assert(kPerStep <= cluster::RemoteCall::most_partitions);
   std::map<ShardId, std::vector<LogFigures*>> by_shard;
   for (std::size_t i = part * kPerStep; i < std::min(logs.size(), (part + 1) * kPerStep); ++i)
     if (loans.set_of(logs[i].shard)) by_shard[logs[i].shard].push_back(&logs[i]);
   if (by_shard.empty()) return then();
   const auto left = std::make_shared<std::size_t>(by_shard.size());
   for (const auto& [shard, of_shard] : by_shard) {
-    cluster::RemoteCall call;
-    for (const LogFigures* log : of_shard) call.partitions.push_back(log->partition);
-    call_leader(this, services, {shard, std::move(call)},
-                [asked = of_shard, left, then](const cluster::RemoteReply& reply) {
-                  for (std::size_t i = 0; i < asked.size(); ++i) {
-                    const auto& [start, end, bytes] = reply.logs[i];
-                    *asked[i] = {asked[i]->shard, asked[i]->partition, start, end, bytes, reply.error == Errc::none};
-                  }
-                  if (--*left == 0) then();
-                });
+    calls::MeasureCommitted request;
+    for (const LogFigures* log : of_shard) request.partitions.push_back(log->partition);
+    calls::call(this, services, {shard}, request, kLookingPatience, [asked = of_shard, left, then](const auto& reply) {
+      const bool is_known = reply && reply->logs.size() == asked.size();
+      for (std::size_t i = 0; i < asked.size(); ++i) {
+        const auto [start, end, bytes] = is_known ? reply->logs[i] : calls::CommittedMeasured::Log{};
+        *asked[i] = {asked[i]->shard, asked[i]->partition, start, end, bytes, is_known};
+      }
+      if (--*left == 0) then();
+    });
   }
 }
 

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <limits>
 
+#include "actors/kafka/coordinator_calls.hpp"
 #include "actors/kafka/fetch_work.hpp"
 #include "actors/kafka/handlers.hpp"
 #include "actors/kafka/old_news.hpp"
@@ -108,6 +109,8 @@ void Session::on_exit() {
     services_.sessions.remove(id());
   }
   parked_.forget_all([this](PartitionId partition) { access_.unpark(this, partition); });
+  for (const ShardId shard : share_coordinators_)
+    calls::notify(access_.call_services(), shard, calls::EndShareConnection{id()});
   fetches_.clear();
   parts_.clear();
   quiet_fetch_.reset();
@@ -259,8 +262,8 @@ bool Session::points_to_data(ApiKey key, std::int16_t version) {
   }
   // Its ports are closed, and with one connection left kafkajs would take it for alive and wait for the other.
   if (status->lacks_majority) draining_ = true;
-  if ((is_for_leader(key) || key == ApiKey::share_fetch) && borrows() && status->reaches_majority() &&
-      !status->lacks_majority)
+  if ((is_for_leader(key) || key == ApiKey::share_fetch || key == ApiKey::share_acknowledge) && borrows() &&
+      status->reaches_majority() && !status->lacks_majority)
     return true;
   const bool there = !endpoint().host.empty();
   if (there && (needs_only_catalog(key) || is_for_coordinator(key, version) ||

@@ -227,6 +227,10 @@ class Session : public ConnectionActor<SessionActor::base>, public ConnectedClie
     --share_fetches_;
     charge_fetched(bytes);
   }
+  /// This coordinator on another node is told when the connection ends.
+  void note_share_coordinator(ShardId shard) {
+    if (std::ranges::count(share_coordinators_, shard) == 0) share_coordinators_.push_back(shard);
+  }
   /// Fetches of a connection wait for data one after the other (fetch_work.hpp).
   void enqueue_fetch(std::shared_ptr<FetchWork> fetch);
   void fetch_finished();
@@ -334,6 +338,7 @@ class Session : public ConnectionActor<SessionActor::base>, public ConnectedClie
   std::deque<std::shared_ptr<FetchWork>> fetches_;  ///< the first one is at work when `fetching_`
   bool fetching_ = false;
   int share_fetches_ = 0;
+  std::vector<ShardId> share_coordinators_;
   std::size_t questions_ = 0, unmade_answers_ = 0;
   ParkedReads parked_;
   FirstBatches first_batches_;

@@ -6,7 +6,6 @@
 #include "cluster/member_link.hpp"
 #include "cluster/shards/lane.hpp"
 #include "codecs/mqtt/topic.hpp"
-#include "config/config_list.hpp"
 #include "model/internal_topics.hpp"
 #include "model/portion.hpp"
 #include "runtime/rounds.hpp"
@@ -45,8 +44,7 @@ void Lending::tenure_changed(ShardId shard) {
 bool Lending::may_be_lent(const Topic& topic) const {
   const Settings& settings = services_.settings;
   return !needs_all_at_home(settings) && !topic.internal && needs_only_its_log(topic.settings) &&
-         topic.name != kSchemasTopic && !is_listed(settings.kafka_protocol.delayed_topics, topic.name) &&
-         std::ranges::count(settings.routes, topic.name, &RouteSetting::topic) == 0;
+         topic.name != kSchemasTopic && std::ranges::count(settings.routes, topic.name, &RouteSetting::topic) == 0;
 }
 
 bool Lending::is_bound(const Topic& topic) const {
@@ -151,10 +149,6 @@ void Lending::look_regularly() {
 
 void Lending::look() {
   if (!services_.has_residents || !services_.is_replicated()) return;
-  // Four times in cluster.spread_after.
-  const std::int64_t period_ms = services_.settings.cluster.spread_after_ms / 4;
-  if (takes_part_in_loans(services_.settings) && services_.loop.now_ms() % period_ms < 2 * kLookEveryMs)
-    services_.partitions.claim_for_parked();
   // Or their claims would lapse during a long copy.
   for (const auto& [shard, set] : services_.loans->apart) is_survey_due_ |= set.is_recalled || set.withheld_from;
   for (ShardId shard{services_.state_shards}; shard.value < services_.shard_homes.size(); ++shard.value)
@@ -184,12 +178,10 @@ void Lending::survey(const std::shared_ptr<Survey>& so_far) {
   conclude(it);
 }
 
-/// Records that were in memory only, and a transaction that its coordinator has yet to end.
+/// Records that were in memory only.
 bool Lending::has_more_than_records(const PartitionPlacement& partition) const {
   if (!services_.has(partition.shard) || services_.loans->of(partition.shard).borrower) return false;
-  ShardLog& log = services_.log_of(partition.shard);
-  const TransactionIndex* transactions = log.transactions(partition.id);
-  return log.knows(reservations_of(partition.id)) || (transactions && transactions->first_unstable());
+  return services_.log_of(partition.shard).knows(reservations_of(partition.id));
 }
 
 void Lending::conclude(const Survey& done) {
@@ -200,8 +192,7 @@ void Lending::conclude(const Survey& done) {
   const bool needs_all =
       demand == Demand::all || (services_.settings.cluster.spreads_replicas && !services_.interest.loops("#").empty());
   for (ShardId shard{services_.state_shards}; shard.value < done.is_needed.size(); ++shard.value) {
-    // Names of QoS 2 messages are read when a data node begins, from the shards that it leads.
-    if (needs_all || done.is_needed[shard.value] || services_.publish_names.are_noted_in(shard))
+    if (needs_all || done.is_needed[shard.value])
       claim(shard);
     else if (services_.has(shard) && demand == Demand::none)
       link_->claims().offer(shard, services_.loop.now_ms());

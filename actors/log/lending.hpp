@@ -3,9 +3,8 @@
 // A loop's part in lending shards (cluster/shards/loans.hpp): it claims those that residents need, and offers those of
 // its own that none has needed for a while.
 //
-// A borrower has partitions and nothing else: no subscribers, coordinators, hooks or object stores. So a shard is
-// *bound* to its home by a topic that needs one of these, by a subscriber who may get its records, and by each request
-// that a resident sends to one of its partitions. Such traffic passes the data node anyway, and is best led there.
+// A borrower has no subscribers, extensions or object stores. So a shard is *bound* to its home by a topic that needs
+// one of these, and by a subscriber who may get its records. Residents reach the other partitions by calls (calls/).
 #pragma once
 
 #include <algorithm>
@@ -36,7 +35,7 @@ inline bool takes_part_in_loans(const Settings& settings) {
 }
 /// Whether a partition needs nothing for them but its log.
 inline bool needs_only_its_log(const TopicSettings& settings) {
-  return settings.durability != Durability::memory && !settings.is_tiered() && !settings.schemas.any();
+  return settings.durability != Durability::memory && !settings.is_tiered();
 }
 
 class Lending {
@@ -47,6 +46,7 @@ class Lending {
 
   /// Before the loop turns. Without it all shards are at home for good.
   void open(std::shared_ptr<cluster::MemberLink> link) { link_ = std::move(link); }
+  const std::shared_ptr<cluster::MemberLink>& member() const { return link_; }
   /// Whether stored rules or connectors need the data node to lead all partitions. While they are still being read,
   /// the leaders stay where they are.
   enum class Demand : std::uint8_t { none, unknown, all };

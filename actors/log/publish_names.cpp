@@ -44,6 +44,10 @@ PartitionId PublishNames::Logs::of(const ShardLog& log) const {
   return queue_partition(session_queue(log.shard(), 0), priority);
 }
 
+PartitionId PublishNames::log_in(const ShardLog& log) {
+  return queue_partition(session_queue(log.shard(), 0), 0);
+}
+
 std::vector<std::uint64_t> PublishNames::spread(std::span<const std::uint64_t> names, std::span<const QueueId> queues,
                                                 std::size_t most) {
   std::vector<std::uint64_t> all;

@@ -47,6 +47,11 @@ class PublishNames {
     return (name ^ (place + 0x9e3779b97f4a7c15ull)) * 0xff51afd7ed558ccdull;
   }
 
+  /// Not by its number: that is the place of a shard's sessions, which would then be taken to have the message too.
+  static std::uint64_t in_partition(std::uint64_t name, PartitionId partition) { return at(name, ~partition.value); }
+  /// The log that has the shard's notes, except for the partial ones.
+  static PartitionId log_in(const ShardLog& log);
+
   /// For a partial note: of a message that a session gets by that shared subscription, or with 0 by its own.
   static std::uint64_t by(std::uint64_t name, std::uint64_t share) { return share == 0 ? ~name : at(name, share); }
   /// What a partial note stands for: each name, and that at each of the queues. At most `most` of these.
@@ -70,11 +75,8 @@ class PublishNames {
   void trim(Timestamp now);
   /// Some message takes long to be stored: partial notes are as good as written now.
   void renew_partial(Timestamp now) { partial_.renewed = now; }
-  /// By this loop, and not too old yet.
-  bool are_noted_in(ShardId shard) const {
-    const auto at = whole_.shards.find(shard);
-    return at != whole_.shards.end() && !at->second.marks.empty();
-  }
+  /// This node begins or ceases to lead the shard, so its marks in the notes may be wrong.
+  void forget_marks(ShardId shard) { whole_.shards.erase(shard); }
 
   /// Has the loop do that in a second or so.
   using Later = std::function<void(std::function<void()>)>;

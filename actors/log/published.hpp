@@ -30,6 +30,7 @@ struct PublishFlags {
 /// from that client.
 struct RoutingDelayed {
   bool over = false;
+  bool is_by_shard = false;  ///< It is not a router that is behind, but the leader of one shard.
 };
 using PublishingActor = caf::typed_actor<caf::reacts_to<RoutingDelayed>>;
 

@@ -4,6 +4,7 @@
 #pragma once
 
 #include <algorithm>
+#include <array>
 #include <atomic>
 #include <functional>
 #include <memory>
@@ -65,7 +66,7 @@ struct LogServices : LoopServices {
   std::vector<std::function<void()>> when_disk_is_low;
   Directory directory;
   /// By what they ask of a partition's place; see Reach.
-  PartitionClient partitions, led_partitions, kept_partitions;
+  PartitionClient partitions, home_partitions, led_partitions, kept_partitions;
   Lending lending{*this};
   InterestTable interest;  ///< kept by the loop's router
   /// This loop's: one, and one more for each loop of an earlier start that is no more and had some records.
@@ -78,7 +79,7 @@ struct LogServices : LoopServices {
   /// What is in object stores, of this loop's partitions and of the node. Null without stores or without residents.
   std::shared_ptr<ColdLogs> cold;
   std::shared_ptr<tier::Archive> archive;
-  TopicSchemas* schemas = nullptr;  ///< checks and decodes payloads (actors/registry/); null without residents
+  TopicSchemas* schemas = nullptr;  ///< checks and decodes payloads (actors/registry/); null without journals
   /// False on a node that follows the shards: it keeps their logs, and has no residents.
   bool has_residents = true;
   /// Every start of the node is a new leadership of its partitions (KIP-320): what was not durable may be gone, and
@@ -95,6 +96,7 @@ struct LogServices : LoopServices {
   /// Likewise set by the host, for the lane.
   std::function<void(ShardId)> tenure_changed = [](ShardId) {};
   std::function<void(NodeId, const cluster::ShardMessage&)> hear_remote = [](NodeId, const cluster::ShardMessage&) {};
+  std::array<calls::Handler, calls::kKinds> call_handlers;  ///< By kind. See calls::serve.
 
   CatalogActor catalog;
   std::vector<PartitionHost> hosts;  ///< these two by loop

@@ -415,6 +415,7 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
     look_soon();
   }
   void send(NodeId to, cluster::Cargo cargo) override { replica_->send(to, std::move(cargo)); }
+  void disconnect(NodeId node, const std::string& sentence) override { replica_->disconnect(node, sentence); }
   void look_at_lanes() override {
     if (const auto told = options_.link->lanes(); told && told->has_disk_failed) {
       has_disk_failed_ = true;

@@ -18,7 +18,9 @@
 #include "actors/extensions/loader.hpp"
 #include "actors/extensions/node_extensions.hpp"
 #include "actors/groups/coordinator.hpp"
+#include "actors/kafka/coordinator_calls.hpp"
 #include "actors/kafka/session.hpp"
+#include "actors/log/calls/partition_server.hpp"
 #include "actors/log/disk_watch.hpp"
 #include "actors/log/health/accepted_damage.hpp"
 #include "actors/log/health/health_watch.hpp"
@@ -313,6 +315,7 @@ void Node::spawn_actors() {
   if (has_journals()) {
     spawn_hosts();
     spawn_routers();
+    spawn_schema_checks();
   }
   if (has_data()) spawn_residents();
   HealthWatchActor health;
@@ -344,6 +347,8 @@ void Node::spawn_hosts() {
   for (auto& services : services_) {
     hosts.push_back(spawn_on<PartitionHostActor>(services->loop, *services));
     guard_against_failure("the partition host", hosts.back());
+    for (const caf::actor& part : calls::spawn_partition_server(*services))
+      guard_against_failure("the server of calls to partitions", part);
   }
   for (auto& services : services_) services->hosts = hosts;
 }
@@ -409,12 +414,18 @@ void Node::spawn_residents() {
   tier::Archive::open({all.begin(), all.end()}, coordinators,
                       [this](const caf::actor& tier) { guard_against_failure("the tier", tier); });
   spawn_bridges();
-  const auto changes = std::make_shared<RegistryChanges::element_type>(0);
-  const SchemaRegistry registry = spawn_schema_registry(*all.front(), changes);
-  guard_against_failure("the schema registry", registry);
   for (Services* services : all)
+    guard_against_failure("the server of calls to coordinators", calls::spawn_coordinator_server(*services));
+  for (auto& admin : admins_) admin->set_registry(caf::actor_cast<SchemaRegistry>(schema_registry_));
+}
+
+void Node::spawn_schema_checks() {
+  const auto changes = std::make_shared<RegistryChanges::element_type>(0);
+  const SchemaRegistry registry = spawn_schema_registry(*services_.front(), changes);
+  schema_registry_ = registry.address();
+  guard_against_failure("the schema registry", registry);
+  for (auto& services : services_)
     guard_against_failure("the checker of schemas", spawn_schema_checker(*services, registry, changes));
-  for (auto& admin : admins_) admin->set_registry(registry);
 }
 
 void Node::open_admin_ports() {

@@ -143,6 +143,7 @@ class Node {
   void spawn_hosts();
   /// On every node that has clients, since one without a majority passes messages among its own.
   void spawn_routers();
+  void spawn_schema_checks();
   void spawn_residents();
   void open_admin_ports();
   void open_traces();
@@ -205,12 +206,13 @@ class Node {
   std::deque<relay::Relay> relays_;                                    ///< by loop
   std::vector<std::unique_ptr<ReadLease>> read_leases_;                ///< by loop
   std::vector<std::vector<ListenerActor>> listeners_;                  ///< by loop
-  caf::actor_addr topic_bridge_;                                       ///< on the first loop, of a node with residents
-  std::unique_ptr<tls::CertificateWatch> certificates_;                ///< null without TLS
-  std::vector<std::unique_ptr<tls::Acceptor>> acceptors_;              ///< by loop, with TLS
-  std::vector<std::unique_ptr<SpanRecorder>> span_recorders_;          ///< by loop
-  std::vector<std::unique_ptr<mqtt::Extensions>> mqtt_extensions_;     ///< by loop
-  std::map<std::string, std::unique_ptr<tls::Acceptor>> bridge_tls_;   ///< by the names of those that have it
+  caf::actor_addr schema_registry_;
+  caf::actor_addr topic_bridge_;                                      ///< on the first loop, of a node with residents
+  std::unique_ptr<tls::CertificateWatch> certificates_;               ///< null without TLS
+  std::vector<std::unique_ptr<tls::Acceptor>> acceptors_;             ///< by loop, with TLS
+  std::vector<std::unique_ptr<SpanRecorder>> span_recorders_;         ///< by loop
+  std::vector<std::unique_ptr<mqtt::Extensions>> mqtt_extensions_;    ///< by loop
+  std::map<std::string, std::unique_ptr<tls::Acceptor>> bridge_tls_;  ///< by the names of those that have it
   std::map<std::string, std::shared_ptr<const tls::LoadedFiles>> bridge_files_;
   std::unique_ptr<NodeExtensions> extensions_;
   std::string first_password_;

@@ -40,6 +40,7 @@ QueueHost spawn_queue_host(QueueServices& services) {
 void QueueHostActor::on_exit() {
   sessions_.clear();
   listeners_ = {};
+  bypasses_.clear();
   endings_.clear();
   gate_.clear();
   Pinned::on_exit();

@@ -232,6 +232,8 @@ class QueueHostActor : public Pinned<QueueHost::base> {
   void publish(const PublishToQueues& request, Promise<Published> promise);
   /// To the next of its queues; true when it has come to the last.
   bool publish_some(const std::shared_ptr<PublishJob>& job, const PublishToQueues& request);
+  /// Returns false if the messages have to enter the queue.
+  bool pass_by(const std::shared_ptr<PublishJob>& job, Row& row, const Bytes& batch, std::uint32_t count);
   void append(const std::shared_ptr<PublishJob>& job, Journal& journal, const std::vector<Row*>& rows,
               std::uint8_t priority, Durability durability, Bytes batch, std::uint32_t count);
   void appended(const std::shared_ptr<PublishJob>& job, const std::vector<PublishPart>& parts, Errc error);
@@ -350,6 +352,11 @@ class QueueHostActor : public Pinned<QueueHost::base> {
   std::uint64_t next_serial_ = 1;
   std::unordered_map<std::uint64_t, Session> sessions_;
   std::array<QueueListener, 3> listeners_;
+  struct Bypass {
+    QueueBypass target;
+    std::uint64_t consumer = 0;
+  };
+  std::map<QueueId, Bypass> bypasses_;
   bool routes_ = true;
   std::size_t dead_outputs_ = 0;  ///< lots of dead letters that a listener has not answered
   std::unordered_map<std::uint64_t, Get> gets_;

@@ -61,6 +61,7 @@ void QueueHostActor::start_consuming(const StartConsuming& request, Promise<Cons
   session(request.session).consumers.insert({row->id, request.consumer});
   active.consumers.insert(key);
   if (request.filter) active.filter = request.filter;
+  if (request.bypass) bypasses_[row->id] = {request.bypass, request.consumer};
   row->had_consumers = true;
   used(*row);
   // Ahead of what is published from now on (persistence/queue/position.hpp); a queue that never had a message too.

@@ -57,6 +57,7 @@ void QueueHostActor::remove_named(const DeleteQueuesNamed& request) {
 }
 
 void QueueHostActor::erase(Row& row, std::function<void(Errc)> erased) {
+  bypasses_.erase(row.id);
   gate_.spend(kStepsPerEnd);
   const QueueId id = row.id;
   Shard& shard = *row.shard;

@@ -96,6 +96,7 @@ bool QueueHostActor::publish_some(const std::shared_ptr<PublishJob>& job, const 
       job->reply.unknown.push_back(id);
       continue;
     }
+    if (!bypasses_.empty() && pass_by(job, *row, request.batch, count)) continue;
     const std::uint32_t room = activate(*row).queue.room(sizes_, !request.only_if_room);
     if (room < count) refuse(job, *row, request, room);
     if (room == 0) continue;
@@ -121,6 +122,29 @@ bool QueueHostActor::publish_some(const std::shared_ptr<PublishJob>& job, const 
     if (error != QueueErrc::none) job->reply.error = error;
     job->finish_one();
   });
+  return true;
+}
+
+bool QueueHostActor::pass_by(const std::shared_ptr<PublishJob>& job, Row& row, const Bytes& batch,
+                             std::uint32_t count) {
+  const auto bypass = bypasses_.find(row.id);
+  if (bypass == bypasses_.end() || !row.active || row.active->queue.ready() + row.active->queue.held() > 0)
+    return false;
+  MessageRun run;
+  run.records = batch.slice(kBatchHeaderBytes);
+  run.batch_timestamp = read_batch_header(batch)->base_timestamp;
+  run.batch_offset = run.first = Offset(0);
+  run.count = count;
+  count_traffic(row, QueueTraffic::Event::published, count);
+  ++job->left;
+  const auto passed = [job](const Published& reply) {
+    if (reply.error != QueueErrc::none) job->reply.error = reply.error;
+    job->finish_one();
+  };
+  ask(this, bypass->second.target, PassMessages{bypass->second.consumer, std::move(run)}, passed,
+      [passed](const caf::error&) {
+        passed({QueueErrc::unknown_outcome, {}, {}});
+      });
   return true;
 }
 

@@ -176,6 +176,14 @@ struct Published {
   std::vector<QueueId> unknown;  ///< deleted meanwhile; the messages went to the others
 };
 
+/// To a consumer that only moves a queue's messages to a log: these have not entered the queue, and their publisher
+/// waits for the answer.
+struct PassMessages {
+  std::uint64_t consumer = 0;
+  MessageRun run;
+};
+using QueueBypass = Interface<Answers<PassMessages, Published>>;
+
 // -- queues of sessions (session_queue in persistence/queue/types.hpp) ------------------------------------------------
 
 /// Messages for sessions whose queues are on this loop, whatever their shards. Answered when all have them as durable
@@ -234,6 +242,7 @@ struct StartConsuming {
   bool selects = false;  ///< is `granted` nothing: it looks (PeekQueue), and takes what it likes (ClaimMessages)
   /// It drops what the filter of this number passes over, so it is refused beside consumers that have named another.
   std::optional<std::uint64_t> filter = {};
+  QueueBypass bypass = {};  ///< It gets what is published while the queue is empty, so that nothing is overtaken.
 };
 struct ConsumeStarted {
   QueueErrc error = QueueErrc::none;
@@ -382,6 +391,7 @@ BRAID_MESSAGE(braid::PurgeQueue)
 BRAID_MESSAGE(braid::DescribeQueues)
 BRAID_MESSAGE(braid::QueuesDescribed)
 BRAID_MESSAGE(braid::PublishToQueues)
+BRAID_MESSAGE(braid::PassMessages)
 BRAID_MESSAGE(braid::Published)
 BRAID_MESSAGE(braid::StoreForSessions)
 BRAID_MESSAGE(braid::StoredForSessions)

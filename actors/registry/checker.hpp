@@ -68,7 +68,10 @@ class SchemaChecker final : public Pinned<CheckerActor::base>, public TopicSchem
   TopicRef find_asking(std::string_view name) const;
   ext::Verdict judge(HookedMessage& message);
   ext::Verdict judge_for(std::vector<TopicRef> topics, bool is_queued, ext::Message& message,
-                         std::shared_ptr<ext::Postponed> postponed);
+                         std::shared_ptr<ext::Postponed> postponed, bool has_caught_up = false);
+  /// Judges the message again when this node has all schemas that are registered by now.
+  ext::Verdict judge_after_catching_up(std::vector<TopicRef> topics, bool is_queued, ext::Message& message,
+                                       std::shared_ptr<ext::Postponed> postponed);
   ext::Verdict act(const Topic& topic, const schemas::Reading& reading, ext::Message& message,
                    std::shared_ptr<ext::Postponed> postponed);
   ext::Verdict refuse(const std::string& reason, ext::Message& message);

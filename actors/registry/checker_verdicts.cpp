@@ -72,10 +72,15 @@ ext::Verdict SchemaChecker::judge(HookedMessage& message) {
 
 /// `postponed`: null while it is in the hook.
 ext::Verdict SchemaChecker::judge_for(std::vector<TopicRef> topics, bool is_queued, ext::Message& message,
-                                      std::shared_ptr<ext::Postponed> postponed) {
-  const auto verdict_by = [this, is_queued](const Topic& topic, const schemas::Reading& reading, ext::Message& it,
-                                            const std::shared_ptr<ext::Postponed>& waiting) {
-    if (reading.is != schemas::Reading::Is::fits) return act(topic, reading, it, waiting);
+                                      std::shared_ptr<ext::Postponed> postponed, bool has_caught_up) {
+  const auto verdict_by = [this, is_queued, has_caught_up](const TopicRef& topic, std::vector<TopicRef> others,
+                                                           const schemas::Reading& reading, ext::Message& it,
+                                                           const std::shared_ptr<ext::Postponed>& waiting) {
+    if (reading.is != schemas::Reading::Is::fits && !services_.has_residents && !has_caught_up) {
+      others.push_back(topic);
+      return judge_after_catching_up(std::move(others), is_queued, it, waiting);
+    }
+    if (reading.is != schemas::Reading::Is::fits) return act(*topic, reading, it, waiting);
     if (!is_queued) ++services_.metrics.schema_passed;
     return ext::Verdict::pass;
   };
@@ -84,14 +89,16 @@ ext::Verdict SchemaChecker::judge_for(std::vector<TopicRef> topics, bool is_queu
     topics.pop_back();
     const schemas::Question question = check_of(*topic, unless_null(message.key()), unless_null(message.value()));
     if (const auto reading = read_now(question)) {
-      if (const ext::Verdict verdict = verdict_by(*topic, *reading, message, postponed); verdict != ext::Verdict::pass)
+      if (const ext::Verdict verdict = verdict_by(topic, topics, *reading, message, postponed);
+          verdict != ext::Verdict::pass)
         return verdict;
       continue;
     }
     if (!postponed) postponed = message.postpone();
     read_later(question, [=, this](const schemas::Reading& reading) {
-      ext::Verdict verdict = verdict_by(*topic, reading, postponed->message(), postponed);
-      if (verdict == ext::Verdict::pass) verdict = judge_for(topics, is_queued, postponed->message(), postponed);
+      ext::Verdict verdict = verdict_by(topic, topics, reading, postponed->message(), postponed);
+      if (verdict == ext::Verdict::pass)
+        verdict = judge_for(topics, is_queued, postponed->message(), postponed, has_caught_up);
       if (verdict != ext::Verdict::later) postponed->answer(verdict);
     });
     return ext::Verdict::later;
@@ -99,12 +106,34 @@ ext::Verdict SchemaChecker::judge_for(std::vector<TopicRef> topics, bool is_queu
   return ext::Verdict::pass;
 }
 
+ext::Verdict SchemaChecker::judge_after_catching_up(std::vector<TopicRef> topics, bool is_queued, ext::Message& message,
+                                                    std::shared_ptr<ext::Postponed> postponed) {
+  if (!postponed) postponed = message.postpone();
+  const auto judge_again = [=, this](bool is_current) {
+    if (!is_current)
+      postponed->message().hold()({ext::Status::Code::unavailable, "this node may not have the newest schemas"});
+    const ext::Verdict verdict =
+        is_current ? judge_for(topics, is_queued, postponed->message(), postponed, true) : ext::Verdict::drop;
+    if (verdict != ext::Verdict::later) postponed->answer(verdict);
+  };
+  // The catalog comes first, because the registry's topic may be new.
+  services_.lane->options().confirm(guard([this, judge_again](bool is_current) {
+    if (!is_current) return judge_again(false);
+    ask(
+        this, registry_, AskRegistry{},
+        [judge_again](const RegistryAnswered& answered) { judge_again(!answered.reply); },
+        [judge_again](const caf::error&) { judge_again(false); });
+  }));
+  return ext::Verdict::later;
+}
+
 ext::Verdict SchemaChecker::act(const Topic& topic, const schemas::Reading& reading, ext::Message& message,
                                 std::shared_ptr<ext::Postponed> postponed) {
   log_failure(topic, reading);
   const Action action = action_for(topic, reading);
   // Its schema may have been registered with this node's successor, and its publisher would not send it again.
-  const bool is_in_doubt = services_.is_replicated() && message.qos() > 0 && !message.is_will();
+  const bool is_in_doubt =
+      services_.is_replicated() && services_.has_residents && message.qos() > 0 && !message.is_will();
   if (action == Action::drop) {
     if (is_in_doubt) confirm_lead(message.hold());
     return ++services_.metrics.schema_dropped, ext::Verdict::drop;

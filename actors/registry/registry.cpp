@@ -20,6 +20,7 @@ using schemas::Code;
 constexpr std::size_t kMaxInflatedBytes = 16 << 20;
 /// What a request takes while it waits, beside its body.
 constexpr std::size_t kRequestBytes = 16 << 10;
+constexpr std::int64_t kFollowEveryMs = 1000;
 
 struct Applied {
   Offset next;
@@ -59,6 +60,7 @@ class RegistryKeeper final : public Pinned<SchemaRegistry::base> {
  protected:
   behavior_type make_behavior() override {
     return {[this](const AskRegistry& asked) -> caf::result<RegistryAnswered> {
+      if (!asked.request) return refresh();
       auto& line = asked.only_looks ? readers_ : writers_;
       const security::Principal& who = asked.request->rights.principal();
       if (line.is_full(who.name)) return failure("Too many requests of this user are waiting");
@@ -89,16 +91,36 @@ class RegistryKeeper final : public Pinned<SchemaRegistry::base> {
     return {std::make_shared<schemas::Reply>(schemas::error_reply(Code::store_failed, std::move(why)))};
   }
 
+  caf::result<RegistryAnswered> refresh() {
+    auto later = refreshes_.emplace_back(this).later();
+    go_on();
+    return later;
+  }
+
+  /// On the data node each change comes through this actor. Elsewhere it has to look for them.
+  void follow_later() {
+    if (services_.has_residents || follow_timer_.running()) return;
+    follow_timer_ = after(kFollowEveryMs, [this] {
+      is_follow_due_ = true;
+      go_on();
+    });
+  }
+
   /// Each round catches up, then starts a reader and a writer. While a writer is checked the tables stand still, and
   /// lack nothing that anybody was told: they were at the end when it began, and only writers append.
   void go_on() {
     if (is_catching_up_ || reader_) return;
     if (is_checking_) return start_reader();
-    if (readers_.empty() && (writers_.empty() || writer_)) return;
+    const bool follows = std::exchange(is_follow_due_, false) || !refreshes_.empty();
+    if (!follows && readers_.empty() && (writers_.empty() || writer_)) return;
     is_catching_up_ = true;
-    catch_up([this, was_writing = writer_.has_value()](Errc error) {
+    const auto refreshed = std::make_shared<decltype(refreshes_)>(std::exchange(refreshes_, {}));
+    catch_up([this, refreshed, was_writing = writer_.has_value()](Errc error) {
       is_catching_up_ = false;
-      if (error != Errc::none) return fail_all("The topic _schemas cannot be read: " + std::string(to_string(error)));
+      follow_later();
+      const std::string problem = "The topic _schemas cannot be read: " + std::string(to_string(error));
+      for (auto& promise : *refreshed) promise.deliver(error == Errc::none ? RegistryAnswered{} : failure(problem));
+      if (error != Errc::none) return fail_all(problem);
       pass_lost_ids();
       if (was_writing && !writer_) return go_on();  // its answer is out, and its records may have come too late
       if (!writer_) start_writer();
@@ -110,6 +132,7 @@ class RegistryKeeper final : public Pinned<SchemaRegistry::base> {
   void fail_all(const std::string& why) {
     for (auto* line : {&readers_, &writers_})
       while (!line->empty()) line->pop().promise.deliver(failure(why));
+    for (auto& promise : std::exchange(refreshes_, {})) promise.deliver(failure(why));
   }
 
   void catch_up(const std::function<void(Errc)>& then) {
@@ -158,6 +181,7 @@ class RegistryKeeper final : public Pinned<SchemaRegistry::base> {
 
   void note(const Applied& applied) {
     next_ = applied.next;
+    if (!services_.has_residents) ++*changes_;
     lost_records_ += applied.lost_records;
     memory_->set(tables_->bytes());
     if (applied.strange_records != 0)
@@ -264,6 +288,9 @@ class RegistryKeeper final : public Pinned<SchemaRegistry::base> {
   std::int64_t lost_records_ = 0;  ///< passed over, and not yet counted as ids
   Turns<Job> readers_, writers_;
   std::optional<Job> reader_, writer_;  ///< under way
+  std::vector<Promise<RegistryAnswered>> refreshes_;
+  Timer follow_timer_;
+  bool is_follow_due_ = false;
   bool is_catching_up_ = false;
   bool is_checking_ = false;  ///< the writer is with the tables
 };

@@ -9,6 +9,8 @@
 // So a comparison that takes a second, or a sync, holds up nobody who asks for a schema. The tables change only while
 // no writer is being checked, and before each of them they are brought to the topic's end: an append whose outcome
 // nobody knows needs no care, and records that a mirror has written count like our own. Users take turns in both lines.
+//
+// A node other than the data node has one too, for its schema checks. It only reads, by calls to the data node.
 #pragma once
 
 #include <atomic>
@@ -21,7 +23,7 @@ namespace braid {
 struct LogServices;
 
 struct AskRegistry {
-  std::shared_ptr<schemas::Request> request;  ///< the registry's from here on
+  std::shared_ptr<schemas::Request> request;  ///< the registry's from here on; null only asks it to catch up
   bool only_looks = true;
   std::size_t bytes = 0;  ///< of memory that it takes while it waits
 };

@@ -16,6 +16,7 @@
 #include "persistence/journal/shard_log.hpp"
 #include "runtime/log.hpp"
 #include "runtime/rounds.hpp"
+#include "cluster/shards/loans.hpp"
 
 namespace braid::mqtt {
 
@@ -188,7 +189,8 @@ void Registry::adopt_shards() {
   for (auto& shard : shards_)
     if (shard) load(*shard);
   for (ShardId of_topics{services_.state_shards}; of_topics.value < services_.shard_homes.size(); ++of_topics.value) {
-    if (!services_.has(of_topics)) continue;
+    // The leader of an assigned shard reads its names.
+    if (!services_.has(of_topics) || services_.loans->of(of_topics).borrower) continue;
     ++reading_;
     load_names(of_topics, [this] { read_one(); });
   }

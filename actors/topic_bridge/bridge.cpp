@@ -6,6 +6,7 @@
 #include <set>
 #include <unordered_map>
 
+#include "actors/log/calls/call.hpp"
 #include "actors/registry/topic_schemas.hpp"
 #include "actors/routing/broker_names.hpp"
 #include "actors/topic_bridge/records.hpp"
@@ -67,7 +68,8 @@ class Bridge : public Pinned<TopicBridge::base> {
               services_.clients_may_come.when_open(guard([this, start] { consume(start); }));
             },
             [this](const SetTopicFilters& filters) { return set_filters(filters); },
-            [this](const DeliverMessages& delivery) { to_topics(delivery); },
+            [this](const DeliverMessages& delivery) { take_delivery(delivery); },
+            [this](const PassMessages& request) { return take_passed(request); },
             [this](const ConsumerCancelled& gone) { forget(gone.consumer); },
             [this](const Deliver& delivery) { to_queues(delivery.deliveries, {}); },
             [this](const OfferDeliveries& request) {
@@ -105,6 +107,7 @@ class Bridge : public Pinned<TopicBridge::base> {
     std::size_t missing = 1;
     std::vector<PartitionId> destinations = {};  ///< by message
     std::set<PartitionId> failed = {};
+    Promise<Published> publisher = {};  ///< It is pending if the messages have bypassed their queue.
   };
 
   /// Messages that routers are to say something of.
@@ -121,6 +124,7 @@ class Bridge : public Pinned<TopicBridge::base> {
     request.session = this;
     request.consumer = consumer;
     request.prefetch = kPrefetch;
+    if (services_.is_replicated() || calls::encodes_local_calls()) request.bypass = this;
     ask(
         this, services_.queues[start.loop], std::move(request), [](const ConsumeStarted&) {}, [](const caf::error&) {});
   }
@@ -130,18 +134,31 @@ class Bridge : public Pinned<TopicBridge::base> {
     if (source && source.mapped().stream.empty()) log::error("amqp", "the queue of amq.topic's messages is gone");
   }
 
-  void to_topics(const DeliverMessages& delivery) {
-    const auto found = sources_.find(delivery.consumer);
-    if (found == sources_.end() || is_draining_) return;
+  void take_delivery(const DeliverMessages& delivery) {
+    const auto source = sources_.find(delivery.consumer);
+    if (source == sources_.end() || is_draining_) return;
+    to_topics(source->second, std::make_shared<Unit>(Unit{delivery, source->second.loop}));
+  }
+
+  caf::result<Published> take_passed(const PassMessages& request) {
+    const auto source = sources_.find(request.consumer);
+    if (source == sources_.end()) return Published{QueueErrc::unknown_queue, {}, {}};
+    const auto unit = std::make_shared<Unit>();
+    unit->delivery.runs.push_back(request.run);
+    unit->publisher = Promise<Published>(this);
+    auto later = unit->publisher.later();
+    to_topics(source->second, unit);
+    return later;
+  }
+
+  void to_topics(const StartBridge& source, const std::shared_ptr<Unit>& unit) {
     ++open_units_;
-    const StartBridge& source = found->second;
-    const auto unit = std::make_shared<Unit>(Unit{delivery, source.loop});
     const TopicRef stream = source.stream.empty() ? nullptr : services_.directory.find(source.stream);
     if (!source.stream.empty() && !stream)
       BRAID_LOG_LIMITED(warning, "amqp", {{"topic", source.stream}},
                         "messages to a stream are dropped: its topic has been deleted");
     std::vector<Group> groups;
-    for (const MessageRun& run : delivery.runs) {
+    for (const MessageRun& run : unit->delivery.runs) {
       const std::size_t behind_run = unit->destinations.size() + run.count;
       RunWalker walker(run);
       RecordView record;
@@ -287,12 +304,18 @@ class Bridge : public Pinned<TopicBridge::base> {
 
   /// What is not settled holds back what the queues send.
   void routing_delayed(const RoutingDelayed& told) {
+    // The publishers to that shard wait for their answers anyway, and the others must go on.
+    if (told.is_by_shard) return;
     told.over ? --routing_delayed_ : ++routing_delayed_;
     if (routing_delayed_ != 0) return;
     for (const auto& unit : std::exchange(unsettled_, {})) finish(unit);
   }
 
   void finish(const std::shared_ptr<Unit>& unit) {
+    if (unit->publisher.pending()) {
+      unit->publisher.deliver({unit->failed.empty() ? QueueErrc::none : QueueErrc::unknown_outcome, {}, {}});
+      return --open_units_ == 0 ? tell_drained() : void();
+    }
     if (unit->failed.empty() || is_draining_) return settle(*unit);
     retries_.push_back(after(kBridgeRetryMs, [this, unit] {
       std::erase_if(retries_, [](const Timer& timer) { return !timer.running(); });

@@ -10,6 +10,9 @@
 // it as for a stored session.
 //
 // Stream queues that were declared are carried to the topics of their names in the same way.
+//
+// In a cluster messages bypass these queues, and their confirms wait for the topic. So they take no room on the data
+// node's disk, and a partition without a leader holds up only its own publishers.
 #pragma once
 
 #include <string>
@@ -51,7 +54,7 @@ struct SetTopicFilters {
 struct TopicFiltersSet {};
 using TopicBridge = Interface<Takes<StartBridge>, Answers<SetTopicFilters, TopicFiltersSet>, Takes<DeliverMessages>,
                               Takes<ConsumerCancelled>, Takes<Deliver>, Answers<OfferDeliveries, DeliveriesTaken>,
-                              Takes<RoutingDelayed>, Takes<MessagesStored>>;
+                              Takes<RoutingDelayed>, Takes<MessagesStored>, Answers<PassMessages, Published>>;
 
 }  // namespace braid::amqp
 

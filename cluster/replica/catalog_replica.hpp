@@ -28,6 +28,9 @@ class CatalogReplica final : public CatalogBackend, public std::enable_shared_fr
   void send(NodeId to, Cargo cargo) {
     if (presence_) presence_->send(to, std::move(cargo));
   }
+  void disconnect(NodeId node, const std::string& sentence) {
+    if (presence_) presence_->disconnect(node, sentence);
+  }
   const LastPulses& pulses() const { return context_.pulses; }
   /// See `Pulse`. The peers hear of a change at once.
   void tell_ended_lease(std::optional<NodeId> node) {

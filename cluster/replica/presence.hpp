@@ -29,6 +29,7 @@ class Presence final : Mesh::Handler {
   void tick();
   void end_turn();
   void send(NodeId to, Cargo cargo);
+  void disconnect(NodeId node, const std::string& sentence) { mesh_.disconnect(node, sentence); }
   bool make_way(const std::set<NodeId>& not_for) { return !ending_ && host_.make_way(not_for); }
   /// From now on nothing is heard, said or written. The first reason counts.
   void end(Ending ending);

@@ -166,6 +166,14 @@ bool Mesh::send(NodeId to, FrameBody body) {
   return false;
 }
 
+void Mesh::disconnect(NodeId node, const std::string& sentence) {
+  for (const auto& link : links_) {
+    if (!link->is_up() || link->peer()->card.replica.node != node) continue;
+    on_violation(*link, sentence);
+    link->close();
+  }
+}
+
 void Mesh::send_pulses() {
   const Pulse pulse = handler_.own_pulse();
   for (const auto& link : links_)

@@ -42,6 +42,8 @@ class Mesh final : Link::Owner {
   bool has_room_for(ReplicaId peer) const { return reaches(peer) && find_link(peer, Channel::bulk)->has_room(); }
   bool send(ReplicaId to, FrameBody body);
   bool send(NodeId to, FrameBody body);
+  /// Closes the connections to a node that has sent something malformed. They are made again with the next tick.
+  void disconnect(NodeId node, const std::string& sentence);
   /// To all, before they are due.
   void send_pulses();
 

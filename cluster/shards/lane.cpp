@@ -163,7 +163,7 @@ void Lane::hear(NodeId from, const Parcel& parcel) {
   for (const ShardMessage& message : parcel.messages) {
     if (!has(message.shard) || std::holds_alternative<JointPiece>(message.body)) continue;
     ShardReplica& replica = *by_shard_[message.shard.value];
-    if (std::holds_alternative<RemoteCall>(message.body) || std::holds_alternative<RemoteReply>(message.body))
+    if (message.call_body())
       options_.hear_remote(from, message);
     else if (is_wasteful && !message.entries().empty())
       replica.hear(from, with_own_entries(message));

@@ -56,7 +56,7 @@ struct LaneOptions {
   std::function<bool()> follows_catalog = [] { return true; };  ///< the node knows its leader
   /// See ShardReplica::tenure. Perhaps within a resident's call.
   std::function<void(ShardId)> tenure_changed = [](ShardId) {};
-  /// A RemoteCall or a RemoteReply. They only travel with the replicas' messages.
+  /// A Call or a CallReply. They only travel with the replicas' messages.
   std::function<void(NodeId, const ShardMessage&)> hear_remote = [](NodeId, const ShardMessage&) {};
 };
 

@@ -18,6 +18,7 @@ std::size_t own_bytes_of(const ShardMessage& message) {
   if (const auto* piece = std::get_if<CopyPiece>(&message.body)) bytes += piece->bytes();
   if (const auto* fetch = std::get_if<CopyFetch>(&message.body)) bytes += fetch->further.size() * sizeof(LogRange);
   if (const auto* patch = std::get_if<Patch>(&message.body)) bytes += patch->batch.size();
+  if (const CallBody* body = message.call_body()) bytes += body->bytes();
   if (const auto* offer = std::get_if<CopyOffer>(&message.body)) bytes += offer->logs.size() * sizeof(LogRange);
   if (const auto* fetch = std::get_if<JointFetch>(&message.body)) bytes += fetch->logs.size() * sizeof(LogRange);
   return bytes;

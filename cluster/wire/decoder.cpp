@@ -176,39 +176,23 @@ class Unpacker {
     spend(sizeof(wire::LogRange));
     return {needed(it.wanted()), offset(it.log_start()), offset(it.lost_until()), list(it.batches(), SIZE_MAX)};
   }
-  PartitionId unpack(const wire::Partition& it) { return PartitionId(it.id()); }
-  LogSize unpack(const wire::LogSize& it) {
-    require(it.start() <= it.end());
-    return {offset(it.start()), offset(it.end()), it.bytes()};
-  }
-  AbortedTransaction unpack(const wire::Aborted& it) {
-    return {ProducerId(it.producer()), Offset(it.first()), Offset(it.marker())};
-  }
-  Bytes unpack(const wire::Batch& it) {
+  Bytes unpack(const wire::Payload& it) {
     spend(sizeof(flatbuffers::uoffset_t));
     return bytes(it.bytes());
   }
-  RemoteCall unpack(const wire::RemoteCall& it) {
-    require(it.partitions() && it.partitions()->size() > 0);
-    return {up_to(RemoteCall::Kind::append, it.kind()),
-            list(it.partitions(), RemoteCall::most_partitions),
-            it.at(),
-            it.max_bytes(),
-            it.number(),
-            list(it.batches(), RemoteCall::most_batches)};
+  Call unpack(const wire::Call& it) {
+    return {it.kind(),
+            it.sender(),
+            it.id(),
+            it.attempt(),
+            LeaderEpoch(it.epoch()),
+            LeaderEpoch(it.sender_epoch()),
+            PartitionId(it.partition()),
+            {bytes(it.fields()), list(it.payloads(), SIZE_MAX)}};
   }
-  RemoteReply unpack(const wire::RemoteReply& it) {
-    std::vector<Errc> outcomes;
-    const Bytes codes = bytes(it.outcomes(), RemoteCall::most_batches);
-    for (const std::uint8_t code : codes.span()) outcomes.push_back(up_to(Errc::damaged, code));
-    return {up_to(Errc::damaged, it.error()),
-            list(it.logs(), RemoteCall::most_partitions),
-            Offset(it.last_stable()),
-            Offset(it.offset()),
-            list(it.batches(), SIZE_MAX),
-            list(it.aborted(), SIZE_MAX),
-            it.number(),
-            std::move(outcomes)};
+  CallReply unpack(const wire::CallReply& it) {
+    return {
+        it.sender(), it.id(), up_to(Errc::over_quota, it.error()), {bytes(it.fields()), list(it.payloads(), SIZE_MAX)}};
   }
   ShardMessage::Body body_of(const wire::ShardMessage& message) {
     if (const auto* it = message.body_as_Raft()) return RaftFrame{Term{it->term()}, unpack(*it)};
@@ -229,8 +213,8 @@ class Unpacker {
       return piece;
     }
     if (const auto* it = message.body_as_LeaveGranted()) return LeaveGranted{needed(it->as_of())};
-    if (const auto* it = message.body_as_RemoteCall()) return unpack(*it);
-    if (const auto* it = message.body_as_RemoteReply()) return unpack(*it);
+    if (const auto* it = message.body_as_Call()) return unpack(*it);
+    if (const auto* it = message.body_as_CallReply()) return unpack(*it);
     if (message.body_as_LeaveWanted()) return LeaveWanted{};
     if (message.body_as_CopyWanted()) return CopyWanted{};
     if (message.body_as_CopyEnded()) return CopyEnded{};

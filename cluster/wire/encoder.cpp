@@ -32,15 +32,6 @@ wire::Sighting flat(Sighting seen) {
 wire::LogRange flat(LogRange range) {
   return {range.partition.value, range.start.value, range.end.value};
 }
-wire::Partition flat(PartitionId partition) {
-  return {partition.value};
-}
-wire::LogSize flat(LogSize log) {
-  return {log.start.value, log.end.value, log.bytes};
-}
-wire::Aborted flat(AbortedTransaction it) {
-  return {it.producer.value, it.first.value, it.marker.value};
-}
 
 /// Builders take structs by address; a temporary lives as long as the call that it is made for.
 template <class T>
@@ -111,6 +102,7 @@ std::size_t expected_bytes(const Frame& frame) {
     for (const ShardMessage& message : parcel->messages) {
       bytes += around;
       if (const auto* patch = std::get_if<Patch>(&message.body)) bytes += patch->batch.size();
+      if (const CallBody* body = message.call_body()) bytes += body->bytes() + around * body->payloads.size();
       if (const auto* piece = std::get_if<CopyPiece>(&message.body)) {
         bytes += piece->bytes() + around * piece->batches.size();
         for (const CopyPiece& further : piece->further) bytes += around * further.batches.size();
@@ -247,21 +239,18 @@ class Packer {
   Offset<wire::LeaveGranted> pack(const LeaveGranted& it) {
     return wire::CreateLeaveGranted(out_, address_of(flat(it.as_of)));
   }
-  auto batches(const std::vector<Bytes>& all) {
-    std::vector<Offset<wire::Batch>> offsets;
-    for (const Bytes& batch : all) offsets.push_back(wire::CreateBatch(out_, pack(batch)));
+  auto payloads(const CallBody& body) {
+    std::vector<Offset<wire::Payload>> offsets;
+    for (const Bytes& payload : body.payloads) offsets.push_back(wire::CreatePayload(out_, pack(payload)));
     return out_.CreateVector(offsets);
   }
-  Offset<wire::RemoteCall> pack(const RemoteCall& it) {
-    return wire::CreateRemoteCall(out_, static_cast<std::uint8_t>(it.kind), structs(it.partitions), it.at, it.max_bytes,
-                                  it.number, batches(it.batches));
+  Offset<wire::Call> pack(const Call& it) {
+    return wire::CreateCall(out_, it.kind, it.sender, it.id, it.attempt, it.epoch.value, it.sender_epoch.value,
+                            it.partition.value, pack(it.body.fields), payloads(it.body));
   }
-  Offset<wire::RemoteReply> pack(const RemoteReply& it) {
-    std::vector<std::uint8_t> outcomes;
-    for (const Errc outcome : it.outcomes) outcomes.push_back(static_cast<std::uint8_t>(outcome));
-    return wire::CreateRemoteReply(out_, static_cast<std::uint8_t>(it.error), structs(it.logs), it.last_stable.value,
-                                   it.offset.value, batches(it.batches), structs(it.aborted), it.number,
-                                   out_.CreateVector(outcomes));
+  Offset<wire::CallReply> pack(const CallReply& it) {
+    return wire::CreateCallReply(out_, it.sender, it.id, static_cast<std::uint8_t>(it.error), pack(it.body.fields),
+                                 payloads(it.body));
   }
   Offset<wire::ShardMessage> pack(const ShardMessage& it) {
     const auto with = [&]<class Table>(Offset<Table> body) {

@@ -19,7 +19,7 @@ namespace braid::cluster {
 struct Greeting {
   /// The version of the protocol between nodes, or 0 if the peer is not a Braid node.
   std::uint16_t version = 0;
-  /// The checksum of `cluster.fbs`. It tells apart builds of one version whose messages differ.
+  /// The checksum of the wire forms. It tells apart builds of one version whose messages differ.
   std::uint32_t wire_checksum = 0;
   friend bool operator==(const Greeting&, const Greeting&) = default;
 };

@@ -4,7 +4,7 @@
 #pragma once
 
 #include "cluster/raft/messages.hpp"
-#include "cluster/wire/remote_call.hpp"
+#include "cluster/wire/call.hpp"
 
 namespace braid::cluster {
 
@@ -87,11 +87,17 @@ struct Patch {
 
 struct ShardMessage {
   using Body = std::variant<RaftFrame, Here, CopyWanted, CopyOffer, CopyFetch, CopyPiece, CopyEnded, LeaveWanted,
-                            LeaveGranted, RemoteCall, RemoteReply, JointFetch, JointPiece, PatchWanted, Patch>;
+                            LeaveGranted, Call, CallReply, JointFetch, JointPiece, PatchWanted, Patch>;
   ShardId shard;
   std::uint64_t from = 0, to = 0;  ///< incarnations of the shard's replicas on the two nodes
   Body body;
 
+  /// Null unless it is a call or a reply to one.
+  const CallBody* call_body() const {
+    if (const auto* call = std::get_if<Call>(&body)) return &call->body;
+    const auto* reply = std::get_if<CallReply>(&body);
+    return reply ? &reply->body : nullptr;
+  }
   /// None, unless it is an append or a joint piece.
   std::span<const raft::Entry> entries() const {
     if (const auto* piece = std::get_if<JointPiece>(&body)) return piece->entries;

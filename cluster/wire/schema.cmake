@@ -8,9 +8,15 @@ function(braid_use_cluster_schema target)
     OUTPUT ${generated}/cluster/wire/cluster_generated.h
     COMMAND ${FLATC} --cpp --scoped-enums --cpp-std c++17 -o ${generated}/cluster/wire ${schema}
     DEPENDS ${schema} VERBATIM)
-  # The greeting carries a checksum of the schema. Comments and spacing do not count.
+  # The greeting carries a checksum of the schema and of the field lists of calls. Comments and spacing do not count.
   set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${schema})
   file(READ ${schema} forms)
+  foreach(name log/calls/append_fields.hpp log/calls/partition_calls.cpp kafka/coordinator_calls.cpp)
+    set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/actors/${name})
+    file(READ ${CMAKE_SOURCE_DIR}/actors/${name} source)
+    string(REGEX MATCHALL "BRAID_(CALL_)?FIELDS\\([^)]*\\)" lists "${source}")
+    string(APPEND forms "${lists}")
+  endforeach()
   string(REGEX REPLACE "//[^\n]*" "" forms "${forms}")
   string(REGEX REPLACE "[ \t\r\n]+" " " forms "${forms}")
   string(SHA256 checksum "${forms}")

@@ -155,7 +155,7 @@ foreach(part nodes_test.Forming nodes_test.GoingOn refusing_test settings_test a
     shards_test.Failover shards_test.Copies outliving_test any_node_test stranded_test places_test
     spread_test.Lending spread_test.ComingHome leaders_test faults_test.Faults faults_test.Upgrades cuts_test
     transactions_test deposed_test put_back_test apart_test.Sharing apart_test.Gathering apart_test.Losing disks_test
-    changes_test names_test damage_test listeners_test floods_test crowds_test refusals_test)
+    calls_test.Features calls_test.Storm changes_test names_test damage_test listeners_test floods_test crowds_test refusals_test)
   string(REGEX REPLACE "^[a-z]*_test\\.|_test" "" name ${part})
   braid_python_suite("cluster ${name}" PACKAGES ${CMAKE_CURRENT_SOURCE_DIR}:${BRAID_CLIENTS_CACHE}/python/packages
     MODULES cluster_${part} ENVIRONMENT BRAID_CLIENTS_CACHE=${BRAID_CLIENTS_CACHE} BRAID_OPTIMIZED=$<CONFIG:Release>)
@@ -163,14 +163,14 @@ endforeach()
 set_tests_properties("clients: python cluster Forming" "clients: python cluster GoingOn" PROPERTIES LABELS "clients;long"
   TIMEOUT 900)
 set_tests_properties("clients: python cluster Faults" PROPERTIES LABELS "clients;long;long_only" TIMEOUT 1800)
-set_tests_properties("clients: python cluster cuts" "clients: python cluster transactions" PROPERTIES LABELS "clients;long"
-  TIMEOUT 9000)
+set_tests_properties("clients: python cluster cuts" "clients: python cluster transactions" "clients: python cluster Storm"
+  PROPERTIES LABELS "clients;long" TIMEOUT 9000)
 # It writes gigabytes, and a leader whose sync takes a second makes way: here, or in a test beside it.
 set_tests_properties("clients: python cluster inflating" "clients: python cluster floods" "clients: python cluster crowds"
   PROPERTIES RUN_SERIAL ON)
 if(BRAID_SANITIZE)  # five such nodes need both cores
   set_tests_properties("clients: python cluster Sharing" "clients: python cluster Gathering"
-    "clients: python cluster Losing" PROPERTIES RUN_SERIAL ON)
+    "clients: python cluster Losing" "clients: python cluster Features" "clients: python cluster Storm" PROPERTIES RUN_SERIAL ON)
 endif()
 foreach(name Faults Upgrades cuts transactions)
   set_tests_properties("clients: python cluster ${name}" PROPERTIES FIXTURES_REQUIRED "clients_python;clients_java;clients_node")
@@ -321,6 +321,12 @@ set_tests_properties("clients: large_targets packages" PROPERTIES LABELS long_on
 
 # The matrix of docs/protocol-mapping.md.
 braid_python_suite(matrix PACKAGES ${BRAID_CLIENTS_CACHE}/python/packages MODULES matrix_test)
+
+# A single node that reaches its partitions and coordinators by encoded calls, as the nodes of a cluster do.
+braid_python_suite("encoded calls" PACKAGES ${CMAKE_CURRENT_SOURCE_DIR}:${BRAID_CLIENTS_CACHE}/python/packages
+  MODULES matrix_test paho_test pika_stream_test pika_bridge_test transactions_test shares_test
+  SETTINGS kafka.group_consumer_heartbeat_interval=200ms kafka.group_share_heartbeat_interval=200ms
+  ENVIRONMENT BRAID_TEST_ENCODE_CALLS=1)
 
 # What was released keeps working.
 braid_python_suite("released interface" PACKAGES ${CMAKE_CURRENT_SOURCE_DIR}:${BRAID_CLIENTS_CACHE}/python/packages

@@ -71,18 +71,22 @@ void measure_streams(AdminCall& call, const std::shared_ptr<QueueRows>& rows, st
                      const AdminAgent::Then& done) {
   std::vector<AdminAgent::LogFigures> logs;
   std::vector<QueueRow*> row_of_log;
+  // In a cluster a stream's messages bypass its queue.
+  const bool counts_topic = call.services.is_replicated();
   for (std::size_t i = first; i < behind; ++i) {
     QueueRow& row = (*rows)[i];
     if (row.place.type != amqp::QueueType::stream) continue;
     if (const TopicRef topic = call.services.directory.find(amqp::stream_topic(row.vhost, row.name)))
       for (const PartitionPlacement& partition : topic->partitions) logs.push_back({partition.shard, partition.id});
     row_of_log.resize(logs.size(), &row);
+    if (counts_topic) row.arrived = 0;
   }
-  call.measure_logs(std::move(logs), [rows, row_of_log = std::move(row_of_log),
+  call.measure_logs(std::move(logs), [rows, counts_topic, row_of_log = std::move(row_of_log),
                                       done](const std::vector<AdminAgent::LogFigures>& measured) {
     for (std::size_t i = 0; i < measured.size(); ++i) {
       row_of_log[i]->records += static_cast<std::uint64_t>(measured[i].end.value - measured[i].start.value);
       row_of_log[i]->record_bytes += measured[i].bytes;
+      if (counts_topic) row_of_log[i]->arrived += static_cast<std::uint64_t>(measured[i].end.value);
     }
     done();
   });

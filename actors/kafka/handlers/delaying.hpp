@@ -3,6 +3,7 @@
 // Gives the delayed records of a batch to their queues. Each record may have a delay of its own, so some at a time.
 #pragma once
 
+#include "actors/kafka/coordinator_calls.hpp"
 #include "actors/kafka/delayed_records.hpp"
 #include "actors/kafka/session.hpp"
 
@@ -24,18 +25,21 @@ struct Delaying : std::enable_shared_from_this<Delaying> {
 
   void go_on() {
     for (; appended.error == Errc::none && asked < std::min(parts.size(), answered + kAtOnce); ++asked) {
-      const auto note = [self = shared_from_this(), count = parts[asked].count](const Published& reply) {
-        self->note(reply, count);
+      const auto note = [self = shared_from_this(), count = parts[asked].count](bool is_taken) {
+        self->note(is_taken, count);
       };
-      ask(&session, delays, parts[asked].request, note, [note](const caf::error&) {
-        note({QueueErrc::shutting_down, {}, {}});
-      });
+      if (calls::has_remote_coordinators(session.services()))
+        calls::delay_messages(&session, session.access().call_services(), parts[asked].request, note);
+      else
+        ask(
+            &session, delays, parts[asked].request,
+            [note](const Published& reply) { note(reply.error == QueueErrc::none && reply.refused.empty()); },
+            [note](const caf::error&) { note(false); });
     }
     if (answered == asked) done(appended);
   }
 
-  void note(const Published& reply, std::uint64_t count) {
-    const bool is_taken = reply.error == QueueErrc::none && reply.refused.empty();
+  void note(bool is_taken, std::uint64_t count) {
     (is_taken ? session.services().metrics.delayed_taken : session.services().metrics.delayed_refused) += count;
     if (!is_taken) {
       appended.error = Errc::storage_failed;  // which every client tries again

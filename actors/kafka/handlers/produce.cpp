@@ -7,6 +7,7 @@
 
 #include "actors/core/inflation.hpp"
 #include "actors/core/spans.hpp"
+#include "actors/kafka/coordinator_calls.hpp"
 #include "actors/kafka/handlers/delaying.hpp"
 #include "actors/kafka/handlers/handlers.hpp"
 #include "actors/kafka/handlers/transaction_errors.hpp"
@@ -244,7 +245,6 @@ class Appender {
     Access& access = work_->session.access();
     known_ =
         by_id() ? access.open_topic(Verb::write, given.topic_id) : access.open_topic(Verb::write, given.name.view());
-    if (known_ && lacks_residents_ && transaction_ && refused_ == ErrorCode::none) access.send_home(known_);
   }
 
   Next fail(ErrorCode error, std::string_view reason = {}) {
@@ -286,8 +286,7 @@ class Appender {
     if (refused_ != ErrorCode::none) return fail(refused_, reason_);
     if (!known_.partition(data.index)) return fail(known_.error());
     if (known_->internal) return fail(ErrorCode::invalid_topic_exception, "the topic belongs to the broker");
-    if (lacks_residents_ &&
-        (transaction_ || !work_->session.access().has_borrowed(*known_, *known_.partition(data.index))))
+    if (lacks_residents_ && !work_->session.access().has_borrowed(*known_, *known_.partition(data.index)))
       return refuse(Errc::not_leader);
     if (request_.acks == kAllAcks &&
         work_->session.access().has_fewer_in_sync(*known_, known_.partition(data.index)->shard))
@@ -440,16 +439,22 @@ class Appender {
     // The next one may leave before the coordinator's refusal is here, so until the answer it counts as put off.
     const NumberedBatch* numbered = producer.ends_epochs ? nullptr : work_->numbered_at(place());
     if (numbered) work_->session.put_off_batches().note(*numbered, work_->session.loop().now_ms(), kMostPutOff);
-    work_->session.ask_coordinator<AppendedInTransaction>(
-        *transaction_, AppendInTransaction{producer, known_.ref(), place().index, std::move(append)},
-        [work = work_, t = t_, p = p_, have, is_noted = numbered != nullptr](const AppendedInTransaction& answer) {
-          ProduceResponse::Partition& place = work->response.responses[t].partition_responses[p];
-          if (is_noted) work->would_overtake(work->numbered_at(place));  // it is awaited no more
-          if (answer.error == ErrorCode::none) return have(answer.appended);
-          work->fail(place, transaction_error(work->call, answer.error),
-                     "the transaction's coordinator says: " + std::string(to_string(answer.error)));
-          work->one_done();
-        });
+    AppendInTransaction request{producer, known_.ref(), place().index, std::move(append)};
+    const auto answered = [work = work_, t = t_, p = p_, have,
+                           is_noted = numbered != nullptr](const AppendedInTransaction& answer) {
+      ProduceResponse::Partition& place = work->response.responses[t].partition_responses[p];
+      if (is_noted) work->would_overtake(work->numbered_at(place));  // it is awaited no more
+      if (answer.error == ErrorCode::none) return have(answer.appended);
+      work->fail(place, transaction_error(work->call, answer.error),
+                 "the transaction's coordinator says: " + std::string(to_string(answer.error)));
+      work->one_done();
+    };
+    Session& session = work_->session;
+    if (!calls::has_remote_coordinators(session.services()) ||
+        !(transaction_->coordinator || transaction_->error == ErrorCode::not_coordinator))
+      return session.ask_coordinator<AppendedInTransaction>(*transaction_, std::move(request), answered);
+    request.producer.id = transaction_->id;
+    calls::append_in_transaction(&session, session.access().call_services(), request, answered);
   }
 
   std::shared_ptr<ProduceWork> work_;

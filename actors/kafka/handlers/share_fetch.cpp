@@ -5,9 +5,11 @@
 #include <algorithm>
 
 #include "actors/hooks/hooks.hpp"
+#include "actors/kafka/coordinator_calls.hpp"
 #include "actors/kafka/handlers/handlers.hpp"
 #include "actors/kafka/hooked_records.hpp"
 #include "actors/kafka/large_requests.hpp"
+#include "model/internal_topics.hpp"
 
 namespace braid::kafka {
 
@@ -61,7 +63,9 @@ class ShareWork : public std::enable_shared_from_this<ShareWork<Request, Respons
     if (!asked.group_id || asked.group_id->empty())
       return work->refuse(ErrorCode::invalid_request, "the group has no name");
     work->group_ = session.access().open_group(Verb::read, asked.group_id->view());
-    if (!work->group_.coordinator) return work->refuse(work->group_.error, {});
+    if (calls::has_remote_coordinators(session.services()) && !work->group_.name.empty())
+      work->remote_ = calls::find_coordinator_shard(session.access().call_services(), kOffsetsTopic, work->group_.name);
+    if (!work->group_.coordinator && !work->remote_) return work->refuse(work->group_.error, {});
     if (!asked.member_id || asked.member_id->empty()) fault = "the member has no id";
     if (is_too_much(asked)) fault = "the request names more partitions or records than a session may have";
     if (!fault.empty()) return work->refuse(ErrorCode::invalid_request, fault);
@@ -84,7 +88,9 @@ class ShareWork : public std::enable_shared_from_this<ShareWork<Request, Respons
     const auto& asked = topic.partitions[partition_++];
     const SharedKey key{topic.topic_id, asked.partition_index};
     const auto [place, is_new] = named_.try_emplace(key);
-    if (kFetches && request_.share_session_epoch != ShareRecords::kCloses) wish_.added.push_back(key);
+    // A coordinator on another node does not know the client's permissions.
+    if (kFetches && request_.share_session_epoch != ShareRecords::kCloses && (!remote_ || known_))
+      wish_.added.push_back(key);
     if (kFetches && !known_.partition(key.partition)) place->second.error = known_.error();
     if (asked.acknowledgement_batches.empty() && kFetches) return {};
     if (request_.share_session_epoch == ShareRecords::kOpens)
@@ -111,8 +117,12 @@ class ShareWork : public std::enable_shared_from_this<ShareWork<Request, Respons
       wish_.wait_ms = std::min<decltype(wish_.wait_ms)>(wish_.wait_ms, kLongestWaitWithVerdictsMs);
     else if (wish_.wait_ms > 0)
       session_.set_patient(call_, named_.size() * kNamedShareBytes + 2 * group_.name.size());
-    session_.ask_coordinator(group_, std::move(wish_), RecordsShared{},
-                             [self = this->shared_from_this()](RecordsShared shared) { self->answer(shared); });
+    const auto answered = [self = this->shared_from_this()](RecordsShared shared) { self->answer(shared); };
+    if (!remote_) return session_.ask_coordinator(group_, std::move(wish_), RecordsShared{}, answered);
+    wish_.group = group_.name;
+    session_.note_share_coordinator(*remote_);
+    calls::share_records(&session_, session_.access().call_services(), *remote_, {session_.id(), std::move(wish_)},
+                         answered);
   }
 
   /// A fetch waits as long as its client likes, and the group knows the rights of its beginning. What is withheld goes
@@ -126,6 +136,8 @@ class ShareWork : public std::enable_shared_from_this<ShareWork<Request, Respons
     for (auto& [key, got] : shared.partitions) {
       if (got.batches.empty() || !access.open_topic(Verb::read, key.topic).is_denied()) continue;
       withhold(got, ErrorCode::topic_authorization_failed);
+      // The client opens a new session, to which the topic is not added.
+      if (remote_) shared.error = ErrorCode::share_session_not_found;
     }
   }
 
@@ -216,6 +228,7 @@ class ShareWork : public std::enable_shared_from_this<ShareWork<Request, Respons
   std::string group_id_;  ///< from then on
   ShareRecords wish_;
   OpenGroup group_;
+  std::optional<ShardId> remote_;  ///< The shard of the group's coordinator, if that is reached by calls.
   OpenTopic known_;
   std::size_t topic_ = 0, partition_ = 0;
   std::map<SharedKey, RecordsShared::Partition> named_;
@@ -224,14 +237,6 @@ class ShareWork : public std::enable_shared_from_this<ShareWork<Request, Respons
 }  // namespace
 
 void share_fetch(Session& session, const Call& call, ShareFetchRequest request) {
-  if (session.services().data_elsewhere) {
-    constexpr std::size_t most_topics = 100;  // it comes again for the others
-    if (request.topics.size() > most_topics) request.topics.resize(most_topics);
-    for (const auto& asked : request.topics)
-      if (const OpenTopic topic = session.access().open_topic(Verb::read, asked.topic_id))
-        session.access().send_home(topic);
-    return session.disconnect("share groups are served by the data node, which is taking over these partitions now");
-  }
   // Before it acquires records, which would be passed over for good.
   if (const Hooks* hooks = session.services().delivery_hooks; hooks && hooks->withholds_all())
     return session.disconnect("an extension that must check each record is stopped");

@@ -1,13 +1,11 @@
 // Braid, Apache-2.0.
 #include "actors/log/partition/client.hpp"
 
-#include "model/portion.hpp"
 #include "runtime/pinned.hpp"
 
 namespace braid {
 
 namespace {
-constexpr std::size_t kWokenAtOnce = 250;
 /// Seconds' worth may have gathered while a shard was on its way, and each request that an actor has open makes its
 /// next one dearer.
 constexpr std::size_t kResumedAtOnce = 500;
@@ -16,7 +14,8 @@ constexpr std::size_t kResumedAtOnce = 500;
 template <class Request>
 void PartitionClient::request(PinnedBase* self, PartitionId partition, Request request, PartitionDone<Request> done) {
   Slot& slot = slots_[partition];
-  if (slot.actor && claim_ && !renew_claim(slot.shard)) drop_handle(slot);
+  if (slot.actor && keeps_ && loop_->now_ms() >= slot.kept_until_ms && !ask_keeper(partition, slot))
+    slot.actor = nullptr;
   if (slot.actor) return send(self, partition, slot.actor, std::move(request), std::move(done));
   auto go_on = self->guard([this, self, partition, done = std::move(done)](Errc error, const PartitionActor& actor,
                                                                            Request& waited, bool& asked) mutable {
@@ -26,11 +25,8 @@ void PartitionClient::request(PinnedBase* self, PartitionId partition, Request r
     reply.error = error;
     done(reply);
   });
-  Waiting& waiting = slot.waiting.emplace_back();
-  if constexpr (std::is_same_v<Request, AppendBatch>)
-    if (claim_) waiting = {std::make_unique<AppendBatch>(request), loop_->now_ms()};
-  waiting.resume = [request = std::move(request), go_on = std::move(go_on)](Errc error,
-                                                                            const PartitionActor& actor) mutable {
+  slot.waiting.emplace_back() = [request = std::move(request), go_on = std::move(go_on)](
+                                    Errc error, const PartitionActor& actor) mutable {
     bool asked = false;
     go_on(error, actor, request, asked);
     if constexpr (std::is_same_v<Request, AppendBatch>)
@@ -42,8 +38,6 @@ void PartitionClient::request(PinnedBase* self, PartitionId partition, Request r
 template <class Request>
 void PartitionClient::send(PinnedBase* self, PartitionId partition, const PartitionActor& actor, Request request,
                            PartitionDone<Request> done) {
-  if constexpr (std::is_same_v<Request, ReadBatches>)
-    if (claim_ && request.park) note_parked(slots_[partition], true);
   const auto shared_done = std::make_shared<PartitionDone<Request>>(std::move(done));
   ask(
       self->caf_actor(), actor, std::move(request),
@@ -72,39 +66,16 @@ void PartitionClient::set_opener(Opener opener) {
   for (const auto partition : early) opener_(partition);
 }
 
-void PartitionClient::set_claimer(Loop& loop, std::function<bool(ShardId)> claim) {
+void PartitionClient::set_keeper(Loop& loop, Keeps keeps) {
   loop_ = &loop;
-  claim_ = std::move(claim);
+  keeps_ = std::move(keeps);
 }
 
-bool PartitionClient::claim_anew(ShardId shard) {
+bool PartitionClient::ask_keeper(PartitionId partition, Slot& slot) {
   constexpr std::int64_t kHoldsMs = 250;  // a quarter of the shortest cluster.spread_after
-  if (!claim_(shard)) return false;
-  uses_[shard.value].claimed_until_ms = loop_->now_ms() + kHoldsMs;
+  if (!keeps_(partition, slot.shard)) return false;
+  slot.kept_until_ms = loop_->now_ms() + kHoldsMs;
   return true;
-}
-
-void PartitionClient::claim_for_parked() {
-  if (std::ranges::none_of(uses_, &Use::with_parked)) return;
-  std::size_t woken = 0;
-  for (auto& [partition, slot] : slots_) {
-    if (!slot.has_parked || !slot.actor) continue;
-    if (uses_[slot.shard.value].claimed_until_ms <= loop_->now_ms()) claim_anew(slot.shard);
-    // Nobody says when a reader has been woken and has not come back. Those that still wait read again.
-    if (++woken > portion(kWokenAtOnce)) continue;
-    tell_from_outside(slot.actor, WakeParked{});
-    note_parked(slot, false);
-  }
-}
-
-void PartitionClient::note_parked(Slot& slot, bool has_parked) {
-  if (std::exchange(slot.has_parked, has_parked) == has_parked) return;
-  has_parked ? ++uses_[slot.shard.value].with_parked : --uses_[slot.shard.value].with_parked;
-}
-
-void PartitionClient::drop_handle(Slot& slot) {
-  note_parked(slot, false);
-  slot.actor = nullptr;
 }
 
 void PartitionClient::opened(PartitionId partition, const PartitionOpened& answer) {
@@ -120,37 +91,18 @@ void PartitionClient::opened(PartitionId partition, const PartitionOpened& answe
   if (answer.error == Errc::none) {
     slot.shard = answer.shard;
     slot.put_off = put_off;
-    if (answer.shard.value >= uses_.size()) uses_.resize(answer.shard.value + 1);
     // A waiter may send further requests at once: they must find the handle, or stand behind those that still wait.
-    if (put_off == 0) slot = {answer.actor, {}, answer.shard, slot.has_parked};
+    if (put_off == 0) slot = {answer.actor, {}, answer.shard};
   } else {
-    drop_handle(slot);
     slots_.erase(at);
   }
-  for (Waiting& each : due) each.resume(answer.error, answer.actor);
+  for (Waiting& each : due) each(answer.error, answer.actor);
   if (put_off > 0) opener_(partition);
-}
-
-bool PartitionClient::settle(PartitionId partition, const std::vector<std::optional<Errc>>& outcomes) {
-  std::vector<Waiting>& all = slots_.at(partition).waiting;
-  std::vector<std::pair<Waiting, Errc>> settled;
-  for (std::size_t i = 0; i < outcomes.size(); ++i)
-    if (outcomes[i]) settled.emplace_back(std::exchange(all[i], {}), *outcomes[i]);
-  std::erase_if(all, [](const Waiting& it) { return !it.resume; });
-  slots_.at(partition).put_off = 0;
-  const bool is_any_left = !all.empty();
-  if (!is_any_left) {
-    drop_handle(slots_.at(partition));
-    slots_.erase(partition);
-  }
-  for (const auto& [request, outcome] : settled) request.resume(outcome, {});
-  return is_any_left;
 }
 
 void PartitionClient::forget(PartitionId partition) {
   auto at = slots_.find(partition);
   if (at == slots_.end() || !at->second.actor) return;
-  drop_handle(at->second);
   slots_.erase(at);
 }
 

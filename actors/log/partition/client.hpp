@@ -27,11 +27,10 @@ class PartitionClient {
   /// before it wait.
   using Opener = std::function<void(PartitionId)>;
   void set_opener(Opener opener);
-  /// For Reach::home: `claim` is called for the shards that are in use, and is false when one is not at home.
-  void set_claimer(Loop& loop, std::function<bool(ShardId)> claim);
-  /// Readers that are parked use a shard without asking anything. They are woken, so that those who have gone claim no
-  /// more.
-  void claim_for_parked();
+  /// `keeps` is asked four times a second about each handle that is in use. If it returns false, the partition is
+  /// opened again.
+  using Keeps = std::function<bool(PartitionId, ShardId)>;
+  void set_keeper(Loop& loop, Keeps keeps);
 
   /// Sends `request` to the partition and calls `done` with the reply, in the context of `self` (a Pinned actor).
   /// Requests of one actor to one partition arrive in the order of these calls. The reply's error is
@@ -51,16 +50,6 @@ class PartitionClient {
 
   /// The opener's answer. It is asked again while very many requests wait.
   void opened(PartitionId partition, const PartitionOpened& answer);
-  struct Waiting {
-    std::unique_ptr<const AppendBatch> append;  ///< if it is one, for Reach::home
-    std::int64_t since_ms = 0;                  ///< likewise
-    /// Without an actor that error is the reply, also `none`.
-    std::function<void(Errc, const PartitionActor&)> resume{};
-  };
-  /// These two for an opener that has not answered yet.
-  const std::vector<Waiting>& waiting(PartitionId partition) const { return slots_.at(partition).waiting; }
-  /// Answers those of the first ones that have an outcome. False: they were all, and it is not to answer any more.
-  bool settle(PartitionId partition, const std::vector<std::optional<Errc>>& outcomes);
   /// The actor is about to rest, or is gone: the next request opens the partition anew.
   void forget(PartitionId partition);
 
@@ -69,27 +58,21 @@ class PartitionClient {
   void send(PinnedBase* self, PartitionId partition, const PartitionActor& actor, Request request,
             PartitionDone<Request> done);
 
+  /// Without an actor the error is the reply.
+  using Waiting = std::function<void(Errc, const PartitionActor&)>;
   struct Slot {
     PartitionActor actor;  ///< null while the partition is being opened
     std::vector<Waiting> waiting;
     ShardId shard{0};
-    bool has_parked = false;  ///< any reader of this loop may be, so one that leaves does not clear it
     std::size_t put_off = 0;  ///< of `waiting`, by the last `opened`
+    std::int64_t kept_until_ms = INT64_MIN;
   };
-  struct Use {
-    std::int64_t claimed_until_ms = INT64_MIN;
-    std::uint32_t with_parked = 0;  ///< partitions
-  };
-  bool renew_claim(ShardId shard) { return loop_->now_ms() < uses_[shard.value].claimed_until_ms || claim_anew(shard); }
-  bool claim_anew(ShardId shard);
-  void note_parked(Slot& slot, bool has_parked);
-  void drop_handle(Slot& slot);
+  bool ask_keeper(PartitionId partition, Slot& slot);
 
   std::unordered_map<PartitionId, Slot> slots_;
   Opener opener_;
   Loop* loop_ = nullptr;
-  std::function<bool(ShardId)> claim_;
-  std::vector<Use> uses_;  ///< by shard
+  Keeps keeps_;
 };
 
 }  // namespace braid

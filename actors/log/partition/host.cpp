@@ -51,14 +51,17 @@ PartitionHostActor::PartitionHostActor(caf::actor_config& config, Loop& loop, Lo
 
 PartitionHostActor::behavior_type PartitionHostActor::make_behavior() {
   set_down_handler([this](const caf::down_msg& down) { ended(down); });
-  services_.partitions.set_claimer(loop(),
-                                   [&lending = services_.lending](ShardId shard) { return lending.claim(shard); });
-  serve(services_.partitions, Reach::home);
+  services_.partitions.set_keeper(
+      loop(), [this](PartitionId partition, ShardId shard) { return keeps_handle(partition, shard); });
+  services_.home_partitions.set_keeper(
+      loop(), [&lending = services_.lending](PartitionId, ShardId shard) { return lending.claim(shard); });
+  serve(services_.partitions, Reach::any);
+  serve(services_.home_partitions, Reach::home);
   serve(services_.led_partitions, Reach::led);
   serve(services_.kept_partitions, Reach::kept);
   services_.tenure_changed = [&own = loop(), changed = guard([this](ShardId shard) { tenure_changed(shard); })](
                                  ShardId shard) { own.post([changed, shard]() mutable { changed(shard); }); };
-  services_.hear_remote = guard([this](NodeId from, const cluster::ShardMessage& it) { remote_calls_.hear(from, it); });
+  services_.hear_remote = guard([this](NodeId from, const cluster::ShardMessage& it) { calls_.hear(from, it); });
   services_.directory.on_change(guard([this](const DirectoryChange& change) { topics_changed(change); }));
   sync_regularly();
   count_memory_regularly();
@@ -80,17 +83,18 @@ PartitionHostActor::behavior_type PartitionHostActor::make_behavior() {
         return PartitionForgotten{};
       },
       [this](const MeasureLogs& request) { return measure(request); },
-      [this](const CallLeader& request) {
-        Promise<cluster::RemoteReply> promise(this);
+      [this](const calls::CallShard& request) {
+        Promise<calls::ShardAnswered> promise(this);
         auto later = promise.later();
-        remote_calls_.call(request, std::move(promise));
+        calls_.call(request, std::move(promise));
         return later;
       },
   };
 }
 
 void PartitionHostActor::forget(PartitionId partition) {
-  for (auto* client : {&services_.partitions, &services_.led_partitions, &services_.kept_partitions})
+  for (auto* client :
+       {&services_.partitions, &services_.home_partitions, &services_.led_partitions, &services_.kept_partitions})
     client->forget(partition);
 }
 
@@ -224,6 +228,8 @@ void PartitionHostActor::count_memory_regularly() {
     for (const auto* journal : services_.journals) bytes += journal->statistics().memory_bytes;
     if (services_.lane) bytes += services_.lane->memory_bytes();
     journal_memory_.set(bytes);
+    // On the data node the registry of MQTT clients does this.
+    if (!services_.has_residents) services_.publish_names.trim(services_.expiry_clock.now());
     count_memory_regularly();
   });
 }

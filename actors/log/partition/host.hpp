@@ -21,11 +21,12 @@
 #include <string>
 #include <vector>
 
+#include "actors/log/calls/remote_partitions.hpp"
+#include "actors/log/calls/shard_calls.hpp"
 #include "actors/log/partition/compactor.hpp"
 #include "actors/log/partition/interface.hpp"
 #include "actors/log/partition/parked_readers.hpp"
 #include "actors/log/partition/producer_census.hpp"
-#include "actors/log/partition/remote_calls.hpp"
 #include "actors/log/services.hpp"
 #include "persistence/journal/shard_log.hpp"
 #include "runtime/pinned.hpp"
@@ -81,6 +82,10 @@ class PartitionHostActor : public Pinned<PartitionHost::base> {
   void open(const OpeningRef& opening);
   /// False while its shard is on the way.
   bool try_to_open(const OpeningRef& opening);
+  /// Returns false while the shard's notes of QoS 2 messages are being validated, which has to precede any append.
+  bool has_read_names(ShardId shard);
+  /// Whether a handle of Reach::any is still the right one.
+  bool keeps_handle(PartitionId partition, ShardId shard);
   PartitionOpened start(const PartitionPlace& place);
   /// Calls `is_done` now, and again and again until it is.
   void await(std::function<bool()> is_done);
@@ -88,12 +93,6 @@ class PartitionHostActor : public Pinned<PartitionHost::base> {
   void tenure_changed(ShardId shard);
   /// Those from `first` on that are of another tenure; then it is told to the lending.
   void end_old_partitions(PartitionId first, std::set<ShardId> shards);
-
-  // host_forwarding.cpp
-  bool may_forward(const PartitionPlace& place) const;
-  /// Of what waits for that partition. It ends in `ask_owner` while any is left.
-  void forward(const PartitionPlace& place);
-  void forwarded(const PartitionPlace& place, const std::vector<Errc>& told);
 
   void forget(PartitionId partition);
   void rest(PartitionId partition);
@@ -129,13 +128,19 @@ class PartitionHostActor : public Pinned<PartitionHost::base> {
   std::size_t guests_ = 0;            ///< among them
   std::vector<PartitionId> to_rest_;  ///< have asked for it in this turn
   std::deque<std::function<bool()>> awaited_;
-  std::map<std::optional<NodeId>, std::size_t> forwarding_;  ///< calls under way, by borrower
+  struct NamesRead {
+    std::uint32_t tenure = 0;
+    bool is_done = false;
+  };
+  std::map<ShardId, NamesRead> names_read_;
   std::set<ShardId> changed_shards_;
   std::int64_t tenure_changed_at_ms_ = INT64_MIN;
   const std::shared_ptr<ReadersOfResting> resting_readers_ = std::make_shared<ReadersOfResting>();
   Timer awaited_timer_, readers_timer_, sweep_timer_, sync_timer_, memory_timer_, checkpoint_timer_;
   Compactor compactor_;
-  RemoteCalls remote_calls_{*this, services_};
+  calls::ShardCalls calls_{*this, services_};
+  const std::shared_ptr<calls::RemotePartitions> remote_partitions_ =
+      std::make_shared<calls::RemotePartitions>(services_);
   std::size_t sweeping_journal_ = 0;        ///< where the current sweep is
   std::uint32_t sweeping_cursor_ = 0;       ///< in that journal
   std::map<std::string, Removed> removed_;  ///< by topic, in the current sweep

@@ -26,7 +26,11 @@ void PartitionHostActor::ask_owner(PartitionClient& client, OpenPartition wish) 
   const auto place = services_.directory.find_partition(wish.partition);
   if (!place) return client.opened(wish.partition, {Errc::unknown_partition, {}});
   const ShardId shard = place->topic->partition(place->index)->shard;
-  if (wish.reach == Reach::home && may_forward(*place)) return forward(*place);
+  if (wish.reach == Reach::any) {
+    if (remote_partitions_->has(wish.partition) || !remote_partitions_->needs_data_node(*place))
+      return client.opened(wish.partition, {Errc::none, remote_partitions_->open(wish.partition), shard});
+    wish.reach = Reach::home;
+  }
   // It is about to come home anyway, and the client need not go round.
   if (wish.reach == Reach::led && services_.has_residents && services_.is_replicated() &&
       !services_.loans->set_of(shard) && services_.lending.is_bound(*place->topic))
@@ -45,6 +49,12 @@ void PartitionHostActor::ask_owner(PartitionClient& client, OpenPartition wish) 
         });
     return true;
   });
+}
+
+bool PartitionHostActor::keeps_handle(PartitionId partition, ShardId shard) {
+  if (remote_partitions_->has(partition)) return true;
+  const auto place = services_.directory.find_partition(partition);
+  return place && remote_partitions_->needs_data_node(*place) && services_.lending.claim(shard);
 }
 
 void PartitionHostActor::await(std::function<bool()> is_done) {
@@ -89,7 +99,7 @@ bool PartitionHostActor::try_to_open(const OpeningRef& opening) {
   const bool is_ready =
       is_as_borrower ? partition < services_.loans->vetted_in(shard) && services_.lending.may_be_lent(*place->topic)
                      : !is_lent;
-  if (reach != Reach::kept && !(is_ready && services_.has_partitions_of(shard)))
+  if (reach != Reach::kept && !(is_ready && services_.has_partitions_of(shard) && has_read_names(shard)))
     return loop().now_ms() >= opening->until_ms && refuse(Errc::not_leader);
 
   const auto at = active_.find(partition);
@@ -101,6 +111,26 @@ bool PartitionHostActor::try_to_open(const OpeningRef& opening) {
   else
     opening->promise.deliver(PartitionOpened{Errc::none, at->second.actor, shard});
   return true;
+}
+
+bool PartitionHostActor::has_read_names(ShardId shard) {
+  constexpr std::int64_t kReadAgainMs = 1000;
+  // The data node has read those of a shard that was never assigned when it began.
+  if (services_.loans->of(shard).epoch.value == 0) return true;
+  const std::uint32_t tenure = services_.tenure_of(shard);
+  if (const auto known = names_read_.find(shard); known != names_read_.end() && known->second.tenure == tenure)
+    return known->second.is_done;
+  if (!services_.serves(shard)) return false;
+  names_read_[shard] = {tenure};
+  services_.publish_names.forget_marks(shard);
+  const auto later = guard([this](const std::function<void()>& again) { loop().after(kReadAgainMs, guard(again)); });
+  services_.publish_names.load(services_.log_of(shard), services_.expiry_clock.now(), later,
+                               guard([this, shard, tenure](const std::vector<std::uint64_t>& names) {
+                                 if (services_.tenure_of(shard) != tenure) return;
+                                 if (!names.empty()) services_.publish_names.know(names, services_.expiry_clock.now());
+                                 names_read_[shard].is_done = true;
+                               }));
+  return names_read_[shard].is_done;
 }
 
 PartitionOpened PartitionHostActor::start(const PartitionPlace& place) {
@@ -126,6 +156,7 @@ void PartitionHostActor::tenure_changed(ShardId shard) {
   if (changed_shards_.empty())
     loop().post(guard([this] { end_old_partitions(PartitionId{0}, std::exchange(changed_shards_, {})); }));
   changed_shards_.insert(shard);
+  if (!services_.has_partitions_of(shard)) services_.publish_names.forget_marks(shard);
   tenure_changed_at_ms_ = loop().now_ms();
   wake_old_readers();
 }

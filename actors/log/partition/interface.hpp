@@ -11,8 +11,8 @@
 #include <type_traits>
 #include <vector>
 
+#include "actors/log/calls/messages.hpp"
 #include "actors/log/published.hpp"
-#include "cluster/wire/remote_call.hpp"
 #include "model/bytes.hpp"
 #include "model/errors.hpp"
 #include "model/ids.hpp"
@@ -110,8 +110,6 @@ struct PublishCommitted {
 struct Unpark {
   std::uint64_t reader = 0;  ///< actor id of the parked target
 };
-/// All parked readers are to read again.
-struct WakeParked {};
 
 /// Kafka's special timestamps of ListOffsets.
 inline constexpr std::int64_t kLatestTimestamp = -1;
@@ -188,7 +186,7 @@ struct PartitionsDrained {};
 
 using PartitionActor = caf::typed_actor<
     caf::replies_to<AppendBatch>::with<Appended>, caf::replies_to<ReadBatches>::with<BatchesRead>,
-    caf::reacts_to<Unpark>, caf::reacts_to<WakeParked>, caf::replies_to<FindOffset>::with<OffsetFound>,
+    caf::reacts_to<Unpark>, caf::replies_to<FindOffset>::with<OffsetFound>,
     caf::replies_to<DeleteRecords>::with<RecordsDeleted>, caf::replies_to<DescribeLog>::with<LogDescription>,
     caf::replies_to<FindEpochEnd>::with<EpochEndFound>, caf::replies_to<DescribeProducers>::with<ProducersDescribed>,
     caf::reacts_to<Rest>, caf::replies_to<DrainPartitions>::with<PartitionsDrained>, caf::reacts_to<TopicRemoved>,
@@ -218,6 +216,7 @@ using PartitionReply = typename PartitionReplyOf<Request>::type;
 
 /// What somebody asks of a partition whose shard may be lent (actors/log/lending.hpp).
 enum class Reach : std::uint8_t {
+  any,   ///< as `home` if its topic needs the data node, or else through a stand-in (actors/log/calls/)
   home,  ///< a resident: the shard comes home to the data node, and stays while it is used
   led,   ///< a Kafka client: not_leader, unless this node leads it or is about to
   kept,  ///< who only looks (look_at.hpp): if another node leads it, what is known here to be committed
@@ -253,16 +252,11 @@ struct LogsMeasured {
   };
   std::vector<Log> logs;
 };
-/// For whichever node leads that shard of the host's loop (remote_calls.hpp).
-struct CallLeader {
-  ShardId shard;
-  cluster::RemoteCall call;
-};
 using PartitionHost =
     caf::typed_actor<caf::replies_to<OpenPartition>::with<PartitionOpened>, caf::reacts_to<PartitionIdle>,
                      caf::replies_to<ForgetPartition>::with<PartitionForgotten>,
                      caf::replies_to<MeasureLogs>::with<LogsMeasured>,
-                     caf::replies_to<CallLeader>::with<cluster::RemoteReply>>;
+                     caf::replies_to<calls::CallShard>::with<calls::ShardAnswered>>;
 
 }  // namespace braid
 
@@ -273,7 +267,6 @@ BRAID_MESSAGE(braid::ReadBatches)
 BRAID_MESSAGE(braid::BatchesRead)
 BRAID_MESSAGE(braid::PublishCommitted)
 BRAID_MESSAGE(braid::Unpark)
-BRAID_MESSAGE(braid::WakeParked)
 BRAID_MESSAGE(braid::FindOffset)
 BRAID_MESSAGE(braid::OffsetFound)
 BRAID_MESSAGE(braid::DeleteRecords)
@@ -286,8 +279,6 @@ BRAID_MESSAGE(braid::DescribeProducers)
 BRAID_MESSAGE(braid::ProducersDescribed)
 BRAID_MESSAGE(braid::MeasureLogs)
 BRAID_MESSAGE(braid::LogsMeasured)
-BRAID_MESSAGE(braid::CallLeader)
-BRAID_MESSAGE(braid::cluster::RemoteReply)
 BRAID_MESSAGE(braid::Rest)
 BRAID_MESSAGE(braid::TopicRemoved)
 BRAID_MESSAGE(braid::TopicChanged)

@@ -1,32 +1,31 @@
 // Braid, Apache-2.0.
 //
-// How the data node looks at a partition without moving it: in its own replica (Reach::kept), or, if the shard is kept
-// apart, at the node that leads it (remote_calls.hpp). Replies from there have no epochs, and no time of an offset.
+// How the data node looks at a partition without moving it, and without waiting long: in its own replica (Reach::kept),
+// or, if the shard has its own replica set, by a call to its leader.
 #pragma once
 
-#include "actors/log/partition/remote_calls.hpp"
+#include "actors/log/calls/partition_calls.hpp"
 #include "cluster/shards/loans.hpp"
 
 namespace braid {
 
-cluster::RemoteCall as_call(PartitionId partition, const DescribeLog& request);
-cluster::RemoteCall as_call(PartitionId partition, const FindOffset& request);
-cluster::RemoteCall as_call(PartitionId partition, const ReadBatches& request);
-LogDescription as_reply(Loop& loop, const DescribeLog& request, const cluster::RemoteReply& reply);
-OffsetFound as_reply(Loop& loop, const FindOffset& request, const cluster::RemoteReply& reply);
-/// A reader that asks to be parked is woken soon, whether there is something by then or not.
-BatchesRead as_reply(Loop& loop, const ReadBatches& request, const cluster::RemoteReply& reply);
+inline constexpr calls::Patience kLookingPatience{.total_ms = 3000, .fails_fast = true};
 
-/// As PartitionClient::request.
-template <class Self, class Request, class Done>
-void look_at(Self* self, LogServices& services, PartitionId partition, Request request, Done done) {
+/// As PartitionClient::request. A reader that is parked at another node is woken soon, with or without new records.
+template <class Request>
+void look_at(PinnedBase* self, LogServices& services, PartitionId partition, Request request,
+             PartitionDone<Request> done) {
   const auto shard = services.find_shard(partition);
   if (!shard || !services.loans->set_of(*shard))
     return services.kept_partitions.request(self, partition, std::move(request), std::move(done));
-  call_leader(self, services, {*shard, as_call(partition, request)},
-              [&loop = services.loop, request, done](const cluster::RemoteReply& reply) mutable {
-                done(as_reply(loop, request, reply));
-              });
+  if constexpr (std::is_same_v<Request, ReadBatches>)
+    done = [&loop = services.loop, request, done = std::move(done)](BatchesRead read) {
+      constexpr std::int64_t kWakeAfterMs = 250;
+      read.parked = request.park && read.error == Errc::none && read.batches.empty();
+      if (read.parked) loop.after(kWakeAfterMs, [request] { tell_from_outside(request.park, Wake{request.token}); });
+      done(read);
+    };
+  calls::call_partition(self, services, partition, request, kLookingPatience, std::move(done));
 }
 
 }  // namespace braid

@@ -14,11 +14,6 @@ namespace braid {
 
 namespace {
 constexpr std::int64_t kGuestIdleMs = 20;
-
-/// Not by its number: that is the place of a shard's sessions, which would then be taken to have the message too.
-std::uint64_t name_at(std::uint64_t name, PartitionId partition) {
-  return PublishNames::at(name, ~partition.value);
-}
 }  // namespace
 
 Partition::Partition(caf::actor_config& config, Loop& loop, LogServices& services, PartitionHost host, TopicRef topic,
@@ -46,9 +41,6 @@ Partition::behavior_type Partition::make_behavior() {
       [this](const AppendBatch& request) { return append(request); },
       [this](const ReadBatches& request) { return read(request); },
       [this](const Unpark& request) { parked_.erase(request.reader); },
-      [this](const WakeParked&) {
-        for (auto& [id, parked] : std::exchange(parked_, {})) send(parked.target, Wake{parked.token});
-      },
       [this](const FindOffset& request) { return find(request); },
       [this](const DeleteRecords& request) { return delete_records(request); },
       [this](const DescribeLog&) {
@@ -403,14 +395,14 @@ void Partition::answer_stored(std::uint64_t token) {
 bool Partition::is_stored(const AppendBatch& request) const {
   // The topic may have got more partitions since the first try.
   return std::ranges::any_of(topic_->partitions, [&](const PartitionPlacement& each) {
-    return services_.publish_names.has(name_at(request.once.of(0), each.id));
+    return services_.publish_names.has(PublishNames::in_partition(request.once.of(0), each.id));
   });
 }
 
 std::vector<std::uint64_t> Partition::names_here(const OnceNames& once) const {
   std::vector<std::uint64_t> names;
   for (std::size_t i = 0; i < once.names.size() / sizeof(std::uint64_t); ++i)
-    if (const std::uint64_t name = once.of(i)) names.push_back(name_at(name, placement_.id));
+    if (const std::uint64_t name = once.of(i)) names.push_back(PublishNames::in_partition(name, placement_.id));
   return names;
 }
 

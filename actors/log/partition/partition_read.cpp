@@ -158,8 +158,11 @@ void Partition::follow_leader() {
   constexpr std::int64_t kLookEveryMs = 100;
   if (parked_.empty() || following_timer_.running()) return;
   following_timer_ = after(kLookEveryMs, [this] {
-    if (services_.loans->set_of(placement_.shard))
-      return send(PartitionActor(this), WakeParked{});  // to look elsewhere
+    if (services_.loans->set_of(placement_.shard)) {
+      // They have to read at the leader now.
+      for (auto& [id, parked] : std::exchange(parked_, {})) send(parked.target, Wake{parked.token});
+      return;
+    }
     catch_up();
     wake_readers();
     follow_leader();

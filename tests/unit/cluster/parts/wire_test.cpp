@@ -55,15 +55,8 @@ std::map<std::string, Bytes> wire_samples() {
   bodies.push_back(
       Bundle{38, 39, true, 40, 41, true, false, {{42, origin, {body, body}, 43, StrandStep::End::closed}}});
   bodies.push_back(Parcel{44, {{ShardId{45}, 46, 0, LeaveWanted{}}, {ShardId{45}, 47, 46, LeaveGranted{at}}}});
-  const RemoteCall call{RemoteCall::Kind::append, {range.partition}, -48, 49, 50, {body}};
-  const RemoteReply reply{Errc::damaged,
-                          {{range.start, range.end, 51}},
-                          Offset{52},
-                          Offset{53},
-                          {body, body},
-                          {{ProducerId{54}, range.start, range.end}},
-                          55,
-                          {Errc::none, Errc::not_leader}};
+  const Call call{48, 49, 50, 51, LeaderEpoch{52}, LeaderEpoch{53}, range.partition, {body, {body, Bytes()}}};
+  const CallReply reply{54, 55, Errc::damaged, {body, {body, body}}};
   bodies.push_back(Parcel{44, {{ShardId{45}, 0, 0, call}, {ShardId{45}, 0, 0, reply}}});
   const auto shared = std::make_shared<raft::SharedBody>(raft::SharedBody{body, 56});
   const RaftFrame sharing{at.term, raft::Append{at, index, {{at, body, nullptr, shared}}}};

@@ -1,0 +1,77 @@
+// Braid, Apache-2.0.
+#include "actors/kafka/coordinator_calls.hpp"
+
+#include "actors/groups/coordinator_of.hpp"
+#include "actors/log/calls/append_fields.hpp"
+#include "model/internal_topics.hpp"
+
+namespace braid::calls {
+
+template <>
+inline constexpr std::optional<Verdict> last_value<Verdict> = Verdict::renew;
+template <>
+inline constexpr std::optional<QueueOwner> last_value<QueueOwner> = QueueOwner::topics;
+
+BRAID_FIELDS(ProducerIdentity, &S::id, &S::epoch);
+BRAID_FIELDS(TransactionalProducer, &S::id, &S::identity, &S::ends_epochs);
+BRAID_CALL_FIELDS(ForwardAppend, &S::producer, &S::topic, &S::partition, &S::append);
+BRAID_CALL_FIELDS(AppendedInTransaction, &S::error, &S::appended);
+
+BRAID_FIELDS(SharedKey, &S::topic, &S::partition);
+BRAID_FIELDS(VerdictRun, &S::first, &S::behind, &S::verdict);
+BRAID_FIELDS(AcquiredRun, &S::first, &S::behind, &S::delivery);
+BRAID_FIELDS(RecordsWanted, &S::records, &S::bytes, &S::exactly, &S::has_some);
+BRAID_FIELDS(ShareRecords, &S::group, &S::member, &S::epoch, &S::added, &S::forgotten, &S::verdicts, &S::wanted,
+             &S::wait_ms);
+BRAID_FIELDS(RecordsShared::Partition, &S::error, &S::verdicts_error, &S::batches, &S::acquired);
+BRAID_CALL_FIELDS(ForwardShareRecords, &S::connection, &S::request);
+BRAID_CALL_FIELDS(RecordsShared, &S::error, &S::lock_ms, &S::partitions);
+BRAID_CALL_FIELDS(EndShareConnection, &S::connection);
+BRAID_CALL_FIELDS(ShareConnectionEnded, );
+
+BRAID_CALL_FIELDS(DelayMessages, &S::space, &S::destination, &S::delay_ms, &S::batch, &S::persistent, &S::owner);
+BRAID_CALL_FIELDS(MessagesDelayed, &S::are_stored);
+
+namespace {
+constexpr Patience kCoordinatorPatience{.total_ms = 5000, .resend_ms = 0};
+/// A lost call is noticed only after its wait, so a forwarded fetch waits no longer than this.
+constexpr std::int64_t kLongestForwardedWaitMs = 2000;
+constexpr std::int64_t kMostForwardedFetchBytes = 4 << 20;
+}  // namespace
+
+std::optional<ShardId> find_coordinator_shard(const LogServices& services, std::string_view topic,
+                                              std::string_view key) {
+  const TopicRef found = services.directory.find(topic);
+  if (!found || found->partitions.empty() || services.hosts.empty()) return std::nullopt;
+  return found->partition(offsets_partition(key, static_cast<std::int32_t>(found->partitions.size())))->shard;
+}
+
+void append_in_transaction(PinnedBase* self, LogServices& services, const AppendInTransaction& request,
+                           std::function<void(const AppendedInTransaction&)> done) {
+  const AppendedInTransaction unavailable{kafka::ErrorCode::coordinator_not_available};
+  const auto shard = find_coordinator_shard(services, kTransactionsTopic, request.producer.id);
+  if (!shard) return done(unavailable);
+  call(self, services, {*shard}, ForwardAppend{request.producer, request.topic->id, request.partition, request.append},
+       kCoordinatorPatience,
+       [unavailable, done = std::move(done)](const auto& reply) { done(reply ? *reply : unavailable); });
+}
+
+void share_records(PinnedBase* self, LogServices& services, ShardId coordinator, ForwardShareRecords request,
+                   std::function<void(RecordsShared)> done) {
+  ShareRecords& wish = request.request;
+  wish.wait_ms = std::clamp<std::int64_t>(wish.wait_ms, 0, kLongestForwardedWaitMs);
+  wish.wanted.bytes = std::min(wish.wanted.bytes, kMostForwardedFetchBytes);
+  Patience patience = kCoordinatorPatience;
+  patience.total_ms += wish.wait_ms;
+  call(self, services, {coordinator}, request, patience, [done = std::move(done)](auto reply) {
+    done(reply ? *std::move(reply) : RecordsShared{kafka::ErrorCode::coordinator_not_available});
+  });
+}
+
+void delay_messages(PinnedBase* self, LogServices& services, const DelayMessages& request,
+                    std::function<void(bool)> done) {
+  call(self, services, {ShardId{0}}, request, kCoordinatorPatience,
+       [done = std::move(done)](const auto& reply) { done(reply && reply->are_stored); });
+}
+
+}  // namespace braid::calls

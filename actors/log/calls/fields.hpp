@@ -1,0 +1,170 @@
+// Braid, Apache-2.0.
+//
+// Encodes and decodes the body of a call from one list of fields per struct. Integers are varints, containers have
+// their size in front, and `Bytes` travel beside the fields. Include this only in the source file that has the lists.
+#pragma once
+
+#include <map>
+#include <optional>
+#include <string>
+#include <tuple>
+#include <type_traits>
+#include <vector>
+
+#include "actors/log/calls/call.hpp"
+#include "model/byte_io.hpp"
+
+namespace braid::calls {
+
+/// Specialize it with a tuple of pointers to the members that travel.
+template <class Struct>
+inline constexpr std::nullptr_t field_list = nullptr;
+/// Specialize it with the last value of an enum that begins at 0. Other enums take any number.
+template <class Enum>
+inline constexpr std::optional<Enum> last_value = std::nullopt;
+template <>
+inline constexpr std::optional<Errc> last_value<Errc> = Errc::over_quota;
+
+template <class T>
+concept HasFields = !std::is_null_pointer_v<decltype(field_list<T>)>;
+
+class FieldWriter {
+ public:
+  cluster::CallBody finish() { return {out_.finish().compact(), std::move(payloads_)}; }
+
+  template <class T>
+  requires std::is_integral_v<T> || std::is_enum_v<T>
+  void write(T value) { out_.zigzag64(static_cast<std::int64_t>(value)); }
+  template <class Tag, class Representation>
+  void write(StrongId<Tag, Representation> id) {
+    write(id.value);
+  }
+  void write(const TopicId& id) {
+    for (const std::uint8_t byte : id.bytes) out_.u8(byte);
+  }
+  void write(const std::string& text) { out_.sized(text); }
+  void write(const Bytes& payload) { payloads_.push_back(payload); }
+  template <class T>
+  void write(const std::optional<T>& maybe) {
+    write(maybe.has_value());
+    if (maybe) write(*maybe);
+  }
+  template <class T>
+  void write(const std::vector<T>& all) {
+    out_.varint(all.size());
+    for (const T& each : all) write(each);
+  }
+  template <class Key, class T>
+  void write(const std::map<Key, T>& all) {
+    out_.varint(all.size());
+    for (const auto& [key, value] : all) write(key), write(value);
+  }
+  template <HasFields T>
+  void write(const T& it) {
+    std::apply([&](auto... member) { (write(it.*member), ...); }, field_list<T>);
+  }
+
+ private:
+  ByteWriter out_{64};
+  std::vector<Bytes> payloads_;
+};
+
+/// A failure sticks, and is asked for at the end. Each element of a container takes a byte or a payload, so the memory
+/// that a body can claim is proportional to its size.
+class FieldReader {
+ public:
+  explicit FieldReader(const cluster::CallBody& body) : in_(body.fields), payloads_(body.payloads) {}
+  bool is_whole() const { return is_sound() && in_.remaining() == 0 && payloads_.empty(); }
+
+  template <class T>
+  requires std::is_integral_v<T>
+  void read(T& value) {
+    const std::int64_t number = in_.zigzag64();
+    value = static_cast<T>(number);
+    has_failed_ |= static_cast<std::int64_t>(value) != number;
+  }
+  template <class T>
+  requires std::is_enum_v<T>
+  void read(T& value) {
+    std::underlying_type_t<T> number{};
+    read(number);
+    value = static_cast<T>(number);
+    has_failed_ |= last_value<T> && (value < T{} || value > *last_value<T>);
+  }
+  template <class Tag, class Representation>
+  void read(StrongId<Tag, Representation>& id) {
+    read(id.value);
+  }
+  void read(TopicId& id) {
+    for (std::uint8_t& byte : id.bytes) byte = in_.u8();
+  }
+  void read(std::string& text) { text = in_.take_sized(); }
+  void read(Bytes& payload) {
+    has_failed_ |= payloads_.empty();
+    if (has_failed_) return;
+    payload = payloads_.front();
+    payloads_ = payloads_.subspan(1);
+  }
+  template <class T>
+  void read(std::optional<T>& maybe) {
+    bool has_value = false;
+    read(has_value);
+    if (has_value) read(maybe.emplace());
+  }
+  template <class T>
+  void read(std::vector<T>& all) {
+    for (std::uint64_t left = in_.varint(); left > 0 && is_sound(); --left) read(all.emplace_back());
+  }
+  template <class Key, class T>
+  void read(std::map<Key, T>& all) {
+    for (std::uint64_t left = in_.varint(); left > 0 && is_sound(); --left) {
+      Key key{};
+      read(key);
+      read(all[key] = {});
+    }
+  }
+  template <HasFields T>
+  void read(T& it) {
+    std::apply([&](auto... member) { (read(it.*member), ...); }, field_list<T>);
+  }
+
+ private:
+  bool is_sound() const { return !has_failed_ && !in_.failed(); }
+
+  ByteReader in_;
+  std::span<const Bytes> payloads_;
+  bool has_failed_ = false;
+};
+
+template <class T>
+cluster::CallBody encode(const T& value) {
+  FieldWriter writer;
+  writer.write(value);
+  return writer.finish();
+}
+
+template <class T>
+std::optional<T> decode(const cluster::CallBody& body) {
+  FieldReader reader(body);
+  T value{};
+  reader.read(value);
+  return reader.is_whole() ? std::optional(std::move(value)) : std::nullopt;
+}
+
+}  // namespace braid::calls
+
+/// Declares the fields of a struct that is part of a request or a reply. Use it in the namespace `braid::calls`.
+#define BRAID_FIELDS(Struct, ...)                 \
+  template <>                                     \
+  inline constexpr auto field_list<Struct> = [] { \
+    using S [[maybe_unused]] = Struct;            \
+    return std::make_tuple(__VA_ARGS__);          \
+  }()
+/// Compiles `encode` and `decode` for a request or a reply whose fields are declared.
+#define BRAID_CALL_BODY(Struct)                     \
+  template cluster::CallBody encode(const Struct&); \
+  template std::optional<Struct> decode(const cluster::CallBody&)
+/// Does both.
+#define BRAID_CALL_FIELDS(Struct, ...) \
+  BRAID_FIELDS(Struct, __VA_ARGS__);   \
+  BRAID_CALL_BODY(Struct)

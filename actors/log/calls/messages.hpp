@@ -1,0 +1,73 @@
+// Braid, Apache-2.0.
+//
+// What an actor sends to the host of a shard's loop in order to make a call, and what a handler of calls gets.
+#pragma once
+
+#include <functional>
+#include <optional>
+
+#include "cluster/wire/call.hpp"
+#include "runtime/spelling.hpp"
+
+namespace braid::calls {
+
+/// The numbers are on the wire.
+enum class Kind : std::uint8_t {
+  append = 0,
+  read = 1,
+  await_records = 2,
+  find_offset = 3,
+  find_epoch_end = 4,
+  delete_records = 5,
+  describe_log = 6,
+  describe_producers = 7,
+  measure_logs = 8,
+  append_in_transaction = 9,
+  share_records = 10,
+  end_share_connection = 11,
+  delay_messages = 12,
+};
+inline constexpr std::size_t kKinds = 13;
+
+struct Target {
+  ShardId shard;
+  std::optional<PartitionId> partition = {};  ///< The call ends with `unknown_partition` when this is deleted.
+};
+
+struct Patience {
+  static constexpr std::int64_t kForever = INT64_MAX / 2;
+  /// After this time the call ends: with `unknown_outcome` if it changes something, or else with `not_leader`.
+  std::int64_t total_ms = kForever;
+  /// A call without an answer is resent after this time, and at once to a new leader. With 0 it is sent only once.
+  std::int64_t resend_ms = 1000;
+  /// The call fails at once if another one with this flag has just waited in vain for the same shard.
+  bool fails_fast = false;
+};
+
+struct CallShard {
+  Target target;
+  Kind kind = Kind::append;
+  cluster::CallBody body;
+  Patience patience;
+};
+struct ShardAnswered {
+  Errc error = Errc::none;
+  cluster::CallBody body = {};
+  NodeId from{-1};
+};
+
+struct Caller {
+  NodeId node;
+  std::uint64_t sender = 0, id = 0;  ///< As in cluster::Call.
+  LeaderEpoch epoch{0};              ///< The call's `sender_epoch`.
+  ShardId shard;
+  PartitionId partition;
+};
+using Respond = std::function<void(Errc, cluster::CallBody)>;
+/// Returns false if the body is malformed.
+using Handler = std::function<bool(const Caller&, const cluster::CallBody&, Respond)>;
+
+}  // namespace braid::calls
+
+BRAID_MESSAGE(braid::calls::CallShard)
+BRAID_MESSAGE(braid::calls::ShardAnswered)

@@ -1,0 +1,259 @@
+// Braid, Apache-2.0.
+#include "actors/log/calls/remote_partition.hpp"
+
+#include "actors/log/calls/append_merging.hpp"
+#include "model/portion.hpp"
+
+namespace braid::calls {
+namespace {
+
+constexpr ProducerId kNoProducer{-1};
+constexpr std::size_t kMergedBytes = 512u << 10, kMostMergedAppends = 1000;
+/// What an append takes while it waits, beside its batch.
+constexpr std::size_t kWaitingAppendBytes = 1024;
+constexpr std::int64_t kTakeIdAgainMs = 100;
+
+/// A batch with a producer of its own may be given up, because that producer or its coordinator resends it.
+constexpr Patience kRequestPatience{10'000};
+constexpr Patience kMergedAppendPatience{Patience::kForever};
+/// At its end the parked readers read again, so one that has gone is forgotten.
+constexpr Patience kAwaitPatience{30'000, 5000};
+
+}  // namespace
+
+RemotePartition::behavior_type RemotePartition::make_behavior() {
+  shard_ = services_.find_shard(partition_).value_or(ShardId{0});
+  watch_idleness();
+  return {
+      [this](const AppendBatch& request) { return append(request); },
+      [this](const ReadBatches& request) { return read(request); },
+      [this](const Unpark& request) {
+        parked_.erase(request.reader);
+        services_.home_partitions.tell(this, partition_, request);
+      },
+      [this](const FindOffset& request) { return forward(request); },
+      [this](const DeleteRecords& request) { return forward(request); },
+      [this](const DescribeLog& request) { return forward(request); },
+      [this](const FindEpochEnd& request) { return forward(request); },
+      [this](const DescribeProducers& request) { return forward(request); },
+      [this](const Rest&) { rest(); },
+      // Only a partition's host and its routers send these, and they have the partition's own handle.
+      [](const DrainPartitions&) { return PartitionsDrained{}; },
+      [](const TopicRemoved&) {},
+      [](const TopicChanged&) {},
+      [](const MessagesStored&) {},
+      [this](const PublishCommitted& request) { return forward(request); },
+  };
+}
+
+bool RemotePartition::needs_data_node() const {
+  const auto place = services_.directory.find_partition(partition_);
+  return place && all_->needs_data_node(*place);
+}
+
+template <class Request>
+caf::result<PartitionReply<Request>> RemotePartition::forward(const Request& request) {
+  using Reply = PartitionReply<Request>;
+  was_used_ = true;
+  ++open_requests_;
+  const auto promise = std::make_shared<Promise<Reply>>(this);
+  auto later = promise->later();
+  const auto deliver = [this, promise](const Reply& reply) {
+    --open_requests_;
+    promise->deliver(reply);
+  };
+  // Only a topic with subscribers needs its transactions published.
+  if constexpr (!std::is_same_v<Request, PublishCommitted>)
+    if (!needs_data_node())
+      return call_partition(this, services_, partition_, request, kRequestPatience, deliver), later;
+  services_.home_partitions.request(this, partition_, request, deliver);
+  return later;
+}
+
+// -- appends ----------------------------------------------------------------------------------------------------------
+
+caf::result<Appended> RemotePartition::append(const AppendBatch& request) {
+  was_used_ = true;
+  const auto header = read_batch_header(request.batch);
+  Appended refused;
+  if (!header) return refused.error = to_errc(header.error()), refused.reason = to_string(header.error()), refused;
+  const std::size_t bytes = request.batch.size() + kWaitingAppendBytes;
+  if (!all_->admit(shard_, bytes, request.source))
+    return refused.error = Errc::overloaded, refused.reason = "the partition has no leader, and too much waits for it",
+           refused;
+  Promise<Appended> promise(this);
+  auto later = promise.later();
+  const ProducerId producer = header->has_producer() ? header->producer_id : kNoProducer;
+  lines_[producer].waiting.push_back({request, *header, std::move(promise), bytes});
+  advance(producer);
+  return later;
+}
+
+void RemotePartition::advance(ProducerId producer) {
+  const auto found = lines_.find(producer);
+  if (found == lines_.end() || found->second.in_call > 0) return;
+  Line& line = found->second;
+  if (line.waiting.empty()) return line.direct == 0 ? void(lines_.erase(found)) : void();
+  if (needs_data_node()) return append_directly(producer, line);
+  if (line.direct > 0) return;
+  if (producer == kNoProducer) return append_merged(line);
+  line.in_call = 1;
+  call_partition(this, services_, partition_, line.waiting.front().request, kRequestPatience,
+                 [this, producer](const Appended& appended) { finish_call(producer, appended); });
+}
+
+void RemotePartition::append_directly(ProducerId producer, Line& line) {
+  line.direct += line.waiting.size();
+  for (Waiting& each : std::exchange(line.waiting, {})) {
+    const auto waiting = std::make_shared<Waiting>(std::move(each));
+    services_.home_partitions.request(this, partition_, waiting->request,
+                                      [this, producer, waiting](const Appended& appended) {
+                                        answer(*waiting, appended);
+                                        --lines_.at(producer).direct;
+                                        advance(producer);
+                                      });
+  }
+}
+
+void RemotePartition::append_merged(Line& line) {
+  if (!next_batch_)
+    if (const auto identity = all_->next_identity()) next_batch_ = BatchProducer{identity->id, identity->epoch, 0};
+  if (!next_batch_) return take_producer_id();
+  const auto place = services_.directory.find_partition(partition_);
+  const std::size_t most_bytes =
+      std::min<std::size_t>(kMergedBytes, place ? place->topic->settings.max_message_bytes / 2 : 0);
+  const Waiting& first = line.waiting.front();
+  std::vector<const AppendBatch*> parts;
+  std::size_t bytes = 0;
+  for (const Waiting& each : line.waiting) {
+    bytes += each.request.batch.size();
+    if (!parts.empty() && (bytes > most_bytes || parts.size() == portion(kMostMergedAppends) ||
+                           !can_merge(first.request, first.header) || !can_merge(each.request, each.header)))
+      break;
+    parts.push_back(&each.request);
+  }
+  line.in_call = parts.size();
+  call_partition(this, services_, partition_, merge_appends(parts, *next_batch_), kMergedAppendPatience,
+                 [this](const Appended& appended) { finish_call(kNoProducer, appended); });
+}
+
+void RemotePartition::take_producer_id() {
+  if (std::exchange(is_taking_id_, true)) return;
+  services_.producer_ids.take(this, services_.catalog, [this](Errc error, ProducerId id) {
+    if (error == Errc::none) all_->use_producer_id(id);
+    id_timer_ = after(error == Errc::none ? 0 : kTakeIdAgainMs, [this] {
+      is_taking_id_ = false;
+      advance(kNoProducer);
+    });
+  });
+}
+
+void RemotePartition::finish_call(ProducerId producer, const Appended& appended) {
+  Line& line = lines_.at(producer);
+  const std::size_t count = std::exchange(line.in_call, 0);
+  if (producer == kNoProducer &&
+      (appended.error == Errc::out_of_order_sequence || appended.error == Errc::invalid_producer_epoch)) {
+    // The log has lost earlier batches, or a client has used this id. The batch is not stored.
+    next_batch_.reset();
+    return take_producer_id();
+  }
+  const auto place = services_.directory.find_partition(partition_);
+  bool continues_sequence = appended.error == Errc::none;
+  std::int64_t records = 0;
+  for (std::size_t i = 0; i < count; ++i, line.waiting.pop_front()) {
+    Waiting& waiting = line.waiting.front();
+    const AppendBatch& request = waiting.request;
+    if (appended.error == Errc::none && request.retained.waiter && place)
+      tell_from_outside(
+          services_.batch_retainer,
+          Retain{{place->topic, request.batch, request.publish_flags, request.publisher}, request.retained});
+    Appended own = appended;
+    if (own.base_offset.value >= 0) own.base_offset.value += records;
+    answer(waiting, own);
+    records += waiting.header.last_offset_delta + 1;
+    // The leader may have found this message by its name, and not have used the sequence number.
+    continues_sequence &= !request.once.again;
+  }
+  if (producer == kNoProducer) {
+    const std::int64_t next = next_batch_->base_sequence + records;
+    next_batch_->base_sequence = static_cast<std::int32_t>(next);
+    if (!continues_sequence || next > INT32_MAX / 2) next_batch_.reset();
+  }
+  advance(producer);
+}
+
+void RemotePartition::answer(Waiting& waiting, const Appended& appended) {
+  all_->release(shard_, waiting.counted_bytes);
+  waiting.promise.deliver(appended);
+}
+
+// -- reads ------------------------------------------------------------------------------------------------------------
+
+caf::result<BatchesRead> RemotePartition::read(const ReadBatches& request) {
+  if (!request.park || needs_data_node()) return forward(request);
+  was_used_ = true;
+  ++open_requests_;
+  const auto promise = std::make_shared<Promise<BatchesRead>>(this);
+  auto later = promise->later();
+  call_partition(this, services_, partition_, request, kRequestPatience, [this, promise, request](BatchesRead read) {
+    --open_requests_;
+    const Offset end = request.committed_only ? read.last_stable : read.high_watermark;
+    read.parked = read.error == Errc::none && read.batches.empty() && !read.diverging && request.from >= end;
+    if (read.parked) park(request);
+    promise->deliver(std::move(read));
+  });
+  return later;
+}
+
+void RemotePartition::park(const ReadBatches& request) {
+  const bool committed_only = request.committed_only;
+  parked_.insert_or_assign(request.park.id(), ParkedReader{request.park, request.token, request.from, committed_only});
+  std::optional<Offset>& awaited = awaited_[committed_only];
+  if (awaited && *awaited <= request.from) return;
+  awaited = request.from;
+  call(this, services_, {shard_, partition_}, AwaitRecords{request.from, committed_only}, kAwaitPatience,
+       [this, committed_only](const auto&) { wake(committed_only); });
+}
+
+void RemotePartition::wake(bool committed_only) {
+  awaited_[committed_only].reset();
+  std::erase_if(parked_, [&](const auto& each) {
+    const ParkedReader& reader = each.second;
+    if (reader.committed_only == committed_only) send(reader.target, Wake{reader.token});
+    return reader.committed_only == committed_only;
+  });
+}
+
+// -- its end ----------------------------------------------------------------------------------------------------------
+
+void RemotePartition::watch_idleness() {
+  was_used_ = false;
+  idle_timer_ = after(services_.settings.storage.idle_partition_timeout_ms, [this] {
+    if (was_used_ || !is_idle()) return watch_idleness();
+    // Requests that were sent with the old handle arrive before Rest.
+    services_.partitions.forget(partition_);
+    all_->take_opened(partition_);
+    send(this, Rest{});
+  });
+}
+
+void RemotePartition::rest() {
+  if (all_->take_opened(partition_) || was_used_ || !is_idle()) return watch_idleness();
+  all_->forget(partition_);
+  all_.reset();
+  quit();
+}
+
+void RemotePartition::on_exit() {
+  for (const bool committed_only : {false, true}) wake(committed_only);
+  if (all_) {
+    for (const auto& [producer, line] : lines_)
+      for (const Waiting& waiting : line.waiting) all_->release(shard_, waiting.counted_bytes);
+    all_->forget(partition_);
+  }
+  all_.reset();
+  lines_.clear();
+  Pinned::on_exit();
+}
+
+}  // namespace braid::calls

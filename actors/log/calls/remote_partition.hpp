@@ -1,0 +1,78 @@
+// Braid, Apache-2.0.
+//
+// A stand-in for a partition that any node may lead. It lives on the loop of its users, has a partition's interface,
+// and turns their requests into calls. They see no change of the leader.
+#pragma once
+
+#include <deque>
+#include <unordered_map>
+
+#include "actors/log/calls/partition_calls.hpp"
+#include "actors/log/calls/remote_partitions.hpp"
+#include "actors/log/partition/parked_readers.hpp"
+
+namespace braid::calls {
+
+class RemotePartition final : public Pinned<PartitionActor::base> {
+ public:
+  RemotePartition(caf::actor_config& config, Loop& loop, LogServices& services, std::shared_ptr<RemotePartitions> all,
+                  PartitionId partition)
+      : Pinned(config, loop), services_(services), all_(std::move(all)), partition_(partition) {}
+  const char* name() const override { return "remote-partition"; }
+
+ protected:
+  behavior_type make_behavior() override;
+  void on_exit() override;
+
+ private:
+  struct Waiting {
+    AppendBatch request;
+    BatchHeader header;
+    Promise<Appended> promise;
+    std::size_t counted_bytes = 0;
+  };
+  /// The appends of one producer, or all those without one, in their order.
+  struct Line {
+    std::deque<Waiting> waiting;
+    std::size_t in_call = 0;  ///< So many from the front are in the open call.
+    std::size_t direct = 0;   ///< So many have gone straight to the partition, and have no answer yet.
+  };
+
+  /// Returns false for a partition that is deleted.
+  bool needs_data_node() const;
+  template <class Request>
+  caf::result<PartitionReply<Request>> forward(const Request& request);
+
+  caf::result<Appended> append(const AppendBatch& request);
+  void advance(ProducerId producer);
+  void append_directly(ProducerId producer, Line& line);
+  void append_merged(Line& line);
+  void take_producer_id();
+  void finish_call(ProducerId producer, const Appended& appended);
+  void answer(Waiting& waiting, const Appended& appended);
+
+  caf::result<BatchesRead> read(const ReadBatches& request);
+  void park(const ReadBatches& request);
+  void wake(bool committed_only);
+
+  void watch_idleness();
+  void rest();
+  bool is_idle() const { return lines_.empty() && parked_.empty() && open_requests_ == 0; }
+
+  LogServices& services_;
+  std::shared_ptr<RemotePartitions> all_;
+  const PartitionId partition_;
+  ShardId shard_{0};
+
+  std::map<ProducerId, Line> lines_;
+  std::optional<BatchProducer> next_batch_;  ///< The producer and the sequence of the next merged append.
+  bool is_taking_id_ = false;
+
+  std::unordered_map<caf::actor_id, ParkedReader> parked_;
+  std::array<std::optional<Offset>, 2> awaited_;  ///< The offset of the open AwaitRecords, by `committed_only`.
+  std::size_t open_requests_ = 0;
+  bool was_used_ = false;
+  Timer idle_timer_, id_timer_;
+};
+
+}  // namespace braid::calls

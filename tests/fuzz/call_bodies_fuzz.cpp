@@ -1,0 +1,42 @@
+// Braid, Apache-2.0.
+//
+// The bodies of calls between nodes. The input is read as each request and as each reply. Whatever is accepted can be
+// written, and reads the same again.
+#include <cstdlib>
+
+#include "actors/kafka/coordinator_calls.hpp"
+#include "actors/log/calls/partition_calls.hpp"
+
+using namespace braid;
+using namespace braid::calls;
+
+namespace {
+
+template <class T>
+void round_trip(const cluster::CallBody& body) {
+  const auto value = decode<T>(body);
+  if (!value) return;
+  const cluster::CallBody written = encode(*value);
+  const auto again = decode<T>(written);
+  if (!again || encode(*again).fields != written.fields || written.bytes() > body.bytes()) std::abort();
+}
+
+template <class... Requests>
+void round_trips(const cluster::CallBody& body) {
+  static_assert(sizeof...(Requests) == kKinds);
+  (round_trip<Requests>(body), ...);
+  (round_trip<ReplyTo<Requests>>(body), ...);
+}
+
+}  // namespace
+
+/// The first byte gives the number of payloads, and the rest are the fields.
+extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
+  if (size == 0) return 0;
+  const cluster::CallBody body{Bytes::copy(std::span(data + 1, size - 1)),
+                               std::vector<Bytes>(data[0] % 8, Bytes::copy("payload"))};
+  round_trips<AppendBatch, ReadBatches, AwaitRecords, FindOffset, FindEpochEnd, DeleteRecords, DescribeLog,
+              DescribeProducers, MeasureCommitted, ForwardAppend, ForwardShareRecords, EndShareConnection,
+              DelayMessages>(body);
+  return 0;
+}
