@@ -1,0 +1,54 @@
+// Braid, Apache-2.0.
+#include "cluster/leases/lease_grantor.hpp"
+
+#include <cassert>
+#include <utility>
+
+namespace braid::leases {
+
+std::vector<Report> LeaseGrantor::tick(const CatalogView& catalog, std::optional<Incarnation> own,
+                                       std::int64_t now_ms) {
+  own_ = own;
+  follow_outages(catalog.has_leader, now_ms);
+  if (std::exchange(voters_version_, catalog.voters.version) != catalog.voters.version) voters_since_ms_ = now_ms;
+  std::erase_if(watched_, [&](const auto& each) { return !catalog.incarnations.find_unfenced(each.first); });
+  for (const Incarnation each : catalog.incarnations.unfenced()) watched_.try_emplace(each, Watched{now_ms});
+
+  std::vector<Report> reports;
+  if (!own_ || !catalog.voters.nodes.contains(own_->node) || !catalog.has_leader) return reports;
+  if (now_ms < next_reports_ms_ || now_ms - voters_since_ms_ < kSilentForMs) return reports;
+  for (auto& [incarnation, watched] : watched_) {
+    const Incarnations::Life& life = *catalog.incarnations.find_unfenced(incarnation);
+    const bool counts = life.is_condemned || watched.is_given_up || now_ms >= counts_absence_from_ms_;
+    if (!counts || now_ms - watched.granted_at_ms < kSilentForMs) continue;
+    watched.is_given_up = true;
+    const auto reported = life.reports.find(own_->node);
+    if (reported == life.reports.end() || reported->second != voters_version_)
+      reports.push_back({*own_, incarnation, voters_version_});
+  }
+  if (!reports.empty()) next_reports_ms_ = now_ms + kRenewEveryMs;
+  return reports;
+}
+
+/// A voter that was paused has seen no leader meanwhile either, so it does not take its own silence for that of others.
+void LeaseGrantor::follow_outages(bool has_leader, std::int64_t now_ms) {
+  if (!has_leader) return;
+  if (!leader_seen_at_ms_ || now_ms - *leader_seen_at_ms_ >= kOutageMs)
+    counts_absence_from_ms_ = now_ms + kGraceAfterOutageMs;
+  leader_seen_at_ms_ = now_ms;
+}
+
+bool LeaseGrantor::grant(const LeaseRequest& request, const CatalogView& catalog, std::int64_t now_ms) {
+  // Its own join is committed after every report of an earlier process that will ever count.
+  if (!own_ || !catalog.voters.nodes.contains(own_->node)) return false;
+  if (catalog.are_voters_changing || request.voters_version != catalog.voters.version) return false;
+  const Incarnations::Life* life = catalog.incarnations.find_unfenced(request.incarnation);
+  if (!life || life->is_condemned || life->reports.contains(own_->node)) return false;
+  Watched& watched = watched_.try_emplace(request.incarnation, Watched{now_ms}).first->second;
+  if (watched.is_given_up) return false;
+  assert(now_ms >= watched.granted_at_ms && "the clock of leases never goes back");
+  watched.granted_at_ms = now_ms;
+  return true;
+}
+
+}  // namespace braid::leases

@@ -1,0 +1,33 @@
+// Braid, Apache-2.0.
+//
+// A voter's part in the leases of all nodes, its own included, for one run of its process.
+#pragma once
+
+#include "cluster/leases/lease_holder.hpp"
+
+namespace braid::leases {
+
+class LeaseGrantor {
+ public:
+  /// `own` is LeaseHolder::incarnation of this process. Returns the reports to propose; they repeat until committed.
+  [[nodiscard]] std::vector<Report> tick(const CatalogView& catalog, std::optional<Incarnation> own,
+                                         std::int64_t now_ms);
+  /// Returns whether to send the request back as a grant.
+  [[nodiscard]] bool grant(const LeaseRequest& request, const CatalogView& catalog, std::int64_t now_ms);
+
+ private:
+  struct Watched {
+    std::int64_t granted_at_ms = 0;  ///< Or when it was first seen: an earlier process may have granted until then.
+    bool is_given_up = false;
+  };
+  void follow_outages(bool has_leader, std::int64_t now_ms);
+
+  std::optional<Incarnation> own_;
+  std::map<Incarnation, Watched> watched_;
+  std::uint64_t voters_version_ = 0;
+  std::int64_t voters_since_ms_ = 0;
+  std::optional<std::int64_t> leader_seen_at_ms_;
+  std::int64_t counts_absence_from_ms_ = 0, next_reports_ms_ = INT64_MIN;
+};
+
+}  // namespace braid::leases

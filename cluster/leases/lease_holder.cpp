@@ -1,0 +1,78 @@
+// Braid, Apache-2.0.
+#include "cluster/leases/lease_holder.hpp"
+
+#include <algorithm>
+#include <cassert>
+#include <utility>
+
+namespace braid::leases {
+namespace {
+
+constexpr std::int64_t kShortestBackOffMs = 1000, kLongestBackOffMs = 60'000;
+/// An incarnation that has lasted this long ends the back-off.
+constexpr std::int64_t kSteadyAfterMs = 300'000;
+
+}  // namespace
+
+LeaseHolder::Output LeaseHolder::tick(const Surroundings& around, std::int64_t now_ms) {
+  if (has_left_) return {};
+  const CatalogView& catalog = around.catalog;
+  follow(catalog.incarnations, now_ms);
+  Output output;
+  const bool is_cut_off = options_.close_after_ms && now_ms - held_until_ms_ >= *options_.close_after_ms;
+  output.closes_connections = around.has_connections && (!is_joined_ || is_cut_off);
+  if (now_ms < next_output_ms_) return output;
+  next_output_ms_ = now_ms + kRenewEveryMs;
+  if (is_joined_)
+    output.request = LeaseRequest{*incarnation_, catalog.voters.version, now_ms};
+  else if (may_join(around, now_ms))
+    output.proposal = Join{catalog.incarnations.current(options_.node), options_.start};
+  return output;
+}
+
+void LeaseHolder::follow(const Incarnations& incarnations, std::int64_t now_ms) {
+  const Incarnation current = incarnations.current(options_.node);
+  const Incarnations::Life* life = incarnations.find_unfenced(current);
+  if (is_joined_ && (!life || current != incarnation_)) {
+    assert(now_ms >= held_until_ms_ && "a fenced incarnation holds no lease");
+    is_joined_ = false;
+    const bool was_steady = now_ms - joined_at_ms_ >= kSteadyAfterMs;
+    back_off_ms_ =
+        was_steady ? kShortestBackOffMs : std::clamp(2 * back_off_ms_, kShortestBackOffMs, kLongestBackOffMs);
+    rejoin_at_ms_ = now_ms + back_off_ms_;
+  }
+  if (is_joined_ || !life || life->start != options_.start) return;
+  incarnation_ = current;
+  is_joined_ = true;
+  joined_at_ms_ = held_until_ms_ = now_ms;
+  next_output_ms_ = INT64_MIN;
+  newest_grants_.clear();
+}
+
+bool LeaseHolder::may_join(const Surroundings& around, std::int64_t now_ms) const {
+  if (around.has_connections || now_ms < rejoin_at_ms_ || !around.catalog.has_leader) return false;
+  // A process that has just started may be the first after an outage, and the voters grant nothing before they join.
+  return !incarnation_ || std::ranges::all_of(around.catalog.incarnations.unfenced(), [&](Incarnation other) {
+    return other.node == options_.node || around.in_contact.contains(other.node);
+  });
+}
+
+void LeaseHolder::take_grant(NodeId voter, const LeaseRequest& request, const Voters& voters) {
+  if (!is_joined_ || request.incarnation != incarnation_ || request.voters_version != voters.version) return;
+  const auto [newest, is_first] = newest_grants_.try_emplace(voter, request);
+  if (!is_first && request.sent_at_ms > newest->second.sent_at_ms) newest->second = request;
+  for (const auto& [any_voter, candidate] : newest_grants_) {
+    std::set<NodeId> granted;
+    for (const auto& [each, grant] : newest_grants_)
+      if (grant.voters_version == voters.version && grant.sent_at_ms >= candidate.sent_at_ms) granted.insert(each);
+    if (voters.is_majority(granted)) held_until_ms_ = std::max(held_until_ms_, candidate.sent_at_ms + kLeaseMs);
+  }
+}
+
+std::optional<Command> LeaseHolder::leave() {
+  has_left_ = true;
+  if (!std::exchange(is_joined_, false)) return std::nullopt;
+  return Leave{*incarnation_};
+}
+
+}  // namespace braid::leases
