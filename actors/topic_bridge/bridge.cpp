@@ -108,6 +108,8 @@ class Bridge : public Pinned<TopicBridge::base> {
     std::vector<PartitionId> destinations = {};  ///< by message
     std::set<PartitionId> failed = {};
     Promise<Published> publisher = {};  ///< It is pending if the messages have bypassed their queue.
+    std::vector<bool> is_done = {};     ///< By message, after an earlier try of such a unit.
+    unsigned tries = 1;
   };
 
   /// Messages that routers are to say something of.
@@ -142,8 +144,9 @@ class Bridge : public Pinned<TopicBridge::base> {
 
   caf::result<Published> take_passed(const PassMessages& request) {
     const auto source = sources_.find(request.consumer);
-    if (source == sources_.end()) return Published{QueueErrc::unknown_queue, {}, {}};
+    if (source == sources_.end()) return Published{};  // Its stream has been deleted.
     const auto unit = std::make_shared<Unit>();
+    unit->delivery.consumer = request.consumer;
     unit->delivery.runs.push_back(request.run);
     unit->publisher = Promise<Published>(this);
     auto later = unit->publisher.later();
@@ -164,8 +167,9 @@ class Bridge : public Pinned<TopicBridge::base> {
       RecordView record;
       MessageRecord message;
       while (walker.next(record)) {
-        reader_.read(record, message);
         unit->destinations.push_back(kLiveTraffic);
+        if (!unit->is_done.empty() && unit->is_done[unit->destinations.size() - 1]) continue;
+        reader_.read(record, message);
         const auto name = to_topic_name(message.routing_key);
         if (stream)
           add_to_stream(groups, stream, name, message, record.timestamp, unit);
@@ -312,15 +316,35 @@ class Bridge : public Pinned<TopicBridge::base> {
   }
 
   void finish(const std::shared_ptr<Unit>& unit) {
-    if (unit->publisher.pending()) {
-      unit->publisher.deliver({unit->failed.empty() ? QueueErrc::none : QueueErrc::unknown_outcome, {}, {}});
-      return --open_units_ == 0 ? tell_drained() : void();
-    }
+    if (unit->publisher.pending()) return finish_passed(unit);
     if (unit->failed.empty() || is_draining_) return settle(*unit);
     retries_.push_back(after(kBridgeRetryMs, [this, unit] {
       std::erase_if(retries_, [](const Timer& timer) { return !timer.running(); });
       settle(*unit);
     }));
+  }
+
+  /// No queue has these messages, so those that have failed are tried again here, for a limited time.
+  void finish_passed(const std::shared_ptr<Unit>& unit) {
+    constexpr unsigned kMostTries = 10;
+    const auto answer = [this, unit](QueueErrc error) {
+      unit->publisher.deliver({error, {}, {}});
+      if (--open_units_ == 0) tell_drained();
+    };
+    if (unit->failed.empty()) return answer(QueueErrc::none);
+    if (is_draining_ || unit->tries++ == kMostTries) return answer(QueueErrc::unknown_outcome);
+    unit->is_done.resize(unit->destinations.size());
+    for (std::size_t i = 0; i < unit->destinations.size(); ++i)
+      if (!unit->failed.contains(unit->destinations[i])) unit->is_done[i] = true;
+    unit->destinations.clear();
+    unit->failed.clear();
+    unit->missing = 1;
+    loop().after(kBridgeRetryMs, guard([this, unit, answer] {
+                   const auto source = sources_.find(unit->delivery.consumer);
+                   if (source == sources_.end()) return answer(QueueErrc::none);  // Its stream has been deleted.
+                   --open_units_;
+                   to_topics(source->second, unit);
+                 }));
   }
 
   void settle(const Unit& unit) {

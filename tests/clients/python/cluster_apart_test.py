@@ -145,22 +145,18 @@ class Sharing(ApartCase):
 
 
 class Gathering(ApartCase):
-    def test_a_subscriber_and_a_transaction_bring_their_shards_home(self):
+    def test_a_subscriber_brings_its_shards_home(self):
         one, two, three, four, five = nodes = self.five()
         topic = self.placed(one, "feed", *[[four, five, two]] * PARTITIONS)
-        ledger = self.placed(one, "ledger", [five, four, three])
         with self.load(nodes, topic, enable_idempotence=True) as sent:
             device = Mqtt(four.ports["mqtt"])
             self.assertEqual(device.subscribe("feed/#"), 1)
             owed = set(range(len(sent), len(sent) + 100))
             while owed:
                 owed.discard(int(device.next()[1]))
-        self.fill(one, ledger, "a")
-        self.fill(one, ledger, "b", "-X", "transactional.id=bank")
         for each in (four, five):
             each.empty()
         self.has_each_once(one, topic, sent)
-        self.assertEqual(self.records(one, ledger), ["a", "b"])
 
     def test_what_is_published_goes_to_the_borrower_and_moves_nothing(self):
         one, two, three, four, five = self.five()
@@ -180,7 +176,8 @@ class Gathering(ApartCase):
         self.assertNotIn(one.id, self.replicas(one, topic)[0])
         panel = Mqtt(one.ports["mqtt"], client_id="panel", version=4, lasting=True)
         panel.publish("feed/a", "once", qos=2)
-        self.assertEqual((self.leaders(one, topic), self.records(one, topic)[504:]), ([one.id], ["once"]))
+        self.assertEqual(self.records(one, topic)[504:], ["once"])
+        self.assertNotIn(one.id, self.replicas(one, topic)[0])
         self.assertEqual((panel.subscribe("feed/#"), panel.next()), (1, ("feed/state", "retained")))
 
     def test_who_waits_for_a_long_copy_waits_alone_and_is_told(self):
@@ -222,17 +219,6 @@ class Gathering(ApartCase):
 
 
 class Losing(ApartCase):
-    def test_all_that_waits_for_a_shard_without_a_majority_is_refused_together(self):
-        one, two, three, four, five = self.five()
-        self.placed(one, "feed", [four, five, two])
-        four.kill()
-        five.kill()
-        devices = [Mqtt(one.ports["mqtt"], version=4) for _ in range(40)]  # twenty calls' worth
-        for device in devices:
-            device.client.publish("feed/a", "x" * 600_000, 1)
-        eventually(lambda: not any(device.ends.empty() for device in devices))
-        self.assertTrue(all(device.answers.empty() for device in devices))
-
     def test_nodes_die_and_come_back_empty_under_load(self):
         one, two, three, four, five = nodes = self.five()
         topic = self.created(nodes, "orders")

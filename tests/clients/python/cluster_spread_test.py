@@ -1,6 +1,6 @@
 # Braid, Apache-2.0.
 #
-# Who leads a partition: any node while only Kafka's clients use it, and the data node while anybody else does.
+# Who leads a partition: any node, unless its topic needs the data node.
 import collections
 import contextlib
 import itertools
@@ -271,7 +271,7 @@ class ComingHome(SpreadCase):
             self.fill(two, f"new{number}", ["first"], "-p", number % 3)
             self.assertEqual(device.next()[1], "first")
 
-    def test_what_residents_use_comes_home_and_is_lent_again(self):
+    def test_other_protocols_transactions_and_share_groups_move_no_leader(self):
         one, two, three = nodes = self.formed(SOON, "kafka.group_share_heartbeat_interval=200ms")
 
         def publish(topic):
@@ -307,10 +307,8 @@ class ComingHome(SpreadCase):
             with self.subTest(topic):
                 before = self.places(one, topic)
                 use(topic)
-                self.assertTrue(all(now[1] > then[1] for then, now in zip(before, self.places(one, topic))))
+                self.assertEqual(self.places(one, topic), before)
                 eventually(lambda: self.records(three, topic))  # a commit is answered before its markers
-        for topic in topics.values():
-            self.is_spread(topic, *nodes)
 
     def test_a_topic_that_needs_more_than_its_log_stays_at_home(self):
         one, *_ = nodes = self.formed(SOON)
@@ -318,7 +316,7 @@ class ComingHome(SpreadCase):
         self.fill(one, brief, ["kept"])
         self.assertEqual((self.records(one, brief), set(self.leaders(one, brief))), (["kept"], {one.id}))
         self.is_spread(plain, *nodes)
-        one.braid("settings", "set", "kafka.delayed_topics", plain)
+        one.braid("topic", "alter", plain, "--config", "durability=memory")
         self.is_spread(plain, one)
 
     def test_a_backup_has_what_borrowers_have_acknowledged(self):

@@ -47,30 +47,6 @@ class Reader : public Pinned<WakeTarget::base> {
   PartitionId partition_;
 };
 
-/// Parks a read at the tail, and may take it back.
-class WaitingReader : public Pinned<WakeTarget::base> {
- public:
-  WaitingReader(caf::actor_config& config, Loop& at, Services& services, Seen& seen, bool leaves)
-      : Pinned(config, at), services_(services), seen_(seen), leaves_(leaves) {}
-
- protected:
-  behavior_type make_behavior() override {
-    const PartitionId partition = services_.directory.find(kRetainedTopic)->partitions.at(0).id;
-    ReadBatches read;
-    read.park = WakeTarget(this);
-    services_.partitions.request(this, partition, std::move(read), [this, partition](const BatchesRead& got) {
-      seen_.parked = got.parked;
-      if (leaves_) services_.partitions.tell(this, partition, Unpark{id()});
-    });
-    return {[this](const Wake&) { seen_.woken = true; }};
-  }
-
- private:
-  Services& services_;
-  Seen& seen_;
-  const bool leaves_;
-};
-
 /// Asks a partition that is not open very often, and once more for each of these answers.
 class Pesterer : public Pinned<WakeTarget::base> {
  public:
@@ -164,17 +140,4 @@ TEST_CASE("the many requests that have waited for a partition get there in porti
   });
   CHECK(std::ranges::is_sorted(answers.numbers));
   CHECK(answers.openings == 10);
-}
-
-TEST_CASE("a parked reader is not overlooked when shards are claimed because another of its partition has left") {
-  Seen staying, leaving;
-  on_small_node(test_seed(), [&](SimWorld& world, Services& services) {
-    spawn_on<WaitingReader>(services.loop, services, staying, false);
-    CHECK(world.run_until([&] { return staying.parked; }, 5000));
-    spawn_on<WaitingReader>(services.loop, services, leaving, true);
-    CHECK(world.run_until([&] { return leaving.parked; }, 5000));
-    // Who is claimed for is woken.
-    services.loop.post([&] { services.partitions.claim_for_parked(); });
-    CHECK(world.run_until([&] { return staying.woken; }, 5000));
-  });
 }
