@@ -5,6 +5,7 @@
 #pragma once
 
 #include "actors/access/access.hpp"
+#include "actors/access/coordinator_calls.hpp"
 #include "actors/access/kafka_services.hpp"
 #include "actors/log/client_topics.hpp"
 #include "actors/log/partition/look_at.hpp"
@@ -222,8 +223,7 @@ class Access final : public ConnectionAccess {
   bool has_borrowed(const Topic& topic, const PartitionPlacement& partition) const {
     return services_.has_borrowed(partition.shard) && services_.lending.may_be_lent(topic);
   }
-  /// For the calls of actors/kafka/coordinator_calls.hpp, after the group or the transaction was opened.
-  LogServices& call_services() const { return services_; }
+  calls::RemoteCoordinators remote_coordinators() const { return calls::RemoteCoordinators(services_); }
   LeaderEpoch start_epoch() const { return services_.start_epoch; }
   std::size_t loop_of(ShardId shard) const { return services_.loop_of(shard); }
   const std::shared_ptr<const ClusterSettings>& cluster_settings() const { return services_.directory.settings(); }

@@ -4,7 +4,6 @@
 #include <algorithm>
 #include <limits>
 
-#include "actors/kafka/coordinator_calls.hpp"
 #include "actors/kafka/fetch_work.hpp"
 #include "actors/kafka/handlers.hpp"
 #include "actors/kafka/old_news.hpp"
@@ -109,8 +108,7 @@ void Session::on_exit() {
     services_.sessions.remove(id());
   }
   parked_.forget_all([this](PartitionId partition) { access_.unpark(this, partition); });
-  for (const ShardId shard : share_coordinators_)
-    calls::notify(access_.call_services(), shard, calls::EndShareConnection{id()});
+  for (const ShardId shard : share_coordinators_) access_.remote_coordinators().end_share_connection(shard, id());
   fetches_.clear();
   parts_.clear();
   quiet_fetch_.reset();

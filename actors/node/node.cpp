@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <cassert>
 
+#include "actors/access/coordinator_calls.hpp"
 #include "actors/access/hooked_forms.hpp"
 #include "actors/admin/admin_agent.hpp"
 #include "actors/admin/node_admin.hpp"
@@ -18,7 +19,6 @@
 #include "actors/extensions/loader.hpp"
 #include "actors/extensions/node_extensions.hpp"
 #include "actors/groups/coordinator.hpp"
-#include "actors/kafka/coordinator_calls.hpp"
 #include "actors/kafka/session.hpp"
 #include "actors/log/calls/partition_server.hpp"
 #include "actors/log/disk_watch.hpp"

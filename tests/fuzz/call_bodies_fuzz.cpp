@@ -4,7 +4,7 @@
 // written, and reads the same again.
 #include <cstdlib>
 
-#include "actors/kafka/coordinator_calls.hpp"
+#include "actors/access/coordinator_calls.hpp"
 #include "actors/log/calls/partition_calls.hpp"
 
 using namespace braid;

@@ -3,7 +3,6 @@
 // Gives the delayed records of a batch to their queues. Each record may have a delay of its own, so some at a time.
 #pragma once
 
-#include "actors/kafka/coordinator_calls.hpp"
 #include "actors/kafka/delayed_records.hpp"
 #include "actors/kafka/session.hpp"
 
@@ -28,8 +27,8 @@ struct Delaying : std::enable_shared_from_this<Delaying> {
       const auto note = [self = shared_from_this(), count = parts[asked].count](bool is_taken) {
         self->note(is_taken, count);
       };
-      if (calls::has_remote_coordinators(session.services()))
-        calls::delay_messages(&session, session.access().call_services(), parts[asked].request, note);
+      if (const auto remote = session.access().remote_coordinators(); remote.are_used())
+        remote.delay_messages(&session, parts[asked].request, note);
       else
         ask(
             &session, delays, parts[asked].request,

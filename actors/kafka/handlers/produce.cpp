@@ -7,7 +7,6 @@
 
 #include "actors/core/inflation.hpp"
 #include "actors/core/spans.hpp"
-#include "actors/kafka/coordinator_calls.hpp"
 #include "actors/kafka/handlers/delaying.hpp"
 #include "actors/kafka/handlers/handlers.hpp"
 #include "actors/kafka/handlers/transaction_errors.hpp"
@@ -450,11 +449,11 @@ class Appender {
       work->one_done();
     };
     Session& session = work_->session;
-    if (!calls::has_remote_coordinators(session.services()) ||
-        !(transaction_->coordinator || transaction_->error == ErrorCode::not_coordinator))
+    const auto remote = session.access().remote_coordinators();
+    if (!remote.are_used() || !(transaction_->coordinator || transaction_->error == ErrorCode::not_coordinator))
       return session.ask_coordinator<AppendedInTransaction>(*transaction_, std::move(request), answered);
     request.producer.id = transaction_->id;
-    calls::append_in_transaction(&session, session.access().call_services(), request, answered);
+    remote.append_in_transaction(&session, request, answered);
   }
 
   std::shared_ptr<ProduceWork> work_;

@@ -5,11 +5,9 @@
 #include <algorithm>
 
 #include "actors/hooks/hooks.hpp"
-#include "actors/kafka/coordinator_calls.hpp"
 #include "actors/kafka/handlers/handlers.hpp"
 #include "actors/kafka/hooked_records.hpp"
 #include "actors/kafka/large_requests.hpp"
-#include "model/internal_topics.hpp"
 
 namespace braid::kafka {
 
@@ -63,8 +61,8 @@ class ShareWork : public std::enable_shared_from_this<ShareWork<Request, Respons
     if (!asked.group_id || asked.group_id->empty())
       return work->refuse(ErrorCode::invalid_request, "the group has no name");
     work->group_ = session.access().open_group(Verb::read, asked.group_id->view());
-    if (calls::has_remote_coordinators(session.services()) && !work->group_.name.empty())
-      work->remote_ = calls::find_coordinator_shard(session.access().call_services(), kOffsetsTopic, work->group_.name);
+    if (const auto remote = session.access().remote_coordinators(); remote.are_used() && !work->group_.name.empty())
+      work->remote_ = remote.find_shard_of_group(work->group_.name);
     if (!work->group_.coordinator && !work->remote_) return work->refuse(work->group_.error, {});
     if (!asked.member_id || asked.member_id->empty()) fault = "the member has no id";
     if (is_too_much(asked)) fault = "the request names more partitions or records than a session may have";
@@ -121,8 +119,8 @@ class ShareWork : public std::enable_shared_from_this<ShareWork<Request, Respons
     if (!remote_) return session_.ask_coordinator(group_, std::move(wish_), RecordsShared{}, answered);
     wish_.group = group_.name;
     session_.note_share_coordinator(*remote_);
-    calls::share_records(&session_, session_.access().call_services(), *remote_, {session_.id(), std::move(wish_)},
-                         answered);
+    session_.access().remote_coordinators().share_records(&session_, *remote_, {session_.id(), std::move(wish_)},
+                                                          answered);
   }
 
   /// A fetch waits as long as its client likes, and the group knows the rights of its beginning. What is withheld goes

@@ -42,21 +42,28 @@ struct CallOf<EndShareConnection> : CallTraits<Kind::end_share_connection, Share
 template <>
 struct CallOf<DelayMessages> : CallTraits<Kind::delay_messages, MessagesDelayed> {};
 
-/// Whether sessions of this node reach coordinators by calls.
-inline bool has_remote_coordinators(const LoopServices& services) {
-  return services.data_elsewhere || encodes_local_calls();
-}
-/// Returns the shard of the coordinator that has this group or transactional id, by the coordinators' topic.
-std::optional<ShardId> find_coordinator_shard(const LogServices& services, std::string_view topic,
-                                              std::string_view key);
+/// What a session may ask of coordinators by calls, once it has opened the group, the transaction or the topic.
+class RemoteCoordinators {
+ public:
+  explicit RemoteCoordinators(LogServices& services) : services_(services) {}
 
-/// In these three, a call that fails gives the reply of a coordinator that is not available.
-void append_in_transaction(PinnedBase* self, LogServices& services, const AppendInTransaction& request,
-                           std::function<void(const AppendedInTransaction&)> done);
-void share_records(PinnedBase* self, LogServices& services, ShardId coordinator, ForwardShareRecords request,
-                   std::function<void(RecordsShared)> done);
-void delay_messages(PinnedBase* self, LogServices& services, const DelayMessages& request,
-                    std::function<void(bool)> done);
+  /// Whether the sessions of this node have to use these calls.
+  bool are_used() const { return services_.data_elsewhere || encodes_local_calls(); }
+  std::optional<ShardId> find_shard_of_group(std::string_view group) const;
+
+  /// In these three, a call that fails gives the reply of a coordinator that is not available.
+  void append_in_transaction(PinnedBase* self, const AppendInTransaction& request,
+                             std::function<void(const AppendedInTransaction&)> done) const;
+  void share_records(PinnedBase* self, ShardId coordinator, ForwardShareRecords request,
+                     std::function<void(RecordsShared)> done) const;
+  void delay_messages(PinnedBase* self, const DelayMessages& request, std::function<void(bool)> done) const;
+  void end_share_connection(ShardId coordinator, std::uint64_t connection) const;
+
+ private:
+  std::optional<ShardId> find_shard(std::string_view coordinators_topic, std::string_view key) const;
+
+  LogServices& services_;
+};
 
 /// Answers the calls on one loop of the data node.
 caf::actor spawn_coordinator_server(KafkaServices& services);

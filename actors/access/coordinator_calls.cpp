@@ -1,5 +1,5 @@
 // Braid, Apache-2.0.
-#include "actors/kafka/coordinator_calls.hpp"
+#include "actors/access/coordinator_calls.hpp"
 
 #include "actors/groups/coordinator_of.hpp"
 #include "actors/log/calls/append_fields.hpp"
@@ -39,39 +39,46 @@ constexpr std::int64_t kLongestForwardedWaitMs = 2000;
 constexpr std::int64_t kMostForwardedFetchBytes = 4 << 20;
 }  // namespace
 
-std::optional<ShardId> find_coordinator_shard(const LogServices& services, std::string_view topic,
-                                              std::string_view key) {
-  const TopicRef found = services.directory.find(topic);
-  if (!found || found->partitions.empty() || services.hosts.empty()) return std::nullopt;
+std::optional<ShardId> RemoteCoordinators::find_shard(std::string_view coordinators_topic, std::string_view key) const {
+  const TopicRef found = services_.directory.find(coordinators_topic);
+  if (!found || found->partitions.empty() || services_.hosts.empty()) return std::nullopt;
   return found->partition(offsets_partition(key, static_cast<std::int32_t>(found->partitions.size())))->shard;
 }
 
-void append_in_transaction(PinnedBase* self, LogServices& services, const AppendInTransaction& request,
-                           std::function<void(const AppendedInTransaction&)> done) {
+std::optional<ShardId> RemoteCoordinators::find_shard_of_group(std::string_view group) const {
+  return find_shard(kOffsetsTopic, group);
+}
+
+void RemoteCoordinators::append_in_transaction(PinnedBase* self, const AppendInTransaction& request,
+                                               std::function<void(const AppendedInTransaction&)> done) const {
   const AppendedInTransaction unavailable{kafka::ErrorCode::coordinator_not_available};
-  const auto shard = find_coordinator_shard(services, kTransactionsTopic, request.producer.id);
+  const auto shard = find_shard(kTransactionsTopic, request.producer.id);
   if (!shard) return done(unavailable);
-  call(self, services, {*shard}, ForwardAppend{request.producer, request.topic->id, request.partition, request.append},
+  call(self, services_, {*shard}, ForwardAppend{request.producer, request.topic->id, request.partition, request.append},
        kCoordinatorPatience,
        [unavailable, done = std::move(done)](const auto& reply) { done(reply ? *reply : unavailable); });
 }
 
-void share_records(PinnedBase* self, LogServices& services, ShardId coordinator, ForwardShareRecords request,
-                   std::function<void(RecordsShared)> done) {
+void RemoteCoordinators::share_records(PinnedBase* self, ShardId coordinator, ForwardShareRecords request,
+                                       std::function<void(RecordsShared)> done) const {
   ShareRecords& wish = request.request;
   wish.wait_ms = std::clamp<std::int64_t>(wish.wait_ms, 0, kLongestForwardedWaitMs);
   wish.wanted.bytes = std::min(wish.wanted.bytes, kMostForwardedFetchBytes);
   Patience patience = kCoordinatorPatience;
   patience.total_ms += wish.wait_ms;
-  call(self, services, {coordinator}, request, patience, [done = std::move(done)](auto reply) {
+  call(self, services_, {coordinator}, request, patience, [done = std::move(done)](auto reply) {
     done(reply ? *std::move(reply) : RecordsShared{kafka::ErrorCode::coordinator_not_available});
   });
 }
 
-void delay_messages(PinnedBase* self, LogServices& services, const DelayMessages& request,
-                    std::function<void(bool)> done) {
-  call(self, services, {ShardId{0}}, request, kCoordinatorPatience,
+void RemoteCoordinators::delay_messages(PinnedBase* self, const DelayMessages& request,
+                                        std::function<void(bool)> done) const {
+  call(self, services_, {ShardId{0}}, request, kCoordinatorPatience,
        [done = std::move(done)](const auto& reply) { done(reply && reply->are_stored); });
+}
+
+void RemoteCoordinators::end_share_connection(ShardId coordinator, std::uint64_t connection) const {
+  notify(services_, coordinator, EndShareConnection{connection});
 }
 
 }  // namespace braid::calls

@@ -1,9 +1,9 @@
 // Braid, Apache-2.0.
 //
 // The data node's end of coordinator_calls.hpp.
+#include "actors/access/coordinator_calls.hpp"
 #include "actors/access/kafka_services.hpp"
 #include "actors/groups/coordinator_of.hpp"
-#include "actors/kafka/coordinator_calls.hpp"
 
 namespace braid::calls {
 struct AskShareGroup {
