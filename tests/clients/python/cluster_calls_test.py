@@ -16,7 +16,7 @@ from broker import eventually
 from cluster_apart_test import APART, ApartCase
 from cluster_clients import amqp_channel, kafka_settings
 from cluster_witnesses import LONG
-from cluster_writers import PADDING, AmqpWriter, MqttWriter, ShareReader, TransactionWriter
+from cluster_writers import PADDING, AmqpWriter, MqttWriter, ShareReader, TransactionWriter, retrying
 from secured import Mqtt
 from tls_case import PATIENCE_S
 
@@ -130,6 +130,32 @@ class Features(CallsCase):
         self.assertIn("it sent a call that cannot be read", "".join(node.text() for node in nodes))
         self.assertEqual(sorted(self.records(nodes[0], topic), key=int), numbers)
 
+    def test_a_late_marker_of_a_deposed_coordinator_does_not_end_the_next_transaction(self):
+        voters, others = self.six()
+        deposed = voters[0]
+        topic = self.placed(deposed, "ledger", others)
+        producer = TransactionWriter(voters[1:], [topic]).producer
+        producer.begin_transaction()
+        producer.produce(topic, "committed")
+        self.assertEqual(producer.flush(PATIENCE_S), 0)
+        for node in others[:2]:
+            node.kill()
+        producer.commit_transaction(PATIENCE_S)  # Its marker waits for a leader.
+        deposed.freeze()
+        self.start(*others[:2])
+        successor = self.serving(*voters[1:])
+        eventually(lambda: self.records(successor, topic) == ["committed"])
+
+        producer.begin_transaction()
+        producer.produce(topic, "aborted")
+        self.assertEqual(producer.flush(PATIENCE_S), 0)
+        deposed.process.send_signal(signal.SIGCONT)
+        self.is_shared_out(*voters[::-1], *others)
+        retrying(producer.abort_transaction)
+        self.fill(successor, topic, ["last"])
+        eventually(lambda: "last" in self.records(successor, topic))
+        self.assertEqual(self.records(successor, topic), ["committed", "last"])
+
     def test_a_stalled_shard_holds_up_only_its_own_publishers_within_the_memory_budget(self):
         voters, others = self.six("limits.memory_budget_bytes=64MiB", "node.loops=1")
         data_node = voters[0]
@@ -170,6 +196,9 @@ class Storm(CallsCase):
         resource = admin.ConfigResource("group", "workers", incremental_configs=[entry])
         client.incremental_alter_configs([resource])[resource].result(PATIENCE_S)
 
+    def leader_among(self, nodes, asked, topic):
+        return eventually(lambda: [each for each in nodes if [each.id] == self.leaders(asked, topic)])[0]
+
     @contextlib.contextmanager
     def harmed(self, node, is_killed):
         node.kill() if is_killed else node.freeze()
@@ -197,8 +226,7 @@ class Storm(CallsCase):
 
         for number in range(30 if LONG else 4):
             topic = topics[number // 2 % len(topics)] if LONG else (feed, left, events, feed)[number]
-            leader = eventually(lambda topic=topic: [it for it in others if [it.id] == self.leaders(data_node, topic)])[0]
-            with self.harmed(leader, is_killed=number % 2 == 0):
+            with self.harmed(self.leader_among(others, data_node, topic), is_killed=number % 2 == 0):
                 self.go_on(writers)
             self.is_shared_out(*voters, *others)
             self.go_on([*writers, reader])
