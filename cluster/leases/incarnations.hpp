@@ -23,7 +23,7 @@ static_assert(kLeaseMs < kSilentForMs, "the difference covers the drift of clock
 struct Incarnation {
   NodeId node;
   std::uint64_t number = 0;
-  friend auto operator<=>(const Incarnation&, const Incarnation&) = default;
+  friend auto operator<=>(const Incarnation&, const Incarnation&) = default;  // NOLINT(modernize-use-nullptr)
 };
 
 struct Voters {

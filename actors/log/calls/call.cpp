@@ -8,6 +8,7 @@
 namespace braid::calls {
 
 bool encodes_local_calls() {
+  // NOLINTNEXTLINE(concurrency-mt-unsafe): no thread changes the environment.
   static const bool is_on = std::getenv("BRAID_TEST_ENCODE_CALLS") != nullptr;
   return is_on;
 }

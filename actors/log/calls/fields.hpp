@@ -30,7 +30,12 @@ concept HasFields = !std::is_null_pointer_v<decltype(field_list<T>)>;
 
 class FieldWriter {
  public:
-  cluster::CallBody finish() { return {out_.finish().compact(), std::move(payloads_)}; }
+  cluster::CallBody finish() {
+    cluster::CallBody body;
+    body.fields = out_.finish().compact();
+    body.payloads = std::move(payloads_);
+    return body;
+  }
 
   template <class T>
   requires std::is_integral_v<T> || std::is_enum_v<T>

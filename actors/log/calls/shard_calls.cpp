@@ -26,6 +26,7 @@ Errc error_without_answer(Kind kind) {
 }
 
 bool is_damaged_for_test(std::uint64_t attempt) {
+  // NOLINTNEXTLINE(concurrency-mt-unsafe): no thread changes the environment.
   static const bool is_on = std::getenv("BRAID_TEST_DAMAGE_CALLS") != nullptr;
   return is_on && attempt % 29 == 0;
 }

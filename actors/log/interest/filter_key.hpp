@@ -21,7 +21,7 @@ struct Shape {
   /// These few shapes need no place among the limited ones.
   bool is_prefix() const { return wildcards == 0 && is_open && levels <= kMostPrefixLevels; }
   bool begins_with_wildcard() const { return levels == 0 || (wildcards & 1) != 0; }
-  friend auto operator<=>(const Shape&, const Shape&) = default;
+  friend auto operator<=>(const Shape&, const Shape&) = default;  // NOLINT(modernize-use-nullptr)
 };
 
 struct ShapedHash {

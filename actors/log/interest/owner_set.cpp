@@ -38,7 +38,7 @@ struct OwnerSet::Node {
 };
 
 OwnerSet OwnerSet::share() {
-  const OwnerSet copy = *this;
+  OwnerSet copy = *this;
   ++generation_;
   return copy;
 }

@@ -16,13 +16,13 @@ struct Owner {
   enum class Kind : std::uint8_t { shard, node };
   Kind kind = Kind::shard;
   std::uint32_t id = 0;
-  friend auto operator<=>(const Owner&, const Owner&) = default;
+  friend auto operator<=>(const Owner&, const Owner&) = default;  // NOLINT(modernize-use-nullptr)
 };
 
 struct Version {
   std::uint64_t epoch = 0;  ///< A shard's leader epoch, or the number of a node's incarnation.
   std::uint64_t number = 0;
-  friend auto operator<=>(const Version&, const Version&) = default;
+  friend auto operator<=>(const Version&, const Version&) = default;  // NOLINT(modernize-use-nullptr)
 };
 
 /// An owner's announcement.

@@ -50,7 +50,7 @@ class LeaseWorld {
 
   Node& node(int id) { return nodes_.at(static_cast<std::size_t>(id - 1)); }
   void start(int id) {
-    node(id).process = std::make_unique<Process>(LeaseHolder({NodeId{id}, random_(), close_after_ms}, now_ms));
+    node(id).process = std::make_unique<Process>(Process{{{NodeId{id}, random_(), close_after_ms}, now_ms}});
     node(id).is_paused = false;
   }
   void kill(int id) { node(id).process.reset(); }
@@ -80,7 +80,7 @@ class LeaseWorld {
   /// The result becomes true when the change has passed the barrier.
   std::shared_ptr<bool> change(int id) {
     Process& process = *node(id).process;
-    const auto is_done = std::make_shared<bool>(false);
+    auto is_done = std::make_shared<bool>(false);
     process.barrier->wait(++process.version, [is_done] { *is_done = true; });
     return is_done;
   }
