@@ -112,6 +112,7 @@ class Reader {
     // The mark of a quoted text is behind its quote.
     if ((style == FYSS_SINGLE_QUOTED || style == FYSS_DOUBLE_QUOTED) && into.column > 1) --into.column;
     const bool plain = style == FYSS_PLAIN;
+    into.is_quoted = !plain;
     const bool null = plain && (into.text.empty() || into.text == "~" || into.text == "null");
     into.kind = null ? YamlNode::Kind::null : YamlNode::Kind::scalar;
     return true;

@@ -20,6 +20,7 @@ struct YamlNode {
   int line = 1;                        ///< from 1
   int column = 1;                      ///< from 1, in characters
   std::string text;                    ///< of a scalar
+  bool is_quoted = false;              ///< of a scalar: it is in quotes or a block, so it is never a number
   std::vector<YamlNode> items;         ///< of a sequence
   std::vector<YamlNode> keys, values;  ///< of a mapping, one value per key
 };

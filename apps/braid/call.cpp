@@ -82,6 +82,8 @@ const Place& Call::place() {
   chosen.certificate = text("certificate", chosen.certificate);
   chosen.key = text("key", chosen.key);
   if (const std::string user = from_environment("BRAID_USER"); !user.empty()) chosen.user = user;
+  chosen.password = from_environment("BRAID_PASSWORD");
+  chosen.token = from_environment("BRAID_TOKEN");
   if (chosen.certificate.empty() != chosen.key.empty()) fail_usage("--certificate and --key must be used together");
   return place_.emplace(std::move(chosen));
 }
@@ -95,14 +97,7 @@ Json Call::ask(const std::string& method, const std::string& path, const Json& b
 }
 
 Json::Array Call::ask_all(const std::string& path, std::string_view list) {
-  Json::Array items;
-  for (std::string after;;) {
-    const Json page = ask("GET", with_query(with_query(path, "limit", "1000"), "after", after));
-    for (const Json& item : page.items(list)) items.push_back(item);
-    if (page.text("next").empty()) return items;
-    if (page.text("next") == after) fail("the broker's list does not end");
-    after = page.text("next");
-  }
+  return admin().ask_all(path, list);
 }
 
 OutputForm Call::form() const {

@@ -16,7 +16,6 @@ namespace braid::cli {
 namespace {
 
 constexpr int connect_timeout_s = 5;
-constexpr int answer_timeout_s = 60;  // deleting or listing very many takes the broker a while
 
 AdminClient::Answer accepted(AdminClient::Answer answer) {
   if (answer.status < 200 || answer.status > 299) fail_refused(answer);
@@ -66,13 +65,13 @@ AdminClient::AdminClient(const Place& place) : is_encrypted_(place.is_encrypted(
   http_ =
       is_encrypted_ ? https_client(address, place) : std::make_unique<httplib::ClientImpl>(address.host, address.port);
   http_->set_connection_timeout(connect_timeout_s);
-  http_->set_read_timeout(answer_timeout_s);
+  http_->set_read_timeout(place.answer_timeout_s);
   http_->set_keep_alive(true);
   http_->set_tcp_nodelay(true);
-  if (const std::string token = from_environment("BRAID_TOKEN"); !token.empty())
-    http_->set_bearer_token_auth(token);
+  if (!place.token.empty())
+    http_->set_bearer_token_auth(place.token);
   else if (!place.user.empty())
-    http_->set_basic_auth(place.user, from_environment("BRAID_PASSWORD"));
+    http_->set_basic_auth(place.user, place.password);
 }
 
 AdminClient::~AdminClient() = default;
@@ -119,6 +118,21 @@ AdminClient::Answer AdminClient::exchange(const std::string& method, const std::
   return {result->status, std::move(result->body), result->get_header_value("ETag")};
 }
 
+AdminClient::Answer AdminClient::send(const std::string& method, const std::string& path, const Json& body,
+                                      const std::string& content_type) {
+  httplib::Request request;
+  request.method = method;
+  request.path = path;
+  if (body != Json()) {
+    request.body = to_json(body);
+    request.set_header("Content-Type", content_type);
+  }
+  auto result = http_->send(request);
+  if (!result)
+    fail("no answer from " + address_ + " (" + httplib::to_string(result.error()) + ")", exit_code::unhealthy);
+  return {result->status, std::move(result->body)};
+}
+
 std::string AdminClient::fetch(const std::string& path) {
   return accepted(exchange("GET", path)).body;
 }
@@ -129,6 +143,17 @@ Json AdminClient::ask(const std::string& method, const std::string& path, const 
   auto json = parse_json(answer.body);
   if (!json) fail("the server at " + address_ + " is not a Braid broker");
   return std::move(*json);
+}
+
+Json::Array AdminClient::ask_all(const std::string& path, std::string_view list) {
+  Json::Array items;
+  for (std::string after;;) {
+    const Json page = ask("GET", with_query(with_query(path, "limit", "1000"), "after", after));
+    for (const Json& item : page.items(list)) items.push_back(item);
+    if (page.text("next").empty()) return items;
+    if (page.text("next") == after) fail("the broker's list does not end");
+    after = page.text("next");
+  }
 }
 
 void AdminClient::follow(const std::string& path,

@@ -18,12 +18,14 @@ class ClientImpl;
 
 namespace braid::cli {
 
-/// A broker, and as whom it is asked. Secrets are in the environment.
+/// A broker, and as whom it is asked.
 struct Place {
   std::string broker = "127.0.0.1:8080";  ///< its admin port: "host:port" or "https://host:port"
   std::string ca = {};                    ///< empty: the system's authorities
   std::string certificate = {}, key = {};
   std::string user = {};
+  std::string password = {}, token = {};  ///< These come from the environment, and no context stores them.
+  int answer_timeout_s = 60;              ///< Deleting or listing very many takes the broker a while.
 
   bool is_encrypted() const { return broker.starts_with("https://"); }
   HostPort address() const;
@@ -43,9 +45,13 @@ class AdminClient {
   /// answer is 412 when what is there has another by now.
   Answer exchange(const std::string& method, const std::string& path, const Json& body = {},
                   const std::string& tag = {});
+  /// Sends one request with a body of this media type, and returns the answer whatever its status.
+  Answer send(const std::string& method, const std::string& path, const Json& body, const std::string& content_type);
   /// The body of a 2xx answer.
   std::string fetch(const std::string& path);
   Json ask(const std::string& method, const std::string& path, const Json& body = {});
+  /// The items of all pages of a list, which are in the member `list`.
+  Json::Array ask_all(const std::string& path, std::string_view list);
   /// Server-sent events, for as long as `take` says true.
   void follow(const std::string& path, const std::function<bool(std::string_view event, const Json& data)>& take);
 

@@ -12,6 +12,8 @@ using Run = void(Call& call);
 
 // acl.cpp
 Run acl_change, acl_list, acl_test, mosquitto_import, acl_export;
+// apply.cpp
+Run apply_resources, export_resources;
 // backup.cpp
 Run backup, restore;
 // storage.cpp

@@ -452,6 +452,22 @@ std::vector<Command> CommandRows::make() const {
       {"node undrain", "ID", node_undrain, "Return a drained node to service", "braid node undrain 3", asking},
       {"node remove", "ID", node_remove, "Permanently remove a node, whether it is running or not",
        "braid node remove 3", with(destroying, {{"--force", "Remove the node even if the shards lose their quorum"}})},
+      {"apply", "", apply_resources,
+       "Create and update the topics, users and other resources that files declare\n"
+       "If a file has an error, nothing is applied. docs/reference/resources.md describes the files.",
+       "braid apply -f resources.yaml --dry-run\n"
+       "braid apply -f resources.yaml --prune",
+       with(asking, {{"-f, --file PATH...", "A file, or a directory of .yaml files; - is standard input", needed},
+                     {"--dry-run", "Show the differences, without changing anything"},
+                     {"--prune", "Delete what this owner has created and the files no longer declare"},
+                     {"--delete-messages", "Also prune topics, queues and whatever else holds messages"},
+                     {"--owner NAME", "Keeps sets of files apart that share a broker (default: default)"}})},
+      {"export", "[SECTION...]", export_resources,
+       "Print the broker's resources as a file for `braid apply`, without secrets\n"
+       "A section is a key of that file, such as topics or acls.",
+       "braid export > exported.yaml\n"
+       "braid export topics",
+       Options(asking.begin() + 1, asking.end())},
       {"context add",
        "NAME",
        context_add,

@@ -24,6 +24,7 @@ target_link_libraries(payloads_fuzz PRIVATE braid_schemas)
 target_link_libraries(objects_fuzz PRIVATE braid_objects)
 target_link_libraries(connect_answers_fuzz PRIVATE braid_connect)
 target_link_libraries(connector_file_fuzz PRIVATE braid_connect)
+target_link_libraries(manifest_fuzz PRIVATE braid_apps)
 find_package(OpenSSL REQUIRED)
 target_link_libraries(tls_fuzz PRIVATE OpenSSL::SSL)  # it has a client
 target_link_libraries(cluster_wire_fuzz PRIVATE braid_cluster)

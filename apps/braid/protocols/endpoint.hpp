@@ -13,5 +13,7 @@ using clients::Socket;
 
 /// Of "mqtt", "kafka" or "amqp": what `--address` says, or else the broker on its admin port.
 Endpoint find_endpoint(Call& call, const std::string& protocol);
+/// Asks the broker at `place` for the port.
+Endpoint find_endpoint(const Place& place, AdminClient& admin, const std::string& protocol);
 
 }  // namespace braid::cli

@@ -54,6 +54,7 @@ PRINTS = {
     "log set": r"\* +warn\nkafka +debug", "debug bundle": "client addresses\n$", "backup": "backed up", "restore": "restored",
     "storage status": "names no object store", "storage check": "^0 objects",
     "shard list": r"\n255 +topic +1 +1 +1 ", "cluster status": '"alone"', "cluster join-token": r"^\S{20,}\n$", "node list": "^NODE", "node status": "\n1 ",
+    "apply": r"^\+ topic declared\n", ("apply", 1): "^created topic declared", ("export", 1): "- name: declared",
     "context add": "added", "context use": "using", "context list": "plant +true", "context delete": "deleted",
     "complete": "^sensors\n$", ("reference", 1): "\ntopic create\n", "version": "^braid ",
 }
@@ -87,6 +88,7 @@ class Table(CommandCase):
             self.env[f"BRAID_LISTENERS__{protocol}__PORT"] = str(port)
         (self.here / "braid.yaml").write_text("storage:\n  path: data\nlog:\n  level: warn\n")
         (self.here / "hot.yaml").write_text((DOCS / "rules.md").read_text().split("```yaml\n")[1].split("```")[0])
+        (self.here / "resources.yaml").write_text("topics: [{name: declared}]")
         (self.here / "ada.txt").write_text("a long password\n")
         (self.here / "new-password.txt").write_text("a long password\n")
         (self.here / "scenario.yaml").write_text("duration: 3s\nclients: {name: pump, protocol: mqtt, publish: a/b}\n")

@@ -1,0 +1,31 @@
+// Braid, Apache-2.0.
+//
+// The kinds of resources, by the files that define them. A new kind also needs a place in `kinds()`.
+#pragma once
+
+#include "apps/braid/declarative/resource.hpp"
+
+namespace braid::cli::declarative {
+
+// topic_kinds.cpp
+const Kind& topic_kind();
+const Kind& schema_kind();
+// amqp_kinds.cpp
+const Kind& vhost_kind();
+const Kind& exchange_kind();
+const Kind& queue_kind();
+const Kind& binding_kind();
+const Kind& policy_kind();
+// access_kinds.cpp
+const Kind& user_kind();
+const Kind& acl_kind();
+const Kind& quota_kind();
+// broker_kinds.cpp
+const Kind& setting_kind();
+const Kind& connector_kind();
+const Kind& rule_kind();
+
+/// The topic in which `braid apply` records what it has created.
+inline constexpr std::string_view kInventoryTopic = "_braid_apply";
+
+}  // namespace braid::cli::declarative

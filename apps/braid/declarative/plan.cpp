@@ -1,0 +1,162 @@
+// Braid, Apache-2.0.
+#include "apps/braid/declarative/plan.hpp"
+
+#include <algorithm>
+
+#include "apps/braid/declarative/kinds.hpp"
+#include "apps/braid/declarative/target.hpp"
+
+namespace braid::cli::declarative {
+namespace {
+
+constexpr int kMaxReferenceDepth = 100;
+
+/// Security settings come last, because they can require the users and ACLs of the same files.
+std::pair<std::ptrdiff_t, std::int64_t> creation_order(const Resource& resource) {
+  const auto all = kinds();
+  const bool is_last = resource.kind == &setting_kind() && resource.text("name").starts_with("security.");
+  return {is_last ? std::ssize(all) : std::ranges::find(all, resource.kind) - all.begin(), resource.rank};
+}
+
+class Planner {
+ public:
+  explicit Planner(Target& target) : outlook_{target} {}
+
+  Plan make(const std::vector<Resource>& wanted, const Owned& owned, Pruning pruning) {
+    for (const Resource& resource : wanted) declare(resource);
+    for (const Resource& resource : wanted) compare(outlook_.wanted.at(resource.id), 0);
+    std::ranges::stable_sort(plan_.changes, {}, [](const Change& each) { return creation_order(each.resource); });
+    if (pruning != Pruning::off) prune(owned, pruning);
+    return std::move(plan_);
+  }
+
+ private:
+  void declare(const Resource& resource) {
+    const auto [first, is_new] = outlook_.wanted.emplace(resource.id, resource);
+    // Lists of operations may overlap, and the same ACL twice is no contradiction.
+    if (is_new || resource.kind == &acl_kind()) return;
+    const Problem other = first->second.source.problem({});
+    report(resource,
+           {"", "the " + resource.id + " is also declared at " + other.file + ':' + std::to_string(other.line)});
+  }
+
+  /// Compares what the resource refers to first, so that its change comes first.
+  void compare(Resource& wanted, int depth) try {
+    if (!compared_.insert(wanted.id).second) return;
+    if (depth > kMaxReferenceDepth) throw Invalid{"", "its references are nested too deeply"};
+    for (const std::string& id : wanted.kind->needs(wanted)) {
+      if (const auto needed = outlook_.wanted.find(id); needed != outlook_.wanted.end())
+        compare(needed->second, depth + 1);
+      else if (!wanted.kind->has_optional_needs() && !outlook_.target.find(id))
+        throw Invalid{"", "the " + id + " does not exist"};
+    }
+    const Resource* live = outlook_.target.find(wanted.id);
+    wanted.kind->check(outlook_, wanted, live);
+    if (live && live->spec == wanted.spec && wanted.secret.empty()) {
+      ++plan_.unchanged;
+      return;
+    }
+    // Every setting has a value, so setting one that is at its default counts as creating it.
+    const bool is_new = !live || (live->is_implicit && wanted.kind == &setting_kind());
+    if (live) wanted.instance = live->instance;
+    outlook_.changing.insert(wanted.id);
+    plan_.changes.push_back(
+        {is_new ? Change::Action::create : Change::Action::update, wanted, live ? live->spec : Json()});
+  } catch (const Invalid& invalid) {
+    report(wanted, invalid);
+  }
+
+  void prune(const Owned& owned, Pruning pruning) {
+    std::vector<Resource> candidates;
+    for (const auto& [id, instance] : owned) {
+      if (outlook_.wanted.contains(id) || !kind_of(id)) continue;
+      const Resource* live = outlook_.target.find(id);
+      if (!live || (!instance.empty() && instance != live->instance) ||
+          (live->is_implicit && live->kind == &setting_kind()))
+        plan_.vanished.push_back(id);
+      else
+        candidates.push_back(*live);
+    }
+    std::ranges::stable_sort(candidates, std::greater(), creation_order);
+    for (const Resource& live : candidates) {
+      const bool is_protected = pruning != Pruning::delete_messages && live.kind->holds_messages(live);
+      const std::string why = is_protected ? "deleting it can delete messages" : find_dependent(live);
+      if (why.empty()) removed_.insert(live.id);
+      plan_.changes.push_back({why.empty() ? Change::Action::remove : Change::Action::keep, live, {}, why});
+    }
+    for (const auto& [id, resource] : outlook_.wanted)
+      for (const std::string& needed : resource.kind->needs(resource))
+        if (removed_.contains(needed)) report(resource, {"", "it refers to the " + needed + ", which would be pruned"});
+  }
+
+  /// Deleting a virtual host or an exchange would also delete what others have created in it or bound to it.
+  std::string find_dependent(const Resource& live) {
+    if (live.kind != &vhost_kind() && live.kind != &exchange_kind() && live.kind != &schema_kind()) return {};
+    if (!dependents_) {
+      dependents_.emplace();
+      for (const Kind* kind : {&queue_kind(), &exchange_kind(), &binding_kind(), &policy_kind(), &schema_kind()})
+        for (const auto& [id, resource] : outlook_.target.live(*kind))
+          for (const std::string& needed : kind->needs(resource)) (*dependents_)[needed].push_back(&resource);
+    }
+    const auto is_removed = [&](const std::string& id) { return removed_.contains(id); };
+    for (const Resource* dependent : (*dependents_)[live.id]) {
+      // A binding goes with its queue.
+      if (dependent->kind == &binding_kind() && std::ranges::any_of(binding_kind().needs(*dependent), is_removed))
+        continue;
+      if (!is_removed(dependent->id)) return "the " + dependent->id + " depends on it";
+    }
+    return {};
+  }
+
+  void report(const Resource& resource, const Invalid& invalid) {
+    plan_.problems.push_back(resource.source.problem(invalid));
+  }
+
+  Outlook outlook_;
+  Plan plan_;
+  std::set<std::string> compared_, removed_;
+  std::optional<std::map<std::string, std::vector<const Resource*>>> dependents_;
+};
+
+bool is_put(const Change& change) {
+  return change.action == Change::Action::create || change.action == Change::Action::update;
+}
+
+/// Takes either creations and updates of one kind, or a single other change.
+void carry_out_batch(Target& target, std::span<Change> batch) try {
+  Change& first = batch.front();
+  const Kind& kind = *first.resource.kind;
+  if (is_put(first)) {
+    kind.put_all(target, batch);
+    for (const Change& change : batch) target.live(kind)[change.resource.id] = change.resource;
+  } else if (first.action == Change::Action::remove) {
+    kind.remove(target, first.resource);
+    target.live(kind).erase(first.resource.id);
+    first.is_done = true;
+  }
+} catch (const Failure& failure) {
+  const Resource& failed = std::ranges::find(batch, false, &Change::is_done)->resource;
+  const Problem at = failed.source.problem({});
+  const std::string place = at.file.empty() ? "" : at.file + ':' + std::to_string(at.line) + ": ";
+  // Settings change in one request, and the broker's message names the one at fault.
+  fail((failed.kind == &setting_kind() ? "settings" : place + failed.id) + ": " + failure.text, failure.exit_code);
+}
+
+}  // namespace
+
+Plan make_plan(Target& target, const std::vector<Resource>& wanted, const Owned& owned, Pruning pruning) {
+  return Planner(target).make(wanted, owned, pruning);
+}
+
+void carry_out(Target& target, Plan& plan) {
+  for (std::span<Change> rest = plan.changes; !rest.empty();) {
+    std::size_t count = 1;
+    while (count < rest.size() && is_put(rest[count]) &&
+           creation_order(rest[count].resource).first == creation_order(rest.front().resource).first)
+      ++count;
+    carry_out_batch(target, rest.first(count));
+    rest = rest.subspan(count);
+  }
+}
+
+}  // namespace braid::cli::declarative
