@@ -38,6 +38,8 @@ Run doctor, debug_bundle;
 Run produce, consume, tail, mqtt_pub, mqtt_sub, mqtt_retained, amqp_publish, amqp_get, amqp_peek;
 // migrate.cpp
 Run migrate_mosquitto;
+// operator.cpp
+Run run_operator, write_pod_zone;
 // policy.cpp
 Run policy_set, policy_list, policy_delete, vhost_create, vhost_list, vhost_delete;
 // queue.cpp

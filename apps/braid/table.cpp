@@ -468,6 +468,18 @@ std::vector<Command> CommandRows::make() const {
        "braid export > exported.yaml\n"
        "braid export topics",
        Options(asking.begin() + 1, asking.end())},
+      {"operator",
+       "",
+       run_operator,
+       "Manage the clusters and resources that are declared in a Kubernetes namespace\n"
+       "It runs in a pod, which the Helm chart creates.",
+       "braid operator",
+       {{"--interval DURATION", "How often to look for changes (default 5s)"},
+        {"--resync DURATION", "How often to undo changes that were made on the brokers (default 1m)"}}},
+      {"pod-zone", "NODE FILE", write_pod_zone,
+       "Write the zone of a Kubernetes node to a file\n"
+       "A broker's pod runs it first, to get its node.rack.",
+       "braid pod-zone worker-1 zone"},
       {"context add",
        "NAME",
        context_add,

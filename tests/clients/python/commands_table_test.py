@@ -62,6 +62,7 @@ PRINTS = {
 REFUSED = {"cluster recover": (1, "is not in a cluster"), "node drain": (4, "no node 3"), "node undrain": (4, "no node 3"),
            "node remove": (4, "no node 3"), "cluster rebalance": (1, "not in a cluster"),
            "partition move": (1, "not formed|replicas"), "partition transfer": (1, "not formed|no node 2"),
+           "operator": (1, "runs in a Kubernetes pod"), "pod-zone": (1, "runs in a Kubernetes pod"),
            "shard move": (1, "not formed|no node 2")}
 
 
@@ -89,6 +90,7 @@ class Table(CommandCase):
         (self.here / "braid.yaml").write_text("storage:\n  path: data\nlog:\n  level: warn\n")
         (self.here / "hot.yaml").write_text((DOCS / "rules.md").read_text().split("```yaml\n")[1].split("```")[0])
         (self.here / "resources.yaml").write_text("topics: [{name: declared}]")
+        self.env.pop("KUBERNETES_SERVICE_HOST", None)
         (self.here / "ada.txt").write_text("a long password\n")
         (self.here / "new-password.txt").write_text("a long password\n")
         (self.here / "scenario.yaml").write_text("duration: 3s\nclients: {name: pump, protocol: mqtt, publish: a/b}\n")
