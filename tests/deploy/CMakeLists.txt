@@ -20,3 +20,14 @@ if(CMAKE_BUILD_TYPE STREQUAL "Release")
   set_tests_properties("deploy: packages" PROPERTIES LABELS long TIMEOUT 900
     ENVIRONMENT "${environment};BRAID_BINARY=$<TARGET_FILE:braid>")
 endif()
+
+# The Helm chart and the operator, against a control plane that the test starts in a network namespace of its own.
+add_test(NAME "deploy: kubernetes packages"
+  COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/kubernetes/prepare.py kubernetes --cache ${BRAID_CLIENTS_CACHE})
+set_tests_properties("deploy: kubernetes packages" PROPERTIES FIXTURES_SETUP kubernetes SKIP_RETURN_CODE 77 TIMEOUT 1800)
+add_test(NAME "deploy: kubernetes" COMMAND /usr/bin/python3 -B -m unittest -v -f kubernetes_test
+  WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR}/kubernetes)
+set(kubernetes_environment BRAID_BINARY=$<TARGET_FILE:braid> BRAID_CLIENTS_CACHE=${BRAID_CLIENTS_CACHE}
+  PYTHONPATH=${CMAKE_SOURCE_DIR}/tests/clients/python:${BRAID_CLIENTS_CACHE}/python/packages)
+set_tests_properties("deploy: kubernetes" PROPERTIES FIXTURES_REQUIRED "kubernetes;clients_python" PROCESSORS 2
+  TIMEOUT 1200 SKIP_REGULAR_EXPRESSION "OK \\(skipped=1\\)" ENVIRONMENT "${kubernetes_environment}")
