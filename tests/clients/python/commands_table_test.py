@@ -54,6 +54,7 @@ PRINTS = {
     "log set": r"\* +warn\nkafka +debug", "debug bundle": "client addresses\n$", "backup": "backed up", "restore": "restored",
     "storage status": "names no object store", "storage check": "^0 objects",
     "shard list": r"\n255 +topic +1 +1 +1 ", "cluster status": '"alone"', "cluster join-token": r"^\S{20,}\n$", "node list": "^NODE", "node status": "\n1 ",
+    "apply": r"^\+ topic declared\n", ("apply", 1): "^created topic declared", ("export", 1): "- name: declared",
     "context add": "added", "context use": "using", "context list": "plant +true", "context delete": "deleted",
     "complete": "^sensors\n$", ("reference", 1): "\ntopic create\n", "version": "^braid ",
 }
@@ -61,6 +62,7 @@ PRINTS = {
 REFUSED = {"cluster recover": (1, "is not in a cluster"), "node drain": (4, "no node 3"), "node undrain": (4, "no node 3"),
            "node remove": (4, "no node 3"), "cluster rebalance": (1, "not in a cluster"),
            "partition move": (1, "not formed|replicas"), "partition transfer": (1, "not formed|no node 2"),
+           "operator": (1, "runs in a Kubernetes pod"), "pod-zone": (1, "runs in a Kubernetes pod"),
            "shard move": (1, "not formed|no node 2")}
 
 
@@ -87,6 +89,8 @@ class Table(CommandCase):
             self.env[f"BRAID_LISTENERS__{protocol}__PORT"] = str(port)
         (self.here / "braid.yaml").write_text("storage:\n  path: data\nlog:\n  level: warn\n")
         (self.here / "hot.yaml").write_text((DOCS / "rules.md").read_text().split("```yaml\n")[1].split("```")[0])
+        (self.here / "resources.yaml").write_text("topics: [{name: declared}]")
+        self.env.pop("KUBERNETES_SERVICE_HOST", None)
         (self.here / "ada.txt").write_text("a long password\n")
         (self.here / "new-password.txt").write_text("a long password\n")
         (self.here / "scenario.yaml").write_text("duration: 3s\nclients: {name: pump, protocol: mqtt, publish: a/b}\n")
