@@ -40,7 +40,7 @@ struct ListWords {
 constexpr ListWords kS3List{"</ListBucketResult>", "Contents", "Key", "Size", "NextContinuationToken"};
 constexpr ListWords kAzureList{"</EnumerationResults>", "Blob", "Name", "Content-Length", "NextMarker"};
 
-class BucketStore final : public Store {
+class BucketStore final : public CommitStore {
  public:
   BucketStore(const StoreSetting& setting, Patience patience, const StoreExtras& extras)
       : setting_(setting), patience_(patience), extras_(extras), is_azure_(setting.kind == StoreKind::azure) {
@@ -48,9 +48,22 @@ class BucketStore final : public Store {
   }
 
   Outcome<StoreError> put(const std::string& key, std::span<const Bytes> parts) override {
-    HttpRequest request{"PUT", url_of(key), {"Content-Type: application/octet-stream"}, parts};
-    if (is_azure_) request.headers.insert(request.headers.end(), {"x-ms-blob-type: BlockBlob", md5_header(parts)});
-    return done_silently(send(std::move(request)));
+    return done_silently(send(put_request(key, parts)));
+  }
+
+  StoreResult<bool> put_new(const std::string& key, std::span<const Bytes> parts) override {
+    HttpRequest request = put_request(key, parts);
+    request.headers.emplace_back("If-None-Match: *");
+    const auto answer = send(std::move(request));
+    if (answer && (answer->status == 409 || answer->status == 412)) return false;
+    if (const auto stored = done_silently(answer); !stored) return Unexpected{stored.error()};
+    return true;
+  }
+
+  StoreResult<Bytes> read(const std::string& key) override {
+    const auto answer = send({"GET", url_of(key)});
+    if (const auto whole = done(answer); !whole) return Unexpected{whole.error()};
+    return answer->body;
   }
 
   StoreResult<Bytes> get(const std::string& key, std::uint64_t position, std::size_t length) override {
@@ -91,6 +104,11 @@ class BucketStore final : public Store {
   }
 
  private:
+  HttpRequest put_request(const std::string& key, std::span<const Bytes> parts) const {
+    HttpRequest request{"PUT", url_of(key), {"Content-Type: application/octet-stream"}, parts};
+    if (is_azure_) request.headers.insert(request.headers.end(), {"x-ms-blob-type: BlockBlob", md5_header(parts)});
+    return request;
+  }
   std::string url_of(const std::string& key) const {
     return setting_.url + "/" + setting_.prefix + percent_encoded(key, "/") + (is_azure_ ? "?" + setting_.secret : "");
   }
@@ -119,7 +137,7 @@ class BucketStore final : public Store {
 
 }  // namespace
 
-std::unique_ptr<Store> open_bucket(const StoreSetting& setting, Patience patience, const StoreExtras& extras) {
+std::unique_ptr<CommitStore> open_bucket(const StoreSetting& setting, Patience patience, const StoreExtras& extras) {
   return std::make_unique<BucketStore>(setting, patience, extras);
 }
 

@@ -46,6 +46,15 @@ class Store {
   virtual StoreResult<std::vector<ListedObject>> list(const std::string& folder) = 0;
 };
 
+/// A store in which a write can decide between competing writers.
+class CommitStore : public Store {
+ public:
+  /// Reads a whole object of unknown size.
+  virtual StoreResult<Bytes> read(const std::string& key) = 0;
+  /// Like `put`, but returns false and changes nothing if the key exists.
+  virtual StoreResult<bool> put_new(const std::string& key, std::span<const Bytes> parts) = 0;
+};
+
 struct Patience {
   std::int64_t timeout_ms;            ///< without progress
   const std::atomic<bool>* stopping;  ///< ends requests within a second
@@ -68,8 +77,8 @@ struct StoreExtras {
 std::unique_ptr<Store> open_store(const StoreSetting& setting, Patience patience, StoreExtras extras = {});
 
 // What that chooses from.
-std::unique_ptr<Store> open_bucket(const StoreSetting& setting, Patience patience, const StoreExtras& extras);
-std::unique_ptr<Store> open_webhdfs(const StoreSetting& setting, Patience patience, const StoreExtras& extras);
+std::unique_ptr<CommitStore> open_bucket(const StoreSetting& setting, Patience patience, const StoreExtras& extras);
+std::unique_ptr<CommitStore> open_webhdfs(const StoreSetting& setting, Patience patience, const StoreExtras& extras);
 std::unique_ptr<Store> open_directory(const StoreSetting& setting);
 std::unique_ptr<Store> with_time_out(std::unique_ptr<Store> store, Patience patience);
 

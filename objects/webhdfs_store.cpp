@@ -24,7 +24,7 @@ StoreResult<Json> said_as(std::string_view name, const StoreResult<HttpAnswer>& 
   return *said.find(name);
 }
 
-class WebHdfsStore final : public Store {
+class WebHdfsStore final : public CommitStore {
  public:
   WebHdfsStore(const StoreSetting& setting, Patience patience, const StoreExtras& extras)
       : setting_(setting), patience_(patience), extras_(extras) {}
@@ -35,6 +35,23 @@ class WebHdfsStore final : public Store {
     const auto outcome = put_through(own, key, parts);
     if (!outcome) static_cast<void>(remove_file(own));
     return outcome;
+  }
+
+  StoreResult<bool> put_new(const std::string& key, std::span<const Bytes> parts) override {
+    const std::string own = key.substr(0, key.rfind('/') + 1) + new_hidden_name();
+    if (const auto written = write_file_at(own, parts); !written) return Unexpected{written.error()};
+    const auto is_named = said_as("boolean", send({"PUT", rename_url(own, key)}));
+    if (is_named && *is_named == Json(true)) return true;
+    static_cast<void>(remove_file(own));
+    if (!is_named) return Unexpected{is_named.error()};
+    return false;
+  }
+
+  StoreResult<Bytes> read(const std::string& key) override {
+    auto answer = send({"GET", url_of(key, "OPEN")});
+    if (answer && !answer->location.empty()) answer = send({"GET", answer->location});
+    if (const auto whole = done(answer); !whole) return Unexpected{whole.error()};
+    return answer->body;
   }
 
   StoreResult<Bytes> get(const std::string& key, std::uint64_t position, std::size_t length) override {
@@ -59,13 +76,20 @@ class WebHdfsStore final : public Store {
   }
 
  private:
-  Outcome<StoreError> put_through(const std::string& unfinished, const std::string& key, std::span<const Bytes> parts) {
-    const auto where = send({"PUT", url_of(unfinished, "CREATE&overwrite=true")});
+  Outcome<StoreError> write_file_at(const std::string& path, std::span<const Bytes> parts) {
+    const auto where = send({"PUT", url_of(path, "CREATE&overwrite=true")});
     if (!where) return Unexpected{where.error()};
     if (where->location.empty()) return Unexpected{where->refusal()};
-    const auto written = done(send({"PUT", where->location, {"Content-Type: application/octet-stream"}, parts}));
-    if (!written) return written;
-    const std::string rename = url_of(unfinished, "RENAME&destination=/" + percent_encoded(setting_.prefix + key, "/"));
+    return done(send({"PUT", where->location, {"Content-Type: application/octet-stream"}, parts}));
+  }
+
+  std::string rename_url(const std::string& from, const std::string& to) const {
+    return url_of(from, "RENAME&destination=/" + percent_encoded(setting_.prefix + to, "/"));
+  }
+
+  Outcome<StoreError> put_through(const std::string& unfinished, const std::string& key, std::span<const Bytes> parts) {
+    if (const auto written = write_file_at(unfinished, parts); !written) return written;
+    const std::string rename = rename_url(unfinished, key);
     const auto answer = send({"PUT", rename + (extras_.replaces ? "&renameoptions=OVERWRITE" : "")});
     if (extras_.replaces && answer && answer->body.empty()) return done(answer);
     const auto is_named = said_as("boolean", answer);
@@ -119,7 +143,7 @@ class WebHdfsStore final : public Store {
 
 }  // namespace
 
-std::unique_ptr<Store> open_webhdfs(const StoreSetting& setting, Patience patience, const StoreExtras& extras) {
+std::unique_ptr<CommitStore> open_webhdfs(const StoreSetting& setting, Patience patience, const StoreExtras& extras) {
   return std::make_unique<WebHdfsStore>(setting, patience, extras);
 }
 

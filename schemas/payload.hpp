@@ -3,6 +3,9 @@
 // A schema as what payloads are held against: whether one fits, and what it says, as JSON.
 #pragma once
 
+#include <map>
+#include <mutex>
+
 #include "schemas/schema.hpp"
 
 namespace braid::schemas {
@@ -49,7 +52,16 @@ class PayloadReader {
   /// `into`: null when it is only to be checked.
   virtual void read(const Payload& payload, Json* into, Work& work) const = 0;
 
+  /// The type of what `read` yields, as row_type.hpp describes it. It is computed at its first use.
+  std::shared_ptr<const Json> row_type(const Payload& payload) const;
+
   std::size_t memory_bytes = 0;  ///< roughly
+
+ private:
+  virtual Json compute_row_type(const Payload& payload) const = 0;
+
+  mutable std::mutex row_types_mutex_;
+  mutable std::map<std::string, std::shared_ptr<const Json>> row_types_;  ///< By record name.
 };
 
 /// Throws Refusal.

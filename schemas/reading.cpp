@@ -133,6 +133,8 @@ class PartReading {
     const PayloadReader* reader = subject && subject->latest != 0 ? reader_of(subject->latest) : nullptr;
     if (reader && !(only_decodes() && reader->language() == Language::json))
       read_with(*reader, {.bytes = bytes_, .message_name = question_.message_name});
+    else if (reader && !is_key_)
+      reading_.row_type = reader->row_type({});
   }
 
   const PayloadReader* reader_of(SchemaId id) {
@@ -155,6 +157,7 @@ class PartReading {
     if (is_wanted)
       reading_.json =
           is_json ? std::string(without_json_padding(payload.bytes)) : to_typed_json(tree, reading_.type_marks);
+    if (only_decodes() && !is_key_) reading_.row_type = reader.row_type(payload);
     reading_.is = Reading::Is::fits;
   }
 

@@ -56,7 +56,8 @@ struct Reading {
   std::string json = {};  ///< a text: a large tree would take its time to fall, on a loop
   SchemaId id = 0;
   Language language = Language::json;
-  std::string type_marks = {};  ///< The logical types in `json`.
+  std::string type_marks = {};                ///< The logical types in `json`.
+  std::shared_ptr<const Json> row_type = {};  ///< Of a decoded value that has a schema, also if it is `plain`.
 };
 
 /// False when decoding would say `plain`, without a look at any schema.

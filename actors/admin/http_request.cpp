@@ -52,7 +52,9 @@ void HttpSession::log_in(std::function<void(std::optional<Login>)> then) {
   const auto& head = parser_.head();
   caller_.leave();
   if (!port_.knows_users && caller_.needs_login()) return then(Login::unavailable);
-  const auto claim = is_cross_site(head) || is_page_path(path_) ? std::nullopt : claim_of(head);
+  // PyIceberg sends this when it has no token.
+  const bool lacks_token = is_iceberg_path(path_) && head.field("authorization") == "Bearer None";
+  const auto claim = is_cross_site(head) || is_page_path(path_) || lacks_token ? std::nullopt : claim_of(head);
   session_ = claim && claim->by == security::Claim::By::session ? claim->secret : "";
   if (!claim) return then(caller_.enter_unnamed() ? std::optional(Login::accepted) : std::nullopt);
   caller_.log_in(this, *claim, std::move(then));

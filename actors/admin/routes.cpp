@@ -59,6 +59,7 @@ constexpr RouteTableOf kRouteTables[] = {
     {rabbitmq_data_health_routes, About::data},
     {rabbitmq_account_routes, About::catalog},
     {schema_routes, About::data},
+    {iceberg_routes, About::data},
     {page_routes, About::this_node},
 };
 
@@ -103,6 +104,7 @@ std::optional<std::vector<std::string_view>> match(std::string_view pattern, std
 
 AdminResponse no_such_path(std::string_view path) {
   if (is_rabbitmq_path(path)) return rabbitmq_error(404, "Object Not Found", "Not Found");
+  if (is_iceberg_path(path)) return iceberg_error(404, "there is no such path");
   if (is_registry_path(path)) return registry_error(404, "HTTP 404 Not Found");
   std::vector<std::string_view> known;
   for (const AdminRoute* route : all_routes())
@@ -275,6 +277,7 @@ AdminResponse rabbitmq_error(const AdminError& error) {
 
 AdminResponse error_at(std::string_view path, int status, std::string_view code, std::string message,
                        std::string hint) {
+  if (is_iceberg_path(path)) return iceberg_error(status, std::move(message));
   if (is_registry_path(path)) return registry_error(status, std::move(message));
   return is_rabbitmq_path(path) ? rabbitmq_error(status, code, std::move(message))
                                 : error_response(status, code, std::move(message), std::move(hint));

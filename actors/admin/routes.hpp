@@ -150,6 +150,7 @@ std::span<const AdminRoute> account_routes();
 std::span<const AdminRoute> rabbitmq_account_routes();
 std::span<const AdminRoute> quota_routes();
 std::span<const AdminRoute> schema_routes();
+std::span<const AdminRoute> iceberg_routes();
 std::span<const AdminRoute> overview_routes();
 std::span<const AdminRoute> client_routes();
 std::span<const AdminRoute> group_routes();
@@ -214,7 +215,12 @@ AdminResponse registry_error(int status, std::string message);
 bool is_registry_path(std::string_view path);
 bool is_rabbitmq_path(std::string_view path);
 inline constexpr std::string_view kRegistryType = "application/vnd.schemaregistry.v1+json";
-/// One of the three, as clients of the path expect it.
+/// As the Iceberg REST catalog words it: {"error": {"message": ..., "type": ..., "code": ...}}.
+AdminResponse iceberg_error(int status, std::string message, std::string_view type = {});
+inline bool is_iceberg_path(std::string_view path) {
+  return path.starts_with("/iceberg/");
+}
+/// One of the four, as clients of the path expect it.
 AdminResponse error_at(std::string_view path, int status, std::string_view code, std::string message,
                        std::string hint = {});
 /// 401 for who has not said who it is, else 403.

@@ -40,6 +40,10 @@ void BrokerVerbs::create_shards(ext::Done done) {
   });
 }
 
+bool BrokerVerbs::is_clustered() const {
+  return it_.services.is_replicated();
+}
+
 ext::Lease BrokerVerbs::gather_leaders(ext::Done done) {
   ++it_.extension.leader_leases;
   it_.when_ready([this, done = std::move(done)] {

@@ -10,9 +10,9 @@ namespace {
 
 ext::TypedDecoded decoded_from(schemas::Reading& reading) {
   using Is = ext::Decoded::Is;
-  if (reading.is == schemas::Reading::Is::plain) return {};
+  if (reading.is == schemas::Reading::Is::plain) return {{}, {}, std::move(reading.row_type)};
   if (reading.is != schemas::Reading::Is::fits) return {{Is::failed, std::move(reading.reason)}};
-  return {{Is::json, std::move(reading.json)}, std::move(reading.type_marks)};
+  return {{Is::json, std::move(reading.json)}, std::move(reading.type_marks), std::move(reading.row_type)};
 }
 
 }  // namespace

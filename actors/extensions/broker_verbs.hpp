@@ -46,6 +46,7 @@ class BrokerVerbs final : public ext::BuiltInBroker {
                      std::function<void(std::int64_t)> done) override;
   void create_shards(ext::Done done) override;
   ext::Lease gather_leaders(ext::Done done) override;
+  bool is_clustered() const override;
   ext::Lease report_problem(std::string sentence) override { return it_.extension.add_problem(std::move(sentence)); }
 
  private:

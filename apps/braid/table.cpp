@@ -481,6 +481,7 @@ std::vector<Command> CommandRows::make() const {
       {"version", "", print_version, "Print the version", "braid version", {output}},
   };
   insert_before("user", connect_commands(asking, listing, destroying), all);
+  insert_before("user", iceberg_table_commands(asking, listing, destroying), all);
   insert_before("user", rule_commands(asking, listing, destroying), all);
   return all;
 }
@@ -498,6 +499,7 @@ constexpr Noun kNouns[] = {
     {"client", "Show and close the connections of all protocols"},
     {"session", "Show and delete persistent MQTT sessions"},
     {"connect", "Manage connectors to and from other systems"},
+    {"table", "Keep topics as Iceberg tables, to query them with SQL"},
     {"rule", "Manage SQL rules that filter, transform and forward messages"},
     {"user", "Create, change, list and delete the users of all protocols"},
     {"acl", "Manage the ACLs of all protocols"},

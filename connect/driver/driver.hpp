@@ -18,6 +18,10 @@
 #include <string_view>
 #include <vector>
 
+namespace braid {
+class Json;
+}
+
 namespace braid::connect {
 
 /// A message on its way out of the broker, or into it.
@@ -31,6 +35,8 @@ struct Item {
   std::int64_t offset = -1;
   /// The type marks (model/logical_type.hpp) of a value and a key that were decoded to JSON.
   std::string value_types = {}, key_types = {};
+  /// The type that the Schema Registry has for the value (schemas/row_type.hpp), if any.
+  std::shared_ptr<const Json> row_type = {};
 };
 
 /// The target is away, or refuses everything, as with a wrong password. The driver is destroyed, and after a pause
@@ -124,6 +130,10 @@ struct Task {
   /// For the write that is under way: how many refusals in a row make the sink hold (0: none), and how many came
   /// directly before it. See refusal_run.hpp.
   std::size_t refusal_limit = 0, refusals_before = 0;
+  /// For the write that is under way: the ID of the topic that its offsets count in, and the offset at which its batch
+  /// starts. All that precedes the batch is committed, dead letters included.
+  std::string topic_id = {};
+  std::int64_t batch_start = 0;
 };
 
 class Sink {
@@ -132,6 +142,12 @@ class Sink {
   /// Returns when the target has, as durably as it can, all but what it has rejected. One item at least, all of one
   /// partition, in its order. After a crash a batch begins where it began before, and may be longer or shorter.
   virtual std::vector<Rejection> write(std::span<const Item> items) = 0;
+
+  // These two are called only if Driver::is_transactional.
+  /// Makes all writes since the last commit durable at once. It is also called without any write, after opening.
+  virtual void commit() {}
+  /// Runs between transactions, every `maintenance.interval`.
+  virtual void maintain() {}
 };
 
 class Source {
@@ -181,7 +197,15 @@ struct Driver {
   /// Throws Unavailable if this node lacks something that the driver needs, such as a folder or a library. It neither
   /// connects nor changes anything.
   void (*check_node)(const Options& options) = nullptr;
+  /// Of a sink whose writes take effect only with Sink::commit. One transaction has the batches of several partitions.
+  /// After a failure all of them are written again, so the target must know which offsets it has.
+  bool is_transactional = false;
+  /// Whether these options keep data in this node's data directory, which a cluster does not allow.
+  bool (*is_node_local)(const Options& options) = nullptr;
 };
+
+inline constexpr const char* kNodeLocalInCluster =
+    "a cluster requires an object store, or a directory that all nodes share in `extensions.connect.files`";
 
 /// A name that people search for: a driver with other usual settings.
 struct Preset {

@@ -165,6 +165,10 @@ File open_directory(const Task& task) {
   return (is_default_root ? open_default_directory : open_existing_directory)(task.options.text("directory"));
 }
 
+bool has_default_root() {
+  return is_default_root;
+}
+
 void require_directory(const Options& options) {
   if (!is_default_root) open_existing_directory(options.text("directory"));
 }

@@ -57,6 +57,8 @@ class File {
 File open_directory(const Task& task);
 /// For Driver::check_node.
 void require_directory(const Options& options);
+/// Whether the root is the default one, in this node's data directory.
+bool has_default_root();
 
 const Driver& file_driver();
 const Driver& sqlite_driver();

@@ -38,6 +38,15 @@ class Connector : private Mortal {
   void probe_target(Respond respond);
   void take_call(const ext::Request& request, std::string path, Respond respond);
 
+  // connector_table.cpp
+  /// The topics whose messages its Iceberg table gets. Nothing if it has no table.
+  std::optional<std::vector<std::string>> table_topics() const;
+  void list_table_topics(const Respond& respond) const;
+  /// Reads the table's current metadata from its catalog.
+  void load_table(const Respond& respond);
+  /// Deletes the connector, and the files of its table.
+  void purge_table(Respond respond);
+
  private:
   using Fill = std::function<void(ext::Transaction&)>;
   /// Without `fill` nothing is changed.
@@ -63,6 +72,10 @@ class Connector : private Mortal {
   void remember_storing_topics();
   void forget_deleted_topics(std::vector<Input> read_before);
 
+  // connector_table.cpp
+  /// Runs `work` beside the tasks, on one thread for all such calls. `done` gets the error, if any.
+  void run_on_table(std::function<void(const Task&)> work, std::function<void(const std::string&)> done);
+
   // connector_status.cpp
   struct Measured {
     Input input;
@@ -86,6 +99,7 @@ class Connector : private Mortal {
     std::optional<std::int64_t> offset = {}, time_ms = {};
   };
   void aim_at(std::vector<Aim> aims, std::string_view kind, Fill more, ext::Response answer, const Decide& decide);
+  void erase_state(ext::Transaction& transaction) const;
   void reset_sink(std::span<const Json> places, const Decide& decide);
   void reset_source(std::span<const Json> places, const Decide& decide);
 
@@ -99,7 +113,8 @@ class Connector : private Mortal {
   std::vector<std::unique_ptr<RunningTask>> tasks_;
   std::deque<Change> changes_;            ///< the first is under way
   std::uint64_t starts_ = 0, looks_ = 0;  ///< an answer is of use while these are as they were
-  std::size_t calls_ = 0;
+  std::size_t calls_ = 0, table_calls_ = 0;
+  std::shared_ptr<ext::Thread> table_thread_;  ///< It exists while `table_calls_` is not 0.
   bool will_look_at_topics_ = false, will_measure_ = false;
 };
 

@@ -77,6 +77,9 @@ void Connector::apply_plan(const PlanRef& plan, bool must_be_new, const std::str
   const bool is_new = !exists();
   if (plan->name != ground_.name) return decide({}, problem(400, "mistakes", "name: it does not match the path"));
   if (!is_new && must_be_new) return decide({}, problem(409, "exists", "there is a connector of that name already"));
+  if (const Driver& driver = *plan->preset->driver;
+      driver.is_node_local && driver.is_node_local(plan->options) && ground_.broker.is_clustered())
+    return decide({}, refusal_of(std::vector{Mistake{"store", kNodeLocalInCluster}}));
   if (plan_ && plan_->preset->driver != plan->preset->driver && !(is_sink(*plan_->preset) && is_sink(*plan->preset)))
     return decide(
         {}, problem(409, "other_type", "its positions are not valid for a connector of that type: delete it first"));
@@ -116,10 +119,12 @@ void Connector::apply_plan(const PlanRef& plan, bool must_be_new, const std::str
       }));
 }
 
+void Connector::erase_state(ext::Transaction& transaction) const {
+  for (const std::string& each : ground_.keys("")) transaction.put(each, std::nullopt);
+}
+
 void Connector::remove(Respond respond) {
-  const Fill fill = [this](ext::Transaction& transaction) {
-    for (const std::string& each : ground_.keys("")) transaction.put(each, std::nullopt);
-  };
+  const Fill fill = [this](ext::Transaction& transaction) { erase_state(transaction); };
   change(
       {[this, fill](const Decide& decide) { decide(fill, result_of(ground_.name, "deleted")); }, std::move(respond)});
 }

@@ -153,6 +153,8 @@ void Connector::describe(bool with_details, std::function<void(Json)> done) {
                     {"dead_letter_topic", plan_ ? plan_->dead_letters : ""},
                     {"tasks", std::move(tasks)},
                     {"settings", settings_json(shown_settings(given))}};
+    if (const auto topics = table_topics())
+      it.emplace_back("table_topics", Json::Array(topics->begin(), topics->end()));
     if (!with_details) return done(std::move(it));
     for (const Measured& each : std::span(measured).first(std::min(measured.size(), kMostPositionsShown)))
       positions.push_back(Json::Object{{"topic", each.input.topic.name},

@@ -76,6 +76,11 @@ void Keeper::answer_about(Connector& connector, const ext::Request& request, con
                                  [respond](const std::string& error) {
                                    respond(json_answer(Json::Object{{"error", error}}));
                                  });
+  if (what == "GET table" && request.headers.contains(ext::kRestrictedHeader))
+    return respond(problem(403, "denied", "only administrators may use this path; /iceberg applies the topic's ACLs"));
+  if (what == "GET table-topics") return connector.list_table_topics(respond);
+  if (what == "GET table") return connector.load_table(respond);
+  if (what == "DELETE table") return connector.purge_table(respond);
   if (what == "POST continue") return connector.stop_holding(respond);
   if (what == "DELETE") return connector.remove(respond);
   if (what == "POST pause") return connector.set_wanted("paused", respond);

@@ -7,6 +7,7 @@
 #include "connect/amqp/presets.hpp"
 #include "connect/files/presets.hpp"
 #include "connect/http/presets.hpp"
+#include "connect/iceberg/presets.hpp"
 #include "connect/influx/presets.hpp"
 #include "connect/kafka/presets.hpp"
 #include "connect/kinesis/presets.hpp"
@@ -26,7 +27,7 @@ using Kind = Option::Kind;
 /// A new family is a line here.
 const std::vector<std::vector<Preset> (*)()> kFamilies = {
     amqp_presets,  kafka_presets, mongodb_presets, mqtt_presets,   mysql_presets,   nats_presets, postgresql_presets,
-    redis_presets, files_presets, http_presets,    influx_presets, kinesis_presets, s3_presets,
+    redis_presets, files_presets, http_presets,    influx_presets, kinesis_presets, s3_presets,   iceberg_presets,
 };
 
 constexpr std::int64_t kHourMs = 3'600'000;

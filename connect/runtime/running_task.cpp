@@ -58,6 +58,7 @@ RunningTask::RunningTask(Ground& ground, const PlanRef& plan, std::size_t index,
       thread_(ground.broker.start_thread()),
       worker_(Worker::start(*thread_, plan, index, turn)) {
   ++ground_.node.tasks;
+  worker_->is_clustered = ground_.broker.is_clustered();
 }
 
 RunningTask::~RunningTask() {

@@ -39,6 +39,7 @@ void take_type_headers(Item& item, const Plan& plan) {
 void take_decoded(Item& item, const ext::TypedDecoded& value, const ext::TypedDecoded& key) {
   using Is = ext::Decoded::Is;
   if (value.is == Is::failed) throw Refused(value.text);
+  item.row_type = value.row_type;
   if (value.is == Is::json) {
     item.value = value.text;
     item.value_types = value.type_marks;
@@ -62,8 +63,8 @@ Taken take_record(SinkBatch& batch, const Worker& worker, const ext::Record& rec
   std::optional<Item> item = item_for(batch, *worker.plan, record);
   try {
     if (item) take_type_headers(*item, *worker.plan);
-    if (item && !batch.decoded.empty())
-      take_decoded(*item, batch.decoded[2 * batch.taken], batch.decoded[2 * batch.taken + 1]);
+    if (item && batch.decoded)
+      take_decoded(*item, (*batch.decoded)[2 * batch.taken], (*batch.decoded)[2 * batch.taken + 1]);
     if (!item || !worker.shape(*item)) return batch.skipped.push_back(record.offset), Taken::skipped;
   } catch (const Refused& refusal) {
     return refuse_record(batch, worker, record, refusal.what()), Taken::refused;
@@ -76,6 +77,7 @@ Taken take_record(SinkBatch& batch, const Worker& worker, const ext::Record& rec
 /// Stops after a run of refusals that will make the sink hold, so that the target gets nothing that follows it.
 void take_records(SinkBatch& batch, const Worker& worker) {
   std::size_t place = 0, run = batch.refusals_before;
+  batch.items.reserve(batch.record_count());
   for (const SinkBatch::Slice& slice : batch.slices)
     for (const ext::Record& record : slice.records) {
       if (place++ < batch.taken) continue;
@@ -154,6 +156,12 @@ bool cut_before_long_run(SinkBatch& batch) {
   return true;
 }
 
+std::int64_t first_offset_of(const SinkBatch& batch) {
+  for (const SinkBatch::Slice& slice : batch.slices)
+    if (!slice.records.empty()) return slice.records.front().offset;
+  return batch.next;
+}
+
 /// Writes the next range, or divides it.
 void write_range(SinkBatch& batch, Worker& worker) {
   const auto [first, end] = batch.to_write.back();
@@ -163,6 +171,8 @@ void write_range(SinkBatch& batch, Worker& worker) {
   };
   worker.task.refusal_limit = batch.refusal_limit;
   worker.task.refusals_before = refusals_in_a_row(batch);
+  worker.task.topic_id = batch.input.topic.id;
+  worker.task.batch_start = first_offset_of(batch);
   try {
     pass_items(batch, worker, end - first, worker.sink->write(std::span(batch.items).subspan(first, end - first)));
   } catch (const CutShort& cut) {
@@ -177,6 +187,12 @@ void write_range(SinkBatch& batch, Worker& worker) {
 
 }  // namespace
 
+std::size_t SinkBatch::record_count() const {
+  std::size_t count = 0;
+  for (const Slice& each : slices) count += each.records.size();
+  return count;
+}
+
 void SinkBatch::write(Worker& worker) {
   if (!has_items) {
     // A task that starts again may have a lower limit than the run that it finds.
@@ -184,7 +200,7 @@ void SinkBatch::write(Worker& worker) {
     take_records(*this, worker);
     divide_by_topic(*this);
     has_items = true;
-    decoded = std::vector<ext::TypedDecoded>();
+    decoded.reset();
     std::ranges::reverse(to_write);
   }
   while (!cut_before_long_run(*this) && !to_write.empty()) {

@@ -18,7 +18,8 @@ struct SinkBatch {
   std::int64_t next = 0;  ///< the position behind it
   std::size_t bytes = 0;
   /// With `from.decode`, the value and then the key of each record of the slices.
-  std::vector<ext::TypedDecoded> decoded = {};
+  /// Copies of the batch share it.
+  std::shared_ptr<std::vector<ext::TypedDecoded>> decoded = {};
   std::size_t decoded_bytes = 0;
 
   /// How many refusals in a row make the sink hold (0: none), and how many directly precede this batch.
@@ -26,6 +27,7 @@ struct SinkBatch {
 
   /// On the thread. After an exception it may be called again, and goes on with what the target has not taken.
   void write(Worker& worker);
+  std::size_t record_count() const;
   /// Of the items, how many the target has answered for.
   std::size_t answered() const { return to_write.empty() ? items.size() : to_write.back().first; }
 

@@ -12,6 +12,9 @@
 //
 // A batch that ends in a long run of refusals is cut before that run. Its lane then holds: it drops what it has read
 // ahead, and after a pause reads from there again.
+//
+// For a transactional driver, a batch that is due takes the batches of the other lanes with it, and all are written in
+// one transaction of the target.
 #include <algorithm>
 #include <list>
 
@@ -24,6 +27,7 @@ namespace {
 constexpr std::size_t kLeastFetchBytes = 16 << 10, kMostFetchBytes = 1 << 20, kMostDecodedBytes = 32 << 20;
 /// For one turn of the loop.
 constexpr std::size_t kFetchesAtOnce = 200, kLettersAtOnce = 1000, kLetterBytesAtOnce = 1 << 20;
+constexpr std::size_t kMostBatchesInTransaction = 512;
 constexpr std::int64_t kDecodeUs = 2000;
 
 std::size_t payload_bytes(const ext::Record& record) {
@@ -59,6 +63,7 @@ class SinkTask final : public RunningTask {
   using RunningTask::RunningTask;
   ~SinkTask() override {
     for (const auto& [key, lane] : lanes_) ground_.shard.cancel(lane->fetch);
+    ground_.shard.cancel(maintenance_timer_);
   }
 
   void read_from(const std::vector<Input>& inputs) override {
@@ -76,7 +81,10 @@ class SinkTask final : public RunningTask {
     }
     for (const auto& [key, lane] : before) drop_lane(lane);
     // A batch of nothing opens the driver: what is wrong is known before there is a message.
-    if (!std::exchange(has_opened_, true)) write({nullptr, std::make_shared<SinkBatch>()});
+    if (!std::exchange(has_opened_, true)) {
+      write({nullptr, std::make_shared<SinkBatch>()});
+      if (is_transactional_) schedule_maintenance();
+    }
     advance();
   }
 
@@ -97,6 +105,7 @@ class SinkTask final : public RunningTask {
   struct Job {
     LaneRef lane;
     std::shared_ptr<SinkBatch> batch;
+    std::size_t payload_bytes = 0;
   };
 
   bool is_mine(const Input& input) const {
@@ -121,6 +130,7 @@ class SinkTask final : public RunningTask {
 
   void advance() override {
     if (is_ending()) return is_writing_ || is_committing_ ? void() : have_ended();
+    if (!is_writing_ && std::exchange(is_maintenance_due_, false)) write_transaction(true);
     if (!is_writing_) write_next();
     fetch_more();
   }
@@ -284,12 +294,13 @@ class SinkTask final : public RunningTask {
     lane->count -= count;
     lane->bytes -= batch->bytes;
     lane->is_busy = true;
+    const std::size_t taken_bytes = batch->bytes;
     // The records, and the items that are made of them.
     batch->bytes = 2 * batch->bytes + count * (sizeof(Item) + sizeof(ext::Record));
     count_memory(static_cast<std::int64_t>(batch->bytes));
     if (!lane->parts.empty()) filled_.push_back(lane);
     ask_for_more(lane);
-    return {lane, batch};
+    return {lane, batch, taken_bytes};
   }
 
   void announce(const Job& job) {
@@ -314,7 +325,7 @@ class SinkTask final : public RunningTask {
     const std::int64_t until_us = ground_.shard.now_us() + kDecodeUs;
     for (; decodes_ && slice < batch.slices.size(); ++slice, step = 0)
       while (step < 2 * batch.slices[slice].records.size()) {
-        if (ground_.shard.now_us() > until_us)
+        if (step % 2 == 0 && ground_.shard.now_us() > until_us)
           return void(ground_.shard.after(0, alive([=, this] { decode_from(job, slice, step); })));
         const ext::Record& next = batch.slices[slice].records[step / 2];
         const Part part = step++ % 2 == 0 ? Part::value : Part::key;
@@ -340,11 +351,16 @@ class SinkTask final : public RunningTask {
     batch.decoded_bytes += bytes;
     batch.bytes += bytes;
     count_memory(static_cast<std::int64_t>(bytes));
-    batch.decoded.push_back(std::move(decoded));
+    if (!batch.decoded) {
+      batch.decoded = std::make_shared<std::vector<ext::TypedDecoded>>();
+      batch.decoded->reserve(2 * batch.record_count());
+    }
+    batch.decoded->push_back(std::move(decoded));
   }
 
   void write(const Job& job) {
     is_writing_ = true;
+    if (is_transactional_) return add_to_transaction(job);
     const std::size_t before = job.batch->answered();
     thread_->run(
         [worker = worker_, batch = job.batch] { batch->error = worker->attempt({}, [&] { batch->write(*worker); }); },
@@ -358,12 +374,62 @@ class SinkTask final : public RunningTask {
       if (job.batch->answered() > answered_before) shorten_pause();
       return fail(job.batch->error, [this, job] { write(job); });
     }
+    finish_writing({&job, 1});
+  }
+
+  void finish_writing(std::span<const Job> jobs) {
     is_writing_ = false;
-    if (job.lane && !job.lane->is_gone && !job.lane->input.is_replay) follow_refusals(job.lane, *job.batch);
+    for (const Job& job : jobs) {
+      if (job.lane && !job.lane->is_gone && !job.lane->input.is_replay) follow_refusals(job.lane, *job.batch);
+      if (job.lane) written_.push_back(job);
+    }
     if (!cannot_commit_ && !cannot_read_) succeed();
-    if (job.lane) written_.push_back(job);
     if (!is_committing_) commit_written();
     advance();
+  }
+
+  // -- transactions of the target -------------------------------------------------------------------------------------
+
+  void add_to_transaction(const Job& job) {
+    transaction_.push_back(job);
+    std::size_t count = 0, bytes = 0;
+    for (const Job& each : transaction_) {
+      count += each.batch->record_count();
+      bytes += each.payload_bytes;
+    }
+    const auto next = std::ranges::find_if(filled_, [](const LaneRef& lane) { return !lane->is_busy; });
+    const bool is_full =
+        count >= most_count_ || bytes >= most_bytes_ || transaction_.size() >= kMostBatchesInTransaction;
+    count == 0 || is_full || next == filled_.end() ? write_transaction(false) : announce(cut_batch(next));
+  }
+
+  /// A failure loses all writes of the transaction, so each attempt works on copies of the batches.
+  void write_transaction(bool with_maintenance) {
+    is_writing_ = true;
+    std::vector<std::shared_ptr<SinkBatch>> batches;
+    for (const Job& job : transaction_) batches.push_back(job.batch);
+    const auto error = std::make_shared<std::string>();
+    const auto work = [batches, with_maintenance](Worker& worker) {
+      std::vector<SinkBatch> copies;
+      for (const auto& batch : batches) copies.emplace_back(*batch).write(worker);
+      worker.sink->commit();
+      if (with_maintenance) worker.sink->maintain();
+      for (std::size_t i = 0; i < batches.size(); ++i) *batches[i] = std::move(copies[i]);
+    };
+    thread_->run([worker = worker_, work, error] { *error = worker->attempt({}, [&] { work(*worker); }); },
+                 alive([this, error, with_maintenance] {
+                   take_notices();
+                   if (with_maintenance) schedule_maintenance();
+                   if (!error->empty()) return fail(*error, [this] { write_transaction(false); });
+                   finish_writing(std::exchange(transaction_, {}));
+                 }));
+  }
+
+  void schedule_maintenance() {
+    maintenance_timer_ = ground_.shard.after(plan_->options.number("maintenance.interval"), alive([this] {
+                                               is_maintenance_due_ = true;
+                                               advance();
+                                             }));
   }
 
   // -- holding --------------------------------------------------------------------------------------------------------
@@ -442,7 +508,7 @@ class SinkTask final : public RunningTask {
       written_[i].batch->dead_committed += some.size();
     }
     for (; whole != 0; --whole, written_.pop_front()) {
-      const auto& [lane, batch] = written_.front();
+      const auto& [lane, batch, taken_bytes] = written_.front();
       lane->is_busy = false;
       *ground_.messages += batch->written;
       *ground_.bytes += batch->written_bytes;
@@ -466,7 +532,10 @@ class SinkTask final : public RunningTask {
   bool has_opened_ = false, is_writing_ = false, is_committing_ = false, cannot_read_ = false, cannot_commit_ = false;
   std::size_t refusals_ = 0;  ///< Dead letters in a row, over all its lanes.
   std::size_t holding_lanes_ = 0;
-  std::uint64_t timer_ = 0;
+  const bool is_transactional_ = plan_->preset->driver->is_transactional;
+  std::vector<Job> transaction_;  ///< The batches that are written together.
+  bool is_maintenance_due_ = false;
+  std::uint64_t timer_ = 0, maintenance_timer_ = 0;
   std::int64_t timer_due_us_ = 0;
 };
 

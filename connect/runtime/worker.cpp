@@ -60,6 +60,8 @@ void Worker::open(std::string_view position) {
   if (task.options.has("user") && task.options.has("password") && !task.options.text("password").empty())
     secrets_.insert(secrets_.begin(), http::base64_of(task.options.text("user") + ':' + task.options.text("password")));
   const Driver& driver = *plan->preset->driver;
+  if (is_clustered && driver.is_node_local && driver.is_node_local(task.options))
+    throw Unavailable(kNodeLocalInCluster);
   if (driver.open_sink) sink = driver.open_sink(task);
   if (driver.open_source) source = driver.open_source(task, position);
   is_open_ = true;
@@ -97,6 +99,15 @@ std::string Worker::harmless(std::string text) const {
   return text.erase(text.find_last_not_of(' ') + 1);
 }
 
+std::string Worker::inspect(const std::function<void(const Task&)>& work) try {
+  secrets_.clear();
+  task.options = resolve_options(*plan, secrets_);
+  work(task);
+  return {};
+} catch (const std::exception& thrown) {
+  return harmless(thrown.what());
+}
+
 std::string Worker::check_node() try {
   const Options options = resolve_options(*plan, secrets_);
   for (const char* name : {"tls.ca", "tls.certificate", "tls.key"})
@@ -116,6 +127,7 @@ bool Worker::shape(Item& item) const {
       std::string types;
       item.value = plan->transform->text(view, &types);
       item.value_types = std::move(types);
+      item.row_type.reset();
     }
   }
   // A transform may have made something else than JSON.

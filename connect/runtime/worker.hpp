@@ -26,6 +26,8 @@ class Worker {
 
   /// Opens the driver unless it is open, and runs `work`. Returns what was thrown, and then the driver is destroyed.
   std::string attempt(std::string_view position, const std::function<void()>& work);
+  /// Runs `work` with the resolved options, and opens no driver. Returns what was thrown.
+  std::string inspect(const std::function<void(const Task&)>& work);
   /// Fit to be shown: short, and without secrets.
   std::string harmless(std::string text) const;
   /// What would keep the driver from opening on this node, as far as that shows without connecting. Empty: nothing.
@@ -38,6 +40,7 @@ class Worker {
   const PlanRef plan;
   Task task;                                  ///< its `is_ending` is for the loop too
   std::atomic<bool> fetches_no_more = false;  ///< so is this. What was fetched can still be acknowledged
+  std::atomic<bool> is_clustered = false;
   NoticeBox notices;
   std::unique_ptr<Sink> sink;
   std::unique_ptr<Source> source;

@@ -9,6 +9,10 @@
 
 #include "extension.hpp"
 
+namespace braid {
+class Json;
+}
+
 namespace braid::ext {
 
 /// The broker adds this header to a request whose sender may not administer it. Such a sender may have no right to read
@@ -19,6 +23,7 @@ inline constexpr const char* kWithheld = "only administrators may read this text
 /// The result of `decode`, with the logical types of its JSON (model/logical_type.hpp).
 struct TypedDecoded : Decoded {
   std::string type_marks = {};
+  std::shared_ptr<const Json> row_type = {};  ///< See schemas/row_type.hpp. Null if the value has no schema.
 };
 
 /// What it was returned for lasts until its last copy is destroyed.
@@ -43,6 +48,8 @@ class BuiltInBroker : public Broker {
   virtual Lease gather_leaders(Done done) = 0;
   /// Shows a sentence in the node's health report while the lease lasts. It does not affect readiness.
   virtual Lease report_problem(std::string sentence) = 0;
+  /// Whether the extension's shards can move to another node.
+  virtual bool is_clustered() const = 0;
 
  protected:
   ~BuiltInBroker() = default;

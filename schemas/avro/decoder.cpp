@@ -7,6 +7,7 @@
 
 #include "model/decimal.hpp"
 #include "schemas/avro/avro.hpp"
+#include "schemas/row_type.hpp"
 
 namespace braid::schemas::avro {
 namespace {
@@ -157,6 +158,8 @@ class AvroReader final : public PayloadReader {
   }
 
  private:
+  Json compute_row_type(const Payload&) const override { return row_type_of(root_of(*schema_)); }
+
   const std::unique_ptr<Schema> schema_;
 };
 

@@ -7,6 +7,7 @@
 
 #include "schemas/json/documents.hpp"
 #include "schemas/json/validator.hpp"
+#include "schemas/row_type.hpp"
 
 namespace braid::schemas::json {
 namespace {
@@ -76,6 +77,8 @@ class JsonReader final : public PayloadReader {
   }
 
  private:
+  Json compute_row_type(const Payload&) const override { return row_type_of_json_schema(documents_.own()); }
+
   /// It is read later.
   const Rule* rule_of(const Json& value) {
     const auto [at, is_new] = rules_.try_emplace(&value);

@@ -9,6 +9,7 @@
 #include <bit>
 
 #include "schemas/protobuf/protobuf.hpp"
+#include "schemas/row_type.hpp"
 
 namespace braid::schemas::protobuf {
 namespace {
@@ -247,6 +248,8 @@ class ProtobufReader final : public PayloadReader {
   }
 
  private:
+  Json compute_row_type(const Payload& payload) const override { return row_type_of(type_of(payload)); }
+
   const pb::Descriptor& type_of(const Payload& payload) const {
     const pb::FileDescriptor& file = file_of(*schema_);
     if (!payload.message_name.empty()) {

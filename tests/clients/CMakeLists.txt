@@ -319,6 +319,24 @@ set_property(TEST "clients: python connect large" APPEND PROPERTY FIXTURES_REQUI
 set_tests_properties("clients: python connect large" PROPERTIES LABELS "clients;long;long_only")
 set_tests_properties("clients: large_targets packages" PROPERTIES LABELS long_only)
 
+# Iceberg tables, read by PyIceberg, DuckDB and Iceberg's Java library.
+add_test(NAME "clients: iceberg packages"
+  COMMAND ${python} -B ${CMAKE_CURRENT_SOURCE_DIR}/iceberg/prepare.py iceberg --cache ${BRAID_CLIENTS_CACHE})
+set_tests_properties("clients: iceberg packages" PROPERTIES FIXTURES_SETUP clients_iceberg LABELS clients TIMEOUT 1800)
+function(braid_iceberg_suite name)
+  braid_python_suite("${name}" MODULES ${ARGN} ENVIRONMENT BRAID_CLIENTS_CACHE=${BRAID_CLIENTS_CACHE}
+    PACKAGES ${CMAKE_CURRENT_SOURCE_DIR}:${BRAID_CLIENTS_CACHE}/python/packages:${BRAID_CLIENTS_CACHE}/iceberg/packages)
+  set_property(TEST "clients: python ${name}" APPEND PROPERTY FIXTURES_REQUIRED clients_iceberg clients_moto)
+  set_tests_properties("clients: python ${name}" PROPERTIES LABELS "clients;long" TIMEOUT 1800)
+endfunction()
+braid_iceberg_suite("iceberg" connect_iceberg_test)
+braid_iceberg_suite("iceberg columns" connect_iceberg_columns_test)
+braid_iceberg_suite("iceberg readers" connect_iceberg_readers_test.Directory connect_iceberg_readers_test.S3
+  connect_iceberg_readers_test.OtherCatalog)
+braid_iceberg_suite("iceberg other stores" connect_iceberg_readers_test.OtherStores)
+set_property(TEST "clients: python iceberg other stores" APPEND PROPERTY FIXTURES_REQUIRED clients_azurite clients_hadoop)
+set_property(TEST "clients: python iceberg other stores" APPEND PROPERTY LABELS long_only)
+
 # The matrix of docs/protocol-mapping.md.
 braid_python_suite(matrix PACKAGES ${BRAID_CLIENTS_CACHE}/python/packages MODULES matrix_test)
 

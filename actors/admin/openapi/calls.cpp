@@ -14,6 +14,7 @@ constexpr NamedShape kNamedShapes[] = {
      "An error as in RFC 9457. Programs should use the code"},
     {"RabbitmqError", "{error:text reason:text}", "An error of the RabbitMQ-compatible API"},
     {"RegistryError", "{error_code:int message:text}", "An error of the Schema Registry"},
+    {"IcebergError", "{error:{message:text type:text code:int}}", "An error of the Iceberg REST catalog"},
     {"Events", "text",
      "Server-sent events. The first is ready. Unnamed events carry a Message or a Step, and list carries a whole page. "
      "The others are dropped {messages}, caught_up {scanned}, and problem, which ends the stream"},
@@ -427,6 +428,15 @@ constexpr CallText kSchemaRegistryCalls[] = {
     {"DELETE /mode /mode/{subject}", "Resets the mode", "object"},
 };
 
+constexpr CallText kIcebergCalls[] = {
+    {"GET /iceberg/v1/config", "The catalog's configuration and endpoints", "object"},
+    {"GET /iceberg/v1/namespaces", "The one namespace, braid", "{namespaces:[[text]]}"},
+    {"GET /iceberg/v1/namespaces/{namespace}", "A namespace", "object"},
+    {"GET /iceberg/v1/namespaces/{namespace}/tables", "The tables whose topics the user may read",
+     "{identifiers:[{namespace:[text] name:text}]}"},
+    {"GET /iceberg/v1/namespaces/{namespace}/tables/{table}", "A table's current metadata", "object"},
+};
+
 constexpr CallText kUpkeepCalls[] = {
     {"GET /api/v1/ports", "This node's open ports by protocol; the names of TLS ports end in _tls", "map(int)"},
     {"POST /api/v1/doctor", "Checks the node's machine for common problems",
@@ -482,6 +492,7 @@ constexpr CallSection kCallSections[] = {
     {"RabbitMQ: the broker", kRabbitmqBrokerCalls},
     {"RabbitMQ: users", kRabbitmqUsersCalls},
     {"Schema Registry", kSchemaRegistryCalls},
+    {"Iceberg REST catalog", kIcebergCalls},
 };
 
 }  // namespace

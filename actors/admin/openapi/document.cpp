@@ -93,6 +93,7 @@ Json responses_of(const AdminRoute& route, const CallText& text) {
     all.emplace_back(status, std::move(response));
   }
   const Json error = is_registry_path(path)   ? content_of(json, schema_of("RegistryError"))
+                     : is_iceberg_path(path)  ? content_of(json, schema_of("IcebergError"))
                      : is_rabbitmq_path(path) ? content_of(json, schema_of("RabbitmqError"))
                                               : content_of("application/problem+json", schema_of("Problem"));
   all.emplace_back("default", Json::Object{{"description", "The request was rejected or failed"}, {"content", error}});

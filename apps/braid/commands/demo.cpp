@@ -44,6 +44,11 @@ columns: sensor, celsius double
 fields: {sensor: "${key}"}
 batch: {time: 1s}
 )";
+constexpr std::string_view kDemoTable = R"(name: sensors
+type: iceberg
+from: {topics: [sensors]}
+batch: {time: 5s}
+)";
 
 void build_plant(Call& call) {
   for (const char* topic : {"sensors", "orders"})
@@ -62,6 +67,7 @@ void build_plant(Call& call) {
   // The settings may have disabled these.
   call.admin().exchange("POST", "/ext/rules/v1/apply", Json::Object{{"text", kDemoRule}});
   call.admin().exchange("POST", "/ext/connect/v1/apply", Json::Object{{"text", kDemoConnector}});
+  call.admin().exchange("POST", "/ext/connect/v1/apply", Json::Object{{"text", kDemoTable}});
 }
 
 void run_plant(Call& call, const std::stop_token& stop) {
@@ -78,7 +84,8 @@ void run_plant(Call& call, const std::stop_token& stop) {
   printer.consume("invoices");
   call.out << "\nSensors publish over MQTT, a shop produces over Kafka, and an office uses AMQP queues. Try:\n\n"
            << "  http://" << call.place().broker << "/\n  braid tail 'sensors/#'\n  braid consume sensors\n"
-           << "  braid trace start\n  braid queue redrive alarms.dead\n  braid rule list\n  braid connect list\n\n"
+           << "  braid trace start\n  braid queue redrive alarms.dead\n  braid rule list\n  braid connect list\n"
+           << "  braid table describe sensors\n\n"
            << "Ctrl-C ends it, and nothing is kept." << std::endl;
   const TakeRecord ignore = [](const Record&) { return true; };
   for (int beat = 0; !stop.stop_requested(); ++beat, std::this_thread::sleep_for(kBeat)) {

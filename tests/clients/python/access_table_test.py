@@ -312,7 +312,12 @@ class AccessTableTest(SecuredCase):
             if request in ("GET /subjects", "GET /schemas") or request.startswith(("GET /schemas/ids", "GET /schemas/guids")):
                 made = self.admin("POST", f"/subjects/{name}-value/versions", {"schema": json.dumps({"type": "int", "of": name})})
                 path = path.replace(name, made["guid"] if "guids" in path else str(made["id"]))
+            if request.startswith("GET /iceberg/v1/namespaces/*/tables"):
+                self.admin("POST", "/ext/connect/v1/apply", {"name": name, "type": "iceberg", "from.topics": name})
+                path = path.replace(name, "braid", 1)
             status, answer = self.http(method, path + query, body, basic(user) if user else {}, tls and self.encrypted)
+            if request == "GET /iceberg/v1/namespaces/*/tables" and status == 200:
+                return DONE if name in str(answer) else DENIED
             if (listed := re.fullmatch(r"GET /api/(?:v1/(queues|exchanges|bindings|groups)|(?:queues|exchanges|bindings)(?:/\*)?)", request)) and status == 200:
                 things = answer[listed[1]] if listed[1] else answer
                 return DONE if any(each.get("source", each.get("name")) == name for each in things) else DENIED

@@ -73,6 +73,9 @@ class HttpTableTest(HttpCase):
         if about("policies"):
             for kind in ("policies", "operator-policies"):
                 self.admin("PUT", f"/api/{kind}/%2F/{name}", example("PUT /api/policies/*", name)[1])
+        if about("iceberg"):
+            self.admin("POST", "/ext/connect/v1/apply", {"name": name, "type": "iceberg", "from.topics": name})
+            values["namespace"] = "braid"
         if about("backups"):
             values |= dict(backup=self.admin("POST", "/api/v1/backups")["id"], file="catalog.db", block=0)
         if request == "DELETE /api/vhosts/*":

@@ -1,0 +1,233 @@
+// Braid, Apache-2.0.
+#include "connect/iceberg/warehouse.hpp"
+
+#include <fcntl.h>
+#include <openssl/rand.h>
+#include <unistd.h>
+
+#include <chrono>
+
+#include "connect/files/folder.hpp"
+#include "connect/http/client.hpp"
+#include "objects/names.hpp"
+
+namespace braid::connect::iceberg {
+namespace {
+
+using objects::StoreError;
+using objects::StoreResult;
+
+/// A store in the folder that connectors may use. It reports failures by throwing, as files::File does.
+class FolderStore final : public objects::CommitStore {
+ public:
+  explicit FolderStore(files::File root) : root_(std::move(root)) {}
+
+  Outcome<StoreError> put(const std::string& key, std::span<const Bytes> parts) override {
+    const files::File folder = folder_of(key, true);
+    const std::string name = file_name_of(key), unfinished = write_unfinished(folder, name, parts);
+    if (::renameat(folder.descriptor(), unfinished.c_str(), folder.descriptor(), name.c_str()) != 0) folder.fail(name);
+    folder.sync();
+    return ok;
+  }
+
+  StoreResult<bool> put_new(const std::string& key, std::span<const Bytes> parts) override {
+    const files::File folder = folder_of(key, true);
+    const std::string name = file_name_of(key), unfinished = write_unfinished(folder, name, parts);
+    const bool is_new = ::linkat(folder.descriptor(), unfinished.c_str(), folder.descriptor(), name.c_str(), 0) == 0;
+    if (!is_new && errno != EEXIST) folder.fail(name);
+    folder.remove(unfinished);
+    folder.sync();
+    return is_new;
+  }
+
+  StoreResult<Bytes> read(const std::string& key) override { return get(key, 0, SIZE_MAX); }
+
+  StoreResult<Bytes> get(const std::string& key, std::uint64_t position, std::size_t length) override {
+    constexpr std::uint64_t kMostBytes = 256 << 20;
+    const files::File folder = folder_of(key, false);
+    const files::File file = folder ? folder.file(file_name_of(key), O_RDONLY) : files::File(-1, {});
+    if (!file) return Unexpected{StoreError{"it does not exist", true}};
+    if (file.size() > kMostBytes) return Unexpected{StoreError{"it is larger than 256 MiB"}};
+    return Bytes::copy(file.read_at(position, std::min<std::uint64_t>(length, file.size())));
+  }
+
+  Outcome<StoreError> remove(const std::string& key) override {
+    if (const files::File folder = folder_of(key, false)) folder.remove(file_name_of(key));
+    return ok;
+  }
+
+  /// A table's folders are flat, and nothing needs the sizes of its files.
+  StoreResult<std::vector<objects::ListedObject>> list(const std::string& prefix) override {
+    std::vector<objects::ListedObject> found;
+    if (const files::File folder = root_.folder(prefix))
+      for (const std::string& name : folder.names()) found.push_back({prefix + name});
+    return found;
+  }
+
+ private:
+  files::File folder_of(const std::string& key, bool makes) const {
+    return root_.folder(key.substr(0, key.rfind('/') + 1), makes);
+  }
+
+  static std::string write_unfinished(const files::File& folder, const std::string& name,
+                                      std::span<const Bytes> parts) {
+    std::string unfinished = name + '.' + random_hex(4) + std::string(objects::kUnfinished);
+    const files::File file = folder.file(unfinished, O_WRONLY | O_CREAT | O_EXCL);
+    try {
+      for (const Bytes& each : parts) file.write_at(file.size(), each.view());
+      file.sync();
+    } catch (const Unavailable&) {
+      // Otherwise each retry would leave another part on a disk that is already full.
+      folder.remove(unfinished);
+      throw;
+    }
+    return unfinished;
+  }
+
+  const files::File root_;
+};
+
+template <class T>
+T expect_stored(StoreResult<T> result, const std::string& uri) {
+  if (!result) throw Unavailable(uri + ": " + result.error().text);
+  return std::move(*result);
+}
+
+/// Iceberg's libraries spell some schemes in several ways.
+std::string canonical_uri(std::string uri) {
+  if (uri.starts_with("s3a://")) uri.erase(2, 1);
+  if (uri.starts_with("file:/") && !uri.starts_with("file:///")) uri.insert(5, "//");
+  return uri.starts_with('/') ? "file://" + uri : uri;
+}
+
+}  // namespace
+
+Warehouse::Warehouse(const Task& task) {
+  const Options& options = task.options;
+  if (options.text("store") == "directory") {
+    files::File directory = files::open_directory(task);
+    root_ = "file://" + directory.path();
+    store_ = std::make_unique<FolderStore>(std::move(directory));
+  } else {
+    open_object_store(task);
+  }
+  table_location_ = root_;
+  for (const std::string_view part : formats::parts_of(options.text("path"), "/"))
+    table_location_.append("/").append(part);
+  table_location_ += '/' + options.text(options.text("catalog.table").empty() ? "name" : "catalog.table");
+}
+
+void Warehouse::open_object_store(const Task& task) {
+  const Options& options = task.options;
+  StoreSetting setting;
+  setting.url = options.text("url");
+  while (setting.url.ends_with('/')) setting.url.pop_back();
+  setting.region = options.text("region");
+  setting.user = options.text("user");
+  setting.secret = options.text("secret");
+  const objects::StoreExtras extras{http::tls_of(options), options.text("session_token"), true};
+  const std::size_t host_at = setting.url.find("://") + 3;
+  const std::size_t path_at = std::min(setting.url.find('/', host_at), setting.url.size());
+  const std::string host = setting.url.substr(host_at, path_at - host_at), path = setting.url.substr(path_at);
+
+  if (options.text("store") == "webhdfs") {
+    root_ = (setting.url.starts_with("https") ? "swebhdfs://" : "webhdfs://") + host;
+    store_ = objects::open_webhdfs(setting, http::patience_of(task), extras);
+    return;
+  }
+  if (options.text("store") == "azure") {
+    // An emulator has the account in the path, before the container.
+    const auto parts = formats::parts_of(path, "/");
+    const std::size_t service_at = host.find(".blob.");
+    const std::string account = parts.size() > 1 ? std::string(parts.front()) : host.substr(0, host.find('.'));
+    root_ = "abfss://" + file_name_of(path) + '@' + account + ".dfs." +
+            (service_at == std::string::npos ? "core.windows.net" : host.substr(service_at + 6));
+    setting.kind = StoreKind::azure;
+  } else {
+    // The bucket is the URL's path, or else the start of its host name.
+    const std::size_t dot =
+        std::min(host.rfind(".s3") != std::string::npos ? host.rfind(".s3") : host.find('.'), host.size() - 1);
+    root_ = "s3://" + (path.empty() ? host.substr(0, dot) : file_name_of(path));
+    const std::string endpoint = path.empty() ? setting.url.substr(0, host_at) + host.substr(dot + 1)
+                                              : setting.url.substr(0, setting.url.rfind('/'));
+    reader_properties_ = {{"s3.endpoint", endpoint},
+                          {"s3.path-style-access", path.empty() ? "false" : "true"},
+                          {"s3.region", setting.region},
+                          {"client.region", setting.region}};
+    setting.kind = StoreKind::s3;
+  }
+  store_ = objects::open_bucket(setting, http::patience_of(task), extras);
+}
+
+Complaint Warehouse::check(const Options& options) {
+  constexpr std::string_view kPathLetters = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_./";
+  const std::string &store = options.text("store"), &path = options.text("path"), &url = options.text("url");
+  if (path.find_first_not_of(kPathLetters) != std::string::npos || ('/' + path).find("/.") != std::string::npos)
+    return {{"path", "expected letters, digits, '-', '_', '.' and '/', and no name that starts with a dot"}};
+  if (Complaint complaint = http::check_address(options)) return complaint;
+  if (store != "s3" && !options.text("session_token").empty()) return {{"session_token", "applies only to S3"}};
+  if (store == "directory") {
+    for (const char* name : {"url", "user", "secret"})
+      if (!options.text(name).empty()) return {{name, "requires `store` to be s3, azure or webhdfs"}};
+    return files::check_directory(options);
+  }
+  if (!options.text("directory").empty()) return {{"directory", "applies only to `store: directory`"}};
+  if (url.empty()) return {{"url", "this option is required"}};
+  if (url.find_first_of("@?") != std::string::npos) return {{"url", "must not have credentials or a query"}};
+  if (store == "s3" && options.text("user").empty()) return {{"user", "S3 needs an access key"}};
+  if (store != "webhdfs" && options.text("secret").empty()) return {{"secret", "this option is required"}};
+  if (store == "azure" && !options.text("user").empty()) return {{"user", "Azure needs only `secret`"}};
+  return {};
+}
+
+std::string Warehouse::key_of(const std::string& uri) const {
+  const std::string canonical = canonical_uri(uri);
+  if (!canonical.starts_with(root_ + '/') || canonical.find("/../") != std::string::npos)
+    throw Unavailable("the table has files at " + uri + ", which is outside the connector's store " + root_);
+  return canonical.substr(root_.size() + 1);
+}
+
+Bytes Warehouse::read(const std::string& uri) const {
+  auto content = store_->read(key_of(uri));
+  if (!content && content.error().is_lost) return {};
+  return expect_stored(std::move(content), uri);
+}
+
+bool Warehouse::exists(const std::string& uri) const {
+  auto first_byte = store_->get(key_of(uri), 0, 1);
+  if (!first_byte && first_byte.error().is_lost) return false;
+  return !expect_stored(std::move(first_byte), uri).empty();
+}
+
+void Warehouse::write(const std::string& uri, const Bytes& content) const {
+  expect_stored(store_->put(key_of(uri), {&content, 1}), uri);
+}
+
+bool Warehouse::write_new(const std::string& uri, const Bytes& content) const {
+  return expect_stored(store_->put_new(key_of(uri), {&content, 1}), uri);
+}
+
+void Warehouse::remove(const std::string& uri) const {
+  expect_stored(store_->remove(key_of(uri)), uri);
+}
+
+std::vector<std::string> Warehouse::list(const std::string& folder_uri) const {
+  const std::string prefix = key_of(folder_uri + '/');
+  std::vector<std::string> names;
+  for (const objects::ListedObject& each : expect_stored(store_->list(prefix), folder_uri))
+    if (each.key.find('/', prefix.size()) == std::string::npos) names.push_back(file_name_of(each.key));
+  return names;
+}
+
+std::string random_hex(std::size_t bytes) {
+  std::string noise(bytes, '\0');
+  if (::RAND_bytes(reinterpret_cast<unsigned char*>(noise.data()), static_cast<int>(bytes)) != 1)
+    throw Unavailable("the system has no random numbers");
+  return objects::hex_of(noise);
+}
+
+std::int64_t wall_clock_ms() {
+  return std::chrono::system_clock::now().time_since_epoch() / std::chrono::milliseconds(1);
+}
+
+}  // namespace braid::connect::iceberg
