@@ -131,8 +131,14 @@ void apply_resources(Call& call) {
   if (call.has("delete-messages") && !call.has("prune")) fail_usage("--delete-messages requires --prune");
   Manifest manifest;
   for (const std::string& path : call.all("file"))
-    for (const std::string& file : manifest_files(path))
-      manifest.add_file(file, read_input(file, kMaxManifestBytes), references_of(file));
+    for (const std::string& file : manifest_files(path)) {
+      const std::string text = read_input(file, kMaxManifestBytes);
+      // A failed command that was to write the file leaves it so.
+      if (call.has("prune") && text.find_first_not_of(" \t\r\n") == std::string::npos)
+        fail_usage(file +
+                   " is empty, so nothing is pruned; if it is meant to declare nothing, write a comment into it");
+      manifest.add_file(file, text, references_of(file));
+    }
   fail_on_problems(call, manifest.problems);
 
   Target target(call.place());

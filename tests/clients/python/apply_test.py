@@ -7,6 +7,7 @@ import yaml
 from broker import HOST
 from command_case import CommandCase
 
+NOTHING = "# Nothing is declared.\n"
 EVERYTHING = """\
 settings:
   kafka.auto_create_topics: false
@@ -177,7 +178,8 @@ class Apply(CommandCase):
         self.kcat("-P -t orders", input="kept\n")
         self.assertRegex(self.apply(""), "^0 created, 0 updated, 0 deleted")
 
-        self.assertIn("kept topic orders: ", self.apply("", "--prune"))
+        self.assertIn("is empty, so nothing is pruned", self.apply("", "--prune", 2))
+        self.assertIn("kept topic orders: ", self.apply(NOTHING, "--prune"))
         self.assertEqual(self.kcat("-C -e -t orders"), "kept\n")
         left = yaml.safe_load(self.sh("braid export"))
         self.assertEqual(set(left), {"settings", "topics", "vhosts", "queues", "users"})
@@ -185,15 +187,15 @@ class Apply(CommandCase):
         self.assertEqual([user["name"] for user in left["users"]], ["bob", "eve"])
 
         self.sh("braid queue create foreign --vhost plant")
-        self.assertIn("kept vhost plant: the queue plant foreign", self.apply("", "--prune --delete-messages"))
+        self.assertIn("kept vhost plant: the queue plant foreign", self.apply(NOTHING, "--prune --delete-messages"))
         self.assertEqual({name for name in self.topics() if "connect" not in name}, {"007", "foreign"})
         self.sh("braid queue delete foreign --vhost plant")
-        self.assertIn("deleted vhost plant\n", self.apply("", "--prune"))
+        self.assertIn("deleted vhost plant\n", self.apply(NOTHING, "--prune"))
 
     def test_a_topic_that_somebody_has_created_again_is_not_pruned(self):
         self.apply("topics: [{name: reused}]")
         self.sh("braid topic delete reused; braid topic create reused")
-        self.apply("", "--prune --delete-messages")
+        self.apply(NOTHING, "--prune --delete-messages")
         self.assertIn("reused", self.topics())
 
     def test_pruning_does_not_take_away_what_the_files_refer_to(self):
@@ -209,4 +211,4 @@ class Apply(CommandCase):
         self.apply(text)
         self.assertEqual(len(self.topics()), 40)
         self.assertRegex(self.apply(tiered, code=1), r"all.yaml:22: (?s:.*)nothing was applied")
-        self.assertIn(" 40 deleted", self.apply("", "--prune --delete-messages"))
+        self.assertIn(" 40 deleted", self.apply(NOTHING, "--prune --delete-messages"))

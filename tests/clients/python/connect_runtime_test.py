@@ -296,7 +296,7 @@ class Sinks(RuntimeCase):
         self.produce("in", ((str(n), "poison" if n % 4 == 0 else "fine") for n in range(count)))
         long_handlers = lambda: re.findall(r'braid_loop_long_handlers_total{clock="cpu".* [1-9]\d*', self.http("GET", "/metrics")[1])
         before = long_handlers()
-        self.apply(self.target.sink(tasks=2, filter="payload = 'fine' AND offset % 100 = 0 OR payload = 'poison' AND 1 div 0 = 1"))
+        self.apply(self.target.sink(tasks=2, hold_after=0, filter="payload = 'fine' AND offset % 100 = 0 OR payload = 'poison' AND 1 div 0 = 1"))
         self.assertEqual(self.drained("out")["dead_letters"], count // 4)
         self.apply(self.tail(**{"to.topic": "lines", "to.partitions": 8, "batch.count": 5000}))
         self.write(range(count))
