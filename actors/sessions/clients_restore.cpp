@@ -9,6 +9,7 @@
 #include "actors/log/health/node_health.hpp"
 #include "actors/routing/shared_groups.hpp"
 #include "actors/sessions/client_registry.hpp"
+#include "cluster/shards/loans.hpp"
 #include "model/internal_topics.hpp"
 #include "model/portion.hpp"
 #include "model/tenant.hpp"
@@ -16,7 +17,6 @@
 #include "persistence/journal/shard_log.hpp"
 #include "runtime/log.hpp"
 #include "runtime/rounds.hpp"
-#include "cluster/shards/loans.hpp"
 
 namespace braid::mqtt {
 

@@ -22,8 +22,8 @@ TEST_CASE("what the documents name like a setting is one, or a group of them") {
   // The catalog has limits with such names, which nobody can set.
   std::set<std::string> sections{"catalog."};
   // Files; and settings of Kafka's clients and of connectors.
-  std::set<std::string> known{"catalog.db", "catalog.log", "catalog.votes", "security.protocol",
-                              "tls.ca",     "tls.enabled", "tls.verify"};
+  std::set<std::string> known{"catalog.db",  "catalog.log", "catalog.votes", "security.protocol", "tls.ca",
+                              "tls.enabled", "tls.verify",  "catalog.url",   "catalog.warehouse", "catalog.namespace"};
   for (const auto& setting : settings_table()) {
     const std::string name(setting.name);
     sections.insert(name.substr(0, name.find('.')) + '.');
