@@ -165,10 +165,11 @@ class Entrance(Broker):
             return json.load(answer)
 
     def leader(self):
-        return next(self.keepers[each["id"] - 1] for each in self.status()["nodes"] if each["shards"] == "leader")
+        return next((self.keepers[each["id"] - 1] for each in self.status()["nodes"] if each["shards"] == "leader"), None)
 
     def is_whole(self):
-        return self.status()["state"] == "healthy" and "serves every protocol" in self.leader().text()[self.leader().logged:]
+        leader = self.leader()
+        return leader and self.status()["state"] == "healthy" and "serves every protocol" in leader.text()[leader.logged:]
 
     def start(self):
         for node in self.keepers:
@@ -179,7 +180,7 @@ class Entrance(Broker):
     def restart(self, by_force):
         leader = self.leader()
         leader.kill() if by_force else leader.stop()
-        self.wait_until(lambda: self.leader() is not leader)
+        self.wait_until(lambda: self.leader() not in (leader, None))
         leader.start()
         self.wait_until(self.is_whole)
 

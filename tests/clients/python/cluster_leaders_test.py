@@ -67,7 +67,7 @@ class Leaders(SpreadCase):
         restarted = nodes[2]
         self.assertEqual(restarted.stop(), 0)
         self.start(restarted)
-        self.spread(*nodes)
+        eventually(lambda: restarted.figure_of_shards("led") >= 42 - PARTITIONS)
         eventually(lambda: self.leaders(nodes[0], topic) == placed, lambda: (self.leaders(nodes[0], topic), placed))
         nodes[1].braid("cluster", "rebalance")
         self.assertEqual({each["preferred_leader"] for each in nodes[0].braid("shard", "list")["shards"]}, {None})

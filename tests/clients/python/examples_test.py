@@ -56,7 +56,8 @@ class Loaded(ExtensionCase):
 
     def start_limited(self, *settings):
         """Nothing is refilled while a test runs."""
-        self.start_with(["rate_limit"], *(f"extensions.rate_limit.{each}" for each in ("rate=1", "per=24h", "burst=3", *settings)))
+        self.start_with(["rate_limit"], "mqtt.session_ownership=off",  # Two users share a client id.
+                        *(f"extensions.rate_limit.{each}" for each in ("rate=1", "per=24h", "burst=3", *settings)))
         self.topic("sensors")
 
     def test_rate_limit_holds_a_device_however_it_connects(self):

@@ -22,8 +22,8 @@ TEST_CASE("what the documents name like a setting is one, or a group of them") {
   // The catalog has limits with such names, which nobody can set.
   std::set<std::string> sections{"catalog."};
   // Files; and settings of Kafka's clients and of connectors.
-  std::set<std::string> known{"catalog.db",  "catalog.log", "catalog.votes", "security.protocol", "tls.ca",
-                              "tls.enabled", "tls.verify",  "catalog.url",   "catalog.warehouse", "catalog.namespace"};
+  std::set<std::string> known{"catalog.db", "catalog.log", "catalog.votes", "security.protocol",
+                              "tls.ca",     "tls.enabled", "tls.verify"};
   for (const auto& setting : settings_table()) {
     const std::string name(setting.name);
     sections.insert(name.substr(0, name.find('.')) + '.');
@@ -44,6 +44,7 @@ TEST_CASE("what the documents name like a setting is one, or a group of them") {
       if (!sections.contains(name.substr(0, name.find('.') + 1))) continue;
       if (name.ends_with('.') || name.ends_with("pp") || name.ends_with(".py")) continue;
       if (leaf == "kafka.md" && name.starts_with("log.")) continue;  // Kafka's own
+      if (leaf == "connectors.md" && name.starts_with("catalog.")) continue;  // These are options of Iceberg tables.
       ++named;
       if (!known.contains(name)) FAIL_CHECK(at->path().string() << " names " << name);
     }
