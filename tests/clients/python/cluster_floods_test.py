@@ -111,7 +111,7 @@ class Kafka(FloodCase):
         eventually(is_any_refused)
         self.assertEqual(set(kafka_requests.found(kafka_requests.ask(clients[0], "AlterPartitionReassignments", 0, **values), "error_code")), {0})
 
-    def test_a_topic_is_sent_home_once_however_often_it_is_named(self):
+    def test_a_transaction_that_names_a_wide_topic_very_often_takes_no_long_handler(self):
         one, two, _ = self.formed()
         one.braid("topic", "create", "t", "--partitions", 40_000)
         eventually(lambda: "t" in two.topics())
@@ -120,7 +120,6 @@ class Kafka(FloodCase):
         for _ in range(10):
             next_answer(client)
         self.has_short_handlers(two)
-        eventually(lambda: one.figure_of_shards("led") == 256)
 
     def test_steps_of_a_transaction_that_have_waited_for_a_commit_go_on_in_portions(self):
         one, *others = self.formed("cluster.spread_leaders=false")

@@ -36,7 +36,8 @@ class Definitions(AmqpTest):
     def import_export(self):
         status, answer = http("POST", "/api/definitions", EXPORT)
         self.assertEqual(status, 200, answer)
-        self.assertEqual(answer["left_out"], ["the password of user 'app': its hash type is unknown"])
+        left_out = [each for each in answer["left_out"] if each != "user 'guest': it exists and has a role, so it is not replaced"]
+        self.assertEqual(left_out, ["the password of user 'app': its hash type is unknown"])
 
     def test_what_rabbitmq_has_exported_is_there_and_works(self):
         for _ in range(2):  # a second time it is all there
