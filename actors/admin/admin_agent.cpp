@@ -105,7 +105,7 @@ void AdminAgent::measure_logs(std::vector<LogFigures> wanted, std::function<void
           return void(
               loop().after(kMeasureAgainMs, guard([this, logs, then] { measure_logs(std::move(*logs), then); })));
         one_by_one(
-            loans->apart.empty() ? 0 : logs->size() / kPerStep + 1,
+            loans->shards.empty() ? 0 : logs->size() / kPerStep + 1,
             [=, this](std::size_t part, const Then& next) { measure_apart(*loans, *logs, part, next); },
             [logs, then] { then(*logs); });
       });
@@ -115,20 +115,23 @@ void AdminAgent::measure_apart(const cluster::Loans& loans, std::vector<LogFigur
                                const Then& then) {
   std::map<ShardId, std::vector<LogFigures*>> by_shard;
   for (std::size_t i = part * kPerStep; i < std::min(logs.size(), (part + 1) * kPerStep); ++i)
-    if (loans.set_of(logs[i].shard)) by_shard[logs[i].shard].push_back(&logs[i]);
+    if (loans.set_of(logs[i].shard) || (logs[i].asks_leader && services.is_led_elsewhere(logs[i].shard)))
+      by_shard[logs[i].shard].push_back(&logs[i]);
   if (by_shard.empty()) return then();
   const auto left = std::make_shared<std::size_t>(by_shard.size());
   for (const auto& [shard, of_shard] : by_shard) {
     calls::MeasureCommitted request;
     for (const LogFigures* log : of_shard) request.partitions.push_back(log->partition);
-    calls::call(this, services, {shard}, request, kLookingPatience, [asked = of_shard, left, then](const auto& reply) {
-      const bool is_known = reply && reply->logs.size() == asked.size();
-      for (std::size_t i = 0; i < asked.size(); ++i) {
-        const auto [start, end, bytes] = is_known ? reply->logs[i] : calls::CommittedMeasured::Log{};
-        *asked[i] = {asked[i]->shard, asked[i]->partition, start, end, bytes, is_known};
-      }
-      if (--*left == 0) then();
-    });
+    const bool has_replica = !loans.set_of(shard);
+    calls::call(this, services, {shard}, request, looking_patience(has_replica),
+                [=, asked = of_shard](const auto& reply) {
+                  const bool is_known = reply && reply->logs.size() == asked.size();
+                  for (std::size_t i = 0; i < asked.size() && (is_known || !has_replica); ++i) {
+                    const auto [start, end, bytes] = is_known ? reply->logs[i] : calls::CommittedMeasured::Log{};
+                    *asked[i] = {asked[i]->shard, asked[i]->partition, start, end, bytes, is_known};
+                  }
+                  if (--*left == 0) then();
+                });
   }
 }
 

@@ -23,7 +23,9 @@ LeaseHolder::Output LeaseHolder::tick(const Surroundings& around, std::int64_t n
   output.closes_connections = around.has_connections && (!is_joined_ || is_cut_off);
   if (now_ms < next_output_ms_) return output;
   next_output_ms_ = now_ms + kRenewEveryMs;
-  if (is_joined_)
+  if (is_joined_ && gives_up(catalog, now_ms))
+    output.proposal = Leave{*incarnation_};
+  else if (is_joined_)
     output.request = LeaseRequest{*incarnation_, catalog.voters.version, now_ms};
   else if (may_join(around, now_ms))
     output.proposal = Join{catalog.incarnations.current(options_.node), options_.start};
@@ -44,9 +46,18 @@ void LeaseHolder::follow(const Incarnations& incarnations, std::int64_t now_ms) 
   if (is_joined_ || !life || life->start != options_.start) return;
   incarnation_ = current;
   is_joined_ = true;
-  joined_at_ms_ = held_until_ms_ = now_ms;
+  is_giving_up_ = false;
+  joined_at_ms_ = held_until_ms_ = hopeful_at_ms_ = now_ms;
   next_output_ms_ = INT64_MIN;
   newest_grants_.clear();
+}
+
+/// Some voters will never renew it and are too few to fence it, while the others are too few for a lease.
+bool LeaseHolder::gives_up(const CatalogView& catalog, std::int64_t now_ms) {
+  const bool is_reported = !catalog.incarnations.find_unfenced(*incarnation_)->reports.empty();
+  if (!is_reported || !catalog.has_leader || now_ms < held_until_ms_) hopeful_at_ms_ = now_ms;
+  is_giving_up_ |= now_ms - hopeful_at_ms_ >= kGraceAfterOutageMs;
+  return is_giving_up_;
 }
 
 bool LeaseHolder::may_join(const Surroundings& around, std::int64_t now_ms) const {
@@ -58,7 +69,8 @@ bool LeaseHolder::may_join(const Surroundings& around, std::int64_t now_ms) cons
 }
 
 void LeaseHolder::take_grant(NodeId voter, const LeaseRequest& request, const Voters& voters) {
-  if (!is_joined_ || request.incarnation != incarnation_ || request.voters_version != voters.version) return;
+  if (!is_joined_ || is_giving_up_) return;
+  if (request.incarnation != incarnation_ || request.voters_version != voters.version) return;
   const auto [newest, is_first] = newest_grants_.try_emplace(voter, request);
   if (!is_first && request.sent_at_ms > newest->second.sent_at_ms) newest->second = request;
   for (const auto& [any_voter, candidate] : newest_grants_) {

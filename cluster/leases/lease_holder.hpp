@@ -48,12 +48,13 @@ class LeaseHolder {
 
  private:
   void follow(const Incarnations& incarnations, std::int64_t now_ms);
+  bool gives_up(const CatalogView& catalog, std::int64_t now_ms);
   bool may_join(const Surroundings& around, std::int64_t now_ms) const;
 
   const Options options_;
   std::optional<Incarnation> incarnation_;
-  bool is_joined_ = false, has_left_ = false;
-  std::int64_t held_until_ms_;
+  bool is_joined_ = false, has_left_ = false, is_giving_up_ = false;
+  std::int64_t held_until_ms_, hopeful_at_ms_ = 0;
   std::map<NodeId, LeaseRequest> newest_grants_;
   std::int64_t next_output_ms_ = INT64_MIN, joined_at_ms_ = 0, rejoin_at_ms_ = INT64_MIN, back_off_ms_ = 0;
 };

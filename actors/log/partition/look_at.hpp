@@ -1,7 +1,7 @@
 // Braid, Apache-2.0.
 //
-// How the data node looks at a partition without moving it, and without waiting long: in its own replica (Reach::kept),
-// or, if the shard has its own replica set, by a call to its leader.
+// How the data node looks at a partition without moving it, and without waiting long. It calls the leader, so that it
+// sees all that was acknowledged. If no leader answers, it uses its own replica, if it has one (Reach::kept).
 #pragma once
 
 #include "actors/log/calls/partition_calls.hpp"
@@ -9,23 +9,30 @@
 
 namespace braid {
 
-inline constexpr calls::Patience kLookingPatience{.total_ms = 3000, .fails_fast = true};
+inline calls::Patience looking_patience(bool has_replica) {
+  return {.total_ms = has_replica ? 500 : 3000, .fails_fast = true};
+}
 
 /// As PartitionClient::request. A reader that is parked at another node is woken soon, with or without new records.
 template <class Request>
 void look_at(PinnedBase* self, LogServices& services, PartitionId partition, Request request,
              PartitionDone<Request> done) {
   const auto shard = services.find_shard(partition);
-  if (!shard || !services.loans->set_of(*shard))
+  const bool has_replica = !shard || !services.loans->set_of(*shard);
+  if (has_replica && !(shard && services.is_led_elsewhere(*shard)))
     return services.kept_partitions.request(self, partition, std::move(request), std::move(done));
-  if constexpr (std::is_same_v<Request, ReadBatches>)
-    done = [&loop = services.loop, request, done = std::move(done)](BatchesRead read) {
+  const auto answered = [=, &services, done = std::move(done)](PartitionReply<Request> reply) {
+    if (has_replica && reply.error == Errc::not_leader)
+      return services.kept_partitions.request(self, partition, request, done);
+    if constexpr (std::is_same_v<Request, ReadBatches>) {
       constexpr std::int64_t kWakeAfterMs = 250;
-      read.parked = request.park && read.error == Errc::none && read.batches.empty();
-      if (read.parked) loop.after(kWakeAfterMs, [request] { tell_from_outside(request.park, Wake{request.token}); });
-      done(read);
-    };
-  calls::call_partition(self, services, partition, request, kLookingPatience, std::move(done));
+      reply.parked = request.park && reply.error == Errc::none && reply.batches.empty();
+      if (reply.parked)
+        services.loop.after(kWakeAfterMs, [request] { tell_from_outside(request.park, Wake{request.token}); });
+    }
+    done(reply);
+  };
+  calls::call_partition(self, services, partition, request, looking_patience(has_replica), answered);
 }
 
 }  // namespace braid

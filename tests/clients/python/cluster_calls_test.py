@@ -118,6 +118,13 @@ class Features(CallsCase):
         self.assertEqual(self.records(voters[0], topic), ["on"])
         self.assertIn(f"{topic}/state", str(voters[0].get("/api/v1/mqtt/retained")))
 
+    def test_a_page_of_messages_has_what_was_just_acknowledged_by_another_leader(self):
+        nodes = self.formed()
+        topic, device = self.created(nodes, "feed"), Mqtt(nodes[0].ports["mqtt"])
+        for count in range(1, 31):
+            device.publish(f"{topic}/{count}", "x")
+            self.assertEqual(len(nodes[0].get(f"/api/v1/topics/{topic}/messages?from=start")["messages"]), count)
+
     def test_a_malformed_call_closes_the_connection_and_loses_nothing(self):
         nodes = self.seeds()
         for node in nodes:

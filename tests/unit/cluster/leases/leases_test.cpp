@@ -84,6 +84,19 @@ TEST_CASE("grants and reports do not add up across a change of the voters") {
   CHECK(view.incarnations.find_unfenced(kThirdVoter));
 }
 
+TEST_CASE("a node that can get neither a lease nor a fence gives up its incarnation") {
+  LeaseWorld world(4, 3);
+  world.cut(4, 2);
+  world.run(3000);
+  world.heal();
+  CHECK(world.acknowledges(4));
+  world.kill(3);
+  world.run(kSilentForMs);
+  CHECK_FALSE((world.acknowledges(4) || world.is_fenced(4)));
+  CHECK(world.run_until([&] { return world.acknowledges(4); }, 7000));
+  CHECK(world.life_of(4) == 2);
+}
+
 TEST_CASE("a node that stops in order fences itself, so that nobody waits") {
   LeaseWorld world(3, 3);
   const auto changed = world.change(1);
