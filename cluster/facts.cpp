@@ -66,7 +66,6 @@ void add_by_shard(Json::Object& fact, const char* name, const auto& values, cons
 Loans carried_over(const Loans& old, std::uint64_t generation) {
   Loans loans{.generation = generation, .apart = old.apart};
   for (const auto& [shard, _] : old.apart) {
-    loans.vetted = old.vetted;
     loans.shards.resize(shard.value + 1);
     loans.shards.back() = old.of(shard);
     loans.generations[shard] = old.generations.contains(shard) ? old.generations.at(shard) : old.generation;
@@ -151,6 +150,17 @@ void Facts::follow(const CatalogChange& change) {
   }
 }
 
+std::string_view Facts::text_of(const char* key) const {
+  const auto found = texts_.find(key);
+  return found == texts_.end() ? std::string_view() : found->second;
+}
+
+Bytes Facts::note(const char* key, std::string_view text, bool rests_on_data_node) const {
+  std::vector known{known_fact(texts_, key)};
+  if (rests_on_data_node) known.push_back(known_fact(texts_, data_node_key));
+  return encode(AlterDefinitions{{{DefinitionKind::cluster, Bytes::copy(key), Bytes::copy(text)}}, known});
+}
+
 std::optional<DataNode> Facts::data_node() const {
   const auto it = read_fact(texts_, data_node_key);
   if (!it) return std::nullopt;
@@ -227,7 +237,6 @@ Loans Facts::loans() const {
   if (!it) return {generation};
   Loans loans{number_in<std::uint64_t>(*it, "generation")};
   loans.changes = number_in<std::uint64_t>(*it, "changes");
-  loans.vetted = PartitionId{number_in<std::uint64_t>(*it, "vetted")};
   const auto nodes = nodes_in<std::vector<NodeId>>(*it, "borrowers");
   for (const Json& epoch : it->items("epochs")) {
     if (loans.shards.size() == nodes.size() || !epoch.get<std::int64_t>()) break;
@@ -237,9 +246,7 @@ Loans Facts::loans() const {
   }
   for (const Json& row : it->items("apart")) {
     if (!loans.of(shard_in(row)).borrower) continue;
-    ReplicaSet& set =
-        loans.apart[shard_in(row)] = {nodes_in(row, "wanted"), followers_in(row), number_in<bool>(row, "recalled")};
-    if (row.find("withheld")) set.withheld_from = PartitionId{number_in<std::uint64_t>(row, "withheld")};
+    loans.apart[shard_in(row)] = {nodes_in(row, "wanted"), followers_in(row), number_in<bool>(row, "recalled")};
   }
   for (const Json& row : it->items("generations"))
     loans.generations[shard_in(row)] = number_in<std::uint64_t>(row, "generation");
@@ -254,13 +261,11 @@ Bytes Facts::note(const Loans& it) const {
   }
   Json::Object fact{{"generation", static_cast<std::int64_t>(it.generation)},
                     {"changes", static_cast<std::int64_t>(it.changes)},
-                    {"vetted", static_cast<std::int64_t>(it.vetted.value)},
                     {"borrowers", std::move(nodes)},
                     {"epochs", std::move(epochs)}};
   add_by_shard(fact, "apart", it.apart, [](const ReplicaSet& set) {
     Json::Object row{{"wanted", fact_of(set.wanted)}};
     if (set.is_recalled) row.emplace_back("recalled", 1);
-    if (set.withheld_from) row.emplace_back("withheld", static_cast<std::int64_t>(set.withheld_from->value));
     return with_followers(std::move(row), set.found);
   });
   add_by_shard(fact, "generations", it.generations, [](std::uint64_t generation) {
@@ -278,7 +283,6 @@ std::vector<Borrower> Facts::borrowers() const {
     if (it.find("room")) all.back().room = std::min(number_in<DiskRoom>(it, "room"), DiskRoom::ample);
     for (const Json& row : it.items("setup")) all.back().setup[row.text("of")] = number_in<std::uint32_t>(row, "is");
     if (it.find("voters")) all.back().followers = followers_in(it);
-    for (const Json& row : it.items("claimed")) all.back().claimed.push_back(shard_in(row));
     for (const Json& row : it.items("remains"))
       all.back().remains[shard_in(row)] = {Term{number_in<std::uint64_t>(row, "term")},
                                            RaftIndex{number_in<std::uint64_t>(row, "index")}};
@@ -300,9 +304,6 @@ Bytes Facts::note(const std::vector<Borrower>& borrowers) const {
       return Json::Object{{"term", static_cast<std::int64_t>(last.term.value)},
                           {"index", static_cast<std::int64_t>(last.index.value)}};
     });
-    Json::Array claimed;
-    for (const ShardId shard : it.claimed) claimed.push_back(Json::Object{{"shard", std::int64_t{shard.value}}});
-    if (!claimed.empty()) fact.emplace_back("claimed", std::move(claimed));
     if (it.room != DiskRoom::ample) fact.emplace_back("room", static_cast<std::int32_t>(it.room));
     Json::Array setup;
     for (const auto& [name, sum] : it.setup) setup.push_back(Json::Object{{"of", name}, {"is", std::int64_t{sum}}});

@@ -96,6 +96,10 @@ class Facts {
   Bytes note(const std::vector<KafkaEndpoints>& brokers) const;
   Bytes note(const std::vector<Borrower>& borrowers) const;
 
+  /// These two serve facts whose owners read and write them themselves. A missing fact is empty.
+  std::string_view text_of(const char* key) const;
+  Bytes note(const char* key, std::string_view text, bool rests_on_data_node) const;
+
  private:
   std::map<std::string, std::string> texts_;
 };

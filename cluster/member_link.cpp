@@ -15,18 +15,14 @@ namespace {
 
 void add_problems_apart(const MemberStatus& status, std::vector<std::string>& all) {
   const auto is_in_reach = [&](NodeId it) { return status.is_in_reach(it); };
-  std::size_t halted = 0, weak = 0, withheld = 0;
+  std::size_t halted = 0, weak = 0;
   for (const auto& [shard, set] : status.loans->apart) {
     const auto well = static_cast<std::size_t>(std::ranges::count_if(set.found.in_sync, is_in_reach));
-    withheld += set.withheld_from.has_value();
     2 * well <= set.found.voters.size() ? ++halted : weak += well < status.wanted_copies();
   }
   if (halted > 0)
     all.push_back(fmt::format("{} shards with their own replica sets have no reachable in-sync majority", halted));
   if (weak > 0) all.push_back(fmt::format("{} shards with their own replica sets are under-replicated", weak));
-  if (withheld > 0)
-    all.push_back(
-        fmt::format("{} shards serve no new partition until they have been copied to the data node", withheld));
   if (status.lacks_apart) all.emplace_back("this node lacks replicas of shards that have their own replica sets");
 }
 
@@ -186,6 +182,17 @@ void MemberLink::lead_to(Loop* home) {
   if (home) return;
   lanes_.clear();
   relays_.clear();
+}
+
+void MemberLink::set_routing(std::shared_ptr<interest::RoutingLink> routing) {
+  const std::lock_guard lock(mutex_);
+  routing_ = std::move(routing);
+  if (visitor_) visitor_([](MemberRequests& member) { member.look_at_routing(); });
+}
+
+std::shared_ptr<interest::RoutingLink> MemberLink::routing() const {
+  const std::lock_guard lock(mutex_);
+  return routing_;
 }
 
 void MemberLink::open_relays(std::vector<Relay> relays) {

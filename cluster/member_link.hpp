@@ -12,9 +12,13 @@
 #include "cluster/catalog_backend.hpp"
 #include "cluster/facts.hpp"
 #include "cluster/replica/options.hpp"
-#include "cluster/shards/claims.hpp"
 #include "cluster/shards/order.hpp"
+#include "cluster/shards/pinned_shards.hpp"
 #include "runtime/loop.hpp"
+
+namespace braid::interest {
+class RoutingLink;
+}
 
 namespace braid::cluster {
 
@@ -66,8 +70,10 @@ class MemberRequests {
   virtual void send(NodeId to, Cargo cargo) = 0;
   /// Closes the connections to a node that has sent something malformed.
   virtual void disconnect(NodeId node, const std::string& sentence) = 0;
-  /// `MemberLink::lanes` or its claims may have changed.
+  /// `MemberLink::lanes` or its pins may have changed.
   virtual void look_at_lanes() = 0;
+  /// `MemberLink::routing` has something new.
+  virtual void look_at_routing() = 0;
   /// The node stops: it gives up its loans, and nothing is to wait for a majority that is not there.
   virtual void hurry() = 0;
   /// Its replicas have stopped. Behind `hurry`, or in a relief, a data node passes the lead on; else nothing.
@@ -176,7 +182,10 @@ class MemberLink final : public CatalogBackend, public std::enable_shared_from_t
 
   /// For the next node of the process.
   std::shared_ptr<MemberLink> successor() const { return std::make_shared<MemberLink>(grow_); }
-  ShardClaims& claims() { return claims_; }
+  PinnedShards& pins() { return pins_; }
+  /// It is set while the node runs, and null before and after. These two may be called from any thread.
+  void set_routing(std::shared_ptr<interest::RoutingLink> routing);
+  std::shared_ptr<interest::RoutingLink> routing() const;
   /// Null while the node is alone. These four from any thread.
   std::shared_ptr<const MemberStatus> status() const;
   /// Waits until there is a member.
@@ -215,7 +224,7 @@ class MemberLink final : public CatalogBackend, public std::enable_shared_from_t
   void answer(std::uint64_t batch, std::vector<ApplyResult> results);
 
   const Grow grow_;
-  ShardClaims claims_;
+  PinnedShards pins_;
   Publish publish_;  ///< the home loop's
   // The member's.
   std::deque<std::function<void()>> unseen_;
@@ -231,6 +240,7 @@ class MemberLink final : public CatalogBackend, public std::enable_shared_from_t
   std::shared_ptr<const MemberStatus> status_;
   std::vector<Lane*> lanes_;
   std::vector<Relay> relays_;
+  std::shared_ptr<interest::RoutingLink> routing_;
   std::optional<LaneOrder> order_;
   std::map<const Lane*, LaneStatus> reports_;
 };

@@ -90,6 +90,8 @@ class Access final : public ConnectionAccess {
  public:
   Access(Caller caller, Services& services);
   using ConnectionAccess::quotas_for;
+  /// For a user inside the broker, which cannot turn to another node: its partitions are reached by calls.
+  void reach_all_leaders() { reaches_all_leaders_ = true; }
 
   OpenTopic open_topic(Verb verb, std::string_view name) {
     return is_unlimited() ? opened(ClientTopics(services_.directory).find(name)) : open_limited(verb, name);
@@ -235,7 +237,7 @@ class Access final : public ConnectionAccess {
     OpenTopic open;
     if (!topic) open.error_ = otherwise;
     open.topic_ = std::move(topic);
-    open.client_ = &services_.led_partitions;
+    open.client_ = reaches_all_leaders_ ? &services_.partitions : &services_.led_partitions;
     return open;
   }
   OpenTopic open_limited(Verb verb, std::string_view name);
@@ -245,6 +247,7 @@ class Access final : public ConnectionAccess {
   bool is_node_leaving() const;
 
   KafkaServices& services_;
+  bool reaches_all_leaders_ = false;
   bool is_owed_notice_ = !is_node_leaving();
   MayDescribeRef topic_filter_;
   std::uint64_t topic_filter_version_ = 0;  ///< of the rights

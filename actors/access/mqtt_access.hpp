@@ -84,8 +84,6 @@ class Access final : public ConnectionAccess {
   /// For a filter of which the client may have any name. Of a shared one it needs all, since what it does not get
   /// nobody gets.
   Subscriber subscribe(std::string_view filter);
-  /// Before one that was granted goes there; see Lending::gather_for.
-  bool gather_for(std::string_view whole_filter) { return services_.lending.gather_for(whole_filter); }
   /// For filters that were granted before, or on another node. What comes of them passes `receive`.
   const std::vector<RouterActor>& subscribe_again() const { return services_.routers; }
   const ClientRegistry& resubscribe() const { return own_registry(); }

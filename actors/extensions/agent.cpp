@@ -99,10 +99,20 @@ void ExtensionAgent::finish(const ext::Done& then, const ext::Status& status) {
 
 void ExtensionAgent::open_access(std::string_view client_id) {
   mqtt_.emplace(caller_.deputy(), services).connect(client_id);
-  kafka_.emplace(caller_.deputy(), services);
+  kafka_.emplace(caller_.deputy(), services).reach_all_leaders();
+}
+
+bool ExtensionAgent::acts_for_hooks_elsewhere() const {
+  return !services.has_residents && !has_stream() && extension.has_message_hooks && !extension.is_built_in &&
+         !services.hosts.empty();
 }
 
 void ExtensionAgent::when_ready(std::function<void()> work) {
+  extension.uses_data_node = true;
+  when_open(std::move(work));
+}
+
+void ExtensionAgent::when_open(std::function<void()> work) {
   services.clients_may_come.when_open([&home = loop(), guarded = guard(std::move(work))] { home.post(guarded); });
 }
 
@@ -139,7 +149,7 @@ std::int32_t ExtensionAgent::count_partitions(std::string_view topic) {
 
 void ExtensionAgent::create_topic(const std::string& topic, std::int32_t partitions, const ext::Done& then) {
   if (!kafka_) return if_ready(then, {});
-  when_ready([=, this] {
+  const auto create = [=, this] {
     if (count_partitions(topic) != 0) return finish(then, {});
     const CatalogActor* catalog = kafka_->create_topic(topic);
     if (!catalog) return finish(then, {Code::denied, fmt::format("no ACL allows creating topic '{}'", topic)});
@@ -152,6 +162,11 @@ void ExtensionAgent::create_topic(const std::string& topic, std::int32_t partiti
     };
     ask(this, *catalog, std::move(request), applied,
         [this, then](const caf::error&) { finish(then, status_from(Errc::shutting_down)); });
+  };
+  // An instance may add its hooks later in the same call.
+  soon([this, create] {
+    if (!extension.has_message_hooks || services.hosts.empty()) return when_ready(create);
+    acts_for_hooks_elsewhere() ? create() : when_open(create);
   });
 }
 

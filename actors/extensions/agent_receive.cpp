@@ -97,10 +97,6 @@ void ExtensionAgent::subscribe_now(std::uint64_t number, const ext::Done& then) 
                   is_valid ? ext::Status{ext::Status::Code::denied, "no ACL allows that subscription"}
                            : ext::Status{ext::Status::Code::invalid, "invalid MQTT filter, or too many subscriptions"});
   }
-  if (!mqtt_->gather_for(mqtt_->whole_filter(it.filter).view())) {
-    subscriptions_.erase(found);
-    return finish(then, status_from(Errc::not_leader));
-  }
   it.whole = mqtt_->whole_filter(it.filter);
   Filter& filter = filters_[it.whole.str()];
   if (filter.subscriptions.empty())

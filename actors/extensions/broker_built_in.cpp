@@ -47,7 +47,7 @@ bool BrokerVerbs::is_clustered() const {
 ext::Lease BrokerVerbs::gather_leaders(ext::Done done) {
   ++it_.extension.leader_leases;
   it_.when_ready([this, done = std::move(done)] {
-    await([this] { return !it_.services.is_replicated() || it_.services.lending.claim_all(); }, Lending::kNotGathered,
+    await([this] { return it_.services.lending.pin_all(); }, Lending::kNotGathered,
           it_.loop().now_ms() + Lending::kAwaitHomecomingMs, done);
   });
   return {this, [extension = it_.extension.shared_from_this()](const void*) { --extension->leader_leases; }};

@@ -27,6 +27,7 @@ class ExtensionInstance::Face final : public AgentFace<ext::Shard> {
   std::size_t index() const override { return it_.place_.index; }
   std::size_t count() const override { return it_.place_.count; }
   void on_request(Extension::Responder::Answer answer) override {
+    owner_->uses_data_node = true;
     auto take = it_.guard([this, answer](const ext::Request& request, Respond& caller) {
       const Respond respond = it_.requests_.open(std::exchange(caller, nullptr));
       const auto soon = [this, respond](const ext::Response& response) { it_.soon([=] { respond(response); }); };
@@ -40,9 +41,11 @@ class ExtensionInstance::Face final : public AgentFace<ext::Shard> {
   }
 
   void before_store(std::function<ext::Verdict(ext::Message&)> hook) override {
+    if (hook) owner_->has_message_hooks = true;
     hooks().add_before_store(*owner_, std::move(hook));
   }
   void before_delivery(std::function<ext::Verdict(ext::Message&)> hook) override {
+    if (hook) owner_->has_message_hooks = true;
     hooks().add_before_delivery(*owner_, std::move(hook));
   }
   void on_event(std::function<void(const ext::Event&)> hook) override { hooks().add_listener(*owner_, hook); }

@@ -4,6 +4,7 @@
 #include <unordered_set>
 
 #include "actors/extensions/connection.hpp"
+#include "actors/extensions/forwarded_sends.hpp"
 #include "actors/extensions/instance.hpp"
 #include "actors/log/client_topics.hpp"
 
@@ -13,11 +14,17 @@ struct NodeExtensions::Home {
   Home(Services& its_services, const ExtensionList& extensions) : services(its_services), hooks(Hooks::of(services)) {
     hooks.set_extensions(extensions);
     services.lending.demand_of_extensions = [this] { return demand_for_leaders(); };
+    serve_forwarded_sends(services, [this](std::string_view name) -> ExtensionAgent* {
+      for (const AgentActor& each : of_loop)
+        if (ExtensionInstance& it = begun(each); it.extension.name == name) return &it;
+      return nullptr;
+    });
   }
 
   Lending::Demand demand_for_leaders() const {
     Lending::Demand demand = Lending::Demand::none;
     for (const auto& each : hooks.extensions()) {
+      if (!each->is_built_in && each->has_message_hooks && each->uses_data_node) return Lending::Demand::all;
       if (!each->is_built_in || each->is_disabled) continue;
       if (each->leader_leases != 0) return Lending::Demand::all;
       const TopicRef state = services.directory.find(state_topic_of(*each));

@@ -37,7 +37,7 @@ using PublishingActor = caf::typed_actor<caf::reacts_to<RoutingDelayed>>;
 /// Names of the messages of a batch that may come only once (actors/log/publish_names.hpp).
 struct OnceNames {
   Bytes names;         ///< eight bytes a record, 0 for none; empty: no record has one
-  bool again = false;  ///< the only record of the batch may have come before
+  bool again = false;  ///< its records may have come before
 
   std::uint64_t of(std::size_t record) const {
     std::uint64_t name = 0;

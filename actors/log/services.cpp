@@ -60,6 +60,10 @@ bool LogServices::serves(ShardId shard) const {
   return !is_replicated() || lane->replica_of(shard).takes_changes();
 }
 
+bool LogServices::serves_at_home() const {
+  return has_residents && (!is_replicated() || (lane->serves() && !lane->options().has_node_ended()));
+}
+
 Errc LogServices::append_shared(Journal& journal, const SharedAppendRequest& request, AppendDone done) const {
   if (is_replicated()) return lane->append_shared(request, std::move(done));
   return journal.append_shared(request, std::move(done));

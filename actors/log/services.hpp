@@ -15,6 +15,7 @@
 #include "actors/core/services.hpp"
 #include "actors/log/health/health_watch.hpp"
 #include "actors/log/interest.hpp"
+#include "actors/log/interest/cluster_interest.hpp"
 #include "actors/log/lending.hpp"
 #include "actors/log/partition/client.hpp"
 #include "actors/log/producer_ids.hpp"
@@ -68,7 +69,8 @@ struct LogServices : LoopServices {
   /// By what they ask of a partition's place; see Reach.
   PartitionClient partitions, home_partitions, led_partitions, kept_partitions;
   Lending lending{*this};
-  InterestTable interest;  ///< kept by the loop's router
+  InterestTable interest;  ///< Of this node's loops. The loop's router keeps it.
+  braid::interest::ClusterInterest cluster_interest{*this};
   /// This loop's: one, and one more for each loop of an earlier start that is no more and had some records.
   std::vector<Journal*> journals;
   std::vector<ShardHome> shard_homes;                 ///< of all shards; without the journals of other loops
@@ -126,6 +128,8 @@ struct LogServices : LoopServices {
   bool has_partitions_of(ShardId shard) const;
   std::uint32_t tenure_of(ShardId shard) const;
   bool serves(ShardId shard) const;
+  /// Whether the node has residents, and this loop has not found their term to be over.
+  bool serves_at_home() const;
   /// These two by the catalog, whoever leads the shard by now.
   bool is_led_elsewhere(ShardId shard) const;
   bool has_borrowed(ShardId shard) const;

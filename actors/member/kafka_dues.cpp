@@ -11,6 +11,8 @@ namespace braid::member {
 namespace {
 
 constexpr std::int64_t kDistrustDiskMs = 30'000;
+/// Longer than a proposal can be on its way.
+constexpr std::int64_t kLendsForMs = 60'000;
 
 void log_sets(const cluster::Loans& before, const cluster::Loans& loans) {
   std::size_t recalled = 0, founded = 0;
@@ -37,6 +39,9 @@ void KafkaDues::follow_facts() {
   known_.served = member_.facts.kafka();
   const auto before = std::exchange(known_.loans, std::make_shared<const cluster::Loans>(member_.facts.loans()));
   log_sets(*before, *known_.loans);
+  // A node that learns of its fence and of the end of the loans together has to know that it was relied on.
+  if (known_.has_loans) lends_until_ms_ = member_.loop.now_ms() + kLendsForMs;
+  known_.has_loans = !known_.loans->borrowers().empty();
   known_.borrowers = member_.facts.borrowers();
   known_.of_loans = followers_of_loans(*known_.loans, known_.borrowers);
   known_.with_copies.clear();
@@ -64,7 +69,6 @@ void KafkaDues::look() {
   if (member_.options.duty != cluster::Duty::data) {  // what these have seen is of another time
     lender_ = {};
     set_watch_ = {};
-    has_adopted_recalls_ = false;
   }
 }
 
@@ -124,47 +128,48 @@ Bytes KafkaDues::owed_for_loans() {
   return command.empty() ? owed_word_as_borrower() : command;
 }
 
-/// Not while a data node begins: it counts on the shards that it has found at home.
-Bytes KafkaDues::owed_loans() {
-  cluster::ShardClaims& claims = member_.options.link->claims();
-  const LeaderEpoch epoch = epoch_of_index(member_.state.applied_index + 1);
-  const cluster::Loans& loans = *known_.loans;
-  cluster::Loans next;
-  claimed_.clear();
-  if (is_noted_for_data() && serves()) {
-    std::set<NodeId> willing;
-    if (known_.served && takes_part_in_loans(member_.in_force))
-      willing = willing_borrowers(known_.borrowers, known_.brokers, *known_.served);
-    if (is_stopping_) willing.erase(own_node());
-    const Situation now = member_.situation();
-    Fitness fitness = lender_.judge(now, willing, loans, member_.loop.now_ms(),
-                                    std::min(Lender::kClientsDialWithinMs, member_.in_force.cluster.spread_after_ms));
-    SetWatch::Seen seen{now, loans, known_.borrowers, fitness.reached, willing, fitness.is_settled};
-    if (member_.options.link->status()->keeps_apart())
-      seen.apart_after_ms = member_.in_force.cluster.spread_replicas_after_ms;
-    fitness.sets = set_watch_.judge(seen, member_.loop.now_ms());
-    adopt_claims(fitness.reached);
-    auto asked = claims.take(loans, fitness.is_settled, member_.loop.now_ms());
-    hold_back_recalls(asked, loans, known_.borrowers, fitness, own_node());
-    next = next_loans(loans, asked, fitness, epoch);
-  } else if (known_.served && known_.served->node == member_.noted->replica.node && !is_noted_for_data()) {
-    const auto asked = claims.take(loans, false, member_.loop.now_ms());
-    claimed_ = asked.gathered;
-    next = with_recalls(loans, asked.recalled, epoch);
-  }
-  return next.changes > loans.changes ? member_.facts.note(next) : Bytes();
+std::set<NodeId> KafkaDues::find_willing() const {
+  if (!known_.served || !takes_part_in_loans(member_.in_force)) return {};
+  std::set<NodeId> willing = willing_borrowers(known_.borrowers, known_.brokers, *known_.served, member_.options.setup);
+  const leases::Incarnations& incarnations = member_.routing.leases().incarnations();
+  std::erase_if(willing, [&](NodeId node) {
+    const auto* life = incarnations.find_unfenced(incarnations.current(node));
+    return !life || life->is_condemned || (is_stopping_ && node == own_node());
+  });
+  return willing;
 }
 
-/// To shards apart: those of other nodes, and once those of the data node before.
-void KafkaDues::adopt_claims(const std::set<NodeId>& reached) {
-  cluster::ShardClaims& claims = member_.options.link->claims();
+void KafkaDues::confirm_pins() {
+  if (member_.options.duty == cluster::Duty::data && !is_lending()) member_.options.link->pins().confirm(*known_.loans);
+}
+
+/// Not while a data node begins: it counts on the shards that it has found at home.
+Bytes KafkaDues::owed_loans() {
+  if (!is_noted_for_data() || !serves()) return {};
+  const cluster::Loans& loans = *known_.loans;
   const std::int64_t now_ms = member_.loop.now_ms();
-  for (const cluster::Borrower& each : known_.borrowers)
-    for (const ShardId shard : each.claimed)
-      if (reached.contains(each.node) && known_.loans->set_of(shard)) claims.claim(shard, now_ms);
-  if (std::exchange(has_adopted_recalls_, true)) return;
-  for (const auto& [shard, set] : known_.loans->apart)
-    if (set.is_recalled || set.withheld_from) claims.claim(shard, now_ms + member_.in_force.cluster.spread_after_ms);
+  const std::set<NodeId> willing = find_willing();
+  const Situation now = member_.situation();
+  Fitness fitness = lender_.judge(now, willing, loans, now_ms,
+                                  std::min(Lender::kClientsDialWithinMs, member_.in_force.cluster.spread_after_ms));
+  SetWatch::Seen seen{now, loans, known_.borrowers, fitness.reached, willing, fitness.is_settled};
+  if (member_.options.link->status()->keeps_apart())
+    seen.apart_after_ms = member_.in_force.cluster.spread_replicas_after_ms;
+  fitness.sets = set_watch_.judge(seen, now_ms);
+
+  cluster::PinnedShards::Wanted wanted = member_.options.link->pins().wanted(loans);
+  hold_back_recalls(wanted, loans, known_.borrowers, fitness, own_node());
+  const auto is_at_home = [&](ShardId shard) { return !loans.of(shard).borrower; };
+  const bool may_lend = fitness.is_settled && std::ranges::any_of(wanted.released, is_at_home);
+  if (may_lend) lends_until_ms_ = now_ms + kLendsForMs;
+  const bool lends_now = may_lend && member_.routing.is_interest_in_force();
+  if (!lends_now) std::erase_if(wanted.released, is_at_home);
+
+  cluster::Loans next = next_loans(loans, wanted, fitness, epoch_of_index(member_.state.applied_index + 1));
+  // Any other change of the loans voids the one that is on its way.
+  if (wanted.awaits_confirmation && is_lending()) next.changes = loans.changes + 1;
+  if (lends_now) lent_at_ = {loans.generation, loans.changes};
+  return next.changes > loans.changes ? member_.facts.note(next) : Bytes();
 }
 
 /// Of a keeper the data node's own shards tell that.
@@ -190,7 +195,6 @@ Bytes KafkaDues::owed_word_as_borrower() const {
     word.lacks_copies = own->without_copy > 0 && member_.noted->in_sync.contains(word.node) && !is_served();
     word.apart = own->apart;
     word.remains = own->remains;
-    word.claimed = claimed_;
   }
   word.setup = member_.options.setup;
   const auto said = std::ranges::find(known_.borrowers, word.node, &cluster::Borrower::node);

@@ -6,6 +6,7 @@
 
 #include "actors/member/lender.hpp"
 #include "actors/member/member.hpp"
+#include "actors/member/routing_part.hpp"
 #include "actors/member/set_watch.hpp"
 
 namespace braid::member {
@@ -21,6 +22,7 @@ class KafkaDues {
     const CatalogState& state;
     const cluster::Facts& facts;
     const std::optional<cluster::DataNode>& noted;
+    const RoutingPart& routing;
     std::function<std::optional<cluster::LaneStatus>()> lanes;
     std::function<Situation()> situation;
   };
@@ -34,6 +36,7 @@ class KafkaDues {
     std::vector<cluster::Borrower> borrowers;
     std::optional<cluster::Followers> of_loans;
     std::set<NodeId> with_copies;
+    bool has_loans = false;
   };
   const Known& known() const { return known_; }
   void follow_facts();
@@ -49,6 +52,10 @@ class KafkaDues {
   /// Whenever the member looks, also while it can propose nothing.
   void look();
 
+  /// Tells the loops which pinned shards are sure to stay at home.
+  void confirm_pins();
+  /// Whether a shard is lent, or may be in a moment.
+  bool lends() const { return known_.has_loans || member_.loop.now_ms() < lends_until_ms_; }
   /// Adds where Kafka's clients find the nodes, and where the shards are.
   void complete(cluster::MemberStatus& status) const;
   /// Adds what the nodes have said.
@@ -61,7 +68,9 @@ class KafkaDues {
   bool is_noted_for_data() const { return member_.noted && member_.noted->replica == member_.status.replica; }
   bool serves() const { return endpoints_ && endpoints_->epoch.value != 0; }
   Bytes owed_loans();
-  void adopt_claims(const std::set<NodeId>& reached);
+  std::set<NodeId> find_willing() const;
+  /// Whether a change of the loans that lends a shard may still be committed.
+  bool is_lending() const { return lent_at_ == std::pair(known_.loans->generation, known_.loans->changes); }
   /// As the catalog says of the data node.
   bool is_served() const;
   bool is_cut_off_from_keepers() const;
@@ -72,8 +81,10 @@ class KafkaDues {
   std::optional<cluster::KafkaEndpoints> endpoints_;
   Lender lender_;
   SetWatch set_watch_;
-  std::vector<ShardId> claimed_;  ///< for its word
-  bool is_stopping_ = false, was_stranded_ = false, has_adopted_recalls_ = false;
+  /// The generation and the changes of the loans to which that was proposed last.
+  std::optional<std::pair<std::uint64_t, std::uint64_t>> lent_at_;
+  std::int64_t lends_until_ms_ = INT64_MIN;
+  bool is_stopping_ = false, was_stranded_ = false;
   std::int64_t disk_trusted_from_ms_ = INT64_MIN;
 };
 

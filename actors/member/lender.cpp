@@ -40,30 +40,23 @@ void move(Loans& loans, std::size_t shard, std::optional<NodeId> to, LeaderEpoch
   if (loans.shards[shard].borrower != to) loans.shards[shard] = {to, epoch};
 }
 
-Loans with_claims_apart(Loans loans, const cluster::ShardClaims::Asked& asked, bool keeps_apart) {
-  for (const ShardId shard : asked.gathered) loans.apart.at(shard).is_recalled = true;
-  for (const ShardId shard : asked.withheld) loans.apart.at(shard).withheld_from = loans.vetted_in(shard);
-  for (const ShardId shard : asked.lapsed) {
-    cluster::ReplicaSet& set = loans.apart.at(shard);
-    if (!std::exchange(set.is_recalled, false))
-      set.withheld_from.reset();
-    else if (keeps_apart && !set.found.voters.empty())
-      set.wanted = set.found.voters;
+Loans with_pins(Loans loans, const cluster::PinnedShards::Wanted& wanted, bool keeps_apart, LeaderEpoch epoch) {
+  for (const ShardId shard : wanted.recalled)
+    loans.set_of(shard) ? void(loans.apart.at(shard).is_recalled = true)
+                        : move(loans, shard.value, std::nullopt, epoch);
+  for (const ShardId shard : wanted.released) {
+    const auto apart = loans.apart.find(shard);
+    if (apart == loans.apart.end() || !std::exchange(apart->second.is_recalled, false)) continue;
+    if (keeps_apart && !apart->second.found.voters.empty()) apart->second.wanted = apart->second.found.voters;
   }
   return loans;
 }
 
 }  // namespace
 
-Loans with_recalls(Loans loans, const std::vector<ShardId>& recalled, LeaderEpoch epoch) {
-  for (const ShardId shard : recalled) move(loans, shard.value, std::nullopt, epoch);
-  loans.changes += !recalled.empty();
-  return loans;
-}
-
-Loans next_loans(const Loans& loans, const cluster::ShardClaims::Asked& asked, const Fitness& fitness,
+Loans next_loans(const Loans& loans, const cluster::PinnedShards::Wanted& wanted, const Fitness& fitness,
                  LeaderEpoch epoch) {
-  Loans next = with_recalls(with_claims_apart(loans, asked, fitness.sets.keeps_apart), asked.recalled, epoch);
+  Loans next = with_pins(loans, wanted, fitness.sets.keeps_apart, epoch);
   next = with_next_sets(std::move(next), fitness.sets, epoch);
   const auto is_just_back = [&](NodeId node) { return fitness.just_back.contains(node); };
   const bool balances =
@@ -75,30 +68,32 @@ Loans next_loans(const Loans& loans, const cluster::ShardClaims::Asked& asked, c
     if (!fitness.may_keep.contains(*borrower) || (may_move && (balances || preferred_for(shard, fitness))))
       move(next, shard, borrower_for(shard, fitness), epoch);
   }
-  for (const ShardId shard : asked.released) move(next, shard.value, borrower_for(shard.value, fitness), epoch);
-  const bool vets = asked.vetted > next.vetted &&
-                    std::ranges::any_of(next.shards, [](const Loan& it) { return it.borrower.has_value(); });
-  if (vets) next.vetted = asked.vetted;
-  if (next != loans || asked.needs_change) next.changes = loans.changes + 1;
+  for (const ShardId shard : wanted.released)
+    if (!loans.of(shard).borrower) move(next, shard.value, borrower_for(shard.value, fitness), epoch);
+  if (next != loans) next.changes = loans.changes + 1;
   return next;
 }
 
-void hold_back_recalls(cluster::ShardClaims::Asked& asked, const Loans& loans,
+void hold_back_recalls(cluster::PinnedShards::Wanted& wanted, const Loans& loans,
                        const std::vector<cluster::Borrower>& borrowers, const Fitness& fitness, NodeId data_node) {
-  const auto held_back = std::erase_if(asked.recalled, [&](ShardId shard) {
+  std::erase_if(wanted.recalled, [&](ShardId shard) {
+    if (loans.set_of(shard)) return false;
     const auto word = std::ranges::find(borrowers, *loans.of(shard).borrower, &cluster::Borrower::node);
     return word != borrowers.end() && word->followers && !word->followers->in_sync.contains(data_node) &&
            fitness.may_keep.contains(word->node);
   });
-  if (held_back > 0) asked.vetted = loans.vetted;  // one of them may have a new topic with subscribers
 }
 
 std::set<NodeId> willing_borrowers(const std::vector<cluster::Borrower>& borrowers,
                                    const std::vector<cluster::KafkaEndpoints>& brokers,
-                                   const cluster::KafkaEndpoints& of_data_node) {
+                                   const cluster::KafkaEndpoints& of_data_node, const cluster::Setup& setup) {
+  const auto extensions_in = [](const cluster::Setup& it) {
+    return it.contains("extensions") ? it.at("extensions") : 0;
+  };
   std::set<NodeId> nodes;
   for (const cluster::Borrower& each : borrowers) {
     const auto ports = std::ranges::find(brokers, each.node, &cluster::KafkaEndpoints::node);
+    if (extensions_in(each.setup) != extensions_in(setup)) continue;
     if (each.is_willing && ports != brokers.end() && ports->has_listeners_of(of_data_node)) nodes.insert(each.node);
   }
   return nodes;

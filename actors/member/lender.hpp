@@ -8,7 +8,7 @@
 
 #include "actors/member/appointment.hpp"
 #include "actors/member/replica_sets.hpp"
-#include "cluster/shards/claims.hpp"
+#include "cluster/shards/pinned_shards.hpp"
 
 namespace braid::member {
 
@@ -24,19 +24,16 @@ struct Fitness {
 };
 
 /// What the loans are to be next; or the same. `epoch` is greater than any that was given out.
-cluster::Loans next_loans(const cluster::Loans& loans, const cluster::ShardClaims::Asked& asked, const Fitness& fitness,
-                          LeaderEpoch epoch);
-/// The same for a node that does not lend: it only sends home what it has claimed.
-cluster::Loans with_recalls(cluster::Loans loans, const std::vector<ShardId>& recalled, LeaderEpoch epoch);
-
+cluster::Loans next_loans(const cluster::Loans& loans, const cluster::PinnedShards::Wanted& wanted,
+                          const Fitness& fitness, LeaderEpoch epoch);
 /// Takes out the recalls of shards that the data node has to catch up with first: they would serve nobody meanwhile.
-void hold_back_recalls(cluster::ShardClaims::Asked& asked, const cluster::Loans& loans,
+void hold_back_recalls(cluster::PinnedShards::Wanted& wanted, const cluster::Loans& loans,
                        const std::vector<cluster::Borrower>& borrowers, const Fitness& fitness, NodeId data_node);
 
-/// Those that say so, and have the ports that Kafka's clients know of the data node.
+/// Those that say so, and have the data node's extensions and the ports that Kafka's clients know of it.
 std::set<NodeId> willing_borrowers(const std::vector<cluster::Borrower>& borrowers,
                                    const std::vector<cluster::KafkaEndpoints>& brokers,
-                                   const cluster::KafkaEndpoints& of_data_node);
+                                   const cluster::KafkaEndpoints& of_data_node, const cluster::Setup& setup);
 
 /// Of all shards that are lent and not apart, as their borrowers have said; nothing if none has.
 std::optional<cluster::Followers> followers_of_loans(const cluster::Loans& loans,

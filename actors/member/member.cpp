@@ -20,6 +20,7 @@
 #include "actors/member/problem_log.hpp"
 #include "actors/member/relief.hpp"
 #include "actors/member/room_watch.hpp"
+#include "actors/member/routing_part.hpp"
 #include "actors/member/setup.hpp"
 #include "actors/member/succession.hpp"
 #include "actors/member/tenure_mark.hpp"
@@ -49,7 +50,10 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
     options_.place.network = &network_;
     options_.place.watch = [this](const cluster::ReplicaStatus& status) { watch(status); };
     options_.place.receive = [this](NodeId from, cluster::Cargo cargo) {
-      std::visit([&](auto& each) { options_.link->deliver(from, std::move(each)); }, cargo);
+      if (auto* parcel = std::get_if<cluster::Parcel>(&cargo)) return options_.link->deliver(from, std::move(*parcel));
+      if (auto* bundle = std::get_if<cluster::Bundle>(&cargo)) return options_.link->deliver(from, std::move(*bundle));
+      const auto note = decode_note(std::get<cluster::MemberNote>(cargo));
+      note ? hear_note(from, *note) : replica_->disconnect(from, "it sent a note that cannot be read");
     };
     options_.place.data_node = [this] { return data_node_with_lease(); };
     replica_ = std::make_shared<cluster::CatalogReplica>(loop(), options_.place);
@@ -100,6 +104,7 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
     rooms_.follow(dues_.known().borrowers);
     has_authority_ = facts_.authority().has_value();
     errands_.follow_facts();
+    routing_.follow_facts();
     if (before && noted_ && before->replica != noted_->replica)
       absences_.note_deposed(before->replica.node, loop().now_ms());
     if (options_.duty == Duty::catalog && before && before->replica == status_.replica && !is_noted_for_data()) {
@@ -175,6 +180,32 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
     next_telling_ = after(kTellProblemsMs, [this] { tell_problems(); });
   }
 
+  // -- leases and interest --------------------------------------------------------------------------------------------
+
+  void send_note(NodeId to, Note note) {
+    if (to != options_.place.node) return replica_->send(to, encode_note(note));
+    loop().post(guard([this, to, note = std::move(note)] { hear_note(to, note); }));
+  }
+
+  void hear_note(NodeId from, const Note& note) {
+    if (routing_.hear(from, note)) look_at_routing();
+  }
+
+  /// A storm of subscriptions calls this often, so it does not start a whole round.
+  void look_at_routing() override {
+    if (std::exchange(looks_at_routing_soon_, true)) return;
+    loop().post(guard([this] {
+      looks_at_routing_soon_ = false;
+      run_routing();
+    }));
+  }
+
+  void run_routing() {
+    if (!replica_) return;
+    routing_.look({left_ ? nullptr : options_.link->routing(), noted_ ? data_node() : std::nullopt,
+                   absences_.stalled().contains(options_.place.node), dues_.lends()});
+  }
+
   // -- what the node owes the catalog ---------------------------------------------------------------------------------
 
   std::optional<NodeId> data_node() const { return noted_ ? noted_->replica.node : status_.founder; }
@@ -247,6 +278,7 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
     cluster::LaneOrder order = order_for(situation(), *dues_.known().loans, is_confirmed_);
     order.suspects = former_lanes_.damaged;
     order.unpatched = former_lanes_.being_patched;
+    order.is_fenced = options_.duty == Duty::data && routing_.has_lost_subscribers();
     order.copy_bytes_per_second = in_force_.cluster.copy_bytes_per_second;
     options_.link->order_lanes(order);
   }
@@ -285,6 +317,8 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
     if (std::exchange(looks_soon_, true)) return;
     loop().post(guard([this] {
       looks_soon_ = false;
+      run_routing();
+      dues_.confirm_pins();
       look_at_term();
       look();
     }));
@@ -403,6 +437,10 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
           std::vector(commands.size(),
                       refused_command(Errc::timed_out, status_.leader ? "the shards have no majority: ask another node"
                                                                       : "the cluster has no majority")));
+    answer = guard([this, applied = std::move(answer)](std::vector<ApplyResult> results) {
+      options_.ended ? routing_.changes().answer_when_applied(std::move(results), applied)
+                     : applied(std::move(results));
+    });
     if (options_.duty != Duty::data) return replica_->apply(std::move(commands), std::move(answer));
     const auto is_deposed = [this] { return dues_.was_stranded() || (noted_ && !is_noted_for_data() && !left_); };
     apply_unless_deposed(*replica_, is_deposed, std::move(commands), std::move(answer));
@@ -437,6 +475,7 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
   void hurry() override {
     options_.ended = nullptr;
     dues_.note_stopping();
+    routing_.changes().give_up();
     if (!status_.leader) return replica_->close([] {});
     give_up_loans();
     next_round_ = after(kRoundMs, [this] { hurry(); });
@@ -472,7 +511,9 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
   /// A node that stops names its successors, for the shards and then for the catalog, so that nobody has to miss it
   /// first.
   void make_way(int rounds) {
-    if (rounds == 0 || (!propose_successor() && !replica_->make_way(absences_.stalled()))) {
+    run_routing();
+    const bool is_leaving = status_.leader && routing_.leases().is_awaited();
+    if (rounds == 0 || (!propose_successor() && !is_leaving && !replica_->make_way(absences_.stalled()))) {
       next_round_.cancel();
       return replica_->close(guard([this] { quit(); }));
     }
@@ -510,9 +551,12 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
   LoopWatch loop_watch_;
   ProblemLog problems_;
   std::function<void()> left_;
+  bool looks_at_routing_soon_ = false;
+  RoutingPart routing_{{loop(), options_.place.node, status_, facts_, std::bind_front(&Member::send_note, this),
+                        [this](Bytes command) { replica_->propose(std::move(command), [](const ApplyResult&) {}); }}};
   Timer next_round_, next_refresh_, next_telling_;
   Errands errands_{*this, options_, replica_, status_, state_, facts_, relief_, [this] { return own_status(); }};
-  KafkaDues dues_{KafkaDues::Sources{loop(), options_, in_force_, status_, state_, facts_, noted_,
+  KafkaDues dues_{KafkaDues::Sources{loop(), options_, in_force_, status_, state_, facts_, noted_, routing_,
                                      [this] { return lanes(); }, [this] { return situation(); }}};
 };
 

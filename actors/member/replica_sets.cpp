@@ -87,8 +87,7 @@ class SetPlanner {
            set.found.in_sync.contains(now_.data_node);
   }
   void give_back(ShardId shard) {
-    if (const cluster::ReplicaSet set = loans_.apart.extract(shard).mapped(); set.is_recalled || set.withheld_from)
-      loans_.shards[shard.value] = {std::nullopt, epoch_};
+    if (loans_.apart.extract(shard).mapped().is_recalled) loans_.shards[shard.value] = {std::nullopt, epoch_};
   }
 
   // -- replicas -------------------------------------------------------------------------------------------------------

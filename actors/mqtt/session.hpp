@@ -432,8 +432,6 @@ class Session : public ConnectionActor<SessionActor::base>, public ConnectedClie
   std::size_t subscribing_ = 0, unsubscribing_ = 0;  ///< SUBSCRIBEs and UNSUBSCRIBEs that are not in force yet
   std::size_t changing_bytes_ = 0;                   ///< of their lines that wait for the disk or a router
   bool takes_lines_ = false;                         ///< of a SUBSCRIBE or UNSUBSCRIBE with very many
-  bool puts_line_off_ = false;                       ///< it waits for a shard that is kept apart
-  std::uint8_t lines_put_off_ = 0;                   ///< so often; pings may be behind the next SUBSCRIBE
   std::optional<PacketType> postponed_;              ///< the next packet of the buffer, when it waits for these
   std::size_t routing_delayed_ = 0;                  ///< routers that are busy with what the client published
   bool said_goodbye_ = false;                        ///< the client sent DISCONNECT

@@ -2,7 +2,7 @@
 //
 // Subscriptions. Each line of a SUBSCRIBE stands for itself: a filter that is refused does not spoil the others
 // [MQTT-3.8.4-6]. Most lines go to one router, those of shared subscriptions to the router that has the group. The
-// SUBACK goes out when every loop of the node knows of the subscriptions; retained messages follow: those of before,
+// SUBACK goes out when every loop of every node knows of the subscriptions; retained messages follow: those of before,
 // since what is retained from then on comes live.
 //
 // What a client sends takes effect in its order: a PUBLISH waits for the SUBSCRIBE and UNSUBSCRIBE before it, and these
@@ -56,8 +56,7 @@ struct Session::Subscribing {
 };
 
 bool Session::waits(PacketType type) {
-  if (takes_lines_ && (!puts_line_off_ || type == PacketType::subscribe || type == PacketType::unsubscribe))
-    return true;
+  if (takes_lines_) return true;
   switch (type) {
     case PacketType::publish:
       return (subscribing_ + unsubscribing_ != 0 && !(lasting_ && is_stranded_)) || (is_limited_ && is_held_back()) ||
@@ -81,7 +80,7 @@ std::size_t Session::router_of(std::string_view filter) const {
 }
 
 /// Calls `take(request)` for the lines of a packet until it ends the connection; `go_on(rest)` in one of the next turns
-/// when there are more than go into this one, or in a while from a line that is put off. True behind the last.
+/// when there are more than go into this one. True behind the last.
 template <class Request, class Take, class GoOn>
 bool Session::take_lines(const Bytes& kept, std::string_view lines, Take take, GoOn go_on) {
   std::size_t left = kLinesPerTurn;
@@ -89,7 +88,7 @@ bool Session::take_lines(const Bytes& kept, std::string_view lines, Take take, G
     const bool has_room = left-- > 0;
     if (has_room) take(request);
     if (phase_ != Phase::connected) return false;
-    if (has_room && !puts_line_off_) continue;
+    if (has_room) continue;
     takes_lines_ = true;
     const auto at = static_cast<std::size_t>(request.filter.data() - lines.data()) - sizeof(std::uint16_t);
     const Bytes rest = kept.empty() ? Bytes::copy(lines.substr(at)) : kept.slice(at);
@@ -97,11 +96,11 @@ bool Session::take_lines(const Bytes& kept, std::string_view lines, Take take, G
     const auto resume = guard([this, go_on, rest] {
       changing_bytes_ -= rest.size();
       if (phase_ != Phase::connected) return;
-      takes_lines_ = puts_line_off_ = false;
+      takes_lines_ = false;
       go_on(rest);
       put_back_pressure();
     });
-    puts_line_off_ ? void(loop().after(Lending::kGatherAgainMs, resume)) : loop().post(resume);
+    loop().post(resume);
     return false;
   }
   return true;
@@ -146,11 +145,6 @@ void Session::subscribe(const std::shared_ptr<Subscribing>& work, const Bytes& k
     if (!granted) return answer(ReasonCode::not_authorized);
     subscriber = granted;
     const Bytes filter = access_.whole_filter(*meant);
-    if (!is_stranded_ && !access_.gather_for(filter.view())) {
-      puts_line_off_ = lines_put_off_ < Lending::kAwaitHomecomingMs / Lending::kGatherAgainMs;
-      return puts_line_off_ ? void(++lines_put_off_) : answer(ReasonCode::unspecified_error);
-    }
-    if (!kept.empty()) lines_put_off_ = 0;  // short waits do not add up
     if (!lasting_ && !state_.filters.contains(filter.view())) {
       if (state_.filters.size() >= settings.max_subscriptions || !state_.filters.has_room_for(filter.view()))
         return answer(ReasonCode::quota_exceeded);

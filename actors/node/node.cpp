@@ -21,6 +21,7 @@
 #include "actors/groups/coordinator.hpp"
 #include "actors/kafka/session.hpp"
 #include "actors/log/calls/partition_server.hpp"
+#include "actors/log/delivery/route_server.hpp"
 #include "actors/log/disk_watch.hpp"
 #include "actors/log/health/accepted_damage.hpp"
 #include "actors/log/health/health_watch.hpp"
@@ -108,6 +109,7 @@ Outcome<std::string> Node::open(NodeCertificates certificates) {
   const auto telemetry = std::make_shared<ClientTelemetry>();
   const auto backups = std::make_shared<Backups>(settings_.storage.path, loops_);
   const auto lasting_sessions = std::make_shared<LastingSessions>();
+  const auto routing = std::make_shared<interest::RoutingLink>(loops_.size());
   const auto connect_counts = std::make_shared<mqtt::ConnectCounts>();
   for (auto* loop : loops_) {
     const LoopView& view = views_.emplace_back(LoopView{settings_});
@@ -118,6 +120,7 @@ Outcome<std::string> Node::open(NodeCertificates certificates) {
     if (start_.duty == cluster::Duty::catalog) services_.back()->data_elsewhere.emplace();
     services_.back()->member = start_.link;
     services_.back()->lending.open(start_.link);
+    services_.back()->cluster_interest.open(routing);
     services_.back()->read_barrier.emplace(*loop, *start_.link);
     services_.back()->quota_buckets = quota_buckets;
     services_.back()->telemetry = telemetry;
@@ -146,8 +149,14 @@ Outcome<std::string> Node::open(NodeCertificates certificates) {
   open_admin_ports();
   open_traces();
   spawn_actors();
+  if (has_journals()) loops_.front()->post([link = start_.link, routing] { link->set_routing(routing); });
   start_.contents = {};
   return ok;
+}
+
+void Node::give_up_store(std::function<void()> closed) {
+  for (const RouterActor& router : services_.front()->routers) tell_from_outside(router, AnnounceFirstLevels{});
+  growing_.lock()->give_way(std::move(closed));
 }
 
 bool Node::promote(CatalogContents contents, const RunOn& run_on, const RunAlone& run_alone) {
@@ -349,6 +358,7 @@ void Node::spawn_hosts() {
     guard_against_failure("the partition host", hosts.back());
     for (const caf::actor& part : calls::spawn_partition_server(*services))
       guard_against_failure("the server of calls to partitions", part);
+    guard_against_failure("the server of routed batches", delivery::spawn_route_server(*services));
   }
   for (auto& services : services_) services->hosts = hosts;
 }
@@ -371,6 +381,7 @@ void Node::spawn_residents() {
     if (const TopicRef each_state_shard = services->directory.find(kQueuesTopic))
       services->state_shards = static_cast<std::uint32_t>(each_state_shard->partitions.size());
     services->lending.begin();
+    if (growing_.expired()) services->cluster_interest.begin(interest::ClusterInterest::Mode::filters);
   }
   for (std::size_t i = 0; i < loops_.size(); ++i) {
     mqtt_extensions_[i]->serving_since = loops_[i]->wall_clock();

@@ -86,7 +86,7 @@ class Node {
   void stop(std::function<void(bool in_time)> done);
 
   /// On loop 0, once, for a node alone: from now on the catalog is behind its link. `closed` when the file is free.
-  void give_up_store(std::function<void()> closed) { growing_.lock()->give_way(std::move(closed)); }
+  void give_up_store(std::function<void()> closed);
 
   /// Called, on any thread, when an actor that the node cannot do without has failed: what it knew is gone, and only a
   /// restart brings it back from the log. The process should end; what was acknowledged is safe.

@@ -74,7 +74,6 @@ void Node::follow(std::size_t loop, const CatalogChange& change) {
     put_in_force(change.settings->shared, settings_, view.settings);
     view.routes.replace(view.settings.routes);
     mqtt_extensions_[loop]->follow_settings();
-    services.lending.follow_settings();
     if (loop == 0) gatehouse_.follow(view.settings.security);
     if (!doors_.empty()) doors_[loop]->follow_settings();
   }

@@ -131,6 +131,7 @@ void Node::stop(std::function<void(bool)> done) {
     has_lost_term_ ? finished() : amqp::drain_topic_bridge(topic_bridge_, finished);
   });
   terminator_->add("close the catalog", kCloseCatalogMs, [this, &home](Terminator::Done finished) {
+    start_.link->set_routing(nullptr);  // It applies no more changes, so nobody is to wait for it.
     const auto agent = spawn_on<AdminAgent>(home, std::vector<Services*>(), *services_.front());
     auto* const self = static_cast<AdminAgent*>(caf::actor_cast<caf::abstract_actor*>(agent));
     self->enter([&] {

@@ -66,7 +66,7 @@ inline constexpr QueueId queue_of_session(std::uint64_t session) {
 
 /// `session` is unique on the node and non-zero. A session's subscriptions lie with one router, on the loop where it
 /// began; those of "$share/..." filters lie with the router that `share_loop` says, whoever the members are. Answered
-/// when messages published anywhere on the node from now on are delivered.
+/// when messages published on any node from now on are delivered.
 struct Subscribe {
   std::uint64_t session = 0;
   std::uint64_t client = 0;  ///< client_number of its client identifier
@@ -148,12 +148,17 @@ struct SubscribersListed {
   std::vector<Match> matches;
   bool more = false;
 };
-using RouterActor = caf::typed_actor<
-    caf::reacts_to<PublishBatch>, caf::replies_to<FindSubscribers>::with<SubscribersFound>,
-    caf::replies_to<ListSubscribers>::with<SubscribersListed>, caf::replies_to<InterestChanged>::with<InterestNoted>,
-    caf::replies_to<Subscribe>::with<Subscribed>, caf::replies_to<Unsubscribe>::with<Unsubscribed>,
-    caf::reacts_to<ForgetSession>, caf::replies_to<Rebind>::with<Rebound>, caf::reacts_to<MemberBusy>,
-    caf::replies_to<Redispatch>::with<Redispatched>, caf::replies_to<RestoreSubscriptions>::with<Subscribed>>;
+/// The node has founded a cluster, whose other nodes have to know of the subscriptions that it has already.
+struct AnnounceFirstLevels {};
+
+using RouterActor =
+    caf::typed_actor<caf::reacts_to<PublishBatch>, caf::replies_to<FindSubscribers>::with<SubscribersFound>,
+                     caf::replies_to<ListSubscribers>::with<SubscribersListed>,
+                     caf::replies_to<InterestChanged>::with<InterestNoted>,
+                     caf::replies_to<Subscribe>::with<Subscribed>, caf::replies_to<Unsubscribe>::with<Unsubscribed>,
+                     caf::reacts_to<ForgetSession>, caf::replies_to<Rebind>::with<Rebound>, caf::reacts_to<MemberBusy>,
+                     caf::replies_to<Redispatch>::with<Redispatched>,
+                     caf::replies_to<RestoreSubscriptions>::with<Subscribed>, caf::reacts_to<AnnounceFirstLevels>>;
 
 /// What No Local compares: the same for all connections and sessions of a client identifier [MQTT-3.8.3-3]. Never 0.
 inline std::uint64_t client_number(std::string_view client_id) {
@@ -214,6 +219,7 @@ BRAID_MESSAGE(braid::SubscribersFound)
 BRAID_MESSAGE(braid::ListSubscribers)
 BRAID_MESSAGE(braid::SubscribersListed)
 BRAID_MESSAGE(braid::RestoreSubscriptions)
+BRAID_MESSAGE(braid::AnnounceFirstLevels)
 BRAID_MESSAGE(braid::MarkRetained)
 BRAID_MESSAGE(braid::RetainedMarked)
 BRAID_MESSAGE(braid::FindRetained)

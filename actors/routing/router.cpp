@@ -19,7 +19,10 @@ Router::behavior_type Router::make_behavior() {
       [this](const PublishBatch& batch) { publish(batch); },
       [this](const FindSubscribers& request) { return find_subscribers(request); },
       [this](const ListSubscribers& request) { return list_subscribers(request); },
-      [this](const InterestChanged& change) { return note_interest(change); },
+      [this](const InterestChanged& change) {
+        services_.interest.note(change);
+        return InterestNoted{};
+      },
       [this](const Subscribe& request) { return subscribe(request); },
       [this](const Unsubscribe& request) {
         return in_order<Unsubscribed>(
@@ -44,6 +47,7 @@ Router::behavior_type Router::make_behavior() {
         return later;
       },
       [this](const RestoreSubscriptions& request) { return restore(request); },
+      [this](const AnnounceFirstLevels&) { announce_first_levels(); },
   };
 }
 

@@ -62,6 +62,7 @@ class Router : public Pinned<RouterActor::base> {
     bool connected = true;
     bool busy = false;
     bool is_relayed = false;
+    bool is_announced = false;  ///< The other nodes are told of its filters.
     std::uint32_t tenant = 0;
     std::uint32_t usual = 0;        ///< deliveries of the last batch
     std::vector<Delivery> pending;  ///< of the batch that is being walked
@@ -222,7 +223,7 @@ class Router : public Pinned<RouterActor::base> {
   void announce(const Subscribe& request, InterestChanged& news);
   /// Adds to the newest changes, which come into force when all loops have the news.
   caf::result<Subscribed> put_when_known(std::shared_ptr<Changes> lot, const InterestChanged& news,
-                                         std::function<Subscribed(std::uint64_t)> change);
+                                         std::function<Subscribed(std::uint64_t)> change, bool awaits_nodes);
   Subscribed put(const Subscribe& request, std::uint64_t as_of);
   /// Runs `change(request)` when all that came before it is in force.
   template <class Reply, class Request, class Change>
@@ -240,8 +241,11 @@ class Router : public Pinned<RouterActor::base> {
   Unsubscribed unsubscribe(std::uint64_t session, const std::vector<Bytes>& filters);
   routing::SubscriptionIndex::Unsubscribed remove(std::string_view filter, std::uint32_t slot);
   Rebound rebind(const Rebind& request);
-  caf::result<InterestNoted> note_interest(const InterestChanged& change);
-  void answer_when_at_home(InterestChanged change, std::shared_ptr<Promise<InterestNoted>> promise);
+  /// Whether the answer has to wait until the other nodes know of the subscriptions.
+  bool awaits_nodes(const Subscribe& request) const;
+  void announce_to_nodes(const Subscriber& subscriber, std::string_view filter, bool is_added);
+  void announce_to_nodes(const InterestChanged& news);
+  void announce_first_levels();
   void tell_interest(const InterestChanged& news, const std::function<void()>& noted);
   /// Nobody, when the session has no subscriptions here.
   std::uint32_t slot_of(std::uint64_t session) const { return slots_.find(high_half(session), low_half(session)); }

@@ -153,6 +153,7 @@ bool Router::next_record(Routing& routing) {
                        (is_name(*record.key) && (!batch.topic || services_.routes.belongs(*record.key, *batch.topic))));
     if (!named && !batch.topic) continue;
     routing.name = batch.once.of(i);
+    if (batch.once.again && being_stored_.contains(routing.name)) continue;
     routing.flags = i < batch.publish_flags.size() ? batch.publish_flags[i] : kForeignFlags;
     const bool within_tenant =
         named ? routing.flags & PublishFlags::key_within_tenant

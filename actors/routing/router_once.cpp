@@ -36,7 +36,9 @@ void Router::end_being_stored(const Storing& storing) {
 
 bool Router::joins_original(const Routing& routing) {
   const OnceNames& once = routing.batch->once;
-  const auto original = once.again && routing.storing ? being_stored_.find(once.of(0)) : being_stored_.end();
+  const bool is_alone = once.names.size() == sizeof(std::uint64_t);
+  const auto original =
+      once.again && is_alone && routing.storing ? being_stored_.find(once.of(0)) : being_stored_.end();
   if (original == being_stored_.end()) return false;
   ++routing.storing->left;
   original->second->resent.push_back(routing.storing);

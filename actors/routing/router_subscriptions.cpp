@@ -3,7 +3,8 @@
 // How subscriptions come into force: first all loops are told of the interest, so that whatever is published from then
 // on reaches this router; then the keeper of retained messages is asked how far it has come; with its answer the
 // subscription is put into the index. What comes meanwhile waits and goes the same way together, so a storm of
-// subscriptions asks once for many.
+// subscriptions asks once for many. In a cluster the answer then waits until all nodes know of the subscription, and
+// nothing else waits for that.
 #include <algorithm>
 #include <iterator>
 
@@ -99,28 +100,35 @@ void Router::announce(const Subscribe& request, InterestChanged& news) {
 caf::result<Subscribed> Router::subscribe(const Subscribe& request) {
   InterestChanged news{loop().index(), true};
   announce(request, news);
-  if (changes_at_once() && news.empty() && !request.wants_retained) return put(request, 0);
+  const bool waits = awaits_nodes(request);
+  if (changes_at_once() && news.empty() && !request.wants_retained && !waits) return put(request, 0);
   const auto lot = newest_changes();
   lot->wants_retained = lot->wants_retained || request.wants_retained;
   if (request.subscriber) lot->sessions.push_back(request.subscriber.id());
-  return put_when_known(lot, news, [this, request](std::uint64_t as_of) { return put(request, as_of); });
+  return put_when_known(
+      lot, news, [this, request](std::uint64_t as_of) { return put(request, as_of); }, waits);
 }
 
 caf::result<Subscribed> Router::restore(const RestoreSubscriptions& request) {
   InterestChanged news{loop().index(), true};
   for (const Subscribe& each : *request.requests) announce(each, news);
-  return put_when_known(newest_changes(), news, [this, request](std::uint64_t) {
-    for (const Subscribe& each : *request.requests) put(each, 0);
-    return Subscribed{};
-  });
+  return put_when_known(
+      newest_changes(), news,
+      [this, request](std::uint64_t) {
+        for (const Subscribe& each : *request.requests) put(each, 0);
+        return Subscribed{};
+      },
+      false);
 }
 
 caf::result<Subscribed> Router::put_when_known(std::shared_ptr<Changes> lot, const InterestChanged& news,
-                                               std::function<Subscribed(std::uint64_t)> change) {
+                                               std::function<Subscribed(std::uint64_t)> change, bool awaits_nodes) {
   const auto promise = std::make_shared<Promise<Subscribed>>(this);
   const auto later = promise->later();
-  lot->changes.push_back(
-      [promise, change = std::move(change)](std::uint64_t as_of) { promise->deliver(change(as_of)); });
+  lot->changes.push_back([this, promise, change = std::move(change), awaits_nodes](std::uint64_t as_of) {
+    if (!awaits_nodes) return promise->deliver(change(as_of));
+    services_.cluster_interest.when_in_force(guard([promise, reply = change(as_of)] { promise->deliver(reply); }));
+  });
   if (!news.empty()) lot->awaited += services_.routers.size();
   tell_interest(news, [this, lot] {
     --lot->awaited;
@@ -147,6 +155,7 @@ Subscribed Router::put(const Subscribe& request, std::uint64_t as_of) {
         put(filter.view(), routing::Posting(slot, options.qos, options.no_local, options.retain_as_published,
                                             options.subscription_identifier));
     if (!replaced) {
+      announce_to_nodes(subscribers_[slot], indexed(filter.view()), true);
       ++subscribers_[slot].subscriptions;
       ++services_.metrics.mqtt_subscriptions;
     }
@@ -185,6 +194,7 @@ Unsubscribed Router::unsubscribe(std::uint64_t session, const std::vector<Bytes>
   for (const auto& filter : filters) {
     const auto change = remove(filter.view(), slot);
     if (change.existed) {
+      announce_to_nodes(subscribers_[slot], indexed(filter.view()), false);
       --subscribers_[slot].subscriptions;
       --services_.metrics.mqtt_subscriptions;
     }
@@ -221,25 +231,9 @@ Rebound Router::rebind(const Rebind& request) {
   return {};
 }
 
-/// A borrower knows of no subscriber, so interest is in force only when its topics are at home.
-caf::result<InterestNoted> Router::note_interest(const InterestChanged& change) {
-  services_.interest.note(change);
-  if (loop().index().value != 0 || services_.lending.claim(change)) return InterestNoted{};
-  const auto promise = std::make_shared<Promise<InterestNoted>>(this);
-  auto later = promise->later();
-  answer_when_at_home(change, promise);
-  return later;
-}
-
-void Router::answer_when_at_home(InterestChanged change, std::shared_ptr<Promise<InterestNoted>> promise) {
-  loop().after(Lending::kAskAgainMs, guard([this, change = std::move(change), promise = std::move(promise)] {
-                 services_.lending.claim(change) ? promise->deliver(InterestNoted{})
-                                                 : answer_when_at_home(change, promise);
-               }));
-}
-
 void Router::tell_interest(const InterestChanged& news, const std::function<void()>& noted) {
   if (news.empty()) return;
+  announce_to_nodes(news);
   for (const auto& router : services_.routers)
     ask(
         this, router, news, [noted](const InterestNoted&) { noted(); }, [noted](const caf::error&) { noted(); });
@@ -255,6 +249,7 @@ std::uint32_t Router::slot_for(const Subscribe& request) {
   subscribers_[slot].tenant = request.tenant;
   subscribers_[slot].actor = request.subscriber;
   subscribers_[slot].connected = request.connected;
+  subscribers_[slot].is_announced = services_.cluster_interest.mode() == interest::ClusterInterest::Mode::filters;
   slots_.insert(high_half(request.session), low_half(request.session), slot);
   return slot;
 }

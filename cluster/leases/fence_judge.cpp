@@ -14,7 +14,7 @@ void FenceJudge::hear(const NoProgress& complaint, std::int64_t now_ms) {
     heard_.insert_or_assign({complaint.from, complaint.with}, Heard{complaint, now_ms});
 }
 
-std::optional<Condemn> FenceJudge::tick(const CatalogView& catalog, std::int64_t now_ms) {
+std::optional<Condemn> FenceJudge::tick(const CatalogView& catalog, std::int64_t now_ms, std::optional<NodeId> needed) {
   const Incarnations& all = catalog.incarnations;
   if (!leads_since_ms_) leads_since_ms_ = now_ms;
   std::erase_if(heard_, [&](const auto& each) {
@@ -32,13 +32,14 @@ std::optional<Condemn> FenceJudge::tick(const CatalogView& catalog, std::int64_t
     return std::pair(each.second.complaint.is_silent, each.second.complaint.lasts_ms);
   });
   const NoProgress& complaint = first->second.complaint;
-  condemned_ = complaint.is_silent ? choose_end(complaint.from, complaint.with) : complaint.with;
+  condemned_ = complaint.is_silent ? choose_end(complaint.from, complaint.with, needed) : complaint.with;
   return Condemn{*condemned_};
 }
 
-/// Never the leader; then the end with more dead links, the one that has not complained, and the higher id.
-Incarnation FenceJudge::choose_end(Incarnation one, Incarnation other) const {
-  const auto rank = [this](Incarnation end) {
+/// Never the leader; then the end with more dead links, the one that is not needed or has not complained, and the
+/// higher id.
+Incarnation FenceJudge::choose_end(Incarnation one, Incarnation other, std::optional<NodeId> needed) const {
+  const auto rank = [&](Incarnation end) {
     std::set<Incarnation> unreached;
     bool has_complained = false;
     for (const auto& [ends, heard] : heard_) {
@@ -46,7 +47,7 @@ Incarnation FenceJudge::choose_end(Incarnation one, Incarnation other) const {
       unreached.insert(ends.first == end ? ends.second : ends.first);
       has_complained |= ends.first == end;
     }
-    return std::tuple(end.node != leader_, unreached.size(), !has_complained, end.node);
+    return std::tuple(end.node != leader_, unreached.size(), end.node != needed, !has_complained, end.node);
   };
   return rank(one) > rank(other) ? one : other;
 }

@@ -20,14 +20,16 @@ class FenceJudge {
 
   void hear(const NoProgress& complaint, std::int64_t now_ms);
   /// It condemns one node at a time, and nobody at the beginning of its term, which may follow an outage.
-  [[nodiscard]] std::optional<Condemn> tick(const CatalogView& catalog, std::int64_t now_ms);
+  /// Of the two ends of a dead link, it spares `needed` if it can.
+  [[nodiscard]] std::optional<Condemn> tick(const CatalogView& catalog, std::int64_t now_ms,
+                                            std::optional<NodeId> needed = {});
 
  private:
   struct Heard {
     NoProgress complaint;
     std::int64_t at_ms = 0;
   };
-  Incarnation choose_end(Incarnation one, Incarnation other) const;
+  Incarnation choose_end(Incarnation one, Incarnation other, std::optional<NodeId> needed) const;
 
   const NodeId leader_;
   std::map<std::pair<Incarnation, Incarnation>, Heard> heard_;

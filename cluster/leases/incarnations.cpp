@@ -16,6 +16,11 @@ void Incarnations::apply(const Command& command, const Voters& voters) {
     if (Life* life = change_unfenced(leave->incarnation)) life->is_fenced = true;
   } else if (const auto* condemn = std::get_if<Condemn>(&command)) {
     if (Life* life = change_unfenced(condemn->incarnation)) life->is_condemned = true;
+  } else if (const auto* withdraw = std::get_if<Withdraw>(&command)) {
+    Life* life = change_unfenced(withdraw->missed);
+    if (!life || life->is_condemned || life->withdrawals != withdraw->withdrawals) return;
+    life->reports.erase(withdraw->voter);
+    ++life->withdrawals;
   } else {
     apply_report(std::get<Report>(command), voters);
   }
@@ -24,6 +29,7 @@ void Incarnations::apply(const Command& command, const Voters& voters) {
 void Incarnations::apply_report(const Report& report, const Voters& voters) {
   Life* life = change_unfenced(report.missed);
   if (!life || current(report.voter.node) != report.voter || report.voters_version != voters.version) return;
+  if (report.withdrawals != life->withdrawals) return;
   life->reports[report.voter.node] = voters.version;
   std::set<NodeId> reporters;
   for (const auto& [voter, version] : life->reports)

@@ -42,16 +42,23 @@ struct Join {
 struct Leave {
   Incarnation incarnation;
 };
-/// The voter will never renew this lease again, and its last renewal has run out.
+/// The voter has stopped renewing this lease, and its last renewal has run out.
 struct Report {
   Incarnation voter, missed;
   std::uint64_t voters_version = 0;
+  std::uint64_t withdrawals = 0;  ///< As in Life.
+};
+/// The voter hears the node again before that is fenced. This also voids all reports that are not committed yet.
+struct Withdraw {
+  NodeId voter;
+  Incarnation missed;
+  std::uint64_t withdrawals = 0;
 };
 /// The voters are to stop renewing this lease.
 struct Condemn {
   Incarnation incarnation;
 };
-using Command = std::variant<Join, Leave, Report, Condemn>;
+using Command = std::variant<Join, Leave, Report, Withdraw, Condemn>;
 
 class Incarnations {
  public:
@@ -60,7 +67,13 @@ class Incarnations {
     bool is_fenced = false, is_condemned = false;
     /// The version of the voters under which each has reported it last.
     std::map<NodeId, std::uint64_t> reports = {};
+    std::uint64_t withdrawals = 0;
+    friend bool operator==(const Life&, const Life&) = default;
   };
+
+  Incarnations() = default;
+  explicit Incarnations(std::map<NodeId, Life> lives) : lives_(std::move(lives)) {}
+  const std::map<NodeId, Life>& lives() const { return lives_; }
 
   /// A command that is out of date changes nothing.
   void apply(const Command& command, const Voters& voters);
@@ -70,6 +83,10 @@ class Incarnations {
   /// Returns null unless it is its node's current incarnation, and not fenced.
   const Life* find_unfenced(Incarnation incarnation) const;
   std::vector<Incarnation> unfenced() const;
+  /// Returns false for an incarnation that is too new to be known here.
+  bool is_over(Incarnation incarnation) const {
+    return incarnation.number <= current(incarnation.node).number && !find_unfenced(incarnation);
+  }
 
  private:
   Life* change_unfenced(Incarnation incarnation);
@@ -83,7 +100,7 @@ struct CatalogView {
   Incarnations incarnations = {};
   Voters voters = {};
   bool has_leader = false;
-  bool are_voters_changing = false;  ///< This node's log has a change of the voters that it has not applied.
+  bool are_voters_changing = false;  ///< The newest voters in this node's Raft log differ from `voters`.
 };
 
 }  // namespace braid::leases

@@ -9,17 +9,23 @@ namespace braid::leases {
 
 class LeaseGrantor {
  public:
-  /// `own` is LeaseHolder::incarnation of this process. Returns the reports to propose; they repeat until committed.
-  [[nodiscard]] std::vector<Report> tick(const CatalogView& catalog, std::optional<Incarnation> own,
-                                         std::int64_t now_ms);
+  /// `own` is LeaseHolder::incarnation of this process. Returns the reports and withdrawals to propose, which repeat
+  /// until they are committed.
+  [[nodiscard]] std::vector<Command> tick(const CatalogView& catalog, std::optional<Incarnation> own,
+                                          std::int64_t now_ms);
   /// Returns whether to send the request back as a grant.
   [[nodiscard]] bool grant(const LeaseRequest& request, const CatalogView& catalog, std::int64_t now_ms);
 
  private:
   struct Watched {
-    std::int64_t granted_at_ms = 0;  ///< Or when it was first seen: an earlier process may have granted until then.
-    bool is_given_up = false;
+    /// The time of its last request, or when it was first seen: an earlier process may have granted until then.
+    std::int64_t heard_at_ms = 0;
+    bool has_asked = false;
+    /// Life::withdrawals as of this process's last report.
+    std::optional<std::uint64_t> reported_at = {};
   };
+  /// Whether a report of this voter counts, or could still be committed.
+  bool has_reported(const Watched& watched, const Incarnations::Life& life) const;
   void follow_outages(bool has_leader, std::int64_t now_ms);
 
   std::optional<Incarnation> own_;

@@ -8,17 +8,22 @@
 namespace braid::leases {
 namespace {
 
-constexpr std::int64_t kShortestBackOffMs = 1000, kLongestBackOffMs = 60'000;
+constexpr std::int64_t kShortestBackOffMs = 1000, kLongestBackOffMs = 16'000;
 /// An incarnation that has lasted this long ends the back-off.
 constexpr std::int64_t kSteadyAfterMs = 300'000;
 
 }  // namespace
 
 LeaseHolder::Output LeaseHolder::tick(const Surroundings& around, std::int64_t now_ms) {
-  if (has_left_) return {};
   const CatalogView& catalog = around.catalog;
   follow(catalog.incarnations, now_ms);
   Output output;
+  if (!around.is_running) {
+    is_joined_ = was_fenced_ = false;
+    next_output_ms_ = INT64_MIN;
+    if (incarnation_ && catalog.incarnations.find_unfenced(*incarnation_)) output.proposal = Leave{*incarnation_};
+    return output;
+  }
   const bool is_cut_off = options_.close_after_ms && now_ms - held_until_ms_ >= *options_.close_after_ms;
   output.closes_connections = around.has_connections && (!is_joined_ || is_cut_off);
   if (now_ms < next_output_ms_) return output;
@@ -38,15 +43,16 @@ void LeaseHolder::follow(const Incarnations& incarnations, std::int64_t now_ms) 
   if (is_joined_ && (!life || current != incarnation_)) {
     assert(now_ms >= held_until_ms_ && "a fenced incarnation holds no lease");
     is_joined_ = false;
+    was_fenced_ = true;
     const bool was_steady = now_ms - joined_at_ms_ >= kSteadyAfterMs;
     back_off_ms_ =
         was_steady ? kShortestBackOffMs : std::clamp(2 * back_off_ms_, kShortestBackOffMs, kLongestBackOffMs);
     rejoin_at_ms_ = now_ms + back_off_ms_;
   }
-  if (is_joined_ || !life || life->start != options_.start) return;
+  if (is_joined_ || !life || life->start != options_.start || current == incarnation_) return;
   incarnation_ = current;
   is_joined_ = true;
-  is_giving_up_ = false;
+  is_giving_up_ = was_fenced_ = false;
   joined_at_ms_ = held_until_ms_ = hopeful_at_ms_ = now_ms;
   next_output_ms_ = INT64_MIN;
   newest_grants_.clear();
@@ -61,9 +67,11 @@ bool LeaseHolder::gives_up(const CatalogView& catalog, std::int64_t now_ms) {
 }
 
 bool LeaseHolder::may_join(const Surroundings& around, std::int64_t now_ms) const {
-  if (around.has_connections || now_ms < rejoin_at_ms_ || !around.catalog.has_leader) return false;
-  // A process that has just started may be the first after an outage, and the voters grant nothing before they join.
-  return !incarnation_ || std::ranges::all_of(around.catalog.incarnations.unfenced(), [&](Incarnation other) {
+  if (around.has_connections || !around.catalog.has_leader) return false;
+  // A node that has just started may be the first after an outage, and the voters grant nothing before they join.
+  if (!was_fenced_ || around.is_needed) return true;
+  if (now_ms < rejoin_at_ms_ || around.is_stalled) return false;
+  return std::ranges::all_of(around.catalog.incarnations.unfenced(), [&](Incarnation other) {
     return other.node == options_.node || around.in_contact.contains(other.node);
   });
 }
@@ -79,12 +87,6 @@ void LeaseHolder::take_grant(NodeId voter, const LeaseRequest& request, const Vo
       if (grant.voters_version == voters.version && grant.sent_at_ms >= candidate.sent_at_ms) granted.insert(each);
     if (voters.is_majority(granted)) held_until_ms_ = std::max(held_until_ms_, candidate.sent_at_ms + kLeaseMs);
   }
-}
-
-std::optional<Command> LeaseHolder::leave() {
-  has_left_ = true;
-  if (!std::exchange(is_joined_, false)) return std::nullopt;
-  return Leave{*incarnation_};
 }
 
 }  // namespace braid::leases

@@ -27,6 +27,10 @@ class LeaseHolder {
     const CatalogView& catalog;
     std::set<NodeId> in_contact;  ///< Messages pass both ways between it and these.
     bool has_connections = false;
+    /// A node that stops or reads its journals gives up its incarnation, so that nobody waits for it.
+    bool is_running = true;
+    bool is_stalled = false;  ///< It does not apply the catalog's changes, so it would be fenced again.
+    bool is_needed = false;   ///< The cluster cannot serve without it, so it rejoins at once.
   };
   struct Output {
     std::optional<LeaseRequest> request = {};
@@ -38,11 +42,10 @@ class LeaseHolder {
 
   [[nodiscard]] Output tick(const Surroundings& around, std::int64_t now_ms);
   void take_grant(NodeId voter, const LeaseRequest& request, const Voters& voters);
-  /// The lease ends at once, and is never renewed.
-  [[nodiscard]] std::optional<Command> leave();
-
   /// Ask at the moment of each acknowledgement: the process may have been paused since it read its table.
-  bool may_acknowledge(std::int64_t now_ms) const { return is_joined_ && now_ms < held_until_ms_; }
+  bool may_acknowledge(std::int64_t now_ms) const { return now_ms < held_until_ms(); }
+  std::int64_t held_until_ms() const { return is_joined_ ? held_until_ms_ : INT64_MIN; }
+  bool is_joined() const { return is_joined_; }
   /// The last one of this process, which may be fenced.
   std::optional<Incarnation> incarnation() const { return incarnation_; }
 
@@ -53,7 +56,7 @@ class LeaseHolder {
 
   const Options options_;
   std::optional<Incarnation> incarnation_;
-  bool is_joined_ = false, has_left_ = false, is_giving_up_ = false;
+  bool is_joined_ = false, was_fenced_ = false, is_giving_up_ = false;
   std::int64_t held_until_ms_, hopeful_at_ms_ = 0;
   std::map<NodeId, LeaseRequest> newest_grants_;
   std::int64_t next_output_ms_ = INT64_MIN, joined_at_ms_ = 0, rejoin_at_ms_ = INT64_MIN, back_off_ms_ = 0;

@@ -10,6 +10,7 @@
 #include "cluster/raft/membership.hpp"
 #include "cluster/replica/spreading.hpp"
 #include "cluster/wire/bundle.hpp"
+#include "cluster/wire/member_note.hpp"
 #include "cluster/wire/parcel.hpp"
 #include "config/topic_settings.hpp"
 #include "persistence/catalog/state.hpp"
@@ -20,8 +21,8 @@ namespace braid::cluster {
 /// Fixed at the first start, whatever the number of loops is then: enough to keep many cores and nodes busy.
 inline constexpr std::uint32_t default_shards = 256;
 
-/// What travels on the replica's connections and is not its own: the shards', and the relays'.
-using Cargo = std::variant<Parcel, Bundle>;
+/// What travels on the replica's connections and is not its own: the shards', the relays', and the members'.
+using Cargo = std::variant<Parcel, Bundle, MemberNote>;
 
 enum class Phase {
   starting,  ///< reads its files; also after its disk has failed
@@ -42,8 +43,9 @@ struct ReplicaStatus {
   Roster roster{};
   CatalogState catalog{};  ///< as the directories have it
   PeerIndexes peers{};
-  std::optional<NodeId> founder{};  ///< of the shards: who wrote the charter, if it may keep them
-  std::string missing_files{};      ///< a sentence: somebody has removed them, and the next start would miss them
+  std::optional<NodeId> founder{};   ///< of the shards: who wrote the charter, if it may keep them
+  std::string missing_files{};       ///< a sentence: somebody has removed them, and the next start would miss them
+  bool are_voters_changing = false;  ///< Its log has a change of the voters that `members` does not have yet.
 
   /// This node too.
   bool is_in_reach(NodeId node) const { return node == replica.node || peers.contains(node); }

@@ -177,6 +177,8 @@ void Presence::hear_peer(const NodeCard& peer, Frame frame) {
   }
   if (auto* bundle = std::get_if<Bundle>(&frame.body))
     return context_.options.receive(peer.replica.node, std::move(*bundle));
+  if (auto* note = std::get_if<MemberNote>(&frame.body))
+    return context_.options.receive(peer.replica.node, std::move(*note));
   host_.hear(peer.replica, std::move(frame.body));
   wake_();
 }
@@ -249,6 +251,7 @@ ReplicaStatus Presence::status() const {
   ReplicaStatus status{Phase::member,          {},       mesh_.problems(),    own_.replica,
                        host_.replica().term(), leader(), committed_members(), host_.roster()};
   status.peers = peers();
+  status.are_voters_changing = host_.replica().log().members().voters != status.members.voters;
   if (own_.charter) {
     const NodeCard& author = own_.charter->founders.front();
     const auto journals = host_.roster().with_role(&Traits::is_journal);

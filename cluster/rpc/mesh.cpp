@@ -16,6 +16,7 @@ constexpr std::size_t max_links = 8 * max_nodes;
 
 Channel channel_for(const FrameBody& body) {
   if (std::holds_alternative<Pulse>(body)) return Channel::control;
+  if (const auto* note = std::get_if<MemberNote>(&body)) return note->is_bulk ? Channel::bulk : Channel::control;
   const auto* message = std::get_if<RaftFrame>(&body);
   return message && !std::holds_alternative<raft::Append>(message->payload) ? Channel::control : Channel::bulk;
 }

@@ -68,6 +68,7 @@ void Lane::follow(const LaneOrder& order) {
   stir();
   if (has_halted()) return;
   if (serves_ && !is_wanted_as_leader()) end("another node is to lead the shards");
+  if (serves_ && order.is_fenced) end("this node was fenced");
   if (is_first) pass_on_loans();
   for (const auto& replica : replicas_) {
     if (is_first) replica->log().replicate(*replica);

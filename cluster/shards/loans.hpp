@@ -1,9 +1,8 @@
 // Braid, Apache-2.0.
 //
-// Who leads which shard. The data node leads all that are *at home*. One whose partitions only Kafka's clients need,
-// who find their leaders themselves, it *lends* to a node that has the shard, itself among them: that node, the
-// *borrower*, leads it and has its partitions. Whoever needs one of them beside the data node's residents claims the
-// shard (claims.hpp), and it comes home.
+// Who leads which shard. The data node leads all that are *at home*. The shards of clients' topics it *lends* to nodes
+// that have them, itself among them: that node, the *borrower*, leads the shard and routes its records. A shard stays
+// at home, or returns, while it is pinned (pinned_shards.hpp).
 #pragma once
 
 #include <algorithm>
@@ -26,11 +25,8 @@ struct Loan {
 
 /// A fact of the catalog.
 struct Loans {
-  std::uint64_t generation = 0;  ///< of the shards; loans of another are void, but for those of shards apart
-  std::uint64_t changes = 0;     ///< so far
-  /// A borrower serves only partitions with lower ids: of those the data node has seen that nobody there waits for
-  /// them.
-  PartitionId vetted{0};
+  std::uint64_t generation = 0;           ///< of the shards; loans of another are void, but for those of shards apart
+  std::uint64_t changes = 0;              ///< so far
   std::vector<Loan> shards{};             ///< by shard; those behind its end are at home
   std::map<ShardId, ReplicaSet> apart{};  ///< each of them is lent
   /// Of shards that were founded anew on their own, or were apart when all others were.
@@ -40,9 +36,6 @@ struct Loans {
   const ReplicaSet* set_of(ShardId shard) const {
     const auto found = apart.find(shard);
     return found == apart.end() ? nullptr : &found->second;
-  }
-  PartitionId vetted_in(ShardId shard) const {
-    return set_of(shard) ? set_of(shard)->withheld_from.value_or(vetted) : vetted;
   }
   Loan of(ShardId shard) const { return shard.value < shards.size() ? shards[shard.value] : Loan{}; }
   /// As Kafka's clients are told it. A data node that begins does not disturb what is lent.
@@ -73,7 +66,6 @@ struct Borrower {
   bool has_copies = false;               ///< of any shard
   SetReports apart{};
   Remains remains{};
-  std::vector<ShardId> claimed{};  ///< of those apart: only the data node recalls these, for as long as anybody says so
   DiskRoom room = DiskRoom::ample;
   Setup setup{};
   /// Though it is noted as in sync. Said only while no data node serves, which would correct that.

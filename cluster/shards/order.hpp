@@ -39,6 +39,7 @@ struct LaneOrder {
   std::set<NodeId> enrolled{};  ///< all nodes of the cluster: who is among them and silent may come back
   std::map<ShardId, Founding> foundings{};
   DiskRooms rooms{};
+  bool is_fenced = false;  ///< The other nodes have forgotten this one's subscribers, so their connections have to end.
 
   Founding founding_of(ShardId shard) const {
     return foundings.contains(shard) ? foundings.at(shard) : Founding{generation, founds};

@@ -35,9 +35,7 @@ struct ReplicaSet {
   std::set<NodeId> wanted{};  ///< all are to vote
   /// As a borrower has said last. No voters: a majority was given up, and the borrower founds the shard anew.
   Followers found{};
-  bool is_recalled = false;  ///< it is claimed, and on its way home
-  /// It stands for `Loans::vetted` once the shard has got a new partition that somebody at the data node waits for.
-  std::optional<PartitionId> withheld_from{};
+  bool is_recalled = false;  ///< it is pinned, and on its way home
 
   /// An operator has removed its majority, unless `is_enrolled(node)` for most voters.
   bool is_given_up(const auto& is_enrolled) const {

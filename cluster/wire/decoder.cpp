@@ -245,6 +245,7 @@ class Unpacker {
     if (const auto* it = frame.body_as_Bundle())
       return Bundle{it->trunk(), it->loop(),    it->is_from_entrance(), it->number(),
                     it->heard(), it->is_over(), it->winds_up(),         list(it->steps(), SIZE_MAX)};
+    if (const auto* it = frame.body_as_MemberNote()) return MemberNote{it->kind(), it->is_bulk(), bytes(it->fields())};
     if (const auto* it = frame.body_as_Parcel()) return unpack(*it);
     if (const auto* it = frame.body_as_Raft()) return RaftFrame{Term{it->term()}, unpack(*it)};
     if (const auto* it = frame.body_as_Pulse())

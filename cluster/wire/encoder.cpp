@@ -279,6 +279,9 @@ class Packer {
     return wire::CreateBundle(out_, it.trunk, it.loop, it.is_from_entrance, it.number, it.heard, it.is_over,
                               tables(it.steps), it.winds_up);
   }
+  Offset<wire::MemberNote> pack(const MemberNote& it) {
+    return wire::CreateMemberNote(out_, it.kind, it.is_bulk, pack(it.fields));
+  }
   Offset<wire::Frame> pack(const Frame& it) {
     const auto with = [&]<class Table>(Offset<Table> body) {
       return wire::CreateFrame(out_, it.writes, wire::BodyTraits<Table>::enum_value, body.Union());

@@ -11,7 +11,8 @@ function(braid_use_cluster_schema target)
   # The greeting carries a checksum of the schema and of the field lists of calls. Comments and spacing do not count.
   set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${schema})
   file(READ ${schema} forms)
-  foreach(name log/calls/append_fields.hpp log/calls/partition_calls.cpp access/coordinator_calls.cpp)
+  foreach(name log/calls/append_fields.hpp log/calls/partition_calls.cpp log/delivery/route_calls.cpp
+               access/coordinator_calls.cpp extensions/forwarded_sends.cpp member/notes.cpp)
     set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/actors/${name})
     file(READ ${CMAKE_SOURCE_DIR}/actors/${name} source)
     string(REGEX MATCHALL "BRAID_(CALL_)?FIELDS\\([^)]*\\)" lists "${source}")

@@ -279,11 +279,7 @@ void tail_names(AdminCall& call) {
   const Subscribe request{
       call.id(), client_number(access->whole_id()),          false, SubscriberActor(AdminActor(&call)), {{whole, {}}},
       true,      tenant_number_of_client(access->whole_id())};
-  const auto subscribe = [&call, &tail, router, request](bool is_gathered) {
-    if (!is_gathered) return call.fail(Errc::not_leader, Lending::kNotGathered);
-    call.inquire<Subscribed>(router, request, [&tail](const Subscribed&) { tail.begin(); });
-  };
-  call.services.lending.await_gathered(std::string(whole.view()), call.guard(subscribe));
+  call.inquire<Subscribed>(router, request, [&tail](const Subscribed&) { tail.begin(); });
 }
 
 // -- publishing -------------------------------------------------------------------------------------------------------

@@ -3,6 +3,7 @@
 // A backup from the broker's side (backups.hpp): it is begun, its blocks are fetched, and it is ended.
 #include "actors/admin/call/call.hpp"
 #include "actors/admin/upkeep/backups.hpp"
+#include "cluster/shards/loans.hpp"
 #include "config/units.hpp"
 #include "config/version.hpp"
 #include "runtime/log.hpp"
@@ -25,18 +26,30 @@ void watch_backup(Loop& loop, const std::shared_ptr<Backups>& backups, const std
   });
 }
 
-void begin_backup(AdminCall& call) {
+/// Only a shard's leader is sure to have all that was acknowledged, so this node has to lead all of them.
+bool leads_all_shards(Services& services) {
+  return services.lending.pin_all() && services.serves_at_home();
+}
+
+void hold_files(AdminCall& call, std::int64_t until_ms) {
   if (!call.services.loans->apart.empty())
     return call.fail(
         409, "kept_apart", "replicas are spread over the nodes, so no node has all the data for a backup",
         "if the voters have capacity for all data, set cluster.spread_replicas to false and wait until they have it");
-  // Of a shard that is lent the data node may lack what was acknowledged last.
-  if (call.services.has_residents && !call.services.lending.claim_all())
-    return void(call.loop().after(Lending::kAskAgainMs, call.guard([&call] { begin_backup(call); })));
+  if (!leads_all_shards(call.services)) {
+    if (!call.services.has_residents || call.loop().now_ms() >= until_ms)
+      return call.fail(503, "unavailable", "this node does not lead all shards, so its backup would be partial",
+                       "try again when `braid cluster status` shows no problem");
+    return void(call.loop().after(Lending::kAskAgainMs, call.guard([&call, until_ms] { hold_files(call, until_ms); })));
+  }
   using Held = Result<std::shared_ptr<const HeldFiles>, std::string>;
   const auto held = std::make_shared<Held>(nullptr);
-  auto answer = call.guard([&call, held, index = call.services.directory.version()] {
+  auto answer = call.guard([&call, held, index = call.services.directory.version(), loans = call.services.loans] {
     if (!*held) return call.fail(503, "unavailable", held->error());
+    if (!leads_all_shards(call.services) || call.services.loans->shards != loans->shards) {
+      end_backup(call.loop(), call.services.backups, (**held)->id);
+      return call.fail(503, "unavailable", "a shard's leader has changed during the start of the backup", "try again");
+    }
     Json::Array files;
     for (const auto& [name, file] : (**held)->files) {
       Json::Object entry{{"name", name}, {"bytes", count_json(file.bytes)}};
@@ -59,6 +72,11 @@ void begin_backup(AdminCall& call) {
                         if (*held) watch_backup(loop, backups, (**held)->id);
                         answer();
                       });
+}
+
+void begin_backup(AdminCall& call) {
+  constexpr std::int64_t kGatherLeadersMs = 30'000;
+  hold_files(call, call.loop().now_ms() + kGatherLeadersMs);
 }
 
 std::shared_ptr<const HeldFiles> find_backup(AdminCall& call) {

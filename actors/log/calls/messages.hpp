@@ -26,12 +26,17 @@ enum class Kind : std::uint8_t {
   share_records = 10,
   end_share_connection = 11,
   delay_messages = 12,
+  route_batches = 13,
+  publish_committed = 14,
+  forward_sends = 15,
 };
-inline constexpr std::size_t kKinds = 13;
+inline constexpr std::size_t kKinds = 16;
 
 struct Target {
   ShardId shard;
   std::optional<PartitionId> partition = {};  ///< The call ends with `unknown_partition` when this is deleted.
+  /// Only for `route_batches`, which goes to this node instead of the leader. The shard then chooses the event loops.
+  std::optional<NodeId> node = {};
 };
 
 struct Patience {

@@ -7,6 +7,7 @@ namespace braid::calls {
 
 BRAID_CALL_BODY(AppendBatch);
 BRAID_CALL_BODY(Appended);
+BRAID_CALL_FIELDS(PublishCommitted, &S::producer, &S::from);
 
 BRAID_FIELDS(EpochEnd, &S::epoch, &S::end);
 BRAID_FIELDS(AbortedTransaction, &S::producer, &S::first, &S::marker);

@@ -30,6 +30,8 @@ struct CommittedMeasured {
 template <>
 struct CallOf<AppendBatch> : CallTraits<Kind::append, Appended> {};
 template <>
+struct CallOf<PublishCommitted> : CallTraits<Kind::publish_committed, Appended> {};
+template <>
 struct CallOf<ReadBatches> : CallTraits<Kind::read, BatchesRead> {};
 template <>
 struct CallOf<AwaitRecords> : CallTraits<Kind::await_records, RecordsAwaited> {};

@@ -93,6 +93,7 @@ class PartitionServer final : public Pinned<WakeTarget::base> {
           static_cast<RecordWatcher*>(caf::actor_cast<caf::abstract_actor*>(watchers_[request.committed_only]));
       watcher->enter([&] { watcher->watch(caller, request, responder); });
     });
+    pass_on<PublishCommitted>();
     pass_on<ReadBatches>();
     pass_on<FindOffset>();
     pass_on<FindEpochEnd>();

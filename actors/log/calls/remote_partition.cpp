@@ -3,6 +3,7 @@
 
 #include "actors/log/calls/append_merging.hpp"
 #include "model/portion.hpp"
+#include "runtime/turn_time.hpp"
 
 namespace braid::calls {
 namespace {
@@ -15,6 +16,8 @@ constexpr std::int64_t kTakeIdAgainMs = 100;
 
 /// A batch with a producer of its own may be given up, because that producer or its coordinator resends it.
 constexpr Patience kRequestPatience{10'000};
+/// The leader reads the batches again for each copy of this call.
+constexpr Patience kPublishPatience{15'000, 3000};
 constexpr Patience kMergedAppendPatience{Patience::kForever};
 /// At its end the parked readers read again, so one that has gone is forgotten.
 constexpr Patience kAwaitPatience{30'000, 5000};
@@ -37,11 +40,11 @@ RemotePartition::behavior_type RemotePartition::make_behavior() {
       [this](const FindEpochEnd& request) { return forward(request); },
       [this](const DescribeProducers& request) { return forward(request); },
       [this](const Rest&) { rest(); },
-      // Only a partition's host and its routers send these, and they have the partition's own handle.
+      [this](const MessagesStored& message) { local_routing_.stored(message); },
+      // Only a partition's host sends these, and it has the partition's own handle.
       [](const DrainPartitions&) { return PartitionsDrained{}; },
       [](const TopicRemoved&) {},
       [](const TopicChanged&) {},
-      [](const MessagesStored&) {},
       [this](const PublishCommitted& request) { return forward(request); },
   };
 }
@@ -62,10 +65,8 @@ caf::result<PartitionReply<Request>> RemotePartition::forward(const Request& req
     --open_requests_;
     promise->deliver(reply);
   };
-  // Only a topic with subscribers needs its transactions published.
-  if constexpr (!std::is_same_v<Request, PublishCommitted>)
-    if (!needs_data_node())
-      return call_partition(this, services_, partition_, request, kRequestPatience, deliver), later;
+  const Patience patience = std::is_same_v<Request, PublishCommitted> ? kPublishPatience : kRequestPatience;
+  if (!needs_data_node()) return call_partition(this, services_, partition_, request, patience, deliver), later;
   services_.home_partitions.request(this, partition_, request, deliver);
   return later;
 }
@@ -84,7 +85,7 @@ caf::result<Appended> RemotePartition::append(const AppendBatch& request) {
   Promise<Appended> promise(this);
   auto later = promise.later();
   const ProducerId producer = header->has_producer() ? header->producer_id : kNoProducer;
-  lines_[producer].waiting.push_back({request, *header, std::move(promise), bytes});
+  lines_[producer].waiting.push_back({request, *header, std::move(promise), bytes, turn_began_us});
   advance(producer);
   return later;
 }
@@ -98,7 +99,13 @@ void RemotePartition::advance(ProducerId producer) {
   if (line.direct > 0) return;
   if (producer == kNoProducer) return append_merged(line);
   line.in_call = 1;
-  call_partition(this, services_, partition_, line.waiting.front().request, kRequestPatience,
+  call_append(producer, line, line.waiting.front().request, kRequestPatience);
+}
+
+void RemotePartition::call_append(ProducerId producer, Line& line, AppendBatch request, Patience patience) {
+  line.routes_here = services_.has_residents;
+  request.routed_at = line.routes_here ? std::optional(NodeId{services_.settings.node_id}) : std::nullopt;
+  call_partition(this, services_, partition_, request, patience,
                  [this, producer](const Appended& appended) { finish_call(producer, appended); });
 }
 
@@ -133,8 +140,7 @@ void RemotePartition::append_merged(Line& line) {
     parts.push_back(&each.request);
   }
   line.in_call = parts.size();
-  call_partition(this, services_, partition_, merge_appends(parts, *next_batch_), kMergedAppendPatience,
-                 [this](const Appended& appended) { finish_call(kNoProducer, appended); });
+  call_append(kNoProducer, line, merge_appends(parts, *next_batch_), kMergedAppendPatience);
 }
 
 void RemotePartition::take_producer_id() {
@@ -162,17 +168,14 @@ void RemotePartition::finish_call(ProducerId producer, const Appended& appended)
   std::int64_t records = 0;
   for (std::size_t i = 0; i < count; ++i, line.waiting.pop_front()) {
     Waiting& waiting = line.waiting.front();
-    const AppendBatch& request = waiting.request;
-    if (appended.error == Errc::none && request.retained.waiter && place)
-      tell_from_outside(
-          services_.batch_retainer,
-          Retain{{place->topic, request.batch, request.publish_flags, request.publisher}, request.retained});
     Appended own = appended;
     if (own.base_offset.value >= 0) own.base_offset.value += records;
-    answer(waiting, own);
     records += waiting.header.last_offset_delta + 1;
     // The leader may have found this message by its name, and not have used the sequence number.
-    continues_sequence &= !request.once.again;
+    continues_sequence &= !waiting.request.once.again;
+    // Subscribers get a transaction from the leader, when it is committed.
+    const bool routes = own.error == Errc::none && line.routes_here && place && !waiting.header.is_transactional();
+    routes ? route_and_answer(place->topic, std::move(waiting), own) : answer(waiting, own);
   }
   if (producer == kNoProducer) {
     const std::int64_t next = next_batch_->base_sequence + records;
@@ -180,6 +183,21 @@ void RemotePartition::finish_call(ProducerId producer, const Appended& appended)
     if (!continues_sequence || next > INT32_MAX / 2) next_batch_.reset();
   }
   advance(producer);
+}
+
+void RemotePartition::route_and_answer(const TopicRef& topic, Waiting waiting, const Appended& appended) {
+  const std::uint64_t token = local_routing_.draw_token();
+  if (!local_routing_.route(token, topic, waiting.request, {waiting.arrived_us})) return answer(waiting, appended);
+  routing_.emplace(token, Routing{std::move(waiting), appended});
+}
+
+void RemotePartition::routed(std::uint64_t token, Errc error) {
+  auto [append, appended] = std::move(routing_.extract(token).mapped());
+  if (error != Errc::none) {
+    appended.error = Errc::unknown_outcome;
+    appended.reason = delivery::kNotStoredForAll;
+  }
+  answer(append, appended);
 }
 
 void RemotePartition::answer(Waiting& waiting, const Appended& appended) {
@@ -249,10 +267,12 @@ void RemotePartition::on_exit() {
   if (all_) {
     for (const auto& [producer, line] : lines_)
       for (const Waiting& waiting : line.waiting) all_->release(shard_, waiting.counted_bytes);
+    for (const auto& [token, each] : routing_) all_->release(shard_, each.append.counted_bytes);
     all_->forget(partition_);
   }
   all_.reset();
   lines_.clear();
+  routing_.clear();
   Pinned::on_exit();
 }
 

@@ -1,7 +1,8 @@
 // Braid, Apache-2.0.
 //
 // A stand-in for a partition that any node may lead. It lives on the loop of its users, has a partition's interface,
-// and turns their requests into calls. They see no change of the leader.
+// and turns their requests into calls. They see no change of the leader. On the data node it also routes what the
+// leader has stored to that node's subscribers, which spares each batch the way back.
 #pragma once
 
 #include <deque>
@@ -9,6 +10,7 @@
 
 #include "actors/log/calls/partition_calls.hpp"
 #include "actors/log/calls/remote_partitions.hpp"
+#include "actors/log/delivery/local_routing.hpp"
 #include "actors/log/partition/parked_readers.hpp"
 
 namespace braid::calls {
@@ -30,12 +32,18 @@ class RemotePartition final : public Pinned<PartitionActor::base> {
     BatchHeader header;
     Promise<Appended> promise;
     std::size_t counted_bytes = 0;
+    std::int64_t arrived_us = 0;
   };
   /// The appends of one producer, or all those without one, in their order.
   struct Line {
     std::deque<Waiting> waiting;
-    std::size_t in_call = 0;  ///< So many from the front are in the open call.
-    std::size_t direct = 0;   ///< So many have gone straight to the partition, and have no answer yet.
+    std::size_t in_call = 0;   ///< So many from the front are in the open call.
+    std::size_t direct = 0;    ///< So many have gone straight to the partition, and have no answer yet.
+    bool routes_here = false;  ///< The leader leaves this node's subscribers out of the open call.
+  };
+  struct Routing {
+    Waiting append;
+    Appended appended;
   };
 
   /// Returns false for a partition that is deleted.
@@ -49,6 +57,9 @@ class RemotePartition final : public Pinned<PartitionActor::base> {
   void append_merged(Line& line);
   void take_producer_id();
   void finish_call(ProducerId producer, const Appended& appended);
+  void call_append(ProducerId producer, Line& line, AppendBatch request, Patience patience);
+  void route_and_answer(const TopicRef& topic, Waiting waiting, const Appended& appended);
+  void routed(std::uint64_t token, Errc error);
   void answer(Waiting& waiting, const Appended& appended);
 
   caf::result<BatchesRead> read(const ReadBatches& request);
@@ -57,7 +68,7 @@ class RemotePartition final : public Pinned<PartitionActor::base> {
 
   void watch_idleness();
   void rest();
-  bool is_idle() const { return lines_.empty() && parked_.empty() && open_requests_ == 0; }
+  bool is_idle() const { return lines_.empty() && routing_.empty() && parked_.empty() && open_requests_ == 0; }
 
   LogServices& services_;
   std::shared_ptr<RemotePartitions> all_;
@@ -67,6 +78,8 @@ class RemotePartition final : public Pinned<PartitionActor::base> {
   std::map<ProducerId, Line> lines_;
   std::optional<BatchProducer> next_batch_;  ///< The producer and the sequence of the next merged append.
   bool is_taking_id_ = false;
+  delivery::LocalRouting local_routing_{*this, services_, std::bind_front(&RemotePartition::routed, this)};
+  std::map<std::uint64_t, Routing> routing_;
 
   std::unordered_map<caf::actor_id, ParkedReader> parked_;
   std::array<std::optional<Offset>, 2> awaited_;  ///< The offset of the open AwaitRecords, by `committed_only`.

@@ -8,8 +8,7 @@ namespace braid::calls {
 
 bool RemotePartitions::needs_data_node(const PartitionPlace& place) const {
   if (!services_.is_replicated() && !encodes_local_calls()) return true;
-  return services_.has_residents && (services_.lending.is_bound(*place.topic) ||
-                                     services_.lending.is_withheld(*place.topic->partition(place.index)));
+  return services_.has_residents && services_.lending.is_bound(*place.topic);
 }
 
 PartitionActor RemotePartitions::open(PartitionId partition) {

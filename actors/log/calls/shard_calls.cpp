@@ -18,7 +18,8 @@ constexpr std::size_t kRetriesPerTick = 500;
 
 /// These calls need credit, and must not overtake each other.
 bool carries_records(Kind kind) {
-  return kind == Kind::append || kind == Kind::append_in_transaction || kind == Kind::delay_messages;
+  return kind == Kind::append || kind == Kind::append_in_transaction || kind == Kind::delay_messages ||
+         kind == Kind::forward_sends;
 }
 
 Errc error_without_answer(Kind kind) {
@@ -97,7 +98,7 @@ void ShardCalls::spend_credit(ShardId shard) {
 
 void ShardCalls::send_attempt(std::uint64_t id, Open& open) {
   const auto& [target, kind, body, patience] = open.request;
-  const Address address = address_of(target.shard);
+  const Address address = target.node ? Address{*target.node} : address_of(target.shard);
   open.sent_to = address;
   set_due(id, open, patience.resend_ms == 0 ? open.until_ms : host_.loop().now_ms() + patience.resend_ms);
   const LeaderEpoch own_epoch = services_.has_residents ? services_.start_epoch : LeaderEpoch{0};
@@ -182,7 +183,8 @@ void ShardCalls::take_call(NodeId from, ShardId shard, const cluster::Call& call
         send(from, {shard, 0, 0, cluster::CallReply{sender, id, error, std::move(body)}});
       });
   Handler& handler = services_.call_handlers[call.kind];
-  if (!handler || address_of(shard) != Address{NodeId{services_.settings.node_id}, call.epoch})
+  const bool is_for_leader = static_cast<Kind>(call.kind) != Kind::route_batches;
+  if (!handler || (is_for_leader && address_of(shard) != Address{NodeId{services_.settings.node_id}, call.epoch}))
     return respond(Errc::not_leader, {});
   if (carries_records(static_cast<Kind>(call.kind))) {
     if (is_fenced(from, call)) return respond(Errc::fenced_leader_epoch, {});

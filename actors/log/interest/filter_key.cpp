@@ -33,6 +33,10 @@ std::uint64_t hash_with_shape(const LevelHashes& levels, Shape shape) {
 
 }  // namespace
 
+std::uint64_t seed_of_cluster(std::string_view cluster_id) {
+  return hash_level(cluster_id, 0);
+}
+
 std::uint64_t hash_first_level(std::optional<std::string_view> level, std::uint64_t seed) {
   return level ? hash_level(*level, ~seed) : scramble(seed) + 1;
 }

@@ -27,13 +27,18 @@ struct Shape {
 struct ShapedHash {
   Shape shape;
   std::uint64_t hash = 0;
+  friend auto operator<=>(const ShapedHash&, const ShapedHash&) = default;  // NOLINT(modernize-use-nullptr)
 };
 
 struct FilterKey {
   ShapedHash exact;   ///< It equals `prefix` for a filter with too many levels.
   ShapedHash prefix;  ///< Of its first literal levels, followed by `#`.
   std::uint64_t first_level = 0;
+  friend auto operator<=>(const FilterKey&, const FilterKey&) = default;  // NOLINT(modernize-use-nullptr)
 };
+
+/// All nodes of a cluster hash alike.
+std::uint64_t seed_of_cluster(std::string_view cluster_id);
 
 /// For a valid filter, without the prefix of a shared subscription.
 FilterKey key_of_filter(std::string_view filter, std::uint64_t seed);

@@ -95,19 +95,20 @@ bool OwnerSet::erase(std::uint64_t hash, OwnerSlot owner) {
   return true;
 }
 
-void OwnerSet::erase_owner(OwnerSlot owner) {
-  root_ = without_owner(root_, owner);
+void OwnerSet::erase_owners(const std::vector<bool>& is_erased) {
+  root_ = without_owners(root_, is_erased);
 }
 
-OwnerSet::NodeRef OwnerSet::without_owner(const NodeRef& node, OwnerSlot owner) const {
+OwnerSet::NodeRef OwnerSet::without_owners(const NodeRef& node, const std::vector<bool>& is_erased) const {
   if (!node) return nullptr;
   NodeRef result = node;
-  if (std::ranges::count(node->entries, owner, &OwnerEntry::owner) > 0) {
-    std::erase_if(make_own(result).entries, [owner](const OwnerEntry& each) { return each.owner == owner; });
+  const auto goes = [&](const OwnerEntry& each) { return is_erased[each.owner]; };
+  if (std::ranges::any_of(node->entries, goes)) {
+    std::erase_if(make_own(result).entries, goes);
     result->entries.shrink_to_fit();
   }
   for (std::size_t i = 0; i < node->children.size(); ++i)
-    if (NodeRef child = without_owner(node->children[i], owner); child != node->children[i])
+    if (NodeRef child = without_owners(node->children[i], is_erased); child != node->children[i])
       make_own(result).children[i] = std::move(child);
   const auto is_there = [](const NodeRef& child) { return child != nullptr; };
   return result->entries.empty() && std::ranges::none_of(result->children, is_there) ? nullptr : result;

@@ -16,10 +16,10 @@ using OwnerSlot = std::uint16_t;
 class OwnerSet {
  public:
   void insert(std::uint64_t hash, OwnerSlot owner);
-  /// Returns false if the pair is not there. One that was inserted 65,535 times stays until `erase_owner`.
+  /// Returns false if the pair is not there. One that was inserted 65,535 times stays until `erase_owners`.
   bool erase(std::uint64_t hash, OwnerSlot owner);
-  /// Reads the whole set.
-  void erase_owner(OwnerSlot owner);
+  /// Reads the whole set. `is_erased` has an element for each owner.
+  void erase_owners(const std::vector<bool>& is_erased);
   void find(std::uint64_t hash, std::vector<OwnerSlot>& appended_to) const;
   /// Reads every node of the tree.
   std::size_t memory_bytes() const;
@@ -34,7 +34,7 @@ class OwnerSet {
   NodeRef& own_leaf(std::uint64_t hash, unsigned& depth);
   const Node* find_leaf(std::uint64_t hash) const;
   void split(Node& leaf, unsigned depth) const;
-  NodeRef without_owner(const NodeRef& node, OwnerSlot owner) const;
+  NodeRef without_owners(const NodeRef& node, const std::vector<bool>& is_erased) const;
 
   NodeRef root_;
   std::uint64_t generation_ = 0;

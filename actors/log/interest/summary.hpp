@@ -1,27 +1,41 @@
 // Braid, Apache-2.0.
 //
-// The durable summary of a shard's interest: nothing, some first levels, or everything.
+// The durable summary of a shard's interest: nothing, the hashes of some first levels, or everything.
 #pragma once
 
+#include <algorithm>
+#include <cstdint>
+#include <map>
 #include <set>
-#include <string>
-#include <string_view>
+
+#include "model/ids.hpp"
 
 namespace braid::interest {
 
-class Summary {
- public:
-  static constexpr std::size_t kMostFirstLevels = 64, kLongestLevelBytes = 255;
+struct Summary {
+  static constexpr std::size_t kMostFirstLevels = 64;
 
-  /// Returns whether it has changed, and has to be committed before the subscription is confirmed.
-  [[nodiscard]] bool widen(std::string_view filter);
-  bool may_match(std::string_view first_level) const;
+  bool is_all = false;
+  std::set<std::uint64_t> first_levels = {};  ///< As in FilterKey.
 
+  bool covers(std::uint64_t first_level) const { return is_all || first_levels.contains(first_level); }
+  bool covers(const Summary& other) const {
+    return is_all || (!other.is_all && std::ranges::includes(first_levels, other.first_levels));
+  }
+  void add(const Summary& other) {
+    is_all |= other.is_all;
+    first_levels.insert(other.first_levels.begin(), other.first_levels.end());
+  }
   friend bool operator==(const Summary&, const Summary&) = default;
+};
 
- private:
-  bool is_all_ = false;
-  std::set<std::string, std::less<>> first_levels_;
+/// A shard without interest is left out.
+using Summaries = std::map<ShardId, Summary>;
+
+/// As the catalog has them.
+struct StoredSummaries {
+  LeaderEpoch epoch{0};  ///< Of the node that has written them. Tables of earlier epochs are out of date.
+  Summaries shards = {};
 };
 
 }  // namespace braid::interest

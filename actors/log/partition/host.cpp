@@ -54,7 +54,7 @@ PartitionHostActor::behavior_type PartitionHostActor::make_behavior() {
   services_.partitions.set_keeper(
       loop(), [this](PartitionId partition, ShardId shard) { return keeps_handle(partition, shard); });
   services_.home_partitions.set_keeper(
-      loop(), [&lending = services_.lending](PartitionId, ShardId shard) { return lending.claim(shard); });
+      loop(), [&lending = services_.lending](PartitionId, ShardId shard) { return lending.pin(shard); });
   serve(services_.partitions, Reach::any);
   serve(services_.home_partitions, Reach::home);
   serve(services_.led_partitions, Reach::led);
@@ -227,6 +227,7 @@ void PartitionHostActor::count_memory_regularly() {
     std::uint64_t bytes = active_.size() * kActorBytes + resting_readers_->memory_bytes();
     for (const auto* journal : services_.journals) bytes += journal->statistics().memory_bytes;
     if (services_.lane) bytes += services_.lane->memory_bytes();
+    if (loop().index().value == 0) bytes += services_.cluster_interest.memory_bytes();
     journal_memory_.set(bytes);
     // On the data node the registry of MQTT clients does this.
     if (!services_.has_residents) services_.publish_names.trim(services_.expiry_clock.now());

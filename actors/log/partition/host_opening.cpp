@@ -36,7 +36,7 @@ void PartitionHostActor::ask_owner(PartitionClient& client, OpenPartition wish) 
       !services_.loans->set_of(shard) && services_.lending.is_bound(*place->topic))
     wish.reach = Reach::home;
   await([this, &client, wish, shard, until_ms = loop().now_ms() + Lending::kAwaitHomecomingMs] {
-    if (wish.reach == Reach::home && !services_.lending.claim(shard)) {
+    if (wish.reach == Reach::home && !services_.lending.pin(shard)) {
       if (loop().now_ms() < until_ms) return false;
       client.opened(wish.partition, {Errc::not_leader, {}});
       return true;
@@ -54,7 +54,7 @@ void PartitionHostActor::ask_owner(PartitionClient& client, OpenPartition wish) 
 bool PartitionHostActor::keeps_handle(PartitionId partition, ShardId shard) {
   if (remote_partitions_->has(partition)) return true;
   const auto place = services_.directory.find_partition(partition);
-  return place && remote_partitions_->needs_data_node(*place) && services_.lending.claim(shard);
+  return place && remote_partitions_->needs_data_node(*place) && services_.lending.pin(shard);
 }
 
 void PartitionHostActor::await(std::function<bool()> is_done) {
@@ -96,9 +96,7 @@ bool PartitionHostActor::try_to_open(const OpeningRef& opening) {
   const bool is_lent = services_.loans->of(shard).borrower.has_value();
   const bool is_as_borrower = reach == Reach::led && is_lent;
   if (!(is_as_borrower ? services_.has_borrowed(shard) : services_.has_residents)) return refuse(Errc::not_leader);
-  const bool is_ready =
-      is_as_borrower ? partition < services_.loans->vetted_in(shard) && services_.lending.may_be_lent(*place->topic)
-                     : !is_lent;
+  const bool is_ready = is_as_borrower ? services_.lending.may_be_lent(*place->topic) : !is_lent;
   if (reach != Reach::kept && !(is_ready && services_.has_partitions_of(shard) && has_read_names(shard)))
     return loop().now_ms() >= opening->until_ms && refuse(Errc::not_leader);
 

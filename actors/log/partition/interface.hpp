@@ -47,6 +47,8 @@ struct AppendBatch {
   PublishingActor source = {};
   StoreReceipt retained = {};  ///< its retained messages are kept when the batch is committed
   OnceNames once = {};
+  /// The sender routes the batch to the subscribers of this node, which is its own, when it has the answer.
+  std::optional<NodeId> routed_at = {};
 };
 /// A record that its batch was refused for, by its place in the batch.
 struct RecordFault {

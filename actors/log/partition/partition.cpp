@@ -6,6 +6,7 @@
 #include "actors/core/inflation.hpp"
 #include "actors/core/spans.hpp"
 #include "actors/log/cold_logs.hpp"
+#include "actors/log/delivery/remote_routing.hpp"
 #include "actors/log/reserved_offsets.hpp"
 #include "cluster/shards/lane.hpp"
 #include "runtime/turn_time.hpp"
@@ -27,11 +28,14 @@ Partition::Partition(caf::actor_config& config, Loop& loop, LogServices& service
       placement_(*topic_->partition(index)),
       epoch_(services.leader_epoch(placement_)),
       tenure_(services.tenure_of(placement_.shard)),
+      is_lent_(services.loans->of(placement_.shard).borrower.has_value()),
       high_watermark_(log_.committed_end(placement_.id)),
       put_off_(services.budget) {
   if (guest_of_)
     for (const ParkedReader& reader : guest_of_->take(placement_.id)) parked_.emplace(reader.target.id(), reader);
 }
+
+Partition::~Partition() = default;
 
 Partition::behavior_type Partition::make_behavior() {
   watch_idleness();
@@ -138,6 +142,10 @@ bool Partition::answer_unless_new(const AppendBatch& request, const BatchHeader&
       if (error == Errc::overloaded) put_off(header);
       return refuse(promise, error, why), true;
     }
+  }
+  if (is_routing_late() && !request.internal) {
+    put_off(header);
+    return refuse(promise, Errc::overloaded, "the subscribers of earlier batches cannot be reached"), true;
   }
   if (!request.once.again || !is_stored(request)) return false;
   route(request, 0, promise, {Errc::none, Offset{-1}, Timestamp{-1}, log_start(), {}, {}});
@@ -297,100 +305,7 @@ void Partition::publish(Pending& pending, const Appended& answer) {
   route(pending.published, pending.arrived_us, pending.promise, answer);
 }
 
-// -- subscribers ------------------------------------------------------------------------------------------------------
-
-void Partition::route(const AppendBatch& stored, std::int64_t arrived_us, Promise<Appended>& promise,
-                      const Appended& answer) {
-  const bool through_keeper = stored.retained.waiter || at_keeper_ != 0;
-  const LoopSet loops = through_keeper ? LoopSet() : services_.interested_loops(*topic_, !stored.publish_flags.empty());
-  if (!through_keeper && loops.empty()) return promise.deliver(answer);
-  PublishBatch message{topic_,     stored.batch, stored.publish_flags, stored.publisher, stored.source,
-                       arrived_us, {},           stored.once};
-  message.stored.token = next_token_++;
-  if (services_.waits_for_sessions()) message.stored.waiter = this;
-  loops.each([&](std::size_t i) { send(services_.batch_routers[i], message); });
-  // Never answered before the routers have it: the publisher's next SUBSCRIBE or UNSUBSCRIBE would overtake it.
-  if (!through_keeper && !message.stored.waiter) return promise.deliver(answer);
-  storing_.emplace(message.stored.token, Storing{.promise = std::move(promise), .answer = answer, .once = stored.once});
-  if (through_keeper) return route_through_keeper({std::move(message), stored.retained});
-  routed(message.stored.token, loops.size());
-}
-
-void Partition::answer_retry(const AppendBatch& retry, bool is_transactional, Promise<Appended>& promise,
-                             const Appended& answer) {
-  if (is_transactional || !services_.waits_for_sessions()) return promise.deliver(answer);
-  for (auto& [_, storing] : storing_)
-    if (storing.answer.base_offset == answer.base_offset) return storing.retries.push_back(std::move(promise));
-  if (answer.base_offset >= routed_from_) return promise.deliver(answer);
-  // The broker may have ended between its commit and theirs. Rather twice than never.
-  AppendBatch again = retry;
-  stamp_batch(again.batch, answer.base_offset, epoch_);
-  route(again, 0, promise, answer);
-}
-
-/// Retained messages are kept and routed in one step. What is committed behind them takes the same way until that is
-/// done, so that nothing overtakes them.
-void Partition::route_through_keeper(Retain request) {
-  ++at_keeper_;
-  if (request.receipt.waiter && !request.published.once.names.empty()) {
-    retaining_.emplace(next_token_, Retaining{request.receipt, request.published.once});
-    request.receipt = {next_token_++, this};
-  }
-  const StoreReceipt receipt = request.receipt;
-  const std::uint64_t token = request.published.stored.token;
-  const bool routers_answer = static_cast<bool>(request.published.stored.waiter);
-  ask(
-      this, services_.batch_retainer, std::move(request),
-      [this, token, routers_answer](const Retained& reply) {
-        --at_keeper_;
-        routed(token, routers_answer ? reply.routers : 0);
-      },
-      [this, receipt, token](const caf::error&) {
-        --at_keeper_;
-        if (receipt.waiter) send(receipt.waiter, MessagesStored{receipt.token, Errc::unknown_outcome});
-        routed(token, 0);
-      });
-}
-
-void Partition::routed(std::uint64_t token, std::size_t routers) {
-  const auto at = storing_.find(token);
-  if (at == storing_.end()) return;
-  at->second.routed = true;
-  at->second.missing += static_cast<std::int64_t>(routers);
-  answer_stored(token);
-}
-
-void Partition::retained(const Retaining& retaining, Errc error) {
-  // Who is refused for a limit does not come again under that name.
-  if (error != Errc::none && error != Errc::batch_too_large && error != Errc::overloaded)
-    services_.publish_names.know(names_here(retaining.once), services_.expiry_clock.now());
-  send(retaining.receipt.waiter, MessagesStored{retaining.receipt.token, error});
-}
-
-void Partition::stored(const MessagesStored& message) {
-  if (const auto kept = retaining_.extract(message.token)) return retained(kept.mapped(), message.error);
-  const auto at = storing_.find(message.token);
-  if (at == storing_.end()) return;
-  // The record is in the log, and some session has not got it: who publishes it again does no harm.
-  if (message.error != Errc::none) {
-    routed_from_ = std::max(routed_from_, Offset(at->second.answer.base_offset.value + 1));
-    at->second.answer.error = Errc::unknown_outcome;
-    at->second.answer.reason = "not every destination session or queue could store it";
-    if (const OnceNames once = std::exchange(at->second.once, {}); !once.names.empty())
-      services_.publish_names.know(names_here(once), services_.expiry_clock.now());
-  }
-  --at->second.missing;
-  answer_stored(message.token);
-}
-
-void Partition::answer_stored(std::uint64_t token) {
-  const auto at = storing_.find(token);
-  if (!at->second.routed || at->second.missing != 0) return;
-  Storing stored = std::move(at->second);
-  storing_.erase(at);
-  stored.promise.deliver(stored.answer);
-  for (Promise<Appended>& retry : stored.retries) retry.deliver(stored.answer);
-}
+// -- names of QoS 2 messages ------------------------------------------------------------------------------------------
 
 bool Partition::is_stored(const AppendBatch& request) const {
   // The topic may have got more partitions since the first try.
@@ -431,6 +346,7 @@ void Partition::removed() {
 /// Woken readers ask again: they learn that the topic is gone, or have a partition started that has failed.
 void Partition::on_exit() {
   for (auto& [id, parked] : std::exchange(parked_, {})) send(parked.target, Wake{parked.token});
+  remote_routing_.reset();
   Pinned::on_exit();
 }
 
@@ -440,8 +356,7 @@ void Partition::rest() {
   // of a guest would do so without end.
   if (!guest_of_ || tenure_ != services_.tenure_of(placement_.shard))
     for (auto& [id, parked] : std::exchange(parked_, {})) send(parked.target, Wake{parked.token});
-  if (!pending_.empty() || !staged_.empty() || reading_ != 0 || at_keeper_ != 0 || !storing_.empty() ||
-      !retaining_.empty()) {
+  if (!pending_.empty() || !staged_.empty() || reading_ != 0 || !storing_.empty() || !retaining_.empty()) {
     idle_timer_ = after(5, [this] { rest(); });
     return;
   }

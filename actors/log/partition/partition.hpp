@@ -15,6 +15,7 @@
 #include <memory>
 #include <unordered_map>
 
+#include "actors/log/delivery/local_routing.hpp"
 #include "actors/log/partition/batch_check.hpp"
 #include "actors/log/partition/interface.hpp"
 #include "actors/log/partition/parked_readers.hpp"
@@ -27,6 +28,10 @@
 
 namespace braid {
 
+namespace delivery {
+class RemoteRouting;
+}
+
 class Partition : public Pinned<PartitionActor::base> {
  public:
   /// With `guest_of` there is no room for it to stay: it rests as soon as nothing is under way, and leaves its parked
@@ -34,6 +39,7 @@ class Partition : public Pinned<PartitionActor::base> {
   Partition(caf::actor_config& config, Loop& loop, LogServices& services, PartitionHost host, TopicRef topic,
             PartitionIndex index, std::shared_ptr<ReadersOfResting> guest_of);
 
+  ~Partition() override;
   const char* name() const override { return "partition"; }
 
  protected:
@@ -56,8 +62,7 @@ class Partition : public Pinned<PartitionActor::base> {
   struct Storing {
     Promise<Appended> promise;
     Appended answer;
-    std::int64_t missing = 0;  ///< answers of routers
-    bool routed = false;       ///< it is known how many there are
+    std::size_t missing = 1;  ///< Batches that are being routed.
     std::vector<Promise<Appended>> retries{};
     OnceNames once{};
   };
@@ -102,10 +107,13 @@ class Partition : public Pinned<PartitionActor::base> {
   /// Of an idempotent producer's batch that is committed, and came again: not before the sessions have it either.
   void answer_retry(const AppendBatch& retry, bool is_transactional, Promise<Appended>& promise,
                     const Appended& answer);
-  void route_through_keeper(Retain request);
-  void routed(std::uint64_t token, std::size_t routers);
+  /// Returns false if the batch has been routed already. Otherwise `routed` follows later.
+  bool begin_routing(std::uint64_t token, const AppendBatch& stored, Offset offset,
+                     delivery::LocalRouting::Options options);
+  void routed(std::uint64_t token, Errc error);
+  void answer_late(std::uint64_t token);
+  bool is_routing_late() const;
   void stored(const MessagesStored& message);
-  void answer_stored(std::uint64_t token);
   void retained(const Retaining& retaining, Errc error);
   /// Of a message that came again: whether it is in the log already.
   bool is_stored(const AppendBatch& request) const;
@@ -192,6 +200,7 @@ class Partition : public Pinned<PartitionActor::base> {
   PartitionPlacement placement_;
   const LeaderEpoch epoch_;
   const std::uint32_t tenure_;
+  const bool is_lent_;  ///< Its subscribers may be on any node. Otherwise all are on this one.
   Offset high_watermark_;
   Offset routed_from_ = high_watermark_;  ///< of batches before it nobody knows whether the sessions have them
   std::optional<Offset> first_unstable_;  ///< as the log has it
@@ -206,11 +215,12 @@ class Partition : public Pinned<PartitionActor::base> {
   std::uint64_t uses_ = 0;  ///< messages handled; tells whether somebody came since the last look
   std::uint64_t uses_at_last_look_ = 0;
   Timer idle_timer_, following_timer_;
-  std::uint32_t reading_ = 0;    ///< journal reads under way
-  std::uint32_t at_keeper_ = 0;  ///< batches that the keeper of retained messages has not routed yet
+  std::uint32_t reading_ = 0;  ///< journal reads under way
   std::unordered_map<std::uint64_t, Storing> storing_;
   std::unordered_map<std::uint64_t, Retaining> retaining_;
-  std::uint64_t next_token_ = 1;
+  delivery::LocalRouting local_routing_{*this, services_,
+                                        [this](std::uint64_t token, Errc error) { routed(token, error); }};
+  std::unique_ptr<delivery::RemoteRouting> remote_routing_;  ///< It is made for the first batch that needs it.
 };
 
 }  // namespace braid

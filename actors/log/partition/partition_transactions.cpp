@@ -70,6 +70,7 @@ caf::result<Appended> Partition::publish_committed(const PublishCommitted& reque
   const TransactionIndex* transactions = log_.transactions(placement_.id);
   const auto first = transactions ? transactions->open_from(request.producer) : std::nullopt;
   if (!first) return Appended{};
+  if (is_routing_late()) return Appended{Errc::overloaded, Offset{-1}, Timestamp{-1}, log_start(), {}, {}};
   const Offset from = std::max({*first, request.from, log_start()});
   // Not the log's end, which others may move faster than this reads.
   Offset end = high_watermark_;
@@ -96,21 +97,20 @@ void Partition::route_committed(ProducerId producer, Offset end, const ReadResul
     answer.base_offset = read.readable_from;
   else
     answer.error = read.error;
-  const LoopSet loops = services_.interested_loops(*topic_);
-  // Whether or not sessions store anything: their answers keep a large transaction from flooding the routers.
-  PublishBatch message{.topic = topic_, .batch = {}, .publish_flags = {}, .stored = {next_token_++, this}};
-  std::size_t sent = 0;
+  const std::uint64_t token = local_routing_.draw_token();
+  AppendBatch committed;
+  std::size_t routing = 0;
   for (const Bytes& bytes : read.batches)
     for (BatchSequence batches(bytes); batches.next();) {
       const BatchHeader& header = batches.header();
       answer.base_offset = header.next_offset() < end ? header.next_offset() : Offset{-1};
       if (header.producer_id != producer || !header.is_transactional() || header.is_control()) continue;
-      message.batch = batches.batch();
-      loops.each([&](std::size_t i) { send(services_.batch_routers[i], message); });
-      sent += loops.size();
+      committed.batch = batches.batch();
+      // Whether or not sessions store anything: their answers keep a large transaction from flooding the routers.
+      routing += begin_routing(token, committed, header.base_offset, {.awaits_routers = true});
     }
-  storing_.emplace(message.stored.token, Storing{std::move(promise), answer});
-  routed(message.stored.token, sent);
+  if (routing == 0) return promise.deliver(answer);
+  storing_.emplace(token, Storing{std::move(promise), answer, routing});
 }
 
 }  // namespace braid

@@ -143,13 +143,6 @@ class DefinitionsKeeper : public Pinned<DefinitionsActor::base> {
   /// Keeps the bridge's filters what the bindings of amq.topic are.
   void count_binding(const DefineBinding& binding, bool is_new);
   void bind(const DefineBinding& request, Promise<Defined> promise);
-  /// Its topics are at home, or can be in a moment.
-  void bind_at_once(const DefineBinding& request, Promise<Defined> promise);
-  struct WaitingBinding {
-    DefineBinding request;
-    std::shared_ptr<Promise<Defined>> promise;
-  };
-  void bind_waiting(const WaitingBinding& waiting) { bind_at_once(waiting.request, std::move(*waiting.promise)); }
   void unbind(const DropBinding& request, Promise<Defined> promise);
 
   // definitions_policies.cpp
@@ -270,7 +263,6 @@ class DefinitionsKeeper : public Pinned<DefinitionsActor::base> {
   /// How often hosts were told to delete queues that have no virtual host any more, and how many of these are durable.
   std::uint64_t told_ends_ = 0, stored_ends_ = 0;
   RequestGate restored_;
-  std::size_t gathering_bytes_ = 0;  ///< of bindings that wait for shards which are kept apart
 
   struct VhostUsage {
     usage::Charge queues, bytes;

@@ -44,25 +44,6 @@ void DefinitionsKeeper::count_binding(const DefineBinding& binding, bool is_new)
   }
 }
 
-void DefinitionsKeeper::bind(const DefineBinding& request, Promise<Defined> promise) {
-  if (auto refused = check_sizes({}, request.key.size() + request.arguments.size()))
-    return promise.deliver({std::move(refused)});
-  const auto filter = bridged_filter(clean(request));
-  if (!filter || services_.lending.gather_for(*filter)) return bind_at_once(request, std::move(promise));
-  // Each asks again and again, also when its client has gone.
-  constexpr std::size_t kEachBytes = 4 << 10, kMostBytes = 1000 * kEachBytes;
-  const TopologyError refusal{ReplyCode::precondition_failed, Lending::kNotGathered};
-  if (gathering_bytes_ >= kMostBytes) return promise.deliver({refusal});
-  const std::size_t bytes = kEachBytes + request.arguments.pinned();
-  gathering_bytes_ += bytes;
-  const auto go_on = [=, this, held = std::make_shared<Promise<Defined>>(std::move(promise))](bool is_gathered) {
-    gathering_bytes_ -= bytes;
-    if (!is_gathered) return held->deliver({refusal});
-    restored_.when_open(this, WaitingBinding{request, held}, &DefinitionsKeeper::bind_waiting);
-  };
-  services_.lending.await_gathered(*filter, guard(go_on));
-}
-
 /// One that deletes itself would stay for ever when its queues have gone with a node.
 bool DefinitionsKeeper::is_kept(bool durable, bool auto_delete) const {
   return durable || (!auto_delete && services_.is_replicated());
@@ -76,7 +57,9 @@ bool DefinitionsKeeper::is_kept(const Vhost& topology, ExchangeNumber source, De
   return has(source) && (to.is_exchange() ? has(to.exchange()) : topology.is_durable(to.queue()));
 }
 
-void DefinitionsKeeper::bind_at_once(const DefineBinding& request, Promise<Defined> promise) {
+void DefinitionsKeeper::bind(const DefineBinding& request, Promise<Defined> promise) {
+  if (auto refused = check_sizes({}, request.key.size() + request.arguments.size()))
+    return promise.deliver({std::move(refused)});
   const DefineBinding binding = clean(request);
   const auto view = services_.amqp.find(binding.vhost);
   const std::size_t before = view ? view->topology().bindings() : 0;

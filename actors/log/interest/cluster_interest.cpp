@@ -1,0 +1,66 @@
+// Braid, Apache-2.0.
+#include "actors/log/interest/cluster_interest.hpp"
+
+#include "actors/log/services.hpp"
+#include "cluster/member_link.hpp"
+#include "model/portion.hpp"
+
+namespace braid::interest {
+
+void ClusterInterest::begin(Mode mode) {
+  mode_ = mode;
+  seed_ = seed_of_cluster(services_.cluster_id);
+  services_.clients_may_come.when_open([this] {
+    changes_.restored = {static_cast<std::uint32_t>(services_.shard_homes.size()), services_.start_epoch};
+    flush_soon();
+  });
+}
+
+void ClusterInterest::announce(Owner owner, std::string_view filter, bool is_added) {
+  (is_added ? changes_.added : changes_.removed).push_back({owner, key_of_filter(filter, seed_)});
+  flush_soon();
+}
+
+void ClusterInterest::when_in_force(std::function<void()> done) {
+  waiting_.push_back(std::move(done));
+  ++unsent_;
+  flush_soon();
+}
+
+void ClusterInterest::flush_soon() {
+  if (!std::exchange(is_flush_due_, true)) services_.loop.at_turn_end([this] { flush(); });
+}
+
+void ClusterInterest::flush() {
+  is_flush_due_ = false;
+  cluster::MemberLink& member = *services_.lending.member();
+  RoutingLink::Changes changes = std::exchange(changes_, {});
+  if (const std::size_t count = std::exchange(unsent_, 0); count != 0) {
+    const auto back = member.back_to(services_.loop, [this, count](const cluster::MemberAnswer&) {
+      if ((due_ += count) == count) run_due();
+    });
+    changes.in_force = [back] { back({}); };
+  }
+  if (link_->hand_in(std::move(changes))) member.visit([](cluster::MemberRequests& it) { it.look_at_routing(); });
+}
+
+/// One confirmation may release a whole storm of subscriptions.
+void ClusterInterest::run_due() {
+  constexpr std::size_t kAtOnce = 2000;
+  for (std::size_t left = portion(kAtOnce); left > 0 && due_ > 0; --left, --due_) {
+    const std::function<void()> done = std::move(waiting_.front());
+    waiting_.pop_front();
+    done();
+  }
+  if (due_ > 0) services_.loop.post([this] { run_due(); });
+}
+
+const std::shared_ptr<const Snapshot>& ClusterInterest::leased_snapshot() {
+  static const std::shared_ptr<const Snapshot> none;
+  if (!link_ || !link_->has_lease(services_.loop.now_ms())) return none;
+  if (const std::uint64_t version = link_->version(); std::exchange(snapshot_version_, version) != version)
+    snapshot_ = link_->snapshot();
+  return snapshot_;
+}
+
+}  // namespace braid::interest

@@ -1,0 +1,107 @@
+// Braid, Apache-2.0.
+#include "actors/member/interest_exchange.hpp"
+
+namespace braid::member {
+
+InterestExchange::InterestExchange(const MemberParts& member, const NodeLeases& leases,
+                                   std::shared_ptr<interest::RoutingLink> link)
+    : member_(member), leases_(leases), link_(std::move(link)) {
+  summaries_.follow_facts();
+}
+
+void InterestExchange::follow_facts(bool have_incarnations_changed) {
+  if (summaries_.follow_facts() && table_) table_->set_summaries(summaries_.stored());
+  if (have_incarnations_changed && table_) table_->follow(leases_.incarnations());
+}
+
+void InterestExchange::look(bool is_needed, bool is_data_node) {
+  follow_incarnation(is_needed);
+  take_changes();
+  send_pieces();
+  publish_table();
+  show_lease();
+  confirm_subscriptions(is_needed, is_data_node);
+}
+
+void InterestExchange::follow_incarnation(bool is_needed) {
+  if (leases_.own() == incarnation_) return;
+  has_lost_subscribers_ |= incarnation_ && is_needed && own_.has_clean_sessions();
+  link_->set_lease(INT64_MIN);
+  incarnation_ = leases_.own();
+  own_.restart_streams();
+  table_.reset();
+  if (!incarnation_) return;
+  const std::vector<leases::Incarnation> earlier = leases_.incarnations().unfenced();
+  table_.emplace(interest::seed_of_cluster(member_.status.catalog.cluster_id),
+                 std::set(earlier.begin(), earlier.end()));
+  table_->follow(leases_.incarnations());
+  table_->set_summaries(summaries_.stored());
+}
+
+void InterestExchange::take_changes() {
+  for (interest::RoutingLink::Changes& changes : link_->take_changes()) {
+    // A subscription may have come and gone in one turn.
+    for (const interest::OwnedFilter& filter : changes.added) {
+      own_.add(filter);
+      summaries_.note_added(filter);
+    }
+    for (const interest::OwnedFilter& filter : changes.removed) own_.remove(filter);
+    if (changes.restored.count != 0 && ++restored_loops_ == link_->loops()) {
+      own_.own_shards(changes.restored);
+      for (Waiting& early : waiting_) early.version = own_.version();
+    }
+    if (changes.in_force) waiting_.push_back({own_.version(), std::move(changes.in_force)});
+  }
+}
+
+void InterestExchange::send_pieces() {
+  if (!incarnation_) return;
+  for (auto& [to, piece] : own_.take_due(*incarnation_, leases_.incarnations().unfenced(), member_.loop.now_ms()))
+    member_.send(to, std::move(piece));
+}
+
+void InterestExchange::hear(NodeId from, const Note& note) {
+  if (!incarnation_) return;
+  if (const auto* piece = std::get_if<interest::Piece>(&note)) {
+    if (piece->id.to != incarnation_->number || !table_->apply(from, *piece)) return;
+    publish_table();
+    member_.send(from, piece->id);
+  } else if (const auto* id = std::get_if<interest::PieceId>(&note)) {
+    if (const auto version = own_.confirm(from, *id)) barrier_.confirm({from, id->to}, *version);
+  }
+}
+
+void InterestExchange::publish_table() {
+  constexpr std::uint64_t kTableEntryBytes = 16, kOwnFilterBytes = 112;
+  if (!table_ || !table_->has_changed()) return;
+  link_->publish(table_->publish(), kTableEntryBytes * table_->filter_count() + kOwnFilterBytes * own_.filter_count());
+}
+
+void InterestExchange::confirm_subscriptions(bool is_needed, bool is_data_node) {
+  const bool owns_shards = own_.shards().count != 0;
+  if (!is_needed) {
+    barrier_.pass(UINT64_MAX);
+    in_force_version_ = awaited_version_ = 0;
+    unshared_version_ = own_.version();
+    for (const Waiting& each : std::exchange(waiting_, {})) each.done();
+    return;
+  }
+  if (!incarnation_ || has_lost_subscribers_) return;
+  // The summaries come first: a node that the barrier does not wait for has then joined after their commit.
+  const std::uint64_t covered = !owns_shards ? own_.version() : is_data_node ? summaries_.look() : 0;
+  for (; owns_shards && !waiting_.empty() && waiting_.front().version <= covered; waiting_.pop_front())
+    barrier_.wait(waiting_.front().version, std::move(waiting_.front().done));
+  // A node that has just joined needs this one's interest even if nobody subscribes, so something always waits for it.
+  if (covered > awaited_version_ || (!barrier_.newest_awaited() && barrier_.passed(leases_.incarnations()) < covered))
+    barrier_.wait(awaited_version_ = covered, [this, covered, owns_shards] {
+      if (owns_shards) in_force_version_ = std::max(in_force_version_, covered);
+    });
+  barrier_.tick(leases_.incarnations(), member_.loop.now_ms());
+}
+
+std::vector<leases::NoProgress> InterestExchange::complaints() const {
+  if (!incarnation_) return {};
+  return barrier_.complaints(*incarnation_, leases_.in_contact(), member_.loop.now_ms());
+}
+
+}  // namespace braid::member

@@ -1,0 +1,66 @@
+// Braid, Apache-2.0.
+//
+// The member's end of the routing link, for one run of the node. It tells all nodes of the interest that this one owns,
+// keeps the table of everybody's, and confirms subscriptions when they have passed the barrier.
+#pragma once
+
+#include <deque>
+#include <memory>
+#include <optional>
+
+#include "actors/log/interest/routing_link.hpp"
+#include "actors/log/interest/table.hpp"
+#include "actors/member/summary_writer.hpp"
+#include "cluster/leases/barrier.hpp"
+
+namespace braid::member {
+
+class InterestExchange {
+ public:
+  InterestExchange(const MemberParts& member, const NodeLeases& leases, std::shared_ptr<interest::RoutingLink> link);
+  InterestExchange(const InterestExchange&) = delete;
+  InterestExchange& operator=(const InterestExchange&) = delete;
+  ~InterestExchange() { link_->set_lease(INT64_MIN); }
+
+  const std::shared_ptr<interest::RoutingLink>& link() const { return link_; }
+  void follow_facts(bool have_incarnations_changed);
+  /// Call it after NodeLeases::look. `is_needed` says that another node may lead a partition, and so route by its
+  /// table. Otherwise subscriptions wait for nobody.
+  void look(bool is_needed, bool is_data_node);
+  void hear(NodeId from, const Note& note);
+  void show_lease() { link_->set_lease(leases_.own() == incarnation_ ? leases_.lease_until_ms() : INT64_MIN); }
+  std::vector<leases::NoProgress> complaints() const;
+
+  /// Whether every subscription that was confirmed is in force on all nodes, so that these may lead partitions.
+  bool is_in_force() const { return in_force_version_ > 0 && in_force_version_ >= unshared_version_; }
+  /// The node was fenced while it had clean sessions, which may have missed messages since.
+  bool has_lost_subscribers() const { return has_lost_subscribers_; }
+
+ private:
+  struct Waiting {
+    std::uint64_t version = 0;
+    std::function<void()> done;
+  };
+
+  void follow_incarnation(bool is_needed);
+  void take_changes();
+  void send_pieces();
+  void confirm_subscriptions(bool is_needed, bool is_data_node);
+  void publish_table();
+
+  const MemberParts& member_;
+  const NodeLeases& leases_;
+  const std::shared_ptr<interest::RoutingLink> link_;
+  std::optional<leases::Incarnation> incarnation_;
+  std::optional<interest::Table> table_;  ///< Each incarnation begins with an empty one.
+  interest::OwnInterest own_;
+  SummaryWriter summaries_{member_, own_};
+  std::size_t restored_loops_ = 0;
+  leases::Barrier barrier_;
+  std::deque<Waiting> waiting_;  ///< They go to the barrier when the summaries cover them.
+  std::uint64_t awaited_version_ = 0, in_force_version_ = 0;
+  std::uint64_t unshared_version_ = 0;  ///< The newest that was confirmed without the barrier.
+  bool has_lost_subscribers_ = false;
+};
+
+}  // namespace braid::member

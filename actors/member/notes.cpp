@@ -1,0 +1,53 @@
+// Braid, Apache-2.0.
+#include "actors/member/notes.hpp"
+
+#include "actors/log/calls/fields.hpp"
+
+namespace braid::calls {
+
+template <>
+inline constexpr std::optional<interest::Owner::Kind> last_value<interest::Owner::Kind> = interest::Owner::Kind::node;
+
+BRAID_FIELDS(leases::Incarnation, &S::node, &S::number);
+BRAID_FIELDS(leases::LeaseRequest, &S::incarnation, &S::voters_version, &S::sent_at_ms);
+BRAID_FIELDS(member::LeaseGrant, &S::request);
+BRAID_FIELDS(leases::NoProgress, &S::from, &S::with, &S::is_silent, &S::lasts_ms);
+BRAID_FIELDS(interest::Shape, &S::wildcards, &S::levels, &S::is_open);
+BRAID_FIELDS(interest::ShapedHash, &S::shape, &S::hash);
+BRAID_FIELDS(interest::FilterKey, &S::exact, &S::prefix, &S::first_level);
+BRAID_FIELDS(interest::Owner, &S::kind, &S::id);
+BRAID_FIELDS(interest::OwnedFilter, &S::owner, &S::key);
+BRAID_FIELDS(interest::OwnedShards, &S::count, &S::epoch);
+BRAID_FIELDS(interest::PieceId, &S::from, &S::to, &S::stream, &S::number);
+BRAID_FIELDS(interest::Piece, &S::id, &S::shards, &S::added, &S::removed, &S::is_complete);
+BRAID_FIELDS(member::AppliedQuery, &S::index);
+BRAID_FIELDS(member::AppliedEverywhere, &S::index);
+
+}  // namespace braid::calls
+
+namespace braid::member {
+namespace {
+
+template <std::size_t kind = 0>
+std::optional<Note> decode_note_from(const cluster::MemberNote& note) {
+  if constexpr (kind == std::variant_size_v<Note>) {
+    return std::nullopt;
+  } else {
+    if (note.kind != kind) return decode_note_from<kind + 1>(note);
+    auto body = calls::decode<std::variant_alternative_t<kind, Note>>({note.fields});
+    return body ? std::optional<Note>(*std::move(body)) : std::nullopt;
+  }
+}
+
+}  // namespace
+
+cluster::MemberNote encode_note(const Note& note) {
+  return {static_cast<std::uint8_t>(note.index()), std::holds_alternative<interest::Piece>(note),
+          std::visit([](const auto& body) { return calls::encode(body).fields; }, note)};
+}
+
+std::optional<Note> decode_note(const cluster::MemberNote& note) {
+  return decode_note_from(note);
+}
+
+}  // namespace braid::member

@@ -1,0 +1,47 @@
+// Braid, Apache-2.0.
+//
+// What a router tells the other nodes of its subscriptions (actors/log/interest/).
+#include "actors/routing/offer.hpp"
+#include "actors/routing/router.hpp"
+
+namespace braid {
+namespace {
+
+using AnnouncingMode = interest::ClusterInterest::Mode;
+
+/// The bindings of amq.topic outlive their node, as persistent sessions do.
+constexpr ShardId kShardOfBindings{0};
+
+}  // namespace
+
+bool Router::awaits_nodes(const Subscribe& request) const {
+  // The bindings that a data node restores were confirmed before, and its clients wait for them.
+  return services_.cluster_interest.mode() != AnnouncingMode::off && services_.has_residents &&
+         (request.client != kBoundQueuesClient || services_.clients_may_come.is_open());
+}
+
+void Router::announce_to_nodes(const Subscriber& subscriber, std::string_view filter, bool is_added) {
+  if (!subscriber.is_announced) return;
+  using interest::Owner;
+  const Owner owner = is_lasting(subscriber.session) ? Owner::of(shard_of(queue_of_session(subscriber.session)))
+                      : subscriber.client == kBoundQueuesClient ? Owner::of(kShardOfBindings)
+                                                                : Owner::of(NodeId{services_.settings.node_id});
+  services_.cluster_interest.announce(owner, filter, is_added);
+}
+
+void Router::announce_to_nodes(const InterestChanged& news) {
+  interest::ClusterInterest& cluster = services_.cluster_interest;
+  if (cluster.mode() != AnnouncingMode::first_levels) return;
+  const auto owner = interest::Owner::of(kShardOfBindings);
+  if (news.wildcard_first) cluster.announce(owner, "#", news.interested);
+  for (const Bytes& level : news.first_levels) cluster.announce(owner, level.str() + "/#", news.interested);
+}
+
+void Router::announce_first_levels() {
+  services_.cluster_interest.begin(AnnouncingMode::first_levels);
+  InterestChanged all{loop().index(), true, index_.has_wildcard_first()};
+  index_.each_first_level([&](std::string_view level) { all.first_levels.push_back(Bytes::copy(level)); });
+  announce_to_nodes(all);
+}
+
+}  // namespace braid

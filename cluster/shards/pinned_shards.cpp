@@ -1,0 +1,55 @@
+// Braid, Apache-2.0.
+#include "cluster/shards/pinned_shards.hpp"
+
+#include <algorithm>
+
+namespace braid::cluster {
+
+bool PinnedShards::pin(ShardId shard, std::int64_t until_ms) {
+  const std::lock_guard lock(mutex_);
+  Pin& pin = pins_[shard];
+  pin.state = Pin::State::pinned;
+  pin.until_ms = std::max(pin.until_ms, until_ms);
+  return pin.led && pin.led == pin.confirmed;
+}
+
+bool PinnedShards::release(ShardId shard, std::int64_t now_ms) {
+  const std::lock_guard lock(mutex_);
+  Pin& pin = pins_[shard];
+  if (pin.state == Pin::State::released || now_ms < pin.until_ms) return false;
+  pin.state = Pin::State::released;
+  pin.confirmed.reset();
+  return true;
+}
+
+bool PinnedShards::may_be_released(ShardId shard, std::int64_t now_ms) const {
+  const std::lock_guard lock(mutex_);
+  const auto found = pins_.find(shard);
+  return found == pins_.end() || (found->second.state != Pin::State::released && now_ms >= found->second.until_ms);
+}
+
+void PinnedShards::note_led(ShardId shard, std::optional<LeaderEpoch> epoch) {
+  const std::lock_guard lock(mutex_);
+  pins_[shard].led = epoch;
+}
+
+void PinnedShards::confirm(const Loans& loans) {
+  const std::lock_guard lock(mutex_);
+  for (auto& [shard, pin] : pins_)
+    if (const Loan loan = loans.of(shard); pin.state == Pin::State::pinned)
+      pin.confirmed = loan.borrower ? std::nullopt : std::optional(loan.epoch);
+}
+
+PinnedShards::Wanted PinnedShards::wanted(const Loans& loans) const {
+  const std::lock_guard lock(mutex_);
+  Wanted wanted;
+  for (const auto& [shard, pin] : pins_) {
+    const Loan loan = loans.of(shard);
+    if (pin.state == Pin::State::pinned && loan.borrower) wanted.recalled.push_back(shard);
+    wanted.awaits_confirmation |= pin.state == Pin::State::pinned && !loan.borrower && !pin.confirmed;
+    if (pin.state == Pin::State::released && (loan.borrower || pin.led == loan.epoch)) wanted.released.push_back(shard);
+  }
+  return wanted;
+}
+
+}  // namespace braid::cluster
