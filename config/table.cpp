@@ -128,17 +128,16 @@ void add_cluster(std::vector<Setting>& t) {
   t.push_back(size("cluster.copy_bytes_per_second", BRAID_FIELD(cluster.copy_bytes_per_second), 1 << 20, 1ll << 40,
                    "The maximum rate at which a new or returning node fetches data. It must exceed the rate at which "
                    "clients write, or the node never catches up."));
-  t.push_back(
-      boolean("cluster.spread_leaders", BRAID_FIELD(cluster.spreads_leaders),
-              "Spreads the leaders of partitions that only Kafka clients use across all nodes with the role journal "
-              "([cluster.md](cluster.md#who-leads-a-partition)). If off, the data node leads all partitions."));
+  t.push_back(boolean("cluster.spread_leaders", BRAID_FIELD(cluster.spreads_leaders),
+                      "Spreads the leaders of partitions across all nodes with the role journal "
+                      "([cluster.md](cluster.md#who-leads-a-partition)). If off, the data node leads all partitions."));
   t.push_back(duration("cluster.spread_after", BRAID_FIELD(cluster.spread_after_ms), second, day,
-                       "How long the data node stays the leader of a partition after MQTT, AMQP, a transaction or a "
-                       "share group has used it."));
+                       "How long the data node stays the leader of a partition after a backup, a connector or a rule "
+                       "has needed that."));
   t.push_back(boolean(
       "cluster.spread_replicas", BRAID_FIELD(cluster.spreads_replicas),
-      "Also spreads the replicas of partitions that only Kafka clients use across all nodes. Any other use of such a "
-      "partition then waits for a snapshot transfer: see [cluster.md](cluster.md#sharing-out-what-is-stored)."));
+      "Also spreads the replicas of partitions across all nodes. A backup is then refused, and a connector or a rule "
+      "waits for a snapshot transfer: see [cluster.md](cluster.md#sharing-out-what-is-stored)."));
   t.push_back(duration("cluster.spread_replicas_after", BRAID_FIELD(cluster.spread_replicas_after_ms), 0, 30 * day,
                        "With `cluster.spread_replicas`: how long the data node must not have needed a partition before "
                        "its replicas move."));

@@ -22,14 +22,21 @@ list(REMOVE_ITEM compiled_in $<TARGET_OBJECTS:example_rack_code>)
 braid_program(braid_with_examples ${compiled_in} ${CMAKE_CURRENT_SOURCE_DIR}/rack.cpp)
 target_link_libraries(braid_with_examples PRIVATE PkgConfig::JANSSON)
 
-# For the tests: two with all that no example uses, one of the first version, and one of a version to come.
-foreach(name probe fickle past future)
+# For the tests: three with all that no example uses, one of the first version, and one of a version to come.
+foreach(name probe fickle stamp past future)
   add_library(extension_${name} MODULE ${CMAKE_SOURCE_DIR}/tests/extensions/${name}.cpp)
   set_target_properties(extension_${name} PROPERTIES PREFIX "" OUTPUT_NAME ${name})
   target_link_libraries(extension_${name} PRIVATE braid_interface)
   target_compile_options(extension_${name} PRIVATE $<$<CONFIG:Release>:-O0>)
   add_dependencies(examples extension_${name})
 endforeach()
+
+# It is no extension, but is loaded into the broker like one.
+add_library(stalled_catalog MODULE ${CMAKE_SOURCE_DIR}/tests/clients/stalled_catalog.cpp)
+set_target_properties(stalled_catalog PROPERTIES PREFIX "")
+target_compile_options(stalled_catalog PRIVATE -fno-sanitize=all)
+target_link_options(stalled_catalog PRIVATE -fno-sanitize=all)
+add_dependencies(examples stalled_catalog)
 
 # One for the last release: built against its frozen header, and against the current one.
 foreach(name released released_rebuilt)

@@ -87,6 +87,8 @@ struct LogServices : LoopServices {
   /// Every start of the node is a new leadership of its partitions (KIP-320): what was not durable may be gone, and
   /// clients find out by the change.
   LeaderEpoch start_epoch{0};
+  /// That epoch, of a data node that has given up its sessions. Its open calls name it, so that leaders can fence them.
+  LeaderEpoch deposed_epoch{0};
   ProducerId first_producer_of_era{0};  ///< lower ids are from before the last restore (model/eras.hpp) or heir
   std::int64_t era = 0;                 ///< grows with each of those, also where nobody takes producer ids
   std::shared_ptr<LastingSessions> lasting_sessions = std::make_shared<LastingSessions>();

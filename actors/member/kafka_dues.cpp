@@ -131,7 +131,7 @@ Bytes KafkaDues::owed_for_loans() {
 std::set<NodeId> KafkaDues::find_willing() const {
   if (!known_.served || !takes_part_in_loans(member_.in_force)) return {};
   std::set<NodeId> willing = willing_borrowers(known_.borrowers, known_.brokers, *known_.served, member_.options.setup);
-  const leases::Incarnations& incarnations = member_.routing.leases().incarnations();
+  const leases::Incarnations& incarnations = member_.incarnations;
   std::erase_if(willing, [&](NodeId node) {
     const auto* life = incarnations.find_unfenced(incarnations.current(node));
     return !life || life->is_condemned || (is_stopping_ && node == own_node());
@@ -162,7 +162,7 @@ Bytes KafkaDues::owed_loans() {
   const auto is_at_home = [&](ShardId shard) { return !loans.of(shard).borrower; };
   const bool may_lend = fitness.is_settled && std::ranges::any_of(wanted.released, is_at_home);
   if (may_lend) lends_until_ms_ = now_ms + kLendsForMs;
-  const bool lends_now = may_lend && member_.routing.is_interest_in_force();
+  const bool lends_now = may_lend && member_.is_interest_in_force();
   if (!lends_now) std::erase_if(wanted.released, is_at_home);
 
   cluster::Loans next = next_loans(loans, wanted, fitness, epoch_of_index(member_.state.applied_index + 1));

@@ -6,8 +6,8 @@
 
 #include "actors/member/lender.hpp"
 #include "actors/member/member.hpp"
-#include "actors/member/routing_part.hpp"
 #include "actors/member/set_watch.hpp"
+#include "cluster/leases/incarnations.hpp"
 
 namespace braid::member {
 
@@ -22,7 +22,8 @@ class KafkaDues {
     const CatalogState& state;
     const cluster::Facts& facts;
     const std::optional<cluster::DataNode>& noted;
-    const RoutingPart& routing;
+    const leases::Incarnations& incarnations;
+    std::function<bool()> is_interest_in_force;
     std::function<std::optional<cluster::LaneStatus>()> lanes;
     std::function<Situation()> situation;
   };

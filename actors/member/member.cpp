@@ -556,8 +556,9 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
                         [this](Bytes command) { replica_->propose(std::move(command), [](const ApplyResult&) {}); }}};
   Timer next_round_, next_refresh_, next_telling_;
   Errands errands_{*this, options_, replica_, status_, state_, facts_, relief_, [this] { return own_status(); }};
-  KafkaDues dues_{KafkaDues::Sources{loop(), options_, in_force_, status_, state_, facts_, noted_, routing_,
-                                     [this] { return lanes(); }, [this] { return situation(); }}};
+  KafkaDues dues_{KafkaDues::Sources{
+      loop(), options_, in_force_, status_, state_, facts_, noted_, routing_.leases().incarnations(),
+      [this] { return routing_.is_interest_in_force(); }, [this] { return lanes(); }, [this] { return situation(); }}};
 };
 
 }  // namespace

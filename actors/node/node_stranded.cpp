@@ -118,6 +118,7 @@ void Node::renew_read_leases(std::size_t loop, std::int64_t followed_at_ms) {
 
 void Node::give_up_residents(Services& services) {
   if (!std::exchange(services.has_residents, false)) return;
+  services.deposed_epoch = services.start_epoch;
   views_[services.loop.index().value].strands_sessions = true;
   services.duty = cluster::Duty::catalog;
   services.data_elsewhere = views_[services.loop.index().value].facts.kafka().value_or(cluster::KafkaEndpoints{});

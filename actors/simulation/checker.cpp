@@ -80,7 +80,10 @@ void Checker::violate(std::string_view rule, const std::string& text) {
 
 void Checker::see(const Event& event) {
   using enum Event::Kind;
-  if (event.kind == leads) sent_before_calm_ = SIZE_MAX;
+  if (event.kind == leads) {
+    sent_before_calm_ = SIZE_MAX;
+    for (auto& [_, message] : messages_) message.may_be_routed_again |= !message.is_acknowledged;
+  }
   const ClientPlan* client = clients_.contains(event.client) ? clients_.at(event.client) : nullptr;
   if (scenario_.checks_undisturbed)
     if (const auto violation = undisturbed_.see(event, client && client->will)) violate(kUndisturbed, *violation);
@@ -188,7 +191,8 @@ void Checker::see_received(const Event& event, Reader& reader) {
   if (!reader.seen.insert(event.value).second) {
     if (is_promised_once(*message.writer, *reader.plan)) wrong("doubled", "for the second time");
     // Wills and transactions are sent again by the broker.
-    const bool may_be_there_twice = message.was_sent_again || message.writer->will || message.writer->transactions;
+    const bool may_be_there_twice =
+        message.was_sent_again || message.may_be_routed_again || message.writer->will || message.writer->transactions;
     if (is_queue && !event.is_again && !may_be_there_twice && !reader.may_lack_mark.contains(event.value))
       wrong("doubled", "again, and it is not marked so");
     return;
@@ -275,7 +279,8 @@ void Checker::check_transactions(const Reader& reader) {
     if (message.transaction == 0 || !is_promised(*message.writer, *reader.plan)) continue;
     const bool has_it = reader.seen.contains(value);
     if (has_it && message.is_aborted) violate("aborted", fmt::format("{} has got {}", reader.plan->name, value));
-    if (!has_it && may_be_gone(message, reader)) continue;
+    // Each partition publishes its part on its own, so a subscriber who comes during a commit may miss some.
+    if (!has_it && (message.number <= reader.sent_before_all || may_be_gone(message, reader))) continue;
     if (is_seen.try_emplace({message.writer, message.transaction}, has_it).first->second != has_it)
       violate("torn", fmt::format("{} has got a part of the transaction with {}", reader.plan->name, value));
   }

@@ -47,6 +47,7 @@ class Checker {
     std::string key{};  ///< only in a compacted topic
     bool is_tombstone = false;
     bool was_sent_again = false, is_acknowledged = false, is_aborted = false;
+    bool may_be_routed_again = false;  ///< It was open when the data node changed, so its leader sends it to the next.
     std::optional<Place> place{};
   };
   struct Generation {

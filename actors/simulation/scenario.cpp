@@ -95,7 +95,8 @@ void replace_each(std::string& text, std::string_view word, const std::string& b
 Names names_for_client(Protocol protocol, bool publishes) {
   Names names{"name", "protocol", publishes ? "publish" : "subscribe", "times", "node", "away"};
   if (publishes) names.insert(names.end(), {"every", "burst", "count", "value", "size"});
-  if (protocol == Protocol::mqtt) names.insert(names.end(), {"qos", "retain", "from"});
+  if (protocol != Protocol::kafka) names.emplace_back("from");
+  if (protocol == Protocol::mqtt) names.insert(names.end(), {"qos", "retain"});
   if (protocol == Protocol::mqtt && publishes) names.insert(names.end(), {"will", "clean"});
   if (protocol == Protocol::kafka) names.emplace_back(publishes ? "transactions" : "group");
   if (protocol == Protocol::kafka && publishes) names.emplace_back("keys");

@@ -5,7 +5,9 @@
 #include <cstdlib>
 
 #include "actors/access/coordinator_calls.hpp"
+#include "actors/extensions/forwarded_sends.hpp"
 #include "actors/log/calls/partition_calls.hpp"
+#include "actors/log/delivery/route_calls.hpp"
 
 using namespace braid;
 using namespace braid::calls;
@@ -37,6 +39,6 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
                                std::vector<Bytes>(data[0] % 8, Bytes::copy("payload"))};
   round_trips<AppendBatch, ReadBatches, AwaitRecords, FindOffset, FindEpochEnd, DeleteRecords, DescribeLog,
               DescribeProducers, MeasureCommitted, ForwardAppend, ForwardShareRecords, EndShareConnection,
-              DelayMessages>(body);
+              DelayMessages, RouteBatches, PublishCommitted, ForwardSends>(body);
   return 0;
 }

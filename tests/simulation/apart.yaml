@@ -1,5 +1,5 @@
 # Shards with replica sets of their own, under every kind of fault: while they are shared out, while they are apart, and
-# while a transaction or a subscriber has them copied home.
+# while transactions and subscribers use them.
 nodes: [4, 5, 5, 6, 7]
 shards: [32, 16, 16, 12]
 duration: [18s, 26s]

@@ -1,5 +1,5 @@
-# Shards that are lent, under every kind of fault: topics that only Kafka's clients use, and topics that come home again
-# and again, for a device that seldom publishes, for a transaction now and then, and for a subscriber who comes late.
+# Shards that are lent, under every kind of fault: topics that only Kafka's clients use, and topics that also have a
+# device that seldom publishes, a transaction now and then, or a subscriber who comes late.
 nodes: [3, 3, 3, 5]
 shards: [256, 32, 16, 8, 8, 4, 4, 2]
 duration: [10s, 14s, 20s]

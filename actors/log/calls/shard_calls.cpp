@@ -101,7 +101,7 @@ void ShardCalls::send_attempt(std::uint64_t id, Open& open) {
   const Address address = target.node ? Address{*target.node} : address_of(target.shard);
   open.sent_to = address;
   set_due(id, open, patience.resend_ms == 0 ? open.until_ms : host_.loop().now_ms() + patience.resend_ms);
-  const LeaderEpoch own_epoch = services_.has_residents ? services_.start_epoch : LeaderEpoch{0};
+  const LeaderEpoch own_epoch = services_.has_residents ? services_.start_epoch : services_.deposed_epoch;
   send(address.node, {target.shard, 0, 0,
                       cluster::Call{static_cast<std::uint8_t>(kind), sender_, id, ++last_number_, address.epoch,
                                     own_epoch, target.partition.value_or(PartitionId{0}), body}});

@@ -2,6 +2,7 @@
 #include "actors/log/delivery/remote_routing.hpp"
 
 #include "actors/log/delivery/destinations.hpp"
+#include "actors/log/health/node_health.hpp"
 #include "model/portion.hpp"
 
 namespace braid::delivery {
@@ -30,7 +31,12 @@ bool RemoteRouting::is_unwanted(LogServices& services, const Topic& topic, const
 }
 
 bool RemoteRouting::is_late() const {
-  return !batches_.empty() && owner_.loop().now_ms() - batches_.front().since_ms >= kLateAfterMs;
+  return !batches_.empty() && is_late(batches_.front());
+}
+
+bool RemoteRouting::is_late(const Batch& batch) const {
+  return owner_.loop().now_ms() - batch.since_ms >=
+         (services_.health->is_stopping() ? kLateWhileStoppingMs : kLateAfterMs);
 }
 
 void RemoteRouting::add(std::uint64_t token, const AppendBatch& stored, Offset offset) {
@@ -124,9 +130,7 @@ void RemoteRouting::watch() {
   const bool gives_up = is_late() && !callbacks_.leads();
   if (in_round_ != 0 && (gives_up || (snapshot && std::ranges::any_of(calls_, is_in_vain)))) end_round();
   while (gives_up && !batches_.empty()) finish_front(Errc::unknown_outcome);
-  const std::int64_t now_ms = owner_.loop().now_ms();
-  for (auto each = batches_.begin(); each != batches_.end() && now_ms - each->since_ms >= kLateAfterMs; ++each)
-    callbacks_.late(each->token);
+  for (auto each = batches_.begin(); each != batches_.end() && is_late(*each); ++each) callbacks_.late(each->token);
 }
 
 }  // namespace braid::delivery

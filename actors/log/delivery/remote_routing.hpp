@@ -18,6 +18,8 @@ class RemoteRouting {
  public:
   /// After this time a batch's producer is told to try again, and the partition takes no new batch.
   static constexpr std::int64_t kLateAfterMs = 10'000;
+  /// A node that stops has to answer its producers before it gives up their sessions.
+  static constexpr std::int64_t kLateWhileStoppingMs = 2000;
 
   struct Callbacks {
     /// All nodes have the batch. With an error, some session or queue has not stored its messages.
@@ -54,6 +56,7 @@ class RemoteRouting {
     bool is_answered = false;
   };
 
+  bool is_late(const Batch& batch) const;
   void begin_round();
   void send(std::size_t call);
   void take_answer(Sent& sent, const Result<calls::BatchesRouted, Errc>& answer);

@@ -7,9 +7,7 @@ import socket
 import tempfile
 
 import confluent_kafka
-import pika
 
-import greedy_clients as greedy
 import kafka_requests
 from broker import HOST, eventually
 from cluster_clients import amqp_channel, kafka_settings
@@ -145,7 +143,7 @@ class Sharing(ApartCase):
 
 
 class Gathering(ApartCase):
-    def test_a_subscriber_brings_its_shards_home(self):
+    def test_a_subscriber_gets_all_and_moves_no_replica(self):
         one, two, three, four, five = nodes = self.five()
         topic = self.placed(one, "feed", *[[four, five, two]] * PARTITIONS)
         with self.load(nodes, topic, enable_idempotence=True) as sent:
@@ -154,8 +152,7 @@ class Gathering(ApartCase):
             owed = set(range(len(sent), len(sent) + 100))
             while owed:
                 owed.discard(int(device.next()[1]))
-        for each in (four, five):
-            each.empty()
+        self.assertEqual(self.replicas(one, topic), [[four.id, five.id, two.id]] * PARTITIONS)
         self.has_each_once(one, topic, sent)
 
     def test_what_is_published_goes_to_the_borrower_and_moves_nothing(self):
@@ -180,31 +177,16 @@ class Gathering(ApartCase):
         self.assertNotIn(one.id, self.replicas(one, topic)[0])
         self.assertEqual((panel.subscribe("feed/#"), panel.next()), (1, ("feed/state", "retained")))
 
-    def test_who_waits_for_a_long_copy_waits_alone_and_is_told(self):
+    def test_a_subscription_and_a_binding_need_no_copy_to_the_keepers(self):
         one, two, three, four, five = self.five("node.loops=1")
         topic = self.placed(one, "feed", [four, five, two])
-        three.kill()  # so that the keepers cannot have it
-        waiting, other = Mqtt(one.ports["mqtt"]), Mqtt(one.ports["mqtt"])
-        waiting.client.subscribe("feed/#", 1)
-        one.says("they are copied to its replica set")
-        self.assertEqual(other.subscribe("plant/#"), 1)
-        self.fill(one, topic, "a")
-        self.fill_each([one], "fresh", "a")
-        self.assertTrue(waiting.answers.empty())
-        channel = amqp_channel(one)
+        three.kill()  # so that the keepers could not have it
+        device, channel = Mqtt(one.ports["mqtt"]), amqp_channel(one)
+        self.assertEqual(device.subscribe("feed/#"), 1)
         channel.queue_declare("news")
-        with self.assertRaisesRegex(pika.exceptions.ChannelClosedByBroker, "406.*try again later"):
-            channel.queue_bind("news", "amq.topic", "feed.#")
-        self.assertEqual(waiting.answers.get(timeout=PATIENCE_S), 0x80)
-        with greedy.amqp(100, one.ports["amqp"]) as crowd:  # so much does not even wait
-            bind = pika.spec.Queue.Bind(queue="news", exchange="amq.topic", routing_key="feed.#", arguments={"a": "x" * 100_000})
-            crowd.settimeout(PATIENCE_S)
-            crowd.sendall(b"".join(greedy.method(number, it) for number in range(1, 100) for it in (pika.spec.Channel.Open(), bind)))
-            eventually(lambda: b"try again later" in crowd.recv(1 << 16, socket.MSG_PEEK), timeout_s=8)
-        self.start(three)
-        eventually(lambda: waiting.subscribe("feed/#") == 1)
-        self.fill(one, topic, "b")
-        self.assertEqual(waiting.next()[1], "b")
+        channel.queue_bind("news", "amq.topic", "feed.#")
+        self.fill(one, topic, "a")
+        self.assertEqual((device.next()[1], next(channel.consume("news"))[2]), ("a", b"a"))
 
     def test_no_stored_subscription_keeps_the_next_data_node_from_serving(self):
         one, two, three, four, five = nodes = self.five()

@@ -26,7 +26,7 @@ INVALID_FACTOR, INVALID_ASSIGNMENT, NOT_AVAILABLE, NOT_NEEDED, NONE_IN_PROGRESS 
 
 class SpreadCase(ShardsCase):
     def ask(self, node, request, version, **values):
-        with socket.create_connection((HOST, node.ports["kafka"]), PATIENCE_S) as connection:
+        with socket.create_connection((node.host, node.ports["kafka"]), PATIENCE_S) as connection:
             return kafka_requests.ask(connection, request, version, **values)
 
     def places(self, node, topic):
@@ -244,9 +244,9 @@ class ComingHome(SpreadCase):
                 device = Mqtt(three.ports["mqtt"])
                 device.subscribe(names)
                 owed = set(range(len(sent), len(sent) + 100))
-                self.assertEqual(set(self.leaders(one, topic)), {one.id})
                 while owed:
                     owed.discard(int(device.next()[1]))
+                self.assertEqual(set(self.leaders(one, topic)), {node.id for node in nodes})
                 device.close()
         self.has_each_once(two, topic, sent)
 
@@ -258,7 +258,8 @@ class ComingHome(SpreadCase):
         self.addCleanup(reader.kill)
         self.fill(one, topic, ["before"])
         self.assertEqual(reader.stdout.readline(), "before\n")
-        Mqtt(one.ports["mqtt"]).subscribe("feed/#")
+        one.braid("settings", "set", "cluster.spread_leaders", "false")
+        self.is_spread(topic, one)
         for partition in range(PARTITIONS):
             self.fill(one, topic, ["after"], "-p", partition)
         self.assertEqual((reader.wait(PATIENCE_S), reader.stdout.read().split()), (0, ["after"] * PARTITIONS))

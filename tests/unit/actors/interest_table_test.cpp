@@ -4,6 +4,7 @@
 #include <catch2/catch.hpp>
 #include <random>
 
+#include "actors/log/interest/own_interest.hpp"
 #include "actors/log/interest/table.hpp"
 #include "codecs/mqtt/topic.hpp"
 #include "support/seed.hpp"
@@ -12,16 +13,42 @@ namespace braid::interest {
 namespace {
 
 constexpr std::uint64_t kInterestSeed = 7;
+constexpr NodeId kAnnouncer{3};
 constexpr Owner kShardOwner{Owner::Kind::shard, 3}, kNodeOwner{Owner::Kind::node, 3};
-using Outcome = Table::Outcome;
+constexpr leases::Incarnation kListener{NodeId{1}, 1};
 using Owners = std::vector<Owner>;
 using FiltersByOwner = std::map<Owner, std::set<std::string>>;
 
-std::vector<FilterKey> keys_of(std::initializer_list<std::string_view> filters) {
-  std::vector<FilterKey> keys;
-  for (const std::string_view filter : filters) keys.push_back(key_of_filter(filter, kInterestSeed));
-  return keys;
+OwnedFilter owned(Owner owner, std::string_view filter) {
+  return {owner, key_of_filter(filter, kInterestSeed)};
 }
+
+/// A node that owns interest, and another node's table.
+struct AnnouncedInterest {
+  OwnInterest own;
+  Table table{kInterestSeed, {}};
+  leases::Incarnation life{kAnnouncer, 1};
+  std::int64_t now_ms = 0;
+  std::uint64_t confirmed = 0;
+
+  AnnouncedInterest() { own.own_shards({128, LeaderEpoch{4}}); }
+
+  /// Returns whether a piece was due.
+  bool send(bool arrives = true, bool is_confirmed = true) {
+    const auto due = own.take_due(life, {kListener}, now_ms += 10'000);
+    for (const auto& [to, piece] : due)
+      if (arrives && table.apply(life.node, piece) && is_confirmed) confirmed = own.confirm(to, piece.id).value();
+    return !due.empty();
+  }
+  /// Returns the number of pieces that it took.
+  int send_all() {
+    int pieces = 0;
+    while (send()) REQUIRE(++pieces < 1000);
+    REQUIRE(confirmed == own.version());
+    return pieces;
+  }
+  Interested find(std::string_view name) { return table.publish()->find(name); }
+};
 
 /// Few different levels, so that matches are frequent. A deep topic begins with a long run of equal levels.
 std::string random_topic(std::mt19937_64& random, std::size_t most_levels, bool is_filter, bool is_deep) {
@@ -43,29 +70,29 @@ Owners matching_owners(const FiltersByOwner& filters, std::string_view name) {
   return owners;
 }
 
-TEST_CASE("the table of interest misses no owner, and is exact while its shapes suffice") {
+TEST_CASE_METHOD(AnnouncedInterest, "the table of interest misses no owner, and is exact while its shapes suffice") {
   const bool has_few_shapes = GENERATE(true, false);
   const std::size_t most_levels = has_few_shapes ? 3 : 6;
   std::mt19937_64 random(test_seed());
   const auto topic = [&](bool is_filter) {
     return random_topic(random, most_levels, is_filter, !has_few_shapes && random() % 8 == 0);
   };
-  Table table(kInterestSeed);
   FiltersByOwner filters;
-  std::map<Owner, std::uint64_t> numbers;
   std::vector<std::pair<std::shared_ptr<const Snapshot>, FiltersByOwner>> history;
   for (int round = 1; round <= 3000; ++round) {
-    const Owner owner{static_cast<Owner::Kind>(random() % 2), static_cast<std::uint32_t>(random() % 40)};
-    std::set<std::string>& own = filters[owner];
-    Change change{owner, {1, ++numbers[owner]}, numbers[owner] == 1 || random() % 50 == 0};
-    if (change.is_whole) own.clear();
-    if (!own.empty() && random() % 2 == 0) {
-      const auto gone = std::next(own.begin(), static_cast<std::ptrdiff_t>(random() % own.size()));
-      change.removed = keys_of({own.extract(gone).value()});
+    const Owner owner = random() % 20 == 0 ? kNodeOwner : Owner::of(ShardId(static_cast<std::uint32_t>(random() % 80)));
+    std::set<std::string>& its = filters[owner];
+    if (!its.empty() && random() % 2 == 0) {
+      const auto gone = std::next(its.begin(), static_cast<std::ptrdiff_t>(random() % its.size()));
+      own.remove(owned(owner, its.extract(gone).value()));
     }
-    if (const auto [added, is_new] = own.insert(topic(true)); is_new) change.added = keys_of({*added});
-    REQUIRE(table.apply(change) == Outcome::applied);
-    if (round % 300 == 0) history.emplace_back(table.publish(), filters);
+    if (const auto [added, is_new] = its.insert(topic(true)); is_new) own.add(owned(owner, *added));
+    if (random() % 500 == 0) own.restart_streams();
+    // Pieces and confirmations get lost.
+    if (random() % 3 == 0) send(random() % 4 != 0, random() % 4 != 0);
+    if (round % 300 != 0) continue;
+    send_all();
+    history.emplace_back(table.publish(), filters);
   }
   // Earlier snapshots are checked only now, so this shows that later changes have left them alone.
   for (const auto& [snapshot, its_filters] : history) {
@@ -78,75 +105,107 @@ TEST_CASE("the table of interest misses no owner, and is exact while its shapes 
       REQUIRE(std::ranges::includes(snapshot->find_first_level(mqtt::first_level(name)).owners, wanted));
     }
   }
-  for (const auto& [owner, own] : filters) {
-    Change change{owner, {1, ++numbers[owner]}};
-    for (const std::string& filter : own) change.removed.push_back(key_of_filter(filter, kInterestSeed));
-    REQUIRE(table.apply(change) == Outcome::applied);
-  }
+  for (const auto& [owner, its] : filters)
+    for (const std::string& filter : its) own.remove(owned(owner, filter));
+  send_all();
   const auto emptied = table.publish();
   CHECK((emptied->shape_count() == 0 && emptied->find_first_level("a").owners.empty()));
 }
 
-TEST_CASE("a fleet's filters take under 16 bytes each, and a name leads to the one shard that wants it") {
+TEST_CASE_METHOD(AnnouncedInterest, "a fleet's filters take under 16 bytes each, and a name leads to one shard") {
   constexpr std::uint32_t kDevices = 200'000, kShards = 128;
-  Table table(kInterestSeed);
-  for (std::uint32_t shard = 0; shard < kShards; ++shard) {
-    Change change{{Owner::Kind::shard, shard}, {1, 1}, true};
-    for (std::uint32_t device = shard; device < kDevices; device += kShards)
-      change.added.push_back(key_of_filter("devices/" + std::to_string(device) + "/commands/+", kInterestSeed));
-    REQUIRE(table.apply(change) == Outcome::applied);
+  const auto owner_of = [](std::uint32_t device) { return Owner::of(ShardId{device % kShards}); };
+  for (std::uint32_t device = 0; device < kDevices; ++device) {
+    own.add(owned(owner_of(device), "devices/" + std::to_string(device) + "/commands/+"));
+    // Half of them subscribe while the whole interest is on its way.
+    if (device >= kDevices / 2 && device % 10'000 == 0) send();
   }
+  send_all();
   const auto snapshot = table.publish();
+  CHECK(table.filter_count() == kDevices);
   CHECK(snapshot->memory_bytes() < 16 * kDevices);
   for (std::uint32_t device = 0; device < kDevices; device += 97)
     REQUIRE(snapshot->find("devices/" + std::to_string(device) + "/commands/reboot").owners ==
-            Owners{{Owner::Kind::shard, device % kShards}});
+            Owners{owner_of(device)});
   CHECK(snapshot->find("devices/7/readings/heat").owners.empty());
   CHECK(snapshot->find_first_level("orders").owners.empty());
 }
 
-TEST_CASE("an owner's changes of interest apply in order, and a gap or a new epoch needs its whole table") {
-  Table table(kInterestSeed);
-  CHECK(table.apply({kShardOwner, {4, 1}, false, keys_of({"a"})}) == Outcome::needs_whole);
-  CHECK(table.apply({kShardOwner, {4, 1}, true, keys_of({"a"})}) == Outcome::applied);
-  CHECK(table.apply({kShardOwner, {4, 1}, false, {}, keys_of({"a"})}) == Outcome::out_of_date);
-  CHECK(table.apply({kShardOwner, {4, 3}, false, keys_of({"b"})}) == Outcome::needs_whole);
-  CHECK(table.apply({kShardOwner, {5, 2}, false, keys_of({"b"})}) == Outcome::needs_whole);
-  CHECK(table.publish()->find("a").owners == Owners{kShardOwner});
-  CHECK(table.apply({kShardOwner, {5, 2}, true, keys_of({"b"})}) == Outcome::applied);
-  CHECK(table.apply({kShardOwner, {4, 9}, true, keys_of({"a"})}) == Outcome::out_of_date);
+TEST_CASE_METHOD(AnnouncedInterest, "all subscriptions that come while a piece is on its way share the next one") {
+  send(true, false);
+  for (int device = 0; device < 100'000; ++device) own.add(owned(kNodeOwner, std::to_string(device)));
+  CHECK(send_all() == 2);
+  // The second subscription to a filter is no news, and its end does not withdraw the filter.
+  own.add(owned(kNodeOwner, "7"));
+  own.remove(owned(kNodeOwner, "7"));
+  CHECK(send_all() == 0);
+  CHECK(find("7").owners == Owners{kNodeOwner});
+}
+
+TEST_CASE("pieces of interest apply in order, and a shard belongs to the node with the latest epoch") {
+  Table table(kInterestSeed, {});
+  constexpr OwnedShards kEarly{4, LeaderEpoch{4}}, kLate{4, LeaderEpoch{5}};
+  const Piece first{{1, 1, 1, 0}, kEarly, {owned(kShardOwner, "a")}};
+  const Piece second{{1, 1, 1, 1}, kEarly, {owned(kShardOwner, "b")}, {}, true};
+  CHECK_FALSE(table.apply(kAnnouncer, second));
+  CHECK(table.apply(kAnnouncer, first));
+  // Until its table is complete, an owner gets everything.
+  CHECK(std::ranges::count(table.publish()->find("z").owners, kShardOwner) == 1);
+  CHECK((table.apply(kAnnouncer, second) && table.apply(kAnnouncer, first)));
+  CHECK(table.filter_count() == 2);
+  CHECK(table.publish()->find("z").owners.empty());
+
+  CHECK(table.apply(NodeId{2}, {{1, 1, 1, 0}, kLate, {owned(kShardOwner, "c")}, {}, true}));
+  CHECK(table.apply(kAnnouncer, {{1, 1, 2, 0}, kEarly, {owned(kShardOwner, "a")}, {}, true}));
   const auto snapshot = table.publish();
-  CHECK((snapshot->find("a").owners.empty() && snapshot->find("b").owners == Owners{kShardOwner}));
+  CHECK((snapshot->find("a").owners.empty() && snapshot->find("c").owners == Owners{kShardOwner}));
+  CHECK(snapshot->destination_of(kShardOwner) == Destination{NodeId{2}, kLate.epoch});
 }
 
-TEST_CASE("the interest of a fenced incarnation ends, and its late changes do not bring it back") {
-  Table table(kInterestSeed);
-  for (const Owner owner : {kShardOwner, kNodeOwner})
-    REQUIRE(table.apply({owner, {1, 1}, true, keys_of({"#"})}) == Outcome::applied);
-  table.fence(NodeId{3}, 1);
-  CHECK(table.apply({kNodeOwner, {1, 2}, true, keys_of({"#"})}) == Outcome::out_of_date);
-  CHECK(table.publish()->find("a").owners == Owners{kShardOwner});
-  CHECK(table.apply({kNodeOwner, {2, 1}, true, keys_of({"+"})}) == Outcome::applied);
-  table.fence(NodeId{3}, 1);
-  CHECK(table.publish()->find("a").owners == Owners{kShardOwner, kNodeOwner});
+TEST_CASE_METHOD(AnnouncedInterest, "a fenced node's interest ends for good, and that of its shards stays") {
+  for (const Owner owner : {kShardOwner, kNodeOwner}) own.add(owned(owner, "#"));
+  send_all();
+  leases::Incarnations lives;
+  lives.apply(leases::Join{{kAnnouncer, 0}}, {});
+  lives.apply(leases::Leave{life}, {});
+  table.follow(lives);
+  CHECK_FALSE(table.apply(kAnnouncer, {{1, 1, 9, 0}, {}, {owned(kNodeOwner, "#")}, {}, true}));
+  CHECK(find("a").owners == Owners{kShardOwner});
+  ++life.number;
+  own.restart_streams();
+  send_all();
+  table.follow(lives);
+  CHECK(find("a").owners == Owners{kShardOwner, kNodeOwner});
 }
 
-TEST_CASE("a missing table of interest holds up only the names that match its shard's summary") {
-  Table table(kInterestSeed);
-  Summary summary;
+TEST_CASE_METHOD(AnnouncedInterest, "a missing table of interest holds up only the names that match its summary") {
+  CHECK(find("orders").must_wait);
   const auto waits = [&](std::string_view name) {
-    table.set_summary(ShardId{3}, summary);
-    return table.publish()->find(name).must_wait;
+    table.set_summaries(StoredSummaries{LeaderEpoch{4}, own.summaries()});
+    return find(name).must_wait;
   };
   CHECK_FALSE(waits("plant/1"));
-  CHECK(summary.widen("plant/+"));
-  CHECK_FALSE(summary.widen("plant/2/#"));
-  for (std::size_t i = 1; i < Summary::kMostFirstLevels; ++i) REQUIRE(summary.widen(std::to_string(i)));
+  own.add(owned(kShardOwner, "plant/+"));
+  for (std::size_t i = 1; i < Summary::kMostFirstLevels; ++i) own.add(owned(kShardOwner, std::to_string(i)));
   CHECK((waits("plant/1") && !waits("orders")));
-  CHECK(summary.widen(GENERATE("one/too/many", "+/status")));
+  const bool is_wildcard = GENERATE(false, true);
+  if (is_wildcard) own.remove(owned(kShardOwner, "1"));
+  own.add(owned(kShardOwner, is_wildcard ? "+/status" : "one/too/many"));
   CHECK(waits("orders"));
-  REQUIRE(table.apply({kShardOwner, {1, 1}, true}) == Outcome::applied);
+  send_all();
   CHECK_FALSE(waits("orders"));
+}
+
+TEST_CASE("a node that joins waits for the tables of those before it, until they arrive or are fenced") {
+  constexpr leases::Incarnation kEarlier{kAnnouncer, 1};
+  Table table(kInterestSeed, {kEarlier});
+  table.set_summaries(StoredSummaries{});
+  CHECK(table.publish()->find("a").must_wait);
+  if (GENERATE(true, false))
+    REQUIRE(table.apply(kAnnouncer, {{1, 1, 1, 0}, {}, {}, {}, true}));
+  else
+    table.follow(leases::Incarnations({{kAnnouncer, {.number = 1, .is_fenced = true}}}));
+  CHECK_FALSE(table.publish()->find("a").must_wait);
 }
 
 TEST_CASE("the hash of a filter is stable, and depends on the cluster's seed") {

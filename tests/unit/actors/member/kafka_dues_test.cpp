@@ -22,7 +22,9 @@ TEST_CASE("a node that says that it serves when it has been started anew is not 
   const Settings settings{};
   const CatalogState state{};
   cluster::Facts facts;
-  KafkaDues dues({world.add_node("one").loop(), options, settings, status, state, facts, noted, {}, {}});
+  const leases::Incarnations incarnations;
+  KafkaDues dues(
+      {world.add_node("one").loop(), options, settings, status, state, facts, noted, incarnations, {}, {}, {}});
 
   auto store = CatalogStore::open({":memory:", {}});
   const auto commit = [&](const Bytes& command) {

@@ -11,7 +11,7 @@ namespace braid::member {
 namespace {
 
 using cluster::Loans;
-using cluster::ShardClaims;
+using cluster::PinnedShards;
 
 Fitness all_of(std::initializer_list<std::int32_t> ids, bool is_settled = true) {
   Fitness fitness{.is_settled = is_settled};
@@ -22,7 +22,7 @@ Fitness all_of(std::initializer_list<std::int32_t> ids, bool is_settled = true) 
 
 /// The upper half of 256, to three nodes.
 Loans lent_to_three() {
-  ShardClaims::Asked asked;
+  PinnedShards::Wanted asked;
   for (std::uint32_t shard = 128; shard < 256; ++shard) asked.released.emplace_back(shard);
   return next_loans({}, asked, all_of({1, 2, 3}), LeaderEpoch{5});
 }
@@ -137,10 +137,9 @@ TEST_CASE("a shard comes home when the data node has caught up with it, or its b
   ShardId shard{128};
   while (loans.of(shard).borrower != kBorrower) ++shard.value;
   const auto comes_home = [&](std::set<NodeId> in_sync, const Fitness& fitness) {
-    ShardClaims::Asked asked{.recalled = {shard}, .vetted = PartitionId{9}};
+    PinnedShards::Wanted asked{.recalled = {shard}};
     hold_back_recalls(asked, loans, {{kBorrower, true, cluster::Followers{.in_sync = in_sync}}}, fitness, kDataNode);
     const Loans next = next_loans(loans, asked, fitness, LeaderEpoch{6});
-    CHECK((next.vetted == PartitionId{9}) == !next.of(shard).borrower);
     return !next.of(shard).borrower;
   };
   CHECK(comes_home({kDataNode, kBorrower}, all_of({1, 2, 3})));
@@ -152,17 +151,25 @@ TEST_CASE("nobody borrows who lacks a port that the data node has", "[member]") 
   const std::vector<cluster::KafkaEndpoints> brokers{
       {NodeId{1}, {}, "a:1", "a:2"}, {NodeId{2}, {}, "b:1", ""}, {NodeId{3}, {}, "c:1", "c:2"}};
   const std::vector<cluster::Borrower> words{{NodeId{1}, true}, {NodeId{2}, true}, {NodeId{3}}, {NodeId{4}, true}};
-  CHECK(willing_borrowers(words, brokers, brokers[0]) == all_of({1}).may_get);
-  CHECK(willing_borrowers(words, brokers, brokers[1]) == all_of({1, 2}).may_get);
+  CHECK(willing_borrowers(words, brokers, brokers[0], {}) == all_of({1}).may_get);
+  CHECK(willing_borrowers(words, brokers, brokers[1], {}) == all_of({1, 2}).may_get);
 }
 
-TEST_CASE("a shard that a claim has found at home is not lent before the claim ends", "[member]") {
+TEST_CASE("nobody borrows whose extensions differ from the data node's", "[member]") {
+  const std::vector<cluster::KafkaEndpoints> brokers{{NodeId{1}, {}, "a:1", ""}, {NodeId{2}, {}, "b:1", ""}};
+  const cluster::Setup hooked{{"extensions", 7}};
+  const std::vector<cluster::Borrower> words{{.node = NodeId{1}, .is_willing = true, .setup = hooked},
+                                             {.node = NodeId{2}, .is_willing = true}};
+  CHECK(willing_borrowers(words, brokers, brokers[0], hooked) == all_of({1}).may_get);
+}
+
+TEST_CASE("a shard that a pin has found at home is not lent before the pin ends", "[member]") {
   constexpr ShardId kShard{1};
   constexpr std::int64_t kHoldsMs = 40;
   const auto seed = GENERATE(range(1, 200));
   Random chance(static_cast<std::uint64_t>(seed));
-  ShardClaims claims;
-  claims.came_home(kShard, LeaderEpoch{0}, INT64_MIN);
+  PinnedShards pins;
+  pins.note_led(kShard, LeaderEpoch{0});
   Loans in_catalog, at_member, at_loop;
   std::vector<Loans> proposed;  // each may be committed at any time, if the catalog is as its proposer knew it
   std::int64_t promised_until_ms = 0;
@@ -171,16 +178,17 @@ TEST_CASE("a shard that a claim has found at home is not lent before the claim e
     switch (chance.next() % 6) {
       case 0:
         if (now_ms / 200 % 2 == 0 || chance.next() % 20 == 0)
-          if (claims.claim(kShard, now_ms + kHoldsMs) == ShardClaims::Answer::at_home) {
+          if (pins.pin(kShard, now_ms + kHoldsMs)) {
             promised_until_ms = now_ms + kHoldsMs;
             ++promises;
           }
         break;
       case 1:
-        claims.offer(kShard, now_ms);
+        pins.release(kShard, now_ms);
         break;
       case 2:
-        if (const Loans next = next_loans(at_member, claims.take(at_member, true), all_of({2}), LeaderEpoch{now_ms});
+        if (proposed.empty() && at_member == in_catalog) pins.confirm(at_member);
+        if (const Loans next = next_loans(at_member, pins.wanted(at_member), all_of({2}), LeaderEpoch{now_ms});
             next != at_member)
           proposed.push_back(next);
         break;
@@ -197,7 +205,7 @@ TEST_CASE("a shard that a claim has found at home is not lent before the claim e
         break;
       default:
         if (const cluster::Loan loan = at_member.of(kShard); std::exchange(at_loop, at_member).of(kShard) != loan)
-          loan.borrower ? claims.left_home(kShard) : claims.came_home(kShard, loan.epoch, INT64_MIN);
+          pins.note_led(kShard, loan.borrower ? std::nullopt : std::optional(loan.epoch));
     }
     if (in_catalog.of(kShard).borrower && now_ms < promised_until_ms) FAIL("seed " << seed << ", at " << now_ms);
   }

@@ -30,7 +30,7 @@ struct ShardsApart {
   void fall_silent(NodeId node) { now.nodes.at(node) = {now.nodes.at(node).rack, false, true}; }
 
   /// Whether anything has changed.
-  bool step(const cluster::ShardClaims::Asked& asked = {}) {
+  bool step(const cluster::PinnedShards::Wanted& asked = {}) {
     const cluster::Loans before = std::exchange(loans, next_loans(loans, asked, fitness, LeaderEpoch{2}));
     now.ripe.clear();
     now.reports.clear();
@@ -100,16 +100,14 @@ TEST_CASE("a node that is away loses its loans, and one that is drained or remov
   it.is_even(5);
 }
 
-TEST_CASE("a shard apart that is claimed is at home only when the keepers have it", "[member]") {
+TEST_CASE("a shard apart that is pinned is at home only when the keepers have it", "[member]") {
   ShardsApart it("aaaaaa");
   const ShardId shard = it.far_shard();
-  const cluster::ShardClaims::Asked asked{.vetted = PartitionId{9}, .gathered = {shard}, .withheld = {shard}};
+  const cluster::PinnedShards::Wanted asked{.recalled = {shard}};
   it.report();
   REQUIRE(it.step(asked));
   CHECK_FALSE(it.step(asked));
   CHECK(it.loans.of(shard).borrower);
-  CHECK(it.loans.vetted == PartitionId{9});
-  CHECK(it.loans.vetted_in(shard) == PartitionId{0});
 
   // A leader that has not heard of that may be about to take the data node's vote again.
   it.now.reports[shard] = {{}, {}, {it.now.keepers, it.now.keepers, it.now.keepers}};
@@ -120,34 +118,20 @@ TEST_CASE("a shard apart that is claimed is at home only when the keepers have i
   CHECK_FALSE(it.loans.of(shard).borrower);
 }
 
-TEST_CASE("the copy for a claim that nobody repeats is given up", "[member]") {
+TEST_CASE("the copy for a pin that is released is given up", "[member]") {
   ShardsApart it("aaaaaa");
   const ShardId shard = it.far_shard();
   const cluster::ReplicaSet before = *it.loans.set_of(shard);
-  cluster::ShardClaims claims;
-  claims.claim(shard, 300'000);
-  claims.vet(PartitionId{9});
+  cluster::PinnedShards pins;
+  CHECK_FALSE(pins.pin(shard, 300'000));
   it.report();
-  it.step(claims.take(it.loans, true, 300'000));
+  it.step(pins.wanted(it.loans));
   CHECK(it.loans.set_of(shard)->wanted == it.now.keepers);
-  CHECK(it.loans.vetted_in(shard) == PartitionId{9});
-  it.step(claims.take(it.loans, true, 320'000));
+  CHECK_FALSE(pins.release(shard, 299'999));
+  CHECK(pins.release(shard, 300'000));
+  it.step(pins.wanted(it.loans));
   CHECK(*it.loans.set_of(shard) == before);
-  CHECK_FALSE(it.step(claims.take(it.loans, true, 320'000)));
-}
-
-TEST_CASE("new partitions are withheld for a while longer than their shard is recalled", "[member]") {
-  ShardsApart it("aaaaaa");
-  const ShardId shard = it.far_shard();
-  cluster::ShardClaims claims;
-  claims.withhold(shard);
-  claims.claim(shard, 0);
-  claims.vet(PartitionId{9});
-  for (const std::int64_t now_ms : {0, 100, 60'000, 60'100}) it.step(claims.take(it.loans, true, now_ms));
-  CHECK_FALSE(it.loans.set_of(shard)->is_recalled);
-  CHECK(it.loans.vetted_in(shard) == PartitionId{0});
-  it.step(claims.take(it.loans, true, 71'000));
-  CHECK(it.loans.vetted_in(shard) == PartitionId{9});
+  CHECK_FALSE(it.step(pins.wanted(it.loans)));
 }
 
 TEST_CASE("the heir of a shard has its longest log, and is chosen when all that are left have spoken", "[member]") {

@@ -22,8 +22,7 @@ class LeaseWorld {
     LeaseHolder holder;
     LeaseGrantor grantor = {};
     std::optional<FenceJudge> judge = {};
-    std::optional<Barrier> barrier = {};
-    std::optional<Incarnation> barrier_of = {};
+    Barrier barrier = {};
     std::uint64_t version = 0;
     bool has_connections = false;
   };
@@ -55,7 +54,9 @@ class LeaseWorld {
   }
   void kill(int id) { node(id).process.reset(); }
   void stop(int id) {
-    if (const auto command = node(id).process->holder.leave()) propose(node(id), *command);
+    const auto output =
+        node(id).process->holder.tick({.catalog = node(id).view, .in_contact = {}, .is_running = false}, now_ms);
+    if (output.proposal) propose(node(id), *output.proposal);
     kill(id);
   }
   void cut(int from, int to) { cuts_.emplace(NodeId{from}, NodeId{to}); }
@@ -81,7 +82,7 @@ class LeaseWorld {
   std::shared_ptr<bool> change(int id) {
     Process& process = *node(id).process;
     auto is_done = std::make_shared<bool>(false);
-    process.barrier->wait(++process.version, [is_done] { *is_done = true; });
+    process.barrier.wait(++process.version, [is_done] { *is_done = true; });
     return is_done;
   }
 
@@ -141,8 +142,8 @@ class LeaseWorld {
     process.has_connections =
         !output.closes_connections && (process.has_connections || process.holder.may_acknowledge(now_ms));
     if (output.proposal) propose(own, *output.proposal);
-    for (const Report& report : process.grantor.tick(own.view, process.holder.incarnation(), now_ms))
-      propose(own, report);
+    for (const Command& command : process.grantor.tick(own.view, process.holder.incarnation(), now_ms))
+      propose(own, command);
     if (!output.request) return;
     for (const NodeId voter : own.view.voters.nodes)
       send(own.id, voter, [this, request = *output.request](Node& at) {
@@ -157,17 +158,19 @@ class LeaseWorld {
     Process& process = *own.process;
     const auto life = process.holder.incarnation();
     if (!life) return;
-    if (std::exchange(process.barrier_of, life) != life) process.barrier.emplace(*life);
-    const Barrier::Round round = process.barrier->tick(own.view.incarnations, now_ms);
-    for (const Incarnation to : round.to)
-      send(own.id, to.node, [this, life, to, version = round.version](const Node& at) {
+    process.barrier.tick(own.view.incarnations, now_ms);
+    const auto version = process.barrier.newest_awaited();
+    if (!version) return;
+    process.barrier.confirm(*life, *version);
+    for (const Incarnation to : own.view.incarnations.unfenced())
+      send(own.id, to.node, [this, life, to, version](const Node& at) {
         if (at.is_slow || at.process->holder.incarnation() != to) return;
         send(at.id, life->node, [=](Node& back) {
-          if (back.process->barrier_of == life) back.process->barrier->confirm(to, version);
+          if (back.process->holder.incarnation() == life) back.process->barrier.confirm(to, *version);
         });
       });
     if (!leader) return;
-    for (const NoProgress& complaint : process.barrier->complaints(contacts(own.id), now_ms))
+    for (const NoProgress& complaint : process.barrier.complaints(*life, contacts(own.id), now_ms))
       send(own.id, *leader, [this, complaint](Node& at) {
         if (at.process->judge) at.process->judge->hear(complaint, now_ms);
       });

@@ -46,10 +46,10 @@ TEST_CASE("the death of the catalog's leader is no outage, and delays its fence 
   CHECK(world.acknowledges(2));
 }
 
-TEST_CASE("a voter never renews what it has reported, not even after its own restart") {
+TEST_CASE("a voter does not renew what it has reported, not even after its own restart") {
   CatalogView view = three_joined_voters();
   LeaseGrantor before;
-  std::vector<Report> reports;
+  std::vector<Command> reports;
   std::int64_t now_ms = 0;
   for (; reports.empty(); now_ms += 100) reports = before.tick(view, kFirstVoter, now_ms);
   const LeaseRequest request{kThirdVoter, 1, now_ms};
@@ -61,12 +61,47 @@ TEST_CASE("a voter never renews what it has reported, not even after its own res
   CHECK(after.tick(view, std::nullopt, now_ms).empty());
   CHECK_FALSE(after.grant(request, view, now_ms));
   view.incarnations.apply(Join{kFirstVoter}, view.voters);
-  CHECK(after.tick(view, view.incarnations.current(NodeId{1}), now_ms).empty());
+  (void)after.tick(view, view.incarnations.current(NodeId{1}), now_ms);
   CHECK(after.grant(request, view, now_ms) == !is_committed_in_time);
   // A report that comes after the restart does not count.
   view.incarnations.apply(reports.back(), view.voters);
   view.incarnations.apply(Report{kSecondVoter, kThirdVoter, 1}, view.voters);
   CHECK(!view.incarnations.find_unfenced(kThirdVoter) == is_committed_in_time);
+}
+
+TEST_CASE("a voter renews again only when the withdrawal of its report is committed, and that voids late reports") {
+  CatalogView view = three_joined_voters();
+  LeaseGrantor grantor;
+  std::vector<Command> reports;
+  std::int64_t now_ms = 0;
+  for (; reports.empty(); now_ms += kRenewEveryMs) reports = grantor.tick(view, kFirstVoter, now_ms);
+  if (GENERATE(true, false)) view.incarnations.apply(reports.back(), view.voters);
+  const LeaseRequest request{kThirdVoter, 1, now_ms};
+  CHECK_FALSE(grantor.grant(request, view, now_ms));
+  const Command withdrawal = grantor.tick(view, kFirstVoter, now_ms).back();
+  REQUIRE(std::holds_alternative<Withdraw>(withdrawal));
+  CHECK_FALSE(grantor.grant(request, view, now_ms));
+
+  view.incarnations.apply(withdrawal, view.voters);
+  CHECK(grantor.grant(request, view, now_ms));
+  view.incarnations.apply(reports.back(), view.voters);
+  view.incarnations.apply(Report{kSecondVoter, kThirdVoter, 1, 1}, view.voters);
+  CHECK(view.incarnations.find_unfenced(kThirdVoter));
+  // A repeated withdrawal does not take back a later report.
+  view.incarnations.apply(Withdraw{NodeId{2}, kThirdVoter, 0}, view.voters);
+  view.incarnations.apply(Report{kFirstVoter, kThirdVoter, 1, 1}, view.voters);
+  CHECK(view.incarnations.is_over(kThirdVoter));
+}
+
+TEST_CASE("a link that was cut for a while costs no incarnation when another voter fails later") {
+  LeaseWorld world(4, 3);
+  world.cut(4, 2);
+  world.run(3000);
+  world.heal();
+  world.run(1000);
+  world.kill(3);
+  CHECK_FALSE(world.run_until([&] { return !world.acknowledges(4); }, 10'000));
+  CHECK(world.life_of(4) == 1);
 }
 
 TEST_CASE("grants and reports do not add up across a change of the voters") {
@@ -88,12 +123,13 @@ TEST_CASE("a node that can get neither a lease nor a fence gives up its incarnat
   LeaseWorld world(4, 3);
   world.cut(4, 2);
   world.run(3000);
-  world.heal();
   CHECK(world.acknowledges(4));
   world.kill(3);
   world.run(kSilentForMs);
   CHECK_FALSE((world.acknowledges(4) || world.is_fenced(4)));
-  CHECK(world.run_until([&] { return world.acknowledges(4); }, 7000));
+  CHECK(world.run_until([&] { return world.is_fenced(4); }, 7000));
+  world.heal();
+  CHECK(world.run_until([&] { return world.acknowledges(4); }, 2000));
   CHECK(world.life_of(4) == 2);
 }
 
@@ -186,44 +222,41 @@ TEST_CASE("a node without a majority closes its connections after ten seconds, u
   CHECK(world.node(3).closings == !is_off);
 }
 
-TEST_CASE("the barrier takes one round for all changes that come during another") {
-  const CatalogView view = three_joined_voters();
-  Barrier barrier(kFirstVoter);
+TEST_CASE("one confirmation from each unfenced node passes any number of changes") {
+  CatalogView view = three_joined_voters();
+  Barrier barrier;
   int passed = 0;
-  barrier.wait(1, [&] { ++passed; });
-  CHECK(barrier.tick(view.incarnations, 0).to == std::vector{kSecondVoter, kThirdVoter});
-  for (std::uint64_t version = 2; version <= 100'000; ++version) {
-    barrier.wait(version, [&] { ++passed; });
-    if (version % 1000 == 0) REQUIRE(barrier.tick(view.incarnations, 1).to.empty());
-  }
-  barrier.confirm(kSecondVoter, 1);
-  barrier.confirm({NodeId{3}, 7}, 1);
-  CHECK(barrier.tick(view.incarnations, kRenewEveryMs).to == std::vector{kThirdVoter});
-  CHECK(passed == 0);
-  barrier.confirm(kThirdVoter, 1);
-  CHECK(barrier.tick(view.incarnations, kRenewEveryMs).version == 100'000);
-  CHECK(passed == 1);
-  for (const Incarnation each : {kSecondVoter, kThirdVoter}) barrier.confirm(each, 100'000);
-  CHECK(barrier.tick(view.incarnations, kRenewEveryMs).to.empty());
-  CHECK(passed == 100'000);
+  for (std::uint64_t version = 1; version <= 100'000; ++version) barrier.wait(version, [&] { ++passed; });
+  const auto confirm = [&](Incarnation from, std::uint64_t version) {
+    barrier.confirm(from, version);
+    barrier.tick(view.incarnations, 0);
+    return passed;
+  };
+  CHECK(confirm(kFirstVoter, 100'000) == 0);
+  CHECK(confirm(kSecondVoter, 100'000) == 0);
+  CHECK(confirm({NodeId{3}, 7}, 100'000) == 0);
+  CHECK(confirm(kThirdVoter, 60'000) == 60'000);
+  // The node's next incarnation has to confirm again.
+  view.incarnations.apply(Join{kThirdVoter}, view.voters);
+  CHECK(confirm(kThirdVoter, 100'000) == 60'000);
+  CHECK(confirm({NodeId{3}, 2}, 100'000) == 100'000);
 }
 
 void harm_leases_at_random(LeaseWorld& world, std::mt19937_64& random) {
   const auto any = [&] { return static_cast<int>(random() % 5) + 1; };
   const int id = any();
   LeaseWorld::Node& node = world.node(id);
-  const std::vector<std::function<void()>> harms{
-      [&] { world.kill(id); },
-      [&] { world.start(id); },
-      [&] { world.start(id); },
-      [&] { node.process && !node.is_paused ? world.stop(id) : void(); },
-      [&] { node.is_paused = !node.is_paused; },
-      [&] { world.cut(id, id % 5 + 1); },
-      [&] { world.isolate(id); },
-      [&] { world.heal(); },
-      [&] { world.toggle_voter(id); },
-      [&] { world.longest_delay_ms = random() % 2 == 0 ? 25 : 3000; },
-      [&] { node.process&& node.process->barrier ? void(world.change(id)) : void(); }};
+  const std::vector<std::function<void()>> harms{[&] { world.kill(id); },
+                                                 [&] { world.start(id); },
+                                                 [&] { world.start(id); },
+                                                 [&] { node.process && !node.is_paused ? world.stop(id) : void(); },
+                                                 [&] { node.is_paused = !node.is_paused; },
+                                                 [&] { world.cut(id, id % 5 + 1); },
+                                                 [&] { world.isolate(id); },
+                                                 [&] { world.heal(); },
+                                                 [&] { world.toggle_voter(id); },
+                                                 [&] { world.longest_delay_ms = random() % 2 == 0 ? 25 : 3000; },
+                                                 [&] { node.process ? void(world.change(id)) : void(); }};
   harms[random() % harms.size()]();
 }
 

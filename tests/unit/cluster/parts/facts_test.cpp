@@ -59,10 +59,9 @@ TEST_CASE_METHOD(NotingNodes, "Nodes that note their own rows at once do not ref
 TEST_CASE_METHOD(NotingNodes, "Only shards that are apart outlive a new generation, and keep their own", "[nodes]") {
   const NodeId one{1}, two{2}, three{3};
   const Loan lent{two, LeaderEpoch{5}};
-  const ReplicaSet set{{two, three}, {{one, two}, {two}, {one, two, three}}, true, PartitionId{0}};
+  const ReplicaSet set{{two, three}, {{one, two}, {two}, {one, two, three}}, true};
   const Loans loans{7,
                     1,
-                    PartitionId{9},
                     {lent, lent, lent},
                     {{ShardId{1}, set}, {ShardId{2}, {{two}}}},
                     {{ShardId{0}, 70}, {ShardId{2}, UINT64_MAX}}};
@@ -71,9 +70,8 @@ TEST_CASE_METHOD(NotingNodes, "Only shards that are apart outlive a new generati
   CHECK(facts.loans() == loans);
   for (const std::uint64_t generation : {8u, 9u}) {
     REQUIRE(taken({facts.note(DataNode{{one, 1}, true, generation})}) == 1);
-    CHECK(
-        facts.loans() ==
-        Loans{generation, 0, loans.vetted, {{}, lent, lent}, loans.apart, {{ShardId{1}, 7}, {ShardId{2}, UINT64_MAX}}});
+    CHECK(facts.loans() ==
+          Loans{generation, 0, {{}, lent, lent}, loans.apart, {{ShardId{1}, 7}, {ShardId{2}, UINT64_MAX}}});
   }
 }
 

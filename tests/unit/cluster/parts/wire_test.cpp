@@ -70,6 +70,7 @@ std::map<std::string, Bytes> wire_samples() {
   bodies.push_back(Parcel{44,
                           {{ShardId{45}, 46, 47, CopyFetch{range, {range}}},
                            {ShardId{45}, 46, 47, CopyPiece{range, Offset{24}, Offset{25}, {}, {further}}}}});
+  bodies.push_back(MemberNote{65, true, body});
 
   std::map<std::string, Bytes> samples{
       {"proposal", encode_proposal({one, ticket, body})},
