@@ -28,6 +28,8 @@ class CatalogBackend {
   virtual void open(Publish publish) = 0;
   /// One batch at a time. A result for each command, when what they changed is seen.
   virtual void apply(std::vector<Bytes> commands, Answer answer) = 0;
+  /// Answers with one result when every node has applied what this one has. Any number of these may be open.
+  virtual void await_all_nodes(Answer answer) { answer({ApplyResult{}}); }
   /// Not while a batch runs; possibly again when it is closed.
   virtual void close(std::function<void()> closed) = 0;
 };

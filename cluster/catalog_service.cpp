@@ -6,6 +6,7 @@
 
 #include <algorithm>
 #include <deque>
+#include <map>
 #include <optional>
 #include <utility>
 
@@ -77,6 +78,7 @@ class Waiter {
   virtual ~Waiter() = default;
   virtual void answer(ApplyResult result) = 0;
   TopicUsage::Reservation reserved;
+  bool awaits_all_nodes = true;
 };
 template <class Reply>
 class WaiterFor : public Waiter {
@@ -133,6 +135,7 @@ class CatalogService : public Pinned<CatalogActor::base> {
   void on_exit() override {
     queue_.clear();
     in_flight_.clear();
+    held_.clear();
     publications_.clear();
     closers_.clear();
     Pinned::on_exit();
@@ -142,6 +145,10 @@ class CatalogService : public Pinned<CatalogActor::base> {
   struct Queued {
     Bytes command;
     WaiterRef waiter;
+  };
+  struct Held {
+    WaiterRef waiter;
+    ApplyResult result;
   };
   struct Publication {
     std::size_t directories_missing;
@@ -265,13 +272,15 @@ class CatalogService : public Pinned<CatalogActor::base> {
     const auto later = promise.later();
     auto waiter = std::make_unique<WaiterFor<Reply>>(std::move(promise));
     waiter->reserved = std::move(reserved);
+    waiter->awaits_all_nodes = !std::is_same_v<Request, AllocateProducerIds>;  // No other node reads these.
     enqueue_command(encode(request), growth, std::move(waiter));
     return later;
   }
 
   void enqueue_command(Bytes command, const CatalogGrowth& growth, WaiterRef waiter) {
     if (closing_) return waiter->answer(refused_command(Errc::shutting_down, "the node is shutting down"));
-    if (queue_.size() >= options_.max_queued || queued_bytes_ + command.size() > options_.max_queued_bytes)
+    if (queue_.size() + held_.size() >= options_.max_queued ||
+        queued_bytes_ + command.size() > options_.max_queued_bytes)
       return waiter->answer(refused_command(Errc::overloaded, "too many changes of the catalog are waiting"));
     if (auto why = space_.refusal_of(growth); !why.empty())
       return waiter->answer(refused_command(Errc::invalid_setting, why));
@@ -341,11 +350,33 @@ class CatalogService : public Pinned<CatalogActor::base> {
   }
 
   void end_batch(std::vector<ApplyResult> results) {
-    for (std::size_t i = 0; i < in_flight_.size(); ++i) in_flight_[i]->answer(std::move(results[i]));
+    const std::uint64_t batch = ++batches_;
+    for (std::size_t i = 0; i < in_flight_.size(); ++i) {
+      const Errc error = results[i].error;
+      const bool has_failed =
+          error == Errc::timed_out || error == Errc::unknown_outcome || error == Errc::shutting_down;
+      in_flight_[i]->reserved.clear();
+      if (in_flight_[i]->awaits_all_nodes && !has_failed)
+        held_.emplace(batch, Held{std::move(in_flight_[i]), std::move(results[i])});
+      else
+        in_flight_[i]->answer(std::move(results[i]));
+    }
     in_flight_.clear();
     space_.end_batch();
     busy_ = false;
+    // The next batch does not wait for this, because a slow node can take many seconds.
+    if (held_.contains(batch))
+      backend_->await_all_nodes(
+          guard([this, batch](std::vector<ApplyResult> outcome) { answer_held(batch, outcome.front()); }));
     if (!queue_.empty() || closing_) schedule();
+  }
+
+  void answer_held(std::uint64_t batch, const ApplyResult& outcome) {
+    // The change is made, so no error may say that it was refused.
+    const ApplyResult unknown = refused_command(Errc::unknown_outcome, outcome.reason);
+    for (auto at = held_.lower_bound(batch); at != held_.end() && at->first == batch; at = held_.erase(at))
+      outcome.error == Errc::none ? at->second.waiter->answer(std::move(at->second.result))
+                                  : at->second.waiter->answer(unknown);
   }
 
   ClusterDescription describe_cluster() const {
@@ -393,6 +424,8 @@ class CatalogService : public Pinned<CatalogActor::base> {
   std::deque<Queued> queue_;
   std::size_t queued_bytes_ = 0;
   std::vector<WaiterRef> in_flight_;
+  std::multimap<std::uint64_t, Held> held_;  ///< By batch. They are applied here, and wait for the other nodes.
+  std::uint64_t batches_ = 0;
   std::deque<Publication> publications_;
   std::vector<Promise<CatalogClosed>> closers_;
   bool scheduled_ = false, busy_ = false, closing_ = false;

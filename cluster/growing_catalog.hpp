@@ -35,6 +35,7 @@ class GrowingCatalog final : public CatalogBackend, public std::enable_shared_fr
       answer(std::move(results));
     });
   }
+  void await_all_nodes(Answer answer) override { (has_grown_ ? grown_ : alone_)->await_all_nodes(std::move(answer)); }
   void close(std::function<void()> closed) override { (has_grown_ ? grown_ : alone_)->close(std::move(closed)); }
 
  private:

@@ -282,6 +282,16 @@ void MemberLink::apply(std::vector<Bytes> commands, Answer answer) {
       });
 }
 
+void MemberLink::await_all_nodes(Answer answer) {
+  visit([self = shared_from_this(), answer = std::move(answer)](MemberRequests& member) {
+    const std::uint64_t number = ++self->batches_;
+    self->unanswered_[number] = {1, answer};
+    if (self->is_released_) return self->release();
+    member.await_all_nodes(
+        [self, number](std::vector<ApplyResult> results) { self->answer(number, std::move(results)); });
+  });
+}
+
 void MemberLink::answer(std::uint64_t batch, std::vector<ApplyResult> results) {
   if (auto waiting = unanswered_.extract(batch))
     post_to_node(nullptr, [reply = std::move(waiting.mapped().second), results = std::move(results)]() mutable {

@@ -58,6 +58,7 @@ class MemberRequests {
   using Done = std::function<void(MemberAnswer)>;
 
   virtual void apply(std::vector<Bytes> commands, CatalogBackend::Answer answer) = 0;
+  virtual void await_all_nodes(CatalogBackend::Answer answer) = 0;
   /// Read index: `done` when the node's loops have every change that anybody was told of before, on any node.
   virtual void catch_up(Done done) = 0;
   /// Only by force if the messages would have to begin anew on another node.
@@ -166,6 +167,7 @@ class MemberLink final : public CatalogBackend, public std::enable_shared_from_t
   void lead_to(Loop* home);
   void open(Publish publish) override;
   void apply(std::vector<Bytes> commands, Answer answer) override;
+  void await_all_nodes(Answer answer) override;
   void close(std::function<void()> closed) override;
   /// Once, before the node's loops turn. They are reached as long as the home is.
   void open_lanes(std::vector<Lane*> lanes);

@@ -8,22 +8,18 @@ constexpr std::int64_t kAskLeaderEveryMs = 100;
 
 }  // namespace
 
-void ChangeBarrier::answer_when_applied(std::vector<ApplyResult> results, CatalogBackend::Answer answer) {
-  const auto has_failed = [](const ApplyResult& each) {
-    return each.error == Errc::timed_out || each.error == Errc::unknown_outcome || each.error == Errc::shutting_down;
-  };
-  if (std::ranges::all_of(results, has_failed)) return answer(std::move(results));
+void ChangeBarrier::wait(CatalogBackend::Answer answer) {
   const std::uint64_t index = member_.status.catalog.applied_index;
-  held_.push_back({index, member_.loop.now_ms(), std::move(results), std::move(answer)});
+  held_.push_back({index, member_.loop.now_ms(), std::move(answer)});
   barrier_.wait(index, [this, index] { answer_through(index); });
   look();
 }
 
 void ChangeBarrier::answer_through(std::uint64_t index) {
   while (!held_.empty() && held_.front().index <= index) {
-    Held first = std::move(held_.front());
+    const Held first = std::move(held_.front());
     held_.pop_front();
-    first.answer(std::move(first.results));
+    first.answer({ApplyResult{}});
   }
 }
 
@@ -31,8 +27,7 @@ void ChangeBarrier::give_up_before(std::int64_t time_ms) {
   while (!held_.empty() && held_.front().since_ms < time_ms) {
     const Held first = std::move(held_.front());
     held_.pop_front();
-    first.answer(std::vector(first.results.size(),
-                             refused_command(Errc::unknown_outcome, "another node has not applied the change yet")));
+    first.answer({refused_command(Errc::unknown_outcome, "another node has not applied the change yet")});
   }
 }
 

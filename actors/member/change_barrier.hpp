@@ -20,8 +20,8 @@ class ChangeBarrier {
 
   ChangeBarrier(const MemberParts& member, const NodeLeases& leases) : member_(member), leases_(leases) {}
 
-  /// For results that this node has just applied.
-  void answer_when_applied(std::vector<ApplyResult> results, CatalogBackend::Answer answer);
+  /// As CatalogBackend::await_all_nodes.
+  void wait(CatalogBackend::Answer answer);
   void look();
   void hear(NodeId from, const Note& note);
   /// Answers all that wait with an unknown outcome. It is for a node that stops.
@@ -32,7 +32,6 @@ class ChangeBarrier {
   struct Held {
     std::uint64_t index = 0;
     std::int64_t since_ms = 0;
-    std::vector<ApplyResult> results;
     CatalogBackend::Answer answer;
   };
 

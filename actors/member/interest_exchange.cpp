@@ -11,7 +11,16 @@ InterestExchange::InterestExchange(const MemberParts& member, const NodeLeases& 
 
 void InterestExchange::follow_facts(bool have_incarnations_changed) {
   if (summaries_.follow_facts() && table_) table_->set_summaries(summaries_.stored());
-  if (have_incarnations_changed && table_) table_->follow(leases_.incarnations());
+  if (have_incarnations_changed) follow_incarnations();
+}
+
+void InterestExchange::follow_incarnations() {
+  auto lives = leases_.incarnations().lives();
+  std::erase_if(newer_,
+                [&](const auto& each) { return each.second <= leases_.incarnations().current(each.first).number; });
+  for (const auto& [node, number] : newer_) lives[node] = {number};
+  incarnations_ = leases::Incarnations(std::move(lives));
+  if (table_) table_->follow(incarnations_);
 }
 
 void InterestExchange::look(bool is_needed, bool is_data_node) {
@@ -31,10 +40,10 @@ void InterestExchange::follow_incarnation(bool is_needed) {
   own_.restart_streams();
   table_.reset();
   if (!incarnation_) return;
-  const std::vector<leases::Incarnation> earlier = leases_.incarnations().unfenced();
+  const std::vector<leases::Incarnation> earlier = incarnations_.unfenced();
   table_.emplace(interest::seed_of_cluster(member_.status.catalog.cluster_id),
                  std::set(earlier.begin(), earlier.end()));
-  table_->follow(leases_.incarnations());
+  table_->follow(incarnations_);
   table_->set_summaries(summaries_.stored());
 }
 
@@ -56,14 +65,19 @@ void InterestExchange::take_changes() {
 
 void InterestExchange::send_pieces() {
   if (!incarnation_) return;
-  for (auto& [to, piece] : own_.take_due(*incarnation_, leases_.incarnations().unfenced(), member_.loop.now_ms()))
+  for (auto& [to, piece] : own_.take_due(*incarnation_, incarnations_.unfenced(), member_.loop.now_ms()))
     member_.send(to, std::move(piece));
 }
 
 void InterestExchange::hear(NodeId from, const Note& note) {
   if (!incarnation_) return;
   if (const auto* piece = std::get_if<interest::Piece>(&note)) {
-    if (piece->id.to != incarnation_->number || !table_->apply(from, *piece)) return;
+    if (piece->id.to != incarnation_->number) return;
+    if (piece->id.from > incarnations_.current(from).number) {
+      newer_[from] = piece->id.from;
+      follow_incarnations();
+    }
+    if (!table_->apply(from, *piece)) return;
     publish_table();
     member_.send(from, piece->id);
   } else if (const auto* id = std::get_if<interest::PieceId>(&note)) {
@@ -92,11 +106,11 @@ void InterestExchange::confirm_subscriptions(bool is_needed, bool is_data_node) 
   for (; owns_shards && !waiting_.empty() && waiting_.front().version <= covered; waiting_.pop_front())
     barrier_.wait(waiting_.front().version, std::move(waiting_.front().done));
   // A node that has just joined needs this one's interest even if nobody subscribes, so something always waits for it.
-  if (covered > awaited_version_ || (!barrier_.newest_awaited() && barrier_.passed(leases_.incarnations()) < covered))
+  if (covered > awaited_version_ || (!barrier_.newest_awaited() && barrier_.passed(incarnations_) < covered))
     barrier_.wait(awaited_version_ = covered, [this, covered, owns_shards] {
       if (owns_shards) in_force_version_ = std::max(in_force_version_, covered);
     });
-  barrier_.tick(leases_.incarnations(), member_.loop.now_ms());
+  barrier_.tick(incarnations_, member_.loop.now_ms());
 }
 
 std::vector<leases::NoProgress> InterestExchange::complaints() const {

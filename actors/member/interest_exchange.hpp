@@ -42,6 +42,7 @@ class InterestExchange {
     std::function<void()> done;
   };
 
+  void follow_incarnations();
   void follow_incarnation(bool is_needed);
   void take_changes();
   void send_pieces();
@@ -51,6 +52,10 @@ class InterestExchange {
   const MemberParts& member_;
   const NodeLeases& leases_;
   const std::shared_ptr<interest::RoutingLink> link_;
+  /// Those of this node's catalog, and newer ones from which a piece has come. So a node whose catalog has stalled
+  /// still sends its interest to one that joins, which would otherwise wait until it is fenced.
+  leases::Incarnations incarnations_ = leases_.incarnations();
+  std::map<NodeId, std::uint64_t> newer_;
   std::optional<leases::Incarnation> incarnation_;
   std::optional<interest::Table> table_;  ///< Each incarnation begins with an empty one.
   interest::OwnInterest own_;

@@ -437,13 +437,13 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
           std::vector(commands.size(),
                       refused_command(Errc::timed_out, status_.leader ? "the shards have no majority: ask another node"
                                                                       : "the cluster has no majority")));
-    answer = guard([this, applied = std::move(answer)](std::vector<ApplyResult> results) {
-      options_.ended ? routing_.changes().answer_when_applied(std::move(results), applied)
-                     : applied(std::move(results));
-    });
     if (options_.duty != Duty::data) return replica_->apply(std::move(commands), std::move(answer));
     const auto is_deposed = [this] { return dues_.was_stranded() || (noted_ && !is_noted_for_data() && !left_); };
     apply_unless_deposed(*replica_, is_deposed, std::move(commands), std::move(answer));
+  }
+
+  void await_all_nodes(CatalogBackend::Answer answer) override {
+    options_.ended ? routing_.changes().wait(std::move(answer)) : answer({ApplyResult{}});
   }
   void catch_up(Done reply) override {
     replica_->read([reply](const ApplyResult& read) { reply({read.error, read.reason}); });

@@ -58,24 +58,30 @@ void NodeLeases::follow_status() {
 void NodeLeases::look(const Situation& now) {
   follow_status();
   const std::int64_t now_ms = member_.loop.now_ms();
-  if (now_ms >= commands_until_ms_) commands_.clear();
-  const std::size_t commands_before = commands_.size();
+  while (!commands_.empty() && now_ms - commands_.front().first >= kProposeLeasesAgainMs) commands_.pop_front();
   const auto output = holder_.tick(
       {view_, in_contact(), now.has_connections, now.is_running, now.is_stalled, now.data_node == member_.node},
       now_ms);
-  if (output.proposal) commands_.push_back(*output.proposal);
+  if (output.proposal) submit(*output.proposal);
   if (output.request)
     for (const NodeId voter : view_.voters.nodes) member_.send(voter, *output.request);
-  std::ranges::copy(grantor_.tick(view_, holder_.incarnation(), now_ms), std::back_inserter(commands_));
+  for (const leases::Command& command : grantor_.tick(view_, holder_.incarnation(), now_ms)) submit(command);
   judge(now.data_node);
-  if (commands_before == 0) commands_until_ms_ = now_ms + kProposeLeasesAgainMs;
   propose_commands();
 }
 
 void NodeLeases::judge(std::optional<NodeId> data_node) {
   if (member_.status.leader != member_.status.replica) return judge_.reset();
   if (!judge_) judge_.emplace(member_.node);
-  if (const auto condemn = judge_->tick(view_, member_.loop.now_ms(), data_node)) commands_.emplace_back(*condemn);
+  if (const auto condemn = judge_->tick(view_, member_.loop.now_ms(), data_node)) submit(*condemn);
+}
+
+void NodeLeases::submit(const leases::Command& command) {
+  const auto& leader = member_.status.leader;
+  if (leader == member_.status.replica)
+    commands_.emplace_back(member_.loop.now_ms(), command);
+  else if (leader)
+    std::visit([&](const auto& each) { member_.send(leader->node, each); }, command);
 }
 
 void NodeLeases::propose_commands() {
@@ -84,13 +90,13 @@ void NodeLeases::propose_commands() {
   if (!view_.has_leader || now_ms < propose_at_ms_ || (commands_.empty() && !notes_voters)) return;
   IncarnationsFact next{view_.incarnations, view_.voters};
   if (notes_voters) next.voters = {view_.voters.version + 1, raft_voters()};
-  for (const leases::Command& command : commands_) next.incarnations.apply(command, next.voters);
+  for (const auto& [since_ms, command] : commands_) next.incarnations.apply(command, next.voters);
   if (!notes_voters && next.incarnations.lives() == view_.incarnations.lives()) return commands_.clear();
   propose_at_ms_ = now_ms + kProposeLeasesAgainMs;
   member_.propose(member_.facts.note(kIncarnationsFact, write_incarnations(next, text_), false));
 }
 
-void NodeLeases::hear(NodeId from, const Note& note) {
+bool NodeLeases::hear(NodeId from, const Note& note) {
   if (const auto* request = std::get_if<leases::LeaseRequest>(&note)) {
     if (request->incarnation.node == from && grantor_.grant(*request, view_, member_.loop.now_ms()))
       member_.send(from, LeaseGrant{*request});
@@ -99,6 +105,12 @@ void NodeLeases::hear(NodeId from, const Note& note) {
   } else if (const auto* complaint = std::get_if<leases::NoProgress>(&note); complaint && judge_) {
     judge_->hear(*complaint, member_.loop.now_ms());
   }
+  const auto take_command = [this](const auto& body) {
+    constexpr bool is_command = std::is_constructible_v<leases::Command, decltype(body)>;
+    if constexpr (is_command) commands_.emplace_back(member_.loop.now_ms(), body);
+    return is_command;
+  };
+  return judge_ && std::visit(take_command, note);
 }
 
 void NodeLeases::complain(const std::vector<leases::NoProgress>& complaints) const {

@@ -1,9 +1,10 @@
 // Braid, Apache-2.0.
 //
-// Runs the state machines of cluster/leases/ on one node. It carries their messages as notes, and turns their commands
-// into compare-and-set changes of one fact of the catalog.
+// Runs the state machines of cluster/leases/ on one node. It carries their messages as notes. Their commands go to the
+// catalog's leader, which turns those of all nodes into one compare-and-set change of a fact, so that none races.
 #pragma once
 
+#include <deque>
 #include <functional>
 #include <optional>
 #include <string>
@@ -41,7 +42,8 @@ class NodeLeases {
   bool follow_facts();
   /// Call it regularly, and after any change of the facts or of the situation.
   void look(const Situation& now);
-  void hear(NodeId from, const Note& note);
+  /// Returns whether `look` is due.
+  bool hear(NodeId from, const Note& note);
   /// Sends these to the catalog's leader.
   void complain(const std::vector<leases::NoProgress>& complaints) const;
 
@@ -57,6 +59,7 @@ class NodeLeases {
   std::set<NodeId> raft_voters() const;
   void follow_status();
   void judge(std::optional<NodeId> data_node);
+  void submit(const leases::Command& command);
   void propose_commands();
   void log_fences(const leases::Incarnations& before) const;
 
@@ -66,9 +69,9 @@ class NodeLeases {
   leases::LeaseHolder holder_;
   leases::LeaseGrantor grantor_;
   std::optional<leases::FenceJudge> judge_;
-  /// They are proposed again when another node's change has come first.
-  std::vector<leases::Command> commands_;
-  std::int64_t commands_until_ms_ = 0, propose_at_ms_ = INT64_MIN;
+  /// At the catalog's leader, each with the time at which it came. Their senders repeat them until they are committed.
+  std::deque<std::pair<std::int64_t, leases::Command>> commands_;
+  std::int64_t propose_at_ms_ = INT64_MIN;
 };
 
 }  // namespace braid::member

@@ -27,8 +27,9 @@ struct AppliedEverywhere {
 };
 
 /// The order of the alternatives is on the wire. A PieceId confirms that piece.
-using Note = std::variant<leases::LeaseRequest, LeaseGrant, leases::NoProgress, interest::Piece, interest::PieceId,
-                          AppliedQuery, AppliedEverywhere>;
+using Note =
+    std::variant<leases::LeaseRequest, LeaseGrant, leases::NoProgress, interest::Piece, interest::PieceId, AppliedQuery,
+                 AppliedEverywhere, leases::Join, leases::Leave, leases::Report, leases::Withdraw, leases::Condemn>;
 /// The note may be lost. One to the node itself arrives in a later turn.
 using SendNote = std::function<void(NodeId to, Note)>;
 

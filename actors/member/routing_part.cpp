@@ -28,12 +28,12 @@ void RoutingPart::complain() {
 }
 
 bool RoutingPart::hear(NodeId from, const Note& note) {
-  leases_.hear(from, note);
+  const bool has_command = leases_.hear(from, note);
   changes_.hear(from, note);
-  if (!interest_) return false;
+  if (!interest_) return has_command;
   interest_->hear(from, note);
   interest_->show_lease();
-  return std::holds_alternative<interest::PieceId>(note);
+  return has_command || std::holds_alternative<interest::PieceId>(note);
 }
 
 }  // namespace braid::member

@@ -9,7 +9,6 @@ import confluent_kafka.admin
 from broker import eventually
 from cluster_clients import kafka_settings
 from cluster_spread_test import PARTITIONS, SpreadCase
-from secured import Mqtt
 from tls_case import PATIENCE_S
 
 
@@ -137,13 +136,11 @@ class Leaders(SpreadCase):
 
     def test_what_cannot_move_singly_is_refused_with_the_reason(self):
         data_node, other, last = nodes = self.formed()
-        topic = self.created(nodes, "sensors")
-        device = Mqtt(other.ports["mqtt"])
-        self.addCleanup(device.close)
-        device.subscribe("sensors/#")
+        topic = self.created(nodes, "sensors", "--config", "durability=memory")
+        self.is_spread(topic, data_node)
         used = other.braid("topic", "describe", topic)["partitions"][0]["shard"]
         self.assertIn("is a state shard", self.refusal(other, 0, other.id))
-        self.assertIn("the data node keeps this shard", self.refusal(other, used, other.id))
+        self.assertIn("the data node keeps the shards of internal, memory and tiered topics", self.refusal(other, used, other.id))
         self.assertIn("there is no shard 256", self.refusal(other, 256, other.id))
         self.assertIn("no node 9", self.refusal(other, 255, 9))
         last.kill()
