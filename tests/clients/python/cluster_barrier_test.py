@@ -1,5 +1,5 @@
 # Braid, Apache-2.0.
-"""Clients subscribe or bind while a fault strikes, and a producer sends to every leader as soon as that is confirmed."""
+"""Clients subscribe or bind while a fault strikes, and a producer sends to every leader once that is confirmed."""
 import concurrent.futures
 import contextlib
 import functools
@@ -62,7 +62,8 @@ class Device:
             self.is_connected = self.answers.get(timeout=LONGEST_REQUEST_S)
 
     def subscribe(self, names):
-        return self.is_connected and self.client.subscribe(names, 1)[0] == 0 and self.answers.get(timeout=LONGEST_REQUEST_S)
+        is_sent = self.is_connected and self.client.subscribe(names, 1)[0] == 0
+        return is_sent and self.answers.get(timeout=LONGEST_REQUEST_S)
 
     def close(self):
         self.client.disconnect()
@@ -98,7 +99,8 @@ class Barrier(CutsCase, SpreadCase):
         """Returns the values, when all are acknowledged."""
         values, errors = {f"{number}:{partition}" for partition in range(PARTITIONS)}, []
         for value in values:
-            self.producer.produce("feed", value, f"feed/{number}", int(value[-1]), lambda error, _: errors.append(error))
+            self.producer.produce("feed", value, f"feed/{number}", int(value[-1]),
+                                  lambda error, _: errors.append(error))
         self.assertEqual((self.producer.flush(LONGEST_REQUEST_S), errors), (0, [None] * PARTITIONS))
         return values
 
@@ -128,18 +130,22 @@ class Barrier(CutsCase, SpreadCase):
         # It has to leave a paused leader by itself.
         self.producer = confluent_kafka.Producer(kafka_settings(
             nodes, enable_idempotence=True, linger_ms=0, request_timeout_ms=3000, socket_timeout_ms=3000,
-            socket_connection_setup_timeout_ms=1000, topic_metadata_refresh_interval_ms=500, reconnect_backoff_max_ms=500))
+            socket_connection_setup_timeout_ms=1000, topic_metadata_refresh_interval_ms=500,
+            reconnect_backoff_max_ms=500))
         self.received, owed, numbers = set(), set(), itertools.count()
-        kinds = [[functools.partial(harm, node) for node in nodes] for harm in (self.killing, self.pausing, self.stalling)]
+        kinds = [[functools.partial(harm, node) for node in nodes]
+                 for harm in (self.killing, self.pausing, self.stalling)]
         kinds.append([functools.partial(self.cutting, *way) for way in itertools.permutations(nodes, 2)])
         for harm in itertools.chain(*kinds) if LONG else map(random.choice, kinds):
             self.is_spread("feed", *self.whole(*nodes))
             self.produce(next(numbers))
-            print(harm.func.__name__, [node.id for node in harm.args], "with the data node", self.serving(*nodes).id, flush=True)
+            victims = [node.id for node in harm.args]
+            print(harm.func.__name__, victims, "with the data node", self.serving(*nodes).id, flush=True)
             usable, heal = harm()
             for use in random.sample([self.subscribe_persistently, self.subscribe_cleanly, self.bind], 3):
                 began = time.monotonic()
-                owed |= eventually(lambda use=use, usable=usable: use(random.choice(usable), next(numbers)), use.__name__, pause_s=0.1)
+                owed |= eventually(lambda use=use, usable=usable: use(random.choice(usable), next(numbers)),
+                                   use.__name__, pause_s=0.1)
                 print(f"  {use.__name__}: {time.monotonic() - began:.1f} s", flush=True)
             heal()
 

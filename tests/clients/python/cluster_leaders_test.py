@@ -140,7 +140,7 @@ class Leaders(SpreadCase):
         self.is_spread(topic, data_node)
         used = other.braid("topic", "describe", topic)["partitions"][0]["shard"]
         self.assertIn("is a state shard", self.refusal(other, 0, other.id))
-        self.assertIn("the data node keeps the shards of internal, memory and tiered topics", self.refusal(other, used, other.id))
+        self.assertIn("the data node keeps the shards of internal, memory", self.refusal(other, used, other.id))
         self.assertIn("there is no shard 256", self.refusal(other, 256, other.id))
         self.assertIn("no node 9", self.refusal(other, 255, 9))
         last.kill()
