@@ -15,7 +15,7 @@ int sync_unless_stalled(long call, int file) {
   std::array<char, 64> link{};
   std::array<char, 4096> path{};
   std::snprintf(link.data(), link.size(), "/proc/self/fd/%d", file);
-  const char* flag = std::getenv("STALL_CATALOG_WHILE");
+  const char* flag = std::getenv("STALL_CATALOG_WHILE");  // NOLINT(concurrency-mt-unsafe): nothing sets a variable
   if (flag && ::readlink(link.data(), path.data(), path.size() - 1) > 0 && std::strstr(path.data(), "/catalog"))
     while (::access(flag, F_OK) == 0) ::usleep(10'000);
   return static_cast<int>(::syscall(call, file));

@@ -12,6 +12,7 @@
 #include "actors/log/calls/remote_partitions.hpp"
 #include "actors/log/delivery/local_routing.hpp"
 #include "actors/log/partition/parked_readers.hpp"
+#include "model/batch_builder.hpp"
 
 namespace braid::calls {
 
