@@ -206,7 +206,7 @@ class Places(ShardsCase):
         self.assertEqual(elect(), [0, 0])
         self.assertEqual(len(self.records(self.serving(four), "along")), 8000)
         eventually(lambda: elect() == [0, 84])
-        self.assertEqual(kafka_requests.found(self.ask(two, "Metadata", 9, name="along"), "replica_nodes"), [wish])
+        self.assertEqual(kafka_requests.found(self.ask(two, "Metadata", 9, name="along"), "leader_id"), [four.id])
         self.whole(one, two, three, four)
         self.ask(two, "AlterPartitionReassignments", 0, name="along", partition_index=0, replicas=wish[::-1])
         self.assertEqual(elect(), [0, 0])

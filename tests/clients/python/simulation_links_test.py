@@ -65,7 +65,8 @@ clients: [{name: boss, protocol: amqp, publish: jobs, node: 1, every: 300ms}]
             self.assertEqual((set(before[4:]), after), ({1, 2, 3}, [1] * 4 + [3] * 4), seed)
 
     def test_a_broken_connection_is_noticed_and_made_again(self):
-        quiet, broken = (self.log(ORDERS + faults, "--set=log.level=warn")
+        """Most breaks are repaired before anything is logged, so this takes some seeds."""
+        quiet, broken = ("".join(self.log(ORDERS + faults, "--set=log.level=warn", f"--seed={n}") for n in range(1, 7))
                          for faults in ("", "faults: [{at: 5s, every: 500ms, do: break_connection}]"))
         self.assertNotRegex(quiet, r"\d{5} n\d .*is not reached")
         self.assertRegex(broken, r"\d{5} n\d .*(is not reached|under-replicated)")
