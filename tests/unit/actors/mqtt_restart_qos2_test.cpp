@@ -113,6 +113,7 @@ TEST_CASE("a QoS 2 publish of which the disk has taken only a part is stored onc
   std::uint64_t records = 0;
   for (std::size_t i = 0; i < world.node().loops(); ++i) records += world.node().services(i).metrics.records_appended;
   CHECK(records == writes);
+  world.run_for(3000);  // The last failure may have struck a write that the publisher did not wait for.
   for (const std::string& name : names) {
     auto& subscriber = world.client(kept(name));
     world.run_for(1000);
