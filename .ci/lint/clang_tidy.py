@@ -49,6 +49,9 @@ def unit_for(path: Path, units: list[Unit]) -> Unit:
     for folder in path.parents:
         near = [unit for unit in units if unit.sources[0].is_relative_to(folder)]
         if near:
+            # A header in an include directory of its own may clash with the one that other sources use.
+            own = {f"-I{each}" for each in path.parents if folder in each.parents}
+            near = [unit for unit in near if own & set(unit.flags)] or near
             return max(near, key=lambda unit: (unit.sources[0].parent == folder, bool(unit.checked)))
     raise SystemExit(f"lint: the build compiles nothing near {path}")
 
