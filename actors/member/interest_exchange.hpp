@@ -31,7 +31,7 @@ class InterestExchange {
   void show_lease() { link_->set_lease(leases_.own() == incarnation_ ? leases_.lease_until_ms() : INT64_MIN); }
   std::vector<leases::NoProgress> complaints() const;
 
-  /// Whether every subscription that was confirmed is in force on all nodes, so that these may lead partitions.
+  /// Whether every subscription that was confirmed is applied on all nodes, so that these may lead partitions.
   bool is_in_force() const { return in_force_version_ > 0 && in_force_version_ >= unshared_version_; }
   /// The node was fenced while it had clean sessions, which may have missed messages since.
   bool has_lost_subscribers() const { return has_lost_subscribers_; }

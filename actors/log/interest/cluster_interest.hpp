@@ -55,7 +55,7 @@ class ClusterInterest {
   Mode mode_ = Mode::off;
   std::uint64_t seed_ = 0;
   RoutingLink::Changes changes_;
-  /// They stay on this loop, because they hold promises. The first `due_` are in force, and the last `unsent_` are new.
+  /// They stay on this loop, because they hold promises. The first `due_` are applied, and the last `unsent_` are new.
   std::deque<std::function<void()>> waiting_;
   std::size_t due_ = 0, unsent_ = 0;
   bool is_flush_due_ = false;

@@ -61,7 +61,7 @@ Piece OwnInterest::make_piece(Stream& stream) {
   for (const auto& [filter, is_added] : std::exchange(stream.unsent, {}))
     (is_added ? piece.added : piece.removed).push_back(filter);
   if (!stream.has_sent_all) {
-    // The filters of shards come first, and are passed over until the node owns them.
+    // The filters of shards come first, and are skipped until the node owns them.
     auto at = stream.sent_up_to    ? filters_.upper_bound(*stream.sent_up_to)
               : shards_.count != 0 ? filters_.begin()
                                    : filters_.lower_bound({{Owner::Kind::node, 0}, {}});

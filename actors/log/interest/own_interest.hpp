@@ -24,7 +24,7 @@ class OwnInterest {
   void remove(const OwnedFilter& filter);
   /// All subscriptions of these shards' sessions have been added. Until then no other node is told of any.
   void own_shards(OwnedShards shards);
-  /// The node has a new incarnation, so all streams begin anew.
+  /// The node has a new incarnation, so all streams restart.
   void restart_streams();
 
   /// It grows with every change that others have to know of before a subscription is confirmed.

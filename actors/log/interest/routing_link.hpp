@@ -24,7 +24,7 @@ class RoutingLink {
     std::vector<OwnedFilter> added = {}, removed = {};
     /// It is set once for each loop, when that has restored the subscriptions of these shards' sessions.
     OwnedShards restored = {};
-    /// If set, the member calls it when these changes and all earlier ones are in force on every unfenced node.
+    /// If set, the member calls it when these changes and all earlier ones are applied on every unfenced node.
     std::function<void()> in_force = {};
   };
 
