@@ -128,6 +128,11 @@ void add_cluster(std::vector<Setting>& t) {
   t.push_back(size("cluster.copy_bytes_per_second", BRAID_FIELD(cluster.copy_bytes_per_second), 1 << 20, 1ll << 40,
                    "The maximum rate at which a new or returning node fetches data. It must exceed the rate at which "
                    "clients write, or the node never catches up."));
+  t.push_back(with_special(
+      duration("cluster.close_connections_after", BRAID_FIELD(cluster.close_connections_after_ms), second, day,
+               "How long a node that cannot reach a quorum keeps its clients' connections. Then it closes "
+               "them, so that the clients try another node."),
+      "never", 0));
   t.push_back(boolean("cluster.spread_leaders", BRAID_FIELD(cluster.spreads_leaders),
                       "Spreads the leaders of partitions across all nodes with the role journal "
                       "([cluster.md](cluster.md#who-leads-a-partition)). If off, the data node leads all partitions."));

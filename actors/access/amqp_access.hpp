@@ -20,6 +20,7 @@ class PublishWays {
   const DelayActor& delays() const { return services_.delays; }
   /// Whether a mandatory message reaches anybody.
   bool is_kept(std::string_view name) const { return services_.routes.topic_for(name, services_.directory) != nullptr; }
+  bool is_wanted_elsewhere(std::string_view name) const { return services_.is_wanted_elsewhere(name); }
   const InterestTable& interest() const { return services_.interest; }
   Interface<Answers<FindSubscribers, SubscribersFound>> router(std::size_t loop) const {
     return services_.routers[loop];
@@ -27,8 +28,8 @@ class PublishWays {
 
  private:
   friend class Access;
-  explicit PublishWays(const VhostServices& services) : services_(services) {}
-  const VhostServices& services_;
+  explicit PublishWays(VhostServices& services) : services_(services) {}
+  VhostServices& services_;
 };
 
 class Access final : public ConnectionAccess {

@@ -3,14 +3,13 @@
 
 #include "actors/groups/coordinator_of.hpp"
 #include "actors/log/calls/append_fields.hpp"
+#include "actors/queues/delay_fields.hpp"
 #include "model/internal_topics.hpp"
 
 namespace braid::calls {
 
 template <>
 inline constexpr std::optional<Verdict> last_value<Verdict> = Verdict::renew;
-template <>
-inline constexpr std::optional<QueueOwner> last_value<QueueOwner> = QueueOwner::topics;
 
 BRAID_FIELDS(ProducerIdentity, &S::id, &S::epoch);
 BRAID_FIELDS(TransactionalProducer, &S::id, &S::identity, &S::ends_epochs);
@@ -29,7 +28,7 @@ BRAID_CALL_FIELDS(RecordsShared, &S::error, &S::lock_ms, &S::partitions);
 BRAID_CALL_FIELDS(EndShareConnection, &S::connection);
 BRAID_CALL_FIELDS(ShareConnectionEnded, );
 
-BRAID_CALL_FIELDS(DelayMessages, &S::space, &S::destination, &S::delay_ms, &S::batch, &S::persistent, &S::owner);
+BRAID_CALL_BODY(DelayMessages);
 BRAID_CALL_FIELDS(MessagesDelayed, &S::are_stored);
 
 namespace {

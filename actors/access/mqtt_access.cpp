@@ -5,6 +5,7 @@
 
 #include "actors/access/services.hpp"
 #include "actors/routing/mapping.hpp"
+#include "actors/routing/shared_groups.hpp"
 #include "codecs/mqtt/sparkplug.hpp"
 #include "codecs/mqtt/topic.hpp"
 #include "model/names.hpp"
@@ -37,6 +38,15 @@ void Access::connect(std::string_view client_id) {
   assert(is_in());
   set_client(client_id);
   whole_id_ = whole_client_id(tenant(), client_id);
+}
+
+void Access::choose_way_to_state() {
+  is_remote_ = services_.is_replicated() && !(services_.has_residents && services_.clients_may_come.is_open());
+}
+
+SubscriptionUpkeep Access::router_of_share(std::uint64_t share) const {
+  if (is_remote_) return services_.stand_in;
+  return services_.routers[routing::SharedGroups::loop_of(share, services_.loops)];
 }
 
 Access::LastName& Access::last_name(Verb verb) {
@@ -100,7 +110,9 @@ bool Access::publish_later(DelayedName delayed, const Publish& message, Acknowle
                            Acknowledger::Receipt receipt, Timestamp now) {
   if (!allow_publish(delayed.name)) return false;
   if (check_disk()) return refuse_over_quota(acknowledger, receipt);
-  if (!delays_) delays_ = std::make_unique<CheckedDelays>(services_, tenant());
+  if (!delays_)
+    delays_ = std::make_unique<CheckedDelays>(services_, is_remote_ ? DelayActor(services_.stand_in) : services_.delays,
+                                              tenant());
   acknowledger.expect(receipt);
   // Later there is nobody to tell.
   const TopicRef topic = services_.routes.topic_for(delayed.name, services_.directory);
@@ -160,7 +172,7 @@ Access::Subscriber Access::subscribe(std::string_view filter) {
         !note(Verb::read, {Kind::mqtt, filter}, decide_filter(shared ? shared->filter : filter, shared.has_value())))
       return {};
   }
-  return {&services_.routers, services_.clients.empty() ? nullptr : &own_registry()};
+  return Subscriber(*this);
 }
 
 bool Access::may_keep_shared(std::string_view whole) {

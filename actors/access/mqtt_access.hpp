@@ -16,6 +16,8 @@ using SubscriptionUpkeep = Interface<Answers<braid::Unsubscribe, Unsubscribed>, 
                                      Answers<Rebind, Rebound>, Takes<MemberBusy>, Answers<Redispatch, Redispatched>>;
 using SessionUpkeep = Interface<Answers<ClaimClient, ClientClaimed>, Takes<ReleaseClient>, Takes<RetainedSent>,
                                 Answers<NoteIds, IdsNoted>, Takes<PublishWill>, Takes<Deliver>>;
+using NewSubscriptions = Interface<Answers<braid::Subscribe, Subscribed>>;
+using StoredSubscriptions = Interface<Answers<ChangeSubscriptions, SubscriptionsChanged>>;
 /// Whatever comes from these two passes `receive`.
 using RetainedSearch = Interface<Answers<FindRetained, RetainedFound>, Answers<QueueRetained, RetainedQueued>>;
 using SessionQueue = DeliveryUpkeep::extend<Answers<StartConsuming, ConsumeStarted>>;
@@ -47,6 +49,12 @@ class Access final : public ConnectionAccess {
 
   /// Behind the log-in, and before all that follows.
   void connect(std::string_view client_id);
+  /// For a client's session, before its claim: from now on it uses the stand-in, unless this node serves the sessions.
+  void choose_way_to_state();
+  bool is_remote() const { return is_remote_; }
+  bool is_in_cluster() const { return services_.is_replicated(); }
+  /// Whether this node has lacked its lease for a while.
+  bool is_cut_off() const { return services_.cluster_interest.is_cut_off(); }
   /// As the broker knows it.
   const std::string& whole_id() const { return whole_id_; }
   /// Of names that it remembers.
@@ -76,28 +84,41 @@ class Access final : public ConnectionAccess {
   CheckedDelays* delays() const { return delays_.get(); }
 
   /// Where subscriptions are made: by a session that ends with its connection, and by one that lasts.
-  struct Subscriber {
-    const std::vector<RouterActor>* routers = nullptr;
-    const ClientRegistry* registry = nullptr;  ///< null on a node that has none
-    explicit operator bool() const { return routers != nullptr; }
+  class Subscriber {
+   public:
+    Subscriber() = default;
+    explicit operator bool() const { return access_ != nullptr; }
+    NewSubscriptions router(std::size_t loop) const { return access_->router_or_stand_in<NewSubscriptions>(loop); }
+    StoredSubscriptions registry() const { return access_->registry_or_stand_in<StoredSubscriptions>(); }
+
+   private:
+    friend class Access;
+    explicit Subscriber(const Access& access) : access_(&access) {}
+    const Access* access_ = nullptr;
   };
   /// For a filter of which the client may have any name. Of a shared one it needs all, since what it does not get
   /// nobody gets.
   Subscriber subscribe(std::string_view filter);
-  /// For filters that were granted before, or on another node. What comes of them passes `receive`.
-  const std::vector<RouterActor>& subscribe_again() const { return services_.routers; }
-  const ClientRegistry& resubscribe() const { return own_registry(); }
+  /// For filters that were granted before. What comes of them passes `receive`.
+  Subscriber subscribe_again() const { return Subscriber(*this); }
   bool may_keep_shared(std::string_view whole_filter);
-  const ClientRegistry& unsubscribe() const { return own_registry(); }
+  StoredSubscriptions unsubscribe() const { return registry_or_stand_in<StoredSubscriptions>(); }
   Bytes whole_filter(std::string_view filter) const;
   /// Whether the client gets a message. `name` becomes what it is told, until the next call.
   bool receive(std::string_view& name) { return is_unlimited() || may_receive(name); }
 
-  SessionUpkeep registry() const { return own_registry(); }
+  SessionUpkeep registry() const { return registry_or_stand_in<SessionUpkeep>(); }
   SessionUpkeep registry_of_loop() const { return services_.clients[services_.loop.index().value]; }
-  SubscriptionUpkeep router(std::size_t loop) const { return services_.routers[loop]; }
-  RetainedSearch retained() const { return services_.retained; }
-  SessionQueue host_of(QueueId queue) const { return services_.queues[services_.loop_of(shard_of(queue))]; }
+  /// `loop` is as SessionState::router_of returns it.
+  SubscriptionUpkeep router(std::size_t loop) const { return router_or_stand_in<SubscriptionUpkeep>(loop); }
+  SubscriptionUpkeep router_of_share(std::uint64_t share) const;
+  RetainedSearch retained() const {
+    return is_remote_ ? RetainedSearch(services_.stand_in) : RetainedSearch(services_.retained);
+  }
+  SessionQueue host_of(QueueId queue) const {
+    return is_remote_ ? SessionQueue(services_.stand_in)
+                      : SessionQueue(services_.queues[services_.loop_of(shard_of(queue))]);
+  }
   template <class Self>
   void work_on(DeliveryQueue& queue, Self* self, std::function<void()> changed) {
     queue.work(self, services_, std::move(changed));
@@ -122,9 +143,19 @@ class Access final : public ConnectionAccess {
   const ClientRegistry& own_registry() const {
     return services_.clients[services_.loop_of(client_shard(services_, whole_id_))];
   }
+  template <class Handle>
+  Handle registry_or_stand_in() const {
+    return is_remote_ ? Handle(services_.stand_in) : Handle(own_registry());
+  }
+  template <class Handle>
+  Handle router_or_stand_in(std::size_t loop) const {
+    return is_remote_ && loop != services_.loop.index().value ? Handle(services_.stand_in)
+                                                              : Handle(services_.routers[loop]);
+  }
 
   SessionServices& services_;
   std::string whole_id_;
+  bool is_remote_ = false;
   std::unique_ptr<CheckedPublisher> publisher_;
   std::unique_ptr<CheckedDelays> delays_;
   std::unique_ptr<std::array<LastName, 2>> last_names_;

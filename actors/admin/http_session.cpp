@@ -48,7 +48,7 @@ HttpSession::HttpSession(caf::actor_config& config, Loop& loop, const AdminPort&
       kept_unparsed_(services_.budget) {}
 
 HttpSession::behavior_type HttpSession::make_behavior() {
-  services_.sessions.add(id(), {DrainTarget(this)});
+  services_.sessions.add(id(), {.session = DrainTarget(this), .is_admin = true});
   stream().set_marks(kLowMark, kHighMark);
   enter_phase(Phase::reading, port_.request_ms);
   return {[this](const DrainSession&) {

@@ -193,7 +193,7 @@ void Session::return_and_confirm(Channel& channel, std::string_view properties) 
 Session::Reach Session::reach(std::string_view routing_key) {
   const auto name = to_topic_name(routing_key);
   if (!name) return Reach::nobody;
-  if (ways_->is_kept(*name)) return Reach::somebody;
+  if (ways_->is_kept(*name) || ways_->is_wanted_elsewhere(*name)) return Reach::somebody;
   return ways_->interest().loops(first_level(*name)).empty() ? Reach::nobody : Reach::unknown;
 }
 

@@ -51,7 +51,9 @@ struct LoopServices {
   std::shared_ptr<usage::Ledger> usage;                                   ///< Never null, and shared by all loops.
   std::string cluster_id;
   std::optional<cluster::KafkaEndpoints> data_elsewhere;  ///< set until a node of a cluster has residents
-  std::shared_ptr<const cluster::Loans> loans;            ///< never null
+  /// It was the data node, has lost that role without a majority, and only waits for its restart.
+  bool is_deposed = false;
+  std::shared_ptr<const cluster::Loans> loans;  ///< never null
   /// Open when the subscriptions of stored MQTT sessions are in force again: connections wait for it, since what is
   /// published before would pass them by.
   StartGate clients_may_come;

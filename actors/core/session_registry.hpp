@@ -23,6 +23,7 @@ class SessionRegistry {
     DrainTarget session;
     ConnectedClient* client = nullptr;  ///< null: a session of the admin port
     std::int64_t since_ms = 0;          ///< wall clock
+    bool is_admin = false;              ///< It is a session of the admin port.
   };
   void add(caf::actor_id id, Entry entry) { sessions_.emplace(id, std::move(entry)); }
   /// The oldest first.

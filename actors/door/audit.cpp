@@ -27,14 +27,18 @@ class AuditTopic : public Pinned<AuditWriter::base> {
  protected:
   behavior_type make_behavior() override {
     return {[this](const WriteAudit& request) {
-      if (!services_.has_residents) return write_to_log(request.batches);
+      if (!services_.has_residents && (request.batches.empty() || !reaches_log())) return write_to_log(request.batches);
       waiting_.insert(waiting_.end(), request.batches.begin(), request.batches.end());
       if (!creating_) services_.directory.find(kAuditTopic) ? append() : create_topic();
     }};
   }
 
  private:
-  /// On a node of a cluster that leads no shard.
+  bool reaches_log() const {
+    return !services_.hosts.empty() && services_.routes_across_nodes() && !services_.cluster_interest.is_cut_off();
+  }
+
+  /// On a node of a cluster that cannot reach the data node.
   static void write_to_log(const std::vector<Bytes>& batches) {
     for (const Bytes& batch : batches) {
       auto walker = BatchWalker::open(batch, batch.size());

@@ -103,13 +103,18 @@ void ExtensionAgent::open_access(std::string_view client_id) {
 }
 
 bool ExtensionAgent::acts_for_hooks_elsewhere() const {
-  return !services.has_residents && !has_stream() && extension.has_message_hooks && !extension.is_built_in &&
-         !services.hosts.empty();
+  return !services.has_residents && !has_stream() && extension.has_message_hooks && !services.hosts.empty();
 }
 
 void ExtensionAgent::when_ready(std::function<void()> work) {
   extension.uses_data_node = true;
   when_open(std::move(work));
+}
+
+void ExtensionAgent::when_readable(std::function<void()> work) {
+  if (services.has_residents) return when_ready(std::move(work));
+  // An instance may add its hooks later in the same call.
+  soon([this, work = std::move(work)] { acts_for_hooks_elsewhere() ? work() : when_ready(work); });
 }
 
 void ExtensionAgent::when_open(std::function<void()> work) {

@@ -84,6 +84,8 @@ class ExtensionAgent : public ConnectionActor<AgentActor::base> {
   void open_access(std::string_view client_id);
   /// Runs `work` in a later turn, when this node has the data.
   void when_ready(std::function<void()> work);
+  /// For reading topics, which an instance with hooks on messages does on every node.
+  void when_readable(std::function<void()> work);
   /// The same, for work that an instance on another node can have done as well.
   void when_open(std::function<void()> work);
   /// Whether this is an instance on another node whose hooks see messages there, and so may have to send some.
@@ -122,7 +124,6 @@ class ExtensionAgent : public ConnectionActor<AgentActor::base> {
   };
   void send_soon();
   void send_waiting();
-  void forward_waiting();
   /// False: it waits at the gate, and is to be shown again.
   bool pass_hooks(Sending& sending);
   void send_now(const Sending& sending);

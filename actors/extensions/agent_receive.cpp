@@ -186,7 +186,7 @@ void ExtensionAgent::read_topic(std::string topic, std::int32_t partition, Offse
     return soon([fail] {
       fail({ext::Status::Code::denied, "the client is not authenticated, or delivery hooks are active"});
     });
-  when_ready([=, this] {
+  when_readable([=, this] {
     const kafka::OpenTopic open = kafka_->open_topic(Verb::read, topic);
     open.partition(partition) ? read_on({open.ref(), topic, partition, from, true, then})
                               : fail(status_from(open, topic));
@@ -201,7 +201,7 @@ std::uint64_t ExtensionAgent::start_fetch(std::string topic, std::int32_t partit
     if (fetches_.erase(number) != 0) then(read);
   };
   const auto bytes = static_cast<std::uint32_t>(std::clamp<std::size_t>(most_bytes, 1, kMostFetchBytes));
-  when_ready([=, this] {
+  when_readable([=, this] {
     const kafka::OpenTopic open = kafka_->open_topic(Verb::read, topic);
     const auto found = open.partition(partition);
     if (!found) return once(std::make_shared<RecordsRead>(RecordsRead{status_from(open, topic), {}, from}));

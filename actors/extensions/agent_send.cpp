@@ -3,7 +3,6 @@
 // What an extension, or a client of its protocol, publishes: in its order, and all of a turn together.
 #include "actors/door/caller_view.hpp"
 #include "actors/extensions/agent.hpp"
-#include "actors/extensions/forwarded_sends.hpp"
 #include "actors/hooks/gate.hpp"
 #include "actors/routing/broker_names.hpp"
 #include "model/murmur2.hpp"
@@ -49,29 +48,8 @@ void ExtensionAgent::send_message(Way way, ext::Outgoing message, ext::Done then
 }
 
 void ExtensionAgent::send_soon() {
-  if (acts_for_hooks_elsewhere()) return soon([this] { forward_waiting(); });
+  if (acts_for_hooks_elsewhere()) return soon([this] { send_waiting(); });
   when_open([this] { send_waiting(); });
-}
-
-/// One call is open at a time, which keeps the order.
-void ExtensionAgent::forward_waiting() {
-  constexpr std::size_t kForwardedBytes = 1u << 20;
-  constexpr calls::Patience kOnce{10'000, 0};
-  calls::ForwardSends request{extension.name, {}};
-  std::vector<ext::Done> waiting;
-  for (std::size_t bytes = 0; !outbox_.empty() && waiting.size() < kSentAtOnce && bytes < kForwardedBytes;
-       outbox_.pop_front()) {
-    Sending& next = outbox_.front();
-    bytes += next.message.value.size();
-    request.sends.push_back(to_forwarded(std::move(next.message), next.way == Way::by_name));
-    waiting.push_back(std::move(next.then));
-  }
-  calls::call(this, services, {ShardId{0}}, request, kOnce, [this, waiting](const auto& reply) {
-    const bool is_answered = reply && reply->statuses.size() == waiting.size();
-    const ext::Status failure = braid::status_from(reply ? Errc::unknown_outcome : reply.error());
-    for (std::size_t i = 0; i < waiting.size(); ++i) waiting[i](is_answered ? reply->statuses[i] : failure);
-    if ((is_sending_due_ = !outbox_.empty())) send_soon();
-  });
 }
 
 void ExtensionAgent::send_waiting() {

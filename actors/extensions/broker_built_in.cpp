@@ -1,6 +1,7 @@
 // Braid, Apache-2.0.
 //
 // The calls that only built-in extensions have (<braid/built_in.hpp>).
+#include "actors/extensions/applied_generations.hpp"
 #include "actors/extensions/broker_verbs.hpp"
 
 namespace braid {
@@ -42,6 +43,22 @@ void BrokerVerbs::create_shards(ext::Done done) {
 
 bool BrokerVerbs::is_clustered() const {
   return it_.services.is_replicated();
+}
+
+void BrokerVerbs::note_applied(std::int64_t generation) {
+  std::atomic<std::int64_t>& applied = it_.extension.applied_generation;
+  for (std::int64_t before = applied; before < generation && !applied.compare_exchange_weak(before, generation);) {
+  }
+}
+
+void BrokerVerbs::await_applied(std::int64_t generation, ext::Done done) {
+  await_applied_generation(
+      it_, it_.services, it_.extension.name, generation, it_.loop().now_ms() + Lending::kAwaitHomecomingMs,
+      [this, done = std::move(done)](bool is_applied) {
+        it_.finish(done, is_applied ? ext::Status()
+                                    : ext::Status{ext::Status::Code::unknown,
+                                                  "the change is stored, but another node has not applied it yet"});
+      });
 }
 
 ext::Lease BrokerVerbs::gather_leaders(ext::Done done) {

@@ -127,7 +127,7 @@ std::vector<std::string> BrokerVerbs::topics_storing(std::string_view filter) {
 void BrokerVerbs::watch_state(std::size_t shard, Watcher each) {
   if (shard >= std::max(shards(), it_.extension.shards))
     throw std::logic_error("the extension watches a shard that it does not have");
-  it_.when_ready([=, this] { read_state(static_cast<std::int32_t>(shard), Offset(0), false, each); });
+  it_.when_readable([=, this] { read_state(static_cast<std::int32_t>(shard), Offset(0), false, each); });
 }
 
 void BrokerVerbs::read_state(std::int32_t shard, Offset from, bool is_current, const Watcher& each) {

@@ -46,6 +46,8 @@ class BrokerVerbs final : public ext::BuiltInBroker {
                      std::function<void(std::int64_t)> done) override;
   void create_shards(ext::Done done) override;
   ext::Lease gather_leaders(ext::Done done) override;
+  void note_applied(std::int64_t generation) override;
+  void await_applied(std::int64_t generation, ext::Done done) override;
   bool is_clustered() const override;
   ext::Lease report_problem(std::string sentence) override { return it_.extension.add_problem(std::move(sentence)); }
 

@@ -113,7 +113,6 @@ void ExtensionInstance::begin() {
   }
   if (extension.is_built_in) {
     services.directory.on_change(guard([this](const DirectoryChange&) { start_built_in_if_used(); }));
-    is_on_data_node_ = services.has_residents;
     start_built_in_if_used();
   } else if (extension.on_each_loop) {
     start([this] { extension.on_each_loop(*face_); });
@@ -126,15 +125,10 @@ void ExtensionInstance::begin() {
   });
 }
 
-void ExtensionInstance::prepare_to_lead() {
-  is_on_data_node_ = true;
-  if (extension.is_built_in) start_built_in_if_used();
-}
-
 void ExtensionInstance::start_built_in_if_used() {
   if (has_started_built_in_ || !services.directory.find(state_topic_of(extension))) return;
   extension.is_used = true;
-  if (!is_on_data_node_) return;
+  if (services.duty == cluster::Duty::waiting) return;
   has_started_built_in_ = true;
   if (extension.on_each_loop) start([this] { extension.on_each_loop(*face_); });
 }

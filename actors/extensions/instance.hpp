@@ -30,8 +30,6 @@ class ExtensionInstance final : public ExtensionAgent {
   std::function<void(ext::Connection&)> accepted;
   /// Of a loop: its shards end, and are not started again.
   void stop_shards();
-  /// For the instance of a loop: its node is about to become the data node.
-  void prepare_to_lead();
 
  private:
   friend class BrokerVerbs;
@@ -54,8 +52,8 @@ class ExtensionInstance final : public ExtensionAgent {
   std::unique_ptr<ShardState> state_;         ///< of a shard
   std::map<std::size_t, AgentActor> shards_;  ///< of a loop: those that live on it
   bool has_stopped_shards_ = false;
-  bool is_on_data_node_ = false, has_started_built_in_ = false;  ///< For the instance of a loop.
-  bool is_loaded_ = false;                                       ///< For a shard.
+  bool has_started_built_in_ = false;  ///< For the instance of a loop.
+  bool is_loaded_ = false;             ///< For a shard.
   bool creates_state_topic_ = false;
 };
 

@@ -3,8 +3,8 @@
 
 #include <unordered_set>
 
+#include "actors/extensions/applied_generations.hpp"
 #include "actors/extensions/connection.hpp"
-#include "actors/extensions/forwarded_sends.hpp"
 #include "actors/extensions/instance.hpp"
 #include "actors/log/client_topics.hpp"
 
@@ -14,11 +14,7 @@ struct NodeExtensions::Home {
   Home(Services& its_services, const ExtensionList& extensions) : services(its_services), hooks(Hooks::of(services)) {
     hooks.set_extensions(extensions);
     services.lending.demand_of_extensions = [this] { return demand_for_leaders(); };
-    serve_forwarded_sends(services, [this](std::string_view name) -> ExtensionAgent* {
-      for (const AgentActor& each : of_loop)
-        if (ExtensionInstance& it = begun(each); it.extension.name == name) return &it;
-      return nullptr;
-    });
+    serve_applied_generations(services);
   }
 
   Lending::Demand demand_for_leaders() const {
@@ -108,13 +104,6 @@ void NodeExtensions::accept(std::size_t loop, std::string_view listener, Caller 
   ExtensionInstance& instance = *homes_[loop]->serving(listener);
   spawn_extension_session(instance.services, instance.extension, instance.accepted, std::move(caller),
                           std::move(stream));
-}
-
-void NodeExtensions::prepare_to_lead(std::size_t loop) {
-  for (const AgentActor& each : homes_[loop]->of_loop) {
-    ExtensionInstance& instance = Home::begun(each);
-    instance.enter([&] { instance.prepare_to_lead(); });
-  }
 }
 
 void NodeExtensions::stop(std::size_t loop) {

@@ -59,6 +59,13 @@ struct StoreReceipt {
   usage::OwnerRef owner = {};  ///< Only for the keeper of retained messages: whom they are counted for.
 };
 
+/// In a cluster a batch may come to a node once for each kind of subscriber.
+enum class Audience : std::uint8_t {
+  all,
+  connections,  ///< The subscriptions that end with this node: those of clean sessions, unless they are shared.
+  sessions,     ///< Those that move with the shards: persistent sessions, shared subscriptions and bound queues.
+};
+
 /// To the router of a loop: deliver to that loop's subscribers. Sent by the partition once the batch is committed, or
 /// by the publishing session when the name belongs to no topic (live traffic; `topic` is null).
 struct PublishBatch {
@@ -70,6 +77,8 @@ struct PublishBatch {
   std::int64_t arrived_us = 0;  ///< when it came to its partition, if it has one (turn_began_us)
   StoreReceipt stored = {};     ///< each router answers when the sessions that it keeps messages for have them
   OnceNames once = {};
+  Audience audience = Audience::all;
+  NodeId origin{-1};  ///< The node of its publisher, unless that is this one.
 };
 
 /// A batch with retained messages, which are kept, on its way to all routers that it concerns: both in one step, so
@@ -77,7 +86,8 @@ struct PublishBatch {
 /// topic name [MQTT-3.3.1-6].
 struct Retain {
   PublishBatch published;
-  StoreReceipt receipt;  ///< for its retained messages; without a waiter it has none
+  StoreReceipt receipt;      ///< for its retained messages; without a waiter it has none
+  bool only_stores = false;  ///< Its origin routes it after the commit.
 };
 struct Retained {
   std::uint32_t routers = 0;  ///< of loops that have subscribers near one of the names
@@ -86,6 +96,14 @@ struct Retained {
 /// As much as a partition knows of who takes what it has committed.
 using BatchRouter = Interface<Takes<PublishBatch>>;
 using BatchRetainer = Interface<Answers<Retain, Retained>>;
+
+/// All nodes with subscribers have the batch. With an error, some session or queue has not stored its messages.
+struct PublishRouted {
+  Errc error = Errc::none;
+  bool is_wanted = false;  ///< Somebody subscribes to one of its names, or to a name near one.
+};
+/// See actors/routing/origin/.
+using PublishOrigin = Interface<Answers<Retain, PublishRouted>>;
 
 /// Loop `loop` has (or no longer has) subscribers whose filters begin with these levels, or with a wildcard. Answered
 /// when it is in force, so that a SUBACK can wait for it.
@@ -107,3 +125,4 @@ BRAID_MESSAGE(braid::InterestChanged)
 BRAID_MESSAGE(braid::InterestNoted)
 BRAID_MESSAGE(braid::Retain)
 BRAID_MESSAGE(braid::Retained)
+BRAID_MESSAGE(braid::PublishRouted)

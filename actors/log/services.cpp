@@ -1,6 +1,7 @@
 // Braid, Apache-2.0.
 #include "actors/log/services.hpp"
 
+#include "actors/log/delivery/destinations.hpp"
 #include "actors/log/health/node_health.hpp"
 #include "actors/log/reserved_offsets.hpp"
 #include "cluster/shards/lane.hpp"
@@ -74,6 +75,26 @@ std::optional<ShardId> LogServices::find_shard(PartitionId partition) const {
   const auto place = directory.find_partition(owner_of_log(partition));
   if (!place) return std::nullopt;
   return place->topic->partition(place->index)->shard;
+}
+
+bool LogServices::is_wanted_elsewhere(std::string_view name) {
+  if (!routes_across_nodes()) return false;
+  const auto& snapshot = cluster_interest.leased_snapshot();
+  if (!snapshot) return true;
+  const interest::Interested found = snapshot->find(name);
+  return found.must_wait || std::ranges::any_of(found.owners, [this](interest::Owner owner) {
+           return owner.kind == interest::Owner::Kind::node && owner != interest::Owner::of(NodeId{settings.node_id});
+         });
+}
+
+bool LogServices::is_wanted_elsewhere(const Topic& topic) {
+  if (!routes_across_nodes() || topic.internal) return false;
+  const auto& snapshot = cluster_interest.leased_snapshot();
+  if (!snapshot) return true;
+  AppendBatch any;
+  any.routed_at = NodeId{settings.node_id};
+  const auto found = delivery::find_destinations(*snapshot, routes, topic, any);
+  return !found || !found->empty();
 }
 
 LoopSet LogServices::interested_loops(const Topic& topic, bool has_names) const {

@@ -20,6 +20,7 @@
 #include "actors/log/partition/client.hpp"
 #include "actors/log/producer_ids.hpp"
 #include "actors/log/publish_names.hpp"
+#include "actors/log/recent_names.hpp"
 #include "actors/log/routes.hpp"
 #include "actors/log/spill/partition_pool.hpp"
 #include "cluster/catalog_service.hpp"
@@ -87,12 +88,15 @@ struct LogServices : LoopServices {
   /// Every start of the node is a new leadership of its partitions (KIP-320): what was not durable may be gone, and
   /// clients find out by the change.
   LeaderEpoch start_epoch{0};
+  /// That epoch as it was when this run of the node began.
+  LeaderEpoch first_epoch{0};
   /// That epoch, of a data node that has given up its sessions. Its open calls name it, so that leaders can fence them.
   LeaderEpoch deposed_epoch{0};
   ProducerId first_producer_of_era{0};  ///< lower ids are from before the last restore (model/eras.hpp) or heir
   std::int64_t era = 0;                 ///< grows with each of those, also where nobody takes producer ids
   std::shared_ptr<LastingSessions> lasting_sessions = std::make_shared<LastingSessions>();
   PublishNames publish_names;
+  RecentNames recent_names{budget.cache_bytes(loops) / 8};  ///< It is used only in a cluster.
   ProducerIds producer_ids;
   /// For the ordered end, set by the partition host: wait until every append that this loop's
   /// partitions have taken is finished.
@@ -106,6 +110,7 @@ struct LogServices : LoopServices {
   std::vector<PartitionHost> hosts;  ///< these two by loop
   std::vector<BatchRouter> batch_routers;
   BatchRetainer batch_retainer;
+  PublishOrigin origin;           ///< Of this loop, or of another if this one has no shard.
   HealthWatchActor health_watch;  ///< the first loop's
   PartitionPool partition_pool;
 
@@ -147,6 +152,12 @@ struct LogServices : LoopServices {
   /// Loops with subscribers that a record in this topic may concern. `has_names`: it was published under a name,
   /// perhaps by a route that has gone since.
   LoopSet interested_loops(const Topic& topic, bool has_names = false) const;
+
+  /// Whether what is published here has to go through `origin`, which finds the subscribers on all nodes.
+  bool routes_across_nodes() const { return is_replicated() && !is_deposed; }
+  /// Whether another node may have a clean session that subscribes to this name, or to any record of this topic.
+  bool is_wanted_elsewhere(std::string_view name);
+  bool is_wanted_elsewhere(const Topic& topic);
 };
 
 }  // namespace braid

@@ -7,6 +7,7 @@ InterestExchange::InterestExchange(const MemberParts& member, const NodeLeases& 
                                    std::shared_ptr<interest::RoutingLink> link)
     : member_(member), leases_(leases), link_(std::move(link)) {
   summaries_.follow_facts();
+  link_->set_membership({std::nullopt, incarnations_});
 }
 
 void InterestExchange::follow_facts(bool have_incarnations_changed) {
@@ -21,22 +22,26 @@ void InterestExchange::follow_incarnations() {
   for (const auto& [node, number] : newer_) lives[node] = {number};
   incarnations_ = leases::Incarnations(std::move(lives));
   if (table_) table_->follow(incarnations_);
+  link_->set_membership({leases_.own() == incarnation_ ? incarnation_ : std::nullopt, incarnations_});
 }
 
-void InterestExchange::look(bool is_needed, bool is_data_node) {
-  follow_incarnation(is_needed);
+void InterestExchange::look(bool is_data_node) {
+  follow_incarnation();
   take_changes();
+  // The data node restarts instead. Any other one has closed their connections by now.
+  if (!own_.has_clean_sessions() && restored_loops_ == 0) has_lost_subscribers_ = false;
   send_pieces();
   publish_table();
   show_lease();
-  confirm_subscriptions(is_needed, is_data_node);
+  confirm_subscriptions(is_data_node);
 }
 
-void InterestExchange::follow_incarnation(bool is_needed) {
+void InterestExchange::follow_incarnation() {
   if (leases_.own() == incarnation_) return;
-  has_lost_subscribers_ |= incarnation_ && is_needed && own_.has_clean_sessions();
+  has_lost_subscribers_ |= incarnation_ && own_.has_clean_sessions();
   link_->set_lease(INT64_MIN);
   incarnation_ = leases_.own();
+  link_->set_membership({incarnation_, incarnations_});
   own_.restart_streams();
   table_.reset();
   if (!incarnation_) return;
@@ -59,7 +64,7 @@ void InterestExchange::take_changes() {
       own_.own_shards(changes.restored);
       for (Waiting& early : waiting_) early.version = own_.version();
     }
-    if (changes.in_force) waiting_.push_back({own_.version(), std::move(changes.in_force)});
+    if (changes.in_force) waiting_.push_back({own_.version(), std::move(changes.in_force), changes.needs_shards});
   }
 }
 
@@ -91,19 +96,13 @@ void InterestExchange::publish_table() {
   link_->publish(table_->publish(), kTableEntryBytes * table_->filter_count() + kOwnFilterBytes * own_.filter_count());
 }
 
-void InterestExchange::confirm_subscriptions(bool is_needed, bool is_data_node) {
+void InterestExchange::confirm_subscriptions(bool is_data_node) {
   const bool owns_shards = own_.shards().count != 0;
-  if (!is_needed) {
-    barrier_.pass(UINT64_MAX);
-    in_force_version_ = awaited_version_ = 0;
-    unshared_version_ = own_.version();
-    for (const Waiting& each : std::exchange(waiting_, {})) each.done();
-    return;
-  }
   if (!incarnation_ || has_lost_subscribers_) return;
   // The summaries come first: a node that the barrier does not wait for has then joined after their commit.
   const std::uint64_t covered = !owns_shards ? own_.version() : is_data_node ? summaries_.look() : 0;
-  for (; owns_shards && !waiting_.empty() && waiting_.front().version <= covered; waiting_.pop_front())
+  const auto is_covered = [&](const Waiting& it) { return (owns_shards || !it.needs_shards) && it.version <= covered; };
+  for (; !waiting_.empty() && is_covered(waiting_.front()); waiting_.pop_front())
     barrier_.wait(waiting_.front().version, std::move(waiting_.front().done));
   // A node that has just joined needs this one's interest even if nobody subscribes, so something always waits for it.
   if (covered > awaited_version_ || (!barrier_.newest_awaited() && barrier_.passed(incarnations_) < covered))
@@ -113,9 +112,16 @@ void InterestExchange::confirm_subscriptions(bool is_needed, bool is_data_node) 
   barrier_.tick(incarnations_, member_.loop.now_ms());
 }
 
-std::vector<leases::NoProgress> InterestExchange::complaints() const {
+std::vector<leases::NoProgress> InterestExchange::complaints() {
+  const auto unanswered = link_->take_unanswered();
   if (!incarnation_) return {};
-  return barrier_.complaints(*incarnation_, leases_.in_contact(), member_.loop.now_ms());
+  const std::int64_t now_ms = member_.loop.now_ms();
+  const std::set<NodeId> in_contact = leases_.in_contact();
+  auto all = barrier_.complaints(*incarnation_, in_contact, now_ms);
+  for (const auto& [node, since_ms] : unanswered)
+    if (!in_contact.contains(node) && now_ms - since_ms >= leases::kSilentForMs)
+      all.push_back({*incarnation_, incarnations_.current(node), true, now_ms - since_ms});
+  return all;
 }
 
 }  // namespace braid::member

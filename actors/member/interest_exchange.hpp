@@ -20,19 +20,21 @@ class InterestExchange {
   InterestExchange(const MemberParts& member, const NodeLeases& leases, std::shared_ptr<interest::RoutingLink> link);
   InterestExchange(const InterestExchange&) = delete;
   InterestExchange& operator=(const InterestExchange&) = delete;
-  ~InterestExchange() { link_->set_lease(INT64_MIN); }
+  ~InterestExchange() {
+    link_->set_lease(INT64_MIN);
+    link_->set_membership({std::nullopt, incarnations_});
+  }
 
   const std::shared_ptr<interest::RoutingLink>& link() const { return link_; }
   void follow_facts(bool have_incarnations_changed);
-  /// Call it after NodeLeases::look. `is_needed` says that another node may lead a partition, and so route by its
-  /// table. Otherwise subscriptions wait for nobody.
-  void look(bool is_needed, bool is_data_node);
+  /// Call it after NodeLeases::look.
+  void look(bool is_data_node);
   void hear(NodeId from, const Note& note);
   void show_lease() { link_->set_lease(leases_.own() == incarnation_ ? leases_.lease_until_ms() : INT64_MIN); }
-  std::vector<leases::NoProgress> complaints() const;
+  std::vector<leases::NoProgress> complaints();
 
   /// Whether every subscription that was confirmed is applied on all nodes, so that these may lead partitions.
-  bool is_in_force() const { return in_force_version_ > 0 && in_force_version_ >= unshared_version_; }
+  bool is_in_force() const { return in_force_version_ > 0; }
   /// The node was fenced while it had clean sessions, which may have missed messages since.
   bool has_lost_subscribers() const { return has_lost_subscribers_; }
 
@@ -40,13 +42,14 @@ class InterestExchange {
   struct Waiting {
     std::uint64_t version = 0;
     std::function<void()> done;
+    bool needs_shards = false;
   };
 
   void follow_incarnations();
-  void follow_incarnation(bool is_needed);
+  void follow_incarnation();
   void take_changes();
   void send_pieces();
-  void confirm_subscriptions(bool is_needed, bool is_data_node);
+  void confirm_subscriptions(bool is_data_node);
   void publish_table();
 
   const MemberParts& member_;
@@ -64,7 +67,6 @@ class InterestExchange {
   leases::Barrier barrier_;
   std::deque<Waiting> waiting_;  ///< They go to the barrier when the summaries cover them.
   std::uint64_t awaited_version_ = 0, in_force_version_ = 0;
-  std::uint64_t unshared_version_ = 0;  ///< The newest that was confirmed without the barrier.
   bool has_lost_subscribers_ = false;
 };
 

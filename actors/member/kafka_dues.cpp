@@ -12,7 +12,6 @@ namespace {
 
 constexpr std::int64_t kDistrustDiskMs = 30'000;
 /// Longer than a proposal can be on its way.
-constexpr std::int64_t kLendsForMs = 60'000;
 
 void log_sets(const cluster::Loans& before, const cluster::Loans& loans) {
   std::size_t recalled = 0, founded = 0;
@@ -39,8 +38,6 @@ void KafkaDues::follow_facts() {
   known_.served = member_.facts.kafka();
   const auto before = std::exchange(known_.loans, std::make_shared<const cluster::Loans>(member_.facts.loans()));
   log_sets(*before, *known_.loans);
-  // A node that learns of its fence and of the end of the loans together has to know that it was relied on.
-  if (known_.has_loans) lends_until_ms_ = member_.loop.now_ms() + kLendsForMs;
   known_.has_loans = !known_.loans->borrowers().empty();
   known_.borrowers = member_.facts.borrowers();
   known_.of_loans = followers_of_loans(*known_.loans, known_.borrowers);
@@ -161,7 +158,6 @@ Bytes KafkaDues::owed_loans() {
   hold_back_recalls(wanted, loans, known_.borrowers, fitness, own_node());
   const auto is_at_home = [&](ShardId shard) { return !loans.of(shard).borrower; };
   const bool may_lend = fitness.is_settled && std::ranges::any_of(wanted.released, is_at_home);
-  if (may_lend) lends_until_ms_ = now_ms + kLendsForMs;
   const bool lends_now = may_lend && member_.is_interest_in_force();
   if (!lends_now) std::erase_if(wanted.released, is_at_home);
 

@@ -55,8 +55,6 @@ class KafkaDues {
 
   /// Tells the loops which pinned shards are sure to stay at home.
   void confirm_pins();
-  /// Whether a shard is lent, or may be in a moment.
-  bool lends() const { return known_.has_loans || member_.loop.now_ms() < lends_until_ms_; }
   /// Adds where Kafka's clients find the nodes, and where the shards are.
   void complete(cluster::MemberStatus& status) const;
   /// Adds what the nodes have said.
@@ -84,7 +82,6 @@ class KafkaDues {
   SetWatch set_watch_;
   /// The generation and the changes of the loans to which that was proposed last.
   std::optional<std::pair<std::uint64_t, std::uint64_t>> lent_at_;
-  std::int64_t lends_until_ms_ = INT64_MIN;
   bool is_stopping_ = false, was_stranded_ = false;
   std::int64_t disk_trusted_from_ms_ = INT64_MIN;
 };

@@ -203,7 +203,7 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
   void run_routing() {
     if (!replica_) return;
     routing_.look({left_ ? nullptr : options_.link->routing(), noted_ ? data_node() : std::nullopt,
-                   absences_.stalled().contains(options_.place.node), dues_.lends()});
+                   absences_.stalled().contains(options_.place.node)});
   }
 
   // -- what the node owes the catalog ---------------------------------------------------------------------------------

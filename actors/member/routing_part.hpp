@@ -18,7 +18,6 @@ class RoutingPart {
     std::shared_ptr<interest::RoutingLink> link;  ///< It is null unless the node runs.
     std::optional<NodeId> data_node = {};
     bool is_stalled = false;
-    bool lends = false;  ///< A shard is lent, or is about to be.
   };
 
   explicit RoutingPart(MemberParts member) : member_(std::move(member)) {}

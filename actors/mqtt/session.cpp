@@ -110,7 +110,7 @@ void Session::received(ReceiveBuffer& buffer) {
   last_received_ms_ = loop().now_ms();
   in_read_ = true;
   // The node takes some turns to get round to all sessions.
-  if (services_.data_elsewhere && !is_stranded_) [[unlikely]]
+  if (services_.is_deposed && !is_stranded_) [[unlikely]]
     strand();
   if (waits_for_memory(buffer.size())) [[unlikely]]
     return finish_read();
@@ -260,6 +260,7 @@ void Session::count_kept() {
   const std::uint64_t bytes =
       state_.memory_bytes() + topic_alias_bytes_ + said_user_.size() + connect_bytes() +
       (outbound_aliases_ ? outbound_aliases_->memory_bytes() : 0) + early_.size() * sizeof(Delivery) +
+      (overtaking_ ? overtaking_->memory_bytes() : 0) +
       (access_.is_unlimited() ? 0 : access_.memory_bytes() + shares_.memory_bytes() + resting_shares_.memory_bytes()) +
       (gates_ ? gated_bytes() : 0) + (lasting_ ? lasting_->window.size() * sizeof(StoredWindow::Sent) : 0);
   kept_.set(this, bytes, [this] {
@@ -290,6 +291,7 @@ void Session::put_back_pressure() {
   // With hysteresis, so that a socket is not stopped and started for every batch.
   if (!full && publishing_bytes() > most_bytes / 2) return;
   paused_ = full;
+  if (full && phase_ == Phase::connected && !ping_timer_.running() && access_.is_in_cluster()) answer_unread_pings();
   if (full)
     stream().pause_reading();
   else

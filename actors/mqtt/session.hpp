@@ -9,8 +9,9 @@
 // disk is full), session_deliver.cpp (messages to the client), session_subscribe.cpp; and session_lasting.cpp (the
 // queue of a session with an expiry). What goes beyond the specification is in session_admit.cpp (who is turned away,
 // rates), session_names.cpp (names that mean something else) and session_watch.cpp (events, counts, slow subscribers).
-// Extensions see messages in session_hooks.cpp. What is left of it on a node without a majority is in
-// session_stranded.cpp.
+// Extensions see messages in session_hooks.cpp. What is left of it on a deposed data node is in
+// session_stranded.cpp. On any other node of a cluster it reaches its state through a stand-in
+// (actors/sessions/remote/).
 #pragma once
 
 #include <cstdint>
@@ -26,8 +27,8 @@
 #include "actors/core/spans.hpp"
 #include "actors/hooks/fate.hpp"
 #include "actors/mqtt/extensions/extensions.hpp"
+#include "actors/mqtt/overtaking_retained.hpp"
 #include "actors/mqtt/stored_window.hpp"
-#include "actors/mqtt/understudy.hpp"
 #include "actors/routing/offer.hpp"
 #include "actors/sessions/acknowledger.hpp"
 #include "actors/sessions/clients.hpp"
@@ -42,6 +43,8 @@
 #include "runtime/connection_actor.hpp"
 
 namespace braid::mqtt {
+
+using TopicAliases = std::unordered_map<std::uint16_t, std::string>;
 
 using SessionActor =
     caf::typed_actor<caf::reacts_to<Deliver>, caf::reacts_to<TakenOver>, caf::reacts_to<DrainSession>,
@@ -58,8 +61,7 @@ class Session : public ConnectionActor<SessionActor::base>, public ConnectedClie
   void kick(std::string_view reason) override;
   void reconsider() override;
   bool strand() override;
-  /// In the place of a handshake, at an entrance.
-  void step_in(const Briefing& briefing, Overheard heard);
+
   /// As routers know who has published something.
   PublishingActor source() { return this; }
 
@@ -97,6 +99,8 @@ class Session : public ConnectionActor<SessionActor::base>, public ConnectedClie
   /// Where the client is to go, if it is sent away, and the sentence: as far as it takes a packet with them.
   PropertyWriter explain(ReasonCode reason, std::string_view sentence, std::size_t bytes_before) const;
   void watch_keep_alive();
+  /// The pings of a client that is not read while the cluster makes it wait are answered unseen.
+  void answer_unread_pings();
 
   // session_admit.cpp
   struct Refusal {
@@ -156,11 +160,6 @@ class Session : public ConnectionActor<SessionActor::base>, public ConnectedClie
   void note_slow();
 
   // session_stranded.cpp
-  void brief_connection();
-  /// Without options: it is no more.
-  void brief_filter(std::string_view filter, const SubscribeOptions* options);
-  void brief_filters(const LastingSession& session);
-  void subscribe_again(const Briefing& briefing);
   bool is_taken_while_stranded(PacketType type) const;
   void publish_stranded(std::string_view topic, Publish publish);
 
@@ -192,6 +191,8 @@ class Session : public ConnectionActor<SessionActor::base>, public ConnectedClie
   void end_after_decode_error(ReceiveBuffer& buffer);
   void taken_over(const TakenOver& by);
   void hear_out(std::int64_t until_ms, int quiet_looks);
+  /// The registry knows the connection no more, so there is nothing to finish or to hand over.
+  void abandon();
   void drain();
   /// The connection is over: sees to the will, and begins to leave.
   void leave(std::string_view why);
@@ -276,6 +277,8 @@ class Session : public ConnectionActor<SessionActor::base>, public ConnectedClie
   void pump();
   bool may_send() const;
   void advance_retained();
+  void take_retained(RetainedFound found);
+  RetainedTaker taker_of(const RetainedCursor& cursor) const;
 
   // session_subscribe.cpp
   struct Subscribing;
@@ -297,7 +300,7 @@ class Session : public ConnectionActor<SessionActor::base>, public ConnectedClie
   /// Whether a packet has to wait for what the client sent before it.
   bool waits(PacketType type);
   std::size_t router_of(std::string_view filter) const;
-  void change_lasting(const ClientRegistry& registry, ChangeSubscriptions request,
+  void change_lasting(const StoredSubscriptions& registry, ChangeSubscriptions request,
                       std::function<void(const SubscriptionsChanged& reply)> changed);
   /// Their retained messages are not wanted any more.
   void forget_retained(const std::vector<Bytes>& filters);
@@ -307,7 +310,8 @@ class Session : public ConnectionActor<SessionActor::base>, public ConnectedClie
   struct Lasting {
     QueueId queue;
     StoredWindow window;
-    Offset inherited_end;  ///< messages before here were stored before this node got the sessions
+    Timestamp serving_since;  ///< As in LastingSession.
+    Offset inherited_end;     ///< The messages before here were stored before that.
     struct Message {
       Offset offset;
       Delivery delivery;
@@ -413,7 +417,7 @@ class Session : public ConnectionActor<SessionActor::base>, public ConnectedClie
   };
   std::unique_ptr<Probe> probe_;
   Timestamp accepted_at_;
-  bool is_stranded_ = false, has_session_elsewhere_ = false;
+  bool is_stranded_ = false;
   bool is_limited_ = false;      ///< in what it may publish, or how quickly
   bool awaits_hook_ = false;     ///< a publish does, and so all behind it
   bool delivery_waits_ = false;  ///< at its gate: what needs a place in the window stays where it is
@@ -462,6 +466,8 @@ class Session : public ConnectionActor<SessionActor::base>, public ConnectedClie
   std::unique_ptr<Lasting> lasting_;                   ///< null: the session ends with the connection
   std::unique_ptr<OutboundAliases> outbound_aliases_;  ///< null when the client takes none
   std::vector<Delivery> early_;                        ///< that came before the session's state
+  std::unique_ptr<OvertakingRetained> overtaking_;     ///< It is set during a look-up of a clean session in a cluster.
+  Timer ping_timer_;
   bool asking_retained_ = false;
   bool busy_ = false;      ///< told to the routers of its shared subscriptions
   bool pumps_on_ = false;  ///< in the next turn

@@ -60,7 +60,7 @@ std::optional<Session::Refusal> Session::check_rate(const RateSubject& subject) 
   if (!pace_) pace_ = std::make_unique<Pace>();
   const bool is_admitted = extensions_.counts->rates.admit(rates, subject, loop().now_us(), pace_->rates);
   if (pace_->rates.empty()) pace_.reset();
-  if (is_admitted || accepted_) return std::nullopt;  // understudies step in all at once
+  if (is_admitted) return std::nullopt;
   ++services_.metrics.mqtt_too_often;
   return Refusal{ReasonCode::connection_rate_exceeded, "more connections than mqtt.rates allows"};
 }

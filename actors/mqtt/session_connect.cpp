@@ -15,8 +15,7 @@ namespace braid::mqtt {
 namespace {
 /// What stands before the properties.
 constexpr std::size_t kConnackBytes = 2;
-/// Of a session that is resumed through an entrance, which would not keep many more.
-constexpr std::size_t kMostBriefedFilters = 1000;
+
 /// Mosquitto takes so many at a time unless it is told otherwise. Before MQTT 5 it cannot say so: beyond them it drops
 /// messages of QoS 2 and acknowledges them, or hangs up.
 constexpr std::uint16_t kMostInFlightToBridge = 20;
@@ -116,6 +115,7 @@ void Session::handle(const Connect& connect) {
 
 void Session::claim_client() {
   access_.connect(client_id_);
+  if (listener_) access_.choose_way_to_state();
   if (access_.has_name() || access_.needs_login()) said_user_ = std::string();
   if (!access_.tenant().empty()) kept_.join(access_.tenant());
   if (const auto refusal = check_client()) return refuse(refusal->reason, refusal->sentence);
@@ -154,7 +154,7 @@ void Session::claim_with_will(bool is_rewritten) {
   ask(
       this, access_.registry(),
       ClaimClient{access_.whole_id(), id(), clean_start_, granted_expiry_s_, will_, TakeoverTarget(SessionActor(this)),
-                  find_briefed(stream()) ? kMostBriefedFilters : 0, access_.owner(), access_.respects_session_owners()},
+                  access_.owner(), access_.respects_session_owners()},
       [this](const ClientClaimed& reply) { claimed(reply); },
       [this](caf::error) { refuse(ReasonCode::server_unavailable, "the registry of clients is gone"); });
   if (!in_read_) put_back_pressure();
@@ -184,11 +184,15 @@ void Session::claimed(const ClientClaimed& reply) {
   if (phase_ != Phase::claiming) return;
   if (!reply.granted) {
     claimed_ = false;
-    if (closed_early_) {
+    if (reply.is_unanswered)
+      BRAID_LOG_LIMITED(warning, "mqtt", {{"peer", peer()}, {"client", client_id_}},
+                        "refused: the data node is unreachable");
+    // Some clients would never come again after a CONNACK that says so.
+    if (closed_early_ || reply.is_unanswered) {
       phase_ = Phase::ended;
       return quit();
     }
-    if (reply.excess) return refuse(ReasonCode::quota_exceeded, reply.excess->text());
+    if (!reply.excess.empty()) return refuse(ReasonCode::quota_exceeded, reply.excess);
     if (reply.is_foreign) {
       access_.note_denial("take over the session " + client_id_, "it belongs to " + name_in(reply.other_user));
       return refuse(ReasonCode::not_authorized, "the client identifier belongs to another user");
@@ -201,10 +205,8 @@ void Session::claimed(const ClientClaimed& reply) {
                         (reply.other_user.empty() ? "" : " of " + name_in(reply.other_user)));
   state_.number = id();
   state_.router = static_cast<std::uint8_t>(loop().index().value);
-  if (reply.lasting) {
-    take_up(*reply.lasting);
-    brief_filters(*reply.lasting);
-  }
+  state_.is_remote = access_.is_remote();
+  if (reply.lasting) take_up(*reply.lasting);
   if (closed_early_) {
     // Nobody was accepted: the session, if there is one, stays as it was.
     will_.reset();
@@ -233,12 +235,8 @@ void Session::accept(bool resumed) {
   for (const auto& delivery : std::exchange(early_, {})) deliver(delivery);
   advance_retained();
   work_on_queue();
-  if (resumed && stream().is_relayed()) tell_standing();
   subscribe_automatically();
-  if (subscribing_ == 0) {  // else the CONNACK goes out when those are in force
-    flush();
-    brief_connection();
-  }
+  if (subscribing_ == 0) flush();  // else the CONNACK goes out when those are in force
   put_back_pressure();
   // Its subscriptions may be of another time, or of another user; its will was allowed before the claim.
   if (resumed || will_) rights_changed();
@@ -251,6 +249,20 @@ void Session::begin_connected() {
   last_received_ms_ = loop().now_ms();
   accepted_at_ = loop().wall_clock();
   keep_alive_s_ != 0 ? watch_keep_alive() : timer_.cancel();
+}
+
+void Session::answer_unread_pings() {
+  if (keep_alive_s_ == 0) return;
+  ping_timer_ = after(std::int64_t{keep_alive_s_} * 500, [this] {
+    if (!paused_ || phase_ != Phase::connected) return;
+    if (is_publishing() || subscribing_ + unsubscribing_ != 0 || asking_retained_ ||
+        (lasting_ && lasting_->answering != 0)) {
+      last_received_ms_ = loop().now_ms();
+      encode_pingresp(out());
+      flush();
+    }
+    answer_unread_pings();
+  });
 }
 
 void Session::watch_keep_alive() {

@@ -40,6 +40,8 @@ void Session::deliver(const Delivery& delivery) {
     default:
       return;
   }
+  if (overtaking_) [[unlikely]]
+    overtaking_->note_live(delivery.publication);
   if (lasting_ || is_stranded_)  // what is stored comes from the queue
     return may_send() ? write_publish(delivery) : drop_for_no_room(delivery);
   if (!send_or_enqueue(delivery)) drop_for_no_room(delivery);
@@ -60,7 +62,11 @@ bool Session::enqueue(const Delivery& delivery) {
     return true;
   const auto& settings = services_.settings.mqtt_protocol;
   if (delivery.qos == 0 && !settings.queue_qos0) return false;
-  if (!state_.queue) state_.queue = std::make_shared<DeliveryQueue>(queue_limits(settings), services_.budget);
+  if (!state_.queue) {
+    DeliveryQueue::Limits limits = queue_limits(settings);
+    if (access_.is_remote()) limits.memory_bytes = limits.max_bytes;  // Only the data node has a log to spill to.
+    state_.queue = std::make_shared<DeliveryQueue>(limits, services_.budget);
+  }
   return state_.queue->push(delivery);
 }
 
@@ -75,7 +81,8 @@ void Session::work_on_queue() {
   const MqttSettings& limits = services_.settings.mqtt_protocol;
   const bool is_half_full =
       2 * state_.queue->messages() > limits.max_queued_messages || 2 * state_.queue->bytes() > limits.max_queued_bytes;
-  if ((is_half_full || state_.queue->spilled()) != busy_) tell_busy(!busy_);
+  if ((is_half_full || state_.queue->spilled() || state_.queue->bytes() > limits.queue_memory_bytes) != busy_)
+    tell_busy(!busy_);
   access_.work_on(*state_.queue, this, [this] {
     const auto lost = state_.queue ? state_.queue->take_lost() : 0;
     state_.dropped += lost;
@@ -93,7 +100,7 @@ void Session::tell_busy(bool busy) {
 
 void Session::tell_standing() {
   if (!lasting_ && !has_shared_filters(state_.filters)) return;
-  const MemberBusy standing{state_.number, lasting_ ? lasting_->busy : busy_, stream().is_relayed()};
+  const MemberBusy standing{state_.number, lasting_ ? lasting_->busy : busy_};
   const LoopSet routers = lasting_ ? lasting_->share_loops : state_.routers(services_.loops);
   routers.each([&](std::size_t i) { send(access_.router(i), standing); });
 }
@@ -238,39 +245,47 @@ void Session::advance_retained() {
     return;
   asking_retained_ = true;
   const auto& cursor = state_.retained.front();
+  if (!lasting_ && cursor.as_of == UINT64_MAX) overtaking_ = std::make_unique<OvertakingRetained>();
   ask(
-      this, access_.retained(), FindRetained{cursor.filter, cursor.position, portion(kRetainedAtOnce), cursor.as_of},
-      [this](const RetainedFound& found) {
-        asking_retained_ = false;
-        if (phase_ != Phase::connected || state_.retained.empty()) return;
-        auto& current = state_.retained.front();
-        if (current.filter.empty()) {
-          state_.retained.pop_front();
-          advance_retained();
-          return put_back_pressure();
-        }
-        if (lasting_) return store_retained(found);
-        for (const auto& publication : found.messages) {
-          Delivery delivery{publication, std::min(current.qos, publication->qos), true, {}, 0};
-          if (current.subscription_identifier != 0)
-            delivery.subscription_identifiers.push_back(current.subscription_identifier);
-          // Those of QoS 0 have no queue to wait in, and were asked for when there was room.
-          delivery.qos == 0 ? write_publish(delivery) : deliver(delivery);
-        }
-        if (found.more)
-          current.position = found.position;
-        else
-          state_.retained.pop_front();
-        work_on_queue();
-        flush();  // first, or this lot would not count as unsent
-        advance_retained();
-        put_back_pressure();
-      },
+      this, access_.retained(),
+      FindRetained{cursor.filter, cursor.position, portion(kRetainedAtOnce), cursor.as_of, taker_of(cursor)},
+      [this](const RetainedFound& found) { take_retained(found); },
       [this](caf::error) {
         asking_retained_ = false;
+        overtaking_.reset();
         state_.retained.clear();
         put_back_pressure();
       });
+}
+
+RetainedTaker Session::taker_of(const RetainedCursor& cursor) const {
+  return {state_.number, state_.router, cursor.qos, cursor.subscription_identifier};
+}
+
+void Session::take_retained(RetainedFound found) {
+  asking_retained_ = false;
+  if (const auto overtaking = std::move(overtaking_)) overtaking->correct(found.messages);
+  if (phase_ != Phase::connected || state_.retained.empty()) return;
+  auto& current = state_.retained.front();
+  if (current.filter.empty()) {
+    state_.retained.pop_front();
+    advance_retained();
+    return put_back_pressure();
+  }
+  if (lasting_) return store_retained(found);
+  for (const auto& publication : found.messages) {
+    const Delivery delivery = retained_delivery(publication, current.qos, current.subscription_identifier);
+    // Those of QoS 0 have no queue to wait in, and were asked for when there was room.
+    delivery.qos == 0 ? write_publish(delivery) : deliver(delivery);
+  }
+  if (found.more)
+    current.position = found.position.compact();
+  else
+    state_.retained.pop_front();
+  work_on_queue();
+  flush();  // first, or this lot would not count as unsent
+  advance_retained();
+  put_back_pressure();
 }
 
 }  // namespace braid::mqtt

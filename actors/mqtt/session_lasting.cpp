@@ -29,6 +29,7 @@ void Session::take_up(const LastingSession& session) {
   lasting_ = std::make_unique<Lasting>();
   lasting_->queue = queue_of_session(session.number);
   lasting_->consuming = session.may_have_messages;
+  lasting_->serving_since = session.serving_since;
   for (const auto& [filter, options] : session.shared_filters) note_shared(filter.view(), options);
   state_.number = session.number;
   state_.unreleased = std::move(*session.unreleased);
@@ -82,7 +83,7 @@ void Session::deliver(const DeliverMessages& message) {
     RunWalker walker(run);
     RecordView record;
     while (walker.next(record)) {
-      if (record.timestamp < extensions_.serving_since) lasting_->inherited_end = Offset(record.offset.value + 1);
+      if (record.timestamp < lasting_->serving_since) lasting_->inherited_end = Offset(record.offset.value + 1);
       auto delivery = read_delivery(walker, record);
       if (delivery)
         lasting_->waiting.push_back({record.offset, std::move(*delivery), run.redelivered});
@@ -276,13 +277,11 @@ void Session::store_retained(const RetainedFound& found) {
   if (puts_off_retained(found)) return;
   RetainedCursor& current = state_.retained.front();
   const RetainedCursor before = current;
-  QueueRetained request{lasting_->queue, {}, current.as_of};
+  QueueRetained request{lasting_->queue, {}, current.as_of, current.filter, taker_of(current)};
   std::size_t bytes = 0;
   for (const auto& publication : found.messages) {
     if (std::string_view name = publication->topic.view(); !access_.receive(name)) continue;
-    Delivery delivery{publication, std::min(current.qos, publication->qos), true, {}, 0};
-    if (current.subscription_identifier != 0)
-      delivery.subscription_identifiers.push_back(current.subscription_identifier);
+    Delivery delivery = retained_delivery(publication, current.qos, current.subscription_identifier);
     if (delivery.qos == 0) {
       write_publish(delivery);
       continue;
@@ -409,8 +408,7 @@ void Session::leave_lasting() {
   const auto make = [&](std::uint64_t share, Offer offer) {
     ++awaited_;
     ask(
-        this, access_.router(routing::SharedGroups::loop_of(share, services_.loops)),
-        Redispatch{share, state_.number, true, std::move(offer.deliveries)},
+        this, access_.router_of_share(share), Redispatch{share, state_.number, true, std::move(offer.deliveries)},
         [this, one_done, offsets = std::move(offer.offsets)](const Redispatched& reply) {
           if (reply.taken)
             for (const Offset offset : offsets) settle(offset, Settlement::acknowledge);

@@ -74,7 +74,7 @@ bool Session::may_go() const {
 void Session::end(ReasonCode reason, std::string_view sentence) {
   if (phase_ == Phase::leaving || phase_ == Phase::ended) return;
   // The residents' failures may come before the node has got round to this session.
-  if (reason == ReasonCode::unspecified_error && services_.data_elsewhere && strand()) return;
+  if (reason == ReasonCode::unspecified_error && services_.is_deposed && strand()) return;
   BRAID_LOG_LIMITED(info, "mqtt", {{"peer", peer()}, {"client", client_id_}}, "closed: {}",
                     describe(DecodeError{reason, sentence}));
   // A server says DISCONNECT only after a good CONNACK, and only in MQTT 5 [MQTT-3.14.0-1].
@@ -103,6 +103,7 @@ void Session::end_after_protocol_error(ReasonCode reason, std::string_view sente
 }
 
 void Session::taken_over(const TakenOver& by) {
+  if (by.is_lost) return abandon();
   if (by.memory_is_short)
     return end(ReasonCode::quota_exceeded, "memory budget exceeded, and this client uses more than others");
   constexpr std::int64_t longest_ms = 250;
@@ -114,23 +115,33 @@ void Session::taken_over(const TakenOver& by) {
 /// A client that says DISCONNECT and is back at once may overtake its own last packets, which come by another loop or
 /// node: they would be lost, and its will published. Two looks, since a timer may come before the sockets' turn.
 void Session::hear_out(std::int64_t until_ms, int quiet_looks) {
-  constexpr std::int64_t look_ms = 2, relayed_look_ms = 20;
+  constexpr std::int64_t look_ms = 2;
   const std::int64_t now_ms = loop().now_ms();
   if (phase_ != Phase::connected || quiet_looks == 2 || now_ms >= until_ms)
     return end(ReasonCode::session_taken_over, "another connection has the client identifier");
-  loop().after(stream().is_relayed() ? relayed_look_ms : look_ms,
+  loop().after(look_ms,
                guard([=, this] { hear_out(until_ms, paused_ || last_received_ms_ >= now_ms ? 0 : quiet_looks + 1); }));
+}
+
+void Session::abandon() {
+  will_.reset();
+  if (phase_ == Phase::connected) end(ReasonCode::server_shutting_down, "this node has lost its place in the cluster");
+  if (phase_ == Phase::ended) return;
+  if (!lasting_) forget_subscriptions();
+  phase_ = Phase::ended;
+  quit();
 }
 
 void Session::drain() {
   // What was read is answered first: publishes that wait for the disk hold the end back, until the node loses patience.
   const bool owes = acknowledger_.waiting() != 0 || (lasting_ && !lasting_->withheld.empty());
-  if (phase_ == Phase::connected && !is_stranded_ && !services_.data_elsewhere && owes) {
+  if (phase_ == Phase::connected && !is_stranded_ && !services_.is_deposed && !access_.is_cut_off() && owes) {
     draining_ = true;
     timer_ = after(20, [this] { drain(); });
     return put_back_pressure();
   }
-  end(ReasonCode::server_shutting_down, "the broker is stopping");
+  end(ReasonCode::server_shutting_down,
+      access_.is_cut_off() ? "this node cannot reach a quorum" : "the broker is stopping");
   if (phase_ != Phase::claiming) return;
   // Thousands may stand in line, and each would be let in before it ends. One that ends for another reason keeps its
   // place: so the line is never longer than there are connections.

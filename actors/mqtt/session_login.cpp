@@ -79,7 +79,6 @@ void Session::verified(Login login) {
     if (login != Login::accepted) return end(ReasonCode::not_authorized, "reauthentication failed [MQTT-4.12.1-2]");
     write_auth(ReasonCode::success, enhanced_->last_words);
     flush();
-    brief_connection();
     return rights_changed();
   }
   if (phase_ != Phase::verifying) return;

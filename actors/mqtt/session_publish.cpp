@@ -59,7 +59,8 @@ std::optional<Acknowledger::Receipt> Session::open_receipt(const Publish& publis
     return std::nullopt;
   }
   if (publish.qos == QoS::exactly_once) {
-    once_ = {lasting_ ? loop().random() | 1 : 0, false};
+    // The origin sends the message of a remote session again when the data node changes.
+    once_ = {lasting_ || access_.is_remote() ? loop().random() | 1 : 0, false};
     if (lasting_) lasting_->begun.emplace_back(publish.packet_id, once_.name);
     state_.unreleased.insert(publish.packet_id, {once_.name});
   }
@@ -105,7 +106,7 @@ void Session::finished(const std::vector<Publisher::Receipt>& receipts, ReasonCo
 
 void Session::acknowledge_ready() {
   // Nor when it is about to be stranded: a client does not send again what was refused.
-  if (is_stranded_ || (services_.data_elsewhere && listener_) || (lasting_ && lasting_->noting)) return;
+  if (is_stranded_ || (services_.is_deposed && listener_) || (lasting_ && lasting_->noting)) return;
   bool failed = false, frees = false;
   acknowledger_.drain([&](const Acknowledger::Ready& ready) {
     ReasonCode reason = gates_ && note_failed_hold(ready) ? ReasonCode::unspecified_error : ready.reason;

@@ -46,7 +46,6 @@ void Session::leave_share(const Bytes& filter, const SubscribeOptions& options) 
   shares_.erase(filter.view());
   // An exclusive one is free for others now.
   if (!is_exclusive(filter.view())) put_share(resting_shares_, filter.view(), options, loop().random());
-  brief_filter(filter.view(), nullptr);
   if (lasting_)
     return change_lasting(access_.unsubscribe(), {{}, 0, true, {{filter}}},
                           [this, filter](const SubscriptionsChanged& reply) {
@@ -62,14 +61,13 @@ void Session::rejoin_share(const Bytes& filter, const SubscribeOptions& options)
       !state_.filters.has_room_for(filter.view()))
     return;
   note_shared(filter.view(), options);
-  const auto joined = [this, filter, options] {
+  const auto joined = [this, filter] {
     if (phase_ != Phase::connected || !shares_.contains(filter.view())) return;
-    brief_filter(filter.view(), &options);
     tell_standing();
   };
   if (lasting_)
     return change_lasting(
-        access_.resubscribe(),
+        access_.subscribe_again().registry(),
         {.client_id = {}, .lines = {{filter, options}}, .subscriber = SubscriberActor(SessionActor(this))},
         [joined](const SubscriptionsChanged& reply) {
           if (!reply.lines.front().refused) joined();
@@ -79,7 +77,7 @@ void Session::rejoin_share(const Bytes& filter, const SubscribeOptions& options)
   request.filters.emplace_back(filter, options);
   sign(request);
   ask(
-      this, access_.subscribe_again()[router_of(filter.view())], std::move(request),
+      this, access_.subscribe_again().router(router_of(filter.view())), std::move(request),
       [joined](const Subscribed&) { joined(); }, [](const caf::error&) {});
 }
 

@@ -76,7 +76,7 @@ bool Session::waits(PacketType type) {
 }
 
 std::size_t Session::router_of(std::string_view filter) const {
-  return is_shared(filter) ? routing::share_loop(filter, services_.loops) : state_.router;
+  return state_.router_of(filter, services_.loops);
 }
 
 /// Calls `take(request)` for the lines of a packet until it ends the connection; `go_on(rest)` in one of the next turns
@@ -124,7 +124,7 @@ void Session::subscribe(const std::shared_ptr<Subscribing>& work, const Bytes& k
     RetainHandling retain_handling;
   };
   const auto& settings = services_.settings.mqtt_protocol;
-  SubscriptionRequests<braid::Subscribe, Line> requests(services_.loops);
+  SubscriptionRequests<braid::Subscribe, Line> requests(services_.loops + 1);
   SubscriptionRequests<ChangeSubscriptions, Line> changes(1);
   Access::Subscriber subscriber;
   const auto take = [&](const SubscriptionRequest& request) {
@@ -152,11 +152,12 @@ void Session::subscribe(const std::shared_ptr<Subscribing>& work, const Bytes& k
       if (usage_ && !usage_->add_subscription(filter.view())) return answer(ReasonCode::quota_exceeded);
       state_.filters.insert(filter.view(), state_.filters.empty() ? loop().random() : 0);
     }
-    const QoS qos =
-        is_stranded_ ? QoS::at_most_once : std::min(request.options.maximum_qos, max_qos());  // [MQTT-3.2.2-10]
+    // Without a majority the other nodes cannot be told of it, so it promises nothing.
+    const bool is_local = is_stranded_ || (!lasting_ && !has_group && access_.is_remote() && access_.is_cut_off());
+    const QoS qos = is_local ? QoS::at_most_once : std::min(request.options.maximum_qos, max_qos());  // [MQTT-3.2.2-10]
     answer(static_cast<ReasonCode>(qos));
     // Retained messages are not for shared subscriptions (4.8.2).
-    const auto retain_handling = shared || is_stranded_ ? RetainHandling::do_not_send : request.options.retain_handling;
+    const auto retain_handling = shared || is_local ? RetainHandling::do_not_send : request.options.retain_handling;
     SubscribeOptions options;
     options.qos = static_cast<std::uint8_t>(qos);
     // A bridge before MQTT 5 cannot ask for what it needs: without No Local the two brokers would send a message to and
@@ -173,7 +174,8 @@ void Session::subscribe(const std::shared_ptr<Subscribing>& work, const Bytes& k
     }
     auto& to_router = requests.add({number, retain_handling}, router_of(filter.view()));
     to_router.filters.emplace_back(filter, options);
-    to_router.wants_retained = to_router.wants_retained || retain_handling != RetainHandling::do_not_send;
+    // A remote session reads the retained store without a mark, after its SUBACK.
+    to_router.wants_retained |= retain_handling != RetainHandling::do_not_send && !access_.is_remote();
   };
   const bool all = take_lines<SubscriptionRequest>(
       kept, lines, take, [this, work](const Bytes& rest) { this->subscribe(work, rest, rest.view()); });
@@ -183,13 +185,12 @@ void Session::subscribe(const std::shared_ptr<Subscribing>& work, const Bytes& k
     part.request.subscriber = SubscriberActor(SessionActor(this));
     part.request.is_unasked = work->packet_id == PacketId(0);
     const auto wanted = part.request.lines;
-    change_lasting(*subscriber.registry, std::move(part.request),
+    change_lasting(subscriber.registry(), std::move(part.request),
                    [this, work, wanted, lines = std::move(part.lines)](const SubscriptionsChanged& reply) {
                      for (std::size_t i = 0; i < lines.size(); ++i) {
                        const auto& [refused, existed, as_of, in_force] = reply.lines[i];
                        const auto& [filter, options, wants, if_new] = wanted[i];
                        if (refused) work->reasons[lines[i].number] = static_cast<char>(ReasonCode::quota_exceeded);
-                       if (!refused) brief_filter(filter.view(), &in_force);
                        if (!refused && shares_.contains(filter.view())) note_shared(filter.view(), in_force);
                        const RetainHandling handling = lines[i].retain_handling;
                        if (refused || handling == RetainHandling::do_not_send ||
@@ -210,7 +211,7 @@ void Session::subscribe(const std::shared_ptr<Subscribing>& work, const Bytes& k
     bytes = unless_few(bytes);
     changing_bytes_ += bytes;
     ask(
-        this, (*subscriber.routers)[part.receiver], std::move(part.request),
+        this, subscriber.router(part.receiver), std::move(part.request),
         [this, work, filters, bytes, lines = std::move(part.lines)](const Subscribed& reply) {
           changing_bytes_ -= bytes;
           for (const std::size_t i : reply.refused) {
@@ -223,13 +224,16 @@ void Session::subscribe(const std::shared_ptr<Subscribing>& work, const Bytes& k
           for (std::size_t i = 0; i < lines.size(); ++i) {
             if (std::ranges::binary_search(reply.refused, i)) continue;
             const auto& [filter, options] = filters[i];
-            brief_filter(filter.view(), &options);
             const RetainHandling handling = lines[i].retain_handling;
             if (handling == RetainHandling::do_not_send ||
                 (handling == RetainHandling::send_if_new && reply.existed[i]))
               continue;
             if (reply.existed[i]) work->anew.push_back(filter);
-            work->retained.push_back({filter, {}, options.qos, options.subscription_identifier, reply.as_of});
+            work->retained.push_back({filter,
+                                      {},
+                                      options.qos,
+                                      options.subscription_identifier,
+                                      access_.is_remote() ? UINT64_MAX : reply.as_of});
           }
           subscribed(*work);
           put_back_pressure();
@@ -247,7 +251,7 @@ void Session::sign(braid::Subscribe& request) {
 }
 
 /// Of a session that outlives its connection the registry of clients has the subscriptions.
-void Session::change_lasting(const ClientRegistry& registry, ChangeSubscriptions request,
+void Session::change_lasting(const StoredSubscriptions& registry, ChangeSubscriptions request,
                              std::function<void(const SubscriptionsChanged& reply)> changed) {
   request.client_id = access_.whole_id();
   request.session = state_.number;
@@ -281,13 +285,12 @@ void Session::subscribed(Subscribing& work) {
   } else {
     services_.metrics.mqtt_auto_subscribed +=
         static_cast<std::uint64_t>(std::ranges::count_if(work.reasons, is_granted));
-    flush();  // nobody may step in before the CONNACK
-    brief_connection();
+    flush();  // the CONNACK
   }
   for (std::size_t i = 0; i < work.said.size(); ++i)
     if (is_granted(work.reasons[i])) access_.announce_subscription(work.said[i]);
   tell_changed("session/subscribed", work);
-  if (work.has_shared && stream().is_relayed()) tell_standing();
+  if (work.has_shared && lasting_ && access_.is_remote()) tell_standing();
   if (lasting_ && !lasting_->consuming) consume();
   advance_retained();
   if (in_read_) return;
@@ -327,7 +330,7 @@ void Session::handle(const Unsubscribe& unsubscribe) {
 }
 
 void Session::unsubscribe(const std::shared_ptr<Subscribing>& work, const Bytes& kept, std::string_view lines) {
-  SubscriptionRequests<braid::Unsubscribe> requests(services_.loops);
+  SubscriptionRequests<braid::Unsubscribe> requests(services_.loops + 1);
   SubscriptionRequests<ChangeSubscriptions> changes(1);
   std::vector<Bytes> forgotten;
   const auto take = [&](const UnsubscriptionRequest& request) {
@@ -352,7 +355,6 @@ void Session::unsubscribe(const std::shared_ptr<Subscribing>& work, const Bytes&
   if (usage_)
     usage_->set(state_.filters.size(),
                 2 * state_.filters.memory_bytes() + state_.filters.size() * indexed_filter_bytes);
-  for (const Bytes& filter : forgotten) brief_filter(filter.view(), nullptr);
   for (auto& part : changes.parts()) {
     ++work->missing;
     part.request.removes = true;

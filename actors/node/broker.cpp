@@ -269,7 +269,7 @@ class Broker {
     if (const auto status = link_->status(); running_->node->services(0).duty == Duty::catalog) {
       if (!status->awaited.empty()) return;
       if (!status->lacks_data)
-        log::info("broker", "node {} is the data node: Kafka clients are sent there, and other connections are proxied",
+        log::info("broker", "node {} is the data node: Kafka clients are sent there, and AMQP connections are proxied",
                   status->data_node().value_or(NodeId{}).value);
     }
     owes_readiness_ = false;

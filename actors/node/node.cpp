@@ -7,11 +7,13 @@
 #include "actors/access/coordinator_calls.hpp"
 #include "actors/access/hooked_forms.hpp"
 #include "actors/admin/admin_agent.hpp"
+#include "actors/admin/call/client_lists.hpp"
 #include "actors/admin/node_admin.hpp"
 #include "actors/admin/routes.hpp"
 #include "actors/admin/upkeep/backups.hpp"
 #include "actors/admin/usage/usage_meter.hpp"
 #include "actors/amqp/session.hpp"
+#include "actors/core/idle_connection.hpp"
 #include "actors/core/listener.hpp"
 #include "actors/core/spans.hpp"
 #include "actors/core/websocket_stream.hpp"
@@ -21,6 +23,7 @@
 #include "actors/groups/coordinator.hpp"
 #include "actors/kafka/session.hpp"
 #include "actors/log/calls/partition_server.hpp"
+#include "actors/log/calls/stream.hpp"
 #include "actors/log/delivery/route_server.hpp"
 #include "actors/log/disk_watch.hpp"
 #include "actors/log/health/accepted_damage.hpp"
@@ -31,12 +34,15 @@
 #include "actors/member/tenure_mark.hpp"
 #include "actors/metrics/client_telemetry.hpp"
 #include "actors/mqtt/session.hpp"
+#include "actors/node/connection_watch.hpp"
 #include "actors/node/read_lease.hpp"
 #include "actors/queues/host.hpp"
+#include "actors/routing/origin/origin.hpp"
 #include "actors/routing/retained.hpp"
 #include "actors/routing/router.hpp"
 #include "actors/sessions/delay_release.hpp"
 #include "actors/sessions/events.hpp"
+#include "actors/sessions/remote/reattachment.hpp"
 #include "actors/sessions/sys_topics.hpp"
 #include "actors/tier/archive.hpp"
 #include "actors/tls/acceptor.hpp"
@@ -98,6 +104,7 @@ Node::Node(const Settings& settings, std::vector<Loop*> loops, member::Handover 
 }
 
 Node::~Node() {
+  if (routing_) routing_->on_membership(nullptr);
   if (!services_.empty() && services_.front()->archive) services_.front()->archive->end();
 }
 
@@ -109,7 +116,7 @@ Outcome<std::string> Node::open(NodeCertificates certificates) {
   const auto telemetry = std::make_shared<ClientTelemetry>();
   const auto backups = std::make_shared<Backups>(settings_.storage.path, loops_);
   const auto lasting_sessions = std::make_shared<LastingSessions>();
-  const auto routing = std::make_shared<interest::RoutingLink>(loops_.size());
+  routing_ = std::make_shared<interest::RoutingLink>(loops_.size());
   const auto connect_counts = std::make_shared<mqtt::ConnectCounts>();
   for (auto* loop : loops_) {
     const LoopView& view = views_.emplace_back(LoopView{settings_});
@@ -120,7 +127,7 @@ Outcome<std::string> Node::open(NodeCertificates certificates) {
     if (start_.duty == cluster::Duty::catalog) services_.back()->data_elsewhere.emplace();
     services_.back()->member = start_.link;
     services_.back()->lending.open(start_.link);
-    services_.back()->cluster_interest.open(routing);
+    services_.back()->cluster_interest.open(routing_);
     services_.back()->read_barrier.emplace(*loop, *start_.link);
     services_.back()->quota_buckets = quota_buckets;
     services_.back()->telemetry = telemetry;
@@ -149,7 +156,10 @@ Outcome<std::string> Node::open(NodeCertificates certificates) {
   open_admin_ports();
   open_traces();
   spawn_actors();
-  if (has_journals()) loops_.front()->post([link = start_.link, routing] { link->set_routing(routing); });
+  routing_->on_membership([this] {
+    for (const auto& each : services_) each->loop.post([&its = *each] { its.cluster_interest.tell_watchers(); });
+  });
+  if (has_journals()) loops_.front()->post([link = start_.link, routing = routing_] { link->set_routing(routing); });
   start_.contents = {};
   return ok;
 }
@@ -165,7 +175,6 @@ bool Node::promote(CatalogContents contents, const RunOn& run_on, const RunAlone
     run_on(i, [&, &services = *services_[i]] {
       leads = !services.lane || services.lane->serve();
       if (leads) tidy_logs(services);
-      if (leads && extensions_) extensions_->prepare_to_lead(i);
     });
   if (!leads) return false;
   // Residents take each other's handles for granted, so none may run before all are there.
@@ -182,6 +191,7 @@ bool Node::promote(CatalogContents contents, const RunOn& run_on, const RunAlone
       services->era = restored.value + noted.heirs;
       // Kafka's clients that are connected already have to wait as new ones do.
       services->clients_may_come.when_open([&own = *services] { own.data_elsewhere.reset(); });
+      services->loop.post([&own = *services] { own.cluster_interest.tell_watchers(); });
     }
     spawn_residents();
     report_heir();
@@ -248,7 +258,9 @@ void Node::open_relays() {
   for (auto& services : services_) {
     relay::Relay& relay = relays_.emplace_back(*services, *start_.link, std::bind_front(&Node::gate_of, this),
                                                std::bind_front(&Node::start_session, this, std::ref(*services)),
-                                               std::bind_front(&Node::cast_understudy, this, std::ref(*services)));
+                                               [&its = *services](const std::string& listener) {
+                                                 return listener == "amqp" ? make_idle_understudy(its) : nullptr;
+                                               });
     all.push_back({services->loop, std::bind_front(&relay::Relay::hear, &relay)});
   }
   start_.link->open_relays(std::move(all));
@@ -288,7 +300,7 @@ void Node::start_session(Services& services, const std::string& listener, std::u
       extensions_->accept(loop, name, std::move(its), std::move(stream));
     }
   } else if (const NamedListener* terms = find_mqtt_listener(listener)) {
-    if (terms->protocol == ListenerProtocol::mqtt_websocket && !listener.starts_with(kUnwrapped))
+    if (terms->protocol == ListenerProtocol::mqtt_websocket)
       stream = behind_websocket(services, std::move(stream), false);
     mqtt::Access access(caller("mqtt"), services);
     mqtt::spawn_session(std::move(access), std::move(stream), *mqtt_extensions_[loop], terms);
@@ -324,6 +336,7 @@ void Node::spawn_actors() {
   if (has_journals()) {
     spawn_hosts();
     spawn_routers();
+    spawn_forwarders();
     spawn_schema_checks();
   }
   if (has_data()) spawn_residents();
@@ -339,6 +352,9 @@ void Node::spawn_actors() {
   if (settings_.limits.disk_free_bytes != 0 && start_.duty != cluster::Duty::waiting) spawn_disk_watch(all);
   std::vector<Services*> whole;
   for (auto& services : services_) whole.push_back(services.get());
+  if (has_journals() && settings_.mqtt_protocol.sys_interval_ms != 0)
+    mqtt::spawn_sys_topics({whole.begin(), whole.end()});
+  for (Services* services : whole) serve_client_lists(whole, *services);
   guard_against_failure("the usage meter", spawn_usage_meter(whole, gate_.limit(), has_journals()));
   gatehouse_.audit_writer = spawn_audit_writer(*all.front());
   gatehouse_.keeper = spawn_account_keeper(*all.front(), *doors_.front());
@@ -366,13 +382,39 @@ void Node::spawn_hosts() {
 void Node::spawn_routers() {
   std::vector<RouterActor> routers;
   for (auto& services : services_) {
+    if (growing_.expired()) services->cluster_interest.begin(interest::ClusterInterest::Mode::filters);
     routers.push_back(spawn_router(services->loop, *services));
     guard_against_failure("the router", routers.back());
   }
   for (auto& services : services_) services->set_routing(routers, {});
 }
 
+void Node::spawn_forwarders() {
+  std::vector<Services*> with_shards;
+  for (auto& services : services_)
+    if (calls::find_own_shard(*services)) with_shards.push_back(services.get());
+  for (Services* services : with_shards) {
+    const ShardId shard = *calls::find_own_shard(*services);
+    services->origin = routing::spawn_origin(*services, shard);
+    services->stand_in = mqtt::spawn_session_stand_in(*services, shard, static_cast<std::uint32_t>(with_shards.size()));
+    guard_against_failure("the origin of published messages", services->origin);
+    guard_against_failure("the stand-in for MQTT sessions", services->stand_in);
+    guard_against_failure("the server of published messages", routing::spawn_publish_server(*services));
+  }
+  for (std::size_t i = 0; i < services_.size(); ++i) {
+    Services& services = *services_[i];
+    if (!services.origin) {
+      services.origin = with_shards[i % with_shards.size()]->origin;
+      services.stand_in = with_shards[i % with_shards.size()]->stand_in;
+    }
+    mqtt::spawn_event_publisher(services);
+    spawn_connection_watch(services, relays_[i]);
+  }
+}
+
 void Node::spawn_residents() {
+  const auto served_last = views_.front().facts.kafka();
+  const auto reattachment = served_last ? std::make_shared<mqtt::Reattachment>(served_last->node) : nullptr;
   std::vector<GroupCoordinator> coordinators;
   std::vector<TransactionCoordinator> transactions;
   std::vector<mqtt::ClientRegistry> clients;
@@ -381,17 +423,16 @@ void Node::spawn_residents() {
     if (const TopicRef each_state_shard = services->directory.find(kQueuesTopic))
       services->state_shards = static_cast<std::uint32_t>(each_state_shard->partitions.size());
     services->lending.begin();
-    if (growing_.expired()) services->cluster_interest.begin(interest::ClusterInterest::Mode::filters);
+    services->reattachment = reattachment;
   }
   for (std::size_t i = 0; i < loops_.size(); ++i) {
-    mqtt_extensions_[i]->serving_since = loops_[i]->wall_clock();
     clients.push_back(mqtt::spawn_client_registry(*services_[i]));
     coordinators.push_back(spawn_group_coordinator(*services_[i]));
     transactions.push_back(spawn_transaction_coordinator(*services_[i], services_[i]->coordinators));
     queues.push_back(spawn_queue_host(*services_[i]));
     services_[i]->delays = spawn_delays(*services_[i]);
     guard_against_failure("the release of delayed messages", spawn_delay_release(*services_[i]));
-    mqtt::spawn_event_publisher(*services_[i]);
+    guard_against_failure("the server of remote MQTT sessions", mqtt::spawn_session_server(*services_[i]));
   }
   const auto retained = spawn_retained(*services_.front());
   const auto pool = spawn_partition_pool(*services_.front());
@@ -403,7 +444,6 @@ void Node::spawn_residents() {
   }
   std::vector<Services*> all;
   for (auto& services : services_) all.push_back(services.get());
-  if (settings_.mqtt_protocol.sys_interval_ms != 0) mqtt::spawn_sys_topics({all.begin(), all.end()});
   const bool has_bindings =
       std::ranges::count(start_.contents.amqp, DefinitionKind::amqp_binding, &Definition::kind) > 0;
   const auto bridge = amqp::spawn_topic_bridge(*all.front());
@@ -496,7 +536,7 @@ void Node::take_from_admin_port(Services& services, const std::string& listener,
     ++services.metrics.connections_refused;
     return;
   }
-  relays_[services.loop.index().value].take(listener, std::move(stream), Admission(gate, peer.ip));
+  take_connection(services, listener, std::move(stream), Admission(gate, peer.ip));
 }
 
 }  // namespace braid

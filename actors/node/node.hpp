@@ -141,8 +141,9 @@ class Node {
   void tidy_logs(Services& services);
   void spawn_actors();
   void spawn_hosts();
-  /// On every node that has clients, since one without a majority passes messages among its own.
   void spawn_routers();
+  /// The actors through which this node's publishers and sessions reach other nodes.
+  void spawn_forwarders();
   void spawn_schema_checks();
   void spawn_residents();
   void open_admin_ports();
@@ -163,16 +164,15 @@ class Node {
   /// The session for a connection to that listener, of this node or of an entrance.
   void start_session(Services& services, const std::string& listener, std::unique_ptr<Stream> stream,
                      Admission admission);
-  /// Before the name of a listener: the entrance has taken WebSocket off.
-  static constexpr std::string_view kUnwrapped = "unwrapped:";
+  /// Starts the session here, or has the relay pass the connection to the data node.
+  void take_connection(Services& services, const std::string& listener, std::unique_ptr<Stream> stream,
+                       Admission admission);
   std::unique_ptr<Stream> behind_websocket(Services& services, std::unique_ptr<Stream> stream, bool carries_amqp);
   /// For a connection of the AMQP port that does not speak 0-9-1.
   void start_amqp10(Services& services, std::unique_ptr<Stream> stream, Admission admission, bool is_websocket);
   /// A connection to the admin port that is for another listener: MQTT over WebSocket, or the data node's admin port.
   void take_from_admin_port(Services& services, const std::string& listener, std::unique_ptr<Stream> stream);
-  /// As relay::Relay::Cast.
-  std::unique_ptr<Understudy> cast_understudy(Services& services, std::string& listener,
-                                              std::unique_ptr<Stream>& stream);
+
   /// On the loop of a lane whose term is over.
   void await_new_start(Services& services);
   void give_up_residents(Services& services);
@@ -189,6 +189,7 @@ class Node {
   std::unique_ptr<CatalogStore> store_;  ///< until the catalog service has it
   member::Handover start_;               ///< its contents only until the actors have them
   std::weak_ptr<GrowingCatalog> growing_;
+  std::shared_ptr<interest::RoutingLink> routing_;
   std::deque<LoopView> views_;  ///< by loop
   MemoryBudget budget_;
   std::shared_ptr<amqp10::Ledgers> amqp10_ledgers_ = amqp10::make_ledgers(budget_);

@@ -49,7 +49,7 @@ Outcome<std::string> Node::open_catalog() {
   const CatalogState& state = start_.contents.state;
   for (std::size_t i = 0; i < loops_.size(); ++i) {
     services_[i]->cluster_id = state.cluster_id;
-    services_[i]->start_epoch = epoch_at(state);
+    services_[i]->start_epoch = services_[i]->first_epoch = epoch_at(state);
     services_[i]->first_producer_of_era = start_of_era(ProducerId{state.next_producer_id});
     services_[i]->era = services_[i]->first_producer_of_era.value;
     follow(i, whole);
@@ -87,6 +87,7 @@ void Node::follow(std::size_t loop, const CatalogChange& change) {
   if (services.duty == cluster::Duty::catalog) {
     services.data_elsewhere = view.facts.kafka().value_or(cluster::KafkaEndpoints{});
     services.start_epoch = services.data_elsewhere->epoch;
+    services.cluster_interest.tell_watchers();
   }
 }
 

@@ -96,26 +96,35 @@ SessionFactory Node::session_factory(std::size_t loop, const NamedListener& list
   const bool is_named = is_further && (is_mqtt(listener.protocol) || listener.protocol == ListenerProtocol::extension ||
                                        !listener.advertised.empty());
   const std::string name = (is_named ? listener.name + '@' : "") + std::string(to_string(listener.protocol));
-  // Kafka's clients go to the leader themselves.
-  const bool is_relayed = listener.protocol != ListenerProtocol::kafka && listener.protocol != ListenerProtocol::http;
+  const bool is_always_local =
+      listener.protocol == ListenerProtocol::kafka || listener.protocol == ListenerProtocol::http;
   SessionFactory factory = [=, this](std::unique_ptr<Stream> stream, Admission admission) {
     stream->limit_backlog(budget_, services_[loop]->settings.limits.send_timeout_ms);
-    if (is_relayed) return relays_[loop].take(name, std::move(stream), std::move(admission));
-    start_session(*services_[loop], name, std::move(stream), std::move(admission));
+    if (is_always_local) return start_session(*services_[loop], name, std::move(stream), std::move(admission));
+    take_connection(*services_[loop], name, std::move(stream), std::move(admission));
   };
   return listener.tls ? behind_tls(loop, std::move(factory)) : factory;
+}
+
+void Node::take_connection(Services& services, const std::string& listener, std::unique_ptr<Stream> stream,
+                           Admission admission) {
+  relay::Relay& relay = relays_[services.loop.index().value];
+  if (!listener.ends_with("mqtt") && !listener.ends_with("mqtt_websocket"))
+    return relay.take(listener, std::move(stream), std::move(admission));
+  const std::string refusal = !has_journals()          ? "this node has not joined its cluster yet"
+                              : services.has_residents ? std::string()
+                                                       : relay.refusal();
+  if (refusal.empty()) return start_session(services, listener, std::move(stream), std::move(admission));
+  BRAID_LOG_LIMITED(warning, "mqtt", {{"peer", stream->peer().text()}}, "refused: {}", refusal);
 }
 
 const NamedListener* Node::find_mqtt_listener(std::string_view listener) const {
   static const NamedListener usual[] = {{"mqtt", ListenerProtocol::mqtt},
                                         {"mqtt_websocket", ListenerProtocol::mqtt_websocket}};
-  if (listener.starts_with(kUnwrapped)) listener.remove_prefix(kUnwrapped.size());
   for (const NamedListener& each : usual)
     if (listener == each.name) return &each;
   for (const NamedListener& each : settings_.more_listeners)
     if (is_mqtt(each.protocol) && listener == each.name + '@' + std::string(to_string(each.protocol))) return &each;
-  BRAID_LOG_LIMITED(warning, "relay", {}, "refused: another node has a listener {}, which listeners.more lacks here",
-                    listener);
   return nullptr;
 }
 

@@ -6,6 +6,7 @@
 #include "actors/admin/admin_agent.hpp"
 #include "actors/core/listener.hpp"
 #include "actors/extensions/node_extensions.hpp"
+#include "actors/log/calls/stream.hpp"
 #include "actors/log/health/node_health.hpp"
 #include "actors/node/node.hpp"
 #include "actors/queues/host.hpp"
@@ -67,6 +68,19 @@ void await_group_members(Services& services, const std::atomic<bool>& has_lost_t
                       [=, &services, &has_lost_term] { await_group_members(services, has_lost_term, until_ms, then); });
 }
 
+void abandon_unserved_connections(Services& services) {
+  if (!services.stand_in || !calls::find_own_shard(services) || services.has_residents) return;
+  if (mqtt::abandon_connections_unless_served(services.stand_in)) return;
+  services.loop.after(kLookAtSessionsMs, [&services] { abandon_unserved_connections(services); });
+}
+
+/// The data node would publish the will of a client whose DISCONNECT it has not heard of.
+void await_settled_connections(Services& services, std::int64_t until_ms, const std::function<void()>& then) {
+  const bool has_own = services.stand_in && calls::find_own_shard(services);
+  if (!has_own || mqtt::has_settled_all(services.stand_in) || services.loop.now_ms() >= until_ms) return then();
+  services.loop.after(kLookAtLoansMs, [=, &services] { await_settled_connections(services, until_ms, then); });
+}
+
 }  // namespace
 
 void Node::stop(std::function<void(bool)> done) {
@@ -114,11 +128,21 @@ void Node::stop(std::function<void(bool)> done) {
   terminator_->add("finish sessions", kDrainSessionsMs,
                    everywhere([ending, hurries](Services& services, std::function<void()> finished) {
                      services.loop.after(kLastCallMs, [&services] { make_last_call(services); });
+                     services.loop.after(kLastCallMs, [&services] { abandon_unserved_connections(services); });
                      if (!hurries) return services.sessions.drain(std::move(finished));
                      services.sessions.drain([ending] { --ending->loops_with_sessions; });
                      await_standstill(services, SIZE_MAX, ending, [&services, finished] {
                        make_last_call(services);
                        finished();
+                     });
+                   }));
+  terminator_->add("settle connections", kDrainSessionsMs,
+                   everywhere([this](Services& services, std::function<void()> finished) {
+                     constexpr std::int64_t settle_ms = 1000;
+                     if (has_lost_term_ || services.cluster_interest.is_cut_off()) return finished();
+                     // The last releases may still be in the stand-in's mailbox.
+                     services.loop.after(0, [&services, finished] {
+                       await_settled_connections(services, services.loop.now_ms() + settle_ms, finished);
                      });
                    }));
   terminator_->add("finish markers", kDrainPartitionsMs,

@@ -1,17 +1,15 @@
 // Braid, Apache-2.0.
 //
 // A node without a majority keeps the connections of MQTT and AMQP, and promises nothing. An entrance has understudies
-// for that. The data node puts off the start that ends its term (actors/member/member.cpp), and is until then to all
-// who come an entrance without a data node. Its residents are not ended: their writes are refused, also by lanes that
-// still lead (ShardReplica::takes_changes), nobody new reaches them, and those that work outside the cluster are
+// for those of AMQP. The data node puts off the start that ends its term (actors/member/member.cpp), and is until then
+// to all who come an entrance without a data node. Its residents are not ended: their writes are refused, also by lanes
+// that still lead (ShardReplica::takes_changes), nobody new reaches them, and those that work outside the cluster are
 // stopped.
 //
 // A node whose disk hangs cannot start anew either, nor one that is no member any more. It does the same, but that it
 // keeps nobody.
 #include "actors/core/connected_client.hpp"
-#include "actors/core/idle_connection.hpp"
 #include "actors/extensions/node_extensions.hpp"
-#include "actors/mqtt/understudy.hpp"
 #include "actors/node/node.hpp"
 #include "actors/node/read_lease.hpp"
 #include "actors/tier/archive.hpp"
@@ -40,22 +38,6 @@ void strand_sessions(Services& services, caf::actor_id from, caf::actor_id last,
 }
 
 }  // namespace
-
-std::unique_ptr<Understudy> Node::cast_understudy(Services& services, std::string& listener,
-                                                  std::unique_ptr<Stream>& stream) {
-  if (listener == "amqp") return make_idle_understudy(services);
-  const bool is_mqtt = listener.ends_with("mqtt") || listener.ends_with("mqtt_websocket");
-  const NamedListener* terms = is_mqtt ? find_mqtt_listener(listener) : nullptr;
-  if (!terms) return nullptr;
-  if (terms->protocol == ListenerProtocol::mqtt_websocket) {
-    stream = behind_websocket(services, std::move(stream), false);
-    listener.insert(0, kUnwrapped);
-  }
-  const auto open_access = [this, &services](const Stream& own, Admission admission) {
-    return mqtt::Access(caller_of(services, "mqtt", own, std::move(admission)), services);
-  };
-  return mqtt::make_understudy(services, open_access, *mqtt_extensions_[services.loop.index().value], *terms);
-}
 
 /// The member starts the node anew as soon as it reaches a majority, and may have missed that by a moment. Where it
 /// cannot, the clients are better off at another node.
@@ -119,6 +101,8 @@ void Node::renew_read_leases(std::size_t loop, std::int64_t followed_at_ms) {
 void Node::give_up_residents(Services& services) {
   if (!std::exchange(services.has_residents, false)) return;
   services.deposed_epoch = services.start_epoch;
+  services.is_deposed = true;
+  services.loop.post([&services] { services.cluster_interest.tell_watchers(); });
   views_[services.loop.index().value].strands_sessions = true;
   services.duty = cluster::Duty::catalog;
   services.data_elsewhere = views_[services.loop.index().value].facts.kafka().value_or(cluster::KafkaEndpoints{});

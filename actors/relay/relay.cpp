@@ -21,9 +21,7 @@ constexpr std::int64_t majority_in_doubt_ms = 500, doubt_again_ms = 50;
 
 void Relay::take(const std::string& listener, std::unique_ptr<Stream> stream, Admission admission) {
   if (services_.has_residents) return serve_(listener, std::move(stream), std::move(admission));
-  std::string name = listener;
-  auto understudy = cast_(name, stream);
-  spawn_splice(*this, std::move(name), std::move(stream), std::move(admission), std::move(understudy));
+  spawn_splice(*this, listener, std::move(stream), std::move(admission), cast_(listener));
 }
 
 std::string Relay::refusal() const {

@@ -1,6 +1,6 @@
 // Braid, Apache-2.0.
 //
-// Clients of MQTT and AMQP on any node. Their sessions live where the residents are, so every other node is an
+// Clients of AMQP and of extensions on any node. Their sessions live where the residents are, so every other node is an
 // entrance: it accepts the connection, takes TLS off, and passes the bytes on. One for each loop.
 #pragma once
 
@@ -20,8 +20,8 @@ class Relay {
   /// For those that come through other nodes.
   using GateOf = std::function<ConnectionGate&(const std::string& listener)>;
 
-  /// Null where that protocol has none. It may put a stream in front, and then names the listener otherwise.
-  using Cast = std::function<std::unique_ptr<Understudy>(std::string& listener, std::unique_ptr<Stream>& stream)>;
+  /// Null where that protocol has none.
+  using Cast = std::function<std::unique_ptr<Understudy>(const std::string& listener)>;
 
   /// It outlives the turning of its loop.
   Relay(LogServices& services, cluster::MemberLink& link, GateOf gate_of, Serve serve, Cast cast)
@@ -36,6 +36,8 @@ class Relay {
   void hear(NodeId from, const cluster::Bundle& bundle);
   /// Who serves now, is in reach, and may be sent this node's clients.
   std::optional<NodeId> find_target() const;
+  /// Why this node takes no clients, or nothing.
+  std::string refusal() const;
   /// One is about to be chosen, if there is none.
   bool expects_data_node() const { return refusal().empty() && reaches_majority(); }
   /// Before the node gets residents: an understudy's subscriptions would take messages, and exclusive filters, from the
@@ -64,7 +66,6 @@ class Relay {
   /// Clients are to come again, or go elsewhere.
   bool lets_clients_go() const;
   bool reaches_majority() const { return cluster::reaches_both_majorities(*link_.status()); }
-  std::string refusal() const;
   Trunk* find_outgoing() const;
   Trunk& add_trunk(NodeId to, cluster::Bundle blank);
   void accept(std::string listener, std::unique_ptr<Stream> stream);

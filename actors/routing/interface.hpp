@@ -75,6 +75,7 @@ struct Subscribe {
   std::vector<std::pair<Bytes, SubscribeOptions>> filters;
   bool connected = true;
   std::uint32_t tenant = 0;  ///< it gets names of this number only (model/tenant.hpp); 0: all
+  bool is_remote = false;    ///< The subscriber passes its messages on to another node, and is waited for.
 };
 /// Those of many sessions at the start, when there may be a million and nobody wants to know what became of each.
 struct RestoreSubscriptions {
@@ -111,7 +112,7 @@ struct Rebound {};
 struct MemberBusy {
   std::uint64_t session = 0;
   bool busy = false;
-  bool is_relayed = false;  ///< its client is connected to another node
+  NodeId node{-1};  ///< Where its client is connected, unless that is this node.
 };
 /// Messages of a shared subscription for which `session` was chosen and which it did not acknowledge, for another one.
 struct Redispatch {
@@ -148,6 +149,19 @@ struct SubscribersListed {
   std::vector<Match> matches;
   bool more = false;
 };
+/// Retained messages for a new subscription that were replaced after it began. They go to the session after the live
+/// messages that the router already has.
+struct DeliverRetained {
+  std::uint64_t session = 0;
+  std::vector<Delivery> deliveries;
+};
+
+/// An earlier data node has given these QoS 2 messages to members of shared subscriptions (PublishNames::by).
+struct NoteDelivered {
+  std::vector<std::uint64_t> names;
+};
+struct DeliveredNoted {};
+
 /// The node has founded a cluster, whose other nodes have to know of the subscriptions that it has already.
 struct AnnounceFirstLevels {};
 
@@ -158,7 +172,17 @@ using RouterActor =
                      caf::replies_to<Subscribe>::with<Subscribed>, caf::replies_to<Unsubscribe>::with<Unsubscribed>,
                      caf::reacts_to<ForgetSession>, caf::replies_to<Rebind>::with<Rebound>, caf::reacts_to<MemberBusy>,
                      caf::replies_to<Redispatch>::with<Redispatched>,
-                     caf::replies_to<RestoreSubscriptions>::with<Subscribed>, caf::reacts_to<AnnounceFirstLevels>>;
+                     caf::replies_to<RestoreSubscriptions>::with<Subscribed>, caf::reacts_to<AnnounceFirstLevels>,
+                     caf::reacts_to<DeliverRetained>, caf::replies_to<NoteDelivered>::with<DeliveredNoted>>;
+
+/// Returns the retained message as a new subscription gets it.
+inline Delivery retained_delivery(std::shared_ptr<const Publication> message, std::uint8_t granted_qos,
+                                  std::uint32_t subscription_identifier) {
+  const std::uint8_t qos = std::min(granted_qos, message->qos);
+  Delivery delivery{std::move(message), qos, true, {}, 0};
+  if (subscription_identifier != 0) delivery.subscription_identifiers.push_back(subscription_identifier);
+  return delivery;
+}
 
 /// What No Local compares: the same for all connections and sessions of a client identifier [MQTT-3.8.3-3]. Never 0.
 inline std::uint64_t client_number(std::string_view client_id) {
@@ -172,6 +196,14 @@ struct MarkRetained {};
 struct RetainedMarked {
   std::uint64_t as_of = 0;
 };
+/// The subscription that a look-up is for. It gets the messages that were replaced after its mark by DeliverRetained.
+struct RetainedTaker {
+  std::uint64_t session = 0;  ///< 0: nobody gets these.
+  std::uint8_t router = 0;    ///< As in the state of a clean session.
+  std::uint8_t qos = 0;
+  std::uint32_t subscription_identifier = 0;
+};
+
 /// The next retained messages under a filter; a cursor in the caller's hands, so that nothing piles up for a slow
 /// subscriber.
 struct FindRetained {
@@ -179,6 +211,7 @@ struct FindRetained {
   Bytes position;  ///< of the last answer; empty to begin
   std::uint32_t limit = 100;
   std::uint64_t as_of = UINT64_MAX;  ///< without what was retained behind this mark
+  RetainedTaker taker = {};
 };
 struct RetainedFound {
   Bytes position;  ///< to go on from
@@ -191,6 +224,8 @@ struct QueueRetained {
   QueueId queue;
   std::vector<Delivery> deliveries;
   std::uint64_t as_of = 0;  ///< of the look-up: what was replaced or cleared behind this mark is left out
+  Bytes filter = {};
+  RetainedTaker taker = {};
 };
 struct RetainedQueued {
   StoredForSessions stored;
@@ -220,6 +255,9 @@ BRAID_MESSAGE(braid::ListSubscribers)
 BRAID_MESSAGE(braid::SubscribersListed)
 BRAID_MESSAGE(braid::RestoreSubscriptions)
 BRAID_MESSAGE(braid::AnnounceFirstLevels)
+BRAID_MESSAGE(braid::DeliverRetained)
+BRAID_MESSAGE(braid::NoteDelivered)
+BRAID_MESSAGE(braid::DeliveredNoted)
 BRAID_MESSAGE(braid::MarkRetained)
 BRAID_MESSAGE(braid::RetainedMarked)
 BRAID_MESSAGE(braid::FindRetained)

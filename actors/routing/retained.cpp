@@ -5,6 +5,7 @@
 #include "actors/routing/broker_names.hpp"
 #include "actors/routing/delivery_record.hpp"
 #include "actors/routing/mapping.hpp"
+#include "actors/routing/shared_groups.hpp"
 #include "codecs/mqtt/topic.hpp"
 #include "model/internal_topics.hpp"
 #include "model/portion.hpp"
@@ -150,7 +151,8 @@ usage::OwnerRef RetainedKeeper::owner_of(std::string_view topic, const usage::Ow
   return services_.usage->owner_of(publisher ? std::string_view(publisher->key) : "", topic);
 }
 
-RetainedKeeper::Message RetainedKeeper::put(Message message, std::uint64_t sequence, usage::OwnerRef owner) {
+RetainedKeeper::Message RetainedKeeper::put(Message message, std::uint64_t sequence, usage::OwnerRef owner,
+                                            std::uint64_t first_sequence) {
   message = compacted(message);
   const std::size_t bytes = cost(*message);
   may_expire_ = may_expire_ || message->expiry_interval_s;
@@ -158,12 +160,15 @@ RetainedKeeper::Message RetainedKeeper::put(Message message, std::uint64_t seque
   if (const Kept* before = has_owners_ ? index_.find(topic) : nullptr) charge(before->owner, *before->message, -1);
   has_owners_ = has_owners_ || owner;
   charge(owner, *message, 1);
-  if (!index_.put(topic, Kept{message, sequence, std::move(owner)}, bytes) && mqtt::is_broker_topic(topic)) ++own_;
+  if (!index_.put(topic, Kept{message, sequence, std::move(owner), first_sequence}, bytes) &&
+      mqtt::is_broker_topic(topic))
+    ++own_;
   return message;
 }
 
 void RetainedKeeper::retain(const Retain& request, Promise<Retained> promise) {
-  Keeping keeping{&request.published, std::make_shared<Receipt>(Receipt{request.receipt}), std::move(promise)};
+  Keeping keeping{&request.published, std::make_shared<Receipt>(Receipt{request.receipt}), std::move(promise),
+                  request.only_stores};
   if (keep_some(keeping)) return;
   keeping.outlives = std::make_unique<const PublishBatch>(request.published);
   keeping.published = keeping.outlives.get();
@@ -197,6 +202,7 @@ bool RetainedKeeper::keep_some(Keeping& keeping) {
     return false;
   }
   count();
+  if (keeping.only_stores) keeping.loops = {};
   keeping.loops.each([&](std::size_t i) { send(services_.routers[i], published); });
   store(std::move(keeping.unstored), keeping.receipt);
   one_stored(*keeping.receipt, Errc::none);
@@ -247,7 +253,7 @@ void RetainedKeeper::keep(const Bytes& topic, const BatchWalker& walker, const R
     add_error(unstored.refused, Errc::overloaded);
     return;
   }
-  const Message now = put(std::move(offered), last_sequence_, owner);
+  const Message now = put(std::move(offered), last_sequence_, owner, kept ? kept->first_sequence : last_sequence_);
   if (mqtt::is_broker_topic(topic.view())) return;  // of no use after a restart
   unstored.shown.push_back(unsettled_.begin(topic.view(), before, now));
   BatchBuilder one;
@@ -321,6 +327,7 @@ void RetainedKeeper::store(Unstored unstored, const std::shared_ptr<Receipt>& re
   add_error(receipt->error, unstored.refused);
   if (unstored.changes.empty()) return;
   ++receipt->missing;
+  ++begun_puts_;
   const auto shown = std::make_shared<const std::vector<Unsettled::Change>>(std::move(unstored.shown));
   log_->put(this, std::move(unstored.changes), loop().wall_clock(), [this, shown, receipt](Errc error) {
     unsettled_.end(*shown, error == Errc::none, [this](const std::string& topic, const Message& message) {
@@ -330,6 +337,13 @@ void RetainedKeeper::store(Unstored unstored, const std::shared_ptr<Receipt>& re
         erase(topic);
       count();
     });
+    ++ended_puts_;
+    failed_puts_ += error != Errc::none;
+    while (!awaited_commits_.empty() && awaited_commits_.front().puts <= ended_puts_) {
+      const AwaitedCommit awaited = std::move(awaited_commits_.front());
+      awaited_commits_.pop_front();
+      awaited.then(awaited.failed_before == failed_puts_);
+    }
     // From the keeper `overloaded` means a limit, which some take for the end of the matter. A log's backlog passes.
     one_stored(*receipt, error == Errc::overloaded ? Errc::storage_failed : error);
     if (log_->snapshot_due() || log_->has_outgrown(index_.bytes())) snapshot();
@@ -348,7 +362,9 @@ void RetainedKeeper::mark(const MarkRetained&, Promise<RetainedMarked> promise) 
 
 void RetainedKeeper::find(const FindRetained& request, Promise<RetainedFound> promise) {
   RetainedFound found;
-  std::vector<Message> expired;
+  std::vector<Message> expired, replaced;
+  // In a cluster it may have been routed before its origin knew of the subscription.
+  const bool may_miss_new = services_.is_replicated();
   const auto now = services_.expiry_clock.now();
   const auto exclusive = mqtt::split_shared(request.filter.view());
   const auto page = index_.collect(exclusive ? exclusive->filter : request.filter.view(), request.position.view(),
@@ -357,11 +373,36 @@ void RetainedKeeper::find(const FindRetained& request, Promise<RetainedFound> pr
                                        expired.push_back(kept.message);
                                      else if (kept.sequence <= request.as_of)
                                        found.messages.push_back(kept.message);
+                                     else if (may_miss_new || kept.first_sequence <= request.as_of)
+                                       replaced.push_back(kept.message);
                                    });
   found.more = page.more;
   found.position = Bytes::copy(page.position);
   expire(expired);
-  promise.deliver(std::move(found));
+  const auto held = std::make_shared<Promise<RetainedFound>>(std::move(promise));
+  when_committed([this, request, held, found = std::move(found), replaced = std::move(replaced)](bool is_stored) {
+    if (!is_stored) return find(request, std::move(*held));
+    hand_over_replaced(request.filter.view(), request.taker, replaced);
+    held->deliver(found);
+  });
+}
+
+void RetainedKeeper::when_committed(std::function<void(bool)> then) {
+  // A single node shows them at once, as it delivers before the sync.
+  if (ended_puts_ == begun_puts_ || !services_.is_replicated()) return then(true);
+  awaited_commits_.push_back({begun_puts_, failed_puts_, std::move(then)});
+}
+
+void RetainedKeeper::hand_over_replaced(std::string_view filter, const RetainedTaker& taker,
+                                        const std::vector<Message>& messages) {
+  if (messages.empty() || taker.session == 0) return;
+  DeliverRetained replaced{taker.session, {}};
+  for (const Message& message : messages)
+    replaced.deliveries.push_back(retained_delivery(message, taker.qos, taker.subscription_identifier));
+  const std::size_t router = mqtt::is_shared(filter)     ? routing::share_loop(filter, services_.loops)
+                             : is_lasting(taker.session) ? services_.loop_of(shard_of(queue_of_session(taker.session)))
+                                                         : taker.router;
+  send(services_.routers.at(router), std::move(replaced));
 }
 
 void RetainedKeeper::queue(const QueueRetained& request, Promise<RetainedQueued> promise) {
@@ -369,16 +410,22 @@ void RetainedKeeper::queue(const QueueRetained& request, Promise<RetainedQueued>
   const Timestamp now = loop().wall_clock();
   BatchBuilder builder;
   std::uint64_t left_out = 0;
+  std::vector<Message> replaced;
   for (const Delivery& delivery : request.deliveries) {
     const Kept* const kept = index_.find(delivery.publication->topic.view());
     if (!kept || kept->sequence > request.as_of) {
       ++left_out;
+      if (kept) replaced.push_back(kept->message);
     } else if (!mqtt::add_delivery(builder, now, delivery)) {
       store.parts.push_back({builder.finish(), {request.queue}});
       mqtt::add_delivery(builder, now, delivery);
     }
     gate_.spend(1 + delivery.publication->payload.size() / kCopiedBytesPerStep);
   }
+  if (!replaced.empty())
+    when_committed([this, filter = request.filter, taker = request.taker, replaced](bool is_stored) {
+      if (is_stored) hand_over_replaced(filter.view(), taker, replaced);
+    });
   if (!builder.empty()) store.parts.push_back({builder.finish(), {request.queue}});
   if (store.parts.empty()) return promise.deliver({{}, left_out});
   const auto held = std::make_shared<Promise<RetainedQueued>>(std::move(promise));

@@ -10,10 +10,15 @@
 //   keeper -> router:   live 1 | live 2 | mark: 2 | live 3
 //                                       ^ the subscription comes into force: 1 and 2 from the look-up, 3 live
 //
+// A message that replaces one from before the mark comes live, and once more with RETAIN 1 (DeliverRetained).
+//
+// In a cluster it only stores, and the origin routes after the commit (origin/README.md).
+//
 // A read may be full of small retained messages: so many are kept in a turn, the rest of the batch in the next ones,
 // and what comes behind it waits.
 #pragma once
 
+#include <deque>
 #include <functional>
 #include <memory>
 #include <vector>
@@ -51,6 +56,7 @@ class RetainedKeeper : public Pinned<RetainedActor::base> {
     Message message;
     std::uint64_t sequence = 0;  ///< in the order of keeping, see MarkRetained; 0: found by every look-up
     usage::OwnerRef owner = {};
+    std::uint64_t first_sequence = 0;  ///< The name has had a message since then.
     explicit operator bool() const { return message != nullptr; }
   };
 
@@ -72,6 +78,7 @@ class RetainedKeeper : public Pinned<RetainedActor::base> {
     const PublishBatch* published;
     std::shared_ptr<Receipt> receipt;
     Promise<Retained> promise;
+    bool only_stores = false;
     std::unique_ptr<const PublishBatch> outlives = {};  ///< what `published` points to, when it outlives its message
     std::optional<BatchWalker> walker = {};
     std::size_t records = 0;  ///< read so far
@@ -96,8 +103,11 @@ class RetainedKeeper : public Pinned<RetainedActor::base> {
   void mark(const MarkRetained& request, Promise<RetainedMarked> promise);
   void find(const FindRetained& request, Promise<RetainedFound> promise);
   void queue(const QueueRetained& request, Promise<RetainedQueued> promise);
+  void hand_over_replaced(std::string_view filter, const RetainedTaker& taker, const std::vector<Message>& messages);
+  /// Calls `then` when the log has answered all that it was given so far, with whether it has stored all of that.
+  void when_committed(std::function<void(bool)> then);
   /// Returns what is kept.
-  Message put(Message message, std::uint64_t sequence, usage::OwnerRef owner);
+  Message put(Message message, std::uint64_t sequence, usage::OwnerRef owner, std::uint64_t first_sequence = 0);
   /// The publisher, or else the tenant that the name belongs to.
   usage::OwnerRef owner_of(std::string_view topic, const usage::OwnerRef& publisher) const;
   void store(Unstored unstored, const std::shared_ptr<Receipt>& receipt);
@@ -111,7 +121,14 @@ class RetainedKeeper : public Pinned<RetainedActor::base> {
   routing::RetainedIndex<Kept> index_;
   DefinedMemory memory_;
   Unsettled unsettled_;
-  std::uint64_t last_sequence_ = 0;
+  /// A connection keeps its marks when another node gets the retained messages, so they begin above all earlier ones.
+  std::uint64_t last_sequence_ = static_cast<std::uint64_t>(services_.start_epoch.value) << 32;
+  struct AwaitedCommit {
+    std::uint64_t puts = 0, failed_before = 0;
+    std::function<void(bool)> then;
+  };
+  std::deque<AwaitedCommit> awaited_commits_;
+  std::uint64_t begun_puts_ = 0, ended_puts_ = 0, failed_puts_ = 0;
   std::unique_ptr<StateLog> log_;
   RequestGate gate_;         ///< open when the log has been read
   std::size_t own_ = 0;      ///< messages under $SYS, which no limit counts

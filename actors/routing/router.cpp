@@ -37,7 +37,7 @@ Router::behavior_type Router::make_behavior() {
         const auto slot = slot_of(told.session);
         if (slot == nobody) return;
         subscribers_[slot].busy = told.busy;
-        subscribers_[slot].is_relayed = told.is_relayed;
+        subscribers_[slot].node = told.node;
       },
       [this](const Redispatch& request) {
         const auto promise = std::make_shared<Promise<Redispatched>>(this);
@@ -47,7 +47,12 @@ Router::behavior_type Router::make_behavior() {
         return later;
       },
       [this](const RestoreSubscriptions& request) { return restore(request); },
+      [this](const NoteDelivered& told) {
+        for (const std::uint64_t name : told.names) services_.recent_names.add(name);
+        return DeliveredNoted{};
+      },
       [this](const AnnounceFirstLevels&) { announce_first_levels(); },
+      [this](const DeliverRetained& message) { deliver_retained(message); },
   };
 }
 

@@ -61,8 +61,9 @@ class Router : public Pinned<RouterActor::base> {
     std::uint32_t subscriptions = 0;
     bool connected = true;
     bool busy = false;
-    bool is_relayed = false;
+    bool is_remote = false;
     bool is_announced = false;  ///< The other nodes are told of its filters.
+    NodeId node{-1};            ///< As in MemberBusy.
     std::uint32_t tenant = 0;
     std::uint32_t usual = 0;        ///< deliveries of the last batch
     std::vector<Delivery> pending;  ///< of the batch that is being walked
@@ -123,10 +124,11 @@ class Router : public Pinned<RouterActor::base> {
     std::uint64_t number = 0;
     Bytes topic;
     std::uint8_t flags = 0;
-    bool matching = false;             ///< not everybody who wants it is known yet
-    std::uint64_t memory_bytes = 0;    ///< as counted while it waits
-    std::uint64_t inflated_bytes = 0;  ///< on another thread
-    std::uint64_t name = 0;            ///< of a message that may come only once
+    bool matching = false;              ///< not everybody who wants it is known yet
+    std::uint64_t memory_bytes = 0;     ///< as counted while it waits
+    std::uint64_t inflated_bytes = 0;   ///< on another thread
+    std::uint64_t name = 0;             ///< of a message that may come only once
+    std::optional<bool> is_first_copy;  ///< Of such a message, for clean sessions. It is found out when one wants it.
     std::shared_ptr<const Publication> publication;
     StoringRef storing;
   };
@@ -139,6 +141,10 @@ class Router : public Pinned<RouterActor::base> {
   /// False when the turn is over. True when the record is done, or goes on behind a flush that is due.
   bool match(Routing& routing);
   void deliver(Routing& routing, std::span<const routing::Posting> postings);
+  /// Whether the posting belongs to the audience, and has not had the message.
+  bool is_addressed(Routing& routing, const routing::Posting& posting);
+  void deliver_retained(const DeliverRetained& message);
+  void flush_all();
   void keep_for_later(Routing routing);
   void count_memory(Routing& routing, std::uint64_t bytes);
   /// Hands a message to the member of a group whose turn it is, `besides` one; false when there is none for it.
@@ -148,8 +154,8 @@ class Router : public Pinned<RouterActor::base> {
   /// The place of the member that an extension wants, if one does.
   std::optional<std::uint64_t> ask_extensions(std::uint32_t group, const Publication& publication);
   routing::Turn turn_for(SharedStrategy strategy, const Publication& publication);
-  routing::Standing standing_of(const routing::Posting& member, const Publication& publication,
-                                SharedStrategy strategy) const;
+  routing::Standing standing_of(const routing::Posting& member, const Publication& publication, SharedStrategy strategy,
+                                NodeId origin) const;
   SubscribersFound find_subscribers(const FindSubscribers& request);
   SubscribersListed list_subscribers(const ListSubscribers& request);
   void redispatch(const Redispatch& request, Promise<Redispatched> promise);
@@ -243,6 +249,7 @@ class Router : public Pinned<RouterActor::base> {
   Rebound rebind(const Rebind& request);
   /// Whether the answer has to wait until the other nodes know of the subscriptions.
   bool awaits_nodes(const Subscribe& request) const;
+  /// The filter is whole, also if it is shared.
   void announce_to_nodes(const Subscriber& subscriber, std::string_view filter, bool is_added);
   void announce_to_nodes(const InterestChanged& news);
   void announce_first_levels();

@@ -9,32 +9,37 @@ namespace {
 
 using AnnouncingMode = interest::ClusterInterest::Mode;
 
-/// The bindings of amq.topic outlive their node, as persistent sessions do.
+/// The bindings of amq.topic and the shared subscriptions of clean sessions move with the shards.
 constexpr ShardId kShardOfBindings{0};
 
 }  // namespace
 
 bool Router::awaits_nodes(const Subscribe& request) const {
-  // The bindings that a data node restores were confirmed before, and its clients wait for them.
-  return services_.cluster_interest.mode() != AnnouncingMode::off && services_.has_residents &&
-         (request.client != kBoundQueuesClient || services_.clients_may_come.is_open());
+  if (services_.cluster_interest.mode() == AnnouncingMode::off) return false;
+  // What a data node restores was confirmed before, and its clients wait for it.
+  if (request.client == kBoundQueuesClient || request.is_remote) return services_.clients_may_come.is_open();
+  return !services_.is_deposed && (services_.has_residents || !services_.cluster_interest.is_cut_off());
 }
 
 void Router::announce_to_nodes(const Subscriber& subscriber, std::string_view filter, bool is_added) {
   if (!subscriber.is_announced) return;
   using interest::Owner;
+  const auto shared = mqtt::split_shared(filter);
   const Owner owner = is_lasting(subscriber.session) ? Owner::of(shard_of(queue_of_session(subscriber.session)))
-                      : subscriber.client == kBoundQueuesClient ? Owner::of(kShardOfBindings)
-                                                                : Owner::of(NodeId{services_.settings.node_id});
-  services_.cluster_interest.announce(owner, filter, is_added);
+                      : shared || subscriber.client == kBoundQueuesClient
+                          ? Owner::of(kShardOfBindings)
+                          : Owner::of(NodeId{services_.settings.node_id});
+  services_.cluster_interest.announce(owner, shared ? shared->filter : filter, is_added);
 }
 
 void Router::announce_to_nodes(const InterestChanged& news) {
   interest::ClusterInterest& cluster = services_.cluster_interest;
   if (cluster.mode() != AnnouncingMode::first_levels) return;
-  const auto owner = interest::Owner::of(kShardOfBindings);
-  if (news.wildcard_first) cluster.announce(owner, "#", news.interested);
-  for (const Bytes& level : news.first_levels) cluster.announce(owner, level.str() + "/#", news.interested);
+  for (const auto owner :
+       {interest::Owner::of(kShardOfBindings), interest::Owner::of(NodeId{services_.settings.node_id})}) {
+    if (news.wildcard_first) cluster.announce(owner, "#", news.interested);
+    for (const Bytes& level : news.first_levels) cluster.announce(owner, level.str() + "/#", news.interested);
+  }
 }
 
 void Router::announce_first_levels() {

@@ -153,7 +153,8 @@ bool Router::next_record(Routing& routing) {
                        (is_name(*record.key) && (!batch.topic || services_.routes.belongs(*record.key, *batch.topic))));
     if (!named && !batch.topic) continue;
     routing.name = batch.once.of(i);
-    if (batch.once.again && being_stored_.contains(routing.name)) continue;
+    routing.is_first_copy.reset();
+    if (batch.once.again && batch.audience != Audience::connections && being_stored_.contains(routing.name)) continue;
     routing.flags = i < batch.publish_flags.size() ? batch.publish_flags[i] : kForeignFlags;
     const bool within_tenant =
         named ? routing.flags & PublishFlags::key_within_tenant
@@ -193,7 +194,9 @@ bool Router::match(Routing& routing) {
 [[gnu::flatten]] void Router::deliver(Routing& routing, std::span<const routing::Posting> postings) {
   auto& publication = routing.publication;
   const std::uint64_t publisher = routing.batch->publisher;
+  const bool is_selective = routing.batch->audience != Audience::all || routing.name != 0;
   for (const auto& posting : postings) {
+    if (is_selective && !is_addressed(routing, posting)) continue;
     const bool shared = posting.subscriber() & routing::SharedGroups::group_bit;
     if (!shared && posting.no_local() && publisher != 0 && subscribers_[posting.subscriber()].client == publisher)
       continue;
@@ -268,7 +271,7 @@ routing::Turn Router::turn_for(SharedStrategy strategy, const Publication& publi
 
 [[gnu::always_inline]] inline routing::Standing Router::standing_of(const routing::Posting& member,
                                                                     const Publication& publication,
-                                                                    SharedStrategy strategy) const {
+                                                                    SharedStrategy strategy, NodeId origin) const {
   using routing::Standing;
   const Subscriber& subscriber = subscribers_[member.subscriber()];
   if (subscriber.is_foreign(publication.topic) || (member.no_local() && subscriber.client == publication.publisher))
@@ -282,7 +285,7 @@ routing::Turn Router::turn_for(SharedStrategy strategy, const Publication& publi
   const bool balances = strategy == SharedStrategy::round_robin || strategy == SharedStrategy::random ||
                         strategy == SharedStrategy::local_first;
   if (subscriber.busy && balances) return Standing::busy;
-  return subscriber.is_relayed && strategy == SharedStrategy::local_first ? Standing::farther : Standing::ready;
+  return strategy == SharedStrategy::local_first && subscriber.node != origin ? Standing::farther : Standing::ready;
 }
 
 bool Router::to_member(std::uint32_t group, const std::shared_ptr<const Publication>& publication,
@@ -297,10 +300,12 @@ bool Router::to_member(std::uint32_t group, const std::shared_ptr<const Publicat
       turn = {wanted};
       strategy = SharedStrategy::hash_topic;  // which does not go round who is busy
     }
+  const NodeId origin = routing ? routing->batch->origin : NodeId{-1};
   const auto standing = [&](const routing::Posting& member) {
     spend(1);
     if (can_wait && !subscribers_[member.subscriber()].takes_over()) return routing::Standing::unfit;
-    return member.subscriber() == besides ? routing::Standing::unfit : standing_of(member, *publication, strategy);
+    return member.subscriber() == besides ? routing::Standing::unfit
+                                          : standing_of(member, *publication, strategy, origin);
   };
   const routing::Posting* chosen = groups_.choose(group, standing, turn);
   if (!chosen) return false;
@@ -308,6 +313,10 @@ bool Router::to_member(std::uint32_t group, const std::shared_ptr<const Publicat
       routing && routing->name != 0 && is_lasting(session) &&
       !is_wanted_once(*routing, groups_.number(group), shard_of(queue_of_session(session))))
     return true;
+  // A clean member stores nothing, so only this shows a resent message that the group has had it.
+  if (routing && routing->name != 0 && !is_lasting(subscribers_[chosen->subscriber()].session) &&
+      services_.is_replicated())
+    services_.recent_names.add(PublishNames::by(routing->name, groups_.number(group)));
   Delivery delivery{publication,
                     std::min(chosen->qos(), publication->qos),
                     chosen->retain_as_published() && publication->retain,
@@ -376,9 +385,6 @@ void Router::redispatch(const Redispatch& request, Promise<Redispatched> promise
     });
     if (!may_take && (request.to_connected || is_any_connected)) return promise.deliver({false});
   }
-  const auto flush_all = [this] {
-    while (!flush()) steps_ = 1;
-  };
   flush_all();  // of a batch that has let others go first: that cannot wait, and is not to be refused with these
   // Who had them forgets them with the answer.
   const auto storing = std::make_shared<Storing>(Storing{.given_on = std::move(promise), .can_wait = can_wait});
@@ -386,6 +392,23 @@ void Router::redispatch(const Redispatch& request, Promise<Redispatched> promise
   for (const auto& delivery : request.deliveries) to_member(*group, delivery.publication, besides, nullptr, can_wait);
   flush_all();  // at once: what comes next may end one of the subscriptions
   finish_one(storing);
+}
+
+void Router::flush_all() {
+  while (!flush()) steps_ = 1;
+}
+
+void Router::deliver_retained(const DeliverRetained& message) {
+  const Work work = [this, message] {
+    const std::uint32_t slot = slot_of(message.session);
+    if (slot == nobody) return true;
+    flush_all();
+    for (const Delivery& delivery : message.deliveries)
+      if (!subscribers_[slot].is_foreign(delivery.publication->topic)) pending_of(slot).push_back(delivery);
+    flush_all();
+    return true;
+  };
+  enqueue({work, true, 0, 0, true});
 }
 
 std::vector<Delivery>& Router::pending_of(std::uint32_t slot) {

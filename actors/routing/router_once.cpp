@@ -3,6 +3,7 @@
 // A message that may come only once (actors/log/publish_names.hpp), between its routing and the last answer of those
 // who store it for sessions. With slow commits that is long enough for its sender to come again, and for its first
 // notes to grow old.
+#include "actors/routing/offer.hpp"
 #include "actors/routing/router.hpp"
 
 namespace braid {
@@ -34,7 +35,23 @@ void Router::end_being_stored(const Storing& storing) {
   for (const StoringRef& each : storing.resent) finish_one(each, storing.error);
 }
 
+[[gnu::noinline]] bool Router::is_addressed(Routing& routing, const routing::Posting& posting) {
+  const Audience audience = routing.batch->audience;
+  const Subscriber* one =
+      posting.subscriber() & routing::SharedGroups::group_bit ? nullptr : &subscribers_[posting.subscriber()];
+  if (!one || is_lasting(one->session) || one->client == kBoundQueuesClient) return audience != Audience::connections;
+  if (audience == Audience::sessions) return false;
+  if (routing.name == 0 || !services_.is_replicated()) return true;
+  // Either copy may come first, so both are checked.
+  if (!routing.is_first_copy) {
+    routing.is_first_copy = !services_.recent_names.contains(routing.name);
+    if (*routing.is_first_copy) services_.recent_names.add(routing.name);
+  }
+  return *routing.is_first_copy;
+}
+
 bool Router::joins_original(const Routing& routing) {
+  if (routing.batch->audience == Audience::connections) return false;
   const OnceNames& once = routing.batch->once;
   const bool is_alone = once.names.size() == sizeof(std::uint64_t);
   const auto original =

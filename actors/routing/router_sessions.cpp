@@ -80,7 +80,8 @@ void Router::gather(Subscriber& subscriber) {
 }
 
 bool Router::is_awaited(const Subscriber& subscriber) const {
-  return !storing_.empty() && (subscriber.client == kBoundQueuesClient || storing_.back()->can_wait);
+  return !storing_.empty() &&
+         (subscriber.client == kBoundQueuesClient || subscriber.is_remote || storing_.back()->can_wait);
 }
 
 void Router::offer(Subscriber& subscriber) {
@@ -91,7 +92,8 @@ void Router::offer(Subscriber& subscriber) {
     finish_one(*storage);
   };
   ask(
-      this, caf::actor_cast<OfferTaker>(subscriber.actor), OfferDeliveries{std::move(subscriber.pending)},
+      this, caf::actor_cast<OfferTaker>(subscriber.actor),
+      OfferDeliveries{std::move(subscriber.pending), storing_.back()->can_wait},
       [finish](const DeliveriesTaken& reply) { finish(reply.error); },
       [finish](const caf::error&) { finish(Errc::unknown_outcome); });
 }
@@ -171,9 +173,11 @@ void Router::finish_one(Storage& storage) {
 
 void Router::remember(const StoredNames& names) {
   if (stored_names_.size() >= kNamesOfGeneration) older_stored_names_ = std::exchange(stored_names_, {});
+  const bool is_replicated = services_.is_replicated();
   std::map<std::size_t, NoteStored> notes;  // by loop
   for (const auto& [shard, name] : names) {
     stored_names_.insert(name);
+    if (is_replicated) services_.recent_names.add(name);
     notes[services_.loop_of(shard)].names.emplace_back(shard, name);
   }
   for (auto& [loop, note] : notes) send(services_.queues[loop], std::move(note));
@@ -189,7 +193,8 @@ void Router::finish_one(const StoringRef& storing, Errc error) {
 }
 
 bool Router::was_stored(std::uint64_t name) const {
-  return services_.publish_names.has(name) || stored_names_.contains(name) || older_stored_names_.contains(name);
+  return services_.publish_names.has(name) || stored_names_.contains(name) || older_stored_names_.contains(name) ||
+         services_.recent_names.contains(name);
 }
 
 bool Router::has_already(const Routing& routing, std::uint64_t session) const {

@@ -155,7 +155,7 @@ Subscribed Router::put(const Subscribe& request, std::uint64_t as_of) {
         put(filter.view(), routing::Posting(slot, options.qos, options.no_local, options.retain_as_published,
                                             options.subscription_identifier));
     if (!replaced) {
-      announce_to_nodes(subscribers_[slot], indexed(filter.view()), true);
+      announce_to_nodes(subscribers_[slot], filter.view(), true);
       ++subscribers_[slot].subscriptions;
       ++services_.metrics.mqtt_subscriptions;
     }
@@ -194,7 +194,7 @@ Unsubscribed Router::unsubscribe(std::uint64_t session, const std::vector<Bytes>
   for (const auto& filter : filters) {
     const auto change = remove(filter.view(), slot);
     if (change.existed) {
-      announce_to_nodes(subscribers_[slot], indexed(filter.view()), false);
+      announce_to_nodes(subscribers_[slot], filter.view(), false);
       --subscribers_[slot].subscriptions;
       --services_.metrics.mqtt_subscriptions;
     }
@@ -227,7 +227,8 @@ Rebound Router::rebind(const Rebind& request) {
   auto& subscriber = subscribers_[slot];
   subscriber.actor = request.subscriber;
   subscriber.connected = request.connected;
-  subscriber.busy = subscriber.is_relayed = false;
+  subscriber.busy = false;
+  subscriber.node = NodeId{-1};
   return {};
 }
 
@@ -249,6 +250,7 @@ std::uint32_t Router::slot_for(const Subscribe& request) {
   subscribers_[slot].tenant = request.tenant;
   subscribers_[slot].actor = request.subscriber;
   subscribers_[slot].connected = request.connected;
+  subscribers_[slot].is_remote = request.is_remote && !is_lasting(request.session);
   subscribers_[slot].is_announced = services_.cluster_interest.mode() == interest::ClusterInterest::Mode::filters;
   slots_.insert(high_half(request.session), low_half(request.session), slot);
   return slot;

@@ -7,6 +7,7 @@
 //   clients_ending.cpp    their end
 //   clients_restore.cpp   all that in the log: the start, and snapshots
 //   clients_owners.cpp    whose they are, and what they count as
+//   clients_remote.cpp    connections of other nodes that an earlier data node has granted
 //   clients_facts.cpp     what an operator sees of them
 #pragma once
 
@@ -58,6 +59,8 @@ class Registry : public Pinned<ClientRegistry::base> {
     std::uint32_t due_place = not_due;                  ///< in due_
     std::int64_t away_since_ms = 0, away_since_us = 0;  ///< wall clock, for the log; monotonic, for what is due
     std::uint64_t written = 0;                          ///< hash of the newest of them
+    std::uint64_t holder = 0;                           ///< As in StoredSession.
+    bool is_made_by_holder = false;                     ///< As in StoredSession.
     FilterSet filters;                                  ///< with SubscriptionNotes
     UnreleasedIds unreleased;
     std::shared_ptr<const WillMessage> will;  ///< of its connection, or waiting for its delay
@@ -87,6 +90,7 @@ class Registry : public Pinned<ClientRegistry::base> {
   struct LoneWill {
     std::uint64_t number = 0;
     std::shared_ptr<const WillMessage> will;
+    std::uint64_t holder = 0;  ///< As in StoredSession.
   };
   /// A claim whose session or lone will is on its way into the log.
   struct Opening {
@@ -98,6 +102,8 @@ class Registry : public Pinned<ClientRegistry::base> {
   struct Presence {
     std::uint64_t connection = 0;  ///< 0: nobody is connected
     TakeoverTarget owner;
+    FencingToken token;
+    std::shared_ptr<const RemoteHolder> holder;
     std::unique_ptr<usage::Charge> charge;  ///< Of the connection that is there or being opened, if it has a user.
     std::unique_ptr<Claim> next;            ///< waits for the connection to end
     std::unique_ptr<Opening> opening;
@@ -162,7 +168,7 @@ class Registry : public Pinned<ClientRegistry::base> {
   /// As many as may come at once.
   void let_in();
   void open_with_lone_will(Entry& entry, Claim claim);
-  void store_lone_will(Entry& entry, std::shared_ptr<const WillMessage> will, std::function<void(bool)> stored);
+  void store_lone_will(Entry& entry, const ClaimClient& request, std::function<void(bool)> stored);
   void drop_lone_will(Presence& presence);
   void opened(Entry& entry);
   void grant(Entry& entry, Claim claim);
@@ -249,6 +255,15 @@ class Registry : public Pinned<ClientRegistry::base> {
   /// Measures the queues of some more sessions, in `turns` turns.
   void measure_disk(int turns);
 
+  // clients_remote.cpp
+  static std::uint64_t holder_id(const ClaimClient& request) { return request.holder ? request.holder->id : 0; }
+  void attach(const AttachClient& request, Promise<ClientClaimed> promise);
+  bool may_attach(const Entry& entry, const AttachClient& request) const;
+  void attach_clean_session(Entry& entry, const ClaimClient& claim);
+  void settle(const SettleClient& request, Promise<ClientSettled> promise);
+  /// Opens the loop to clients, and later begins to grant claims, as far as the other nodes have attached theirs.
+  void await_nodes();
+
   // clients_facts.cpp
   struct Walk;
   void walk(const WalkSessions& request, Promise<SessionsWalked> promise);
@@ -274,6 +289,9 @@ class Registry : public Pinned<ClientRegistry::base> {
   void loaded(Shard& shard);
   void adopt_some(Shard& shard);
   void adopt(Shard& shard, Loading loading);
+  /// Makes the cursors of the subscriptions whose retained messages have not all been sent.
+  static void find_retained_to_come(Lasting& session);
+  void let_clients_come();
   /// Of QoS 2 messages.
   void load_names(ShardId shard, std::function<void()> then);
   void read_one();
@@ -335,6 +353,11 @@ class Registry : public Pinned<ClientRegistry::base> {
   std::uint64_t away_at_start_ = 0;  ///< sessions, of all loops
   std::int64_t started_at_ms_ = 0;
   bool are_wills_out_ = false;
+  /// Every node has attached its connections, or is fenced. Until then no claim is granted, and nothing is due.
+  bool knows_all_connections_ = false;
+  Timer await_timer_;
+  std::uint64_t last_token_ = 0;
+  const Timestamp serving_since_ = loop().wall_clock();
 };
 
 }  // namespace braid::mqtt

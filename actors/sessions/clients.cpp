@@ -63,6 +63,8 @@ Registry::behavior_type Registry::make_behavior() {
   return {
       [=](const ClaimClient& request) { return answer_later(request, &Registry::claim); },
       [this](const ReleaseClient& told) { release(told); },
+      [=](const AttachClient& request) { return answer_later(request, &Registry::attach); },
+      [=](const SettleClient& request) { return answer_later(request, &Registry::settle); },
       [=](const ChangeSubscriptions& request) { return answer_later(request, &Registry::change); },
       [=](const WalkSessions& request) { return answer_later(request, &Registry::walk); },
       [this](const DescribeSessions& request) { return describe_sessions(request); },
@@ -131,6 +133,11 @@ void Registry::go_on(Entry& entry) {
   Client& client = entry.second;
   if (client.is_opening() || client.is_connected()) return;
   if (client.presence) client.presence->charge.reset();
+  const auto join_line = [&] {
+    // Once, however often its client comes again.
+    if (!std::exchange(client.presence->is_in_line, true)) waiting_.push_back(entry.first);
+  };
+  if (client.waits() && !knows_all_connections_ && services_.reattachment) return join_line();
   // Behind a start a client may be back before the timer has come.
   if (client.waits() && client.session) {
     begin_time(entry);
@@ -148,11 +155,8 @@ void Registry::go_on(Entry& entry) {
   const bool is_lasting = client.session || request.expiry_s != 0;
   // A node alone does without: nobody would be there to publish it.
   const bool stores_will = request.will && services_.is_replicated();
-  if (((is_lasting || stores_will) && opening_ >= portion(kMostOpening)) || (stores_will && awaits_old_wills())) {
-    // Once, however often its client comes again.
-    if (!std::exchange(client.presence->is_in_line, true)) waiting_.push_back(entry.first);
-    return;
-  }
+  if (((is_lasting || stores_will) && opening_ >= portion(kMostOpening)) || (stores_will && awaits_old_wills()))
+    return join_line();
   if (!admit(client)) return go_on(entry);
   if (client.session && (request.clean_start || client.session->is_over(loop().now_us()))) end(entry);
   if (client.has_will_under_way()) return;  // of the session that has just ended
@@ -168,18 +172,17 @@ void Registry::open_with_lone_will(Entry& entry, Claim claim) {
   Presence& presence = *entry.second.presence;
   ++opening_;
   presence.opening = std::make_unique<Opening>(Opening{std::move(claim)});
-  store_lone_will(entry, presence.opening->claim.request.will, [this, &entry](bool stored) {
+  store_lone_will(entry, presence.opening->claim.request, [this, &entry](bool stored) {
     entry.second.presence->opening->failed = !stored;
     opened(entry);
   });
 }
 
-void Registry::store_lone_will(Entry& entry, std::shared_ptr<const WillMessage> will,
-                               std::function<void(bool)> stored) {
+void Registry::store_lone_will(Entry& entry, const ClaimClient& request, std::function<void(bool)> stored) {
   std::unique_ptr<LoneWill>& lone = entry.second.presence->lone;
   Shard& shard = *shard_of_client(entry.first);
   lone = std::make_unique<LoneWill>(
-      LoneWill{lasting_session(session_queue(shard.id, shard.next_number++)), std::move(will)});
+      LoneWill{lasting_session(session_queue(shard.id, shard.next_number++)), request.will, holder_id(request)});
   put(shard, {record_of(entry.first, *lone)}, std::move(stored));
 }
 
@@ -220,7 +223,9 @@ void Registry::grant(Entry& entry, Claim claim) {
   Presence& presence = *client.presence;
   presence.connection = claim.request.connection;
   presence.owner = claim.request.owner;
+  presence.holder = claim.request.holder;
   ClientClaimed reply;
+  reply.token = presence.token = {services_.start_epoch, ++last_token_};
   reply.granted = true;
   reply.other_user = std::move(claim.other_user);
   reply.took_over = claim.takes_over;
@@ -237,16 +242,7 @@ void Registry::grant(Entry& entry, Claim claim) {
       if (is_shared(filter)) lasting->shared_filters.emplace_back(Bytes::copy(filter), read_note(note).options);
       return true;
     });
-    // They are copied here and sent on in one turn, and each may have 64 KiB.
-    constexpr std::size_t most_told_bytes = 512 << 10;
-    if (FilterSet::Walk from; session.filters.size() <= claim.request.most_told_filters &&
-                              session.filters.memory_bytes() <= most_told_bytes) {
-      lasting->filters.emplace();
-      session.filters.walk(from, [&](std::string_view filter, const char* note) {
-        lasting->filters->emplace_back(Bytes::copy(filter), read_note(note).options);
-        return true;
-      });
-    }
+    lasting->serving_since = serving_since_;
     lasting->unreleased = std::make_shared<UnreleasedIds>();
     session.unreleased.each(
         [&](PacketId id, const UnreleasedIds::Publish& publish) { lasting->unreleased->insert(id, publish); });
@@ -275,6 +271,7 @@ void Registry::release(const ReleaseClient& told) {
   if (presence.connection == told.connection) {
     presence.connection = 0;
     presence.owner = nullptr;
+    presence.holder = nullptr;
     if (client.session) depart(*entry, told.departure.get());
     return go_on(*entry);
   }

@@ -13,6 +13,8 @@
 // - A session that ends with its connection is its actor's affair. Only messages of shared subscriptions that it leaves
 //   behind come here, to be given to others. In a cluster its will is in the log as well, for the next data node.
 //
+// A connection on another node reaches the registry through remote/, and attaches to the next data node's again.
+//
 // Registries also publish the wills, since a session that has ended cannot wait for an answer: the one that has the
 // client, so that its next connection comes behind; on a node without a majority that of the connection's loop.
 #pragma once
@@ -47,8 +49,25 @@ class UnreleasedIds;
 struct TakenOver {
   bool clean_start = false;      ///< of the other connection that has its client identifier now: the session ends too
   bool memory_is_short = false;  ///< there is no other: it keeps more memory than others
+  bool is_lost = false;          ///< The registry knows the connection no more, and sees to its will.
 };
 using TakeoverTarget = caf::typed_actor<caf::reacts_to<TakenOver>, caf::reacts_to<Deliver>>;
+
+/// Orders the grants of one client identifier, also across changes of the data node.
+struct FencingToken {
+  LeaderEpoch epoch{0};
+  std::uint64_t number = 0;
+  friend auto operator<=>(const FencingToken&, const FencingToken&) = default;  // NOLINT(modernize-use-nullptr)
+};
+
+/// A connection that reaches its session by calls.
+struct RemoteHolder {
+  std::uint64_t id = 0;  ///< It is random, and is stored with the session.
+  /// These three name the connection for operators.
+  NodeId node{-1};
+  LeaderEpoch first_epoch{0};
+  std::uint64_t actor = 0;
+};
 
 struct ClaimClient {
   std::string client_id;
@@ -57,16 +76,16 @@ struct ClaimClient {
   std::uint32_t expiry_s = 0;  ///< 0: a new session ends with this connection
   std::shared_ptr<const WillMessage> will = {};
   TakeoverTarget owner = {};
-  std::size_t most_told_filters = 0;  ///< the session's are told if it has no more
   usage::OwnerRef user = {};
   bool respects_owner = false;  ///< It is refused if another user has the session or the connection.
+  std::shared_ptr<const RemoteHolder> holder = {};  ///< It is null for a connection of this node.
 };
 /// A session that outlives its connection, as its actor has to know it.
 struct LastingSession {
   std::uint64_t number = 0;
   bool may_have_messages = false;
   std::vector<std::pair<Bytes, SubscribeOptions>> shared_filters = {};
-  std::optional<std::vector<std::pair<Bytes, SubscribeOptions>>> filters = {};  ///< all, if they were asked for
+  Timestamp serving_since{0};                      ///< When the registry got the sessions, by the wall clock.
   std::shared_ptr<UnreleasedIds> unreleased;       ///< the claimer's alone, and so is this:
   std::shared_ptr<Fifo<RetainedCursor>> retained;  ///< what subscriptions of before have not been sent
 };
@@ -77,9 +96,18 @@ struct ClientClaimed {
   bool resumed = false;
   std::shared_ptr<const LastingSession> lasting;  ///< null: the session ends with this connection
   bool is_foreign = false;                        ///< It is refused, because `other_user` has the client identifier.
-  std::string other_user = {};               ///< The key of the user who has or had it, unless that is the claimer.
-  bool took_over = false;                    ///< Another connection was ended for it.
-  std::optional<usage::Excess> excess = {};  ///< It is refused for this limit.
+  std::string other_user = {};  ///< The key of the user who has or had it, unless that is the claimer.
+  bool took_over = false;       ///< Another connection was ended for it.
+  std::string excess = {};      ///< It is refused for the limit that this sentence names.
+  bool is_unanswered = false;   ///< It is refused, because no data node has answered in time.
+  FencingToken token = {};
+};
+
+/// A connection that an earlier data node has granted goes on. If that is refused, the connection ends.
+struct AttachClient {
+  ClaimClient claim;
+  FencingToken token;
+  std::uint64_t session = 0;  ///< It is 0 if the session ends with the connection.
 };
 
 /// The connection ended, if it had claimed.
@@ -89,6 +117,18 @@ struct ReleaseClient {
   std::shared_ptr<SessionState> state;         ///< of a session that ended and leaves messages behind
   std::shared_ptr<const Departure> departure;  ///< from a lasting one
 };
+
+/// How a connection of another node has ended. That node repeats it to each new data node until it is answered, since
+/// the log may still have the connection and its will. It is answered when all earlier changes of the session are
+/// stored.
+struct SettleClient {
+  std::string client_id;
+  std::uint64_t holder = 0;
+  bool keeps_will = false;
+  std::shared_ptr<const Departure> departure = {};
+  std::vector<Delivery> unacknowledged = {};  ///< Of the shared subscriptions of a clean session, for other members.
+};
+struct ClientSettled {};
 
 /// SUBSCRIBE and UNSUBSCRIBE of a lasting session. Answered when they are in force and stored.
 struct ChangeSubscriptions {
@@ -103,6 +143,7 @@ struct ChangeSubscriptions {
   std::vector<Line> lines;
   SubscriberActor subscriber = {};
   bool is_unasked = false;  ///< the client has not said these: what it has with a higher QoS stays as it is
+  bool is_resent = false;   ///< An earlier data node may have carried it out.
 };
 struct SubscriptionsChanged {
   bool stored = true;
@@ -167,6 +208,7 @@ struct DescribeSessions {
 struct SessionFacts {
   std::string client_id;
   std::uint64_t connection = 0;  ///< 0: its client is away
+  std::shared_ptr<const RemoteHolder> holder;
   std::uint32_t expiry_s = 0;
   std::int64_t away_since_ms = 0;  ///< wall clock; 0: not known
   QueueId queue;
@@ -184,7 +226,8 @@ using ClientRegistry =
               Answers<ChangeSubscriptions, SubscriptionsChanged>, Takes<RetainedSent>, Answers<NoteIds, IdsNoted>,
               Takes<PublishWill>, Takes<SessionsRestored>, Takes<MessagesStored>, Takes<Deliver>,
               Answers<NameClients, ClientsNamed>, Takes<DeliverMessages>, Takes<ConsumerCancelled>,
-              Answers<WalkSessions, SessionsWalked>, Answers<DescribeSessions, SessionsDescribed>>;
+              Answers<WalkSessions, SessionsWalked>, Answers<DescribeSessions, SessionsDescribed>,
+              Answers<AttachClient, ClientClaimed>, Answers<SettleClient, ClientSettled>>;
 
 ClientRegistry spawn_client_registry(SessionServices& services);
 
@@ -197,6 +240,9 @@ BRAID_MESSAGE(braid::mqtt::TakenOver)
 BRAID_MESSAGE(braid::mqtt::ClaimClient)
 BRAID_MESSAGE(braid::mqtt::ClientClaimed)
 BRAID_MESSAGE(braid::mqtt::ReleaseClient)
+BRAID_MESSAGE(braid::mqtt::AttachClient)
+BRAID_MESSAGE(braid::mqtt::SettleClient)
+BRAID_MESSAGE(braid::mqtt::ClientSettled)
 BRAID_MESSAGE(braid::mqtt::ChangeSubscriptions)
 BRAID_MESSAGE(braid::mqtt::SubscriptionsChanged)
 BRAID_MESSAGE(braid::mqtt::RetainedSent)

@@ -39,6 +39,7 @@ SessionsDescribed Registry::describe_sessions(const DescribeSessions& request) {
     SessionFacts& facts = described.sessions.emplace_back();
     facts.client_id = client_id;
     facts.connection = entry->second.is_connected() ? entry->second.presence->connection : 0;
+    if (entry->second.is_connected()) facts.holder = entry->second.presence->holder;
     facts.expiry_s = session.expiry_s;
     facts.away_since_ms = session.is_away ? session.away_since_ms : 0;
     facts.queue = queue_of_session(session.number);

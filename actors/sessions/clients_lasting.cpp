@@ -48,6 +48,8 @@ void Registry::open(Entry& entry, Claim claim) {
   session.expiry_s = claim.request.expiry_s;
   session.will = claim.request.will;  // that of before is not to come [MQTT-3.1.3-9]
   session.away_since_ms = session.away_since_us = 0;
+  session.holder = holder_id(claim.request);
+  session.is_made_by_holder = !presence.before->existed;
   // A connection of the broker itself, such as one that deletes the session, leaves it to its owner.
   if (claim.request.user || !session.usage) set_owner(entry, claim.request.user);
   const SubscriberActor subscriber(claim.request.owner);
@@ -77,7 +79,7 @@ void Registry::claim_again(Entry& entry, const ClaimClient& request, Promise<Cli
   const auto stored = [held](bool fine) { held->deliver(ClientClaimed{fine, !fine, false, nullptr}); };
   if (!entry.second.session) {
     drop_lone_will(*entry.second.presence);
-    return request.will && services_.is_replicated() ? store_lone_will(entry, request.will, stored) : stored(true);
+    return request.will && services_.is_replicated() ? store_lone_will(entry, request, stored) : stored(true);
   }
   entry.second.session->expiry_s = request.expiry_s;
   entry.second.session->will = request.will;
@@ -101,13 +103,14 @@ void Registry::depart(Entry& entry, const Departure* departure) {
   const bool will_has_failed = std::exchange(entry.second.presence->will_has_failed, false);
   if (departure && departure->retained.size() != 0)
     session.retained = std::make_unique<Fifo<RetainedCursor>>(departure->retained);
+  if (departure && departure->is_lost) find_retained_to_come(session);
   if (departure && !departure->accepted) return undo(entry);
   entry.second.presence->before.reset();
   // Of a connection whose actor failed there is none; its will was published.
   if (!will_has_failed && !(departure && departure->will_waits)) session.will.reset();
   if (departure) {
     session.expiry_s = departure->expiry_s;
-    take_ids(session, departure->unreleased);
+    if (!departure->is_lost) take_ids(session, departure->unreleased);
   }
   if ((departure && departure->ended) || session.expiry_s == 0) return end(entry);
   session.away_since_ms = loop().wall_clock().value;
@@ -137,6 +140,7 @@ std::uint64_t Registry::most_away() const {
 void Registry::go_away(Entry& entry) {
   Lasting& session = *entry.second.session;
   session.is_away = true;
+  session.holder = 0;
   rebind(session, SubscriberActor(), [] {});
   // A bridge has nothing but its session to keep messages in, and there are only as many as the settings name.
   // Behind a stop all clients are away, and are about to come back: they keep what a crash would have left them.
@@ -221,6 +225,8 @@ void Registry::change(const ChangeSubscriptions& request, Promise<SubscriptionsC
     if (request.is_unasked && line.options.qos > options.qos) continue;
     line.options = options;
     const bool are_still_to_come = line.existed && read_note(note).retained_to_come;
+    // The first copy of this request has made the subscription, whose retained messages are still owed.
+    if (request.is_resent && are_still_to_come) line.existed = false;
     write_note({options, are_still_to_come || (wants_retained && !(if_new && line.existed))}, note);
     StateChange change{key, Bytes::copy({note, subscription_note_bytes})};
     auto& part = added.add(i, router_of(filter));
@@ -376,7 +382,7 @@ void Registry::unschedule(Entry& entry) {
 void Registry::arm() {
   tell_if_wills_are_out();
   const std::int64_t next_us =
-      due_.empty() || !services_.clients_may_come.is_open() ? INT64_MAX : std::max(due_.next_us(), next_portion_us_);
+      due_.empty() || !knows_all_connections_ ? INT64_MAX : std::max(due_.next_us(), next_portion_us_);
   if (next_us == armed_us_) return;
   armed_us_ = next_us;
   if (next_us == INT64_MAX) {

@@ -23,16 +23,14 @@ bool Registry::admit(Client& client) {
   Claim& claim = *client.presence->next;
   const ClaimClient& request = claim.request;
   if (!request.user) return true;
-  ClientClaimed refused;
-  refused.excess = request.user->check(Resource::connections);
+  auto excess = request.user->check(Resource::connections);
   if (!client.session && request.expiry_s != 0) {
     const auto will_bytes = static_cast<std::int64_t>(request.will ? request.will->memory_bytes() : 0);
-    if (!refused.excess) refused.excess = request.user->check(Resource::sessions);
-    if (!refused.excess)
-      refused.excess = request.user->check(Resource::session_bytes, empty_session_bytes + will_bytes);
+    if (!excess) excess = request.user->check(Resource::sessions);
+    if (!excess) excess = request.user->check(Resource::session_bytes, empty_session_bytes + will_bytes);
   }
-  if (refused.excess) {
-    claim.granted.deliver(std::move(refused));
+  if (excess) {
+    claim.granted.deliver({.lasting = nullptr, .excess = excess->text()});
     return false;
   }
   client.presence->charge = std::make_unique<usage::Charge>(request.user, Resource::connections);

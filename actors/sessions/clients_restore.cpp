@@ -79,6 +79,8 @@ void Registry::append_gathered(Shard& shard) {
 StoredSession Registry::record_of(const Entry& entry) const {
   const Lasting& session = *entry.second.session;
   StoredSession record{entry.first, session.expiry_s, 0, session.will};
+  record.holder = session.holder;
+  record.is_made_by_holder = session.is_made_by_holder;
   if (session.usage) record.owner = session.usage->owner()->key;
   if (entry.second.keeps_will_under_way()) record.will = entry.second.presence->will_under_way;
   // Of a session that never ends it does not matter, so it is not written each time that its client comes and goes.
@@ -88,7 +90,8 @@ StoredSession Registry::record_of(const Entry& entry) const {
 
 StateChange Registry::record_of(const std::string& client_id, const LoneWill& lone) {
   constexpr std::int64_t long_ago_ms = 1;  // by any clock, and for any delay: a session that ends has none
-  return {encode_session_key({'S', lone.number}), encode_session({client_id, 0, long_ago_ms, lone.will})};
+  return {encode_session_key({'S', lone.number}),
+          encode_session({client_id, 0, long_ago_ms, lone.will, {}, lone.holder})};
 }
 
 bool Registry::store(Entry& entry, std::function<void(bool)> stored) {
@@ -331,6 +334,8 @@ void Registry::adopt(Shard& shard, Loading loading) {
   Lasting& session = *at->second.session;
   session.expiry_s = record.expiry_s;
   session.will = record.will;
+  session.holder = record.holder;
+  session.is_made_by_holder = record.is_made_by_holder;
   session.is_away = true;
   count_away(1);
   session.away_since_ms = record.away_since_ms;
@@ -338,6 +343,17 @@ void Registry::adopt(Shard& shard, Loading loading) {
   // A time that is yet to come stays as it is written: the next to read it may have a better clock than this one.
   const std::int64_t away_ms = std::max<std::int64_t>(services_.expiry_clock.now().value - session.away_since_ms, 0);
   session.away_since_us = loop().now_us() - away_ms * 1000;
+  find_retained_to_come(session);
+  session.kept.inherit(session_bytes(*at));
+  set_owner(*at, services_.usage->owner_of(record.owner));
+  schedule(*at);
+  // Until its end is stored it would take its turn in shared subscriptions, and an exclusive one from its next holder.
+  if (!session.filters.empty() && (session.holder != 0 || !session.is_over(loop().now_us())))
+    restoring_.push_back(&*at);
+}
+
+void Registry::find_retained_to_come(Lasting& session) {
+  session.retained.reset();
   session.filters.all_of([&](std::string_view filter) {
     const SubscriptionNote note = read_note(session.filters.note(filter));
     if (!note.retained_to_come) return true;
@@ -347,11 +363,6 @@ void Registry::adopt(Shard& shard, Loading loading) {
     session.retained->push_back({Bytes::copy(filter), {}, note.options.qos, note.options.subscription_identifier, 0});
     return true;
   });
-  session.kept.inherit(session_bytes(*at));
-  set_owner(*at, services_.usage->owner_of(record.owner));
-  schedule(*at);
-  // Until its end is stored it would take its turn in shared subscriptions, and an exclusive one from its next holder.
-  if (!session.filters.empty() && !session.is_over(loop().now_us())) restoring_.push_back(&*at);
 }
 
 void Registry::read_one() {
@@ -407,6 +418,11 @@ void Registry::restored(const SessionsRestored& told) {
   if (++registries_restored_ <= services_.clients.size()) return;  // and the node, for AMQP's bindings
   away_at_start_ = services_.lasting_sessions->away;
   started_at_ms_ = loop().now_ms();
+  services_.are_sessions_restored = true;
+  await_nodes();
+}
+
+void Registry::let_clients_come() {
   services_.health->has_read("MQTT sessions");
   if (loop().index().value == 0 && services_.budget.has_inherited_too_much())
     log::warning(
@@ -414,11 +430,10 @@ void Registry::restored(const SessionsRestored& told) {
         "stored sessions take {} bytes, over half of limits.memory_budget_bytes: all stay, and none may grow large",
         services_.budget.inherited_bytes());
   services_.clients_may_come.open(loop());
-  arm();
 }
 
 void Registry::tell_if_wills_are_out() {
-  if (are_wills_out_ || !services_.clients_may_come.is_open()) return;
+  if (are_wills_out_ || !knows_all_connections_) return;
   if (!due_.empty() && due_.next_us() <= loop().now_us()) return;
   are_wills_out_ = true;
   for (const auto& registry : services_.clients) send(registry, SessionsRestored{{}, true});

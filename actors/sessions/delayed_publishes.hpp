@@ -30,7 +30,8 @@ class DelayedPublishes {
  public:
   using Receipts = std::vector<Acknowledger::Receipt>;
 
-  DelayedPublishes(QueueServices& services, std::string_view tenant) : services_(services), tenant_(tenant) {}
+  DelayedPublishes(QueueServices& services, DelayActor delays, std::string_view tenant)
+      : services_(services), delays_(std::move(delays)), tenant_(tenant) {}
 
   /// `delayed.name` is whole. The receipt is finished by `flush`.
   void add(const DelayedName& delayed, const Publish& publish, Acknowledger::Receipt receipt, Timestamp now);
@@ -51,7 +52,7 @@ class DelayedPublishes {
         if (refused != receipts.end()) done(Receipts(refused, receipts.end()), refusal_of(reply));
         done(Receipts(receipts.begin(), refused), ReasonCode::success);
       };
-      ask(self, services_.delays, std::move(request), answered, [answered](const caf::error&) {
+      ask(self, delays_, std::move(request), answered, [answered](const caf::error&) {
         answered({QueueErrc::shutting_down, {}, {}});
       });
     }
@@ -74,6 +75,7 @@ class DelayedPublishes {
   static ReasonCode refusal_of(const Published& reply);
 
   QueueServices& services_;
+  const DelayActor delays_;
   const std::string tenant_;
   std::vector<Gathered> gathered_;
   std::size_t batches_in_flight_ = 0, in_flight_bytes_ = 0;

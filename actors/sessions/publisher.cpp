@@ -17,13 +17,14 @@ constexpr std::size_t kGoodBatchBytes = 1u << 20;
 
 const Publisher::Way& Publisher::way_of(std::string_view name) {
   if (way_is_known_ && way_.name == name) return way_;
+  if (!way_is_known_) is_in_cluster_ = services_.routes_across_nodes();
   way_is_known_ = true;
   way_.name = name;
   way_.topic = services_.routes.topic_for(name, services_.directory);
   way_.key_from = 0;
-  // A node without a majority stores nothing, and cannot tell what fits a schema.
-  const bool is_unchecked = !services_.has_residents && way_.topic && way_.topic->settings.schemas.any();
-  if (!services_.has_residents) way_.topic.reset();
+  // A deposed node stores nothing, and cannot tell what fits a schema.
+  const bool is_unchecked = services_.is_deposed && way_.topic && way_.topic->settings.schemas.any();
+  if (services_.is_deposed) way_.topic.reset();
   if (way_.topic) {
     if (!tenant_.empty() && name_within(tenant_, name) && name_within(tenant_, way_.topic->name))
       way_.key_from = tenant_.size() + 1;
@@ -43,11 +44,15 @@ void Publisher::add(std::string_view topic, const Publish& publish, Acknowledger
                                          (publish.retain ? PublishFlags::retain : std::uint8_t{0}));
   acknowledger.expect(receipt);
   // Its way would pass the log by, and end in success.
-  if (receipt != Acknowledger::none && !services_.has_residents) [[unlikely]]
+  if (receipt != Acknowledger::none && services_.is_deposed) [[unlikely]]
     return acknowledger.finish(receipt, ReasonCode::unspecified_error);
   const Way& way = way_of(topic);
+  if (is_in_cluster_ && publish.qos == QoS::at_most_once && receipt == Acknowledger::none &&
+      (way.topic || publish.retain) && !services_.has_residents && services_.cluster_interest.is_cut_off()) [[unlikely]]
+    return add_while_cut_off(topic, publish, now);
   if (!way.topic) {
-    if (way.loops.empty() && !publish.retain) return acknowledger.finish(receipt, ReasonCode::no_matching_subscribers);
+    if (way.loops.empty() && !publish.retain && !is_in_cluster_)
+      return acknowledger.finish(receipt, ReasonCode::no_matching_subscribers);
     live_loops_ |= way.loops;
   } else if (publish.qos == QoS::at_most_once && services_.disk_space->low()) {
     ++services_.metrics.mqtt_dropped;
@@ -68,6 +73,12 @@ void Publisher::add(std::string_view topic, const Publish& publish, Acknowledger
                     way.topic->name, way.topic->settings.max_message_bytes);
   ++services_.metrics.mqtt_dropped;
   acknowledger.finish(receipt, ReasonCode::packet_too_large);
+}
+
+void Publisher::add_while_cut_off(std::string_view topic, const Publish& publish, Timestamp now) {
+  Publish live = publish;
+  live.retain = false;
+  put(group_for(nullptr, PartitionId{}), now, topic, live, 0, Acknowledger::none, {});
 }
 
 Publisher::Group& Publisher::group_for(const TopicRef& topic, PartitionId partition) {

@@ -6,6 +6,8 @@
 //
 // Batches with retained messages go to subscribers through the keeper of those, which keeps and routes in one step.
 // Live ones behind them go the same way until it has answered, so that none overtakes another.
+//
+// In a cluster every batch goes to the origin instead (actors/routing/origin/), after its topic has stored it.
 #pragma once
 
 #include <algorithm>
@@ -114,6 +116,8 @@ class Publisher {
     std::size_t key_from = 0;  ///< behind the tenant
   };
   const Way& way_of(std::string_view name);
+  /// A node without a majority passes a message of QoS 0 to its own subscribers, and stores nothing of it.
+  void add_while_cut_off(std::string_view topic, const Publish& publish, Timestamp now);
   Group& group_for(const TopicRef& topic, PartitionId partition);
   bool put(Group& group, Timestamp now, std::string_view topic, const Publish& publish, std::uint8_t flags,
            Receipt receipt, const PublishOnce& once);
@@ -125,6 +129,9 @@ class Publisher {
   template <class Self, class Done>
   void route_through_keeper(Self* self, Sealed sealed, StoreReceipt retained, Done done);
 
+  template <class Self, class Done>
+  void route_across_nodes(Self* self, Sealed sealed, StoreReceipt retained, Done done);
+
   RoutingServices& services_;
   std::uint64_t publisher_;
   std::string tenant_;
@@ -132,6 +139,7 @@ class Publisher {
   RecordEncoder encoder_;
   Way way_;                      ///< of the last message; mostly the next one of the read has the same name
   bool way_is_known_ = false;    ///< in the current read
+  bool is_in_cluster_ = false;   ///< It is looked up once for each read.
   std::vector<Group> groups_;    ///< of the current read; few, searched in line
   std::vector<Sealed> full_;     ///< groups of the current read that were full
   LoopSet live_loops_;           ///< with subscribers near the names of the current read's live messages
@@ -197,6 +205,7 @@ void Publisher::send(Self* self, Sealed sealed, LoopSet loops, const Done& done)
     // batch.
     in_flight_bytes_ += storing_.back().bytes = 3 * sealed.batch.size();
   }
+  if (is_in_cluster_) return route_across_nodes(self, std::move(sealed), std::move(retained), done);
   if (sealed.topic) return append(self, std::move(sealed), std::move(retained), done);
   if (sealed.retains || at_keeper_ != 0)
     return route_through_keeper(self, std::move(sealed), std::move(retained), done);
@@ -272,6 +281,45 @@ void Publisher::route_through_keeper(Self* self, Sealed sealed, StoreReceipt ret
         stored({token, Errc::unknown_outcome}, done);
         routed(reason_code(Errc::unknown_outcome), 0);
       });
+}
+
+template <class Self, class Done>
+void Publisher::route_across_nodes(Self* self, Sealed sealed, StoreReceipt retained, Done done) {
+  constexpr std::size_t request_bytes = 1024;
+  struct Sending {
+    Retain request;
+    Receipts receipts;
+    std::size_t bytes = 0;
+  };
+  const auto sending = std::make_shared<Sending>(
+      Sending{{{sealed.topic, sealed.batch, sealed.flags, publisher_, source_of(self), 0, {}, sealed.once},
+               std::move(retained)},
+              std::move(sealed.receipts),
+              sealed.batch.size() + request_bytes});
+  in_flight_bytes_ += sending->bytes;
+  const auto finish = [this, sending, done](Errc error, bool is_wanted) {
+    in_flight_bytes_ -= sending->bytes;
+    if (error != Errc::none) stored({sending->request.receipt.token, error}, done);
+    done(sending->receipts,
+         error == Errc::none && !is_wanted ? ReasonCode::no_matching_subscribers : reason_code(error));
+  };
+  const auto route = [this, self, sending, finish] {
+    ask(
+        self, services_.origin, sending->request,
+        [finish, is_stored = sending->request.published.topic != nullptr](const PublishRouted& routed) {
+          finish(routed.error == Errc::none ? Errc::none : Errc::unknown_outcome, routed.is_wanted || is_stored);
+        },
+        [finish](const caf::error&) { finish(Errc::unknown_outcome, false); });
+  };
+  if (!sealed.topic) return route();
+  AppendBatch request;
+  request.batch = std::move(sealed.batch);
+  request.trusted = request.is_routed_by_sender = true;
+  request.source = source_of(self);
+  request.once = std::move(sealed.once);
+  services_.partitions.request(self, sealed.partition, std::move(request), [route, finish](const Appended& appended) {
+    appended.error == Errc::none ? route() : finish(appended.error, false);
+  });
 }
 
 template <class Done>

@@ -5,8 +5,13 @@
 
 #include "actors/routing/services.hpp"
 #include "actors/sessions/clients.hpp"
+#include "actors/sessions/remote/stand_in.hpp"
 
 namespace braid {
+
+namespace mqtt {
+class Reattachment;
+}
 
 struct SessionServices : virtual RoutingServices {
   // Spelt out: GCC 12 copies the arguments of a constructor that is inherited from a virtual base.
@@ -14,6 +19,10 @@ struct SessionServices : virtual RoutingServices {
       : RoutingServices(at, count, given, table, memory) {}
 
   std::vector<mqtt::ClientRegistry> clients;  ///< by loop
+  mqtt::SessionStandIn stand_in;              ///< Of this loop, or of another if this one has no shard.
+  std::shared_ptr<mqtt::Reattachment>
+      reattachment;                    ///< Of all loops. It is null unless an earlier data node has served.
+  bool are_sessions_restored = false;  ///< From then on the connections of other nodes may attach.
 };
 
 }  // namespace braid

@@ -6,7 +6,7 @@
 namespace braid::mqtt {
 namespace {
 
-constexpr std::uint8_t kVersion = 1, kVersionWithOwner = 2;
+constexpr std::uint8_t kVersion = 1, kVersionWithOwner = 2, kVersionWithHolder = 3;
 constexpr unsigned kNoLocal = 4, kRetainAsPublished = 8, kRetainedToCome = 16;
 
 }  // namespace
@@ -41,9 +41,16 @@ StateChange left_share_record(std::uint64_t session) {
 
 Bytes encode_session(const StoredSession& session) {
   ByteWriter out(64 + session.client_id.size() + (session.will ? session.will->bytes() : 0));
-  out.u8(session.owner.empty() ? kVersion : kVersionWithOwner);
+  const std::uint8_t version = session.holder != 0     ? kVersionWithHolder
+                               : session.owner.empty() ? kVersion
+                                                       : kVersionWithOwner;
+  out.u8(version);
   out.sized(session.client_id);
-  if (!session.owner.empty()) out.sized(session.owner);
+  if (version >= kVersionWithOwner) out.sized(session.owner);
+  if (version >= kVersionWithHolder) {
+    out.u64(session.holder);
+    out.u8(session.is_made_by_holder ? 1 : 0);
+  }
   out.u32(session.expiry_s);
   out.i64(session.away_since_ms);
   out.u8(session.will ? 1 : 0);
@@ -61,10 +68,14 @@ Bytes encode_session(const StoredSession& session) {
 std::optional<StoredSession> decode_session(const Bytes& value) {
   ByteReader in(value);
   const std::uint8_t version = in.u8();
-  if (version != kVersion && version != kVersionWithOwner) return std::nullopt;
+  if (version < kVersion || version > kVersionWithHolder) return std::nullopt;
   StoredSession session;
   session.client_id = in.take_sized();
-  if (version == kVersionWithOwner) session.owner = in.take_sized();
+  if (version >= kVersionWithOwner) session.owner = in.take_sized();
+  if (version >= kVersionWithHolder) {
+    session.holder = in.u64();
+    session.is_made_by_holder = in.u8() != 0;
+  }
   session.expiry_s = in.u32();
   session.away_since_ms = in.i64();
   if (in.u8() != 0) {

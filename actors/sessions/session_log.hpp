@@ -25,7 +25,9 @@ struct StoredSession {
   /// Wall clock. 0: the client is connected, or it does not matter since nothing is due.
   std::int64_t away_since_ms = 0;
   std::shared_ptr<const WillMessage> will = {};  ///< of the connection, or waiting for its delay
-  std::string owner = {};  ///< The user who created it (usage::Owner::key). Only records of version 2 have one.
+  std::string owner = {};    ///< The user who created it (usage::Owner::key). Only records from version 2 on have one.
+  std::uint64_t holder = 0;  ///< The RemoteHolder that is connected. Only records of version 3 have one.
+  bool is_made_by_holder = false;  ///< Its claim has created the session, and may not have been answered.
 };
 
 struct SessionKey {

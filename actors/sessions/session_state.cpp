@@ -33,8 +33,18 @@ bool SessionState::shares_memory(std::uint64_t counted_bytes) {
   return memory_bytes() < counted_bytes / 2;
 }
 
+std::size_t SessionState::router_of(std::string_view filter, std::size_t loops) const {
+  if (!is_shared(filter)) return router;
+  return !is_remote ? routing::share_loop(filter, loops) : router == 0 ? 1 : 0;
+}
+
 LoopSet SessionState::routers(std::size_t loops) const {
-  return routers_of(filters, router, loops);
+  LoopSet set;
+  filters.all_of([&](std::string_view filter) {
+    set.insert(router_of(filter, loops));
+    return true;
+  });
+  return set;
 }
 
 std::vector<std::pair<std::size_t, ForgetSession>> SessionState::forget_requests(std::size_t loops) const {
@@ -48,9 +58,9 @@ std::vector<std::pair<std::size_t, ForgetSession>> SessionState::forget_requests
   const Bytes all = texts.finish();
   std::size_t begin = 0;
   std::vector<std::pair<std::size_t, ForgetSession>> requests;
-  std::vector<std::size_t> latest(loops, SIZE_MAX);
+  std::vector<std::size_t> latest(loops + 1, SIZE_MAX);
   filters.all_of([&](std::string_view filter) {
-    const std::size_t at = is_shared(filter) ? routing::share_loop(filter, loops) : router;
+    const std::size_t at = router_of(filter, loops);
     if (latest[at] == SIZE_MAX || requests[latest[at]].second.filters.size() == most_filters) {
       latest[at] = requests.size();
       requests.push_back({at, {number, {}}});

@@ -92,6 +92,7 @@ struct SessionState {
   std::uint64_t number = 0;  ///< unique on the node, the session's name towards routers
   std::uint8_t router = 0;   ///< the loop whose router has its subscriptions
   static_assert(max_loops <= 1 + UINT8_MAX);
+  bool is_remote = false;  ///< Its shared subscriptions lie with the data node, and are reached through the stand-in.
   FilterSet filters;
   Outbound outbound;
   std::shared_ptr<DeliveryQueue> queue;  ///< null while nothing ever waited
@@ -104,6 +105,9 @@ struct SessionState {
   /// Memory is short: a closer look. What others keep as well counts for its share from now on; whether that makes less
   /// than half of `counted_bytes`.
   bool shares_memory(std::uint64_t counted_bytes);
+  /// The router that has a subscription. For a remote session, every number but `router` means the stand-in, and may be
+  /// `loops`.
+  std::size_t router_of(std::string_view filter, std::size_t loops) const;
   /// The routers that know the session.
   LoopSet routers(std::size_t loops) const;
   /// Ends its subscriptions: by router, what to send to it.
@@ -120,6 +124,8 @@ struct Departure {
   UnreleasedIds unreleased;
   /// None of that: it still waits for the answer to its claim, which is to be a refusal if nothing was done for it yet.
   bool withdraws = false;
+  /// Its node is fenced, so `retained` and `unreleased` are unknown, and the registry goes by what it has stored.
+  bool is_lost = false;
 };
 
 bool has_shared_filters(const FilterSet& filters);

@@ -1,15 +1,32 @@
 // Braid, Apache-2.0.
 #include "actors/sessions/sys_topics.hpp"
 
+#include <map>
+#include "actors/log/calls/fields.hpp"
 #include "actors/metrics/gather.hpp"
+#include "actors/metrics/table.hpp"
 #include "actors/sessions/publisher.hpp"
 #include "actors/sessions/sys_values.hpp"
 #include "runtime/pinned.hpp"
 #include "runtime/rounds.hpp"
 
+namespace braid::calls {
+
+BRAID_CALL_FIELDS(ReportCounters, &S::values);
+BRAID_CALL_FIELDS(CountersReported, );
+
+}  // namespace braid::calls
+
 namespace braid::mqtt {
 
 namespace {
+
+template <class Each>
+void each_sys_counter(LoopMetrics& counted, Each each) {
+  for (const Metric& metric : metrics_table())
+    if (const auto* count = std::get_if<std::uint64_t LoopMetrics::*>(&metric.source))
+      if (!metric.sys_topic.empty() || !metric.sys_load.empty()) each(counted.**count);
+}
 
 class SysTopics : public Pinned<SysTopicsActor::base> {
  public:
@@ -19,6 +36,21 @@ class SysTopics : public Pinned<SysTopicsActor::base> {
 
  protected:
   behavior_type make_behavior() override {
+    // Such a call comes to the loop of the first shard.
+    RoutingServices& there = *all_[all_.front()->loop_of(ShardId{0})];
+    const auto take = guard([this](NodeId node, const calls::ReportCounters& report) {
+      reports_[node] = {loop().now_ms(), report.values};
+    });
+    there.loop.post([&there, &home = loop(), take] {
+      there.call_handlers[static_cast<std::size_t>(calls::Kind::report_counters)] =
+          [&home, take](const calls::Caller& caller, const cluster::CallBody& body, const calls::Respond& respond) {
+            auto report = calls::decode<calls::ReportCounters>(body);
+            if (!report) return false;
+            home.post([take = take, node = caller.node, report = std::move(*report)]() mutable { take(node, report); });
+            respond(Errc::none, calls::encode(calls::CountersReported{}));
+            return true;
+          };
+    });
     gather();
     return {[this](const MessagesStored& message) { publisher_.stored(message, [](const auto&, ReasonCode) {}); }};
   }
@@ -31,11 +63,27 @@ class SysTopics : public Pinned<SysTopicsActor::base> {
                      waiting_ = false;
                      LoopMetrics totals;
                      for (const LoopFigures& each : node.loops) totals += each.counted;
-                     publish(totals);
+                     all_.front()->has_residents ? publish(totals) : report(totals);
                    }));
   }
 
-  void publish(const LoopMetrics& totals) {
+  void report(LoopMetrics& totals) {
+    calls::ReportCounters request;
+    each_sys_counter(totals, [&](std::uint64_t value) { request.values.push_back(value); });
+    calls::notify(*all_.front(), ShardId{0}, request);
+  }
+
+  void add_reports(LoopMetrics& totals) {
+    const std::int64_t oldest_ms = loop().now_ms() - 3 * all_.front()->settings.mqtt_protocol.sys_interval_ms;
+    std::erase_if(reports_, [&](const auto& each) { return each.second.first < oldest_ms; });
+    for (const auto& [node, report] : reports_)
+      each_sys_counter(totals, [&values = report.second, i = std::size_t{0}](std::uint64_t& value) mutable {
+        if (i < values.size()) value += values[i++];
+      });
+  }
+
+  void publish(LoopMetrics& totals) {
+    add_reports(totals);
     Acknowledger nobody;
     for (const auto& [topic, text] : values_.update(totals, loop().now_ms())) {
       Publish publish;
@@ -50,6 +98,8 @@ class SysTopics : public Pinned<SysTopicsActor::base> {
   const std::vector<RoutingServices*> all_;
   Publisher publisher_;
   SysValues values_;
+  /// The last counters of each other node, and when they came.
+  std::map<NodeId, std::pair<std::int64_t, std::vector<std::uint64_t>>> reports_;
   bool waiting_ = false;  ///< for the loops' answers
   Timer next_;
 };

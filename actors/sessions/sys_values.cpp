@@ -28,7 +28,8 @@ void SysValues::set_load(std::vector<Value>& changed, const std::string& name, s
   auto& load = loads_[name];
   const double minutes = static_cast<double>(passed_ms) / 60000;
   if (minutes > 0) {
-    const double rate = static_cast<double>(total - load.last) / minutes;
+    // The sum of a cluster falls when a node leaves.
+    const double rate = static_cast<double>(total - std::min(total, load.last)) / minutes;
     for (std::size_t i = 0; i < spans.size(); ++i) {
       const double kept = std::exp(-minutes / spans[i].second);
       load.averages[i] = rate + kept * (load.averages[i] - rate);

@@ -187,7 +187,8 @@ class Bridge : public Pinned<TopicBridge::base> {
     TopicRef topic = message.own_stream.empty() ? nullptr : services_.directory.find(message.own_stream);
     if (!topic) topic = services_.routes.topic_for(name, services_.directory);
     const LoopSet loops = topic ? LoopSet() : services_.interest.loops(mqtt::first_level(name));
-    if (topic || !loops.empty()) add(groups, {topic, loops, true}, {name, true}, message, arrived, unit);
+    if (topic || !loops.empty() || services_.is_wanted_elsewhere(name))
+      add(groups, {topic, loops, true}, {name, true}, message, arrived, unit);
   }
 
   /// The key is the name that the routing key stands for, if the topic stores that name; else it is the routing key.
@@ -241,6 +242,7 @@ class Bridge : public Pinned<TopicBridge::base> {
     if (!group.topic) {
       const LoopSet loops = std::exchange(group.loops, {});
       PublishBatch message{nullptr, batch, flags, client_, this};
+      if (services_.routes_across_nodes()) return route_across_nodes(std::move(message), unit);
       if (!loops.empty() && services_.waits_for_sessions()) {
         message.stored = {next_token_++, this};
         storing_.emplace(message.stored.token, Storing{unit, loops.size()});
@@ -257,6 +259,17 @@ class Bridge : public Pinned<TopicBridge::base> {
         guard([this, partition = group.partition, batch, flags, unit](const TopicSchemas::Sifted& sifted) {
           append_sifted(partition, batch, flags, sifted, unit);
         }));
+  }
+
+  void route_across_nodes(PublishBatch message, const std::shared_ptr<Unit>& unit) {
+    ++unit->missing;
+    const auto routed = [this, unit](Errc error) {
+      if (error != Errc::none) unit->failed.insert(kLiveTraffic);
+      one_finished(unit);
+    };
+    ask(
+        this, services_.origin, Retain{std::move(message), {}}, [routed](const PublishRouted& it) { routed(it.error); },
+        [routed](const caf::error&) { routed(Errc::unknown_outcome); });
   }
 
   void append_sifted(PartitionId partition, const Bytes& batch, const Bytes& flags, const TopicSchemas::Sifted& sifted,

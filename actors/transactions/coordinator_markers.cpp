@@ -49,7 +49,8 @@ struct TransactionCoordinatorActor::Marking {
 void TransactionCoordinatorActor::behind_subscribers(Entry& entry, std::function<void()> answer) {
   const auto has_subscribers = [this](const auto& enrolled) {
     const TopicRef topic = services_.directory.find(enrolled.first);
-    return topic && !topic->internal && !services_.interested_loops(*topic).empty();
+    return topic && !topic->internal &&
+           (!services_.interested_loops(*topic).empty() || services_.is_wanted_elsewhere(*topic));
   };
   if (entry.answer_to_commit || entry.transaction.ending() != Marker::commit ||
       std::ranges::none_of(entry.transaction.record().partitions, has_subscribers))
@@ -130,7 +131,9 @@ void TransactionCoordinatorActor::write_marker(const MarkerRef& marker, std::fun
           marked(ended.error == kafka::ErrorCode::none ? Errc::none : Errc::overloaded);
         },
         [marked](const caf::error&) { marked(Errc::shutting_down); });
-  if (marker->marker == Marker::abort || services_.interested_loops(topic).empty()) marker->unpublished = Offset{-1};
+  if (marker->marker == Marker::abort ||
+      (services_.interested_loops(topic).empty() && !services_.is_wanted_elsewhere(topic)))
+    marker->unpublished = Offset{-1};
   publish_committed(marker, partition->id, [this, marker, id = partition->id, marked](Errc error) {
     if (error != Errc::none) return marked(error);
     AppendBatch append;

@@ -258,7 +258,7 @@ class Desk {
         for (const Action& action : rule.actions) topics->insert(rule.fixed_topic(action));
       topics->erase("");
       make_topics(topics, respond, [=, this] {
-        // No partition may be led elsewhere once the rules are in force, since other nodes do not apply them.
+        // The data node leads all partitions while there are rules.
         const auto lease = std::make_shared<ext::Lease>();
         *lease = broker().gather_leaders([=, this](const ext::Status& status) {
           if (!status) return respond(refusal_of(status));
@@ -304,7 +304,12 @@ class Desk {
         },
         [=, this](const ext::Status& status) {
           health_->follow_state();
-          status ? when_in_force(respond, [=](const BookRef&) { respond(*response); }) : respond(refusal_of(status));
+          if (!status) return respond(refusal_of(status));
+          when_in_force(respond, [=, this](const BookRef& book) {
+            broker().await_applied(book->generation, [=](const ext::Status& applied) {
+              respond(applied ? *response : refusal_of(applied));
+            });
+          });
         });
   }
 

@@ -1,6 +1,7 @@
 // Braid, Apache-2.0.
 #include "connect/rules/runner.hpp"
 
+#include <braid/built_in.hpp>
 #include <charconv>
 
 #include "connect/driver/inbox.hpp"
@@ -113,6 +114,8 @@ void Runner::put_in_force(std::shared_ptr<const Book> book) {
   judge_waiting();
   set_hooks(of_messages, of_events);
   shelf_->note_in_force(host_.index(), host_.count(), book_);
+  if (const auto everywhere = shelf_->in_force())
+    ext::BuiltInBroker::of(host_.broker()).note_applied(everywhere->generation);
 }
 
 void Runner::set_hooks(bool of_messages, bool of_events) {

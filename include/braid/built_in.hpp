@@ -46,6 +46,10 @@ class BuiltInBroker : public Broker {
   virtual void create_shards(Done done) = 0;
   /// Makes the data node lead all partitions while the lease lasts. `done`, if given, runs when it leads them.
   virtual Lease gather_leaders(Done done) = 0;
+  /// Says that the hooks of all loops of this node apply the definitions of this generation.
+  virtual void note_applied(std::int64_t generation) = 0;
+  /// `done` runs when every other node of the cluster has said so of this generation, or of a later one.
+  virtual void await_applied(std::int64_t generation, Done done) = 0;
   /// Shows a sentence in the node's health report while the lease lasts. It does not affect readiness.
   virtual Lease report_problem(std::string sentence) = 0;
   /// Whether the extension's shards can move to another node.

@@ -5,9 +5,12 @@
 #include <cstdlib>
 
 #include "actors/access/coordinator_calls.hpp"
-#include "actors/extensions/forwarded_sends.hpp"
+#include "actors/admin/call/client_lists.hpp"
+#include "actors/extensions/applied_generations.hpp"
 #include "actors/log/calls/partition_calls.hpp"
 #include "actors/log/delivery/route_calls.hpp"
+#include "actors/sessions/remote/frames.hpp"
+#include "actors/sessions/sys_topics.hpp"
 
 using namespace braid;
 using namespace braid::calls;
@@ -25,7 +28,8 @@ void round_trip(const cluster::CallBody& body) {
 
 template <class... Requests>
 void round_trips(const cluster::CallBody& body) {
-  static_assert(sizeof...(Requests) == kKinds);
+  constexpr std::size_t kinds_of_streams = 4;
+  static_assert(sizeof...(Requests) + kinds_of_streams == kKinds);
   (round_trip<Requests>(body), ...);
   (round_trip<ReplyTo<Requests>>(body), ...);
 }
@@ -39,6 +43,11 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
                                std::vector<Bytes>(data[0] % 8, Bytes::copy("payload"))};
   round_trips<AppendBatch, ReadBatches, AwaitRecords, FindOffset, FindEpochEnd, DeleteRecords, DescribeLog,
               DescribeProducers, MeasureCommitted, ForwardAppend, ForwardShareRecords, EndShareConnection,
-              DelayMessages, RouteBatches, PublishCommitted, ForwardSends>(body);
+              DelayMessages, RouteBatches, PublishCommitted, ReportCounters, ListClients, FindApplied>(body);
+  round_trip<PushFrames>(body);
+  round_trip<PublishParts>(body);
+  round_trip<PartAnswered>(body);
+  round_trip<mqtt::SessionRequest>(body);
+  round_trip<mqtt::SessionEvent>(body);
   return 0;
 }

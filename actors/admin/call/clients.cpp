@@ -12,7 +12,7 @@ bool describe_entry(caf::actor_id id, const SessionRegistry::Entry& entry, bool 
 
 }  // namespace
 
-void walk_clients(AdminCall& call, bool with_details, std::function<void(ClientFacts&)> visit, AdminAgent::Then done) {
+void walk_clients(AdminAgent& call, bool with_details, std::function<void(ClientFacts&)> visit, AdminAgent::Then done) {
   call.on_every_loop(
       [with_details, visit = std::move(visit), next = caf::actor_id{0}](Services& there) mutable {
         const auto& all = there.sessions.all();
@@ -32,7 +32,7 @@ void walk_clients(AdminCall& call, bool with_details, std::function<void(ClientF
       std::move(done));
 }
 
-void find_client(AdminCall& call, std::uint64_t id, bool kicks,
+void find_client(AdminAgent& call, std::uint64_t id, bool kicks,
                  std::function<void(std::shared_ptr<ClientFacts>)> then) {
   const auto found = std::make_shared<std::shared_ptr<ClientFacts>>();
   call.on_every_loop(
@@ -50,7 +50,11 @@ void find_client(AdminCall& call, std::uint64_t id, bool kicks,
 }
 
 std::string client_id_prefix(const Services& services) {
-  return std::to_string(services.settings.node_id) + '-' + std::to_string(services.start_epoch.value) + '-';
+  return client_id_prefix(NodeId{services.settings.node_id}, services.first_epoch);
+}
+
+std::string client_id_prefix(NodeId node, LeaderEpoch first_epoch) {
+  return std::to_string(node.value) + '-' + std::to_string(first_epoch.value) + '-';
 }
 
 std::string peer_of(const ClientFacts& client) {

@@ -9,13 +9,15 @@
 namespace braid {
 
 /// `visit` runs on the clients' loops, for one at a time, and must own what it touches.
-void walk_clients(AdminCall& call, bool with_details, std::function<void(ClientFacts&)> visit, AdminAgent::Then done);
+void walk_clients(AdminAgent& call, bool with_details, std::function<void(ClientFacts&)> visit, AdminAgent::Then done);
 /// With details; null: there is none. `kicks`: its connection ends.
-void find_client(AdminCall& call, std::uint64_t id, bool kicks, std::function<void(std::shared_ptr<ClientFacts>)> then);
+void find_client(AdminAgent& call, std::uint64_t id, bool kicks,
+                 std::function<void(std::shared_ptr<ClientFacts>)> then);
 
-/// What the ids of this node's connections begin with in this term, in front of that of their actor: one that was
+/// What the ids of this node's connections begin with in this run, in front of that of their actor: one that was
 /// listed before a restart, or by another node, names nobody.
 std::string client_id_prefix(const Services& services);
+std::string client_id_prefix(NodeId node, LeaderEpoch first_epoch);
 std::string peer_of(const ClientFacts& client);
 
 }  // namespace braid

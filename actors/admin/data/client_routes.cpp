@@ -1,6 +1,7 @@
 // Braid, Apache-2.0.
 //
-// Who is connected to this node, and the sessions of MQTT that outlive their connections.
+// Who is connected, and the sessions of MQTT that outlive their connections.
+#include "actors/admin/call/client_lists.hpp"
 #include "actors/admin/call/clients.hpp"
 #include "actors/sessions/session_state.hpp"
 #include "config/units.hpp"
@@ -40,15 +41,16 @@ void describe_sessions(AdminCall& call, const std::vector<std::string>& ids, std
 
 // -- clients ----------------------------------------------------------------------------------------------------------
 
-Json::Object client_json(const std::string& prefix, ClientFacts client, const SessionMap& sessions, bool with_details) {
+Json::Object client_json(const calls::ListedClient& listed, const SessionMap& sessions, bool with_details) {
+  ClientFacts client = listed.facts;
   if (const auto at = sessions.find(whole_client_id(client.tenant, client.client_id));
       client.has_session == true && at != sessions.end()) {
     client.subscriptions = at->second.subscriptions;
     client.waiting = at->second.logged - std::min(at->second.logged, client.in_flight.value_or(0));
     for (const auto& [filter, qos] : at->second.filters) client.filters.push_back(filter);
   }
-  Json::Object object{{"id", prefix + std::to_string(client.id)},
-                      {"protocol", client.protocol},
+  Json::Object object{{"id", listed.id},
+                      {"protocol", listed.protocol},
                       {"client_id", client.client_id},
                       {"user", client.user},
                       {"tenant", client.tenant},
@@ -57,7 +59,7 @@ Json::Object client_json(const std::string& prefix, ClientFacts client, const Se
                       {"connected_at", client.connected_ms},
                       {"unsent_bytes", count_json(client.unsent_bytes)}};
   for (const auto& [name, text] :
-       {std::pair{"version", std::string(client.version)}, {"software", client.software}, {"vhost", client.vhost}})
+       {std::pair{"version", listed.version}, {"software", client.software}, {"vhost", client.vhost}})
     if (!text.empty()) object.emplace_back(name, text);
   for (const auto& [name, count] : {std::pair{"keep_alive_seconds", client.keep_alive_s},
                                     {"subscriptions", client.subscriptions},
@@ -83,54 +85,60 @@ void add_session_id(const ClientFacts& client, std::vector<std::string>& ids) {
   if (client.has_session == true) ids.push_back(whole_client_id(client.tenant, client.client_id));
 }
 
+template <bool is_of_cluster>
 void page_clients(AdminCall& call) {
   const auto wish = call.page_wish();
   if (!wish) return;
-  const auto pager = call.share<Pager<ClientFacts>>(*wish);
-  const bool slow_first = call.given.text("sort") == "unsent";
-  const auto offer = [pager, slow_first, only_slow = call.given.flag("slow"),
-                      protocol = call.given.text("protocol")](ClientFacts& client) {
-    const PageWish& wanted = pager->wish;
-    if ((!protocol.empty() && client.protocol != protocol) || (only_slow && !client.late_ms) ||
-        !(wanted.matches(client.client_id) || wanted.matches(client.user) || wanted.matches(peer_of(client))))
-      return;
-    const std::string rank =
-        slow_first ? falling_key(client.unsent_bytes) + falling_key(client.waiting.value_or(0)) : "";
-    pager->offer(rank + rising_key(client.id), [&] { return std::move(client); });
-  };
-  walk_clients(call, false, offer, [&call, pager, slow_first] {
+  const calls::ListClients request{*wish, call.given.text("protocol"), call.given.flag("slow"),
+                                   call.given.text("sort") == "unsent"};
+  const auto nodes =
+      is_of_cluster ? find_live_nodes(call.services) : std::vector{NodeId{call.services.settings.node_id}};
+  list_clients(call, nodes, request, [&call, request](calls::ClientsListed& found, const std::vector<NodeId>& silent) {
+    const auto listed = call.share<calls::ClientsListed>(std::move(found));
     std::vector<std::string> ids;
-    for (const auto& [key, client] : pager->things) add_session_id(client, ids);
+    for (const calls::ListedClient& each : listed->clients) add_session_id(each.facts, ids);
+    Json::Array silent_ids;
+    for (const NodeId node : silent) silent_ids.emplace_back(node.value);
+    const auto more = silent.empty() ? Json::Object() : Json::Object{{"unanswered_nodes", silent_ids}};
+    const auto next =
+        listed->has_more && !request.slow_first ? std::optional(listed->clients.back().key) : std::nullopt;
     describe_sessions(call, ids, 0, [=, &call](const std::shared_ptr<SessionMap>& sessions) {
-      call.answer_page("clients", pager->total, slow_first ? std::nullopt : pager->next(),
-                       [pager, sessions, prefix = client_id_prefix(call.services)] {
-                         Json::Array list;
-                         for (const auto& [key, client] : pager->things)
-                           list.push_back(client_json(prefix, client, *sessions, false));
-                         return list;
-                       });
+      const auto make = [listed, sessions] {
+        Json::Array list;
+        for (const calls::ListedClient& each : listed->clients) list.push_back(client_json(each, *sessions, false));
+        return list;
+      };
+      call.answer_page("clients", listed->total, next, make, more);
     });
   });
 }
 
-template <bool kicks>
+template <bool is_of_cluster, bool kicks>
 void reach_client(AdminCall& call) {
-  const std::string prefix = client_id_prefix(call.services), &said = call.names[0];
-  const auto id =
-      static_cast<std::uint64_t>(said.starts_with(prefix) ? parse_integer(said.substr(prefix.size())).value_or(0) : 0);
-  find_client(call, id, kicks, [&call, prefix](const std::shared_ptr<ClientFacts>& client) {
-    if (!client)
-      return call.fail(404, "unknown_client", "no connection of this node has the id " + call.names[0],
-                       "it is the 'id' of GET /api/v1/clients?search=CLIENT_ID");
-    if (kicks) return call.answer(Json::Object{{"kicked", call.names[0]}});
-    std::vector<std::string> ids;
-    add_session_id(*client, ids);
-    describe_sessions(
-        call, ids, ClientFacts::kMostDetails, [&call, client, prefix](const std::shared_ptr<SessionMap>& sessions) {
-          call.answer(
-              made_elsewhere([client, sessions, prefix] { return client_json(prefix, *client, *sessions, true); }));
-        });
-  });
+  const std::string& id = call.names[0];
+  NodeId node{call.services.settings.node_id};
+  for (const NodeId each : find_live_nodes(call.services))
+    if (is_of_cluster && id.starts_with(std::to_string(each.value) + '-')) node = each;
+  list_clients(
+      call, {node}, {.id = id, .kicks = kicks}, [&call, &id, node](calls::ClientsListed& found, const auto& silent) {
+        if (!silent.empty())
+          return call.fail(503, "unavailable",
+                           "node " + std::to_string(node.value) + ", which has the connection, does not answer",
+                           "try again");
+        if (found.clients.empty())
+          return call.fail(
+              404, "unknown_client",
+              std::string(is_of_cluster ? "no connection" : "no connection of this node") + " has the id " + id,
+              "it is the 'id' of GET /api/v1/clients?search=CLIENT_ID");
+        if (kicks) return call.answer(Json::Object{{"kicked", id}});
+        const auto client = std::make_shared<calls::ListedClient>(std::move(found.clients.front()));
+        std::vector<std::string> ids;
+        add_session_id(client->facts, ids);
+        describe_sessions(
+            call, ids, ClientFacts::kMostDetails, [&call, client](const std::shared_ptr<SessionMap>& sessions) {
+              call.answer(made_elsewhere([client, sessions] { return client_json(*client, *sessions, true); }));
+            });
+      });
 }
 
 // -- sessions ---------------------------------------------------------------------------------------------------------
@@ -145,7 +153,11 @@ Json::Object session_json(const std::string& prefix, const mqtt::SessionFacts& s
       {"client_id", said_client_id(session.client_id)}, {"tenant", tenant_of_client(session.client_id)},
       {"connected", session.connection != 0},           {"subscriptions", count_json(session.subscriptions)},
       {"waiting", count_json(session.logged)},          {"will", session.has_will}};
-  object.emplace_back("client", session.connection == 0 ? Json() : Json(prefix + std::to_string(session.connection)));
+  const mqtt::RemoteHolder* const remote = session.holder.get();
+  const std::string client = remote
+                                 ? client_id_prefix(remote->node, remote->first_epoch) + std::to_string(remote->actor)
+                                 : prefix + std::to_string(session.connection);
+  object.emplace_back("client", session.connection == 0 ? Json() : Json(client));
   object.emplace_back("expiry_seconds",
                       session.expiry_s == mqtt::never_expires ? Json() : count_json(session.expiry_s));
   object.emplace_back("away_since", session.away_since_ms == 0 ? Json() : Json(session.away_since_ms));
@@ -217,12 +229,12 @@ void remove_session(AdminCall& call) {
 }
 
 constexpr AdminRoute kClientRoutes[] = {
-    {"GET", "/api/v1/clients", kLookAtCluster, task_of_any_node<page_clients>},
-    {"GET", "/api/v1/clients/*", kLookAtCluster, task_of_any_node<reach_client<false>>},
-    {"DELETE", "/api/v1/clients/*", kAdminister, task_of_any_node<reach_client<true>>},
-    {"GET", "/api/v1/nodes/self/clients", kLookAtCluster, task_of_any_node<page_clients>},
-    {"GET", "/api/v1/nodes/self/clients/*", kLookAtCluster, task_of_any_node<reach_client<false>>},
-    {"DELETE", "/api/v1/nodes/self/clients/*", kAdminister, task_of_any_node<reach_client<true>>},
+    {"GET", "/api/v1/clients", kLookAtCluster, task_of_any_node<page_clients<true>>},
+    {"GET", "/api/v1/clients/*", kLookAtCluster, task_of_any_node<reach_client<true, false>>},
+    {"DELETE", "/api/v1/clients/*", kAdminister, task_of_any_node<reach_client<true, true>>},
+    {"GET", "/api/v1/nodes/self/clients", kLookAtCluster, task_of_any_node<page_clients<false>>},
+    {"GET", "/api/v1/nodes/self/clients/*", kLookAtCluster, task_of_any_node<reach_client<false, false>>},
+    {"DELETE", "/api/v1/nodes/self/clients/*", kAdminister, task_of_any_node<reach_client<false, true>>},
     {"GET", "/api/v1/sessions", kLookAtCluster, task<with_all_sessions<page_sessions>>},
     {"GET", "/api/v1/sessions/*", kLookAtCluster, task<with_all_sessions<show_session>>},
     {"DELETE", "/api/v1/sessions/*", kAdminister, task<remove_session>},

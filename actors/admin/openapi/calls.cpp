@@ -199,11 +199,11 @@ constexpr CallText kMqttCalls[] = {
      "{tenant?:text}"},
 };
 
-constexpr const char* kClientPage = "{clients:[Client] ..Page}";
+constexpr const char* kClientPage = "{clients:[Client] ..Page unanswered_nodes?:[int]}";
 constexpr const char* kClientQuery = "{..Paging protocol?:'mqtt'|'kafka'|'amqp' sort?:'id'|'unsent' slow?:bool}";
 constexpr const char* kClientDetails = "{..Client reads:[text] sends?:[{link:text address:text credit:int}]}";
 constexpr CallText kClientsCalls[] = {
-    {"GET /api/v1/clients", "A page of connections; in a cluster, those of the data node", kClientPage, kClientQuery},
+    {"GET /api/v1/clients", "A page of connections; in a cluster, those of all nodes", kClientPage, kClientQuery},
     {"GET /api/v1/clients/{id}", "A connection, the filters or queues that it reads, and the links that it sends on",
      kClientDetails},
     {"DELETE /api/v1/clients/{id}", "Closes a connection", "{kicked:text}"},

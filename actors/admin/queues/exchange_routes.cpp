@@ -172,7 +172,8 @@ struct Sending {
 /// What only the bridge has got is routed if a topic keeps it or a subscriber is there, as for a mandatory message.
 void ask_whether_reached(AdminCall& call, std::string_view key, Sending& sending, const AdminAgent::Then& one_less) {
   const auto name = amqp::to_topic_name(key);
-  sending.is_routed = name && call.services.routes.topic_for(*name, call.services.directory);
+  sending.is_routed = name && (call.services.routes.topic_for(*name, call.services.directory) ||
+                               call.services.is_wanted_elsewhere(*name));
   if (!name || sending.is_routed) return;
   for (const RouterActor& router : call.services.routers) {
     ++sending.missing;

@@ -12,7 +12,7 @@ inline constexpr std::optional<Durability> last_value<Durability> = Durability::
 
 BRAID_FIELDS(OnceNames, &S::names, &S::again);
 BRAID_FIELDS(AppendBatch, &S::batch, &S::trusted, &S::internal, &S::begins_at_zero, &S::durability, &S::publish_flags,
-             &S::publisher, &S::once, &S::routed_at);
+             &S::publisher, &S::once, &S::routed_at, &S::is_routed_by_sender);
 BRAID_FIELDS(RecordFault, &S::index, &S::reason);
 BRAID_FIELDS(Appended, &S::error, &S::base_offset, &S::log_append_time, &S::log_start, &S::reason, &S::faults);
 

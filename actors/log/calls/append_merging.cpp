@@ -29,6 +29,7 @@ AppendBatch merge_appends(std::span<const AppendBatch* const> parts, const Batch
   AppendBatch merged;
   merged.trusted = true;
   merged.publisher = parts.front()->publisher;
+  merged.is_routed_by_sender = parts.front()->is_routed_by_sender;
   BatchBuilder builder;
   ByteWriter flags, names;
   bool has_flags = false, has_names = false;

@@ -5,10 +5,12 @@
 #pragma once
 
 #include <map>
+#include <memory>
 #include <optional>
 #include <string>
 #include <tuple>
 #include <type_traits>
+#include <variant>
 #include <vector>
 
 #include "actors/log/calls/call.hpp"
@@ -27,6 +29,15 @@ inline constexpr std::optional<Errc> last_value<Errc> = Errc::over_quota;
 
 template <class T>
 concept HasFields = !std::is_null_pointer_v<decltype(field_list<T>)>;
+
+/// Specialize it for a type that travels as another one: with that `Form`, and the functions `pack` and `unpack`.
+template <class T>
+struct WireForm;
+
+template <class T>
+concept HasWireForm = requires {
+  typename WireForm<T>::Form;
+};
 
 class FieldWriter {
  public:
@@ -63,6 +74,29 @@ class FieldWriter {
   void write(const std::map<Key, T>& all) {
     out_.varint(all.size());
     for (const auto& [key, value] : all) write(key), write(value);
+  }
+  void write(const cluster::CallBody& nested) {
+    out_.sized(nested.fields.view());
+    write(nested.payloads);
+  }
+  template <class T>
+  void write(const std::shared_ptr<T>& maybe) {
+    write(maybe != nullptr);
+    if (maybe) write(*maybe);
+  }
+  template <class First, class Second>
+  void write(const std::pair<First, Second>& both) {
+    write(both.first);
+    write(both.second);
+  }
+  template <class... Kinds>
+  void write(const std::variant<Kinds...>& one) {
+    write(one.index());
+    std::visit([this](const auto& value) { this->write(value); }, one);
+  }
+  template <HasWireForm T>
+  void write(const T& value) {
+    write(WireForm<T>::pack(value));
   }
   template <HasFields T>
   void write(const T& it) {
@@ -127,6 +161,44 @@ class FieldReader {
       read(key);
       read(all[key] = {});
     }
+  }
+  void read(std::vector<bool>& all) {
+    for (std::uint64_t left = in_.varint(); left > 0 && is_sound(); --left) {
+      bool each = false;
+      read(each);
+      all.push_back(each);
+    }
+  }
+  void read(cluster::CallBody& nested) {
+    nested.fields = Bytes::copy(in_.take_sized());
+    read(nested.payloads);
+  }
+  template <class T>
+  void read(std::shared_ptr<T>& maybe) {
+    bool has_value = false;
+    read(has_value);
+    if (!has_value) return;
+    const auto value = std::make_shared<std::remove_const_t<T>>();
+    read(*value);
+    maybe = value;
+  }
+  template <class First, class Second>
+  void read(std::pair<First, Second>& both) {
+    read(both.first);
+    read(both.second);
+  }
+  template <class... Kinds>
+  void read(std::variant<Kinds...>& one) {
+    std::size_t index = 0, place = 0;
+    read(index);
+    has_failed_ |= index >= sizeof...(Kinds);
+    ((place++ == index ? read(one.template emplace<Kinds>()) : void()), ...);
+  }
+  template <HasWireForm T>
+  void read(T& value) {
+    typename WireForm<T>::Form form{};
+    read(form);
+    value = WireForm<T>::unpack(std::move(form));
   }
   template <HasFields T>
   void read(T& it) {

@@ -28,14 +28,25 @@ enum class Kind : std::uint8_t {
   delay_messages = 12,
   route_batches = 13,
   publish_committed = 14,
-  forward_sends = 15,
+  report_counters = 15,
+  publish_parts = 16,
+  publish_answers = 17,
+  session_requests = 18,
+  session_events = 19,
+  list_clients = 20,
+  find_applied = 21,
 };
-inline constexpr std::size_t kKinds = 16;
+inline constexpr std::size_t kKinds = 22;
+
+/// Calls of these kinds go to the node that their target names, and not to a leader.
+inline bool is_for_node(Kind kind) {
+  return kind == Kind::route_batches || kind >= Kind::publish_parts;
+}
 
 struct Target {
   ShardId shard;
   std::optional<PartitionId> partition = {};  ///< The call ends with `unknown_partition` when this is deleted.
-  /// Only for `route_batches`, which goes to this node instead of the leader. The shard then chooses the event loops.
+  /// Only for the kinds that go to a node. The shard then chooses the event loops.
   std::optional<NodeId> node = {};
 };
 
@@ -47,6 +58,8 @@ struct Patience {
   std::int64_t resend_ms = 1000;
   /// The call fails at once if another one with this flag has just waited in vain for the same shard.
   bool fails_fast = false;
+  /// Unless it is 0, the call is sent only while this incarnation of the caller holds a lease, and ends with that.
+  std::uint64_t incarnation = 0;
 };
 
 struct CallShard {

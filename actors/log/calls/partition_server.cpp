@@ -1,9 +1,6 @@
 // Braid, Apache-2.0.
 #include "actors/log/calls/partition_server.hpp"
 
-#include <deque>
-#include <unordered_set>
-
 #include "actors/log/calls/partition_calls.hpp"
 #include "persistence/journal/shard_log.hpp"
 
@@ -104,7 +101,6 @@ class PartitionServer final : public Pinned<WakeTarget::base> {
   }
 
  private:
-  static constexpr std::size_t kMostRecentNames = 1 << 15;
   static constexpr std::int64_t kLookAtCommitMs = 2, kReadNamesAgainMs = 1000;
 
   /// How far the names of QoS 2 messages of a shard are known.
@@ -137,40 +133,26 @@ class PartitionServer final : public Pinned<WakeTarget::base> {
   }
 
   void append(const Caller& caller, AppendBatch& request, const Responder<AppendBatch>& responder) {
-    // A node whose disk is low is about to lose the shard.
-    if (services_.disk_space->low() && !request.internal && services_.has_borrowed(caller.shard))
+    // A node whose disk is low is about to lose the shard, or makes its MQTT publishers wait.
+    if (services_.disk_space->low() && !request.internal &&
+        (services_.has_borrowed(caller.shard) ||
+         (request.is_routed_by_sender && caller.node.value != services_.settings.node_id)))
       return responder.refuse(Errc::storage_failed);
     request.batch = Bytes::copy(request.batch.view());  // The partition writes into it.
     request.publish_flags = request.publish_flags.compact();
     if (!request.once.again) return store(caller.partition, std::move(request), responder);
-    if (recent_names_.contains(PublishNames::in_partition(request.once.of(0), caller.partition)))
-      return responder.reply({});
     when_names_are_known(caller, [this, caller, request, responder](bool are_known) {
       are_known ? store(caller.partition, request, responder) : responder.refuse(Errc::not_leader);
     });
   }
 
   void store(PartitionId partition, AppendBatch request, const Responder<AppendBatch>& responder) {
-    const OnceNames once = request.once;
-    services_.led_partitions.request(this, partition, std::move(request), [=, this](const Appended& appended) {
+    services_.led_partitions.request(this, partition, std::move(request), [responder](const Appended& appended) {
       if (is_worth_resending(appended.error) || appended.error == Errc::overloaded ||
           appended.error == Errc::storage_failed)
         return responder.refuse(appended.error);
-      if (appended.error == Errc::none) remember(partition, once);
       responder.reply(appended);
     });
-  }
-
-  /// A client can resend a message to the same data node, which then does not make this leader read the notes again.
-  void remember(PartitionId partition, const OnceNames& once) {
-    for (std::size_t i = 0; i < once.names.size() / sizeof(std::uint64_t); ++i) {
-      const std::uint64_t name = PublishNames::in_partition(once.of(i), partition);
-      if (once.of(i) == 0 || !recent_names_.insert(name).second) continue;
-      names_by_age_.push_back(name);
-      if (names_by_age_.size() <= kMostRecentNames) continue;
-      recent_names_.erase(names_by_age_.front());
-      names_by_age_.pop_front();
-    }
   }
 
   /// Makes the partition know all names that earlier data nodes have sent.
@@ -218,8 +200,6 @@ class PartitionServer final : public Pinned<WakeTarget::base> {
   LogServices& services_;
   const std::array<WakeTarget, 2> watchers_;  ///< By `committed_only`.
   std::map<ShardId, std::shared_ptr<Names>> names_;
-  std::unordered_set<std::uint64_t> recent_names_;
-  std::deque<std::uint64_t> names_by_age_;
 };
 
 }  // namespace

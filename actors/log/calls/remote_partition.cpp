@@ -86,6 +86,9 @@ caf::result<Appended> RemotePartition::append(const AppendBatch& request) {
   auto later = promise.later();
   const ProducerId producer = header->has_producer() ? header->producer_id : kNoProducer;
   lines_[producer].waiting.push_back({request, *header, std::move(promise), bytes, turn_began_us});
+  // Once this node is fenced, others publish the client's will and accept its next connection.
+  if (request.is_routed_by_sender && !services_.has_residents)
+    lines_[producer].waiting.back().incarnation = services_.cluster_interest.own_incarnation();
   advance(producer);
   return later;
 }
@@ -94,6 +97,12 @@ void RemotePartition::advance(ProducerId producer) {
   const auto found = lines_.find(producer);
   if (found == lines_.end() || found->second.in_call > 0) return;
   Line& line = found->second;
+  const auto is_fenced = [this](const Waiting& each) {
+    return each.incarnation &&
+           (each.incarnation == 0u || each.incarnation != services_.cluster_interest.own_incarnation());
+  };
+  for (; !line.waiting.empty() && is_fenced(line.waiting.front()); line.waiting.pop_front())
+    answer(line.waiting.front(), {Errc::unknown_outcome, Offset{-1}, Timestamp{-1}, Offset{0}, {}, {}});
   if (line.waiting.empty()) return line.direct == 0 ? void(lines_.erase(found)) : void();
   if (needs_data_node()) return append_directly(producer, line);
   if (line.direct > 0) return;
@@ -135,12 +144,16 @@ void RemotePartition::append_merged(Line& line) {
   for (const Waiting& each : line.waiting) {
     bytes += each.request.batch.size();
     if (!parts.empty() && (bytes > most_bytes || parts.size() == portion(kMostMergedAppends) ||
-                           !can_merge(first.request, first.header) || !can_merge(each.request, each.header)))
+                           each.request.is_routed_by_sender != first.request.is_routed_by_sender ||
+                           each.incarnation != first.incarnation || !can_merge(first.request, first.header) ||
+                           !can_merge(each.request, each.header)))
       break;
     parts.push_back(&each.request);
   }
   line.in_call = parts.size();
-  call_append(kNoProducer, line, merge_appends(parts, *next_batch_), kMergedAppendPatience);
+  Patience patience = kMergedAppendPatience;
+  patience.incarnation = first.incarnation.value_or(0);
+  call_append(kNoProducer, line, merge_appends(parts, *next_batch_), patience);
 }
 
 void RemotePartition::take_producer_id() {
@@ -174,7 +187,8 @@ void RemotePartition::finish_call(ProducerId producer, const Appended& appended)
     // The leader may have found this message by its name, and not have used the sequence number.
     continues_sequence &= !waiting.request.once.again;
     // Subscribers get a transaction from the leader, when it is committed.
-    const bool routes = own.error == Errc::none && line.routes_here && place && !waiting.header.is_transactional();
+    const bool routes = own.error == Errc::none && line.routes_here && place && !waiting.header.is_transactional() &&
+                        !waiting.request.is_routed_by_sender;
     routes ? route_and_answer(place->topic, std::move(waiting), own) : answer(waiting, own);
   }
   if (producer == kNoProducer) {

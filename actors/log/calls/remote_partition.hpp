@@ -34,6 +34,7 @@ class RemotePartition final : public Pinned<PartitionActor::base> {
     Promise<Appended> promise;
     std::size_t counted_bytes = 0;
     std::int64_t arrived_us = 0;
+    std::optional<std::uint64_t> incarnation = {};  ///< If it is set, the append is given up when that one ends.
   };
   /// The appends of one producer, or all those without one, in their order.
   struct Line {

@@ -18,8 +18,7 @@ constexpr std::size_t kRetriesPerTick = 500;
 
 /// These calls need credit, and must not overtake each other.
 bool carries_records(Kind kind) {
-  return kind == Kind::append || kind == Kind::append_in_transaction || kind == Kind::delay_messages ||
-         kind == Kind::forward_sends;
+  return kind == Kind::append || kind == Kind::append_in_transaction || kind == Kind::delay_messages;
 }
 
 Errc error_without_answer(Kind kind) {
@@ -101,6 +100,9 @@ void ShardCalls::send_attempt(std::uint64_t id, Open& open) {
   const Address address = target.node ? Address{*target.node} : address_of(target.shard);
   open.sent_to = address;
   set_due(id, open, patience.resend_ms == 0 ? open.until_ms : host_.loop().now_ms() + patience.resend_ms);
+  if (patience.incarnation != 0 && (patience.incarnation != services_.cluster_interest.own_incarnation() ||
+                                    !services_.cluster_interest.leased_snapshot()))
+    return set_due(id, open, host_.loop().now_ms() + kCallTickMs);
   const LeaderEpoch own_epoch = services_.has_residents ? services_.start_epoch : services_.deposed_epoch;
   send(address.node, {target.shard, 0, 0,
                       cluster::Call{static_cast<std::uint8_t>(kind), sender_, id, ++last_number_, address.epoch,
@@ -141,6 +143,8 @@ void ShardCalls::retry_or_end(std::uint64_t id, Errc last_error) {
   const auto& [target, kind, body, patience] = open.request;
   const std::int64_t now_ms = host_.loop().now_ms();
   if (target.partition && !services_.find_shard(*target.partition)) return finish(id, {Errc::unknown_partition});
+  if (patience.incarnation != 0 && patience.incarnation != services_.cluster_interest.own_incarnation())
+    return finish(id, {last_error});
   if (now_ms < open.until_ms) return send_attempt(id, open);
   if (patience.fails_fast) fails_until_ms_[target.shard] = now_ms + patience.total_ms;
   finish(id, {last_error});
@@ -183,7 +187,7 @@ void ShardCalls::take_call(NodeId from, ShardId shard, const cluster::Call& call
         send(from, {shard, 0, 0, cluster::CallReply{sender, id, error, std::move(body)}});
       });
   Handler& handler = services_.call_handlers[call.kind];
-  const bool is_for_leader = static_cast<Kind>(call.kind) != Kind::route_batches;
+  const bool is_for_leader = !is_for_node(static_cast<Kind>(call.kind));
   if (!handler || (is_for_leader && address_of(shard) != Address{NodeId{services_.settings.node_id}, call.epoch}))
     return respond(Errc::not_leader, {});
   if (carries_records(static_cast<Kind>(call.kind))) {

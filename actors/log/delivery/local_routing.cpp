@@ -9,6 +9,7 @@ bool LocalRouting::route(std::uint64_t token, const TopicRef& topic, const Appen
   if (!through_keeper && loops.empty()) return false;
   PublishBatch message{topic, stored.batch, stored.publish_flags, stored.publisher, stored.source, options.arrived_us,
                        {},    stored.once};
+  message.audience = options.audience;
   const std::uint64_t id = message.stored.token = draw_token();
   if (options.awaits_routers || services_.waits_for_sessions())
     message.stored.waiter = caf::actor_cast<Waiter>(owner_.caf_actor()->ctrl());

@@ -22,6 +22,7 @@ class LocalRouting {
   struct Options {
     std::int64_t arrived_us = 0;  ///< As in PublishBatch.
     bool awaits_routers = false;  ///< The routers answer even if no session stores anything.
+    Audience audience = Audience::all;
   };
 
   LocalRouting(PinnedBase& owner, LogServices& services, Finished finished)

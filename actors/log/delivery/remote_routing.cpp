@@ -93,6 +93,7 @@ void RemoteRouting::send(std::size_t call) {
 
 void RemoteRouting::take_answer(Sent& sent, const Result<calls::BatchesRouted, Errc>& answer) {
   sent.is_answered = true;
+  if (!answer) services_.cluster_interest.note_unanswered(sent.to.node, batches_.front().since_ms);
   if (answer && answer->errors.size() == sent.places.size())
     for (std::size_t i = 0; i < sent.places.size(); ++i) {
       Batch& batch = batches_[sent.places[i]];

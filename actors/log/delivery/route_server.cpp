@@ -37,18 +37,22 @@ class RouteServer final : public Pinned<LocalRouting::Waiter::base> {
     LeaderEpoch epoch;
     calls::BatchesRouted reply;
     std::size_t missing = 1;
+    bool is_early = false;  ///< One of its batches is still being routed to the connections alone.
   };
   struct OpenBatch {
     PartitionId partition;
     Offset first, end;
     std::uint64_t bytes = 0;
+    Audience audience = Audience::all;
     /// A leader sends it again if the answer takes long. Each entry is a call, and the batch's place in that.
     std::vector<std::pair<std::shared_ptr<OpenCall>, std::size_t>> calls = {};
   };
   struct History {
-    OffsetRanges routed = {};
+    OffsetRanges to_connections = {}, to_sessions = {};
     std::map<Offset, std::uint64_t> open = {};  ///< The tokens of the batches that the routers have now.
     bool was_used = true;
+
+    std::size_t ranges() const { return to_connections.size() + to_sessions.size(); }
   };
 
   bool serves() const { return services_.serves_at_home() && services_.clients_may_come.is_open(); }
@@ -61,9 +65,7 @@ class RouteServer final : public Pinned<LocalRouting::Waiter::base> {
     if (!place || !serves(request.epoch)) return responder.refuse(Errc::not_leader);
     const auto call =
         std::make_shared<OpenCall>(OpenCall{responder, request.epoch, {std::vector<Errc>(request.parts.size())}});
-    // Sessions that are being restored get the batch with a later call, which names their epoch.
-    const bool is_loading = services_.has_residents && !services_.clients_may_come.is_open();
-    for (std::size_t i = 0; i < request.parts.size() && !is_loading; ++i)
+    for (std::size_t i = 0; i < request.parts.size() && !call->is_early; ++i)
       take_batch(place->topic, caller.partition, request.parts[i], call, i);
     finish_part(*call);
   }
@@ -74,13 +76,19 @@ class RouteServer final : public Pinned<LocalRouting::Waiter::base> {
     if (!header || header->last_offset_delta < 0 || part.offset.value >= INT64_MAX / 2)
       return void(call->reply.errors[place] = Errc::corrupt_batch);
     History& history = history_of(partition);
-    if (history.routed.contains(part.offset)) return;
-    if (const auto open = history.open.find(part.offset); open != history.open.end())
+    const bool to_connections = !history.to_connections.contains(part.offset);
+    const bool to_sessions = call->epoch.value != 0 && !history.to_sessions.contains(part.offset);
+    if (!to_connections && !to_sessions) return;
+    if (const auto open = history.open.find(part.offset); open != history.open.end()) {
+      call->is_early = to_sessions && open_.at(open->second).audience == Audience::connections;
       return wait_for(open_.at(open->second), call, place);
-
+    }
+    const Audience audience = !to_sessions     ? Audience::connections
+                              : to_connections ? Audience::all
+                                               : Audience::sessions;
     const std::uint64_t token = routing_.draw_token();
-    OpenBatch& batch = open_[token] = {partition, part.offset,
-                                       Offset(part.offset.value + header->last_offset_delta + 1), part.batch.size()};
+    OpenBatch& batch = open_[token] = {
+        partition, part.offset, Offset(part.offset.value + header->last_offset_delta + 1), part.batch.size(), audience};
     memory_.set(memory_.bytes() + batch.bytes);
     if (part.offset.value >= 0) history.open[part.offset] = token;
     wait_for(batch, call, place);
@@ -90,7 +98,8 @@ class RouteServer final : public Pinned<LocalRouting::Waiter::base> {
     stored.publisher = part.publisher;
     // Another copy of a QoS 2 message may have come first, whichever of the two is the retry.
     stored.once = {part.once.names, !part.once.names.empty()};
-    if (!routing_.route(token, topic, stored, {.awaits_routers = true})) routed(token, Errc::none);
+    if (!routing_.route(token, topic, stored, {.awaits_routers = true, .audience = audience}))
+      routed(token, Errc::none);
   }
 
   static void wait_for(OpenBatch& batch, const std::shared_ptr<OpenCall>& call, std::size_t place) {
@@ -104,9 +113,12 @@ class RouteServer final : public Pinned<LocalRouting::Waiter::base> {
     const OpenBatch batch = std::move(open_.extract(token).mapped());
     History& history = history_of(batch.partition);
     history.open.erase(batch.first);
-    const std::size_t ranges = history.routed.size();
-    if (error == Errc::none && batch.first.value >= 0 && serves()) history.routed.add(batch.first, batch.end);
-    memory_.set(memory_.bytes() - batch.bytes + kRangeBytes * history.routed.size() - kRangeBytes * ranges);
+    const std::size_t ranges = history.ranges();
+    if (batch.first.value >= 0 && batch.audience != Audience::sessions)
+      history.to_connections.add(batch.first, batch.end);
+    if (batch.first.value >= 0 && batch.audience != Audience::connections && error == Errc::none && serves())
+      history.to_sessions.add(batch.first, batch.end);
+    memory_.set(memory_.bytes() - batch.bytes + kRangeBytes * history.ranges() - kRangeBytes * ranges);
     for (const auto& [call, place] : batch.calls) {
       call->reply.errors[place] = error;
       finish_part(*call);
@@ -117,7 +129,7 @@ class RouteServer final : public Pinned<LocalRouting::Waiter::base> {
     if (--call.missing != 0) return;
     // The next node that serves the shards gets the batches, so the producers need not send them again.
     const bool has_failed = std::ranges::any_of(call.reply.errors, [](Errc each) { return each != Errc::none; });
-    if (!serves(call.epoch) || (has_failed && services_.health->is_stopping()))
+    if (call.is_early || !serves(call.epoch) || (has_failed && services_.health->is_stopping()))
       return call.responder.refuse(Errc::not_leader);
     call.responder.reply(call.reply);
   }
@@ -133,7 +145,7 @@ class RouteServer final : public Pinned<LocalRouting::Waiter::base> {
   void sweep() {
     for (auto at = histories_.begin(); at != histories_.end();) {
       const bool stays = std::exchange(at->second.was_used, false) || !at->second.open.empty();
-      if (!stays) memory_.set(memory_.bytes() - kHistoryBytes - kRangeBytes * at->second.routed.size());
+      if (!stays) memory_.set(memory_.bytes() - kHistoryBytes - kRangeBytes * at->second.ranges());
       at = stays ? std::next(at) : histories_.erase(at);
     }
     if (!histories_.empty()) sweep_ = after(kRememberMs, [this] { sweep(); });

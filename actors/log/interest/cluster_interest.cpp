@@ -7,8 +7,15 @@
 
 namespace braid::interest {
 
+void ClusterInterest::open(std::shared_ptr<RoutingLink> link) {
+  link_ = std::move(link);
+  // The loop begins to turn after the journals are read, which may take long.
+  services_.loop.post([this] { opened_at_ms_ = services_.loop.now_ms(); });
+}
+
 void ClusterInterest::begin(Mode mode) {
   mode_ = mode;
+  opened_at_ms_ = services_.loop.now_ms();
   seed_ = seed_of_cluster(services_.cluster_id);
   services_.clients_may_come.when_open([this] {
     changes_.restored = {static_cast<std::uint32_t>(services_.shard_homes.size()), services_.start_epoch};
@@ -40,6 +47,7 @@ void ClusterInterest::flush() {
       if ((due_ += count) == count) run_due();
     });
     changes.in_force = [back] { back({}); };
+    changes.needs_shards = services_.has_residents;
   }
   if (link_->hand_in(std::move(changes))) member.visit([](cluster::MemberRequests& it) { it.look_at_routing(); });
 }
@@ -58,9 +66,29 @@ void ClusterInterest::run_due() {
 const std::shared_ptr<const Snapshot>& ClusterInterest::leased_snapshot() {
   static const std::shared_ptr<const Snapshot> none;
   if (!link_ || !link_->has_lease(services_.loop.now_ms())) return none;
-  if (const std::uint64_t version = link_->version(); std::exchange(snapshot_version_, version) != version)
-    snapshot_ = link_->snapshot();
+  refresh();
   return snapshot_;
+}
+
+const std::shared_ptr<const Membership>& ClusterInterest::membership() {
+  if (link_) refresh();
+  return membership_;
+}
+
+void ClusterInterest::refresh() {
+  if (const std::uint64_t version = link_->version(); std::exchange(snapshot_version_, version) == version) return;
+  snapshot_ = link_->snapshot();
+  membership_ = link_->membership();
+}
+
+std::int64_t ClusterInterest::without_lease_ms() const {
+  if (!link_ || !services_.is_replicated()) return -1;
+  // A node needs a moment to join, and to get its first lease.
+  return services_.loop.now_ms() - std::max(link_->last_lease_until_ms(), opened_at_ms_ + leases::kLeaseMs);
+}
+
+void ClusterInterest::tell_watchers() {
+  for (const auto& changed : watchers_) changed();
 }
 
 }  // namespace braid::interest

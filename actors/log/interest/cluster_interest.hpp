@@ -19,10 +19,10 @@ namespace braid::interest {
 class ClusterInterest {
  public:
   enum class Mode : std::uint8_t {
-    off,      ///< The node is alone, or is not the data node.
+    off,      ///< The node is alone.
     filters,  ///< Each subscription is announced.
     /// The node has founded a cluster while it had subscriptions. Its routers cannot list their filters, so until its
-    /// next start they announce first levels, in the name of the first shard.
+    /// next start they announce first levels, for the first shard and for the node.
     first_levels,
   };
 
@@ -31,8 +31,8 @@ class ClusterInterest {
   ClusterInterest& operator=(const ClusterInterest&) = delete;
 
   /// Before the loop turns.
-  void open(std::shared_ptr<RoutingLink> link) { link_ = std::move(link); }
-  /// The node serves the sessions of all shards. Their interest counts as whole when clients may come.
+  void open(std::shared_ptr<RoutingLink> link);
+  /// If the node gets the sessions of the shards, their interest counts as whole when clients may come.
   void begin(Mode mode);
   Mode mode() const { return mode_; }
 
@@ -45,7 +45,27 @@ class ClusterInterest {
   const std::shared_ptr<const Snapshot>& leased_snapshot();
   std::uint64_t memory_bytes() const { return link_ ? link_->memory_bytes() : 0; }
 
+  /// It is null until the node's member has begun. It is never older than a snapshot that was read before.
+  const std::shared_ptr<const Membership>& membership();
+  /// It is 0 while the node is fenced, or has not joined.
+  std::uint64_t own_incarnation() { return membership() && membership_->own ? membership_->own->number : 0; }
+  /// For how long the node has had no lease. It is negative while it has one.
+  std::int64_t without_lease_ms() const;
+  /// Whether the lease has been missing for longer than a short disturbance explains.
+  bool is_cut_off() const { return without_lease_ms() >= kCutOffAfterMs; }
+  /// If nothing arrives from that node, the catalog's leader is asked to fence one of the two.
+  void note_unanswered(NodeId node, std::int64_t since_ms) {
+    if (link_) link_->note_unanswered(node, since_ms);
+  }
+
+  /// `changed` runs on this loop after the membership or the data node has changed, and sometimes without a reason.
+  void watch(std::function<void()> changed) { watchers_.push_back(std::move(changed)); }
+  void tell_watchers();
+
  private:
+  static constexpr std::int64_t kCutOffAfterMs = 1000;
+
+  void refresh();
   void flush_soon();
   void flush();
   void run_due();
@@ -60,7 +80,10 @@ class ClusterInterest {
   std::size_t due_ = 0, unsent_ = 0;
   bool is_flush_due_ = false;
   std::shared_ptr<const Snapshot> snapshot_;
+  std::shared_ptr<const Membership> membership_;
   std::uint64_t snapshot_version_ = 0;
+  std::int64_t opened_at_ms_ = 0;
+  std::vector<std::function<void()>> watchers_;
 };
 
 }  // namespace braid::interest

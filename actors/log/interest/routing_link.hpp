@@ -6,16 +6,24 @@
 
 #include <atomic>
 #include <functional>
+#include <map>
 #include <memory>
 #include <mutex>
+#include <optional>
 #include <utility>
 #include <vector>
 
 #include "actors/log/interest/piece.hpp"
+#include "cluster/leases/incarnations.hpp"
 
 namespace braid::interest {
 
 class Snapshot;
+
+struct Membership {
+  std::optional<leases::Incarnation> own = {};  ///< It is unset while the node is fenced, or has not joined.
+  leases::Incarnations all = {};
+};
 
 class RoutingLink {
  public:
@@ -26,6 +34,7 @@ class RoutingLink {
     OwnedShards restored = {};
     /// If set, the member calls it when these changes and all earlier ones are applied on every unfenced node.
     std::function<void()> in_force = {};
+    bool needs_shards = false;  ///< Some of these changes may belong to shards.
   };
 
   explicit RoutingLink(std::size_t loops) : loops_(loops) {}
@@ -57,8 +66,42 @@ class RoutingLink {
   std::uint64_t memory_bytes() const { return memory_bytes_; }
 
   /// A new incarnation's first snapshot is published before its first lease, so readers look at the lease first.
-  void set_lease(std::int64_t until_ms) { lease_until_ms_ = until_ms; }
+  void set_lease(std::int64_t until_ms) {
+    lease_until_ms_ = until_ms;
+    if (until_ms > last_lease_until_ms_) last_lease_until_ms_ = until_ms;
+  }
+  /// It is INT64_MIN before the first lease.
+  std::int64_t last_lease_until_ms() const { return last_lease_until_ms_; }
   bool has_lease(std::int64_t now_ms) const { return now_ms < lease_until_ms_; }
+
+  /// The member calls it before it publishes a snapshot that names a new incarnation.
+  void set_membership(Membership membership) {
+    const std::lock_guard lock(mutex_);
+    membership_ = std::make_shared<const Membership>(std::move(membership));
+    ++version_;
+    if (membership_changed_) membership_changed_();
+  }
+  /// It is null until the member has seen the link.
+  std::shared_ptr<const Membership> membership() const {
+    const std::lock_guard lock(mutex_);
+    return membership_;
+  }
+  /// `changed` runs on the member's thread, and must not call the link.
+  void on_membership(std::function<void()> changed) {
+    const std::lock_guard lock(mutex_);
+    membership_changed_ = std::move(changed);
+  }
+
+  /// Work has been waiting for this node since that time.
+  void note_unanswered(NodeId node, std::int64_t since_ms) {
+    const std::lock_guard lock(mutex_);
+    std::int64_t& earliest_ms = unanswered_.try_emplace(node, since_ms).first->second;
+    earliest_ms = std::min(earliest_ms, since_ms);
+  }
+  std::map<NodeId, std::int64_t> take_unanswered() {
+    const std::lock_guard lock(mutex_);
+    return std::exchange(unanswered_, {});
+  }
 
  private:
   const std::size_t loops_;
@@ -66,7 +109,10 @@ class RoutingLink {
   std::vector<Changes> changes_;
   std::shared_ptr<const Snapshot> snapshot_;
   std::atomic<std::uint64_t> version_ = 0, memory_bytes_ = 0;
-  std::atomic<std::int64_t> lease_until_ms_ = INT64_MIN;
+  std::atomic<std::int64_t> lease_until_ms_ = INT64_MIN, last_lease_until_ms_ = INT64_MIN;
+  std::shared_ptr<const Membership> membership_;
+  std::function<void()> membership_changed_;
+  std::map<NodeId, std::int64_t> unanswered_;
 };
 
 }  // namespace braid::interest

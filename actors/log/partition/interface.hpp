@@ -49,6 +49,8 @@ struct AppendBatch {
   OnceNames once = {};
   /// The sender routes the batch to the subscribers of this node, which is its own, when it has the answer.
   std::optional<NodeId> routed_at = {};
+  /// The sender routes it on all nodes instead (actors/routing/origin/).
+  bool is_routed_by_sender = false;
 };
 /// A record that its batch was refused for, by its place in the batch.
 struct RecordFault {

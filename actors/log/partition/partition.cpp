@@ -5,6 +5,7 @@
 
 #include "actors/core/inflation.hpp"
 #include "actors/core/spans.hpp"
+#include "actors/log/calls/call.hpp"
 #include "actors/log/cold_logs.hpp"
 #include "actors/log/delivery/remote_routing.hpp"
 #include "actors/log/reserved_offsets.hpp"
@@ -147,6 +148,10 @@ bool Partition::answer_unless_new(const AppendBatch& request, const BatchHeader&
     put_off(header);
     return refuse(promise, Errc::overloaded, "the subscribers of earlier batches cannot be reached"), true;
   }
+  if (!request.once.names.empty() && is_racing_with_copy(request.once))
+    return refuse(promise, request.once.again ? Errc::unknown_outcome : Errc::invalid_record,
+                  "another copy of the message has come first"),
+           true;
   if (!request.once.again || !is_stored(request)) return false;
   route(request, 0, promise, {Errc::none, Offset{-1}, Timestamp{-1}, log_start(), {}, {}});
   return true;
@@ -271,6 +276,8 @@ void Partition::finish_front(Errc result) {
   Appended answer{result, pending.base_offset, pending.log_append_time, log_start(), {}, {}};
   if (result == Errc::none && !pending.duplicate_of_pending) {
     high_watermark_ = Offset{pending.last_offset.value + 1};
+    if (!pending.published.once.names.empty() && (services_.is_replicated() || calls::encodes_local_calls()))
+      for (const std::uint64_t name : names_here(pending.published.once)) services_.recent_names.add(name);
     if (pending.is_marker) find_first_unstable();
     return publish(pending, answer);
   }
@@ -310,8 +317,19 @@ void Partition::publish(Pending& pending, const Appended& answer) {
 bool Partition::is_stored(const AppendBatch& request) const {
   // The topic may have got more partitions since the first try.
   return std::ranges::any_of(topic_->partitions, [&](const PartitionPlacement& each) {
-    return services_.publish_names.has(PublishNames::in_partition(request.once.of(0), each.id));
+    const std::uint64_t name = PublishNames::in_partition(request.once.of(0), each.id);
+    return services_.publish_names.has(name) || services_.recent_names.contains(name);
   });
+}
+
+/// A retry waits for the outcome of a first copy. A first copy that comes last is from a fenced node, and is refused.
+bool Partition::is_racing_with_copy(const OnceNames& once) const {
+  const std::vector<std::uint64_t> names = names_here(once);
+  if (!once.again)
+    return std::ranges::any_of(names, [this](auto name) { return services_.recent_names.contains(name); });
+  return services_.is_replicated() && !names.empty() && std::ranges::any_of(pending_, [&](const Pending& each) {
+           return std::ranges::count(names_here(each.published.once), names.front()) > 0;
+         });
 }
 
 std::vector<std::uint64_t> Partition::names_here(const OnceNames& once) const {

@@ -107,9 +107,11 @@ class Partition : public Pinned<PartitionActor::base> {
   /// Of an idempotent producer's batch that is committed, and came again: not before the sessions have it either.
   void answer_retry(const AppendBatch& retry, bool is_transactional, Promise<Appended>& promise,
                     const Appended& answer);
-  /// Returns false if the batch has been routed already. Otherwise `routed` follows later.
-  bool begin_routing(std::uint64_t token, const AppendBatch& stored, Offset offset,
-                     delivery::LocalRouting::Options options);
+  /// Returns how often `routed` will be called for this token.
+  std::size_t begin_routing(std::uint64_t token, const AppendBatch& stored, Offset offset,
+                            delivery::LocalRouting::Options options);
+  bool begin_local_routing(std::uint64_t token, const AppendBatch& stored, delivery::LocalRouting::Options options);
+  bool begin_remote_routing(std::uint64_t token, const AppendBatch& stored, Offset offset);
   void routed(std::uint64_t token, Errc error);
   void answer_late(std::uint64_t token);
   bool is_routing_late() const;
@@ -117,6 +119,7 @@ class Partition : public Pinned<PartitionActor::base> {
   void retained(const Retaining& retaining, Errc error);
   /// Of a message that came again: whether it is in the log already.
   bool is_stored(const AppendBatch& request) const;
+  bool is_racing_with_copy(const OnceNames& once) const;
   std::vector<std::uint64_t> names_here(const OnceNames& once) const;
   /// Of a batch that will lie at `offset`, unless this fails.
   Errc note_names(const OnceNames& once, Offset offset);

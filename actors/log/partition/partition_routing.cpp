@@ -9,21 +9,33 @@ namespace braid {
 void Partition::route(const AppendBatch& stored, std::int64_t arrived_us, Promise<Appended>& promise,
                       const Appended& answer) {
   const std::uint64_t token = local_routing_.draw_token();
-  if (!begin_routing(token, stored, answer.base_offset, {arrived_us})) return promise.deliver(answer);
-  storing_.emplace(token, Storing{.promise = std::move(promise), .answer = answer, .once = stored.once});
+  const std::size_t parts = begin_routing(token, stored, answer.base_offset, {arrived_us});
+  if (parts == 0) return promise.deliver(answer);
+  storing_.emplace(token,
+                   Storing{.promise = std::move(promise), .answer = answer, .missing = parts, .once = stored.once});
 }
 
-bool Partition::begin_routing(std::uint64_t token, const AppendBatch& stored, Offset offset,
-                              delivery::LocalRouting::Options options) {
-  if (!is_lent_) {
-    if (stored.routed_at) return false;
-    if (!stored.retained.waiter || stored.once.names.empty())
-      return local_routing_.route(token, topic_, stored, options);
-    AppendBatch watched = stored;
-    watched.retained = {local_routing_.draw_token(), this};
-    retaining_.emplace(watched.retained.token, Retaining{stored.retained, stored.once});
-    return local_routing_.route(token, topic_, watched, options);
-  }
+std::size_t Partition::begin_routing(std::uint64_t token, const AppendBatch& stored, Offset offset,
+                                     delivery::LocalRouting::Options options) {
+  if (stored.is_routed_by_sender) return 0;
+  if (is_lent_) return begin_remote_routing(token, stored, offset);
+  const std::size_t local = !stored.routed_at && begin_local_routing(token, stored, options);
+  if (!services_.is_replicated()) return local;
+  AppendBatch for_others = stored;
+  for_others.routed_at = NodeId{services_.settings.node_id};
+  return local + begin_remote_routing(token, for_others, offset);
+}
+
+bool Partition::begin_local_routing(std::uint64_t token, const AppendBatch& stored,
+                                    delivery::LocalRouting::Options options) {
+  if (!stored.retained.waiter || stored.once.names.empty()) return local_routing_.route(token, topic_, stored, options);
+  AppendBatch watched = stored;
+  watched.retained = {local_routing_.draw_token(), this};
+  retaining_.emplace(watched.retained.token, Retaining{stored.retained, stored.once});
+  return local_routing_.route(token, topic_, watched, options);
+}
+
+bool Partition::begin_remote_routing(std::uint64_t token, const AppendBatch& stored, Offset offset) {
   if ((!remote_routing_ || remote_routing_->is_idle()) &&
       delivery::RemoteRouting::is_unwanted(services_, *topic_, stored))
     return false;
@@ -43,7 +55,8 @@ bool Partition::is_routing_late() const {
 
 void Partition::answer_retry(const AppendBatch& retry, bool is_transactional, Promise<Appended>& promise,
                              const Appended& answer) {
-  if (is_transactional || !(is_lent_ || services_.waits_for_sessions())) return promise.deliver(answer);
+  if (is_transactional || !(services_.is_replicated() || services_.waits_for_sessions()))
+    return promise.deliver(answer);
   for (auto& [_, storing] : storing_)
     if (storing.answer.base_offset == answer.base_offset) return storing.retries.push_back(std::move(promise));
   if (answer.base_offset >= routed_from_) return promise.deliver(answer);

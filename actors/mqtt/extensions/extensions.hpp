@@ -38,7 +38,6 @@ class Extensions {
   BanList bans;
   Rewriter rewriter;
   bool inspects_publishes = false, inspects_deliveries = false;
-  Timestamp serving_since;  ///< when this node got the sessions, by the wall clock
 
  private:
   void follow_filters();

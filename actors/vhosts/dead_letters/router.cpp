@@ -167,7 +167,7 @@ class DeadLetterRouter : public Pinned<QueueListener::base> {
   std::optional<bool> leads_on(Routing& routing, std::string_view routing_key) {
     const auto name = to_topic_name(routing_key);
     if (!name || !mqtt::is_open_to_clients(*name)) return false;
-    if (services_.routes.topic_for(*name, services_.directory)) return true;
+    if (services_.routes.topic_for(*name, services_.directory) || services_.is_wanted_elsewhere(*name)) return true;
     if (services_.interest.loops(mqtt::first_level(*name)).empty()) return false;
     return routing.subscribed[*name];
   }

@@ -1,7 +1,7 @@
 # Braid, Apache-2.0.
 #
-# A node that is cut off from the others keeps its clients, passes QoS 0 among them, and promises nothing: the same
-# story on the data node, whose sessions go on, and at an entrance, where understudies step in.
+# A node that is cut off from the others, and is told never to close its connections, keeps its clients, passes QoS 0
+# among them, and promises nothing.
 import contextlib
 import queue
 import signal
@@ -44,7 +44,7 @@ CONNECT_WITH_DELAYED_WILL = packet(0x10, sized(b"MQTT") + b"\5\4\0\0" + sized(b"
 class Stranded(ClusterCase):
     HAS_TLS = True
     SETTINGS = ("security.authentication=required", f"security.admin_password={PASSWORD}", "security.allow_anonymous=true",
-                "mqtt.queue_qos0=true", "mqtt.max_packet_bytes=64KiB")
+                "mqtt.queue_qos0=true", "mqtt.max_packet_bytes=64KiB", "cluster.close_connections_after=never")
 
     def test_on_the_data_node(self):
         one, *others = self.secured()
@@ -52,7 +52,7 @@ class Stranded(ClusterCase):
 
     def test_at_an_entrance(self):
         one, two, three = self.secured()
-        self.outlast(two, [three, one])  # with a majority and no data node it would let its clients go
+        self.outlast_at_an_entrance(two, [three, one])  # with a majority and no data node it would let its clients go
 
     def test_on_the_data_node_where_only_the_keepers_have_no_majority(self):
         one, *others = keepers = self.secured()
@@ -61,7 +61,7 @@ class Stranded(ClusterCase):
     def test_at_an_entrance_where_only_the_keepers_have_no_majority(self):
         one, *others = keepers = self.secured()
         four, five = self.further_voters(keepers)
-        self.outlast(four, others, [one, five])
+        self.outlast_at_an_entrance(four, others, [one, five])
 
     def test_a_data_node_whose_keepers_are_given_up_serves_again_with_its_queues(self):
         one, *others = keepers = self.secured()
@@ -99,7 +99,7 @@ class Stranded(ClusterCase):
         lasting = resume()
         lasting.subscribe("kept/#")
         lasting.close()
-        lasting = resume()  # its subscription does not pass this connection
+        lasting = resume()
         watcher = Mqtt(node.tls_ports["mqtt"], "admin", tls=ssl.create_default_context(cafile=node.authority.certificate))
         for names in ("kept/#", "open/#", "checked/#", "gone", "end"):
             watcher.subscribe(names)
@@ -123,7 +123,7 @@ class Stranded(ClusterCase):
         renewing = socket.create_connection((HOST, port), PATIENCE_S)
         renewing.sendall(CONNECT_WITH_DELAYED_WILL)
         self.assertEqual(read_packet(renewing)[:4:3], b"\x20\0")
-        mortals = [socket.create_connection((HOST, port), PATIENCE_S) for _ in range(6 if node.leads() else 0)]  # an entrance has no wills
+        mortals = [socket.create_connection((HOST, port), PATIENCE_S) for _ in range(6)]
         for each in mortals:
             each.sendall(packet(0x10, sized(b"MQTT") + b"\4\6\0\0" + sized(b"") + sized(b"open/will/probe") + sized(b"")))
             self.assertEqual(receive(each, 4), CONNACK)
@@ -184,6 +184,40 @@ class Stranded(ClusterCase):
         newcomer.subscribe("#")
         newcomer.publish("first")
         self.assertEqual(newcomer.until("first"), [])  # nothing was retained
+
+    def outlast_at_an_entrance(self, node, others, bystanders=()):
+        port = node.ports["mqtt"]
+        watcher, stranger, sender, promising = Mqtt(port, "admin"), Mqtt(port), Mqtt(port, "admin"), Mqtt(port, "admin")
+        for client in (watcher, stranger):
+            client.subscribe("#")
+        amqp, amqp10 = self.amqp_client(node), self.amqp10_client(node)
+        for other in others:
+            other.freeze()
+        self.assertEqual(amqp.get(timeout=PATIENCE_S), "the node has no quorum")
+        eventually(lambda: node.probe("/readyz") == 503)
+
+        unanswered = [promising.client.publish("kept/promise", qos=qos) for qos in (1, 2)]
+        stranger.publish("closed/forbidden", qos=0)
+        for name in ("closed/first", "open/last"):
+            sender.publish(name, qos=0)
+        self.assertEqual(watcher.until("open/last"), ["closed/first"])
+        self.assertEqual(stranger.until("open/last"), [])
+        if not bystanders:  # Without a lease it does not wait for the topic.
+            eventually(lambda: sender.publish("kept/unstored", qos=0) or not watcher.messages.empty())
+            self.assertEqual(watcher.next()[0], "kept/unstored")
+            self.assertEqual(watcher.subscribe("late"), 0)
+        self.assertRaises(queue.Empty, amqp.get, timeout=4.5)
+        self.assertTrue(amqp10.empty() and not any(each.is_published() for each in unanswered))
+        self.assertTrue(all(each.ends.empty() for each in (watcher, stranger, sender, promising)))
+
+        for other in others:
+            other.process.send_signal(signal.SIGCONT)
+        self.assertEqual(amqp.get(timeout=PATIENCE_S), "unblocked")
+        for ends in (amqp, amqp10):
+            ends.get(timeout=PATIENCE_S)
+        # The node may have been fenced meanwhile.
+        eventually(lambda: all(each.is_published() for each in unanswered) or not promising.ends.empty())
+        self.serving(*self.whole(node, *others, *bystanders, voters=1 + len(others) + len(bystanders)))
 
     def amqp_client(self, node):
         """Yields why it is blocked, that it is so no more, and its end."""

@@ -15,7 +15,7 @@ clients:
   - {name: shop, protocol: kafka, publish: orders}
   - {name: billing, protocol: kafka, subscribe: orders}
 """
-# Node 1 is the first data node. Nodes 2 and 3 forward these clients' connections to it.
+# Node 1 is the first data node. Nodes 2 and 3 forward their AMQP connections to it.
 DEVICES = """
 shards: 8
 duration: 12s
@@ -75,14 +75,14 @@ clients: [{name: boss, protocol: amqp, publish: jobs, node: 1, every: 300ms}]
         for kind in ("kill", "stop", "crash"):
             self.simulate(DEVICES + f"faults: [{{at: 5s, do: {kind}, node: 3}}]", "--seeds=1..3")
 
-    def test_the_data_nodes_stop_disturbs_the_clients_of_healthy_nodes(self):
-        """This is a known gap of the design with a data node. The scenario is to pass once sessions run everywhere."""
-        few = re.sub(r".*name: (pump|boss|worker).*\n", "", DEVICES)
-        violations = self.events(few + "faults: [{at: 5s, do: stop, node: 1}]", code=1)[-1]["violations"]
+    def test_the_data_nodes_stop_disturbs_only_amqp_clients(self):
+        """AMQP connections are forwarded to the data node, so they end with it."""
+        stop = "faults: [{at: 5s, do: stop, node: 1}]"
+        violations = self.events(DEVICES + stop, code=1)[-1]["violations"]
         self.assertEqual({each.split(":")[0] for each in violations}, {"undisturbed"})
-        self.assertIn("panel loses its connection to the healthy node 2", str(violations))
-        self.assertIn("the will of valve is published", str(violations))
-        self.simulate(few.replace("check: undisturbed", "") + "faults: [{at: 5s, do: stop, node: 1}]")
+        self.assertRegex(str(violations), "(boss|worker) loses its connection to the healthy node 2")
+        self.simulate(DEVICES.replace("check: undisturbed", "") + stop)
+        self.simulate(re.sub(r".*protocol: amqp.*\n", "", DEVICES) + stop, "--seeds=1..3")
 
     def test_mistakes_are_named(self):
         for more, words in (("links: [{from: 1, to: 1, delay: 1ms}]", "two different nodes"),

@@ -6,7 +6,9 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <csignal>
+#include <cstdlib>
 #include <fstream>
 #include <regex>
 #include <sstream>
@@ -25,7 +27,23 @@ Broker::Broker(std::vector<std::string> settings, BrokerLimits limits)
       amqp_(ports_[2]),
       http_(ports_[3]) {
   if (limits_.volume_bytes != 0) volume_ = std::make_unique<SmallVolume>(directory_ + "/data", limits_.volume_bytes);
+  const auto names_node = [](const std::string& setting) { return setting.starts_with("node.id="); };
+  if (!std::getenv("BRAID_CLUSTER") || std::ranges::any_of(settings_, names_node)) {
+    start();
+    return;
+  }
+  cluster_ports_ = std::make_unique<Ports>();
+  settings_.push_back("cluster.seeds=127.0.0.1:" + std::to_string((*cluster_ports_)[0]));
+  const auto settings_of = [this, shared = settings_](int node) {
+    std::vector<std::string> own = shared;
+    own.push_back("node.id=" + std::to_string(node));
+    own.push_back("listeners.cluster.port=" + std::to_string((*cluster_ports_)[node - 1]));
+    if (node > 1) own.emplace_back("node.roles=broker");
+    return own;
+  };
+  settings_ = settings_of(1);
   start();
+  for (const int node : {2, 3}) others_.push_back(std::make_unique<Broker>(settings_of(node)));
 }
 
 Broker::~Broker() {
@@ -73,6 +91,7 @@ void Broker::start() {
     ::execv(argv[0], argv.data());
     ::_exit(127);
   }
+  for (const auto& other : others_) other->start();
   const bool ready =
       eventually([&] { return log().find("; ready", logged) != std::string::npos || !running(); }, 60000);
   if (!ready || !running()) throw std::runtime_error("the broker did not start:\n" + log());
@@ -99,6 +118,7 @@ void Broker::change(const std::string& setting) {
   const std::string key = setting.substr(0, setting.find('=') + 1);
   std::erase_if(settings_, [&](const std::string& each) { return each.starts_with(key); });
   settings_.push_back(setting);
+  for (const auto& other : others_) other->change(setting);
 }
 
 bool Broker::running() const {
@@ -106,6 +126,7 @@ bool Broker::running() const {
 }
 
 int Broker::stop() {
+  for (const auto& other : others_) other->stop();
   ::kill(pid_, SIGTERM);
   int status = 0;
   if (!eventually([&] { return ::waitpid(pid_, &status, WNOHANG) == pid_; }, 60000)) {
@@ -117,6 +138,8 @@ int Broker::stop() {
 }
 
 void Broker::kill() {
+  for (const auto& other : others_)
+    if (other->running()) other->kill();
   ::kill(pid_, SIGKILL);
   int status = 0;
   ::waitpid(pid_, &status, 0);

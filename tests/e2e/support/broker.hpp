@@ -2,10 +2,14 @@
 //
 // The real binary in a process of its own, with a data directory of its own, for tests through real clients. Every
 // start uses the same ports, so that clients find the broker again.
+//
+// With BRAID_CLUSTER=1 in the environment it is the data node of a cluster. Two more nodes start and stop with it, and
+// MQTT clients connect to these in turn, so that a publisher and its subscriber are on different nodes.
 #pragma once
 
 #include <sys/types.h>
 
+#include <atomic>
 #include <cstdint>
 #include <memory>
 #include <string>
@@ -47,7 +51,7 @@ class Broker {
   /// To fill and to clear; only with volume_bytes.
   SmallVolume& volume() { return *volume_; }
 
-  std::uint16_t mqtt() const { return mqtt_; }
+  std::uint16_t mqtt() const { return others_.empty() ? mqtt_ : others_[next_other_++ % others_.size()]->mqtt(); }
   std::uint16_t kafka() const { return kafka_; }
   std::uint16_t amqp() const { return amqp_; }
   std::uint16_t http() const { return http_; }
@@ -72,6 +76,9 @@ class Broker {
   std::string directory_;
   std::unique_ptr<SmallVolume> volume_;
   Ports ports_;
+  std::unique_ptr<Ports> cluster_ports_;
+  std::vector<std::unique_ptr<Broker>> others_;
+  mutable std::atomic<std::size_t> next_other_ = 0;
   pid_t pid_ = -1;
   std::uint16_t mqtt_ = 0, kafka_ = 0, amqp_ = 0, http_ = 0;
 };

@@ -163,7 +163,10 @@ TEST_CASE("who subscribes during a stream of messages misses none behind its SUB
         if (one.asked == 0) continue;
         const auto got = [&] {
           std::vector<int> values;
-          for (const auto& each : one.client->received) values.push_back(std::stoi(each.payload));
+          for (const auto& each : one.client->received)
+            // A value that is replaced during the subscription comes once more, with RETAIN 1.
+            if (const int value = std::stoi(each.payload); !each.retain || values.empty() || values.back() != value)
+              values.push_back(value);
           return values;
         };
         one.client->wait([&] { return !one.client->received.empty() && got().back() == messages; }, 5000);

@@ -44,7 +44,7 @@ TEST_CASE("a publish right behind a subscribe reaches that subscription") {
   }
 }
 
-TEST_CASE("a message that is retained behind a subscription comes once, although the look-up comes to it later") {
+TEST_CASE("a message that is retained after a subscription comes live once, and each older name once with RETAIN 1") {
   MqttWorld world(test_seed());
   auto& publisher = world.client({.client_id = "p"});
   constexpr int names = 250;
@@ -59,32 +59,31 @@ TEST_CASE("a message that is retained behind a subscription comes once, although
   for (int i = 0; i < names; i += 10) publisher.publish_and_wait("a/" + std::to_string(i), "new", 1, true);
   publisher.publish_and_wait("a/more", "new", 1, true);
   // What the first look-up had found already may come in its old form first.
-  std::map<std::string, std::vector<std::string>> seen;
-  const auto newest = [](const std::string& name) {
-    for (int i = 0; i < names; ++i)
-      if (i % 10 != 0 && name == "a/" + std::to_string(i)) return "old";
-    return name == "b" ? "live" : "new";
-  };
+  std::map<std::string, std::vector<std::string>> live, retained;
+  std::map<std::string, std::string> last;
   REQUIRE(subscriber.wait([&] {
     for (const auto& one : std::exchange(subscriber.received, {})) {
-      seen[one.topic].push_back(one.payload);
+      (one.retain ? retained : live)[one.topic].push_back(one.payload);
+      last[one.topic] = one.payload;
       if (one.qos == 1) subscriber.acknowledge(mqtt::PacketType::puback, one.id);
     }
-    if (seen.size() < names + 2) return false;
-    return std::all_of(seen.begin(), seen.end(),
-                       [&](const auto& one) { return one.second.back() == newest(one.first); });
+    return retained.size() == names && live.size() == names / 10 + 2;
   }));
   world.run_for(1000);
   CHECK(subscriber.received.empty());
-  int skipped = 0;
-  for (auto& [name, payloads] : seen) {
+  for (const auto& [name, payloads] : live) {
+    CHECK(payloads == std::vector<std::string>{name == "b" ? "live" : "new"});
+    CHECK(last[name] == payloads.back());
+  }
+  int replaced = 0;
+  for (const auto& [name, payloads] : retained) {
     CAPTURE(name, payloads);
-    skipped += payloads.size() == 1 && payloads[0] == "new" ? 1 : 0;
-    if (payloads.size() == 2 && payloads[0] == "old") payloads.erase(payloads.begin());
-    CHECK(payloads == std::vector<std::string>{newest(name)});
+    REQUIRE(payloads.size() == 1);
+    CHECK((payloads[0] == "old" || live.contains(name)));
+    replaced += payloads[0] == "new" ? 1 : 0;
   }
   // Of the second and the third page, or the test shows nothing.
-  CHECK(skipped > 1);
+  CHECK(replaced > 1);
 }
 
 TEST_CASE("a client that subscribes faster than its retained messages are looked up gets all of them") {

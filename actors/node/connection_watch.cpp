@@ -1,0 +1,67 @@
+// Braid, Apache-2.0.
+#include "actors/node/connection_watch.hpp"
+
+#include "actors/core/connected_client.hpp"
+#include "runtime/log.hpp"
+#include "runtime/pinned.hpp"
+#include "runtime/rounds.hpp"
+
+namespace braid {
+
+namespace {
+
+class ConnectionWatch final : public Pinned<WakeTarget::base> {
+ public:
+  ConnectionWatch(caf::actor_config& config, Loop& loop, LogServices& services, const relay::Relay& relay)
+      : Pinned(config, loop), services_(services), relay_(relay) {}
+  const char* name() const override { return "connection-watch"; }
+
+ protected:
+  behavior_type make_behavior() override {
+    look_later();
+    return {[](const Wake&) {}};
+  }
+
+ private:
+  static constexpr std::size_t kClosedAtOnce = 100;
+
+  void look_later() {
+    timer_ = after(until_next_round(loop(), kRoundEveryMs), [this] { look(0); });
+  }
+
+  void look(caf::actor_id from) {
+    if (!services_.is_replicated()) return look_later();
+    const std::int64_t limit_ms = services_.settings.cluster.close_connections_after_ms;
+    const bool is_cut_off = limit_ms != 0 && services_.cluster_interest.without_lease_ms() >= limit_ms;
+    if (!is_cut_off && (services_.has_residents || relay_.refusal().empty())) return look_later();
+    const auto& all = services_.sessions.all();
+    std::size_t left = portion(kClosedAtOnce);
+    for (auto at = all.lower_bound(from); at != all.end(); ++at) {
+      if (left-- == 0) return loop().post(guard([this, next = at->first] { look(next); }));
+      if (!(is_cut_off ? !at->second.is_admin : is_mqtt(at->second))) continue;
+      if (is_cut_off)
+        BRAID_LOG_LIMITED(
+            warning, "cluster", {},
+            "closing client connections: no quorum has been reachable for cluster.close_connections_after");
+      send(at->second.session, DrainSession{});
+    }
+    look_later();
+  }
+
+  static bool is_mqtt(const SessionRegistry::Entry& entry) {
+    ClientFacts facts;
+    return entry.client && entry.client->describe_client(facts, false) && facts.protocol == "mqtt";
+  }
+
+  LogServices& services_;
+  const relay::Relay& relay_;
+  Timer timer_;
+};
+
+}  // namespace
+
+void spawn_connection_watch(LogServices& services, const relay::Relay& relay) {
+  spawn_on<ConnectionWatch>(services.loop, services, relay);
+}
+
+}  // namespace braid

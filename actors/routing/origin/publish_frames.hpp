@@ -1,0 +1,49 @@
+// Braid, Apache-2.0.
+//
+// What an origin sends to the nodes that need a batch, and their answers. Both travel in streams between incarnations.
+#pragma once
+
+#include <string>
+
+#include "actors/log/calls/stream.hpp"
+#include "model/usage/ledger.hpp"
+
+namespace braid::calls {
+
+/// Whom something is counted for, as another node finds it in its own ledger.
+struct OwnerNames {
+  std::string tenant, user;
+
+  static OwnerNames of(const usage::OwnerRef& owner) {
+    if (!owner) return {};
+    return {owner->tenant ? owner->tenant->name() : "", owner->key.substr(owner->key.find('/') + 1)};
+  }
+  usage::OwnerRef find_in(usage::Ledger& ledger) const { return ledger.owner(tenant, user); }
+};
+
+/// One batch, and what the receiver has to do with it. Each part has a number that its answer names, or else is 0.
+struct PublishParts {
+  std::uint64_t for_connections = 0, for_sessions = 0, for_retained_store = 0;
+  /// The receiver answers the last two only if it serves the shards in this epoch.
+  LeaderEpoch epoch{0};
+  std::string topic_name = {};  ///< It is empty for live traffic.
+  TopicId topic = {};
+  Bytes batch = {}, publish_flags = {};
+  std::uint64_t publisher = 0;
+  OnceNames once = {};
+  OwnerNames owner = {};
+};
+
+struct PartAnswered {
+  std::uint64_t part = 0;
+  Errc error = Errc::none;
+};
+
+/// Whether both ends of a stream between incarnations are alive, as far as this node knows.
+inline bool is_between_live_incarnations(LogServices& services, const StreamEnds& ends) {
+  const auto& membership = services.cluster_interest.membership();
+  return membership && membership->own && membership->own->number == ends.own_life &&
+         !membership->all.is_over({ends.peer, ends.peer_life});
+}
+
+}  // namespace braid::calls

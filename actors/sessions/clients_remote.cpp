@@ -1,0 +1,122 @@
+// Braid, Apache-2.0.
+//
+// Connections of other nodes that an earlier data node has granted. The log has their sessions and wills as those of
+// clients that are offline. Each node says which of them go on, and which have ended, before any of that counts.
+#include "actors/sessions/client_registry.hpp"
+#include "actors/sessions/remote/reattachment.hpp"
+
+namespace braid::mqtt {
+
+void Registry::await_nodes() {
+  constexpr std::int64_t kLookAgainMs = 5;
+  using Progress = Reattachment::Progress;
+  const Progress progress = services_.reattachment ? services_.reattachment->look(services_) : Progress::all;
+  if (progress != Progress::none && !services_.clients_may_come.is_open()) let_clients_come();
+  if (progress != Progress::all) {
+    if (!services_.is_deposed) await_timer_ = after(kLookAgainMs, [this] { await_nodes(); });
+    return;
+  }
+  knows_all_connections_ = true;
+  arm();
+}
+
+bool Registry::may_attach(const Entry& entry, const AttachClient& request) const {
+  const Client& client = entry.second;
+  if (client.is_opening() || client.has_will_under_way()) return false;
+  if (client.is_connected()) return !client.session && request.session == 0 && client.presence->token < request.token;
+  if (!client.session) return request.session == 0;
+  // Nobody has waited for this node, so the session has gone on without the connection.
+  if (knows_all_connections_) return false;
+  return request.session == 0 || request.session == client.session->number;
+}
+
+void Registry::attach(const AttachClient& request, Promise<ClientClaimed> promise) {
+  const ClaimClient& claim = request.claim;
+  Entry& entry = *shard_of_client(claim.client_id)->clients.try_emplace(claim.client_id).first;
+  Client& client = entry.second;
+  if (!client.presence) client.presence = std::make_unique<Presence>();
+  if (!may_attach(entry, request)) {
+    promise.deliver({});
+    return go_on(entry);
+  }
+  Presence& presence = *client.presence;
+  if (client.is_connected()) send(presence.owner, TakenOver{.is_lost = true});
+  presence.connection = claim.connection;
+  presence.owner = claim.owner;
+  presence.holder = claim.holder;
+  presence.token = request.token;
+  presence.charge = std::make_unique<usage::Charge>(claim.user, usage::Resource::connections);
+  const auto held = std::make_shared<Promise<ClientClaimed>>(std::move(promise));
+  const auto attached = [held] { held->deliver({.granted = true, .lasting = nullptr}); };
+  if (request.session == 0) {
+    attach_clean_session(entry, claim);
+    attached();
+  } else {
+    Lasting& session = *client.session;
+    presence.before = std::make_unique<Before>(Before{true, session.expiry_s, 0, 0, nullptr});
+    unschedule(entry);
+    if (std::exchange(session.is_away, false)) count_away(-1);
+    session.expiry_s = claim.expiry_s;
+    session.will = claim.will;
+    session.holder = holder_id(claim);
+    session.away_since_ms = session.away_since_us = 0;
+    session.retained.reset();  // The connection has its cursors.
+    store(entry, [](bool) {});
+    rebind(session, SubscriberActor(claim.owner), attached);
+  }
+  if (!client.waits()) return;
+  // A claim has come first, when the registry did not know whom it would take over.
+  const ClaimClient& next = presence.next->request;
+  const bool is_foreign = claim.user && (!next.user || next.user->key != claim.user->key);
+  if (is_foreign) presence.next->other_user = claim.user->key;
+  presence.next->takes_over = true;
+  if (!is_foreign || !next.respects_owner) return send(presence.owner, TakenOver{next.clean_start});
+  presence.next->granted.deliver({.lasting = nullptr, .is_foreign = true, .other_user = claim.user->key});
+}
+
+void Registry::attach_clean_session(Entry& entry, const ClaimClient& claim) {
+  Client& client = entry.second;
+  if (client.session && client.session->holder == holder_id(claim)) {
+    // What was read as a session that is over is this connection's will.
+    unschedule(entry);
+    const std::unique_ptr<Lasting> read = std::move(client.session);
+    read->kept.set(this, 0, [] {});
+    count_away(-1);
+    --services_.lasting_sessions->all;
+    --services_.metrics.mqtt_sessions;
+    client.presence->lone = std::make_unique<LoneWill>(LoneWill{read->number, claim.will, read->holder});
+    if (claim.will) return;
+  } else if (client.session) {
+    // It is left of an earlier connection, whose will was published or dropped before this one was granted.
+    client.session->will.reset();
+    end(entry);
+  }
+  drop_lone_will(*client.presence);
+  if (claim.will) store_lone_will(entry, claim, [](bool) {});
+}
+
+void Registry::settle(const SettleClient& request, Promise<ClientSettled> promise) {
+  for (const Delivery& delivery : request.unacknowledged) redispatch(0, delivery);
+  Entry* const entry = find(request.client_id);
+  Lasting* const session = entry ? entry->second.session.get() : nullptr;
+  if (session && session->is_away && session->holder == request.holder) {
+    const Departure* const departure = request.departure.get();
+    session->holder = 0;
+    if (!request.keeps_will && !(departure && departure->will_waits)) session->will.reset();
+    if (departure && departure->accepted) {
+      session->expiry_s = departure->ended ? 0 : departure->expiry_s;
+      take_ids(*session, departure->unreleased);
+    } else if (departure && session->is_made_by_holder) {
+      session->expiry_s = 0;  // Its client was never accepted, and must not be told that it had a session.
+    }
+    store(*entry, [](bool) {});
+    schedule(*entry);
+  }
+  Shard& shard = *shard_of_client(request.client_id);
+  // The deletion of a session that never exists gives the answer something to wait for.
+  if (shard.gathered.changes.empty()) put(shard, {{encode_session_key({'S', 0}), std::nullopt}}, [](bool) {});
+  shard.gathered.waiting.emplace_back(
+      [held = std::make_shared<Promise<ClientSettled>>(std::move(promise))](bool) { held->deliver({}); });
+}
+
+}  // namespace braid::mqtt

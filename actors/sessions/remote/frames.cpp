@@ -1,0 +1,116 @@
+// Braid, Apache-2.0.
+#include "actors/sessions/remote/frames.hpp"
+
+#include "actors/queues/delay_fields.hpp"
+#include "actors/routing/origin/owner_fields.hpp"
+
+namespace braid::calls {
+
+template <>
+inline constexpr std::optional<mqtt::QoS> last_value<mqtt::QoS> = mqtt::QoS::exactly_once;
+template <>
+inline constexpr std::optional<Settlement> last_value<Settlement> = Settlement::finish;
+template <>
+inline constexpr std::optional<QueueErrc> last_value<QueueErrc> = QueueErrc::single_active;
+
+BRAID_FIELDS(Publication, &S::topic, &S::payload, &S::properties, &S::expiry_interval_s, &S::published, &S::qos,
+             &S::retain, &S::publisher, &S::name);
+BRAID_FIELDS(Delivery, &S::publication, &S::qos, &S::retain, &S::subscription_identifiers, &S::share);
+BRAID_FIELDS(SubscribeOptions, &S::qos, &S::no_local, &S::retain_as_published, &S::subscription_identifier);
+BRAID_FIELDS(RetainedTaker, &S::session, &S::qos, &S::subscription_identifier);
+BRAID_FIELDS(MessageRun, &S::records, &S::batch_offset, &S::batch_timestamp, &S::first, &S::count, &S::redelivered);
+BRAID_FIELDS(mqtt::WillMessage, &S::topic, &S::payload, &S::properties, &S::qos, &S::retain, &S::delay_s,
+             &S::publisher);
+BRAID_FIELDS(mqtt::RetainedCursor, &S::filter, &S::position, &S::qos, &S::subscription_identifier, &S::as_of);
+BRAID_FIELDS(mqtt::UnreleasedIds::Publish, &S::name, &S::acknowledged, &S::uncertain);
+BRAID_FIELDS(mqtt::FencingToken, &S::epoch, &S::number);
+BRAID_FIELDS(mqtt::RemoteHolder, &S::id, &S::node, &S::first_epoch, &S::actor);
+
+template <>
+struct WireForm<Fifo<mqtt::RetainedCursor>> {
+  using Form = std::vector<mqtt::RetainedCursor>;
+  static Form pack(const Fifo<mqtt::RetainedCursor>& all) { return {all.begin(), all.end()}; }
+  static Fifo<mqtt::RetainedCursor> unpack(Form form) {
+    Fifo<mqtt::RetainedCursor> all;
+    for (mqtt::RetainedCursor& each : form) {
+      each.filter = each.filter.compact();
+      each.position = each.position.compact();
+      all.push_back(std::move(each));
+    }
+    return all;
+  }
+};
+
+template <>
+struct WireForm<mqtt::UnreleasedIds> {
+  using Form = std::map<PacketId, mqtt::UnreleasedIds::Publish>;
+  static Form pack(const mqtt::UnreleasedIds& ids) {
+    Form form;
+    ids.each([&](PacketId id, const mqtt::UnreleasedIds::Publish& publish) { form.emplace(id, publish); });
+    return form;
+  }
+  static mqtt::UnreleasedIds unpack(const Form& form) {
+    mqtt::UnreleasedIds ids;
+    for (const auto& [id, publish] : form) ids.insert(id, publish);
+    return ids;
+  }
+};
+
+// Requests. The agent fills in the client identifier, the session and its queue.
+BRAID_FIELDS(mqtt::RemoteClaim, &S::client_id, &S::clean_start, &S::expiry_s, &S::will, &S::user, &S::respects_owner,
+             &S::holder);
+BRAID_FIELDS(mqtt::ConsumerPosition, &S::window_bytes, &S::delivered_end, &S::held, &S::received, &S::credit);
+BRAID_FIELDS(mqtt::ResumeConnection, &S::claim, &S::token, &S::session, &S::last_request, &S::shared_filters,
+             &S::is_busy, &S::position);
+BRAID_FIELDS(mqtt::Departure, &S::accepted, &S::ended, &S::expiry_s, &S::will_waits, &S::retained, &S::unreleased);
+BRAID_FIELDS(mqtt::SettleClient, &S::client_id, &S::holder, &S::keeps_will, &S::departure, &S::unacknowledged);
+BRAID_FIELDS(mqtt::EndConnection, &S::settlement);
+BRAID_FIELDS(mqtt::ConnectionsResumed, &S::stand_ins, &S::shared_names);
+BRAID_FIELDS(mqtt::ChangeSubscriptions::Line, &S::filter, &S::options, &S::wants_retained, &S::if_new);
+BRAID_FIELDS(mqtt::ChangeSubscriptions, &S::removes, &S::lines, &S::is_unasked);
+BRAID_FIELDS(mqtt::RetainedSent, &S::filter);
+BRAID_FIELDS(mqtt::NoteIds, &S::begun, &S::released);
+BRAID_FIELDS(Subscribe, &S::filters);
+BRAID_FIELDS(Unsubscribe, &S::filters);
+BRAID_FIELDS(MemberBusy, &S::busy);
+BRAID_FIELDS(Redispatch, &S::share, &S::to_connected, &S::deliveries);
+BRAID_FIELDS(DeliveriesTaken, &S::error);
+BRAID_FIELDS(FindRetained, &S::filter, &S::position, &S::limit, &S::as_of, &S::taker);
+BRAID_FIELDS(QueueRetained, &S::deliveries, &S::as_of, &S::filter, &S::taker);
+BRAID_FIELDS(StartConsuming, &S::window_bytes);
+BRAID_FIELDS(StopConsuming, );
+BRAID_FIELDS(Settle::Range, &S::first, &S::count, &S::settlement);
+BRAID_FIELDS(Settle, &S::ranges);
+BRAID_FIELDS(GrantCredit, &S::messages, &S::bytes);
+BRAID_FIELDS(SyncSettlements, );
+BRAID_CALL_FIELDS(mqtt::SessionRequest, &S::connection, &S::number, &S::body);
+
+// Answers and events.
+BRAID_FIELDS(mqtt::RequestFailed, );
+BRAID_FIELDS(mqtt::LastingSession, &S::number, &S::may_have_messages, &S::shared_filters, &S::serving_since,
+             &S::unreleased, &S::retained);
+BRAID_FIELDS(mqtt::ClientClaimed, &S::granted, &S::failed, &S::resumed, &S::lasting, &S::is_foreign, &S::other_user,
+             &S::took_over, &S::excess, &S::token);
+BRAID_FIELDS(mqtt::ClientSettled, );
+BRAID_FIELDS(mqtt::SubscriptionsChanged::Line, &S::refused, &S::existed, &S::as_of, &S::options);
+BRAID_FIELDS(mqtt::SubscriptionsChanged, &S::stored, &S::lines);
+BRAID_FIELDS(mqtt::IdsNoted, &S::stored);
+BRAID_FIELDS(Subscribed, &S::existed, &S::refused);
+BRAID_FIELDS(Unsubscribed, &S::existed);
+BRAID_FIELDS(Redispatched, &S::taken);
+BRAID_FIELDS(RetainedFound, &S::position, &S::messages, &S::more);
+BRAID_FIELDS(StoredForSessions, &S::error, &S::refused);
+BRAID_FIELDS(RetainedQueued, &S::stored, &S::left_out);
+BRAID_FIELDS(ConsumeStarted, &S::error, &S::received);
+BRAID_FIELDS(ConsumeStopped, &S::error);
+BRAID_FIELDS(SettlementsSynced, &S::error);
+BRAID_FIELDS(Published::Refusal, &S::from);
+BRAID_FIELDS(Published, &S::error, &S::refused);
+BRAID_FIELDS(mqtt::TakenOver, &S::clean_start, &S::memory_is_short, &S::is_lost);
+BRAID_FIELDS(Deliver, &S::deliveries);
+BRAID_FIELDS(OfferDeliveries, &S::deliveries, &S::can_wait);
+BRAID_FIELDS(DeliverMessages, &S::runs, &S::messages, &S::bytes);
+BRAID_FIELDS(ConsumerCancelled, );
+BRAID_CALL_FIELDS(mqtt::SessionEvent, &S::connection, &S::number, &S::body);
+
+}  // namespace braid::calls

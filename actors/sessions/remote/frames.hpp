@@ -1,0 +1,84 @@
+// Braid, Apache-2.0.
+//
+// What travels between a stand-in and the data node. Most frames are the local messages without their actor handles.
+// The streams run between the stand-in's incarnation and the data node's leader epoch.
+#pragma once
+
+#include <variant>
+
+#include "actors/routing/offer.hpp"
+#include "actors/routing/origin/publish_frames.hpp"
+#include "actors/sessions/remote/stand_in.hpp"
+#include "actors/sessions/session_state.hpp"
+
+namespace braid::mqtt {
+
+/// A ClaimClient. A connection that has its identifier sends it again to change its expiry or its will.
+struct RemoteClaim {
+  std::string client_id = {};
+  bool clean_start = true;
+  std::uint32_t expiry_s = 0;
+  std::shared_ptr<const WillMessage> will = {};
+  calls::OwnerNames user = {};
+  bool respects_owner = false;
+  RemoteHolder holder = {};
+};
+
+/// How far a connection has come in its session's queue.
+struct ConsumerPosition {
+  std::uint64_t window_bytes = 0;
+  Offset delivered_end{0};  ///< The connection has had all messages before this one.
+  /// Of those it holds these, and has received these and not finished them. All others are done. Both ascend.
+  std::vector<Offset> held = {}, received = {};
+  std::uint32_t credit = 0;
+};
+
+/// A connection that an earlier data node has granted. Its unanswered requests follow.
+struct ResumeConnection {
+  RemoteClaim claim;
+  FencingToken token;
+  std::uint64_t session = 0;       ///< As in AttachClient.
+  std::uint64_t last_request = 0;  ///< Requests up to this one may have been carried out before.
+  std::vector<std::pair<Bytes, SubscribeOptions>> shared_filters = {};  ///< Of a clean session.
+  bool is_busy = false;
+  std::optional<ConsumerPosition> position = {};
+};
+
+/// The last frame of a connection. It is answered by ClientSettled if it has a number.
+struct EndConnection {
+  SettleClient settlement;
+};
+
+/// The stand-in has resumed or settled all connections that it had at the beginning of this stream.
+struct ConnectionsResumed {
+  std::uint32_t stand_ins = 1;
+  /// The newest QoS 2 messages that its clean sessions have got by shared subscriptions (PublishNames::by).
+  std::vector<std::uint64_t> shared_names = {};
+};
+
+struct SessionRequest {
+  using Body = std::variant<RemoteClaim, ResumeConnection, EndConnection, SettleClient, ConnectionsResumed,
+                            ChangeSubscriptions, RetainedSent, NoteIds, braid::Subscribe, braid::Unsubscribe,
+                            MemberBusy, Redispatch, DeliveriesTaken, FindRetained, QueueRetained, StartConsuming,
+                            StopConsuming, Settle, GrantCredit, SyncSettlements, DelayMessages>;
+  std::uint64_t connection = 0;  ///< The id of the session's actor.
+  std::uint64_t number = 0;      ///< Its answer has the same. It is 0 if there is none.
+  Body body = {};
+};
+
+/// The actor that a request was for has ended.
+struct RequestFailed {};
+
+struct SessionEvent {
+  using Body = std::variant<RequestFailed, ClientClaimed, ClientSettled, SubscriptionsChanged, IdsNoted, Subscribed,
+                            Unsubscribed, Redispatched, RetainedFound, RetainedQueued, ConsumeStarted, ConsumeStopped,
+                            SettlementsSynced, Published, TakenOver, Deliver, OfferDeliveries, DeliverMessages,
+                            ConsumerCancelled>;
+  std::uint64_t connection = 0;
+  std::uint64_t number = 0;  ///< Of the request that it answers. An offer has one of its own, for DeliveriesTaken.
+  Body body = {};
+};
+
+}  // namespace braid::mqtt
+
+BRAID_MESSAGE(braid::mqtt::SessionRequest)

@@ -1,0 +1,34 @@
+// Braid, Apache-2.0.
+#include "actors/sessions/remote/reattachment.hpp"
+
+#include "cluster/member_link.hpp"
+
+namespace braid::mqtt {
+
+void Reattachment::note_report(leases::Incarnation from, std::uint32_t stand_ins) {
+  const std::lock_guard lock(mutex_);
+  if (awaited_ && awaited_->empty()) return;
+  if (++reports_[from] >= stand_ins) complete_.insert(from);
+}
+
+Reattachment::Progress Reattachment::look(LogServices& services) {
+  const auto membership = services.cluster_interest.membership();
+  const auto status = services.lending.member()->status();
+  const std::int64_t now_ms = services.loop.now_ms();
+  const std::lock_guard lock(mutex_);
+  if (!began_at_ms_) began_at_ms_ = now_ms;
+  // An incarnation that joins later cannot have been granted anything by the former data node.
+  if (!awaited_ && membership) awaited_ = membership->all.unfenced();
+  if (!awaited_ || !membership) return Progress::none;
+  std::erase_if(*awaited_, [&](leases::Incarnation each) {
+    return each.node == former_ || complete_.contains(each) || membership->all.is_over(each);
+  });
+  if (awaited_->empty()) return Progress::all;
+  const auto is_reachable = [&](leases::Incarnation each) {
+    return each.node.value == services.settings.node_id || status->replica.peers.contains(each.node);
+  };
+  const bool waits = now_ms - *began_at_ms_ < kAwaitReachableMs && std::ranges::any_of(*awaited_, is_reachable);
+  return waits ? Progress::none : Progress::reachable;
+}
+
+}  // namespace braid::mqtt

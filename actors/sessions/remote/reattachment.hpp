@@ -1,0 +1,44 @@
+// Braid, Apache-2.0.
+//
+// Which nodes a new data node still waits for. Each of them attaches its connections again, and then says so. All
+// loops of the data node share one of these.
+#pragma once
+
+#include <map>
+#include <mutex>
+#include <optional>
+#include <set>
+
+#include "actors/log/services.hpp"
+#include "cluster/leases/incarnations.hpp"
+
+namespace braid::mqtt {
+
+class Reattachment {
+ public:
+  enum class Progress : std::uint8_t {
+    none,
+    reachable,  ///< Messages may be delivered: the nodes that are missing are unreachable, or late.
+    all,        ///< Each node has reported, or is fenced.
+  };
+
+  /// `former` was the data node before. Its connections ended with that, so nobody waits for it.
+  explicit Reattachment(NodeId former) : former_(former) {}
+
+  /// One of the node's `stand_ins` has attached all its connections.
+  void note_report(leases::Incarnation from, std::uint32_t stand_ins);
+  /// The first call begins the wait.
+  Progress look(LogServices& services);
+
+ private:
+  static constexpr std::int64_t kAwaitReachableMs = 2000;
+
+  const NodeId former_;
+  std::mutex mutex_;
+  std::optional<std::vector<leases::Incarnation>> awaited_;
+  std::map<leases::Incarnation, std::uint32_t> reports_;
+  std::set<leases::Incarnation> complete_;
+  std::optional<std::int64_t> began_at_ms_;
+};
+
+}  // namespace braid::mqtt

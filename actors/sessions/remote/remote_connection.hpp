@@ -1,0 +1,61 @@
+// Braid, Apache-2.0.
+//
+// What a stand-in keeps of one connection: all that the next data node has to be told of it.
+#pragma once
+
+#include <functional>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+
+#include "actors/sessions/remote/consumer_progress.hpp"
+#include "actors/sessions/remote/frames.hpp"
+
+namespace braid::mqtt {
+
+struct RemoteConnection {
+  struct OpenRequest {
+    cluster::CallBody frame;
+    /// Returns false if the answer is of the wrong type.
+    std::function<bool(SessionEvent::Body&)> answer;
+  };
+  struct SharedFilter {
+    SubscribeOptions options;
+    bool is_granted = false;
+  };
+
+  TakeoverTarget session = {};  ///< It is null when the connection has ended, and only `settlement` is left to do.
+  RemoteClaim claim = {};
+  std::optional<FencingToken> token = {};  ///< It is unset until the claim is granted.
+  std::uint64_t lasting = 0;               ///< The number of its session, if that outlives it.
+  /// The stand-in's stream in which the data node has heard of it last, or 0. Until then nothing else is sent.
+  std::uint64_t known_in_stream = 0;
+  bool has_had_will = false, publishes_will = false;
+  bool is_busy = false;
+  bool takes_deliveries = true;
+  std::map<std::uint64_t, OpenRequest> requests = {};
+  std::map<std::string, SharedFilter, std::less<>> shared_filters = {};  ///< Of a clean session.
+  std::unique_ptr<ConsumerRecord> consumer = {};
+  std::unique_ptr<SettleClient> settlement = {};
+
+  ResumeConnection resumption() const {
+    ResumeConnection resume{claim, *token, lasting, requests.empty() ? 0 : requests.rbegin()->first, {}, is_busy};
+    for (const auto& [filter, its] : shared_filters)
+      if (its.is_granted) resume.shared_filters.emplace_back(Bytes::copy(filter), its.options);
+    if (consumer) resume.position = consumer->position();
+    return resume;
+  }
+
+  /// The end of a connection whose claim has had no answer, and which an earlier data node may have stored.
+  SettleClient withdrawal() const {
+    const auto departure = std::make_shared<Departure>();
+    departure->accepted = false;
+    return {claim.client_id, claim.holder.id, false, departure};
+  }
+
+  /// Whether the log may have something of it that its end has to change.
+  bool may_be_stored() const { return !token || lasting != 0 || has_had_will; }
+};
+
+}  // namespace braid::mqtt
