@@ -44,7 +44,7 @@ void LogServices::open_shards(std::vector<Journal*> own_journals, std::vector<Sh
 }
 
 bool LogServices::is_replicated() const {
-  return lane && lane->is_replicated();
+  return lane ? lane->is_replicated() : has_replicating_neighbour;
 }
 
 bool LogServices::has_partitions_of(ShardId shard) const {
@@ -58,15 +58,16 @@ std::uint32_t LogServices::tenure_of(ShardId shard) const {
 }
 
 bool LogServices::serves(ShardId shard) const {
-  return !is_replicated() || lane->replica_of(shard).takes_changes();
+  return !lane || !lane->is_replicated() || lane->replica_of(shard).takes_changes();
 }
 
 bool LogServices::serves_at_home() const {
+  if (!lane) return has_residents && !is_deposed;
   return has_residents && (!is_replicated() || (lane->serves() && !lane->options().has_node_ended()));
 }
 
 Errc LogServices::append_shared(Journal& journal, const SharedAppendRequest& request, AppendDone done) const {
-  if (is_replicated()) return lane->append_shared(request, std::move(done));
+  if (lane && lane->is_replicated()) return lane->append_shared(request, std::move(done));
   return journal.append_shared(request, std::move(done));
 }
 

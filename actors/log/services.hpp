@@ -78,7 +78,8 @@ struct LogServices : LoopServices {
   std::vector<std::unique_ptr<ShardLog>> shard_logs;  ///< by shard; null where another loop has it
   /// So many, from the first, have queues, sessions and the broker's own topics, and are never lent.
   std::uint32_t state_shards = 0;
-  cluster::Lane* lane = nullptr;  ///< their replicas; null where there are none
+  cluster::Lane* lane = nullptr;           ///< their replicas; null where there are none
+  bool has_replicating_neighbour = false;  ///< For a loop without a lane: the lane of another loop is replicated.
   /// What is in object stores, of this loop's partitions and of the node. Null without stores or without residents.
   std::shared_ptr<ColdLogs> cold;
   std::shared_ptr<tier::Archive> archive;
@@ -106,6 +107,8 @@ struct LogServices : LoopServices {
   std::function<void(NodeId, const cluster::ShardMessage&)> hear_remote = [](NodeId, const cluster::ShardMessage&) {};
   std::array<calls::Handler, calls::kKinds> call_handlers;  ///< By kind. See calls::serve.
 
+  /// Calls back with true when this loop has all that the catalog had committed at the time of the call.
+  std::function<void(std::function<void(bool)>)> read_catalog;
   CatalogActor catalog;
   std::vector<PartitionHost> hosts;  ///< these two by loop
   std::vector<BatchRouter> batch_routers;

@@ -129,6 +129,9 @@ Outcome<std::string> Node::open(NodeCertificates certificates) {
     services_.back()->lending.open(start_.link);
     services_.back()->cluster_interest.open(routing_);
     services_.back()->read_barrier.emplace(*loop, *start_.link);
+    services_.back()->read_catalog = [&own = *services_.back()](std::function<void(bool)> done) {
+      own.read_barrier->wait([done](const cluster::MemberAnswer& read) { done(read.error == Errc::none); });
+    };
     services_.back()->quota_buckets = quota_buckets;
     services_.back()->telemetry = telemetry;
     services_.back()->backups = backups;

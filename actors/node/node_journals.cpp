@@ -167,10 +167,13 @@ void Node::open_lanes() {
     std::vector<cluster::Lane::Shard> shards;
     for (const auto& log : services->shard_logs)
       if (log) shards.push_back({*log, !with_lost_entries_.contains(&log->journal())});
+    services->has_replicating_neighbour = !has_data();
     if (shards.empty()) continue;
     cluster::LaneOptions options;
     options.send = [this](NodeId to, cluster::Parcel parcel) { start_.link->send(to, std::move(parcel)); };
-    options.report = [this, &own = *services, waits = false](cluster::LaneStatus status) mutable {
+    options.report = [this, &own = *services, waits = false, has_grown = false](cluster::LaneStatus status) mutable {
+      if (own.is_replicated() && !std::exchange(has_grown, true))
+        for (const auto& each : services_) each->loop.post([&its = *each] { its.has_replicating_neighbour = true; });
       if (std::exchange(waits, status.needs_low_disk) != status.needs_low_disk) own.disk_space->count_low(waits);
       if (!status.ending.empty() && !has_lost_term_.exchange(true)) {
         review_read_leases();
@@ -208,9 +211,7 @@ void Node::open_lanes() {
       return can_repair ? in_force.copy_bytes_per_second / 16 / loops_.size() : 0;
     };
     options.has_node_ended = [this] { return has_lost_term_.load(); };
-    options.confirm = [&own = *services](std::function<void(bool)> done) {
-      own.read_barrier->wait([done](const cluster::MemberAnswer& read) { done(read.error == Errc::none); });
-    };
+    options.confirm = services->read_catalog;
     options.is_in_reach = [this](NodeId node) { return start_.link->status()->replica.peers.contains(node); };
     options.follows_catalog = [this] { return start_.link->status()->replica.leader.has_value(); };
     options.tenure_changed = [&own = *services](ShardId shard) { own.tenure_changed(shard); };

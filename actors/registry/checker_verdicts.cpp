@@ -3,7 +3,6 @@
 // What becomes of a message for a topic that asks for schemas: in the hook, where its publisher still waits, and in a
 // batch that comes by another way.
 #include "actors/registry/checker.hpp"
-#include "cluster/shards/lane.hpp"
 #include "runtime/log.hpp"
 
 namespace braid {
@@ -117,7 +116,7 @@ ext::Verdict SchemaChecker::judge_after_catching_up(std::vector<TopicRef> topics
     if (verdict != ext::Verdict::later) postponed->answer(verdict);
   };
   // The catalog comes first, because the registry's topic may be new.
-  services_.lane->options().confirm(guard([this, judge_again](bool is_current) {
+  services_.read_catalog(guard([this, judge_again](bool is_current) {
     if (!is_current) return judge_again(false);
     ask(
         this, registry_, AskRegistry{},
@@ -164,8 +163,8 @@ ext::Verdict SchemaChecker::refuse(const std::string& reason, ext::Message& mess
 
 /// A lane has heard of a successor before the catalog's answer comes.
 void SchemaChecker::confirm_lead(ext::Done then) {
-  services_.lane->options().confirm([lane = services_.lane, then = std::move(then)](bool is_current) {
-    if (is_current && lane->serves()) return then({});
+  services_.read_catalog([&services = services_, then = std::move(then)](bool is_current) {
+    if (is_current && services.serves_at_home()) return then({});
     then({ext::Status::Code::unavailable, "this node may not have the newest schemas"});
   });
 }

@@ -82,7 +82,10 @@ void Checker::see(const Event& event) {
   using enum Event::Kind;
   if (event.kind == leads) {
     sent_before_calm_ = SIZE_MAX;
-    for (auto& [_, message] : messages_) message.may_be_routed_again |= !message.is_acknowledged;
+    // The run looks for a new data node only now and then, so that may have acknowledged some already.
+    constexpr std::int64_t kNoticedWithinMs = 100;
+    for (auto& [_, message] : messages_)
+      message.may_be_routed_again |= !message.is_acknowledged || event.ms - message.acknowledged_ms <= kNoticedWithinMs;
   }
   const ClientPlan* client = clients_.contains(event.client) ? clients_.at(event.client) : nullptr;
   if (scenario_.checks_undisturbed)
@@ -135,6 +138,7 @@ void Checker::see_sent(const Event& event, const ClientPlan& writer) {
 void Checker::see_acknowledged(const Event& event) {
   Message& message = messages_.at(event.value);
   message.is_acknowledged = true;
+  message.acknowledged_ms = event.ms;
   if (event.offset >= 0) {
     see_place(event.value, {event.to, event.partition, event.offset});
     // Of one writer only: a data node that is cut off still gives out offsets in memory, to others.

@@ -48,6 +48,7 @@ class Checker {
     bool is_tombstone = false;
     bool was_sent_again = false, is_acknowledged = false, is_aborted = false;
     bool may_be_routed_again = false;  ///< It was open when the data node changed, so its leader sends it to the next.
+    std::int64_t acknowledged_ms = 0;
     std::optional<Place> place{};
   };
   struct Generation {

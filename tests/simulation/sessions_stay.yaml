@@ -6,7 +6,7 @@ shards: [4, 16]
 duration: 34s
 delay: [1ms, 2ms, 20ms]
 disk_delay: [1ms, 3ms, 30ms]
-portion: [0, 0, 2]
+portion: [0, 0, 16]
 check: undisturbed
 vary:
   node.loops: [1, 2]

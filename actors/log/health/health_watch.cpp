@@ -65,7 +65,7 @@ class HealthWatch : public Pinned<HealthWatchActor::base> {
       const Journal::Statistics statistics = journal->statistics();
       failed_writes += statistics.failed_writes + statistics.failed_syncs;
       for (const DamagedRange& range : journal->damaged_ranges()) {
-        if (services_.is_replicated() && !services_.lane->patcher.is_beyond_patching(range)) continue;
+        if (services_.lane && services_.is_replicated() && !services_.lane->patcher.is_beyond_patching(range)) continue;
         if (const auto shard = services_.find_shard(range.partition)) report_damage(services_, *shard, range);
       }
     }
