@@ -26,6 +26,8 @@ std::uint64_t Barrier::passed(const Incarnations& incarnations) const {
 
 void Barrier::pass(std::uint64_t version) {
   while (!waiting_.empty() && waiting_.begin()->first <= version) waiting_.extract(waiting_.begin()).mapped()();
+  // Its owner may not tick again before the next change, and would complain about these nodes until then.
+  if (waiting_.empty()) awaited_since_ms_.clear();
 }
 
 void Barrier::tick(const Incarnations& incarnations, std::int64_t now_ms) {

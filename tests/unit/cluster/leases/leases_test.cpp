@@ -242,6 +242,16 @@ TEST_CASE("one confirmation from each unfenced node passes any number of changes
   CHECK(confirm({NodeId{3}, 2}, 100'000) == 100'000);
 }
 
+TEST_CASE("a barrier that the leader has passed complains about nobody") {
+  const CatalogView view = three_joined_voters();
+  Barrier barrier;
+  barrier.wait(5, [] {});
+  barrier.tick(view.incarnations, 0);
+  CHECK(barrier.complaints(kFirstVoter, {}, kSlowForMs).size() == 2);
+  barrier.pass(5);
+  CHECK(barrier.complaints(kFirstVoter, {}, kSlowForMs).empty());
+}
+
 void harm_leases_at_random(LeaseWorld& world, std::mt19937_64& random) {
   const auto any = [&] { return static_cast<int>(random() % 5) + 1; };
   const int id = any();
