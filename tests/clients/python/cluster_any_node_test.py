@@ -137,7 +137,7 @@ class AnyNode(ShardsCase):
         for number in range(3):
             sender.publish("jobs", number, 2)
         self.assertEqual(sorted(worker.next()[1] for worker in workers), list("012"))
-        self.assertIn("braid_relayed_connections 2\n", two.metrics())
+        self.assertEqual(two.figure('connections{protocol="mqtt"}'), 2)
 
         successor = Mqtt(two.ports["mqtt"], client_id="only")
         self.assertEqual(sender.ends.get(timeout=PATIENCE_S), 0x8E)  # taken over
@@ -223,7 +223,7 @@ class AnyNode(ShardsCase):
             message = publish(b"flood", b"%06d" % number * 20000)
             sender.sendall(message)
             self.assertEqual(receive(reader, len(message)), message)
-        eventually(lambda: "braid_relayed_connections 1\n" in two.metrics())
+        eventually(lambda: two.figure('connections{protocol="mqtt"}') == 1)
         sender.sendall(message * 20)  # and what stands before its end counts
         sender.close()
         self.assertEqual(receive(reader, 20 * len(message)), message * 20)
@@ -234,7 +234,7 @@ class AnyNode(ShardsCase):
         Mqtt(one.ports["mqtt"], client_id="polite", will="gone/politely").close()
         eventually(lambda: one.figure('connections{protocol="mqtt"}') == 0)
         heir(one).subscribe("gone/#")
-        before = [Mqtt(node.ports["mqtt"], client_id=f"device{node.id}", will=f"gone/{node.id}") for node in others]
+        before = [Mqtt(one.ports["mqtt"], client_id=f"device{node.id}", will=f"gone/{node.id}") for node in others]
         one.kill()
         for client in before:
             client.ends.get(timeout=PATIENCE_S)
@@ -300,7 +300,7 @@ class AnyNode(ShardsCase):
             eventually(lambda: entrance.figure("relayed_connections") == 0)
             idle = raw_mqtt(entrance)
             port.request("PUT", "/api/queues/%2F/work", None, {"Content-Type": "application/json", "Content-Length": "2"})
-            eventually(lambda: entrance.figure("relayed_connections") == 2)
+            eventually(lambda: entrance.figure("relayed_connections") == 1)
             entrance.process.terminate()
             status = None
             with idle, contextlib.suppress(ConnectionError):

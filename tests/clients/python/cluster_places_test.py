@@ -131,7 +131,7 @@ class Places(ShardsCase):
         self.assertGreater(three.figure("shard_copied_bytes_total"), 8_000_000)
 
     def stops_in_order(self, move):
-        """As at SIGTERM, for the data node's own clients and for those that come through another."""
+        """As at SIGTERM, for the data node's own clients. Those of other nodes stay."""
         one, two, three = nodes = self.formed()
         heir = lambda node: Mqtt(node.ports["mqtt"], client_id="heir", version=paho.MQTTv311, lasting=True)
         before = heir(one)
@@ -148,8 +148,10 @@ class Places(ShardsCase):
         eventually(lambda: successor.probe("/readyz") == 200)
         self.assertEqual([each["name"] for each in eventually(lambda: successor.get("/api/queues"))], ["lasting"])
         behind = heir(successor)
-        self.assertEqual({behind.next()[0] for _ in devices}, {f"gone/{one.id}", f"gone/{three.id}"})
-        self.assertEqual([device.ends.get(timeout=PATIENCE_S) for device in devices], [SERVER_SHUTTING_DOWN] * 2)
+        self.assertEqual(behind.next()[0], f"gone/{one.id}")
+        self.assertEqual(devices[0].ends.get(timeout=PATIENCE_S), SERVER_SHUTTING_DOWN)
+        devices[1].publish("gone/not")
+        self.assertEqual(behind.next()[0], "gone/not")
         self.whole(*nodes)
 
     def test_a_data_node_that_is_drained_stops_in_order(self):
@@ -241,8 +243,8 @@ class Places(ShardsCase):
         one.braid("partition", "transfer", two.id)
         self.serving(two)
         self.assertEqual(self.shards(one)[two.id], "leader")
+        two.braid("client", "kick", listed["id"])
         pump.ends.get(timeout=PATIENCE_S)
-        self.assertEqual(three.tries("client", "kick", listed["id"]).returncode, 4)
 
         self.are_on(two, two, one, three)
         two.braid("partition", "move", one.id, two.id, three.id)

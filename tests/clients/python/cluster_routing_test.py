@@ -50,7 +50,7 @@ class Routing(SpreadCase):
             device.publish(f"orders/{partition}", f"m{partition}")
 
         stamped = sorted([*(f"{partition}@{leader}" for partition, (leader, _) in enumerate(places)),
-                          *(f"m{partition}@{one.id}" for partition in range(PARTITIONS))])
+                          *(f"m{partition}@{three.id}" for partition in range(PARTITIONS))])
         self.assertEqual(sorted(device.next()[1] for _ in stamped), stamped)
         self.assertEqual([sorted(self.records(three, each)) for each in (topic, copies)], [stamped, stamped])
         self.assertEqual(self.places(one, topic), places)

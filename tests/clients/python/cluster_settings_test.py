@@ -142,7 +142,7 @@ class SharedUsers(ClusterCase):
         self.assertEqual(ada.subscribe("news"), 0x87)
         three.braid("user", "delete", "ada")
         ada.ends.get(timeout=PATIENCE_S)
-        three.says("deleted user:ada")
+        eventually(lambda: "deleted user:ada" in json.dumps(one.get("/api/v1/topics/__audit/messages?limit=1000")))
 
     def test_a_node_that_was_away_does_not_act_on_terms_that_have_changed(self):
         one, two, _ = self.formed()

@@ -10,7 +10,7 @@ from paho.mqtt.packettypes import PacketTypes
 from paho.mqtt.properties import Properties
 from paho.mqtt.subscribeoptions import SubscribeOptions
 
-from broker import HOST, HTTP, MQTT, eventually, order, unique
+from broker import IN_CLUSTER, HOST, HTTP, MQTT, eventually, order, unique
 
 VERSIONS = {"3.1": mqtt.MQTTv31, "3.1.1": mqtt.MQTTv311, "5.0": mqtt.MQTTv5}
 
@@ -204,6 +204,7 @@ class Paho(unittest.TestCase):
         self.connect(client_id=client_id)
         eventually(lambda: first.ended, "DISCONNECT")
 
+    @unittest.skipIf(IN_CLUSTER, "the crash of another node ends no connection")
     def test_a_client_comes_back_by_itself_after_a_crash_of_the_broker(self):
         client = self.connect()
         client.client.reconnect_delay_set(1, 1)

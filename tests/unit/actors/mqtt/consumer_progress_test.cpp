@@ -9,7 +9,7 @@ namespace {
 
 DeliverMessages delivery(std::int64_t first, std::uint32_t count, std::uint32_t unused = 0) {
   DeliverMessages delivered;
-  if (count != 0) delivered.runs.push_back({.first = Offset(first), .count = count});
+  if (count != 0) delivered.runs.push_back({{}, Offset(0), Timestamp(0), Offset(first), count});
   delivered.messages = count;
   delivered.unused = unused;
   return delivered;
@@ -32,7 +32,7 @@ Settlements by_offset(const std::vector<Settle::Range>& ranges) {
 /// The connection has had the messages 0 to 4. It has acknowledged 0, finished 1, received 2, and holds 3 and 4.
 ConsumerPosition example_position() {
   ConsumerRecord record(4096, {});
-  record.note(GrantCredit{.messages = 8});
+  record.note(GrantCredit{.queue = {}, .messages = 8});
   record.note(delivery(0, 5));
   record.note(settle(0, 1, Settlement::acknowledge));
   record.note(settle(1, 2, Settlement::receive));
