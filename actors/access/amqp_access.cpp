@@ -63,7 +63,9 @@ Refusal check_key_count(const BasicProperties& properties, std::size_t most) {
 // -- needs ------------------------------------------------------------------------------------------------------------
 
 Access::Access(Caller caller, Services& services)
-    : ConnectionAccess(std::move(caller), services), services_(services) {}
+    : ConnectionAccess(std::move(caller), services),
+      services_(services),
+      definitions_(services.has_residents ? services.amqp_definitions : DefinitionsActor(services.queue_stand_in)) {}
 
 bool Access::need(Verb verb, const Resource& resource, const security::Decision& decision) {
   if (note(verb, resource, decision)) return true;
@@ -217,7 +219,7 @@ bool Access::is_stream(std::string_view queue) const {
 
 Granted<DefinitionsActor> Access::definitions_if(bool allowed) const {
   if (!allowed) return Unexpected{refusal_};
-  return &services_.amqp_definitions;
+  return &definitions_;
 }
 
 bool Access::may_stay() const {
@@ -346,6 +348,19 @@ Granted<DefinitionsActor> Access::define(const EmptyQueue& request) {
 
 // -- messages ---------------------------------------------------------------------------------------------------------
 
+/// The stand-in sends the batch once to each node, whatever the loops of its queues.
+void PublishWays::prepare_remote(SealedBatch& sealed) const {
+  services_.mark_batch(sealed.batch);
+  if (sealed.targets.size() < 2) return;
+  SealedBatch::Target elsewhere{services_.other_nodes_host(), {}};
+  std::erase_if(sealed.targets, [&](const SealedBatch::Target& target) {
+    if (target.loop == services_.local_host()) return false;
+    elsewhere.queues.insert(elsewhere.queues.end(), target.queues.begin(), target.queues.end());
+    return true;
+  });
+  sealed.targets.push_back(std::move(elsewhere));
+}
+
 bool Access::check_exchange(std::string_view exchange, std::string_view key, const BasicProperties& properties) {
   const std::pair versions{rights_version(), vhost_->version()};
   const bool same_exchange = last_.versions == versions && last_.exchange == exchange;
@@ -400,10 +415,10 @@ bool Access::check_routed(const Publication& publication, const Routed& routed) 
   });
 }
 
-Granted<std::vector<QueueHost>> Access::consume(std::string_view queue) {
+Granted<QueueHosts> Access::consume(std::string_view queue) {
   if (!is_unlimited() && (!need(Verb::read, Kind::queue, queue) || (is_stream(queue) && !allow_stream(queue))))
     return Unexpected{refusal_};
-  return &services_.queues;
+  return &ways_.hosts_;
 }
 
 TopicRef Access::find_stream(std::string_view queue) const {

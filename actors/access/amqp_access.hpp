@@ -7,17 +7,38 @@
 #include "actors/access/access.hpp"
 #include "actors/vhosts/services.hpp"
 #include "actors/vhosts/stream_reader.hpp"
+#include "actors/vhosts/traffic/publish_batches.hpp"
 
 namespace braid::amqp {
 
 template <class Worker>
 using Granted = Result<const Worker*, TopologyError>;
 
+/// The hosts of queues by their numbers, as one connection reaches them.
+class QueueHosts {
+ public:
+  explicit QueueHosts(VhostServices& services) : services_(services), is_remote_(!services.has_residents) {}
+  /// The connection has not begun on the data node. It uses the stand-in even if its node becomes that.
+  bool is_remote() const { return is_remote_; }
+  QueueAccess operator[](std::size_t number) const {
+    return is_remote_ && number != services_.local_host() ? QueueAccess(services_.queue_stand_in)
+                                                          : services_.queue_host(number);
+  }
+
+ private:
+  VhostServices& services_;
+  bool is_remote_;
+};
+
 /// Where published messages go.
 class PublishWays {
  public:
-  Interface<Answers<PublishToQueues, Published>> queue_host(std::size_t loop) const { return services_.queues[loop]; }
-  const DelayActor& delays() const { return services_.delays; }
+  /// Call it before a batch is sent to its targets.
+  void prepare(SealedBatch& sealed) const {
+    if (hosts_.is_remote()) prepare_remote(sealed);
+  }
+  Interface<Answers<PublishToQueues, Published>> queue_host(std::size_t number) const { return hosts_[number]; }
+  DelayActor delays() const { return hosts_.is_remote() ? DelayActor(services_.queue_stand_in) : services_.delays; }
   /// Whether a mandatory message reaches anybody.
   bool is_kept(std::string_view name) const { return services_.routes.topic_for(name, services_.directory) != nullptr; }
   bool is_wanted_elsewhere(std::string_view name) const { return services_.is_wanted_elsewhere(name); }
@@ -28,8 +49,11 @@ class PublishWays {
 
  private:
   friend class Access;
-  explicit PublishWays(VhostServices& services) : services_(services) {}
+  explicit PublishWays(VhostServices& services) : services_(services), hosts_(services) {}
+  void prepare_remote(SealedBatch& sealed) const;
+
   VhostServices& services_;
+  QueueHosts hosts_;
 };
 
 class Access final : public ConnectionAccess {
@@ -73,15 +97,30 @@ class Access final : public ConnectionAccess {
   }
   const TopologyError& refusal() const { return refusal_; }
 
-  /// The hosts of queues, by loop.
-  Granted<std::vector<QueueHost>> consume(std::string_view queue);
+  Granted<QueueHosts> consume(std::string_view queue);
   /// The topic that a queue of this name stands for; null when there is none that the client may know of.
   TopicRef find_stream(std::string_view queue) const;
   /// For a consumer of a stream, now and whenever rights have changed.
   bool allow_stream(std::string_view queue) { return need_topic(Verb::read, queue); }
   StreamReader read_stream(std::string_view queue, StreamConsumer consumer);
 
-  DeliveryUpkeep queue_host(std::size_t loop) const { return services_.queues[loop]; }
+  DeliveryUpkeep queue_host(std::size_t number) const { return ways_.hosts_[number]; }
+  /// For direct replies to other nodes.
+  Interface<Answers<PassReplies, RepliesPassed>> other_nodes() const { return services_.queue_stand_in; }
+
+  NodeId node() const { return NodeId{services_.settings.node_id}; }
+  bool is_other_node(NodeId other) const { return other != node() && services_.is_replicated(); }
+  ConnectionNumber connection(std::uint64_t actor_id) const { return connection_number({node(), actor_id}); }
+  /// Then this node's definitions may be out of date, and nothing is to be routed.
+  bool lacks_lease() const { return !services_.has_residents && !services_.cluster_interest.leased_snapshot(); }
+  bool is_cut_off() const { return services_.cluster_interest.is_cut_off(); }
+  /// These two of this node, or of the data node.
+  bool is_memory_short() const {
+    return services_.budget.exceeded() || (!services_.has_residents && services_.follower->is_memory_short);
+  }
+  bool is_disk_short() const {
+    return services_.disk_space->low() || (!services_.has_residents && services_.follower->is_disk_short);
+  }
 
  private:
   Granted<DefinitionsActor> definitions_if(bool allowed) const;
@@ -114,6 +153,7 @@ class Access final : public ConnectionAccess {
   std::string vhost_name_;
   std::shared_ptr<VhostView> vhost_;
   PublishWays ways_{services_};
+  DefinitionsActor definitions_;
   TopologyError refusal_;
   usage::Charge channels_;
   /// The last publish that was allowed; most are like the one before.

@@ -16,8 +16,8 @@
 #include <vector>
 
 #include "actors/amqp/completion_window.hpp"
-#include "actors/amqp/direct_reply.hpp"
 #include "actors/hooks/fate.hpp"
+#include "actors/vhosts/direct_reply.hpp"
 #include "actors/vhosts/stream_reader.hpp"
 #include "actors/vhosts/topology/pattern_walk.hpp"
 #include "actors/vhosts/traffic/publish_batches.hpp"

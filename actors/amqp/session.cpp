@@ -81,6 +81,7 @@ void Session::received(ReceiveBuffer& buffer) {
 
 void Session::take_frames(ReceiveBuffer& buffer) {
   const Bytes read = buffer.shared();
+  if (is_open() && awaits_lease()) return;
   for (;;) {
     if (deaf_ && phase_ == Phase::closing && read.view().ends_with(kCloseOk)) return end();
     if (deaf_ || leave_due_ || phase_ == Phase::leaving || phase_ == Phase::ended) return buffer.clear();
@@ -207,7 +208,8 @@ void Session::put_back_pressure() {
       blocked_ ? std::min(kBlockedBacklogBytes, limits.max_inflight_bytes) : limits.max_inflight_bytes;
   const bool full = in_flight_bytes_ > limits.max_inflight_bytes || budget_.is_past_window() ||
                     backlog_bytes_ > backlog_limit || access_.is_over_any_quota() ||
-                    stream().unsent_bytes() > limits.max_send_buffer_bytes || draining_ || is_between_portions();
+                    stream().unsent_bytes() > limits.max_send_buffer_bytes || draining_ || is_between_portions() ||
+                    lease_timer_.running();
   if (full == paused_) return;
   // With hysteresis, so that a socket is not stopped and started for every batch.
   if (!full && (in_flight_bytes_ > limits.max_inflight_bytes / 2 || backlog_bytes_ > backlog_limit / 2)) return;

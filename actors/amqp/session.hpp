@@ -39,10 +39,10 @@
 
 #include "actors/access/amqp_access.hpp"
 #include "actors/amqp/channel.hpp"
-#include "actors/amqp/direct_reply.hpp"
 #include "actors/core/connected_client.hpp"
 #include "actors/core/idle_connection.hpp"
 #include "actors/vhosts/definitions/interface.hpp"
+#include "actors/vhosts/direct_reply.hpp"
 #include "actors/vhosts/traffic/settlements.hpp"
 #include "codecs/amqp/codec.hpp"
 #include "codecs/amqp/decoder.hpp"
@@ -181,6 +181,8 @@ class Session : public ConnectionActor<SessionActor::base>, public ConnectedClie
   std::string_view shortage() const;
   void watch_shortage();
   void unblock();
+  /// Returns true while the node has no lease. The client is then not read.
+  bool awaits_lease();
 
   // session_channel.cpp
   Channel* find(ChannelNumber number);
@@ -403,8 +405,11 @@ class Session : public ConnectionActor<SessionActor::base>, public ConnectedClie
   void consume_replies(Channel& channel, const BasicConsume& method);
   void stop_replies(Channel& channel);
   std::string reply_address(const Channel& channel) const;
-  /// The publish goes to a session, not through a queue. False: it does not look like that.
-  bool publish_reply(Channel& channel, const ContentHeader& header);
+  /// The publish goes to a session, not through a queue.
+  static bool is_reply(const Channel& channel) { return parse_reply_address(channel.publish.routing_key).has_value(); }
+  /// Returns false if the asker's node has to be asked first. The message is then published again, with the answer.
+  bool publish_reply(Channel& channel, const ContentHeader& header, Reach asked);
+  void pass_replies(DirectReplies replies);
   void add_reply(DirectReply reply);
   void send_replies();
   void take_replies(const DirectReplies& message);
@@ -472,7 +477,7 @@ class Session : public ConnectionActor<SessionActor::base>, public ConnectedClie
   std::size_t abandoned_readers_ = 0;         ///< of streams: stopped, and not ended yet
   std::vector<Waiting> waiting_for_readers_;  ///< until these are fewer
   std::vector<ChannelNumber> confirms_due_;
-  std::vector<std::pair<std::uint64_t, DirectReplies>> replies_;  ///< by session, of this turn
+  std::vector<DirectReplies> replies_;  ///< by session, of this turn
   std::string scratch_, more_scratch_;
   MessageRecordReader record_reader_;
 
@@ -487,7 +492,8 @@ class Session : public ConnectionActor<SessionActor::base>, public ConnectedClie
   std::optional<FrameWriter> out_;
   bool paused_ = false;
   bool has_published_ = false, has_consumed_ = false, blocked_ = false;
-  Timer timer_, shortage_timer_;
+  bool is_told_of_no_quorum_ = false;
+  Timer timer_, shortage_timer_, lease_timer_;
   std::int64_t last_received_ms_ = 0, last_sent_ms_ = 0;
   bool counted_ = false;  ///< among the open connections
 };

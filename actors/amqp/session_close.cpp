@@ -201,7 +201,7 @@ void Session::go_on_leaving() {
 
 bool Session::is_own_queue(const std::string& name) const {
   const QueuePlace* place = vhost_->find_queue(name);
-  return !vhost_->deleted() && place && place->exclusive_to == connection_number(id());
+  return !vhost_->deleted() && place && place->exclusive_to == access_.connection(id());
 }
 
 void Session::forget_gone_exclusive_queues() {
@@ -220,7 +220,7 @@ void Session::drop_exclusive_queues() {
     if (--*left == 0) turn([this] { drop_exclusive_queues(); });
   };
   for (const std::string& name : names) {
-    const DropQueue request{vhost_->name(), name, false, false, connection_number(id())};
+    const DropQueue request{vhost_->name(), name, false, false, access_.connection(id())};
     if (const auto definitions = access_.define(request))
       ask(
           this, **definitions, request, [one_less](const QueueDropped&) { one_less(); },
@@ -253,6 +253,8 @@ void Session::drain() {
   // What was begun is finished first: publishes that wait for the disk hold the end back, and so does half a commit.
   if (!flights_.empty() || settling_ > 0 || is_committing()) return;
   write_confirms();
+  // A client may wait for this beyond the connection's end.
+  if (std::exchange(is_told_of_no_quorum_, false)) write(0, ConnectionUnblocked{});
   fail_connection(ReplyCode::connection_forced, "broker forced connection closure with reason 'shutdown'");
 }
 

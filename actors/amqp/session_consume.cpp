@@ -40,7 +40,7 @@ void Session::handle(Channel& channel, const BasicConsume& method) {
   const QueuePlace* place = vhost_->find_queue(*name);
   const bool is_stream = !place || place->type == QueueType::stream;
   if (is_stream && !access_.find_stream(*name)) return fail(channel, vhost_->no_queue(*name), id_of_method);
-  const auto refused = place ? vhost_->check_access(*name, *place, connection_number(id())) : std::nullopt;
+  const auto refused = place ? vhost_->check_access(*name, *place, access_.connection(id())) : std::nullopt;
   if (refused) return fail(channel, *refused, id_of_method);
   if (!method.consumer_tag.empty() && (channel.consumers.find(method.consumer_tag) != channel.consumers.end() ||
                                        (channel.takes_replies && channel.reply_tag == method.consumer_tag)))
@@ -217,7 +217,7 @@ void Session::handle(Channel& channel, const BasicGet& method) {
           fmt::format("basic.get not supported by stream queues queue '{}' in vhost '{}'", name, vhost_->name()),
           BasicGet::info.id);
     if (!place) return fail(there, vhost_->no_queue(name), BasicGet::info.id);
-    if (const auto refused = vhost_->check_access(name, *place, connection_number(id())))
+    if (const auto refused = vhost_->check_access(name, *place, access_.connection(id())))
       return fail(there, *refused, BasicGet::info.id);
     const bool is_held = !no_ack || services_.delivery_hooks;
     const auto put_back = [this, host = place->loop, queue = place->queue, getter = there.getter,

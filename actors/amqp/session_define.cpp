@@ -21,12 +21,12 @@ std::uint32_t as_count(std::uint64_t messages) {
 
 /// DefineBinding or DropBinding, which say the same of a binding; the queue's name is the caller's to find.
 template <class Request, class Method>
-Request binding_of(const Method& method, const VhostView& vhost, std::uint64_t session) {
+Request binding_of(const Method& method, const VhostView& vhost, ConnectionNumber who) {
   Request request;
   request.vhost = vhost.name();
   request.key = method.routing_key;
   request.arguments = copy_of(method.arguments);
-  request.who = connection_number(session);
+  request.who = who;
   if constexpr (requires { method.source; }) {
     request.to_exchange = true;
     request.source = method.source;
@@ -91,13 +91,13 @@ void Session::handle(Channel& channel, const ExchangeDelete& method) {
 }
 
 void Session::handle(Channel& channel, const ExchangeBind& method) {
-  define<ExchangeBindOk>(channel, binding_of<DefineBinding>(method, *vhost_, id()), ExchangeBind::info.id,
-                         method.nowait);
+  define<ExchangeBindOk>(channel, binding_of<DefineBinding>(method, *vhost_, access_.connection(id())),
+                         ExchangeBind::info.id, method.nowait);
 }
 
 void Session::handle(Channel& channel, const ExchangeUnbind& method) {
-  define<ExchangeUnbindOk>(channel, binding_of<DropBinding>(method, *vhost_, id()), ExchangeUnbind::info.id,
-                           method.nowait);
+  define<ExchangeUnbindOk>(channel, binding_of<DropBinding>(method, *vhost_, access_.connection(id())),
+                           ExchangeUnbind::info.id, method.nowait);
 }
 
 // -- queues -----------------------------------------------------------------------------------------------------------
@@ -142,7 +142,7 @@ template <class Ok, class Request, class Method>
 void Session::change_queue_binding(Channel& channel, const Method& method, bool nowait) {
   auto name = queue_name(channel, method.queue, Method::info.id);
   if (!name) return;
-  auto request = binding_of<Request>(method, *vhost_, id());
+  auto request = binding_of<Request>(method, *vhost_, access_.connection(id()));
   // Without either name the key is the queue's (queue.bind, rule "default routing key").
   if (method.queue.empty() && method.routing_key.empty()) request.key = *name;
   request.destination = *std::move(name);
@@ -160,7 +160,7 @@ void Session::handle(Channel& channel, const QueueUnbind& method) {
 void Session::handle(Channel& channel, const QueuePurge& method) {
   auto name = queue_name(channel, method.queue, QueuePurge::info.id);
   if (!name) return;
-  EmptyQueue request{vhost_->name(), *std::move(name), connection_number(id())};
+  EmptyQueue request{vhost_->name(), *std::move(name), access_.connection(id())};
   after_publishes(channel, [this, request = std::move(request), nowait = method.nowait](Channel& there) {
     await_definitions<QueueDropped>(there, request, QueuePurge::info.id,
                                     [this, nowait](Channel& still, const QueueDropped& reply) {
@@ -173,7 +173,7 @@ void Session::handle(Channel& channel, const QueuePurge& method) {
 void Session::handle(Channel& channel, const QueueDelete& method) {
   auto name = queue_name(channel, method.queue, QueueDelete::info.id);
   if (!name) return;
-  DropQueue request{vhost_->name(), *std::move(name), method.if_unused, method.if_empty, connection_number(id())};
+  DropQueue request{vhost_->name(), *std::move(name), method.if_unused, method.if_empty, access_.connection(id())};
   after_publishes(channel, [this, request = std::move(request), nowait = method.nowait](Channel& there) {
     there.deletes = true;
     ++deletions_;

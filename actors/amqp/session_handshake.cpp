@@ -140,10 +140,6 @@ void Session::opened(const std::string& name, const Defined& reply) {
   write(0, ConnectionOpenOk{});
   phase_ = Phase::running;
   counted_ = true;
-  if (stream().is_relayed()) {
-    flush();
-    brief_idling(stream(), idling());
-  }
   access_.announce(client_name_);
   ++services_.metrics.amqp_connections;
   log::debug("amqp", {{"peer", peer_}, {"client", client_name_}, {"vhost", vhost_->name()}}, "connection opened");

@@ -117,7 +117,11 @@ void Session::publish_message(Channel& channel, const Bytes& read, Reach asked) 
         open->batches.bytes() + open->returned_bytes + open->reply_bytes > services_.settings.limits.max_inflight_bytes)
       fail_connection(ReplyCode::resource_error, "a transaction larger than limits.max_inflight_bytes", method);
   };
-  if (channel.publish.exchange.empty() && publish_reply(channel, header)) return conclude();
+  if (channel.publish.exchange.empty() && is_reply(channel)) {
+    if (publish_reply(channel, header, asked)) return conclude();
+    channel.content.keep(pin(read));
+    return;
+  }
   const Routed routed = access_.route(*exchange, {channel.publish.routing_key, properties});
   const PublishWays* ways = access_.publish({channel.publish.routing_key, properties}, routed);
   if (!ways) return fail(channel, access_.refusal(), method);
@@ -245,6 +249,7 @@ void Session::send_publishes() {
 }
 
 void Session::send_batch(SealedBatch sealed) {
+  ways_->prepare(sealed);
   auto flight = std::make_shared<Flight>();
   flight->number = flights_.open();
   flight->bytes = sealed.batch.size() + sealed.count * kMessageOverheadBytes;

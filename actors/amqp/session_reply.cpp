@@ -10,28 +10,8 @@
 
 namespace braid::amqp {
 
-namespace {
-
-/// The number of a consumer of replies: random, and beyond those that the system numbers its actors with.
-constexpr std::uint64_t kSecretBit = 1ull << 63;
-
-/// The key in the actor registry depends on the virtual host, so that an address means nothing in another one. Whoever
-/// alters the secret to make up for that is turned away in `take_replies`.
-std::uint64_t registry_key(const VhostView& vhost, std::uint64_t secret) {
-  return (secret ^ std::hash<std::string>{}(vhost.name())) | kSecretBit;
-}
-
-/// The session whose channel still waits for replies at this address.
-caf::strong_actor_ptr asker(caf::actor_system& system, const VhostView& vhost, const ReplyAddress& address) {
-  if (!(address.secret & kSecretBit)) return nullptr;
-  auto found = system.registry().get(registry_key(vhost, address.secret));
-  return found && found->id() == address.session ? found : nullptr;
-}
-
-}  // namespace
-
 std::string Session::reply_address(const Channel& channel) const {
-  return print(ReplyAddress{id(), channel.serial, channel.reply_secret});
+  return print(ReplyAddress{access_.node(), id(), channel.serial, channel.reply_secret});
 }
 
 void Session::consume_replies(Channel& channel, const BasicConsume& method) {
@@ -44,22 +24,30 @@ void Session::consume_replies(Channel& channel, const BasicConsume& method) {
     return fail(channel, ReplyCode::not_allowed, fmt::format("attempt to reuse consumer tag '{}'", method.consumer_tag),
                 id_of_method);
   channel.takes_replies = true;
-  channel.reply_secret = loop().random() | kSecretBit;
+  channel.reply_secret = loop().random() | kReplySecretBit;
   // It is taken out in stop_replies, or by the end of this actor.
-  system().registry().put(registry_key(*vhost_, channel.reply_secret), caf::strong_actor_ptr(ctrl()));
+  system().registry().put(reply_registry_key(vhost_->name(), channel.reply_secret), caf::strong_actor_ptr(ctrl()));
   channel.reply_tag = method.consumer_tag.empty() ? make_tag() : std::string(method.consumer_tag);
   if (!method.nowait) write(channel.number, BasicConsumeOk{channel.reply_tag});
 }
 
 void Session::stop_replies(Channel& channel) {
   if (!std::exchange(channel.takes_replies, false)) return;
-  system().registry().erase(registry_key(*vhost_, channel.reply_secret));
+  system().registry().erase(reply_registry_key(vhost_->name(), channel.reply_secret));
   channel.reply_tag.clear();
 }
 
-bool Session::publish_reply(Channel& channel, const ContentHeader& header) {
+bool Session::publish_reply(Channel& channel, const ContentHeader& header, Reach asked) {
   const auto address = parse_reply_address(channel.publish.routing_key);
-  if (!address) return false;
+  if (!access_.is_other_node(address->node)) {
+    asked = find_asker(system(), vhost_->name(), *address) ? Reach::somebody : Reach::nobody;
+  } else if (asked == Reach::unknown && channel.publish.mandatory) {
+    await<RepliesPassed>(channel, access_.other_nodes(), PassReplies{vhost_->name(), *address},
+                         [this](Channel& there, const RepliesPassed& passed) {
+                           publish_message(there, {}, passed.has_asker ? Reach::somebody : Reach::nobody);
+                         });
+    return false;
+  }
   DirectReply reply;
   reply.to = *address;
   reply.routing_key = Bytes::copy(channel.publish.routing_key);
@@ -68,7 +56,7 @@ bool Session::publish_reply(Channel& channel, const ContentHeader& header) {
   ByteWriter body(std::max<std::size_t>(static_cast<std::size_t>(header.body_bytes), 1));
   for (const auto piece : pieces) body.raw(piece);
   reply.body = body.finish();
-  if (!asker(system(), *vhost_, *address)) {
+  if (asked == Reach::nobody) {
     channel.publish.mandatory ? return_and_confirm(channel, header.encoded) : confirm_at_once(channel);
     return true;
   }
@@ -83,20 +71,39 @@ bool Session::publish_reply(Channel& channel, const ContentHeader& header) {
 }
 
 void Session::add_reply(DirectReply reply) {
-  const auto same = [&](const auto& each) { return each.first == reply.to.session; };
-  auto to = std::find_if(replies_.begin(), replies_.end(), same);
-  if (to == replies_.end()) to = replies_.insert(replies_.end(), {reply.to.session, {}});
-  to->second.replies.push_back(std::move(reply));
+  auto to = std::ranges::find_if(replies_, [&](const DirectReplies& each) {
+    return each.replies.front().to.node == reply.to.node && each.replies.front().to.session == reply.to.session;
+  });
+  if (to == replies_.end()) to = replies_.emplace(replies_.end());
+  to->replies.push_back(std::move(reply));
 }
 
 void Session::send_replies() {
-  for (auto& [session, replies] : std::exchange(replies_, {}))
+  for (DirectReplies& replies : std::exchange(replies_, {})) {
+    if (access_.is_other_node(replies.replies.front().to.node)) {
+      pass_replies(std::move(replies));
+      continue;
+    }
     // They may be for several channels of that session, of which some have closed.
     for (const DirectReply& reply : replies.replies)
-      if (const auto there = asker(system(), *vhost_, reply.to)) {
-        send(caf::actor_cast<SessionActor>(there), std::move(replies));
+      if (const ReplyTaker there = find_asker(system(), vhost_->name(), reply.to)) {
+        send(there, std::move(replies));
         break;
       }
+  }
+}
+
+/// They count as in flight, so that a client cannot answer faster than the other node takes it.
+void Session::pass_replies(DirectReplies replies) {
+  std::uint64_t bytes = 0;
+  for (const DirectReply& each : replies.replies)
+    bytes += memory_of(each.routing_key) + memory_of(each.properties) + memory_of(each.body);
+  in_flight_bytes_ += bytes;
+  const auto passed = [this, bytes] { turn([&] { in_flight_bytes_ -= bytes; }); };
+  const ReplyAddress to = replies.replies.front().to;
+  ask(
+      this, access_.other_nodes(), PassReplies{vhost_->name(), to, std::move(replies.replies)},
+      [passed](const RepliesPassed&) { passed(); }, [passed](const caf::error&) { passed(); });
 }
 
 void Session::take_replies(const DirectReplies& message) {
@@ -124,11 +131,15 @@ void Session::write_reply(Channel& channel, const DirectReply& reply) {
 bool Session::declare_reply_queue(Channel& channel, const QueueDeclare& method) {
   const auto address = parse_reply_address(method.queue);
   if (method.queue != reply_queue && !address) return false;
-  if (address && !asker(system(), *vhost_, *address)) {
-    fail(channel, vhost_->no_queue(method.queue), QueueDeclare::info.id);
-    return true;
-  }
-  if (!method.nowait) write(channel.number, QueueDeclareOk{method.queue, 0, 1});
+  const auto answer = [this, name = std::string(method.queue), nowait = method.nowait](Channel& there,
+                                                                                       const RepliesPassed& found) {
+    if (!found.has_asker) return fail(there, vhost_->no_queue(name), QueueDeclare::info.id);
+    if (!nowait) write(there.number, QueueDeclareOk{name, 0, 1});
+  };
+  if (address && access_.is_other_node(address->node))
+    await<RepliesPassed>(channel, access_.other_nodes(), PassReplies{vhost_->name(), *address}, answer);
+  else
+    answer(channel, {!address || find_asker(system(), vhost_->name(), *address)});
   return true;
 }
 

@@ -13,7 +13,7 @@
 namespace braid::amqp {
 
 namespace {
-constexpr std::int64_t kShortageCheckMs = 100;
+constexpr std::int64_t kShortageCheckMs = 100, kLeaseCheckMs = 50;
 /// Only a tick notices that the virtual host is deleted.
 constexpr std::int64_t kLongestTickMs = 30'000;
 }  // namespace
@@ -49,7 +49,7 @@ void Session::tick() {
     if (now_ms - last_sent_ms_ >= interval_ms / 2) encode_heartbeat(out().bytes());
   }
   if (vhost_->deleted()) return end_with_vhost();
-  check_consumer_timeouts();
+  if (!awaits_lease()) check_consumer_timeouts();
   watch();
 }
 
@@ -112,9 +112,26 @@ void Session::check_consumer_timeouts() {
 
 /// What is short, as RabbitMQ calls it; empty when nothing is.
 std::string_view Session::shortage() const {
-  const bool memory = services_.budget.exceeded(), disk = services_.disk_space->low();
+  const bool memory = access_.is_memory_short(), disk = access_.is_disk_short();
   if (memory && disk) return "low on memory & disk";
   return memory ? "low on memory" : disk ? "low on disk" : std::string_view{};
+}
+
+bool Session::awaits_lease() {
+  const bool lacks_lease = access_.lacks_lease();
+  if (!lacks_lease && !is_told_of_no_quorum_) [[likely]]
+    return false;
+  const bool is_cut_off = lacks_lease && access_.is_cut_off();
+  if (wants_blocked_notice_ && !blocked_ && std::exchange(is_told_of_no_quorum_, is_cut_off) != is_cut_off)
+    is_cut_off ? write(0, ConnectionBlocked{"the node has no quorum"}) : write(0, ConnectionUnblocked{});
+  if (lacks_lease)
+    lease_timer_ = after(kLeaseCheckMs, [this] {
+      lease_timer_.cancel();
+      turn([this] {
+        if (is_open()) awaits_lease();
+      });
+    });
+  return lacks_lease;
 }
 
 void Session::watch_shortage() {

@@ -132,7 +132,17 @@ void Connection::received(ReceiveBuffer& buffer) {
   });
 }
 
+bool Connection::awaits_lease() {
+  if (!is_open() || !access_.lacks_lease()) return false;
+  lease_timer_ = after(kPostponedMs, [this] {
+    lease_timer_.cancel();
+    go_on([this] { awaits_lease(); });
+  });
+  return true;
+}
+
 void Connection::take_frames(ReceiveBuffer& buffer) {
+  if (awaits_lease()) return;
   while (waits_ == 0 && tasks_.empty()) {
     if (phase_ == Phase::ended) return buffer.clear();
     if (phase_ == Phase::first_header || phase_ == Phase::second_header) {
@@ -339,7 +349,7 @@ void Connection::put_back_pressure() {
   if (overdrawn_bytes_ > 0 && !postponed_timer_.running())
     postponed_timer_ = after(kPostponedMs, [this] { touch_postponed(); });
   // With hysteresis, so that a socket is not stopped and started for every batch.
-  const bool is_full = in_flight_bytes_ > limits.max_inflight_bytes / (is_paused_ ? 2 : 1) ||
+  const bool is_full = lease_timer_.running() || in_flight_bytes_ > limits.max_inflight_bytes / (is_paused_ ? 2 : 1) ||
                        budget_.is_past_window() ||
                        overdrawn_bytes_ > limits.max_inflight_bytes ||  // more than can have been on its way
                        confirmations_ >= kMostConfirmations || abandoned_readers_ >= amqp::kMostAbandonedReaders ||

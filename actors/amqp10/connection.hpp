@@ -79,6 +79,8 @@ class Connection : public ConnectionActor<ConnectionHandle::base>, public Connec
   }
   void finish_frame(std::size_t begun);
   void flush();
+  /// Returns true while the node has no lease. The client is then not read.
+  bool awaits_lease();
   /// Asks, and `then` has the answer in a turn of its own, unless the connection has ended meanwhile.
   template <class Reply, class Handle, class Request>
   void inquire(const Handle& receiver, Request request, std::function<void(const Reply&)> then) {
@@ -389,7 +391,8 @@ class Connection : public ConnectionActor<ConnectionHandle::base>, public Connec
   Fate fate_ = Fate::passed;                                    ///< likewise, until it is acted on
   std::shared_ptr<Gate> in_gate_;
 
-  const std::vector<QueueHost>* hosts_ = nullptr;  ///< since the first consumer that was allowed
+  Timer lease_timer_;
+  const amqp::QueueHosts* hosts_ = nullptr;  ///< since the first consumer that was allowed
   amqp::MessageRecordReader record_reader_;
   ByteWriter scratch_;
   std::uint64_t steps_ = 0;  ///< of this turn's deliveries, as a selector counts them

@@ -151,8 +151,7 @@ void Connection::take_detach(Link& link, bool closed) {
     after_portions([this, &link, has_to_go, queue, answer_detach] {
       if (!has_to_go) return answer_detach({});
       define<amqp::QueueDropped>(
-          amqp::DropQueue{vhost_->name(), queue, link.own_queue_lasts, false, amqp::connection_number(id())},
-          answer_detach);
+          amqp::DropQueue{vhost_->name(), queue, link.own_queue_lasts, false, access_.connection(id())}, answer_detach);
     });
   });
 }
@@ -189,8 +188,7 @@ void Connection::release(Link& link) {
   // An exclusive queue goes with the connection anyway.
   if (!is_open()) return;
   const auto drop = [this](std::string& queue) {
-    const amqp::DropQueue request{vhost_->name(), std::exchange(queue, {}), false, false,
-                                  amqp::connection_number(id())};
+    const amqp::DropQueue request{vhost_->name(), std::exchange(queue, {}), false, false, access_.connection(id())};
     if (const auto definitions = access_.define(request))
       inquire<amqp::QueueDropped>(**definitions, request, [](const amqp::QueueDropped&) {});
   };

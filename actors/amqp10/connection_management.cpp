@@ -118,7 +118,7 @@ void Connection::manage(const CallRef& call) {
   std::string route = call->method + " ";
   for (std::size_t i = 1; i < parts.size(); ++i) route.append("/").append(i == 2 ? "*" : parts[i]);
   const std::string name = parts.size() > 2 ? percent_decoded(parts[2]).value_or("") : "";
-  const auto who = amqp::connection_number(id());
+  const auto who = access_.connection(id());
   const auto with_count = [this, call](const amqp::QueueDropped& dropped) {
     if (dropped.refusal) return refuse(*call, *dropped.refusal);
     reply(*call, 200, [&](Writer& to) {
@@ -186,13 +186,10 @@ void Connection::bind(const CallRef& call) {
   const Value body = call->body();
   const auto text = [&body](std::string_view name) { return std::string(body.find(name).text()); };
   const bool to_exchange = body.find("destination_queue").is_null();
-  amqp::DefineBinding request{vhost_->name(),
-                              to_exchange,
-                              text("source"),
-                              text(to_exchange ? "destination_exchange" : "destination_queue"),
-                              text("binding_key"),
-                              arguments_in(body),
-                              amqp::connection_number(id())};
+  amqp::DefineBinding request{vhost_->name(),          to_exchange,
+                              text("source"),          text(to_exchange ? "destination_exchange" : "destination_queue"),
+                              text("binding_key"),     arguments_in(body),
+                              access_.connection(id())};
   if (std::max({request.source.size(), request.destination.size(), request.key.size()}) > amqp::max_short_string_bytes)
     return refuse(*call, 400, "a name or a key must be at most 255 bytes");
   define<amqp::Defined>(std::move(request), reply_when_done(call));
@@ -200,8 +197,8 @@ void Connection::bind(const CallRef& call) {
 
 void Connection::unbind(const CallRef& call, std::string_view which) {
   const BindingName name = BindingName::of(which, ';');
-  amqp::DropBinding request{
-      vhost_->name(), name.to_exchange, name.source, name.destination, name.key, {}, amqp::connection_number(id())};
+  amqp::DropBinding request{vhost_->name(),          name.to_exchange, name.source, name.destination, name.key, {},
+                            access_.connection(id())};
   if (!name.arguments_hash.empty()) {
     const auto found = find_bindings(vhost_->topology(), name);
     if (!found) return refuse(*call, 503, "there are too many bindings to look through");

@@ -169,9 +169,6 @@ void Connection::take_open(const Open& open) {
       ++services_.metrics.amqp_connections;
       write_open();
       watch();
-      if (!stream().is_relayed()) return;
-      flush();
-      brief_idling(stream(), idling());
     });
   };
   ++waits_;
@@ -247,7 +244,7 @@ void Connection::tick() {
   if (vhost_->deleted()) return end_with_vhost();
   if (peer_idle_ms_ != 0 && now_ms - last_sent_ms_ >= peer_idle_ms_ / 3)
     end_frame(out().bytes(), begin_frame(out().bytes(), FrameType::amqp, 0));
-  if (has_timeouts_ && catching_up_ms(loop()) == 0 && !access_.is_over_any_quota())
+  if (has_timeouts_ && !lease_timer_.running() && catching_up_ms(loop()) == 0 && !access_.is_over_any_quota())
     for (const auto& [channel, session] : sessions_) check_timeouts(*session);
   watch();
 }
@@ -279,7 +276,7 @@ void Connection::drain() {
 
 void Connection::give_no_answer(std::string why) {
   // The residents' failures may come before the node has got round to this connection.
-  if (services_.data_elsewhere && strand()) return;
+  if (services_.is_deposed && strand()) return;
   fail({condition::connection_forced, std::move(why)});
 }
 

@@ -198,7 +198,7 @@ std::optional<Error> Connection::store(Link& link, const Arrival& arrival, const
   amqp::PublishBatches& batches = transaction ? transaction->batches : batches_;
   const auto count = [&parts](bool fits) { return fits && ++parts; };
   const auto queues =
-      access_.apply_subscription_filters(routed.queues, record.publish, {amqp::connection_number(id()), container_});
+      access_.apply_subscription_filters(routed.queues, record.publish, {access_.connection(id()), container_});
   was_filtered_out_ = queues.empty() && !routed.queues.empty();
   const Schedule schedule = schedule_of(message, arrived_.value);
   bool fits =
@@ -253,6 +253,7 @@ void Connection::reject(Link& link, const Arrival& arrival, const Error& error) 
 // -- on their way -----------------------------------------------------------------------------------------------------
 
 void Connection::send_batch(amqp::SealedBatch sealed) {
+  ways_->prepare(sealed);
   const auto flight = std::make_shared<Flight>(Flight{sealed.batch.size() + sealed.count * kMessageOverheadBytes,
                                                       sealed.targets.size(), std::move(sealed.receipts)});
   ++flights_;
@@ -342,7 +343,7 @@ void Connection::after_publishes(std::function<void()> work) {
 }
 
 bool Connection::is_node_short() const {
-  return services_.budget.exceeded() || services_.disk_space->low();
+  return access_.is_memory_short() || access_.is_disk_short();
 }
 
 /// While memory or disk is short publishers have none. The socket is still read, since settlements make room.

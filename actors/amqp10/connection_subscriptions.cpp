@@ -28,7 +28,7 @@ std::optional<Error> Connection::check_temporary_topic(const Node& node, bool is
   const amqp::QueuePlace* marker =
       vhost_->find_queue(std::string(kGeneratedQueuePrefix) + node.key.substr(kTemporaryTopicPrefix.size()));
   if (!marker) return Error{condition::not_found, "the temporary topic is deleted"};
-  if (is_source && !marker->usable_by(amqp::connection_number(id())))
+  if (is_source && !marker->usable_by(access_.connection(id())))
     return Error{condition::resource_locked, "only the connection that created a temporary topic can subscribe to it"};
   if (is_source && attaching_->terminus.is_durable)
     return Error{condition::not_allowed, "a subscription to a temporary topic cannot be durable"};
@@ -102,13 +102,13 @@ void Connection::subscribe(const Node& topic) {
       access_.define(amqp::DefineBinding{vhost_->name(), false, topic.exchange, request.name, topic.key});
   if (!may_bind) return refuse_attach(error_of(may_bind.error()));
   if (const auto missing = vhost_->topology().check_exchange(topic.exchange)) return refuse_attach(error_of(*missing));
-  define<amqp::QueueDropped>(amqp::DropQueue{vhost_->name(), request.name, true, false, amqp::connection_number(id())},
+  define<amqp::QueueDropped>(amqp::DropQueue{vhost_->name(), request.name, true, false, access_.connection(id())},
                              declare);
 }
 
 void Connection::bind_subscription(const Node& topic, const std::string& queue) {
   define<amqp::Defined>(
-      amqp::DefineBinding{vhost_->name(), false, topic.exchange, queue, topic.key, {}, amqp::connection_number(id())},
+      amqp::DefineBinding{vhost_->name(), false, topic.exchange, queue, topic.key, {}, access_.connection(id())},
       [this, queue](const amqp::Defined& bound) {
         bound.refusal ? refuse_attach(error_of(*bound.refusal)) : consume(queue);
       });

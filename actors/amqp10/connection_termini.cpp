@@ -126,7 +126,7 @@ void Connection::consume(const std::string& queue) {
   out.queue_name = queue;
   const amqp::QueuePlace* place = vhost_->find_queue(queue);
   if (!place || place->type == amqp::QueueType::stream) return consume_stream(queue);
-  if (const auto refused = vhost_->check_access(queue, *place, amqp::connection_number(id())))
+  if (const auto refused = vhost_->check_access(queue, *place, access_.connection(id())))
     return refuse_attach(error_of(*refused));
   if (!attaching_->filters.stream_offset.is_null())
     return refuse_attach(

@@ -1,8 +1,8 @@
 // Braid, Apache-2.0.
 #include "actors/core/idle_connection.hpp"
 
-#include "model/byte_io.hpp"
 #include "runtime/connection_actor.hpp"
+#include "runtime/take_over.hpp"
 
 namespace braid {
 namespace {
@@ -56,51 +56,12 @@ class IdleConnection final : public ConnectionActor<DrainTarget::base> {
   Timer next_beat_;
 };
 
-class IdleUnderstudy final : public Understudy {
- public:
-  explicit IdleUnderstudy(LoopServices& services) : services_(services) {}
-
-  Followed follow(std::string_view received, const Briefing&) override { return {received.size()}; }
-  std::size_t memory_bytes() const override { return 0; }
-  std::uint64_t step_in(const Briefing& briefing, std::unique_ptr<Stream> stream, Admission admission) override {
-    ByteReader said(Bytes::copy(briefing.find(kConnectionKey)->second));
-    Idling idling{std::string(said.take_sized()), std::string(said.take_sized()), said.u32()};
-    if (said.remaining() != 0) idling.farewell = said.take_sized();  // an older data node says none
-    if (said.failed()) return 0;
-    const auto actor =
-        spawn_on<IdleConnection>(services_.loop, services_, std::move(stream), std::move(admission), std::move(idling));
-    // It begins now: who does not find its id among the sessions takes it to have ended.
-    static_cast<IdleConnection*>(caf::actor_cast<caf::abstract_actor*>(actor))->enter([] {});
-    return actor.id();
-  }
-
- private:
-  LoopServices& services_;
-};
-
 }  // namespace
 
 void leave_idle(LoopServices& services, Stream& stream, Admission admission, const Idling& idling) {
   stream.pause_reading();
-  // An understudy that steps in later is not to give notice again.
-  brief_idling(stream, {"", idling.heartbeat, idling.period_ms, idling.farewell});
   if (auto own = take_over(stream))
     spawn_on<IdleConnection>(services.loop, services, std::move(own), std::move(admission), idling);
-}
-
-void brief_idling(Stream& stream, const Idling& idling) {
-  BriefedStream* const briefed = find_briefed(stream);
-  if (!briefed) return;
-  ByteWriter said;
-  said.sized(idling.notice);
-  said.sized(idling.heartbeat);
-  said.u32(idling.period_ms);
-  said.sized(idling.farewell);
-  briefed->brief(kConnectionKey, said.view());
-}
-
-std::unique_ptr<Understudy> make_idle_understudy(LoopServices& services) {
-  return std::make_unique<IdleUnderstudy>(services);
 }
 
 }  // namespace braid

@@ -1,11 +1,12 @@
 // Braid, Apache-2.0.
 //
-// What is left of an AMQP connection on a node without a majority. Nothing in that protocol can be done without a
+// What is left of an AMQP connection on a deposed data node. Nothing in that protocol can be done without a
 // queue, so it gets heartbeats and no answer, as one that an alarm has blocked, until it is told to drain.
 #pragma once
 
-#include "actors/core/briefing.hpp"
+#include "actors/core/connection_gate.hpp"
 #include "actors/core/services.hpp"
+#include "runtime/stream.hpp"
 
 namespace braid {
 
@@ -19,9 +20,5 @@ struct Idling {
 
 /// From the session that has `stream`, which is dead afterwards.
 void leave_idle(LoopServices& services, Stream& stream, Admission admission, const Idling& idling);
-
-/// The same through an entrance: its session says this once, if there is one.
-void brief_idling(Stream& stream, const Idling& idling);
-std::unique_ptr<Understudy> make_idle_understudy(LoopServices& services);
 
 }  // namespace braid

@@ -269,7 +269,7 @@ class Broker {
     if (const auto status = link_->status(); running_->node->services(0).duty == Duty::catalog) {
       if (!status->awaited.empty()) return;
       if (!status->lacks_data)
-        log::info("broker", "node {} is the data node: Kafka clients are sent there, and AMQP connections are proxied",
+        log::info("broker", "node {} is the data node: it has the queues, the sessions and the coordinators",
                   status->data_node().value_or(NodeId{}).value);
     }
     owes_readiness_ = false;
@@ -278,9 +278,6 @@ class Broker {
 
   void promote(member::Handover promotion) {
     if (promotion.link != link_ || next_) return;
-    for (std::size_t i = 0; i < running_->node->loops(); ++i)
-      wait_for(process_,
-               [&](auto gone) { run_on()(i, [&] { running_->node->relay_of(i).dismiss_understudies(gone); }); });
     const auto run_alone = std::bind_front(&Loops::run_alone, running_->loops.get());
     if (!running_->node->promote(std::move(promotion.contents), run_on(), run_alone)) return;
     log::info("broker", "this node is the data node, and serves every protocol");

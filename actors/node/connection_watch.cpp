@@ -2,6 +2,7 @@
 #include "actors/node/connection_watch.hpp"
 
 #include "actors/core/connected_client.hpp"
+#include "actors/log/calls/stream.hpp"
 #include "runtime/log.hpp"
 #include "runtime/pinned.hpp"
 #include "runtime/rounds.hpp"
@@ -12,7 +13,7 @@ namespace {
 
 class ConnectionWatch final : public Pinned<WakeTarget::base> {
  public:
-  ConnectionWatch(caf::actor_config& config, Loop& loop, LogServices& services, const relay::Relay& relay)
+  ConnectionWatch(caf::actor_config& config, Loop& loop, VhostServices& services, const relay::Relay& relay)
       : Pinned(config, loop), services_(services), relay_(relay) {}
   const char* name() const override { return "connection-watch"; }
 
@@ -34,11 +35,13 @@ class ConnectionWatch final : public Pinned<WakeTarget::base> {
     const std::int64_t limit_ms = services_.settings.cluster.close_connections_after_ms;
     const bool is_cut_off = limit_ms != 0 && services_.cluster_interest.without_lease_ms() >= limit_ms;
     if (!is_cut_off && (services_.has_residents || relay_.refusal().empty())) return look_later();
+    // A session that waits for the data node would not end.
+    if (from == 0 && calls::find_own_shard(services_)) amqp::abandon_sessions_unless_served(services_.queue_stand_in);
     const auto& all = services_.sessions.all();
     std::size_t left = portion(kClosedAtOnce);
     for (auto at = all.lower_bound(from); at != all.end(); ++at) {
       if (left-- == 0) return loop().post(guard([this, next = at->first] { look(next); }));
-      if (!(is_cut_off ? !at->second.is_admin : is_mqtt(at->second))) continue;
+      if (!(is_cut_off ? !at->second.is_admin : is_mqtt_or_amqp(at->second))) continue;
       if (is_cut_off)
         BRAID_LOG_LIMITED(
             warning, "cluster", {},
@@ -48,19 +51,20 @@ class ConnectionWatch final : public Pinned<WakeTarget::base> {
     look_later();
   }
 
-  static bool is_mqtt(const SessionRegistry::Entry& entry) {
+  static bool is_mqtt_or_amqp(const SessionRegistry::Entry& entry) {
     ClientFacts facts;
-    return entry.client && entry.client->describe_client(facts, false) && facts.protocol == "mqtt";
+    return entry.client && entry.client->describe_client(facts, false) &&
+           (facts.protocol == "mqtt" || facts.protocol == "amqp");
   }
 
-  LogServices& services_;
+  VhostServices& services_;
   const relay::Relay& relay_;
   Timer timer_;
 };
 
 }  // namespace
 
-void spawn_connection_watch(LogServices& services, const relay::Relay& relay) {
+void spawn_connection_watch(VhostServices& services, const relay::Relay& relay) {
   spawn_on<ConnectionWatch>(services.loop, services, relay);
 }
 

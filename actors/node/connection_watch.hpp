@@ -6,10 +6,11 @@
 
 #include "actors/log/services.hpp"
 #include "actors/relay/relay.hpp"
+#include "actors/vhosts/services.hpp"
 
 namespace braid {
 
 /// `relay` belongs to the same loop, and says whether the node takes clients.
-void spawn_connection_watch(LogServices& services, const relay::Relay& relay);
+void spawn_connection_watch(VhostServices& services, const relay::Relay& relay);
 
 }  // namespace braid

@@ -13,7 +13,6 @@
 #include "actors/admin/upkeep/backups.hpp"
 #include "actors/admin/usage/usage_meter.hpp"
 #include "actors/amqp/session.hpp"
-#include "actors/core/idle_connection.hpp"
 #include "actors/core/listener.hpp"
 #include "actors/core/spans.hpp"
 #include "actors/core/websocket_stream.hpp"
@@ -23,6 +22,7 @@
 #include "actors/groups/coordinator.hpp"
 #include "actors/kafka/session.hpp"
 #include "actors/log/calls/partition_server.hpp"
+#include "actors/log/calls/reattachment.hpp"
 #include "actors/log/calls/stream.hpp"
 #include "actors/log/delivery/route_server.hpp"
 #include "actors/log/disk_watch.hpp"
@@ -42,13 +42,13 @@
 #include "actors/routing/router.hpp"
 #include "actors/sessions/delay_release.hpp"
 #include "actors/sessions/events.hpp"
-#include "actors/sessions/remote/reattachment.hpp"
 #include "actors/sessions/sys_topics.hpp"
 #include "actors/tier/archive.hpp"
 #include "actors/tls/acceptor.hpp"
 #include "actors/topic_bridge/bridge.hpp"
 #include "actors/transactions/coordinator.hpp"
 #include "actors/vhosts/definitions/definitions.hpp"
+#include "actors/vhosts/remote/spawn.hpp"
 #include "cluster/catalog_service.hpp"
 #include "cluster/shards/lane.hpp"
 #include "config/address.hpp"
@@ -64,6 +64,12 @@ namespace braid {
 
 namespace {
 constexpr std::uint32_t kAdminConnections = 1024;
+
+/// Those of exclusive queues are not in the catalog. One binding is the bridge's own.
+bool has_bridged_bindings(const amqp::VhostDirectory& directory) {
+  const amqp::Vhost& topology = directory.find(amqp::default_vhost)->topology();
+  return topology.info(*topology.find_exchange(amqp::bridge_exchange)).bindings > 1;
+}
 
 /// Queues that are bound to amq.topic are subscribers as stored sessions are: clients come when both are in force.
 void await_bindings(Services& services, bool has_any) {
@@ -117,6 +123,7 @@ Outcome<std::string> Node::open(NodeCertificates certificates) {
   const auto backups = std::make_shared<Backups>(settings_.storage.path, loops_);
   const auto lasting_sessions = std::make_shared<LastingSessions>();
   routing_ = std::make_shared<interest::RoutingLink>(loops_.size());
+  const auto follower = std::make_shared<amqp::FollowerState>();
   const auto connect_counts = std::make_shared<mqtt::ConnectCounts>();
   for (auto* loop : loops_) {
     const LoopView& view = views_.emplace_back(LoopView{settings_});
@@ -138,6 +145,7 @@ Outcome<std::string> Node::open(NodeCertificates certificates) {
     services_.back()->disk_space = disk_space;
     services_.back()->usage = usage;
     services_.back()->health = health;
+    services_.back()->follower = follower;
     services_.back()->lasting_sessions = lasting_sessions;
     mqtt_extensions_.push_back(std::make_unique<mqtt::Extensions>(*services_.back(), connect_counts, has_lost_term_));
     mqtt_extensions_.back()->follow_settings();
@@ -260,10 +268,7 @@ void Node::open_relays() {
   std::vector<cluster::MemberLink::Relay> all;
   for (auto& services : services_) {
     relay::Relay& relay = relays_.emplace_back(*services, *start_.link, std::bind_front(&Node::gate_of, this),
-                                               std::bind_front(&Node::start_session, this, std::ref(*services)),
-                                               [&its = *services](const std::string& listener) {
-                                                 return listener == "amqp" ? make_idle_understudy(its) : nullptr;
-                                               });
+                                               std::bind_front(&Node::start_session, this, std::ref(*services)));
     all.push_back({services->loop, std::bind_front(&relay::Relay::hear, &relay)});
   }
   start_.link->open_relays(std::move(all));
@@ -396,28 +401,40 @@ void Node::spawn_forwarders() {
   std::vector<Services*> with_shards;
   for (auto& services : services_)
     if (calls::find_own_shard(*services)) with_shards.push_back(services.get());
+  const QueueHost local_queues = spawn_local_queue_host(*services_.front());
+  guard_against_failure("the host of exclusive queues", local_queues);
+  // One of each stand-in for queues, and one of the follower.
+  const auto amqp_reports = static_cast<std::uint32_t>(with_shards.size() + 1);
   for (Services* services : with_shards) {
     const ShardId shard = *calls::find_own_shard(*services);
     services->origin = routing::spawn_origin(*services, shard);
     services->stand_in = mqtt::spawn_session_stand_in(*services, shard, static_cast<std::uint32_t>(with_shards.size()));
+    services->queue_stand_in = amqp::spawn_queue_stand_in(*services, shard, amqp_reports);
+    guard_against_failure("the stand-in for queues", services->queue_stand_in);
+    guard_against_failure("the server of exclusive queues", amqp::spawn_local_queue_server(*services));
     guard_against_failure("the origin of published messages", services->origin);
     guard_against_failure("the stand-in for MQTT sessions", services->stand_in);
     guard_against_failure("the server of published messages", routing::spawn_publish_server(*services));
   }
+  std::vector<VhostServices*> all;
   for (std::size_t i = 0; i < services_.size(); ++i) {
     Services& services = *services_[i];
     if (!services.origin) {
       services.origin = with_shards[i % with_shards.size()]->origin;
       services.stand_in = with_shards[i % with_shards.size()]->stand_in;
+      services.queue_stand_in = with_shards[i % with_shards.size()]->queue_stand_in;
     }
+    services.local_queues = local_queues;
+    all.push_back(&services);
     mqtt::spawn_event_publisher(services);
     spawn_connection_watch(services, relays_[i]);
   }
+  guard_against_failure("the follower of AMQP definitions", amqp::spawn_definition_follower(all, amqp_reports));
 }
 
 void Node::spawn_residents() {
   const auto served_last = views_.front().facts.kafka();
-  const auto reattachment = served_last ? std::make_shared<mqtt::Reattachment>(served_last->node) : nullptr;
+  const auto reattachment = served_last ? std::make_shared<calls::Reattachment>(served_last->node) : nullptr;
   std::vector<GroupCoordinator> coordinators;
   std::vector<TransactionCoordinator> transactions;
   std::vector<mqtt::ClientRegistry> clients;
@@ -448,11 +465,15 @@ void Node::spawn_residents() {
   std::vector<Services*> all;
   for (auto& services : services_) all.push_back(services.get());
   const bool has_bindings =
+      has_bridged_bindings(all.front()->amqp) ||
       std::ranges::count(start_.contents.amqp, DefinitionKind::amqp_binding, &Definition::kind) > 0;
+  const auto amqp_reattachment = served_last ? std::make_shared<calls::Reattachment>(served_last->node) : nullptr;
+  const auto feed = amqp::spawn_definition_feed({all.begin(), all.end()}, amqp_reattachment);
+  guard_against_failure("the feed of AMQP definitions", feed);
   const auto bridge = amqp::spawn_topic_bridge(*all.front());
   topic_bridge_ = bridge.address();
   const auto definitions = amqp::spawn_definitions({all.begin(), all.end()}, bridge, std::move(start_.contents.amqp),
-                                                   {member::tenure_mark_in(start_.contents.whole)});
+                                                   {member::tenure_mark_in(start_.contents.whole)}, feed);
   guard_against_failure("the store of AMQP definitions", definitions);
   guard_against_failure("the store of retained messages", retained);
   guard_against_failure("the pool of partitions for queues", pool);
@@ -463,6 +484,7 @@ void Node::spawn_residents() {
     services->transaction_coordinators = transactions;
     services->clients = clients;
     services->queues = queues;
+    guard_against_failure("the server of queues", amqp::spawn_queue_server(*services, amqp_reattachment));
   }
   all.front()->loop.post([&first = *all.front(), has_bindings] { await_bindings(first, has_bindings); });
   tier::Archive::open({all.begin(), all.end()}, coordinators,

@@ -109,13 +109,14 @@ SessionFactory Node::session_factory(std::size_t loop, const NamedListener& list
 void Node::take_connection(Services& services, const std::string& listener, std::unique_ptr<Stream> stream,
                            Admission admission) {
   relay::Relay& relay = relays_[services.loop.index().value];
-  if (!listener.ends_with("mqtt") && !listener.ends_with("mqtt_websocket"))
+  if (listener == "relayed http" || listener.ends_with("@extension"))
     return relay.take(listener, std::move(stream), std::move(admission));
   const std::string refusal = !has_journals()          ? "this node has not joined its cluster yet"
                               : services.has_residents ? std::string()
                                                        : relay.refusal();
   if (refusal.empty()) return start_session(services, listener, std::move(stream), std::move(admission));
-  BRAID_LOG_LIMITED(warning, "mqtt", {{"peer", stream->peer().text()}}, "refused: {}", refusal);
+  BRAID_LOG_LIMITED(warning, listener == "amqp" ? "amqp" : "mqtt", {{"peer", stream->peer().text()}}, "refused: {}",
+                    refusal);
 }
 
 const NamedListener* Node::find_mqtt_listener(std::string_view listener) const {

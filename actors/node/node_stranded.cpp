@@ -1,10 +1,9 @@
 // Braid, Apache-2.0.
 //
-// A node without a majority keeps the connections of MQTT and AMQP, and promises nothing. An entrance has understudies
-// for those of AMQP. The data node puts off the start that ends its term (actors/member/member.cpp), and is until then
-// to all who come an entrance without a data node. Its residents are not ended: their writes are refused, also by lanes
-// that still lead (ShardReplica::takes_changes), nobody new reaches them, and those that work outside the cluster are
-// stopped.
+// A node without a majority keeps the connections of MQTT and AMQP, and promises nothing. The data node puts off the
+// start that ends its term (actors/member/member.cpp), and is until then to all who come an entrance without a data
+// node. Its residents are not ended: their writes are refused, also by lanes that still lead
+// (ShardReplica::takes_changes), nobody new reaches them, and those that work outside the cluster are stopped.
 //
 // A node whose disk hangs cannot start anew either, nor one that is no member any more. It does the same, but that it
 // keeps nobody.

@@ -63,7 +63,7 @@ class Delays : public Pinned<DelayActor::base> {
 
   void publish(const DelayMessages& request, const QueueHost& host, QueueId queue, Answer answer) {
     ask(
-        this, host, PublishToQueues{request.batch, {queue}, 0, request.persistent},
+        this, host, PublishToQueues{request.batch, {queue}, 0, request.persistent, false, request.retention},
         [this, request, answer](const Published& published) {
           if (!published.unknown.empty()) return declare(request, answer);  // it has just gone: there will be another
           answer->deliver(published);

@@ -30,7 +30,8 @@ struct DelayMessages {
   std::int64_t delay_ms = 0;
   Bytes batch;
   bool persistent = true;
-  QueueOwner owner = QueueOwner::amqp;  ///< who gets them when they have waited
+  QueueOwner owner = QueueOwner::amqp;       ///< who gets them when they have waited
+  std::weak_ptr<const void> retention = {};  ///< As in PublishToQueues.
 };
 /// One per loop: `services.delays`.
 using DelayActor = Interface<Answers<DelayMessages, Published>>;

@@ -24,20 +24,27 @@ constexpr std::size_t kQueuesPerLook = 200;
 
 }  // namespace
 
-QueueHostActor::QueueHostActor(caf::actor_config& config, Loop& loop, QueueServices& services)
+QueueHostActor::QueueHostActor(caf::actor_config& config, Loop& loop, QueueServices& services, bool is_local)
     : Pinned(config, loop),
       services_(services),
+      local_(is_local ? std::make_unique<LocalJournal>(services) : nullptr),
+      awaits_consumers_(is_replicated()),
       loaded_memory_(services.budget, true),
       most_cached_bytes_(std::clamp(services.budget.cache_bytes(services.loops), kLeastCachedBytes, kMostCachedBytes)),
       defined_(services.budget, MemoryOf::queues) {
-  services_.health->reads("queues");
+  if (!local_) services_.health->reads("queues");
 }
 
 QueueHost spawn_queue_host(QueueServices& services) {
   return spawn_on<QueueHostActor>(services.loop, services);
 }
 
+QueueHost spawn_local_queue_host(QueueServices& services) {
+  return spawn_on<QueueHostActor>(services.loop, services, true);
+}
+
 void QueueHostActor::on_exit() {
+  if (local_) local_->close();
   sessions_.clear();
   listeners_ = {};
   bypasses_.clear();
@@ -49,8 +56,14 @@ void QueueHostActor::on_exit() {
 QueueHostActor::behavior_type QueueHostActor::make_behavior() {
   // What a session settled before its end may still be waiting.
   set_down_handler([this](const caf::down_msg& down) { gate_.when_open(this, down, &QueueHostActor::ended); });
-  services_.clients_may_come.when_open(guard([this] { clients_came_ms_ = loop().now_ms(); }));
-  adopt_shards();
+  if (local_) {
+    local_->remove_files();
+    clients_came_ms_ = loop().now_ms();
+    gate_.open(this);
+  } else {
+    services_.clients_may_come.when_open(guard([this] { clients_came_ms_ = loop().now_ms(); }));
+    adopt_shards();
+  }
   tick_timer_ = after(until_next_round(loop(), kTickMs), [this] { tick(QueueId(0)); });
   services_.when_disk_is_low.push_back(guard([this] {
     for (auto& [id, shard] : shards_) snapshot_if_due(shard, true);
@@ -88,6 +101,10 @@ QueueHostActor::behavior_type QueueHostActor::make_behavior() {
         gate_.when_open(this, std::make_shared<const Settle>(std::move(message)), &QueueHostActor::settle);
       },
       [this](const SyncSettlements& request) { return gate_.when_open(this, request, &QueueHostActor::sync); },
+      [this](const RestoreDeliveries& request) {
+        return gate_.when_open(this, request, &QueueHostActor::restore_deliveries);
+      },
+      [this](const FindBatches& request) { return gate_.when_open(this, request, &QueueHostActor::find_batches); },
       [this](const ListenToQueues& request) { return gate_.when_open(this, request, &QueueHostActor::listen); },
   };
 }
@@ -96,6 +113,24 @@ QueueHostActor::behavior_type QueueHostActor::make_behavior() {
 
 QueueHostActor::Row* QueueHostActor::find(QueueId queue) {
   return rows_.find(queue);
+}
+
+QueueHostActor::Shard* QueueHostActor::find_shard_for(std::string_view name) {
+  if (!local_) return find_shard(queue_shard(services_, name));
+  if (Shard* opened = find_shard(ShardId(0))) return opened;
+  ShardLog* const logs = local_->open();
+  if (!logs) return nullptr;
+  Shard& shard = shards_[ShardId(0)];
+  shard.logs = logs;
+  shard.journal = &logs->journal();
+  shard.next_queue = loop().random() % kLocalQueueNumbers;  // Other nodes may still name those of an earlier start.
+  return &shard;
+}
+
+QueueId QueueHostActor::make_id(Shard& shard) {
+  if (!local_) return queue_id(shard.id, shard.next_queue++);
+  for (;;)
+    if (const QueueId id = local_queue_id(NodeId{services_.settings.node_id}, shard.next_queue++); !find(id)) return id;
 }
 
 QueueHostActor::Row& QueueHostActor::add_row(QueueId queue, Shard& shard, StoredQueue stored) {
@@ -170,10 +205,11 @@ void QueueHostActor::declare(const DeclareQueue& request, Promise<QueueDeclared>
     refused.error = QueueErrc::overloaded;
     return promise.deliver(refused);
   }
-  const auto at = shards_.find(queue_shard(services_, request.name));
-  if (at == shards_.end()) return promise.deliver(refused);  // asked of the wrong loop
-  Shard& shard = at->second;
-  const QueueId id = queue_id(shard.id, shard.next_queue++);
+  Shard* const found = find_shard_for(request.name);
+  if (!found && local_) refused.error = QueueErrc::storage_failed;
+  if (!found || (local_ && !request.exclusive_to)) return promise.deliver(refused);
+  Shard& shard = *found;
+  const QueueId id = make_id(shard);
   Row& row = add_row(id, shard, {request.name, request.owner, request.settings, request.definition.compact()});
   if (request.exclusive_to) {
     row.exclusive_to = request.exclusive_to.id();
@@ -293,14 +329,18 @@ void QueueHostActor::describe(const DescribeQueues& request, Promise<QueuesDescr
 
 void QueueHostActor::listen(const ListenToQueues& request, Promise<QueuesDescribed> promise) {
   listeners_[static_cast<std::size_t>(request.owner)] = request.listener;
+  const bool ends_pause = request.owner == QueueOwner::amqp && std::exchange(awaits_consumers_, false);
+  std::vector<QueueId> abandoned;
   DescribeQueues its;
   rows_.each([&](QueueId id, Row& row) {
     if (row.queue.owner != request.owner) return;
     its.queues.push_back(id);
+    if (ends_pause && row.had_consumers && row.queue.settings.auto_delete) abandoned.push_back(id);
     if (!row.active) return;
     row.active->queue.dead_letters_taken(true);
     schedule_pump(row);
   });
+  for (const QueueId id : abandoned) gate_.when_open(this, id, &QueueHostActor::delete_if_abandoned);
   if (its.queues.empty()) return promise.deliver(QueuesDescribed{});  // none would mean all
   describe(its, std::move(promise));
 }
@@ -346,9 +386,10 @@ void QueueHostActor::tick(QueueId from) {
     if (left-- == 0) return loop().post(guard([this, next = *at] { tick(next); }));
     const QueueId id = *at++;
     Row& row = *find(id);
+    if (is_paused(row)) continue;
     Active& active = *row.active;
-    const bool is_still =
-        !active.dirty && !active.pumping && active.reservation.expired() && now - active.used_ms >= kRestMs;
+    const bool is_still = active.retained.empty() && !active.dirty && !active.pumping && active.reservation.expired() &&
+                          now - active.used_ms >= kRestMs;
     if (is_still && active.consumers.empty() && active.queue.idle()) {
       const bool plain = is_session_queue(id) && active.queue.is_plain();
       rest(row);
@@ -363,7 +404,8 @@ void QueueHostActor::tick(QueueId from) {
       loaded_bytes_ -= std::exchange(active.loaded_bytes, 0);
     }
   }
-  loaded_memory_.set(loaded_bytes_);  // what is in memory only is counted with its journal
+  // What is in memory only is counted with its journal.
+  loaded_memory_.set(loaded_bytes_ + (local_ ? local_->maintain() : 0));
   retry_tombstones();
   for (auto& [id, shard] : shards_) snapshot_if_due(shard);
   tick_timer_ = after(until_next_round(loop(), kTickMs), [this] { tick(QueueId(0)); });

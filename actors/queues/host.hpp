@@ -16,6 +16,7 @@
 //   host_consume.cpp   messages out
 //   host_peek.cpp      messages that an operator looks at, and takes out of the middle
 //   host_state.cpp     what survives
+//   host_failover.cpp  what other nodes tell a new leader
 #pragma once
 
 #include <array>
@@ -31,9 +32,11 @@
 
 #include "actors/log/state_log.hpp"
 #include "actors/queues/interface.hpp"
+#include "actors/queues/local_journal.hpp"
 #include "actors/queues/row_table.hpp"
 #include "actors/queues/services.hpp"
 #include "actors/queues/state_codec.hpp"
+#include "model/fifo.hpp"
 #include "persistence/journal/shard_log.hpp"
 #include "persistence/queue/queue.hpp"
 #include "runtime/pinned.hpp"
@@ -43,7 +46,8 @@ namespace braid {
 
 class QueueHostActor : public Pinned<QueueHost::base> {
  public:
-  QueueHostActor(caf::actor_config& config, Loop& loop, QueueServices& services);
+  /// With `is_local` it has the node's local queues, and none of a shard.
+  QueueHostActor(caf::actor_config& config, Loop& loop, QueueServices& services, bool is_local = false);
   const char* name() const override { return "queue-host"; }
   /// Sessions and listeners have a handle of this actor and it has theirs: none of them would ever be destroyed.
   void on_exit() override;
@@ -102,6 +106,13 @@ class QueueHostActor : public Pinned<QueueHost::base> {
     std::set<std::uint64_t> gets;  ///< tokens that wait for an answer
     std::optional<Timestamp> wake_at;
     Timer wake;
+    /// Batches that the log has to keep (PublishToQueues::retention), oldest first.
+    struct Retained {
+      std::weak_ptr<const void> retention;
+      std::uint8_t priority = 0;
+      Offset offset;
+    };
+    Fifo<Retained> retained;
   };
   struct Row {
     QueueId id;
@@ -168,7 +179,9 @@ class QueueHostActor : public Pinned<QueueHost::base> {
     QueueId queue;
     std::uint64_t serial = 0;
     std::uint8_t priority = 0;
+    bool awaits_commit = false;  ///< Its queue gets the batch only then.
   };
+  struct BatchSearch;
 
   void count_traffic(Row& row, QueueTraffic::Event event, std::uint64_t messages) {
     if (row.queue.owner != QueueOwner::amqp) return;
@@ -180,6 +193,10 @@ class QueueHostActor : public Pinned<QueueHost::base> {
     if (run.redelivered) count_traffic(row, QueueTraffic::Event::redelivered, run.count);
   }
 
+  bool is_replicated() const { return !local_ && services_.is_replicated(); }
+  /// A new leader neither delivers nor trims until the other nodes have said what they hold.
+  bool is_paused(const Row& row) const { return awaits_consumers_ && row.queue.owner == QueueOwner::amqp; }
+
   // host.cpp
   void declare(const DeclareQueue& request, Promise<QueueDeclared> promise);
   void change(const ChangeQueue& request, Promise<QueueChanged> promise);
@@ -190,6 +207,9 @@ class QueueHostActor : public Pinned<QueueHost::base> {
   void emptied(Row& row, std::uint64_t messages, Promise<QueueEmptied> promise);
   void describe(const DescribeQueues& request, Promise<QueuesDescribed> promise);
   void listen(const ListenToQueues& request, Promise<QueuesDescribed> promise);
+  /// Returns null if the name belongs to another loop, or the local journal cannot be opened.
+  Shard* find_shard_for(std::string_view name);
+  QueueId make_id(Shard& shard);
   Row* find(QueueId queue);
   Row& add_row(QueueId queue, Shard& shard, StoredQueue stored);
   QueueDeclared declared(const Row& row, bool created) const;
@@ -236,12 +256,15 @@ class QueueHostActor : public Pinned<QueueHost::base> {
   bool pass_by(const std::shared_ptr<PublishJob>& job, Row& row, const Bytes& batch, std::uint32_t count);
   void append(const std::shared_ptr<PublishJob>& job, Journal& journal, const std::vector<Row*>& rows,
               std::uint8_t priority, Durability durability, Bytes batch, std::uint32_t count);
-  void appended(const std::shared_ptr<PublishJob>& job, const std::vector<PublishPart>& parts, Errc error);
+  struct Appending;
+  void appended(const std::shared_ptr<PublishJob>& job, const Appending& appending, Errc error);
+  void take_batch(Row& row, std::uint8_t priority, const Bytes& batch, Offset base, std::uint32_t count,
+                  std::uint64_t bytes);
   Durability durability_of(const Row& row, const PublishToQueues& request) const;
   void refuse(const std::shared_ptr<PublishJob>& job, Row& row, const PublishToQueues& request, std::uint32_t from);
 
   // host_fan_out.cpp
-  bool fans_out(const std::vector<QueueId>& queues) const { return queues.size() > 1 && services_.is_replicated(); }
+  bool fans_out(const std::vector<QueueId>& queues) const { return queues.size() > 1 && is_replicated(); }
   /// As `RequestGate::go_on`, for a message that has further queues to go to.
   void go_on_appending(std::function<bool()> work);
   /// If so, the gate is held until enough of them are committed.
@@ -277,6 +300,8 @@ class QueueHostActor : public Pinned<QueueHost::base> {
   void start_consuming(const StartConsuming& request, Promise<ConsumeStarted> promise);
   void stop_consuming(const StopConsuming& request, Promise<ConsumeStopped> promise);
   void stopped(Row& row, const ConsumerKey& key);
+  /// Deletes an auto-delete queue whose last consumer has gone.
+  void delete_if_abandoned(const QueueId& queue);
   /// Tells them that their queue is gone, some each turn.
   void cancel_consumers(QueueId queue, const std::shared_ptr<std::set<ConsumerKey>>& consumers);
   void grant(const GrantCredit& grant);
@@ -306,6 +331,12 @@ class QueueHostActor : public Pinned<QueueHost::base> {
   QueuePeeked peeked(const PeekQueue& request, const ReadResult& read);
   void claim(const ClaimMessages& claim);
   void remove_messages(const RemoveMessages& request, Promise<QueueEmptied> promise);
+
+  // host_failover.cpp
+  void restore_deliveries(const RestoreDeliveries& request, Promise<DeliveriesRestored> promise);
+  void find_batches(const FindBatches& request, Promise<BatchesFound> promise);
+  void search_next_log(const std::shared_ptr<BatchSearch>& search);
+  void search_from(const std::shared_ptr<BatchSearch>& search, Offset from);
 
   // host_state.cpp
   void adopt_shards();
@@ -341,6 +372,8 @@ class QueueHostActor : public Pinned<QueueHost::base> {
   void restore(Row& row, Queue& queue, bool& sound) const;
 
   QueueServices& services_;
+  std::unique_ptr<LocalJournal> local_;  ///< Null unless this is the host of the local queues.
+  bool awaits_consumers_;
   std::map<ShardId, Shard> shards_;
   std::size_t starts_missing_ = 1;               ///< start() itself, and the corrections that it has put
   RequestGate gate_;                             ///< open when the state has been read
@@ -396,6 +429,8 @@ class QueueHostActor : public Pinned<QueueHost::base> {
 };
 
 QueueHost spawn_queue_host(QueueServices& services);
+/// One per node, on the first loop.
+QueueHost spawn_local_queue_host(QueueServices& services);
 /// For the ordered end: calls `drained` on the loop when what was settled in its queues, or has left them as a dead
 /// letter, is on the disk.
 void drain_queues(QueueServices& services, std::function<void()> drained);

@@ -60,6 +60,7 @@ void QueueHostActor::start_consuming(const StartConsuming& request, Promise<Cons
   if (refusal != Queue::Refusal::none) return promise.deliver({to_queue_error(refusal), false});
   session(request.session).consumers.insert({row->id, request.consumer});
   active.consumers.insert(key);
+  if (request.was_active) active.queue.activate_again(key);
   if (request.filter) active.filter = request.filter;
   if (request.bypass) bypasses_[row->id] = {request.bypass, request.consumer};
   row->had_consumers = true;
@@ -135,8 +136,13 @@ void QueueHostActor::stopped(Row& row, const ConsumerKey& key) {
   if (row.active->consumers.empty() && !is_session_queue(row.id)) row.active->queue.touch_positions();
   mark_dirty(row);
   schedule_pump(row);
-  if (!row.active->consumers.empty() || !row.had_consumers || !row.queue.settings.auto_delete) return;
-  behind_letters(row.id, [this, id = row.id] {
+  if (row.had_consumers && row.queue.settings.auto_delete) delete_if_abandoned(QueueId(row.id));
+}
+
+void QueueHostActor::delete_if_abandoned(const QueueId& queue) {
+  const Row* const row = find(queue);
+  if (!row || (row->active && !row->active->consumers.empty())) return;
+  behind_letters(queue, [this, id = queue] {
     Row* left = find(id);
     if (!left || (left->active && !left->active->consumers.empty())) return;
     // Nobody waits for this end, and its client may declare and bind again before the disk has it.
@@ -283,6 +289,7 @@ void QueueHostActor::pump_all() {
 }
 
 void QueueHostActor::pump(Row& row) {
+  if (is_paused(row)) return;
   Active& active = *row.active;
   active.compact = false;
   const auto wake = [this, id = row.id] {
@@ -368,7 +375,7 @@ void QueueHostActor::read(Row& row, const QueueOutput::Read& wanted) {
           });
           return;
         }
-        if (result.error == Errc::damaged) {
+        if (result.error == Errc::damaged && !local_) {
           report_damage(services_, reader->shard->id,
                         {queue_partition(id, wanted.priority), wanted.from, Offset(result.readable_from.value - 1)});
           mark_dirty(*reader);

@@ -24,7 +24,7 @@ std::uint64_t most_copied_bytes(const LogServices& services) {
 }  // namespace
 
 void QueueHostActor::go_on_appending(std::function<bool()> work) {
-  is_fanning_out_ = services_.is_replicated();
+  is_fanning_out_ = is_replicated();
   gate_.go_on(this, [this, work = std::move(work)] {
     if (!work()) return false;
     is_fanning_out_ = false;
@@ -40,6 +40,7 @@ bool QueueHostActor::waits_for_copies() {
 
 Errc QueueHostActor::append_copies(Journal& journal, const SharedAppendRequest& request, bool is_paced,
                                    std::size_t names, AppendDone appended) {
+  if (local_) return journal.append_shared(request, std::move(appended));
   if (!is_paced || request.durability == Durability::memory)
     return services_.append_shared(journal, request, std::move(appended));
   std::uint64_t shards = 0;

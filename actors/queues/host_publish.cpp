@@ -1,8 +1,9 @@
 // Braid, Apache-2.0.
 //
 // A batch for a set of queues: what their limits refuse is left out, the rest is one entry in the journal, and one
-// answer when it is as durable as the queues promise. Consumers do not wait for that: the queues have the batch as soon
-// as the journal has taken it, so that a disk's sync is in the way of a confirm and of nothing else.
+// answer when it is as durable as the queues promise. On a single node the queues have the batch as soon as the journal
+// has taken it, so that a disk's sync delays only the confirm. A replicated queue gets it with the commit, so that an
+// offset names the same message under every leader.
 //
 // Messages of a queue that does not survive a restart need no disk. They stay in memory as long as the queue is short,
 // and are written, so that they can leave it, when it grows.
@@ -18,13 +19,23 @@ struct QueueHostActor::PublishJob {
   Promise<Published> promise;
   Published reply;
   std::size_t left = 1;
-  std::size_t next = 0;           ///< of its queues
+  std::size_t next = 0;  ///< of its queues
+  std::weak_ptr<const void> retention;
   std::vector<QueueId> by_shard;  ///< the same, if it fans out
 
   bool is_paced() const { return !by_shard.empty(); }
   void finish_one() {
     if (--left == 0) promise.deliver(std::move(reply));
   }
+};
+
+struct QueueHostActor::Appending {
+  std::vector<PublishPart> parts;
+  // These are for the parts that await the commit.
+  std::vector<SharedAppendRequest::Target> targets = {};
+  Bytes batch = {};
+  std::uint32_t count = 0;
+  std::uint64_t bytes = 0;
 };
 
 namespace {
@@ -57,6 +68,7 @@ constexpr std::size_t kQueuesAtOnce = 2 * SharedAppendRequest::max_targets;
 void QueueHostActor::publish(const PublishToQueues& request, Promise<Published> promise) {
   auto job = std::make_shared<PublishJob>();
   job->promise = std::move(promise);
+  job->retention = request.retention;
   sizes_.clear();
   if (!measure_batch(request.batch, sizes_) || sizes_.empty()) {
     job->reply.error = QueueErrc::invalid_batch;
@@ -128,7 +140,8 @@ bool QueueHostActor::publish_some(const std::shared_ptr<PublishJob>& job, const 
 bool QueueHostActor::pass_by(const std::shared_ptr<PublishJob>& job, Row& row, const Bytes& batch,
                              std::uint32_t count) {
   const auto bypass = bypasses_.find(row.id);
-  if (bypass == bypasses_.end() || !row.active || row.active->queue.ready() + row.active->queue.held() > 0)
+  if (bypass == bypasses_.end() || !row.active ||
+      row.active->queue.ready() + row.active->queue.held() + row.active->queue.expected() > 0)
     return false;
   MessageRun run;
   run.records = batch.slice(kBatchHeaderBytes);
@@ -161,56 +174,74 @@ void QueueHostActor::append(const std::shared_ptr<PublishJob>& job, Journal& jou
   const auto header = read_batch_header(batch);
   std::uint64_t bytes = 0;
   for (std::uint32_t i = 0; i < count; ++i) bytes += sizes_[i];
-  std::vector<SharedAppendRequest::Target> targets;
+  const bool awaits_commits = is_replicated();
   for (std::size_t from = 0; from < rows.size(); from += portion(SharedAppendRequest::max_targets)) {
     const std::size_t behind = std::min(rows.size(), from + portion(SharedAppendRequest::max_targets));
-    std::vector<PublishPart> parts;
-    targets.clear();
+    const auto appending =
+        std::make_shared<Appending>(Appending{{}, {}, awaits_commits ? batch : Bytes(), count, bytes});
     for (std::size_t i = from; i < behind; ++i) {
       const std::uint8_t level = std::min(priority, rows[i]->queue.settings.max_priority);
-      parts.push_back({rows[i]->id, rows[i]->active->serial, level});
-      targets.push_back({queue_partition(rows[i]->id, level)});
+      appending->parts.push_back({rows[i]->id, rows[i]->active->serial, level, awaits_commits && rows[i]->is_stored()});
+      appending->targets.push_back({queue_partition(rows[i]->id, level)});
     }
-    const Errc taken = append_copies(
-        journal,
-        {.shard = rows[from]->shard->id,
-         .batch = batch,
-         .targets = targets,
-         .last_offset_delta = static_cast<std::int32_t>(count) - 1,
-         .max_timestamp = header->max_timestamp,
-         .arrived = services_.expiry_clock.now(),
-         .durability = durability,
-         .visible_at_once = true},
-        job->is_paced(), 0, guard([this, job, parts = std::move(parts)](Errc error) { appended(job, parts, error); }));
+    const Errc taken = append_copies(journal,
+                                     {.shard = rows[from]->shard->id,
+                                      .batch = batch,
+                                      .targets = appending->targets,
+                                      .last_offset_delta = static_cast<std::int32_t>(count) - 1,
+                                      .max_timestamp = header->max_timestamp,
+                                      .arrived = services_.expiry_clock.now(),
+                                      .durability = durability,
+                                      .visible_at_once = true},
+                                     job->is_paced(), 0,
+                                     guard([this, job, appending](Errc error) { appended(job, *appending, error); }));
     if (taken != Errc::none) {
       job->reply.error = to_queue_error(taken);
       continue;
     }
     ++job->left;
-    for (std::size_t i = 0; i < targets.size(); ++i) {
+    for (std::size_t i = 0; i < appending->parts.size(); ++i) {
       Row& row = *rows[from + i];
-      row.active->queue.arrived(priority_of(targets[i].partition), batch, targets[i].base_offset, count, bytes);
-      count_traffic(row, QueueTraffic::Event::published, count);
-      if (row.queue.settings.max_length_bytes) mark_dirty(row);  // how many bytes are ready is part of the state
+      const PublishPart& part = appending->parts[i];
+      const Offset base = appending->targets[i].base_offset;
+      if (!job->retention.expired()) row.active->retained.push_back({job->retention, part.priority, base});
+      if (part.awaits_commit)
+        row.active->queue.expect(count, static_cast<std::int64_t>(bytes));
+      else
+        take_batch(row, part.priority, batch, base, count, bytes);
       if (durability == Durability::memory) {
         row.unstored_bytes += batch.size();
         unstored_bytes_ += batch.size();
       }
-      schedule_pump(row);
     }
   }
 }
 
-void QueueHostActor::appended(const std::shared_ptr<PublishJob>& job, const std::vector<PublishPart>& parts,
-                              Errc error) {
-  if (error != Errc::none) {
-    job->reply.error = to_queue_error(error);
-    for (const PublishPart& part : parts) {
-      Row* row = find(part.queue);
-      if (!row || !row->active || row->active->serial != part.serial) continue;
-      row->active->queue.failed(part.priority);
-      schedule_pump(*row);
+void QueueHostActor::take_batch(Row& row, std::uint8_t priority, const Bytes& batch, Offset base, std::uint32_t count,
+                                std::uint64_t bytes) {
+  row.active->queue.arrived(priority, batch, base, count, bytes);
+  count_traffic(row, QueueTraffic::Event::published, count);
+  if (row.queue.settings.max_length_bytes) mark_dirty(row);  // how many bytes are ready is part of the state
+  schedule_pump(row);
+}
+
+void QueueHostActor::appended(const std::shared_ptr<PublishJob>& job, const Appending& appending, Errc error) {
+  if (error != Errc::none) job->reply.error = to_queue_error(error);
+  for (std::size_t i = 0; i < appending.parts.size(); ++i) {
+    const PublishPart& part = appending.parts[i];
+    if (error == Errc::none && !part.awaits_commit) continue;
+    Row* row = find(part.queue);
+    if (!row || !row->active || row->active->serial != part.serial) continue;
+    if (part.awaits_commit) {
+      // A replicated append fails only with the leader's term, so no later one arrives.
+      row->active->queue.expect(-std::int64_t{appending.count}, -static_cast<std::int64_t>(appending.bytes));
+      if (error == Errc::none)
+        take_batch(*row, part.priority, appending.batch, appending.targets[i].base_offset, appending.count,
+                   appending.bytes);
+      continue;
     }
+    row->active->queue.failed(part.priority);
+    schedule_pump(*row);
   }
   job->finish_one();
 }

@@ -144,6 +144,7 @@ void QueueHostActor::start() {
       Row& row = add_row(id, shard, std::move(*read.definition));
       for (auto& [priority, stored] : read.priorities) {
         if (!stored.position.empty()) row.saved.push_back({priority, std::nullopt, stored.position});
+        if (is_paused(row) && !stored.position.empty()) row.had_consumers |= has_all_delivered(stored.position);
         for (auto& [page, value] : stored.pages) row.saved.push_back({priority, page, std::move(value)});
       }
       bool sound = true;
@@ -350,10 +351,13 @@ void QueueHostActor::trim(Row& row, bool a_tick_late) {
   std::uint64_t live = 0;
   active.trimmed.resize(active.queue.priorities(), Offset(0));
   if (a_tick_late) active.settled.resize(active.trimmed.size(), Offset(0));
+  while (!active.retained.empty() && active.retained.front().retention.expired()) active.retained.pop_front();
   for (std::size_t priority = 0; priority < active.trimmed.size(); ++priority) {
     const auto level = static_cast<std::uint8_t>(priority);
     auto first = active.queue.first(level);
     if (first && a_tick_late) first = std::min(Offset(*first), std::exchange(active.settled[priority], *first));
+    for (const Active::Retained& batch : active.retained)
+      if (first && batch.priority == level) first = std::min(Offset(*first), batch.offset);
     const PartitionId partition = queue_partition(row.id, level);
     if (first && *first > active.trimmed[priority]) {
       active.trimmed[priority] = *first;
@@ -369,7 +373,7 @@ void QueueHostActor::trim(Row& row, bool a_tick_late) {
 }
 
 void QueueHostActor::snapshot_if_due(Shard& shard, bool disk_is_low) {
-  if (!gate_.is_open()) return;
+  if (!gate_.is_open() || local_) return;
   if (!shard.log->snapshot_due() && !(disk_is_low && shard.log->snapshot_makes_room())) return;
   shard.log->snapshot(this, [this, &shard, place = SnapshotPlace()](StateSlice& slice) mutable {
     return add_live(shard, place, slice);

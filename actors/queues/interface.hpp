@@ -8,8 +8,8 @@
 // tags, packet identifiers) are the session's business. Sessions send one message per read, not one per message.
 //
 // The way of a message: PublishToQueues -> journal -> DeliverMessages -> Settle, and beside it, when the journal has it
-// as durable as promised, Published. A consumer may have a message before its publisher is told that it is safe; should
-// that never come, it was not confirmed either.
+// as durable as promised, Published. On a single node a consumer may have a message before its publisher is told that
+// it is safe; should that never come, it was not confirmed either. A replicated queue delivers after the commit.
 #pragma once
 
 #include <cstdint>
@@ -23,6 +23,7 @@
 #include "model/bytes.hpp"
 #include "model/ids.hpp"
 #include "model/types.hpp"
+#include "persistence/queue/batch_mark.hpp"
 #include "persistence/queue/message_run.hpp"
 #include "persistence/queue/types.hpp"
 #include "runtime/spelling.hpp"
@@ -78,6 +79,12 @@ using QueueConsumer = Interface<Takes<DeliverMessages>, Takes<ConsumerCancelled>
 
 // -- queues -----------------------------------------------------------------------------------------------------------
 
+/// A session anywhere in the cluster.
+struct SessionAddress {
+  NodeId node;
+  std::uint64_t actor = 0;
+};
+
 /// Finds a queue or makes it. Whether one that is there is what was asked for is the protocol's question: it compares
 /// `settings` and `definition` of the answer.
 struct DeclareQueue {
@@ -85,9 +92,10 @@ struct DeclareQueue {
   bool passive = false;  ///< only find it
   QueueOwner owner = QueueOwner::amqp;
   QueueSettings settings = {};
-  Bytes definition = {};            ///< the protocol's own, kept with the queue (arguments); opaque here
-  QueueConsumer exclusive_to = {};  ///< the queue goes when this session does
-  bool is_use = true;               ///< it puts off the expiry of a queue that is there
+  Bytes definition = {};                    ///< the protocol's own, kept with the queue (arguments); opaque here
+  QueueConsumer exclusive_to = {};          ///< the queue goes when this session does
+  bool is_use = true;                       ///< it puts off the expiry of a queue that is there
+  std::optional<SessionAddress> home = {};  ///< It is a local queue of this session's node, and exclusive to it.
 };
 struct QueueDeclared {
   QueueErrc error = QueueErrc::none;
@@ -164,6 +172,7 @@ struct PublishToQueues {
   bool persistent = true;       ///< a durable queue has synced it when Published comes
   /// Its sender keeps what a full queue refuses, so that neither drops its head nor makes dead letters for it.
   bool only_if_room = false;
+  std::weak_ptr<const void> retention = {};  ///< While this lives the logs keep the batch, for FindBatches.
 };
 struct Published {
   QueueErrc error = QueueErrc::none;  ///< for the whole batch
@@ -243,6 +252,7 @@ struct StartConsuming {
   /// It drops what the filter of this number passes over, so it is refused beside consumers that have named another.
   std::optional<std::uint64_t> filter = {};
   QueueBypass bypass = {};  ///< It gets what is published while the queue is empty, so that nothing is overtaken.
+  bool was_active = false;  ///< It was the single active consumer under the former leader.
 };
 struct ConsumeStarted {
   QueueErrc error = QueueErrc::none;
@@ -314,6 +324,31 @@ struct SettlementsSynced {
   QueueErrc error = QueueErrc::none;
 };
 
+// -- after a change of the leader -------------------------------------------------------------------------------------
+
+/// What the former leader had delivered. It comes before ListenToQueues, until which a new leader delivers nothing.
+struct RestoreDeliveries {
+  QueueConsumer session;  ///< Its consumers hold the messages. If it is null, the ranges say how they were settled.
+  std::vector<Settle::Range> ranges;
+};
+struct DeliveriesRestored {};
+/// Looks for batches whose publishers have had no answer.
+struct FindBatches {
+  std::vector<QueueId> queues = {};
+  std::vector<std::string> names = {};       ///< Of further queues.
+  std::vector<BatchMark> marks = {};         ///< They ascend.
+  Timestamp since{INT64_MAX};                ///< No batch has an earlier time.
+  std::weak_ptr<const void> retention = {};  ///< As in PublishToQueues.
+};
+struct BatchesFound {
+  struct Copy {
+    BatchMark mark = 0;
+    QueueId queue;
+    std::uint32_t messages = 0;  ///< A queue at its limit may have taken only the first ones.
+  };
+  std::vector<Copy> copies;
+};
+
 // -- for operators ----------------------------------------------------------------------------------------------------
 
 /// Messages from a place on, which stay as they are. A queue is read by falling priorities, each by its offsets.
@@ -366,15 +401,23 @@ struct ListenToQueues {
   QueueListener listener;
 };
 /// The answer comes when what is stored has been read: queues of the owner that survived.
-using QueueHost = Interface<Answers<DeclareQueue, QueueDeclared>, Answers<ChangeQueue, QueueChanged>,
-                            Answers<DeleteQueue, QueueEmptied>, Answers<PurgeQueue, QueueEmptied>,
-                            Answers<DescribeQueues, QueuesDescribed>, Answers<PublishToQueues, Published>,
-                            Answers<StartConsuming, ConsumeStarted>, Answers<StopConsuming, ConsumeStopped>,
-                            Answers<StoreForSessions, StoredForSessions>, Answers<KeepSessionQueues, SessionQueuesKept>,
-                            Takes<DropSessionQueue>, Takes<GrantCredit>, Answers<GetMessage, MessageGot>, Takes<Settle>,
-                            Answers<SyncSettlements, SettlementsSynced>, Answers<ListenToQueues, QueuesDescribed>,
-                            Answers<PeekQueue, QueuePeeked>, Answers<RemoveMessages, QueueEmptied>,
-                            Takes<ClaimMessages>, Takes<NoteStored>, Takes<DeleteQueuesNamed>>;
+using QueueHost = Interface<
+    Answers<DeclareQueue, QueueDeclared>, Answers<ChangeQueue, QueueChanged>, Answers<DeleteQueue, QueueEmptied>,
+    Answers<PurgeQueue, QueueEmptied>, Answers<DescribeQueues, QueuesDescribed>, Answers<PublishToQueues, Published>,
+    Answers<StartConsuming, ConsumeStarted>, Answers<StopConsuming, ConsumeStopped>,
+    Answers<StoreForSessions, StoredForSessions>, Answers<KeepSessionQueues, SessionQueuesKept>,
+    Takes<DropSessionQueue>, Takes<GrantCredit>, Answers<GetMessage, MessageGot>, Takes<Settle>,
+    Answers<SyncSettlements, SettlementsSynced>, Answers<ListenToQueues, QueuesDescribed>,
+    Answers<PeekQueue, QueuePeeked>, Answers<RemoveMessages, QueueEmptied>, Takes<ClaimMessages>, Takes<NoteStored>,
+    Takes<DeleteQueuesNamed>, Answers<RestoreDeliveries, DeliveriesRestored>, Answers<FindBatches, BatchesFound>>;
+/// The part of that which reaches a queue on any node.
+using QueueAccess =
+    Interface<Answers<DeclareQueue, QueueDeclared>, Answers<ChangeQueue, QueueChanged>,
+              Answers<DeleteQueue, QueueEmptied>, Answers<PurgeQueue, QueueEmptied>,
+              Answers<DescribeQueues, QueuesDescribed>, Answers<PublishToQueues, Published>,
+              Answers<StartConsuming, ConsumeStarted>, Answers<StopConsuming, ConsumeStopped>, Takes<GrantCredit>,
+              Answers<GetMessage, MessageGot>, Takes<Settle>, Answers<SyncSettlements, SettlementsSynced>,
+              Answers<PeekQueue, QueuePeeked>, Answers<RemoveMessages, QueueEmptied>, Takes<ClaimMessages>>;
 
 }  // namespace braid
 
@@ -417,3 +460,7 @@ BRAID_MESSAGE(braid::DeadLetters)
 BRAID_MESSAGE(braid::DeadLettersRouted)
 BRAID_MESSAGE(braid::QueueGone)
 BRAID_MESSAGE(braid::ListenToQueues)
+BRAID_MESSAGE(braid::RestoreDeliveries)
+BRAID_MESSAGE(braid::DeliveriesRestored)
+BRAID_MESSAGE(braid::FindBatches)
+BRAID_MESSAGE(braid::BatchesFound)

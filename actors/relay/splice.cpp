@@ -1,7 +1,6 @@
 // Braid, Apache-2.0.
 #include "actors/relay/splice.hpp"
 
-#include "actors/relay/briefings.hpp"
 #include "runtime/connection_actor.hpp"
 #include "runtime/log.hpp"
 #include "runtime/take_over.hpp"
@@ -16,13 +15,11 @@ constexpr std::size_t splice_low_mark = 16 << 10, splice_high_mark = 64 << 10;
 class Splice final : public ConnectionActor<DrainTarget::base> {
  public:
   Splice(caf::actor_config& config, Loop& loop, Relay& relay, std::string listener, std::unique_ptr<Stream> stream,
-         Admission admission, std::unique_ptr<Understudy> understudy)
+         Admission admission)
       : ConnectionActor(config, loop, std::move(stream)),
         relay_(relay),
         listener_(std::move(listener)),
-        admission_(std::move(admission)),
-        understudy_(std::move(understudy)),
-        kept_(relay.services().budget) {}
+        admission_(std::move(admission)) {}
   const char* name() const override { return "splice"; }
 
  protected:
@@ -44,17 +41,10 @@ class Splice final : public ConnectionActor<DrainTarget::base> {
     ConnectionActor::on_exit();
   }
 
-  /// The beginning of a packet goes on at once, and stays here too: the understudy may get the rest.
   void received(ReceiveBuffer& buffer) override {
-    if (!strand_) return buffer.size() > splice_low_mark ? stream().pause_reading() : void();
-    if (buffer.size() > passed_bytes_) strand_->write(buffer.shared().slice(passed_bytes_));
-    const auto [bytes, wanted_bytes] = understudy_ ? understudy_->follow(buffer.readable(), briefings_.briefing())
-                                                   : Understudy::Followed{buffer.size()};
-    buffer.skip(bytes);
-    buffer.want(wanted_bytes);
-    passed_bytes_ = buffer.size();
+    if (!strand_) return stream().pause_reading();
+    strand_->write(buffer.take(buffer.size()));
     if (strand_->unsent_bytes() > splice_high_mark) stream().pause_reading();
-    count_kept();
   }
   void drained() override {
     if (strand_) strand_->resume_reading();
@@ -67,36 +57,15 @@ class Splice final : public ConnectionActor<DrainTarget::base> {
       self.enter([&] { self.pass_back(buffer); });
     }
     void on_drained() override { self.stream().resume_reading(); }
-    void on_closed(CloseReason reason) override {
-      self.enter([&] { self.lose_strand(reason); });
+    void on_closed(CloseReason) override {
+      self.enter([&] { self.quit(); });
     }
     Splice& self;
   };
 
   void pass_back(ReceiveBuffer& buffer) {
-    if (!understudy_)
-      stream().write(buffer.take(buffer.size()));
-    else if (!briefings_.read(buffer, stream()))
-      return quit();
+    stream().write(buffer.take(buffer.size()));
     if (stream().unsent_bytes() > splice_high_mark) strand_->pause_reading();
-    count_kept();
-  }
-
-  void count_kept() {
-    if (understudy_) kept_.set(this, briefings_.memory_bytes() + understudy_->memory_bytes(), [this] { quit(); });
-  }
-
-  void lose_strand(CloseReason reason) {
-    if (reason.kind != CloseReason::Kind::failed || !understudy_ || !briefings_.is_complete()) return quit();
-    stream().pause_reading();
-    relay_.ask_if_stranded(guard([this](bool is_stranded) { is_stranded ? hand_to_understudy() : quit(); }));
-  }
-
-  void hand_to_understudy() {
-    if (auto own = take_over(stream()))
-      if (const auto session = understudy_->step_in(briefings_.briefing(), std::move(own), std::move(admission_)))
-        relay_.note_stranded(session);
-    quit();
   }
 
   void look(std::int64_t until_ms) {
@@ -109,13 +78,9 @@ class Splice final : public ConnectionActor<DrainTarget::base> {
     }
     const TlsFacts* tls = stream().tls();
     auto strand =
-        relay_.open({listener_, stream().peer(), stream().local_address(), tls ? std::optional(*tls) : std::nullopt},
-                    understudy_ != nullptr);
+        relay_.open({listener_, stream().peer(), stream().local_address(), tls ? std::optional(*tls) : std::nullopt});
     if (strand && *strand) return join(std::move(*strand));
     if (strand && loop().now_ms() < until_ms) {
-      // To see it give up: passed on later, its CONNECT would take over the connection that it has made since. Clients
-      // of an extension's protocol may say all and go without an answer.
-      if (understudy_) stream().resume_reading();
       next_look_ = after(look_again_ms, [=, this] { look(until_ms); });
       return;
     }
@@ -137,10 +102,6 @@ class Splice final : public ConnectionActor<DrainTarget::base> {
   Relay& relay_;
   const std::string listener_;
   Admission admission_;
-  const std::unique_ptr<Understudy> understudy_;
-  BriefingReader briefings_;
-  KeptMemory kept_;
-  std::size_t passed_bytes_ = 0;  ///< of those that the client's buffer still has
   bool is_draining_ = false;
   FarSide far_side_{*this};
   std::unique_ptr<Stream> strand_;
@@ -149,10 +110,8 @@ class Splice final : public ConnectionActor<DrainTarget::base> {
 
 }  // namespace
 
-void spawn_splice(Relay& relay, std::string listener, std::unique_ptr<Stream> stream, Admission admission,
-                  std::unique_ptr<Understudy> understudy) {
-  spawn_on<Splice>(relay.services().loop, relay, std::move(listener), std::move(stream), std::move(admission),
-                   std::move(understudy));
+void spawn_splice(Relay& relay, std::string listener, std::unique_ptr<Stream> stream, Admission admission) {
+  spawn_on<Splice>(relay.services().loop, relay, std::move(listener), std::move(stream), std::move(admission));
 }
 
 }  // namespace braid::relay

@@ -8,9 +8,8 @@
 
 namespace braid::relay {
 
-/// `stream` can be taken over (runtime/take_over.hpp): the node may come to lead while the client waits. Without an
-/// understudy the connection ends with its strand.
-void spawn_splice(Relay& relay, std::string listener, std::unique_ptr<Stream> stream, Admission admission,
-                  std::unique_ptr<Understudy> understudy);
+/// `stream` can be taken over (runtime/take_over.hpp): the node may come to lead while the client waits.  The
+/// connection ends with its strand.
+void spawn_splice(Relay& relay, std::string listener, std::unique_ptr<Stream> stream, Admission admission);
 
 }  // namespace braid::relay

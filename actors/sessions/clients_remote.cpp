@@ -2,14 +2,14 @@
 //
 // Connections of other nodes that an earlier data node has granted. The log has their sessions and wills as those of
 // clients that are offline. Each node says which of them go on, and which have ended, before any of that counts.
+#include "actors/log/calls/reattachment.hpp"
 #include "actors/sessions/client_registry.hpp"
-#include "actors/sessions/remote/reattachment.hpp"
 
 namespace braid::mqtt {
 
 void Registry::await_nodes() {
   constexpr std::int64_t kLookAgainMs = 5;
-  using Progress = Reattachment::Progress;
+  using Progress = calls::Reattachment::Progress;
   const Progress progress = services_.reattachment ? services_.reattachment->look(services_) : Progress::all;
   if (progress != Progress::none && !services_.clients_may_come.is_open()) let_clients_come();
   if (progress != Progress::all) {

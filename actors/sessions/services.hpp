@@ -9,7 +9,7 @@
 
 namespace braid {
 
-namespace mqtt {
+namespace calls {
 class Reattachment;
 }
 
@@ -20,7 +20,7 @@ struct SessionServices : virtual RoutingServices {
 
   std::vector<mqtt::ClientRegistry> clients;  ///< by loop
   mqtt::SessionStandIn stand_in;              ///< Of this loop, or of another if this one has no shard.
-  std::shared_ptr<mqtt::Reattachment>
+  std::shared_ptr<calls::Reattachment>
       reattachment;                    ///< Of all loops. It is null unless an earlier data node has served.
   bool are_sessions_restored = false;  ///< From then on the connections of other nodes may attach.
 };

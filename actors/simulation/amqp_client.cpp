@@ -2,6 +2,9 @@
 //
 // AMQP 0-9-1 on one channel: a durable queue, persistent messages with confirms, a consumer that acknowledges each,
 // or rejects some if there are dead letters. An exchange and its bindings are made once, by the consumers.
+//
+// A subscriber with an exclusive or auto-delete queue declares a new one on each connection, and looks on a second
+// channel whether the former ones have gone.
 #include <numeric>
 
 #include "actors/simulation/client.hpp"
@@ -18,7 +21,7 @@ class AmqpClient final : public Client {
   using Client::Client;
 
  private:
-  static constexpr amqp::ChannelNumber kChannel = 1;
+  static constexpr amqp::ChannelNumber kChannel = 1, kLookChannel = 2;
   static constexpr std::uint16_t kHeartbeatS = 4, kPrefetch = 16;
 
   template <class Method>
@@ -38,8 +41,34 @@ class AmqpClient final : public Client {
     published_ = 0;
     sent_through_ = 0;
     unconfirmed_.clear();
+    if (plan.has_transient_queue() && std::exchange(has_consumed_, false)) former_queues_.insert(queue_name());
+    ++connections_;
+    may_look_ = false;
+  }
+  bool has_leftovers() const override { return !former_queues_.empty(); }
+  std::string queue_name() const {
+    return plan.has_transient_queue() ? plan.address + '.' + std::to_string(connections_) : plan.address;
+  }
+
+  /// The channel is closed after each look, by one side or the other.
+  void take_look(const amqp::Method& method) {
+    if (std::holds_alternative<amqp::ChannelOpenOk>(method)) {
+      amqp::QueueDeclare look;
+      look.queue = *former_queues_.begin();
+      look.passive = true;
+      return send(kLookChannel, look);
+    }
+    if (std::holds_alternative<amqp::QueueDeclareOk>(method)) return send(kLookChannel, amqp::ChannelClose{});
+    if (const auto* close = std::get_if<amqp::ChannelClose>(&method)) {
+      send(kLookChannel, amqp::ChannelCloseOk{});
+      if (close->reply_code == amqp::ReplyCode::not_found) former_queues_.erase(former_queues_.begin());
+      if (close->reply_code == amqp::ReplyCode::not_found && has_leftovers())
+        return send(kLookChannel, amqp::ChannelOpen{});
+    }
+    may_look_ = true;
   }
   void keep_alive() override {
+    if (has_leftovers() && std::exchange(may_look_, false)) send(kLookChannel, amqp::ChannelOpen{});
     if (frame_max_ != 0) write(Bytes::literal(std::string_view("\x08\0\0\0\0\0\0\xce", 8)));
   }
 
@@ -60,6 +89,7 @@ class AmqpClient final : public Client {
     if (frame.type == amqp::FrameType::method) {
       amqp::Method method;
       if (auto fault = amqp::decode_method(frame.payload, amqp::stored_limits, method)) return fault;
+      if (frame.channel == kLookChannel) return take_look(method), amqp::Check();
       std::visit([this](const auto& each) { take(each); }, method);
       return {};
     }
@@ -73,6 +103,7 @@ class AmqpClient final : public Client {
     }
     if (body_.size() < body_bytes_) return {};
     note_received({.kind = Event::Kind::received, .to = plan.address, .is_again = is_redelivered_}, body_);
+    has_consumed_ = true;
     settle();
     return {};
   }
@@ -95,7 +126,7 @@ class AmqpClient final : public Client {
   }
   void take(const amqp::ConnectionTune& tune) {
     frame_max_ = tune.frame_max;
-    send(0, amqp::ConnectionTuneOk{kChannel, frame_max_, kHeartbeatS});
+    send(0, amqp::ConnectionTuneOk{kLookChannel, frame_max_, kHeartbeatS});
     send(0, amqp::ConnectionOpen{"/", {}});
   }
   void take(const amqp::ConnectionOpenOk&) {
@@ -105,9 +136,13 @@ class AmqpClient final : public Client {
   void take(const amqp::ChannelOpenOk&) {
     if (plan.publishes && !plan.exchange.empty()) return send(kChannel, amqp::ConfirmSelect{});
     amqp::QueueDeclare declare;
-    declare.queue = plan.address;
-    declare.durable = true;
+    const std::string name = queue_name();
+    declare.queue = name;
+    declare.durable = !plan.has_transient_queue();
+    declare.exclusive = plan.queue == QueueKind::exclusive;
+    declare.auto_delete = plan.queue == QueueKind::auto_delete;
     amqp::TableWriter arguments;
+    if (stage_.scenario.has_single_active_consumer(plan.address)) arguments.put("x-single-active-consumer", true);
     if (rejecter_) {
       arguments.put("x-dead-letter-exchange", "");
       arguments.put("x-dead-letter-routing-key", std::string_view(rejecter_->dead_letters));
@@ -115,13 +150,14 @@ class AmqpClient final : public Client {
         arguments.put("x-queue-type", "quorum").put("x-overflow", "reject-publish");
         arguments.put("x-dead-letter-strategy", "at-least-once");
       }
-      declare.arguments = arguments.table();
     }
+    declare.arguments = arguments.table();
     send(kChannel, declare);
   }
   void take(const amqp::QueueDeclareOk&) {
     if (plan.publishes) return send(kChannel, amqp::ConfirmSelect{});
-    if (plan.exchange.empty() || is_ready()) return send(kChannel, amqp::BasicQos{0, kPrefetch});
+    if (plan.exchange.empty() || (is_ready() && !plan.has_transient_queue()))
+      return send(kChannel, amqp::BasicQos{0, kPrefetch});
     if (plan.is_bound_to_topics()) return take(amqp::ExchangeDeclareOk{});
     amqp::ExchangeDeclare declare;
     declare.exchange = plan.exchange;
@@ -131,7 +167,8 @@ class AmqpClient final : public Client {
   }
   void take(const amqp::ExchangeDeclareOk&) {
     amqp::QueueBind bind;
-    bind.queue = plan.address;
+    const std::string name = queue_name();
+    bind.queue = name;
     bind.exchange = plan.exchange;
     if (plan.is_bound_to_topics()) bind.routing_key = "#";
     send(kChannel, bind);
@@ -142,12 +179,14 @@ class AmqpClient final : public Client {
 
   void take(const amqp::BasicQosOk&) {
     amqp::BasicConsume consume;
-    consume.queue = plan.address;
+    const std::string name = queue_name();
+    consume.queue = name;
     send(kChannel, consume);
   }
   void take(const amqp::BasicConsumeOk&) {
     record({.kind = Event::Kind::subscribed, .to = plan.address});
     note_subscribed();
+    may_look_ = true;
   }
   void take(const amqp::BasicCancel&) { lose_connection("the consumer is cancelled"); }
   void take(const amqp::BasicDeliver& deliver) {
@@ -194,6 +233,9 @@ class AmqpClient final : public Client {
   std::map<std::uint64_t, std::int64_t> unconfirmed_;  ///< numbers, by tag
   amqp::DeliveryTag delivery_;
   std::string body_;
+  std::uint64_t connections_ = 0;
+  bool has_consumed_ = false, may_look_ = false;
+  std::set<std::string> former_queues_;
 };
 
 }  // namespace

@@ -36,7 +36,7 @@ Checker::Checker(const Scenario& scenario) : scenario_(scenario) {
     if (client.publishes) continue;
     Reader& reader = reader_of(client);
     if (reader.clients++ == 0 || client.qos < reader.plan->qos) reader.plan = &client;
-    if (client.from_ms != 0) reader.sent_before_all = SIZE_MAX;
+    if (client.from_ms != 0 || client.has_transient_queue()) reader.sent_before_all = SIZE_MAX;
   }
   for (const ClientPlan& client : scenario.clients)
     if (const auto found = readers_.find(reader_of_queue(client.dead_letters)); found != readers_.end())
@@ -85,7 +85,9 @@ void Checker::see(const Event& event) {
     // The run looks for a new data node only now and then, so that may have acknowledged some already.
     constexpr std::int64_t kNoticedWithinMs = 100;
     for (auto& [_, message] : messages_)
-      message.may_be_routed_again |= !message.is_acknowledged || event.ms - message.acknowledged_ms <= kNoticedWithinMs;
+      if (message.writer->protocol != Protocol::amqp)
+        message.may_be_routed_again |=
+            !message.is_acknowledged || event.ms - message.acknowledged_ms <= kNoticedWithinMs;
   }
   const ClientPlan* client = clients_.contains(event.client) ? clients_.at(event.client) : nullptr;
   if (scenario_.checks_undisturbed)
@@ -98,13 +100,14 @@ void Checker::see(const Event& event) {
   if (client->publishes) return;
 
   Reader& reader = reader_of(*client);
-  if (event.kind == disconnected) reader.stale.reset();
+  if (event.kind == connected || event.kind == disconnected) see_connection(event, reader);
   if (reader.stale && event.ms > reader.stale->ms + kDeposedMs) judge_stale(reader);
   if (event.kind == subscribed) {
     reader.acknowledged_when_asked = reader.acknowledged;
     reader.sent_before_it = messages_.size();
     reader.sent_before_all = std::min(reader.sent_before_all, messages_.size());
   }
+  if (event.kind == received && client->protocol == Protocol::amqp) see_consumer(event, reader);
   if (event.kind == received) see_received(event, reader);
   if (event.kind == rejected) see_rejected(event);
   if (event.kind == accepting) {
@@ -126,6 +129,32 @@ void Checker::see(const Event& event) {
       event.kind == resumed && known != reader.committed.end() && event.offset < known->second)
     violate("forgotten", fmt::format("offset {} of partition {} was committed, and {} is told {} at {} ms",
                                      known->second, event.partition, event.client, event.offset, event.ms));
+}
+
+void Checker::see_connection(const Event& event, Reader& reader) {
+  if (event.kind == Event::Kind::connected) return void(reader.nodes[event.client] = event.node);
+  reader.stale.reset();
+  reader.nodes.erase(event.client);
+  reader.was_disturbed = true;
+  if (reader.active == event.client) reader.active.clear();
+  if (!reader.plan->has_transient_queue()) return;
+  // Its queue goes with all that is in it.
+  reader.owed.clear();
+  reader.sent_before_all = SIZE_MAX;
+}
+
+/// A consumer on a healthy node keeps its messages and its rank, whatever happens to the leader of its queue.
+void Checker::see_consumer(const Event& event, Reader& reader) {
+  const auto is_healthy = [&](const std::string& client) {
+    return scenario_.checks_undisturbed && reader.nodes.contains(client) &&
+           undisturbed_.is_healthy(reader.nodes.at(client), event.ms);
+  };
+  for (const auto& [client, node] : reader.nodes) reader.was_disturbed |= !is_healthy(client);
+  if (!is_healthy(event.client) || !scenario_.has_single_active_consumer(reader.plan->address)) return;
+  if (const std::string before = std::exchange(reader.active, event.client);
+      before != event.client && is_healthy(before))
+    violate("conflict", fmt::format("{} gets {} at {} ms, while {} is the single active consumer", event.client,
+                                    event.value, event.ms, before));
 }
 
 void Checker::see_sent(const Event& event, const ClientPlan& writer) {
@@ -199,6 +228,8 @@ void Checker::see_received(const Event& event, Reader& reader) {
         message.was_sent_again || message.may_be_routed_again || message.writer->will || message.writer->transactions;
     if (is_queue && !event.is_again && !may_be_there_twice && !reader.may_lack_mark.contains(event.value))
       wrong("doubled", "again, and it is not marked so");
+    else if (is_queue && !may_be_there_twice && !reader.was_disturbed)
+      wrong("doubled", "again, though no consumer of its queue was disturbed");
     return;
   }
   // The first delivery, to another consumer, may be held up on its way and come behind the second.

@@ -64,10 +64,13 @@ class Checker {
     std::map<const ClientPlan*, std::size_t> acknowledged{}, acknowledged_when_asked{};  ///< of what is retained
     std::map<std::int32_t, std::int64_t> committed{};
     std::map<Key, const Message*> newest{};
-    std::optional<Event> stale{};           ///< the first such answer on this connection
-    std::size_t sent_before_it = 0;         ///< messages, when it subscribed last
-    std::size_t sent_before_all = 0;        ///< messages that are not promised to it
-    std::set<std::string> may_lack_mark{};  ///< docs/amqp.md: what a consumer has found waiting
+    std::optional<Event> stale{};                 ///< the first such answer on this connection
+    std::size_t sent_before_it = 0;               ///< messages, when it subscribed last
+    std::size_t sent_before_all = 0;              ///< messages that are not promised to it
+    std::set<std::string> may_lack_mark{};        ///< docs/amqp.md: what a consumer has found waiting
+    std::map<std::string, std::int32_t> nodes{};  ///< of its clients that are connected
+    std::string active{};        ///< the client that has got the last message, while that connection lasts
+    bool was_disturbed = false;  ///< one of its clients has gone, or was on a node that was not healthy
     bool takes_dead_letters = false;
     std::set<std::string> dead_letters{};              ///< what was rejected to it
     std::map<Place, std::int64_t> accepted_ms{};       ///< by a share group: the first answer
@@ -84,6 +87,8 @@ class Checker {
   void see_sent(const Event& event, const ClientPlan& writer);
   void see_acknowledged(const Event& event);
   void see_received(const Event& event, Reader& reader);
+  void see_connection(const Event& event, Reader& reader);
+  void see_consumer(const Event& event, Reader& reader);
   void see_rejected(const Event& event);
   void see_accepted(const Event& event, Reader& reader);
   void see_generation(const Event& event, Reader& reader);

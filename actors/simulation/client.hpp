@@ -29,6 +29,8 @@ class Client : public Dialler {
   virtual void forget_connection() = 0;
   /// Whether the protocol has still to end something that is answered already.
   virtual bool is_busy() const { return false; }
+  /// Whether a subscriber has yet to see that its former queues are gone.
+  virtual bool has_leftovers() const { return false; }
 
   struct Outgoing {
     std::int64_t number = 0;
@@ -75,5 +77,6 @@ class Client : public Dialler {
 std::unique_ptr<Client> make_mqtt_client(Stage& stage, const ClientPlan& plan, std::uint16_t port);
 std::unique_ptr<Client> make_kafka_client(Stage& stage, const ClientPlan& plan, std::uint16_t port);
 std::unique_ptr<Client> make_amqp_client(Stage& stage, const ClientPlan& plan, std::uint16_t port);
+std::unique_ptr<Client> make_amqp10_client(Stage& stage, const ClientPlan& plan, std::uint16_t port);
 
 }  // namespace braid::simulation

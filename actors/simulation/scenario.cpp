@@ -101,8 +101,8 @@ Names names_for_client(Protocol protocol, bool publishes) {
   if (protocol == Protocol::kafka) names.emplace_back(publishes ? "transactions" : "group");
   if (protocol == Protocol::kafka && publishes) names.emplace_back("keys");
   if (protocol == Protocol::kafka && !publishes) names.emplace_back("member");
-  if (protocol == Protocol::amqp) names.emplace_back("exchange");
-  if (protocol == Protocol::amqp && !publishes) names.insert(names.end(), {"dead_letters", "at_least_once"});
+  if (protocol == Protocol::amqp) names.insert(names.end(), {"exchange", "version"});
+  if (protocol == Protocol::amqp && !publishes) names.insert(names.end(), {"dead_letters", "at_least_once", "queue"});
   return names;
 }
 
@@ -138,6 +138,10 @@ ClientPlan read_client(const YamlNode& node, std::int64_t number, const Scenario
     if (name == "exchange") plan.exchange = text_in(*value);
     if (name == "dead_letters") plan.dead_letters = text_in(*value);
     if (name == "at_least_once") plan.at_least_once = choice_in(drawn_from(*value, chance), {"false", "true"}) == 1;
+    if (name == "queue")
+      plan.queue = static_cast<QueueKind>(
+          choice_in(drawn_from(*value, chance), {"durable", "single_active", "exclusive", "auto_delete"}));
+    if (name == "version") plan.speaks_amqp10 = choice_in(drawn_from(*value, chance), {"0-9-1", "1.0"}) == 1;
     if (name == "from") plan.from_ms = duration_in(drawn_from(*value, chance), 1);
     if (name == "away") plan.away_ms = duration_in(*value, 1);
   }
@@ -147,6 +151,11 @@ ClientPlan read_client(const YamlNode& node, std::int64_t number, const Scenario
   expect(!plan.will || plan.qos > 0, node, "a will of QoS 1 or 2");
   expect(!plan.clean || plan.will, node, "clean with will");
   expect(!given.contains("at_least_once") || !plan.dead_letters.empty(), node, "at_least_once with dead_letters");
+  expect(!plan.has_transient_queue() || (!plan.exchange.empty() && plan.dead_letters.empty()), node,
+         "an exclusive or auto_delete queue with an exchange, and without dead_letters");
+  expect(
+      !plan.speaks_amqp10 || (plan.exchange.empty() && plan.dead_letters.empty() && plan.queue == QueueKind::durable),
+      node, "version 1.0 without exchange, dead_letters and queue");
   expect(plan.exchange.size() <= 120 && plan.dead_letters.size() <= 120, node, "names of 1 to 120 bytes");
   for (const std::string* each : {&plan.name, &plan.address})
     expect(!each->empty() && each->size() <= 120, node, "names of 1 to 120 bytes");
@@ -222,6 +231,9 @@ void read_clients(const YamlNode& node, std::int64_t wanted, Scenario& scenario,
       expect(!plan.publishes && scenario.in_memory.empty() &&
                  std::ranges::all_of(scenario.clients, [](const ClientPlan& other) { return other.keys == 0; }),
              node, "at amq.topic only subscribers, and beside them no keys and no topics in memory");
+    if (plan.speaks_amqp10)
+      expect(!scenario.rejecter_of(plan.address) && !scenario.has_single_active_consumer(plan.address), node,
+             "version 1.0 only at a queue without dead letters or a single active consumer");
     if (!plan.dead_letters.empty())
       expect(!scenario.rejecter_of(plan.dead_letters), node, "no dead letters of '" + plan.dead_letters + "' itself");
   }
@@ -347,6 +359,11 @@ std::int64_t Scenario::longest_delay_ms() const {
   std::int64_t of_link_ms = link_delay_ms;
   for (const LinkPlan& link : links) of_link_ms = std::max(of_link_ms, link.delay_ms);
   return delay_ms + of_link_ms;
+}
+
+bool Scenario::has_single_active_consumer(std::string_view queue) const {
+  return std::ranges::any_of(
+      clients, [&](const ClientPlan& it) { return it.queue == QueueKind::single_active && it.address == queue; });
 }
 
 const ClientPlan* Scenario::rejecter_of(std::string_view queue) const {

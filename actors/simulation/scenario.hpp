@@ -23,6 +23,9 @@ enum class Protocol : std::uint8_t { mqtt, kafka, amqp };
 /// How the members of a group share a topic: as of KIP-848, by JoinGroup, as of KIP-932.
 enum class Sharing : std::uint8_t { consumer, classic, share };
 
+/// An exclusive or auto-delete queue lasts as long as its subscriber's connection.
+enum class QueueKind : std::uint8_t { durable, single_active, exclusive, auto_delete };
+
 struct ClientPlan {
   std::string name;
   Protocol protocol = Protocol::mqtt;
@@ -45,12 +48,15 @@ struct ClientPlan {
   std::string dead_letters{};  ///< the queue for what the consumers of its own reject
   bool at_least_once = false;  ///< the strategy for these
   Sharing sharing = Sharing::consumer;
+  QueueKind queue = QueueKind::durable;
+  bool speaks_amqp10 = false;
 
   std::string value_of(std::int64_t number) const;
   /// Under which MQTT's subscribers get a publisher's messages; also their key in Kafka.
   std::string mqtt_name() const { return protocol == Protocol::kafka ? address + '/' + name : address; }
   /// An AMQP subscriber whose queue gets what all publishers of MQTT and Kafka send.
   bool is_bound_to_topics() const { return !publishes && exchange == "amq.topic"; }
+  bool has_transient_queue() const { return queue == QueueKind::exclusive || queue == QueueKind::auto_delete; }
   /// Of an MQTT subscriber, without `$share/GROUP/`.
   std::string_view filter() const {
     const std::size_t group_end = address.starts_with("$share/") ? address.find('/', 7) + 1 : 0;
@@ -99,6 +105,7 @@ struct Scenario {
   std::int64_t longest_delay_ms() const;
   /// The first client that names dead letters for it, whom all others of that queue follow; or null.
   const ClientPlan* rejecter_of(std::string_view queue) const;
+  bool has_single_active_consumer(std::string_view queue) const;
   /// The error is a sentence.
   Result<Settings, std::string> settings_of(std::int32_t node) const;
 };

@@ -29,7 +29,8 @@ class Run {
                              ? make_mqtt_client(stage_, plan, static_cast<std::uint16_t>(settings.mqtt.port))
                          : plan.protocol == Protocol::kafka
                              ? make_kafka_client(stage_, plan, static_cast<std::uint16_t>(settings.kafka.port))
-                             : make_amqp_client(stage_, plan, static_cast<std::uint16_t>(settings.amqp.port)));
+                             : (plan.speaks_amqp10 ? make_amqp10_client : make_amqp_client)(
+                                   stage_, plan, static_cast<std::uint16_t>(settings.amqp.port)));
   }
   ~Run() {
     stage_.outside.kill();

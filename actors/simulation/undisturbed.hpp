@@ -25,6 +25,7 @@ class UndisturbedCheck {
 
   /// Returns the violation that the event shows, if any. `publishes_wills` describes the event's client.
   std::optional<std::string> see(const Event& event, bool publishes_wills);
+  bool is_healthy(std::int32_t node, std::int64_t ms) const;
 
  private:
   /// The faults that harm one node, or the cluster's majority.
@@ -41,7 +42,6 @@ class UndisturbedCheck {
 
   void see_fault(const Event& event);
   std::optional<std::string> see_disconnection(const Event& event);
-  bool is_healthy(std::int32_t node, std::int64_t ms) const;
 
   std::map<std::int32_t, Harm> nodes_;  ///< Every node that has started.
   Harm majority_;

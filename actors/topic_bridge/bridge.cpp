@@ -528,14 +528,14 @@ class Bridge : public Pinned<TopicBridge::base> {
     }
     arriving->bytes += batch.size();
     in_flight_.set(in_flight_.bytes() + batch.size());
-    for (std::uint32_t at = 0; at < services_.queues.size(); ++at) {
+    for (std::uint32_t at = 0; at < services_.queue_hosts(); ++at) {
       PublishToQueues request{batch, {}, 0, persistent};
       for (const QueuePlace& place : targets)
         if (place.loop == at) request.queues.push_back(place.queue);
       if (request.queues.empty()) continue;
       ++arriving->missing;
       ask(
-          this, services_.queues[at], std::move(request),
+          this, services_.queue_host(at), std::move(request),
           [this, arriving](const Published& published) {
             if (published.error != QueueErrc::none)
               log::warning("amqp", "MQTT messages did not reach their queues: error {}",

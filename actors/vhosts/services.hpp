@@ -5,6 +5,7 @@
 
 #include "actors/routing/services.hpp"
 #include "actors/vhosts/definitions/interface.hpp"
+#include "actors/vhosts/remote/stand_in.hpp"
 #include "actors/vhosts/subscription_filter.hpp"
 
 namespace braid {
@@ -17,6 +18,29 @@ struct VhostServices : virtual RoutingServices {
   amqp::VhostDirectory amqp{loop.random()};  ///< kept by the actor below and its replica on this loop
   amqp::DefinitionsActor amqp_definitions;
   amqp::SubscriptionMatcher subscription_matcher;
+  amqp::QueueStandIn queue_stand_in;              ///< Of this loop, or of another if this one has no shard.
+  QueueHost local_queues;                         ///< One per node.
+  std::shared_ptr<amqp::FollowerState> follower;  ///< All loops share it.
+
+  std::uint64_t last_batch_mark = loop.random();
+
+  /// Before a batch is published. The data node's own are never sent to another leader.
+  void mark_batch(Bytes& batch) {
+    if (!has_residents) set_mark(batch, ++last_batch_mark % kBatchMarks);
+  }
+
+  // A queue's place has the number of its host. Those below `loops` are the hosts of the shards, and two more follow.
+  std::uint32_t other_nodes_host() const { return static_cast<std::uint32_t>(loops); }
+  std::uint32_t local_host() const { return other_nodes_host() + 1; }
+  std::uint32_t queue_hosts() const { return local_host() + 1; }
+  std::uint32_t host_number_of(QueueId queue) const {
+    if (!is_local_queue(queue)) return static_cast<std::uint32_t>(loop_of(shard_of(queue)));
+    return node_of(queue).value == settings.node_id ? local_host() : other_nodes_host();
+  }
+  QueueAccess queue_host(std::size_t number) const {
+    if (number < queues.size()) return queues[number];
+    return number == local_host() ? QueueAccess(local_queues) : QueueAccess(queue_stand_in);
+  }
 };
 
 }  // namespace braid

@@ -33,6 +33,7 @@ std::shared_ptr<const SubscriptionFilter> subscription_filter_of(const Table& ar
   auto filter = std::make_shared<SubscriptionFilter>();
   filter->selector = std::move(filters->condition);
   filter->number = filters->number;
+  filter->arguments = Bytes::copy(arguments.encoded());
   if (const auto container = arguments.find(subscription_container_argument); container && filters->no_local)
     filter->no_local_container = container->as_text();
   return filter;

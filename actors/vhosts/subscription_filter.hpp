@@ -32,6 +32,7 @@ struct SubscriptionFilter {
   rules::Selector selector;
   std::uint64_t number = 0;  ///< It is equal for equal filter sets.
   std::optional<std::string> no_local_container;
+  Bytes arguments;  ///< What it was made from, for other nodes.
 };
 
 /// Returns null for a queue without a valid filter argument.

@@ -7,6 +7,7 @@
 #include "model/batch_builder.hpp"
 #include "model/crc32c.hpp"
 #include "model/record_batch.hpp"
+#include "persistence/queue/batch_mark.hpp"
 
 namespace braid {
 namespace {
@@ -139,7 +140,9 @@ Bytes front_of(const Bytes& batch, std::uint32_t count) {
     while (record.headers.next(header)) headers.push_back(header);
     builder.add(record.timestamp, record.key, record.value, headers);
   }
-  return builder.finish();
+  Bytes front = builder.finish();
+  if (const auto mark = mark_of(batch)) set_mark(front, *mark);
+  return front;
 }
 
 }  // namespace braid

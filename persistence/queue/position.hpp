@@ -20,4 +20,11 @@ inline Bytes with_all_delivered(const Bytes& position) {
   return out.finish();
 }
 
+/// Whether the queue had consumers when this position was written.
+inline bool has_all_delivered(const Bytes& position) {
+  ByteReader in(position);
+  in.varint();
+  return in.varint() == INT64_MAX;
+}
+
 }  // namespace braid

@@ -115,7 +115,7 @@ std::uint32_t Queue::room(std::span<const std::uint32_t> sizes, bool may_drop) c
   std::uint64_t credit = 0, window = 0;
   for (const auto& [priority, line] : waiting_)
     for (const Holder number : line) {
-      if (settings_.overflow == Overflow::drop_head || waits_for_group_ || credit >= ready() + count) break;
+      if (settings_.overflow == Overflow::drop_head || waits_for_group_ || credit >= ready() + expected_ + count) break;
       const Consumer& it = holders_[number];
       credit += it.settings.granted || it.settings.on_demand ? std::min<std::uint64_t>(it.credit, UINT32_MAX)
                 : it.settings.no_ack || it.settings.prefetch == 0
@@ -125,7 +125,7 @@ std::uint32_t Queue::room(std::span<const std::uint32_t> sizes, bool may_drop) c
     }
   constexpr std::uint64_t record_bytes = 256;  // beside a body, generously: windows count it, and sizes do not
   std::uint32_t room = 0;
-  std::uint64_t length = ready(), bytes = ready_bytes_;
+  std::uint64_t length = ready() + expected_, bytes = ready_bytes_ + expected_bytes_;
   const bool counts_dead = settings_.keep_dead_letters && kept_dead_ > 0;
   while (!counts_dead && room < count && length < credit && bytes + length * record_bytes < window)
     ++length, bytes += sizes[room++];
@@ -245,7 +245,7 @@ std::uint64_t Queue::purge() {
 
 bool Queue::idle() const {
   if (!by_key_.empty() || !ended_gets_.empty() || !dead_.empty() || !dead_sent_.empty() || has_dead_to_try_again() ||
-      head_expires_)
+      head_expires_ || expected_ > 0)
     return false;
   return std::all_of(levels_.begin(), levels_.end(), [](const auto& level) {
     return !level || (level->cursor.held() == level->received && !level->is_counting() &&

@@ -117,6 +117,12 @@ class Queue {
   /// How many of the messages of a batch, from its front, the queue's limits let in now.
   std::uint32_t room(std::span<const std::uint32_t> sizes, bool may_drop = true) const;
   void arrived(std::uint8_t priority, const Bytes& batch, Offset base, std::uint32_t messages, std::uint64_t bytes);
+  /// Messages that arrive only when they are committed count for the limits before that. Negative amounts take it back.
+  void expect(std::int64_t messages, std::int64_t bytes) {
+    expected_ += static_cast<std::uint64_t>(messages);
+    expected_bytes_ += static_cast<std::uint64_t>(bytes);
+  }
+  std::uint64_t expected() const { return expected_; }
   /// The log lost something that had arrived. Who was given it has it; nobody else will find it.
   void failed(std::uint8_t priority);
   /// Answer to a read. Of what is damaged it is known where it ends.
@@ -165,6 +171,15 @@ class Queue {
   bool take_out(std::uint8_t priority, Offset offset, std::uint64_t bytes, bool is_rejected = false);
   /// One that is ready is held by a consumer that selects, and `one` says its past. False when it is not to be had.
   bool claim(const ConsumerKey& key, MessageRun& one);
+
+  // -- after a change of the leader
+
+  /// A consumer has had these from the former leader. Those that are ready here become its own again.
+  void hold_again(const ConsumerKey& key, std::uint8_t priority, Offset first, std::uint32_t count);
+  /// The same for messages that it has acknowledged or rejected.
+  void settle_again(std::uint8_t priority, Offset first, std::uint32_t count, bool is_rejected);
+  /// It was the single active consumer, and takes precedence over one that holds nothing.
+  void activate_again(const ConsumerKey& key);
 
   std::uint64_t ready() const;
   std::uint64_t held() const;
@@ -291,6 +306,9 @@ class Queue {
   void read(Level& level, Stream stream, Offset from, QueueOutput& out);
   /// A limit must not go by a rough count: it might drop all there is.
   void count_anew_if_rough(Level& level);
+  /// Calls `each(level, offset, bytes)` for those that are ready. Their sizes are estimates.
+  template <class Each>
+  void for_each_ready(std::uint8_t priority, Offset first, std::uint32_t count, Each each);
   /// False while some of its bytes are not counted yet.
   bool count_bytes(Level& level, QueueOutput& out);
   Look look(Head& head, QueueOutput& out);
@@ -350,6 +368,7 @@ class Queue {
   QueueSettings settings_;
   std::vector<std::unique_ptr<Level>> levels_;  ///< by priority; made when used
   std::uint64_t ready_bytes_ = 0;
+  std::uint64_t expected_ = 0, expected_bytes_ = 0;
   /// What was over the limit when the first of those who wait came. It leaves at the head, like what has expired.
   std::uint64_t excess_ = 0, excess_bytes_ = 0;
   Timestamp now_{0};

@@ -18,8 +18,24 @@ inline constexpr unsigned kQueueNumberBits = 40;
 inline constexpr QueueId queue_id(ShardId shard, std::uint64_t number) {
   return QueueId(std::uint64_t{shard.value} << kQueueNumberBits | number);
 }
+
+/// A local queue lives on one node of a cluster, and is not replicated. Its id has that node in place of a shard, and
+/// leaves the bit of sessions' queues clear. Its logs are in shard 0 of a journal of their own.
+inline constexpr std::uint64_t kLocalQueueBit = 1ull << 63, kLocalQueueNumbers = 1ull << 31;
+inline constexpr bool is_local_queue(QueueId queue) {
+  return (queue.value & kLocalQueueBit) != 0;
+}
+inline constexpr QueueId local_queue_id(NodeId node, std::uint64_t number) {
+  const auto bits = static_cast<std::uint64_t>(node.value);
+  return QueueId(kLocalQueueBit | bits >> 8 << kQueueNumberBits | (bits & 0xff) << 31 | number % kLocalQueueNumbers);
+}
+inline constexpr NodeId node_of(QueueId local) {
+  const std::uint64_t high = (local.value & ~kLocalQueueBit) >> kQueueNumberBits, low = local.value >> 31 & 0xff;
+  return NodeId(static_cast<std::int32_t>(high << 8 | low));
+}
+
 inline constexpr ShardId shard_of(QueueId queue) {
-  return ShardId(static_cast<std::uint32_t>(queue.value >> kQueueNumberBits));
+  return is_local_queue(queue) ? ShardId(0) : ShardId(static_cast<std::uint32_t>(queue.value >> kQueueNumberBits));
 }
 inline constexpr std::uint64_t number_of(QueueId queue) {
   return queue.value & ((1ull << kQueueNumberBits) - 1);
@@ -30,7 +46,8 @@ inline constexpr std::uint64_t number_of(QueueId queue) {
 inline constexpr std::uint64_t kQueuePartitionBit = 1ull << 62;
 inline constexpr unsigned kPriorityBits = 8;
 inline constexpr PartitionId queue_partition(QueueId queue, std::uint8_t priority) {
-  return PartitionId(kQueuePartitionBit | queue.value << kPriorityBits | priority);
+  const std::uint64_t bits = is_local_queue(queue) ? queue.value % kLocalQueueNumbers : queue.value;
+  return PartitionId(kQueuePartitionBit | bits << kPriorityBits | priority);
 }
 inline constexpr bool is_queue_partition(PartitionId partition) {
   return (partition.value & kQueuePartitionBit) != 0;

@@ -158,7 +158,7 @@ foreach(part nodes_test.Forming nodes_test.GoingOn refusing_test settings_test a
     transactions_test deposed_test put_back_test apart_test.Sharing apart_test.Gathering apart_test.Losing disks_test
     calls_test.Features calls_test.Storm changes_test names_test damage_test listeners_test floods_test crowds_test refusals_test
     routing_test.Routing routing_test.ColdStart barrier_test sessions_test.SessionFailover sessions_test.SessionOutage
-    sessions_test.SessionFeatures)
+    sessions_test.SessionFeatures queues_test.QueueFailover queues_test.QueueFeatures)
   string(REGEX REPLACE "^[a-z]*_test\\.|_test" "" name ${part})
   braid_python_suite("cluster ${name}" PACKAGES ${CMAKE_CURRENT_SOURCE_DIR}:${BRAID_CLIENTS_CACHE}/python/packages
     MODULES cluster_${part} ENVIRONMENT BRAID_CLIENTS_CACHE=${BRAID_CLIENTS_CACHE} BRAID_OPTIMIZED=$<CONFIG:Release>)
@@ -167,7 +167,8 @@ set_tests_properties("clients: python cluster Forming" "clients: python cluster 
   TIMEOUT 900)
 set_tests_properties("clients: python cluster Faults" PROPERTIES LABELS "clients;long;long_only" TIMEOUT 1800)
 set_tests_properties("clients: python cluster cuts" "clients: python cluster transactions" "clients: python cluster Storm"
-  "clients: python cluster barrier" "clients: python cluster SessionFailover" PROPERTIES LABELS "clients;long" TIMEOUT 9000)
+  "clients: python cluster barrier" "clients: python cluster SessionFailover" "clients: python cluster QueueFailover"
+  PROPERTIES LABELS "clients;long" TIMEOUT 9000)
 # It writes gigabytes, and a leader whose sync takes a second makes way: here, or in a test beside it.
 set_tests_properties("clients: python cluster inflating" "clients: python cluster floods" "clients: python cluster crowds"
   PROPERTIES RUN_SERIAL ON)
@@ -198,7 +199,7 @@ set_tests_properties("simulation in short" PROPERTIES LABELS quick TIMEOUT 1800 
   ENVIRONMENT "BRAID_BINARY=$<TARGET_FILE:braid>;BRAID_SEEDS=2;GLIBC_TUNABLES=${allocator}")
 # Suites of one broker, through a node that keeps nothing; where they kill the broker, the cluster loses its leader.
 braid_python_suite("through an entrance" PACKAGES ${CMAKE_CURRENT_SOURCE_DIR}:${BRAID_CLIENTS_CACHE}/python/packages
-  MODULES paho_test pika_publish_test pika_consumer_test transactions_test shares_test schema_registry_test.InterfaceTest
+  MODULES paho_test transactions_test shares_test schema_registry_test.InterfaceTest
     schema_checks_test.WaysTest.test_each_protocol_is_refused_in_its_own_words
     schema_checks_test.WaysTest.test_a_dead_letter_is_durable_when_it_is_acknowledged
   SETTINGS kafka.group_consumer_heartbeat_interval=200ms kafka.group_share_heartbeat_interval=200ms ENVIRONMENT BRAID_CLUSTER=1)
@@ -211,7 +212,13 @@ set_tests_properties("clients: amqp10 packages" PROPERTIES FIXTURES_SETUP client
 braid_python_suite(proton MODULES proton_test)
 braid_python_suite("proton access" PACKAGES ${CMAKE_CURRENT_SOURCE_DIR}:${BRAID_CLIENTS_CACHE}/python/packages
   MODULES proton_access_test ENVIRONMENT BRAID_OPTIMIZED=$<CONFIG:Release>)
-braid_python_suite("proton through an entrance" MODULES proton_test.Addresses proton_test.Filters ENVIRONMENT BRAID_CLUSTER=1)
+# AMQP's suites of one broker. Each connection goes to another node than the one before.
+set(across_nodes ENVIRONMENT BRAID_CLUSTER=1 BRAID_AMQP_ACROSS_NODES=1)
+braid_python_suite("proton across nodes" MODULES proton_test ${across_nodes})
+braid_python_suite("pika declaring across nodes" MODULES pika_exchange_test pika_queue_test pika_arguments_test ${across_nodes})
+braid_python_suite("pika messages across nodes" MODULES pika_publish_test pika_consumer_test pika_bridge_test ${across_nodes})
+braid_python_suite("pika policies across nodes" PACKAGES ${BRAID_CLIENTS_CACHE}/python/packages
+  MODULES pika_policy_test pika_stream_test ${across_nodes})
 braid_python_suite("amqp10 frames" MODULES amqp10_frames_test.Transport amqp10_transactions_test amqp10_recovery_test
   SETTINGS amqp.max_message_bytes=1MiB)
 braid_python_suite("amqp10 silence" MODULES amqp10_frames_test.Silence SETTINGS amqp.heartbeat_s=1)

@@ -214,6 +214,8 @@ def run(broker, command):
                        BRAID_CONTROL=str(server.server_address[1]))
     for name, port in broker.ports.items():
         environment[f"BRAID_{name.upper()}"] = str(port)
+    if os.environ.get("BRAID_AMQP_ACROSS_NODES"):
+        environment["BRAID_AMQP_PORTS"] = ",".join(str(node.ports["amqp"]) for node in [broker, *broker.keepers])
     for name, port in broker.tls_ports.items():
         environment[f"BRAID_{name.upper()}_TLS"] = str(port)
     if broker.tls_ports:

@@ -11,6 +11,7 @@
 #include "actors/log/delivery/route_calls.hpp"
 #include "actors/sessions/remote/frames.hpp"
 #include "actors/sessions/sys_topics.hpp"
+#include "actors/vhosts/remote/frames.hpp"
 
 using namespace braid;
 using namespace braid::calls;
@@ -28,7 +29,7 @@ void round_trip(const cluster::CallBody& body) {
 
 template <class... Requests>
 void round_trips(const cluster::CallBody& body) {
-  constexpr std::size_t kinds_of_streams = 4;
+  constexpr std::size_t kinds_of_streams = 10;
   static_assert(sizeof...(Requests) + kinds_of_streams == kKinds);
   (round_trip<Requests>(body), ...);
   (round_trip<ReplyTo<Requests>>(body), ...);
@@ -49,5 +50,9 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   round_trip<PartAnswered>(body);
   round_trip<mqtt::SessionRequest>(body);
   round_trip<mqtt::SessionEvent>(body);
+  round_trip<amqp::QueueRequest>(body);
+  round_trip<amqp::QueueEvent>(body);
+  round_trip<amqp::FollowerFrame>(body);
+  round_trip<amqp::DefinitionUpdate>(body);
   return 0;
 }

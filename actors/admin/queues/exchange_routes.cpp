@@ -215,7 +215,7 @@ void send_routed(AdminCall& call, amqp::Access& access, amqp::VhostView& vhost, 
   sending.missing += by_loop.size() + routed.delayed.size();
   const Bytes now = batch();
   for (auto& [loop, queues] : by_loop)
-    call.inquire<Published>(call.services.queues[loop],
+    call.inquire<Published>(call.services.queue_host(loop),
                             PublishToQueues{now, std::move(queues), properties.priority, properties.persistent()},
                             stored);
   message.expiration = {};  // its time to live begins when it has waited

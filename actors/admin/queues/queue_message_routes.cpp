@@ -42,9 +42,7 @@ class QueueLook {
     constexpr std::int64_t pause_ms = 100;
     const amqp::QueuePlace* now = vhost_->deleted() ? nullptr : vhost_->find_queue(call_.names[1]);
     if (!now || now->queue != place_.queue) return fail_at_queue(call_, QueueErrc::unknown_queue);
-    std::vector<AdminAgent::LogFigures> logs;
-    add_logs_of(place_, logs);
-    call_.measure_logs(std::move(logs), [this](const std::vector<AdminAgent::LogFigures>& ends) {
+    measure_logs_of(call_, place_, [this](const std::vector<AdminAgent::LogFigures>& ends) {
       if (seen_.empty()) {
         for (const AdminAgent::LogFigures& log : ends) seen_.push_back(log.end);
         call_.open_events([this] { return access_.consume(call_.names[1]).has_value(); });
@@ -71,7 +69,7 @@ class QueueLook {
 
   /// `then` gets what was offered of it.
   void read(const PeekQueue& request, std::function<void(const QueuePeeked&)> then) {
-    call_.inquire<QueuePeeked>(call_.services.queues[place_.loop], request, [this, then](QueuePeeked& peeked) {
+    call_.inquire<QueuePeeked>(call_.services.queue_host(place_.loop), request, [this, then](QueuePeeked& peeked) {
       if (peeked.error != QueueErrc::none) return fail_at_queue(call_, peeked.error);
       const auto found = std::make_shared<QueuePeeked>(std::move(peeked));
       judge_runs(call_, call_.names[1], {found, &found->runs}, [=, this] { offer(found, then); });
@@ -155,7 +153,7 @@ void settle_taken(AdminCall& call, const amqp::QueuePlace& place, const std::sha
     settle.ranges.push_back({place.queue, 1, got.runs[0].first, 1, got.runs[0].priority, how});
   call.services.metrics.amqp_delivered += taken->got.size();
   if (how == Settlement::acknowledge) call.services.metrics.amqp_acknowledged += taken->got.size();
-  const QueueHost& host = call.services.queues[place.loop];
+  const QueueAccess host = call.services.queue_host(place.loop);
   tell(&call, host, std::move(settle));
   if (stops) return call.fail(Errc::shutting_down, "the node is stopping; no message was removed");
   // Whether or not that is on the disk, they are gone here; so the client gets them.
@@ -181,7 +179,7 @@ void judge_taken(AdminCall& call, const amqp::QueuePlace& place, const std::shar
 void take_more(AdminCall& call, amqp::Access& access, const amqp::QueuePlace& place,
                const std::shared_ptr<TakenMessages>& taken) {
   const GetMessage request{place.queue, QueueConsumer(AdminActor(&call)), 1};
-  call.inquire<MessageGot>(call.services.queues[place.loop], request, [=, &call, &access](const MessageGot& got) {
+  call.inquire<MessageGot>(call.services.queue_host(place.loop), request, [=, &call, &access](const MessageGot& got) {
     if (got.error != QueueErrc::none) return fail_at_queue(call, got.error);
     if (!got.runs.empty()) {
       taken->got.push_back(got);

@@ -32,7 +32,7 @@ void show_queue_page(AdminCall& call, const std::shared_ptr<Pager<QueueRow>>& pa
 class DeepestQueues {
  public:
   DeepestQueues(AdminCall& call, std::shared_ptr<Pager<QueueRow>> pager, std::vector<VhostRef> vhosts)
-      : call_(call), pager_(std::move(pager)), unasked_(call.services.loops), vhosts_(std::move(vhosts)) {}
+      : call_(call), pager_(std::move(pager)), unasked_(call.services.queue_hosts()), vhosts_(std::move(vhosts)) {}
 
   void find() {
     walk_queues(
@@ -62,7 +62,7 @@ class DeepestQueues {
     for (const Found& each : *asked) request.queues.push_back(each.place.queue);
     ++missing_;
     call_.inquire<QueuesDescribed>(
-        call_.services.queues[loop], std::move(request), [this, asked](const QueuesDescribed& its) {
+        call_.services.queue_host(loop), std::move(request), [this, asked](const QueuesDescribed& its) {
           std::string key;
           for (std::size_t i = 0; i < asked->size(); ++i) {
             const Found& it = (*asked)[i];
@@ -113,7 +113,7 @@ void list_queues(AdminCall& call) {
 /// Adds how long the next message has waited; nothing when there is none.
 void find_head(AdminCall& call, const amqp::QueuePlace& place, PeekQueue peek, Json::Object& queue,
                const AdminAgent::Then& then) {
-  call.inquire<QueuePeeked>(call.services.queues[place.loop], peek, [=, &call, &queue](const QueuePeeked& found) {
+  call.inquire<QueuePeeked>(call.services.queue_host(place.loop), peek, [=, &call, &queue](const QueuePeeked& found) {
     if (RecordView record; !found.runs.empty() && RunWalker(found.runs[0]).next(record))
       queue.emplace_back("head_message_age_seconds",
                          std::max<std::int64_t>(call.loop().wall_clock().value - record.timestamp.value, 0) / 1000);
@@ -186,7 +186,7 @@ void change_queue(AdminCall& call, Request request) {
   open_vhost(call, [&call, request](amqp::Access& access, const amqp::VhostView& vhost) mutable {
     request.vhost = vhost.name();
     request.name = call.names[1];
-    request.who = amqp::connection_number(call.id());
+    request.who = access.connection(call.id());
     const auto keeper = access.define(request);
     if (!keeper) return refuse(call, keeper.error());
     // Of one that is not there the keeper is asked all the same: an earlier deletion may not be stored.

@@ -39,7 +39,7 @@ void describe_some(AdminCall& call, const std::shared_ptr<QueueRows>& rows, std:
   const auto one_less = [missing, done] {
     if (--*missing == 0) done();
   };
-  std::vector<std::vector<QueueRow*>> by_loop(call.services.loops);
+  std::vector<std::vector<QueueRow*>> by_loop(call.services.queue_hosts());
   for (std::size_t i = first; i < behind; ++i) by_loop[(*rows)[i].place.loop].push_back(&(*rows)[i]);
   for (std::size_t loop = 0; loop < by_loop.size(); ++loop) {
     DescribeQueues request;
@@ -48,7 +48,7 @@ void describe_some(AdminCall& call, const std::shared_ptr<QueueRows>& rows, std:
       one_less();
       continue;
     }
-    call.inquire<QueuesDescribed>(call.services.queues[loop], std::move(request),
+    call.inquire<QueuesDescribed>(call.services.queue_host(loop), std::move(request),
                                   [rows, asked = std::move(by_loop[loop]), one_less](const QueuesDescribed& found) {
                                     // In the order that was asked for, without those that have gone.
                                     auto it = found.queues.begin();
@@ -95,11 +95,16 @@ void measure_streams(AdminCall& call, const std::shared_ptr<QueueRows>& rows, st
 void count_arrivals(AdminCall& call, const std::shared_ptr<QueueRows>& rows, std::size_t first, std::size_t behind,
                     const AdminAgent::Then& done) {
   std::vector<AdminAgent::LogFigures> logs;
-  for (std::size_t i = first; i < behind; ++i) add_logs_of((*rows)[i].place, logs);
+  for (std::size_t i = first; i < behind; ++i) {
+    QueueRow& row = (*rows)[i];
+    add_logs_of(row.place, logs);
+    if (is_local_queue(row.place.queue))
+      row.arrived = row.traffic[static_cast<std::size_t>(QueueTraffic::Event::published)].count;
+  }
   call.measure_logs(std::move(logs), [=, &call](const std::vector<AdminAgent::LogFigures>& measured) {
     std::size_t row = first;
     for (const AdminAgent::LogFigures& log : measured) {
-      if (queue_of(log.partition) != (*rows)[row].place.queue) ++row;
+      while (queue_of(log.partition) != (*rows)[row].place.queue) ++row;
       if (log.end > log.start)
         (*rows)[row].average_bytes = log.bytes / static_cast<std::uint64_t>(log.end.value - log.start.value);
       (*rows)[row].arrived += static_cast<std::uint64_t>(log.end.value);
@@ -162,8 +167,26 @@ void gather_queues(AdminCall& call, const std::optional<std::string>& vhost, boo
 }
 
 void add_logs_of(const amqp::QueuePlace& place, std::vector<AdminAgent::LogFigures>& logs) {
+  if (is_local_queue(place.queue)) return;
   for (unsigned priority = 0; priority <= place.max_priority; ++priority)
     logs.push_back({shard_of(place.queue), queue_partition(place.queue, static_cast<std::uint8_t>(priority))});
+}
+
+void measure_logs_of(AdminCall& call, const amqp::QueuePlace& place,
+                     std::function<void(const std::vector<AdminAgent::LogFigures>&)> then) {
+  const auto logs = std::make_shared<std::vector<AdminAgent::LogFigures>>();
+  add_logs_of(place, *logs);
+  if (!logs->empty()) return call.measure_logs(std::move(*logs), then);
+  // Only its host knows the logs of a local queue.
+  logs->resize(place.max_priority + std::size_t{1});
+  const auto missing = std::make_shared<std::size_t>(logs->size());
+  for (std::size_t i = 0; i < logs->size(); ++i) {
+    const PeekQueue nothing{place.queue, static_cast<std::uint8_t>(i), Offset(0), 0, false};
+    call.inquire<QueuePeeked>(call.services.queue_host(place.loop), nothing, [=](const QueuePeeked& found) {
+      (*logs)[i] = {ShardId(0), queue_partition(nothing.queue, nothing.priority), found.next, found.end};
+      if (--*missing == 0) then(*logs);
+    });
+  }
 }
 
 Json::Object message_stats_json(const QueueTraffic::Figures& traffic) {

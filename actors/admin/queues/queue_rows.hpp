@@ -31,8 +31,11 @@ void describe_queues(AdminCall& call, const std::shared_ptr<QueueRows>& rows, bo
 /// Both, of one virtual host or of all.
 void gather_queues(AdminCall& call, const std::optional<std::string>& vhost, bool with_arrived,
                    std::function<void(std::shared_ptr<QueueRows>)> then);
-/// One for each priority, the lowest first.
+/// One for each priority, the lowest first. A local queue has none in the shards.
 void add_logs_of(const amqp::QueuePlace& place, std::vector<AdminAgent::LogFigures>& logs);
+/// The same for any queue, measured.
+void measure_logs_of(AdminCall& call, const amqp::QueuePlace& place,
+                     std::function<void(const std::vector<AdminAgent::LogFigures>&)> then);
 
 /// RabbitMQ's `message_stats`.
 Json::Object message_stats_json(const QueueTraffic::Figures& traffic);

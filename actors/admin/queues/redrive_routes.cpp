@@ -45,9 +45,7 @@ class Redrive {
         stretches_.push_back({one->first, one->second, Offset(one->second.value + 1), true});
     }
     if (call_.given.has("ids")) return go_on();
-    std::vector<AdminAgent::LogFigures> logs;
-    add_logs_of(source_, logs);
-    call_.measure_logs(std::move(logs), [this](const std::vector<AdminAgent::LogFigures>& measured) {
+    measure_logs_of(call_, source_, [this](const std::vector<AdminAgent::LogFigures>& measured) {
       for (const AdminAgent::LogFigures& log : measured)
         if (log.start < log.end) stretches_.push_front({priority_of(log.partition), log.start, log.end, false});
       go_on();
@@ -186,7 +184,7 @@ class Redrive {
   void fail(const std::string& why, Errc error = Errc::storage_failed) {
     call_.fail(error, "after " + std::to_string(moved()) + " messages: " + why);
   }
-  const QueueHost& host_of(const amqp::QueuePlace& place) const { return call_.services.queues[place.loop]; }
+  QueueAccess host_of(const amqp::QueuePlace& place) const { return call_.services.queue_host(place.loop); }
 
   AdminCall& call_;
   amqp::Access& access_;

@@ -35,8 +35,14 @@ enum class Kind : std::uint8_t {
   session_events = 19,
   list_clients = 20,
   find_applied = 21,
+  queue_requests = 22,
+  queue_events = 23,
+  local_queue_requests = 24,
+  local_queue_events = 25,
+  definition_reports = 26,
+  definition_updates = 27,
 };
-inline constexpr std::size_t kKinds = 22;
+inline constexpr std::size_t kKinds = 28;
 
 /// Calls of these kinds go to the node that their target names, and not to a leader.
 inline bool is_for_node(Kind kind) {

@@ -28,6 +28,15 @@ std::optional<ShardId> find_own_shard(const LogServices& services) {
   return std::nullopt;
 }
 
+std::optional<StreamEnds> find_ends_to_data_node(LogServices& services, ShardId shard) {
+  const std::uint64_t own = services.cluster_interest.own_incarnation();
+  if (own == 0 || services.is_deposed || (!services.has_residents && !services.data_elsewhere) ||
+      services.start_epoch.value <= 0)
+    return std::nullopt;
+  const NodeId node = services.has_residents ? NodeId{services.settings.node_id} : services.data_elsewhere->node;
+  return StreamEnds{node, shard, own, static_cast<std::uint64_t>(services.start_epoch.value)};
+}
+
 void StreamSender::send(cluster::CallBody frame) {
   memory_.set(memory_.bytes() + frame.bytes() + kKeptFrameBytes);
   unconfirmed_.push_back(std::move(frame));

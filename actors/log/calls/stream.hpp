@@ -31,6 +31,10 @@ struct PushFrames {
 /// Returns a shard of this loop, if it has any. An actor that owns streams must live on such a loop.
 std::optional<ShardId> find_own_shard(const LogServices& services);
 
+/// The ends of a stream from this node's incarnation to the data node's leader epoch, if there are both. A deposed node
+/// has none: its connections are over for its successor, which does not wait for their report.
+std::optional<StreamEnds> find_ends_to_data_node(LogServices& services, ShardId shard);
+
 /// It keeps each frame until the peer has confirmed it. Any actor of the owner's loop may call it.
 class StreamSender {
  public:
@@ -42,6 +46,9 @@ class StreamSender {
   void send(cluster::CallBody frame);
   const StreamEnds& ends() const { return ends_; }
   bool is_idle() const { return unconfirmed_.empty(); }
+  /// Numbers of frames since the stream began.
+  std::uint64_t sent() const { return confirmed_ + unconfirmed_.size(); }
+  std::uint64_t confirmed() const { return confirmed_; }
   std::uint64_t unconfirmed_bytes() const { return memory_.bytes(); }
 
  private:

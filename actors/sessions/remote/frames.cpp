@@ -1,24 +1,19 @@
 // Braid, Apache-2.0.
 #include "actors/sessions/remote/frames.hpp"
 
-#include "actors/queues/delay_fields.hpp"
+#include "actors/queues/queue_fields.hpp"
 #include "actors/routing/origin/owner_fields.hpp"
 
 namespace braid::calls {
 
 template <>
 inline constexpr std::optional<mqtt::QoS> last_value<mqtt::QoS> = mqtt::QoS::exactly_once;
-template <>
-inline constexpr std::optional<Settlement> last_value<Settlement> = Settlement::finish;
-template <>
-inline constexpr std::optional<QueueErrc> last_value<QueueErrc> = QueueErrc::single_active;
 
 BRAID_FIELDS(Publication, &S::topic, &S::payload, &S::properties, &S::expiry_interval_s, &S::published, &S::qos,
              &S::retain, &S::publisher, &S::name);
 BRAID_FIELDS(Delivery, &S::publication, &S::qos, &S::retain, &S::subscription_identifiers, &S::share);
 BRAID_FIELDS(SubscribeOptions, &S::qos, &S::no_local, &S::retain_as_published, &S::subscription_identifier);
 BRAID_FIELDS(RetainedTaker, &S::session, &S::qos, &S::subscription_identifier);
-BRAID_FIELDS(MessageRun, &S::records, &S::batch_offset, &S::batch_timestamp, &S::first, &S::count, &S::redelivered);
 BRAID_FIELDS(mqtt::WillMessage, &S::topic, &S::payload, &S::properties, &S::qos, &S::retain, &S::delay_s,
              &S::publisher);
 BRAID_FIELDS(mqtt::RetainedCursor, &S::filter, &S::position, &S::qos, &S::subscription_identifier, &S::as_of);
@@ -77,12 +72,6 @@ BRAID_FIELDS(Redispatch, &S::share, &S::to_connected, &S::deliveries);
 BRAID_FIELDS(DeliveriesTaken, &S::error);
 BRAID_FIELDS(FindRetained, &S::filter, &S::position, &S::limit, &S::as_of, &S::taker);
 BRAID_FIELDS(QueueRetained, &S::deliveries, &S::as_of, &S::filter, &S::taker);
-BRAID_FIELDS(StartConsuming, &S::window_bytes);
-BRAID_FIELDS(StopConsuming, );
-BRAID_FIELDS(Settle::Range, &S::first, &S::count, &S::settlement);
-BRAID_FIELDS(Settle, &S::ranges);
-BRAID_FIELDS(GrantCredit, &S::messages, &S::bytes);
-BRAID_FIELDS(SyncSettlements, );
 BRAID_CALL_FIELDS(mqtt::SessionRequest, &S::connection, &S::number, &S::body);
 
 // Answers and events.
@@ -101,16 +90,9 @@ BRAID_FIELDS(Redispatched, &S::taken);
 BRAID_FIELDS(RetainedFound, &S::position, &S::messages, &S::more);
 BRAID_FIELDS(StoredForSessions, &S::error, &S::refused);
 BRAID_FIELDS(RetainedQueued, &S::stored, &S::left_out);
-BRAID_FIELDS(ConsumeStarted, &S::error, &S::received);
-BRAID_FIELDS(ConsumeStopped, &S::error);
-BRAID_FIELDS(SettlementsSynced, &S::error);
-BRAID_FIELDS(Published::Refusal, &S::from);
-BRAID_FIELDS(Published, &S::error, &S::refused);
 BRAID_FIELDS(mqtt::TakenOver, &S::clean_start, &S::memory_is_short, &S::is_lost);
 BRAID_FIELDS(Deliver, &S::deliveries);
 BRAID_FIELDS(OfferDeliveries, &S::deliveries, &S::can_wait);
-BRAID_FIELDS(DeliverMessages, &S::runs, &S::messages, &S::bytes);
-BRAID_FIELDS(ConsumerCancelled, );
 BRAID_CALL_FIELDS(mqtt::SessionEvent, &S::connection, &S::number, &S::body);
 
 }  // namespace braid::calls

@@ -186,7 +186,7 @@ class Agent final : public Pinned<AgentHandle::base> {
   }
 
   void settle(std::vector<Settle::Range> ranges) {
-    for (Settle::Range& range : ranges) range.queue = queue();
+    for (Settle::Range& range : ranges) range = {queue(), 0, range.first, range.count, 0, range.settlement};
     if (!ranges.empty()) send(queue_host(), Settle{id(), std::move(ranges)});
   }
 

@@ -3,9 +3,9 @@
 // The data node's end of the stand-ins' streams. It gives each connection an agent, and ends those of a fenced node.
 #include <map>
 
+#include "actors/log/calls/reattachment.hpp"
 #include "actors/log/health/node_health.hpp"
 #include "actors/log/partition/interface.hpp"
-#include "actors/sessions/remote/reattachment.hpp"
 #include "actors/sessions/remote/session_agent.hpp"
 #include "actors/sessions/services.hpp"
 #include "runtime/pinned.hpp"

@@ -302,13 +302,7 @@ class StandIn final : public Pinned<SessionStandIn::base> {
   void follow_cluster() {
     const std::uint64_t own = services_.cluster_interest.own_incarnation();
     if (const std::uint64_t before = std::exchange(incarnation_, own); before != 0 && before != own) lose_connections();
-    std::optional<calls::StreamEnds> ends;
-    // A deposed node's connections are over for its successor, which does not wait for their report.
-    if (own != 0 && !services_.is_deposed && (services_.has_residents || services_.data_elsewhere) &&
-        services_.start_epoch.value > 0) {
-      const NodeId node = services_.has_residents ? NodeId{services_.settings.node_id} : services_.data_elsewhere->node;
-      ends = {node, shard_, own, static_cast<std::uint64_t>(services_.start_epoch.value)};
-    }
+    const auto ends = calls::find_ends_to_data_node(services_, shard_);
     if (ends == (stream_ ? std::optional(stream_->ends()) : std::nullopt)) return;
     ++stream_number_;
     stream_.reset();

@@ -65,7 +65,10 @@ class DeadLetterRouter : public Pinned<QueueListener::base> {
     return {[this](const QueueGone& gone) {
               part_arrivals_.erase(gone.queue);
               remembered_.set(part_arrivals_.bytes());
-              send(services_.amqp_definitions, gone);
+              if (services_.amqp_definitions)
+                send(services_.amqp_definitions, gone);
+              else
+                send(services_.queue_stand_in, gone);
             },
             [this](const DeadLetters& letters) { return route(letters); }};
   }
@@ -466,12 +469,13 @@ class DeadLetterRouter : public Pinned<QueueListener::base> {
 
   void flush(const std::shared_ptr<Routing>& routing) {
     if (batch_.empty()) return;
-    const Bytes batch = batch_.finish();
+    Bytes batch = batch_.finish();
+    services_.mark_batch(batch);
     routing->bytes += batch.size();
     on_their_way_.set(on_their_way_.bytes() + batch.size());
     const auto places = std::make_shared<const std::vector<std::uint32_t>>(std::exchange(places_, {}));
     const bool several = group_.targets.size() > 1;
-    for (std::uint32_t at = 0; at < services_.queues.size(); ++at) {
+    for (std::uint32_t at = 0; at < services_.queue_hosts(); ++at) {
       PublishToQueues request{batch, {}, group_.priority, group_.persistent};
       for (const Target& target : group_.targets)
         if (target.loop == at) request.queues.push_back(target.queue);
@@ -491,7 +495,7 @@ class DeadLetterRouter : public Pinned<QueueListener::base> {
         answered(failed);
       };
       if (has_room_on_disk())
-        ask(this, services_.queues[at], std::move(request), answered,
+        ask(this, services_.queue_host(at), std::move(request), answered,
             [fail](const caf::error&) { fail(QueueErrc::shutting_down); });
       else
         fail(QueueErrc::storage_failed);

@@ -49,18 +49,20 @@ std::string without_line_ends(const std::string& name) {
 DefinitionsKeeper::DefinitionsKeeper(caf::actor_config& config, Loop& loop, VhostServices& services,
                                      std::vector<DefinitionReplica> replicas, std::vector<QueueListener> listeners,
                                      TopicBridge bridge, std::vector<Definition> stored,
-                                     std::vector<DefinitionEdit> fence)
+                                     std::vector<DefinitionEdit> fence, DefinitionFeed feed)
     : Pinned(config, loop),
       services_(services),
       replicas_(std::move(replicas)),
       listeners_(std::move(listeners)),
       bridge_(std::move(bridge)),
+      feed_(std::move(feed)),
       fence_(std::move(fence)),
       stored_(std::move(stored)),
       memory_(services.budget, MemoryOf::queues) {}
 
 DefinitionsActor spawn_definitions(const std::vector<VhostServices*>& services, TopicBridge bridge,
-                                   std::vector<Definition> stored, std::vector<DefinitionEdit> fence) {
+                                   std::vector<Definition> stored, std::vector<DefinitionEdit> fence,
+                                   DefinitionFeed feed) {
   std::vector<DefinitionReplica> replicas;
   std::vector<QueueListener> listeners;
   for (VhostServices* each : services) {
@@ -69,7 +71,7 @@ DefinitionsActor spawn_definitions(const std::vector<VhostServices*>& services, 
   }
   auto definitions =
       spawn_on<DefinitionsKeeper>(services.front()->loop, *services.front(), std::move(replicas), std::move(listeners),
-                                  std::move(bridge), std::move(stored), std::move(fence));
+                                  std::move(bridge), std::move(stored), std::move(fence), std::move(feed));
   for (VhostServices* each : services) each->amqp_definitions = definitions;
   return definitions;
 }
@@ -101,8 +103,22 @@ DefinitionsKeeper::behavior_type DefinitionsKeeper::make_behavior() {
       [this](const DefineQueue& request) { return restored_.when_open(this, request, &DefinitionsKeeper::declare); },
       [this](const DropQueue& request) { return restored_.when_open(this, request, &DefinitionsKeeper::remove); },
       [this](const EmptyQueue& request) { return restored_.when_open(this, request, &DefinitionsKeeper::purge); },
-      [this](const QueueGone& message) { gone(message); },
+      [this](const QueueGone& message) {
+        restored_.is_open() ? gone(message) : restored_.when_open(this, message, &DefinitionsKeeper::gone);
+      },
+      [this](const FollowerJoined& message) { restored_.when_open(this, message, &DefinitionsKeeper::add_follower); },
+      [this](const FollowerFenced& message) { restored_.when_open(this, message, &DefinitionsKeeper::forget_node); },
   };
+}
+
+void DefinitionsKeeper::on_exit() {
+  feed_ = nullptr;  // It has a handle of this actor.
+  Pinned::on_exit();
+}
+
+void DefinitionsKeeper::add_follower(const FollowerJoined&) {
+  wants_snapshot_ = true;
+  when_everywhere([](bool) {});
 }
 
 // -- batches ----------------------------------------------------------------------------------------------------------
@@ -136,7 +152,7 @@ void DefinitionsKeeper::watch(VhostView& view) {
 
 Refusal DefinitionsKeeper::apply(DefinitionChange change) {
   auto refused = services_.amqp.apply(change);
-  if (!refused && !replicas_.empty()) next_.changes.push_back(std::move(change));
+  if (!refused && (!replicas_.empty() || services_.is_replicated())) next_.changes.push_back(std::move(change));
   return refused;
 }
 
@@ -163,14 +179,19 @@ void DefinitionsKeeper::start_batch() {
   edits_in_room_ = 0;
   now_ = std::exchange(next_, {});
   parts_missing_ = 1;
-  if (!now_.changes.empty()) {
-    const auto changes = std::make_shared<const DefinitionChanges>(std::move(now_.changes));
-    parts_missing_ += replicas_.size();
+  DefinitionsChanged changed{std::make_shared<const DefinitionChanges>(std::move(now_.changes))};
+  const auto tell = [&](const DefinitionReplica& replica) {
+    ++parts_missing_;
     // A loop that is gone has nobody left who could ask it.
-    for (const auto& replica : replicas_)
-      ask(
-          this, replica, DefinitionsChanged{changes}, [this](const DefinitionsSeen&) { one_finished(); },
-          [this](const caf::error&) { one_finished(); });
+    ask(
+        this, replica, changed, [this](const DefinitionsSeen&) { one_finished(); },
+        [this](const caf::error&) { one_finished(); });
+  };
+  if (!changed.changes->empty()) std::ranges::for_each(replicas_, tell);
+  if (feed_ && services_.is_replicated()) {
+    if (std::exchange(wants_snapshot_, false))
+      changed.snapshot = std::make_shared<const DefinitionChanges>(make_snapshot(directory()));
+    if (changed.snapshot || !changed.changes->empty()) tell(feed_);
   }
   if (!next_filters_.add.empty() || !next_filters_.remove.empty()) {
     ++parts_missing_;
@@ -274,12 +295,12 @@ Refusal DefinitionsKeeper::check_room() {
 
 void DefinitionsKeeper::count_memory() {
   std::size_t bytes = 0;
-  services_.amqp.for_each([&](const VhostView& view) {
+  directory().for_each([&](const VhostView& view) {
     bytes += view.memory_bytes();
     count_usage(view);
   });
   memory_.set(bytes * services_.loops);
-  std::erase_if(usage_, [this](const auto& each) { return !services_.amqp.find(each.first); });
+  std::erase_if(usage_, [this](const auto& each) { return !directory().find(each.first); });
 }
 
 void DefinitionsKeeper::count_usage(const VhostView& view) const {
@@ -304,9 +325,9 @@ std::size_t DefinitionsKeeper::own_objects(const VhostView& view) {
 }
 
 void DefinitionsKeeper::open(const OpenVhost& request, Promise<Defined> promise) {
-  if (!services_.amqp.find(request.name)) return promise.deliver({no_vhost(request.name)});
+  if (!directory().find(request.name)) return promise.deliver({no_vhost(request.name)});
   if (request.needs_all_stored) return answer_later(std::move(promise), Defined{});
-  answer_later(std::move(promise), Defined{}, amqp::store(services_.amqp.find(request.name)->definition()).key);
+  answer_later(std::move(promise), Defined{}, amqp::store(directory().find(request.name)->definition()).key);
 }
 
 void DefinitionsKeeper::define(const DefineExchange& request, Promise<Defined> promise) {
@@ -319,7 +340,7 @@ void DefinitionsKeeper::define(const DefineExchange& request, Promise<Defined> p
   exchange.arguments = request.arguments.compact();
   const auto held = std::make_shared<Promise<Defined>>(std::move(promise));
   const auto go_on = [this, exchange, held] {
-    const auto view = services_.amqp.find(exchange.vhost);
+    const auto view = directory().find(exchange.vhost);
     const bool is_new = view && !view->topology().find_exchange(exchange.name);
     if (is_new)
       if (auto full =
@@ -337,17 +358,15 @@ void DefinitionsKeeper::define(const DefineExchange& request, Promise<Defined> p
       answer_later(std::move(*held), Defined{});
     });
   };
-  const auto view = services_.amqp.find(exchange.vhost);
+  const auto view = directory().find(exchange.vhost);
   const auto last = view ? queue_that_may_take_along(*view, exchange.name) : std::nullopt;
   if (!last) return go_on();
   // Who was told that the exchange is there would lose it a moment later. The host answers behind the queue's end.
   const std::string name(view->topology().queue_name(*last));
-  DeclareQueue to_host;
-  to_host.name = host_name(exchange.vhost, name);
-  to_host.passive = true;
+  DeclareQueue to_host = look_up(exchange.vhost, name, view->place(*last).queue);
   to_host.is_use = false;
   ask(
-      this, services_.queues[view->place(*last).loop], std::move(to_host),
+      this, services_.queue_host(view->place(*last).loop), std::move(to_host),
       [this, exchange, held, go_on, name, queue = view->place(*last).queue](const QueueDeclared& answer) {
         if (answer.error == QueueErrc::none ? answer.queue == queue : answer.error != QueueErrc::unknown_queue)
           return go_on();
@@ -357,7 +376,7 @@ void DefinitionsKeeper::define(const DefineExchange& request, Promise<Defined> p
 }
 
 void DefinitionsKeeper::drop(const DropExchange& request, Promise<Defined> promise) {
-  const auto view = services_.amqp.find(request.vhost);
+  const auto view = directory().find(request.vhost);
   if (!view) return promise.deliver({no_vhost(request.vhost)});
   if (auto refused = view->topology().check_delete(request.name, request.if_unused))
     return promise.deliver({std::move(refused)});
@@ -378,7 +397,7 @@ void DefinitionsKeeper::define(const DefineVhost& request, Promise<Defined> prom
     return promise.deliver(
         {TopologyError{ReplyCode::precondition_failed, "a vhost name must be 1 to 255 bytes, without zero bytes"}});
   if (auto refused = check_sizes({}, amqp::store(request).value->size())) return promise.deliver({std::move(refused)});
-  const auto there = services_.amqp.find(request.name);
+  const auto there = directory().find(request.name);
   if (const auto ending = stream_ends_.find(stream_topic(request.name, "")); !there && ending != stream_ends_.end())
     return ending->second.waiting.push_back(
         [this, waiting = WaitingVhost{request, std::make_shared<Promise<Defined>>(std::move(promise))}] {
@@ -392,7 +411,7 @@ void DefinitionsKeeper::define(const DefineVhost& request, Promise<Defined> prom
   if (!there || there->definition() != request) {
     if (auto full = check_room()) return promise.deliver({std::move(full)});
     apply({request});
-    if (!there) watch(*services_.amqp.find(request.name));
+    if (!there) watch(*directory().find(request.name));
     next_.edits.push_back(amqp::store(request));
   }
   answer_later(std::move(promise), Defined{});
@@ -431,7 +450,7 @@ struct DefinitionsKeeper::VhostEnd {
 
 /// Its queues go at their hosts, and with them what they hold; whoever is connected finds it deleted.
 void DefinitionsKeeper::drop(const DropVhost& request, Promise<Defined> promise) {
-  const auto view = services_.amqp.find(request.name);
+  const auto view = directory().find(request.name);
   if (!view)
     return answer_later(std::move(promise), Defined{no_vhost(request.name)},
                         amqp::store(DefineVhost{request.name}).key);
@@ -472,7 +491,7 @@ bool DefinitionsKeeper::drop_some(VhostEnd& end) {
       continue;
     }
     // Nobody waits for the answer.
-    tell_from_outside(services_.queues[place.loop], DeleteQueue{place.queue});
+    tell_from_outside(services_.queue_host(place.loop), DeleteQueue{place.queue});
   }
   if (topology.each_binding_of(end.binding, left, topology.watcher().binding_goes)) return false;
   for (; end.exchange < topology.exchange_numbers(); ++end.exchange) {

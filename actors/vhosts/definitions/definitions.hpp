@@ -2,8 +2,8 @@
 //
 // The one place where AMQP definitions change. The actor lives on loop 0 and works on that loop's own directory, which
 // is so the authority: a request is checked and applied there first. What it changed goes into a batch, and the batch
-// to the catalog and to all other loops; when both have it, all who asked are answered. What comes meanwhile is the
-// next batch, so a thousand declarations cost a few syncs.
+// to the catalog and to all other loops and nodes; when all have it, all who asked are answered. What comes meanwhile
+// is the next batch, so a thousand declarations cost a few syncs.
 //
 // A queue is its host's: it is declared, found and deleted there, and what the host says is applied here. Hosts tell
 // too when one goes by itself.
@@ -27,9 +27,9 @@
 
 #include "actors/vhosts/bridge_interface.hpp"
 #include "actors/vhosts/definitions/catalog_room.hpp"
+#include "actors/vhosts/definitions/followers.hpp"
 #include "actors/vhosts/definitions/policy_search.hpp"
 #include "actors/vhosts/definitions/queue_arguments.hpp"
-#include "actors/vhosts/definitions/replica.hpp"
 #include "actors/vhosts/definitions/stored.hpp"
 #include "actors/vhosts/services.hpp"
 #include "persistence/catalog/definitions.hpp"
@@ -41,15 +41,16 @@ namespace braid::amqp {
 /// As names are kept.
 std::string without_line_ends(const std::string& name);
 
-class DefinitionsKeeper : public Pinned<DefinitionsActor::base> {
+class DefinitionsKeeper : public Pinned<DefinitionsLeader::base> {
  public:
   DefinitionsKeeper(caf::actor_config& config, Loop& loop, VhostServices& services,
                     std::vector<DefinitionReplica> replicas, std::vector<QueueListener> listeners, TopicBridge bridge,
-                    std::vector<Definition> stored, std::vector<DefinitionEdit> fence);
+                    std::vector<Definition> stored, std::vector<DefinitionEdit> fence, DefinitionFeed feed);
   const char* name() const override { return "amqp-definitions"; }
 
  protected:
   behavior_type make_behavior() override;
+  void on_exit() override;
 
  private:
   static constexpr std::int64_t kRetryMs = 1000;
@@ -61,6 +62,9 @@ class DefinitionsKeeper : public Pinned<DefinitionsActor::base> {
     std::vector<Answer> answers;
     bool empty() const { return changes.empty() && edits.empty() && answers.empty(); }
   };
+
+  /// While the definitions are being restored, sessions go on with those that their loop had.
+  VhostDirectory& directory() const { return services_.amqp.newest(); }
 
   // definitions_start.cpp
   void find_queues();
@@ -75,6 +79,7 @@ class DefinitionsKeeper : public Pinned<DefinitionsActor::base> {
   void restore_policies();
   void restore_rules(std::size_t index);
   void restore_bindings();
+  void restore_reported_bindings();
   void finish_restore();
   void start_bridge();
   void bridge_declared(const QueueDeclared& declared, std::uint32_t host);
@@ -138,6 +143,8 @@ class DefinitionsKeeper : public Pinned<DefinitionsActor::base> {
   /// clients the broker has not ended when a node has.
   bool is_kept(bool durable, bool auto_delete) const;
   bool is_kept(const Vhost& topology, ExchangeNumber source, Destination to) const;
+
+  void add_follower(const FollowerJoined&);
 
   // definitions_bindings.cpp
   /// Keeps the bridge's filters what the bindings of amq.topic are.
@@ -208,6 +215,12 @@ class DefinitionsKeeper : public Pinned<DefinitionsActor::base> {
   void purge(const EmptyQueue& request, Promise<QueueDropped> promise);
   void gone(const QueueGone& gone);
   void forget_queue(const std::string& vhost, const std::string& name, QueueId queue, std::function<void()> forgotten);
+  void forget_node(const FollowerFenced& fenced);
+  SessionAddress asker_of(const DefineQueue& request) const;
+  /// `actor` is what the queue's host says of its session.
+  ConnectionNumber owner_of(QueueId queue, std::uint64_t actor) const;
+  /// A passive declaration for the host of this queue.
+  static DeclareQueue look_up(const std::string& vhost, const std::string& name, QueueId queue);
   std::string new_queue_name();
   std::size_t being_declared(const std::string& vhost) const {
     const auto found = declaring_.find(vhost);
@@ -228,7 +241,7 @@ class DefinitionsKeeper : public Pinned<DefinitionsActor::base> {
   /// Only its queue knows that a topic is a stream's own, so the catalog must have this before the queue goes.
   void note_topic_end(const std::string& topic);
   bool is_left(const std::string& topic) const {
-    return topic_ends_.contains(topic) && !services_.amqp.stream_owner(topic);
+    return topic_ends_.contains(topic) && !directory().stream_owner(topic);
   }
   void drop_left_topics();
   void drop_own_topic(const std::string& topic, std::function<void(const Refusal&)> dropped);
@@ -244,6 +257,9 @@ class DefinitionsKeeper : public Pinned<DefinitionsActor::base> {
   std::vector<DefinitionReplica> replicas_;  ///< of the other loops
   std::vector<QueueListener> listeners_;     ///< by loop
   TopicBridge bridge_;
+  DefinitionFeed feed_;  ///< To the other nodes.
+  NodeReport reported_;  ///< until it has been restored
+  bool wants_snapshot_ = false;
   const std::vector<DefinitionEdit> fence_;
   std::map<std::string, std::uint32_t> topic_filters_;  ///< bindings of amq.topic by filter
   SetTopicFilters next_filters_;
@@ -251,6 +267,8 @@ class DefinitionsKeeper : public Pinned<DefinitionsActor::base> {
   std::size_t first_binding_ = 0, restored_definitions_ = 0;  ///< of these
   std::vector<QueueDescription> found_;
   std::map<std::string, std::size_t> declaring_;  ///< by virtual host: queues that hosts were asked to make
+  /// In a cluster two hosts could make a queue of one name, so further declarations of it wait here.
+  std::map<std::string, std::vector<std::function<void()>>> claimed_names_;
   std::set<std::string> own_topics_;              ///< that declarations of streams have made
   std::map<std::string, StreamEnd> stream_ends_;  ///< by topic; for all of a virtual host, by that of the name ""
   std::map<std::string, TopicId> topic_ends_;     ///< that are noted, while the catalog is not asked to delete them
@@ -282,6 +300,7 @@ class DefinitionsKeeper : public Pinned<DefinitionsActor::base> {
 /// Before the loops run; `services` by loop. `stored` is what the catalog has; until it is in force requests wait.
 /// The catalog takes changes while `fence` is as it was then (actors/member/tenure_mark.hpp).
 DefinitionsActor spawn_definitions(const std::vector<VhostServices*>& services, TopicBridge bridge,
-                                   std::vector<Definition> stored, std::vector<DefinitionEdit> fence = {});
+                                   std::vector<Definition> stored, std::vector<DefinitionEdit> fence = {},
+                                   DefinitionFeed feed = {});
 
 }  // namespace braid::amqp

@@ -54,14 +54,19 @@ bool DefinitionsKeeper::is_kept(const Vhost& topology, ExchangeNumber source, De
     const auto info = topology.info(number);
     return is_kept(info.durable, info.auto_delete);
   };
-  return has(source) && (to.is_exchange() ? has(to.exchange()) : topology.is_durable(to.queue()));
+  if (!has(source)) return false;
+  if (to.is_exchange()) return has(to.exchange());
+  if (topology.is_durable(to.queue())) return true;
+  // A cluster replicates every queue that is not exclusive.
+  const auto view = services_.is_replicated() ? directory().find(topology.name()) : nullptr;
+  return services_.is_replicated() && (!view || view->place(to.queue()).exclusive_to == ConnectionNumber::none);
 }
 
 void DefinitionsKeeper::bind(const DefineBinding& request, Promise<Defined> promise) {
   if (auto refused = check_sizes({}, request.key.size() + request.arguments.size()))
     return promise.deliver({std::move(refused)});
   const DefineBinding binding = clean(request);
-  const auto view = services_.amqp.find(binding.vhost);
+  const auto view = directory().find(binding.vhost);
   const std::size_t before = view ? view->topology().bindings() : 0;
   const auto is_durable = [&](const Vhost& topology) {
     return is_kept(topology, *topology.find_exchange(binding.source),

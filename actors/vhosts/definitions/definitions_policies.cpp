@@ -25,14 +25,14 @@ void DefinitionsKeeper::define(const DefinePolicy& request, Promise<Defined> pro
   const auto refuse = [&promise](std::string text) {
     promise.deliver({TopologyError{ReplyCode::precondition_failed, std::move(text)}});
   };
-  const auto view = services_.amqp.find(request.vhost);
+  const auto view = directory().find(request.vhost);
   if (!view) return promise.deliver({no_vhost(request.vhost)});
   if (check_table(request.definition.view(), {})) return refuse("the definition is too large");
   const PolicyMap& there = view->policies(request.of_operator);
   if (!there.contains(request.name) && there.size() >= kMaxPolicies)
     return refuse("a vhost has at most " + std::to_string(kMaxPolicies) +
                   (request.of_operator ? " operator policies" : " policies"));
-  if (auto full = check_memory("set", "policy", request.name, services_.amqp.find(request.vhost).get()))
+  if (auto full = check_memory("set", "policy", request.name, directory().find(request.vhost).get()))
     return promise.deliver({std::move(full)});
   if (auto full = check_room()) return promise.deliver({std::move(full)});
   DefinePolicy policy = request;
@@ -47,7 +47,7 @@ void DefinitionsKeeper::drop(const DropPolicy& request, Promise<Defined> promise
   gone.vhost = request.vhost;
   gone.name = request.name;
   gone.of_operator = request.of_operator;
-  if (auto refused = services_.amqp.find(request.vhost) ? apply({request}) : Refusal(no_vhost(request.vhost)))
+  if (auto refused = directory().find(request.vhost) ? apply({request}) : Refusal(no_vhost(request.vhost)))
     return answer_later(std::move(promise), Defined{std::move(refused)}, amqp::store(gone).key);
   next_.edits.push_back(forget(amqp::store(gone)));
   policies_changed(request.vhost, std::move(promise));
@@ -84,7 +84,7 @@ void DefinitionsKeeper::match_policies() {
     bool is_done = true;
     if (!searches_.empty()) {
       OpenSearch& next = searches_.front();
-      const auto view = services_.amqp.find(next.vhost);
+      const auto view = directory().find(next.vhost);
       is_done = !view || next.search.go_on(*view, patterns);
       if (is_done) {
         const OpenSearch finished = std::move(next);
@@ -105,7 +105,7 @@ void DefinitionsKeeper::match_policies() {
 }
 
 bool DefinitionsKeeper::refresh_some(Refresh& refresh, unsigned& patterns) {
-  const auto view = services_.amqp.find(refresh.vhost);
+  const auto view = directory().find(refresh.vhost);
   if (!view) return true;
   Vhost& topology = view->topology();
   for (; refresh.next_queue < view->queue_numbers(); ++refresh.next_queue) {
@@ -144,7 +144,7 @@ bool DefinitionsKeeper::search_name(Refresh& refresh, const VhostView& view, std
 
 void DefinitionsKeeper::set_rules_anew(const std::string& vhost, const std::string& name, QueueType type) {
   find_policies(vhost, name, type, [this, vhost, name](const PolicySearch& search) {
-    const auto view = services_.amqp.find(vhost);
+    const auto view = directory().find(vhost);
     const QueuePlace* place = view ? view->find_queue(name) : nullptr;
     if (!place) return;
     const std::map<std::uint32_t, std::vector<QueueId>> queues{{place->loop, {place->queue}}};
@@ -176,7 +176,7 @@ std::optional<QueueSettings> DefinitionsKeeper::wanted_settings(const QueueDescr
   if (queue.owner != QueueOwner::amqp || parse_delay_queue_name(queue.name)) return std::nullopt;
   const auto name = parse_host_name(queue.name);
   const auto definition = QueueDefinition::decode(queue.definition);
-  const auto view = name ? services_.amqp.find(name->vhost) : nullptr;
+  const auto view = name ? directory().find(name->vhost) : nullptr;
   if (!view || !definition) return std::nullopt;
   if (name->queue == bridge_queue && name->vhost == default_vhost) return settings_of_carrier();
   const auto rules = check_queue(*definition, queue.name, false);
@@ -220,7 +220,7 @@ void DefinitionsKeeper::change_queues_at(std::uint32_t at, const std::shared_ptr
       if (!wanted || *wanted == queue.settings) continue;
       ++*missing;
       ask(
-          this, services_.queues[at], ChangeQueue{queue.queue, *wanted},
+          this, services_.queue_host(at), ChangeQueue{queue.queue, *wanted},
           [one_less, text = queue.name](const QueueChanged& changed) {
             // In force nevertheless, and set right again at the next start.
             if (changed.error == QueueErrc::storage_failed)
@@ -231,7 +231,7 @@ void DefinitionsKeeper::change_queues_at(std::uint32_t at, const std::shared_ptr
     }
     one_less();
   };
-  ask(this, services_.queues[at], std::move(some), change, [one_less](const caf::error&) { one_less(); });
+  ask(this, services_.queue_host(at), std::move(some), change, [one_less](const caf::error&) { one_less(); });
 }
 
 }  // namespace braid::amqp

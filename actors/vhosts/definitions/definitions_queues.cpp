@@ -44,6 +44,21 @@ std::string DefinitionsKeeper::new_queue_name() {
   return queue;
 }
 
+SessionAddress DefinitionsKeeper::asker_of(const DefineQueue& request) const {
+  return request.remote.value_or(
+      SessionAddress{NodeId{services_.settings.node_id}, request.session ? request.session.id() : 0});
+}
+
+ConnectionNumber DefinitionsKeeper::owner_of(QueueId queue, std::uint64_t actor) const {
+  return connection_number({is_local_queue(queue) ? node_of(queue) : NodeId{services_.settings.node_id}, actor});
+}
+
+DeclareQueue DefinitionsKeeper::look_up(const std::string& vhost, const std::string& name, QueueId queue) {
+  DeclareQueue to_host{.name = host_name(vhost, name), .passive = true};
+  if (is_local_queue(queue)) to_host.home = SessionAddress{node_of(queue)};
+  return to_host;
+}
+
 /// As if the client had said it, so that a later declaration compares with it as well.
 void DefinitionsKeeper::add_default_type(const VhostView& view, DefineQueue& request) {
   const QueueType type = view.definition().default_queue_type;
@@ -59,14 +74,14 @@ void DefinitionsKeeper::add_default_type(const VhostView& view, DefineQueue& req
 
 void DefinitionsKeeper::declare(const DefineQueue& given, Promise<QueueDefined> promise) {
   const auto refuse = [&promise](TopologyError error) { promise.deliver({std::move(error), {}, {}, 0, 0}); };
-  const auto view = services_.amqp.find(given.vhost);
+  const auto view = directory().find(given.vhost);
   if (!view) return refuse(no_vhost(given.vhost));
   DefineQueue request = given;
   std::erase_if(request.name, [](char c) { return c == '\r' || c == '\n'; });
   if (request.passive) {
     const QueuePlace* place = view->find_queue(request.name);
     if (!place) return refuse(view->no_queue(request.name));
-    const auto who = connection_number(request.session ? request.session.id() : 0);
+    const auto who = connection_number(asker_of(request));
     if (auto refused = view->check_access(request.name, *place, who)) return refuse(std::move(*refused));
     return find(request, *view, *place, std::move(promise));
   }
@@ -85,9 +100,7 @@ void DefinitionsKeeper::declare(const DefineQueue& given, Promise<QueueDefined> 
   const auto rules = check_queue(declaration.wanted, named(request.name, request.vhost), server_named);
   if (const QueuePlace* place = view->find_queue(request.name)) {
     // It must be what is asked for, whatever else would be wrong with the question.
-    DeclareQueue to_host;
-    to_host.name = host_name(request.vhost, request.name);
-    to_host.passive = true;
+    DeclareQueue to_host = look_up(request.vhost, request.name, place->queue);
     declaration.type = place->type;
     declaration.found = place->queue;
     if (rules && rules->type == QueueType::stream && place->type == QueueType::stream)
@@ -123,7 +136,7 @@ void DefinitionsKeeper::declare_new(Declaration declaration, const QueueSettings
   const auto with_policies =
       [this, declaration = std::move(declaration), of_arguments,
        held = std::make_shared<Promise<QueueDefined>>(std::move(promise))](const PolicySearch& search) mutable {
-        const auto view = services_.amqp.find(declaration.request.vhost);
+        const auto view = directory().find(declaration.request.vhost);
         if (!view) return held->deliver({no_vhost(declaration.request.vhost), {}, {}, 0, 0});
         declaration.rules = rules_of(search);
         declaration.policies_version = view->policies_version();
@@ -134,6 +147,13 @@ void DefinitionsKeeper::declare_new(Declaration declaration, const QueueSettings
             with_policy(declaration.wanted, of_arguments, declaration.rules ? *declaration.rules : PolicyRules{});
         to_host.definition = declaration.wanted.encode();
         if (declaration.request.exclusive) to_host.exclusive_to = declaration.request.session;
+        if (const SessionAddress asker = asker_of(declaration.request); services_.is_replicated()) {
+          // Its clients stay connected when the leader changes, so a queue has to survive that.
+          if (declaration.request.exclusive && asker.actor != 0)
+            to_host.home = asker;
+          else
+            to_host.settings.durable = true;
+        }
         if (declaration.type == QueueType::stream)
           return declare_stream(declaration, std::move(to_host), std::move(*held));
         declare_at_host(declaration, std::move(to_host), std::move(*held));
@@ -143,23 +163,36 @@ void DefinitionsKeeper::declare_new(Declaration declaration, const QueueSettings
 
 void DefinitionsKeeper::declare_at_host(const Declaration& declaration, DeclareQueue to_host,
                                         Promise<QueueDefined> promise) {
-  const auto host = queue_loop(services_, to_host.name);
+  const auto host = to_host.passive        ? services_.host_number_of(declaration.found)
+                    : !to_host.home        ? queue_loop(services_, to_host.name)
+                    : to_host.exclusive_to ? services_.local_host()
+                                           : services_.other_nodes_host();
   const auto held = std::make_shared<Promise<QueueDefined>>(std::move(promise));
-  const bool may_make = !to_host.passive;
-  if (may_make) ++declaring_[declaration.request.vhost];
-  const auto answered = [this, may_make, vhost = declaration.request.vhost] {
-    if (may_make && --declaring_[vhost] == 0) declaring_.erase(vhost);
+  const DefineQueue& request = declaration.request;
+  const bool may_make = !to_host.passive, claims = may_make && services_.is_replicated();
+  if (claims) {
+    const auto again = [this, request, held] { declare(request, std::move(*held)); };
+    if (const auto view = directory().find(request.vhost); view && view->find_queue(request.name)) return again();
+    if (const auto [claim, is_new] = claimed_names_.try_emplace(to_host.name); !is_new)
+      return claim->second.push_back(again);
+  }
+  if (may_make) ++declaring_[request.vhost];
+  const auto answered = [this, declaration, held, may_make, claims](const QueueDeclared* answer) {
+    const DefineQueue& asked = declaration.request;
+    if (may_make && --declaring_[asked.vhost] == 0) declaring_.erase(asked.vhost);
+    std::vector<std::function<void()>> waiting;
+    if (claims) waiting = std::move(claimed_names_.extract(host_name(asked.vhost, asked.name)).mapped());
+    // A local queue is not made when its session or its node has gone.
+    if (!answer || (claims && answer->error == QueueErrc::unknown_queue))
+      held->deliver({host_is_gone(), {}, {}, 0, 0});
+    else
+      declared(declaration, *answer, std::move(*held));
+    for (const auto& again : waiting) again();
   };
   ask(
-      this, services_.queues[host], std::move(to_host),
-      [this, declaration, held, answered](const QueueDeclared& answer) {
-        answered();
-        declared(declaration, answer, std::move(*held));
-      },
-      [held, answered](const caf::error&) {
-        answered();
-        held->deliver({host_is_gone(), {}, {}, 0, 0});
-      });
+      this, services_.queue_host(host), std::move(to_host),
+      [answered](const QueueDeclared& answer) { answered(&answer); },
+      [answered](const caf::error&) { answered(nullptr); });
 }
 
 void DefinitionsKeeper::declared(const Declaration& declaration, const QueueDeclared& answer,
@@ -168,8 +201,7 @@ void DefinitionsKeeper::declared(const Declaration& declaration, const QueueDecl
   const QueueDefinition& wanted = declaration.wanted;
   const QueueType type = declaration.type;
   const auto refuse = [&promise](TopologyError error) { promise.deliver({std::move(error), {}, {}, 0, 0}); };
-  const auto view = services_.amqp.find(request.vhost);
-  const auto host = static_cast<std::uint32_t>(queue_loop(services_, host_name(request.vhost, request.name)));
+  const auto view = directory().find(request.vhost);
   if (answer.error == QueueErrc::unknown_queue) {
     // It went while we asked, and the host's word of it is on its way or has come: now it is a new one.
     const auto again = [this, request, held = std::make_shared<Promise<QueueDefined>>(std::move(promise))] {
@@ -179,10 +211,12 @@ void DefinitionsKeeper::declared(const Declaration& declaration, const QueueDecl
     return forget_queue(request.vhost, request.name, declaration.found, again);
   }
   if (answer.error != QueueErrc::none) return refuse(storage_problem(answer.error));
+  const std::uint32_t host = services_.host_number_of(answer.queue);
+  const ConnectionNumber owner = owner_of(answer.queue, answer.exclusive_to);
   if (!view) {  // deleted meanwhile
     if (answer.created)
       ask(
-          this, services_.queues[host], DeleteQueue{answer.queue}, [](const QueueEmptied&) {},
+          this, services_.queue_host(host), DeleteQueue{answer.queue}, [](const QueueEmptied&) {},
           [](const caf::error&) {});
     return refuse(no_vhost(request.vhost));
   }
@@ -192,7 +226,7 @@ void DefinitionsKeeper::declared(const Declaration& declaration, const QueueDecl
     if (answer.owner != QueueOwner::amqp || !current)
       return refuse({ReplyCode::internal_error, "the queue is not an AMQP queue"});
     // Who declares an exclusive queue as a shared one is refused, even its owner.
-    if (answer.exclusive_to != (request.exclusive && request.session ? request.session.id() : 0))
+    if (owner != (request.exclusive ? connection_number(asker_of(request)) : ConnectionNumber::none))
       return refuse(view->locked(request.name));
     if (auto refused = check_equivalent(*current, wanted, named(request.name, request.vhost)))
       return refuse(std::move(*refused));
@@ -206,12 +240,11 @@ void DefinitionsKeeper::declared(const Declaration& declaration, const QueueDecl
           declared(declaration, answer, std::move(*held));
         });
   if (!known) {
-    apply(
-        {AddQueue{request.vhost, request.name,
-                  QueuePlace{answer.queue, host, answer.settings.max_priority, type, wanted.durable, wanted.auto_delete,
-                             answer.settings.single_active_consumer, connection_number(answer.exclusive_to),
-                             consumer_timeout_ms_of(wanted), declaration.rules, dead_letter_arguments(wanted),
-                             declaration.charge, subscription_filter_of(wanted.table())}}});
+    apply({AddQueue{
+        request.vhost, request.name,
+        QueuePlace{answer.queue, host, answer.settings.max_priority, type, wanted.durable, wanted.auto_delete,
+                   answer.settings.single_active_consumer, owner, consumer_timeout_ms_of(wanted), declaration.rules,
+                   dead_letter_arguments(wanted), declaration.charge, subscription_filter_of(wanted.table())}}});
     if (declaration.policies_version != view->policies_version()) set_rules_anew(request.vhost, request.name, type);
     if (type == QueueType::stream)
       send(bridge_, StartBridge{answer.queue, host, stream_topic(request.vhost, request.name)});
@@ -227,19 +260,17 @@ void DefinitionsKeeper::declared(const Declaration& declaration, const QueueDecl
     reply.consumers = answer.consumers;
   }
   // A new durable one must not find the bindings of an earlier one of its name behind a restart.
-  answer_later(std::move(promise), std::move(reply),
-               answer.created && wanted.durable ? std::nullopt : std::optional(Bytes()));
+  answer_later(
+      std::move(promise), std::move(reply),
+      answer.created && wanted.durable && !is_local_queue(answer.queue) ? std::nullopt : std::optional(Bytes()));
 }
 
 /// To ask for a queue is to use it: its host is asked as in a declaration, which renews `x-expires`.
 void DefinitionsKeeper::find(const DefineQueue& request, const VhostView& view, const QueuePlace& place,
                              Promise<QueueDefined> promise) {
   const auto held = std::make_shared<Promise<QueueDefined>>(std::move(promise));
-  DeclareQueue to_host;
-  to_host.name = host_name(request.vhost, request.name);
-  to_host.passive = true;
   ask(
-      this, services_.queues[place.loop], std::move(to_host),
+      this, services_.queue_host(place.loop), look_up(request.vhost, request.name, place.queue),
       [this, held, name = request.name, stream = place.type == QueueType::stream,
        missing = view.no_queue(request.name)](const QueueDeclared& queue) {
         if (queue.error == QueueErrc::unknown_queue) return held->deliver({missing, {}, {}, 0, 0});
@@ -258,7 +289,7 @@ void DefinitionsKeeper::find(const DefineQueue& request, const VhostView& view, 
 void DefinitionsKeeper::remove(const DropQueue& request, Promise<QueueDropped> promise) {
   const auto held = std::make_shared<Promise<QueueDropped>>(std::move(promise));
   const auto refuse = [&held](TopologyError error) { held->deliver({std::move(error), 0}); };
-  const auto view = services_.amqp.find(request.vhost);
+  const auto view = directory().find(request.vhost);
   if (!view) return refuse(no_vhost(request.vhost));
   const std::string topic = stream_topic(request.vhost, request.name);
   if (const auto ending = stream_ends_.find(topic); ending != stream_ends_.end())
@@ -283,7 +314,7 @@ void DefinitionsKeeper::remove(const DropQueue& request, Promise<QueueDropped> p
   };
   const auto ask_host = [this, request, queue = place->queue, host = place->loop, type, held, fail](bool topic_stays) {
     ask(
-        this, services_.queues[host], DeleteQueue{queue, request.if_unused, request.if_empty, topic_stays},
+        this, services_.queue_host(host), DeleteQueue{queue, request.if_unused, request.if_empty, topic_stays},
         [this, request, queue, type, held](const QueueEmptied& answer) {
           removed(request, queue, type, answer, std::move(*held));
         },
@@ -297,7 +328,7 @@ void DefinitionsKeeper::remove(const DropQueue& request, Promise<QueueDropped> p
   when_everywhere([this, topic, is_first_try, ask_host, fail](bool stored) {
     if (stored) return ask_host(false);
     // The stream stays, and with the note its topic would go if the queue were ever lost.
-    if (is_first_try && services_.amqp.stream_owner(topic) && topic_ends_.erase(topic) > 0)
+    if (is_first_try && directory().stream_owner(topic) && topic_ends_.erase(topic) > 0)
       next_.edits.push_back(forget(store_topic_end({topic, {}})));
     fail(not_stored());
   });
@@ -330,7 +361,7 @@ void DefinitionsKeeper::removed(const DropQueue& request, QueueId queue, QueueTy
 
 void DefinitionsKeeper::purge(const EmptyQueue& request, Promise<QueueDropped> promise) {
   const auto refuse = [&promise](TopologyError error) { promise.deliver({std::move(error), 0}); };
-  const auto view = services_.amqp.find(request.vhost);
+  const auto view = directory().find(request.vhost);
   if (!view) return refuse(no_vhost(request.vhost));
   const QueuePlace* place = view->find_queue(request.name);
   if (!place) return refuse(view->no_queue(request.name));
@@ -340,7 +371,7 @@ void DefinitionsKeeper::purge(const EmptyQueue& request, Promise<QueueDropped> p
                    "queue.purge not supported by stream queues " + named(request.name, request.vhost)});
   const auto held = std::make_shared<Promise<QueueDropped>>(std::move(promise));
   ask(
-      this, services_.queues[place->loop], PurgeQueue{place->queue},
+      this, services_.queue_host(place->loop), PurgeQueue{place->queue},
       [held, missing = view->no_queue(request.name)](const QueueEmptied& answer) {
         if (answer.error == QueueErrc::unknown_queue) return held->deliver({missing, 0});
         if (answer.error != QueueErrc::none) return held->deliver({storage_problem(answer.error), 0});
@@ -361,10 +392,22 @@ void DefinitionsKeeper::gone(const QueueGone& gone) {
                });
 }
 
+void DefinitionsKeeper::forget_node(const FollowerFenced& fenced) {
+  const auto queues = std::make_shared<std::vector<QueueGone>>();
+  directory().for_each([&](const VhostView& view) {
+    view.for_each_queue([&](std::string_view name, const QueuePlace& place) {
+      if (is_local_queue(place.queue) && node_of(place.queue) == fenced.node)
+        queues->push_back({place.queue, host_name(view.name(), name)});
+    });
+  });
+  in_parts(
+      0, queues->size(), [this, queues](std::size_t index) { gone((*queues)[index]); }, [] {});
+}
+
 /// Unless the name stands for another queue by now. One with very many bindings goes in parts, some a turn.
 void DefinitionsKeeper::forget_queue(const std::string& vhost, const std::string& name, QueueId queue,
                                      std::function<void()> forgotten) {
-  const auto view = services_.amqp.find(vhost);
+  const auto view = directory().find(vhost);
   const auto number = view ? view->topology().find_queue(name) : std::nullopt;
   if (!number || view->place(*number).queue != queue) return forgotten();
   const bool in_parts = view->topology().bindings_of_queue(*number) > Vhost::bindings_at_once;

@@ -29,7 +29,14 @@ void DefinitionsKeeper::find_queues() {
     ask(
         this, host, DescribeQueues{}, [this](const QueuesDescribed& described) { found(described); },
         [](const caf::error&) {});
-  found({});
+  if (!feed_) return found({});
+  ask(
+      this, feed_, AwaitReports{DefinitionsLeader(this)},
+      [this](NodeReport& report) {
+        reported_ = std::move(report);
+        found({std::move(reported_.queues)});
+      },
+      [](const caf::error&) {});
 }
 
 void DefinitionsKeeper::found(const QueuesDescribed& described) {
@@ -51,12 +58,19 @@ void DefinitionsKeeper::in_parts(std::size_t from, std::size_t end, const std::f
 }
 
 void DefinitionsKeeper::restore() {
+  apply({BeginReplacement{}});
+  // A replicated queue has precedence over a local one of its name.
+  std::ranges::stable_partition(found_, [](const QueueDescription& each) { return !is_local_queue(each.queue); });
   const auto bindings = std::stable_partition(
       stored_.begin(), stored_.end(), [](const Definition& each) { return each.kind != DefinitionKind::amqp_binding; });
   first_binding_ = static_cast<std::size_t>(bindings - stored_.begin());
   in_parts(0, first_binding_, std::bind_front(&DefinitionsKeeper::restore_stored, this), [this] {
-    in_parts(0, found_.size(), std::bind_front(&DefinitionsKeeper::restore_queue, this),
-             [this] { restore_policies(); });
+    in_parts(
+        0, reported_.exchanges.size(), [this](std::size_t index) { apply({reported_.exchanges[index]}); },
+        [this] {
+          in_parts(0, found_.size(), std::bind_front(&DefinitionsKeeper::restore_queue, this),
+                   [this] { restore_policies(); });
+        });
   });
 }
 
@@ -65,7 +79,7 @@ void DefinitionsKeeper::restore_stored(std::size_t index) {
   if (services_.is_replicated()) room_.note({each.kind, each.key, each.value});
   if (const auto topic = load_topic_end(each)) {
     // A stream that is still there has outlived its deletion.
-    if (services_.amqp.stream_owner(topic->name)) return next_.edits.push_back(forget(store_topic_end(*topic)));
+    if (directory().stream_owner(topic->name)) return next_.edits.push_back(forget(store_topic_end(*topic)));
     topic_ends_[topic->name] = topic->id;
     return;
   }
@@ -89,17 +103,20 @@ void DefinitionsKeeper::restore_stored(std::size_t index) {
 void DefinitionsKeeper::restore_queue(std::size_t index) {
   const QueueDescription& queue = found_[index];
   if (queue.name == host_name(default_vhost, bridge_queue)) return;
-  if (const auto delay = parse_delay_queue_name(queue.name); delay && services_.amqp.find(delay->space)) return;
+  if (const auto delay = parse_delay_queue_name(queue.name); delay && directory().find(delay->space)) return;
   const auto name = parse_host_name(queue.name);
   const auto definition = QueueDefinition::decode(queue.definition);
-  const auto view = name ? services_.amqp.find(name->vhost) : nullptr;
+  const auto view = name ? directory().find(name->vhost) : nullptr;
   const auto rules = view && definition ? check_queue(*definition, queue.name, false)
                                         : Result<QueueRules, TopologyError>(Unexpected{TopologyError{}});
-  const auto loop_index = static_cast<std::uint32_t>(queue_loop(services_, queue.name));
-  if (!rules) {
-    log::warning("amqp", "a queue that belongs to no virtual host is deleted");
+  const std::uint32_t loop_index = services_.host_number_of(queue.queue);
+  // Its node deletes it, when it does not find it among the definitions.
+  if (is_local_queue(queue.queue) && (!rules || view->find_queue(name->queue))) return;
+  // One that is not durable is of a cluster, whose backup this node has.
+  if (!rules || (!definition->durable && !services_.is_replicated())) {
+    if (!rules) log::warning("amqp", "a queue that belongs to no virtual host is deleted");
     ++told_ends_;
-    return tell_from_outside(services_.queues[loop_index], DeleteQueue{queue.queue});
+    return tell_from_outside(services_.queue_host(loop_index), DeleteQueue{queue.queue});
   }
   QueuePlace place{queue.queue,
                    loop_index,
@@ -108,7 +125,7 @@ void DefinitionsKeeper::restore_queue(std::size_t index) {
                    definition->durable,
                    definition->auto_delete,
                    rules->settings.single_active_consumer,
-                   connection_number(queue.exclusive_to),
+                   owner_of(queue.queue, queue.exclusive_to),
                    consumer_timeout_ms_of(*definition),
                    nullptr,
                    dead_letter_arguments(*definition),
@@ -127,7 +144,7 @@ void DefinitionsKeeper::restore_policies() {
     in_parts(0, found_.size(), std::bind_front(&DefinitionsKeeper::restore_rules, this),
              [this] { restore_bindings(); });
   };
-  services_.amqp.for_each([&](const VhostView& view) {
+  directory().for_each([&](const VhostView& view) {
     if (view.policies(false).empty() && view.policies(true).empty()) return;
     ++*missing;
     refresh_names(view.name(), [one_less](const Refresh&) { one_less(); });
@@ -141,13 +158,23 @@ void DefinitionsKeeper::restore_rules(std::size_t index) {
   set_retention(queue, [] {});
   if (const auto wanted = wanted_settings(queue); wanted && *wanted != queue.settings)
     ask(
-        this, services_.queues[queue_loop(services_, queue.name)], ChangeQueue{queue.queue, *wanted},
+        this, services_.queue_host(services_.host_number_of(queue.queue)), ChangeQueue{queue.queue, *wanted},
         [](const QueueChanged&) {}, [](const caf::error&) {});
 }
 
 void DefinitionsKeeper::restore_bindings() {
   in_parts(first_binding_, stored_.size(), std::bind_front(&DefinitionsKeeper::restore_stored, this),
-           [this] { finish_restore(); });
+           [this] { restore_reported_bindings(); });
+}
+
+void DefinitionsKeeper::restore_reported_bindings() {
+  const auto bind_again = [this](std::size_t index) {
+    const DefineBinding& binding = reported_.bindings[index];
+    const auto view = directory().find(binding.vhost);
+    const std::size_t before = view ? view->topology().bindings() : 0;
+    if (!apply({binding}) && view->topology().bindings() > before) count_binding(binding, true);
+  };
+  in_parts(0, reported_.bindings.size(), bind_again, [this] { finish_restore(); });
 }
 
 void DefinitionsKeeper::finish_restore() {
@@ -155,8 +182,6 @@ void DefinitionsKeeper::finish_restore() {
     log::info("amqp", "{} definitions and {} queues restored", restored_definitions_, found_.size());
   stored_ = std::vector<Definition>();
   found_ = std::vector<QueueDescription>();
-  services_.amqp.for_each([this](VhostView& view) { watch(view); });
-  drop_left_topics();
   start_bridge();
 }
 
@@ -169,7 +194,7 @@ void DefinitionsKeeper::start_bridge() {
   request.definition = QueueDefinition{true, false, false, {}}.encode();
   const auto host = static_cast<std::uint32_t>(queue_loop(services_, request.name));
   ask(
-      this, services_.queues[host], std::move(request),
+      this, services_.queue_host(host), std::move(request),
       [this, host](const QueueDeclared& declared) { bridge_declared(declared, host); },
       [this](const caf::error&) { get_ready(); });
 }
@@ -191,6 +216,12 @@ void DefinitionsKeeper::bridge_declared(const QueueDeclared& declared, std::uint
 }
 
 void DefinitionsKeeper::get_ready() {
+  apply({FinishReplacement{}});
+  directory().for_each([this](VhostView& view) { watch(view); });
+  // This is refused for those that have bindings.
+  for (DropExchange& exchange : std::exchange(reported_, {}).bound_exchanges) apply({std::move(exchange)});
+  drop_left_topics();
+  wants_snapshot_ = services_.is_replicated();
   when_everywhere([this](bool) {
     listen();
     restored_.open(this);
@@ -206,7 +237,7 @@ void DefinitionsKeeper::listen() {
           std::unordered_set<QueueId> there;
           for (const auto& queue : described.queues) there.insert(queue.queue);
           std::vector<QueueGone> missing;
-          services_.amqp.for_each([&](VhostView& view) {
+          directory().for_each([&](VhostView& view) {
             view.for_each_queue([&](std::string_view queue, const QueuePlace& place) {
               if (place.loop == at && !there.contains(place.queue))
                 missing.push_back({place.queue, host_name(view.name(), queue), QueueOwner::amqp});

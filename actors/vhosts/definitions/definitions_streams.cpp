@@ -70,7 +70,7 @@ void DefinitionsKeeper::declare_stream(const Declaration& declaration, DeclareQu
   };
   const std::string topic_name = stream_topic(request.vhost, request.name);
   if (stream_ends_.contains(topic_name)) return declare_behind_end(request, std::move(promise));
-  const VhostView* owner = services_.amqp.stream_owner(topic_name);
+  const VhostView* owner = directory().stream_owner(topic_name);
   if (owner && owner->name() != request.vhost)
     return refuse(promise, {ReplyCode::precondition_failed,
                             "stream queue '" + request.name + "' in vhost '" + request.vhost + "': its topic '" +
@@ -123,7 +123,7 @@ void DefinitionsKeeper::declare_stream(const Declaration& declaration, DeclareQu
 
 void DefinitionsKeeper::set_retention(const QueueDescription& queue, std::function<void()> finished) {
   const auto name = queue.owner == QueueOwner::amqp ? parse_host_name(queue.name) : std::nullopt;
-  const auto view = name ? services_.amqp.find(name->vhost) : nullptr;
+  const auto view = name ? directory().find(name->vhost) : nullptr;
   const QueuePlace* place = view ? view->find_queue(name->queue) : nullptr;
   if (!place || place->type != QueueType::stream) return finished();
   const auto definition = QueueDefinition::decode(queue.definition);
@@ -239,7 +239,7 @@ void DefinitionsKeeper::finish_vhost_streams(const std::string& vhost, std::vect
     ++ends->missing;
     begin_stream_end(all);
     const auto remove = [this, stream, one_less, all] {
-      tell_from_outside(services_.queues[stream.loop], DeleteQueue{stream.queue});
+      tell_from_outside(services_.queue_host(stream.loop), DeleteQueue{stream.queue});
       ++told_ends_;
       drop_own_topic(stream.topic, one_less);
       finish_stream_end(stream.topic);
@@ -248,7 +248,7 @@ void DefinitionsKeeper::finish_vhost_streams(const std::string& vhost, std::vect
     if (topic_ends_.contains(stream.topic)) return remove();
     // A topic that stays is given some time to get what was confirmed.
     ask(
-        this, services_.queues[stream.loop], DeleteQueue{.queue = stream.queue, .once_consumed = true},
+        this, services_.queue_host(stream.loop), DeleteQueue{.queue = stream.queue, .once_consumed = true},
         [remove](const QueueEmptied&) { remove(); }, [remove](const caf::error&) { remove(); });
   };
   const auto finish = [this, ends, one_less, finish_one, all] {

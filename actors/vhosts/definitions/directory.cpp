@@ -37,7 +37,7 @@ Refusal VhostView::check_access(std::string_view name, const QueuePlace& place, 
 
 std::size_t VhostView::memory_bytes() const {
   std::size_t bytes =
-      sizeof(*this) + topology_.memory_bytes() + topology_.queues() * sizeof(QueuePlace) + subscription_filter_bytes_;
+      sizeof(*this) + topology_->memory_bytes() + topology_->queues() * sizeof(QueuePlace) + subscription_filter_bytes_;
   for (const PolicyMap& policies : policies_)
     for (const auto& [name, policy] : policies)
       bytes += sizeof(Policy) + policy->definition().pattern.size() + policy->definition().definition.size();
@@ -85,7 +85,8 @@ void VhostView::index_queue(std::string_view queue, bool is_added) {
   }
   if (!place->subscription || (place->subscription->selector.empty() && !place->subscription->no_local_container))
     return;
-  const std::size_t bytes = sizeof(SubscriptionFilter) + place->subscription->selector.memory_bytes();
+  const std::size_t bytes =
+      sizeof(SubscriptionFilter) + place->subscription->selector.memory_bytes() + place->subscription->arguments.size();
   subscription_filters_ = is_added ? subscription_filters_ + 1 : subscription_filters_ - 1;
   subscription_filter_bytes_ = is_added ? subscription_filter_bytes_ + bytes : subscription_filter_bytes_ - bytes;
 }
@@ -197,7 +198,29 @@ class Applier {
 
 }  // namespace
 
+/// Sessions hold the views, so those of virtual hosts that stay get the new contents.
+void VhostDirectory::finish_replacement() {
+  const std::unique_ptr<VhostDirectory> next = std::move(replacement_);
+  if (!next) return;
+  for (const auto& [name, view] : vhosts_) {
+    const auto its = next->vhosts_.find(name);
+    view->deleted_ = its == next->vhosts_.end();
+    if (view->deleted_) continue;
+    its->second->version_ += view->version_;
+    its->second->policies_version_ += view->policies_version_;
+    *view = std::move(*its->second);
+    its->second = view;
+  }
+  vhosts_ = std::move(next->vhosts_);
+}
+
 Refusal VhostDirectory::apply(const DefinitionChange& change) {
+  if (std::holds_alternative<BeginReplacement>(change.what)) {
+    replacement_ = std::make_unique<VhostDirectory>(seed_);
+    return {};
+  }
+  if (std::holds_alternative<FinishReplacement>(change.what)) return finish_replacement(), Refusal();
+  if (replacement_) return replacement_->apply(change);
   if (const auto* added = std::get_if<DefineVhost>(&change.what)) {
     auto& view = vhosts_[added->name];
     if (!view) view = std::make_shared<VhostView>(added->name, seed_);
@@ -218,7 +241,7 @@ Refusal VhostDirectory::apply(const DefinitionChange& change) {
           if constexpr (std::is_same_v<What, DefinePolicy> || std::is_same_v<What, DropPolicy>)
             ++view->policies_version_;
           if constexpr (std::is_same_v<What, RemoveQueue>) view->index_queue(what.name, false);
-          Refusal refusal = Applier(view->topology_, view->places_, view->policies_, view->queues_keeping_keys_)(what);
+          Refusal refusal = Applier(view->topology(), view->places_, view->policies_, view->queues_keeping_keys_)(what);
           if constexpr (std::is_same_v<What, AddQueue>) view->index_queue(what.name, true);
           return refusal;
         }

@@ -62,7 +62,7 @@ struct DeadLetterArguments {
 /// A queue as sessions see it without asking anybody.
 struct QueuePlace {
   QueueId queue;                  ///< for QueueHost messages
-  std::uint32_t loop = 0;         ///< whose host has it: `services.queues[loop]`
+  std::uint32_t loop = 0;         ///< whose host has it: `services.queue_host(loop)`
   std::uint8_t max_priority = 0;  ///< 0: priorities of messages mean nothing to it
   QueueType type = QueueType::classic;
   bool durable = true;
@@ -78,21 +78,22 @@ struct QueuePlace {
   bool usable_by(ConnectionNumber who) const { return exclusive_to == ConnectionNumber::none || exclusive_to == who; }
 };
 
-/// A connection is known by the id of its session's actor.
-inline ConnectionNumber connection_number(std::uint64_t actor_id) {
-  return static_cast<ConnectionNumber>(actor_id);
+/// A connection is known by its node and the id of its session's actor.
+inline ConnectionNumber connection_number(SessionAddress session) {
+  const auto node = static_cast<std::uint64_t>(session.node.value) + 1;
+  return session.actor == 0 ? ConnectionNumber::none : static_cast<ConnectionNumber>(session.actor ^ node << 32);
 }
 
 /// One virtual host as one loop knows it. Used on that loop only. A session holds it from connection.open on.
 class VhostView {
  public:
-  VhostView(std::string name, std::uint64_t seed) : topology_(std::move(name), seed) {}
-  const std::string& name() const { return topology_.name(); }
+  VhostView(std::string name, std::uint64_t seed) : topology_(std::make_unique<Vhost>(std::move(name), seed)) {}
+  const std::string& name() const { return topology_->name(); }
   const DefineVhost& definition() const { return *definition_; }
   /// For routing and passive checks. Routing is not const only because it uses scratch memory; definitions are changed
   /// by nobody but the directory.
-  Vhost& topology() { return topology_; }
-  const Vhost& topology() const { return topology_; }
+  Vhost& topology() { return *topology_; }
+  const Vhost& topology() const { return *topology_; }
   /// Grows with every change: results of a route and numbers of exchanges are good as long as it stands.
   std::uint64_t version() const { return version_; }
   /// It is no more: connections that use it close with 320.
@@ -101,7 +102,7 @@ class VhostView {
   const QueuePlace& place(QueueNumber number) const { return places_[static_cast<std::uint32_t>(number)]; }
   /// Null when there is none of this name. Good until the next change.
   const QueuePlace* find_queue(std::string_view name) const {
-    const auto number = topology_.find_queue(name);
+    const auto number = topology_->find_queue(name);
     return number ? &place(*number) : nullptr;
   }
   /// Whether the dead letters of any queue go on under the keys that their publisher gave them.
@@ -114,7 +115,7 @@ class VhostView {
   void for_each_queue(Each&& each) const {
     for (std::uint32_t number = 0; number < places_.size(); ++number)
       if (places_[number].queue.value != 0)
-        each(topology_.queue_name(static_cast<QueueNumber>(number)), places_[number]);
+        each(topology_->queue_name(static_cast<QueueNumber>(number)), places_[number]);
   }
   /// 404 in RabbitMQ's words.
   TopologyError no_queue(std::string_view name) const;
@@ -136,7 +137,7 @@ class VhostView {
   /// Adds a queue to the counts and the index below, or removes it.
   void index_queue(std::string_view queue, bool is_added);
 
-  Vhost topology_;
+  std::unique_ptr<Vhost> topology_;
   std::shared_ptr<const DefineVhost> definition_;
   std::vector<QueuePlace> places_;     ///< by QueueNumber
   std::array<PolicyMap, 2> policies_;  ///< those of operators are the second
@@ -164,12 +165,17 @@ class VhostDirectory {
 
   /// By the definitions actor and its replicas only. The answer is the one that all loops give: that of the topology.
   Refusal apply(const DefinitionChange& change);
+  /// The directory that changes go to. It is another one between BeginReplacement and FinishReplacement.
+  VhostDirectory& newest() { return replacement_ ? *replacement_ : *this; }
 
  private:
   struct Hash {
     using is_transparent = void;
     std::size_t operator()(std::string_view text) const { return std::hash<std::string_view>{}(text); }
   };
+  void finish_replacement();
+
+  std::unique_ptr<VhostDirectory> replacement_;
   std::uint64_t seed_;
   std::unordered_map<std::string, std::shared_ptr<VhostView>, Hash, std::equal_to<>> vhosts_;
 };
@@ -256,9 +262,10 @@ struct DefineQueue {
   std::string vhost, name;
   bool passive = false, durable = false, exclusive = false, auto_delete = false;
   Bytes arguments = {};
-  QueueConsumer session = {};  ///< the connection that asks; an exclusive queue goes when it ends
-  bool from_export = false;    ///< a broker may have named it
-  std::string owner = {};      ///< Who declares it (usage::Owner::key).
+  QueueConsumer session = {};                 ///< the connection that asks; an exclusive queue goes when it ends
+  bool from_export = false;                   ///< a broker may have named it
+  std::string owner = {};                     ///< Who declares it (usage::Owner::key).
+  std::optional<SessionAddress> remote = {};  ///< In place of `session`, if the request has come through a stand-in.
 };
 struct QueueDefined {
   Refusal refusal;
@@ -308,9 +315,13 @@ struct TrimBindings {
   bool of_exchange = false;
   std::string name;
 };
+/// The changes up to FinishReplacement build a new directory. Sessions use the old one until then.
+struct BeginReplacement {};
+struct FinishReplacement {};
 struct DefinitionChange {
   std::variant<DefineVhost, DropVhost, DefineExchange, DropExchange, DefineBinding, DropBinding, AddQueue, RemoveQueue,
-               DefinePolicy, DropPolicy, SetQueueRules, SetAlternateExchange, TrimBindings>
+               DefinePolicy, DropPolicy, SetQueueRules, SetAlternateExchange, TrimBindings, BeginReplacement,
+               FinishReplacement>
       what;
 };
 

@@ -36,6 +36,7 @@ struct PolicyRules {
   std::optional<std::string> max_age;             ///< An interval, for streams.
   std::optional<std::uint64_t> max_stream_bytes;  ///< A stream has this in place of `max_length_bytes`.
   std::string policy, operator_policy;            ///< The names of those that apply.
+  friend bool operator==(const PolicyRules&, const PolicyRules&) = default;
 };
 
 /// Of a queue to which a policy and an operator policy apply.

@@ -17,8 +17,8 @@ std::uint32_t cost_of(const DefinitionChange& change) {
 /// One batch at a time comes from the definitions actor, so what is applied in parts stays in order.
 class Replica : public Pinned<DefinitionReplica::base> {
  public:
-  Replica(caf::actor_config& config, Loop& loop, VhostDirectory& directory)
-      : Pinned(config, loop), directory_(directory) {}
+  Replica(caf::actor_config& config, Loop& loop, VhostDirectory& directory, std::function<bool()> is_superseded)
+      : Pinned(config, loop), directory_(directory), is_superseded_(std::move(is_superseded)) {}
   const char* name() const override { return "amqp-replica"; }
 
  protected:
@@ -35,6 +35,7 @@ class Replica : public Pinned<DefinitionReplica::base> {
   /// Refusals were seen where the change was decided; here they are the same.
   void apply(const DefinitionsChanged& changed, std::size_t next,
              const std::shared_ptr<Promise<DefinitionsSeen>>& seen) {
+    if (is_superseded_ && is_superseded_()) return seen->deliver({});
     const auto& changes = *changed.changes;
     for (std::uint32_t cost = 0; next < changes.size() && cost < kChangesPerTurn; ++next) {
       cost += cost_of(changes[next]);
@@ -45,12 +46,13 @@ class Replica : public Pinned<DefinitionReplica::base> {
   }
 
   VhostDirectory& directory_;
+  const std::function<bool()> is_superseded_;
 };
 
 }  // namespace
 
-DefinitionReplica spawn_definition_replica(Loop& loop, VhostDirectory& directory) {
-  return spawn_on<Replica>(loop, directory);
+DefinitionReplica spawn_definition_replica(Loop& loop, VhostDirectory& directory, std::function<bool()> is_superseded) {
+  return spawn_on<Replica>(loop, directory, std::move(is_superseded));
 }
 
 }  // namespace braid::amqp

@@ -17,12 +17,15 @@ using DefinitionChanges = std::deque<DefinitionChange>;
 /// Shared by all loops.
 struct DefinitionsChanged {
   std::shared_ptr<const DefinitionChanges> changes;
+  /// For nodes that have no directory yet: all definitions, with these changes made. Mostly null.
+  std::shared_ptr<const DefinitionChanges> snapshot = {};
 };
 struct DefinitionsSeen {};
 using DefinitionReplica = Interface<Answers<DefinitionsChanged, DefinitionsSeen>>;
 
-/// `directory` belongs to `loop` and outlives the actor.
-DefinitionReplica spawn_definition_replica(Loop& loop, VhostDirectory& directory);
+/// `directory` belongs to `loop` and outlives the actor. While `is_superseded` returns true it ignores changes.
+DefinitionReplica spawn_definition_replica(Loop& loop, VhostDirectory& directory,
+                                           std::function<bool()> is_superseded = {});
 
 }  // namespace braid::amqp
 

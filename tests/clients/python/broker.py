@@ -2,6 +2,7 @@
 #
 # What the tests of all Python clients share: where the broker is, how to wait, and how to have it restarted.
 import base64
+import itertools
 import json
 import os
 import socket
@@ -17,6 +18,12 @@ MQTT = int(os.environ["BRAID_MQTT"])
 AMQP = int(os.environ["BRAID_AMQP"])
 HTTP = int(os.environ["BRAID_HTTP"])
 BOOTSTRAP = f"{HOST}:{KAFKA}"
+AMQP_PORTS = itertools.cycle(os.environ.get("BRAID_AMQP_PORTS", str(AMQP)).split(","))
+
+
+def next_amqp_port():
+    """With BRAID_AMQP_ACROSS_NODES the nodes of the cluster take turns."""
+    return int(next(AMQP_PORTS))
 
 
 def unique(prefix):

@@ -11,14 +11,14 @@ import pika
 import pika.exceptions
 from pika import frame, spec
 
-from broker import AMQP, HOST, eventually, unique
+from broker import AMQP, HOST, eventually, next_amqp_port, unique
 
 PROTOCOL = b"AMQP\x00\x00\x09\x01"
 Message = collections.namedtuple("Message", "method properties body")
 
 
 def parameters(**settings):
-    return pika.ConnectionParameters(HOST, AMQP, **settings)
+    return pika.ConnectionParameters(HOST, next_amqp_port(), **settings)
 
 
 def remember_end(it):

@@ -8,7 +8,7 @@ from proton import Delivery, Described, Message, symbol
 from proton.reactor import Filter, LinkOption
 from proton.utils import BlockingConnection, LinkDetached
 
-from broker import AMQP, HOST, eventually, unique
+from broker import HOST, eventually, next_amqp_port, unique
 
 
 class Option(LinkOption):
@@ -58,8 +58,8 @@ def close_quietly(connection):
 
 
 class ProtonClients:
-    def proton(self, url=f"amqp://{HOST}:{AMQP}", **options):
-        connection = BlockingConnection(url, timeout=30, **options)
+    def proton(self, url=None, **options):
+        connection = BlockingConnection(url or f"amqp://{HOST}:{next_amqp_port()}",  timeout=30, **options)
         self.addCleanup(close_quietly, connection)
         return connection
 
@@ -72,7 +72,7 @@ class ProtonClients:
 class ProtonCase(unittest.TestCase, ProtonClients):
     def setUp(self):
         self.connection = self.proton()
-        old = pika.BlockingConnection(pika.ConnectionParameters(HOST, AMQP))
+        old = pika.BlockingConnection(pika.ConnectionParameters(HOST, next_amqp_port()))
         self.addCleanup(close_quietly, old)
         self.channel = old.channel()
         self.channel.confirm_delivery()

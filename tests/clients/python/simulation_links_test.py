@@ -15,7 +15,7 @@ clients:
   - {name: shop, protocol: kafka, publish: orders}
   - {name: billing, protocol: kafka, subscribe: orders}
 """
-# Node 1 is the first data node. Nodes 2 and 3 forward their AMQP connections to it.
+# Node 1 is the first data node.
 DEVICES = """
 shards: 8
 duration: 12s
@@ -75,14 +75,13 @@ clients: [{name: boss, protocol: amqp, publish: jobs, node: 1, every: 300ms}]
         for kind in ("kill", "stop", "crash"):
             self.simulate(DEVICES + f"faults: [{{at: 5s, do: {kind}, node: 3}}]", "--seeds=1..3")
 
-    def test_the_data_nodes_stop_disturbs_only_amqp_clients(self):
-        """AMQP connections are forwarded to the data node, so they end with it."""
-        stop = "faults: [{at: 5s, do: stop, node: 1}]"
-        violations = self.events(DEVICES + stop, code=1)[-1]["violations"]
-        self.assertEqual({each.split(":")[0] for each in violations}, {"undisturbed"})
-        self.assertRegex(str(violations), "(boss|worker) loses its connection to the healthy node 2")
-        self.simulate(DEVICES.replace("check: undisturbed", "") + stop)
-        self.simulate(re.sub(r".*protocol: amqp.*\n", "", DEVICES) + stop, "--seeds=1..3")
+    def test_the_data_nodes_stop_disturbs_nobody(self):
+        self.simulate(DEVICES + "faults: [{at: 5s, do: stop, node: 1}]", "--seeds=1..3")
+
+    def test_a_client_that_is_sent_away_is_disturbed(self):
+        kick = "faults: [{at: 5s, do: request, node: 1, line: POST /api/v1/cluster/nodes/2/drain}]"
+        violations = self.events(DEVICES + kick, code=1)[-1]["violations"]
+        self.assertRegex(str(violations), "undisturbed: \\w+ loses its connection to the healthy node 2")
 
     def test_mistakes_are_named(self):
         for more, words in (("links: [{from: 1, to: 1, delay: 1ms}]", "two different nodes"),

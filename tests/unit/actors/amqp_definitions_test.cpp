@@ -232,7 +232,7 @@ TEST_CASE("an exclusive queue is its connection's alone and goes with it") {
   CHECK(world.bind("mine", "amq.fanout", "") == locked);
   CHECK(AmqpWorld::said(world.define<amqp::QueueDropped>(amqp::DropQueue{"/", "mine"}).refusal) == locked);
   CHECK(AmqpWorld::said(world.define<amqp::QueueDropped>(amqp::EmptyQueue{"/", "mine"}).refusal) == locked);
-  const auto who = amqp::connection_number(owner.id());
+  const auto who = amqp::connection_number({NodeId{Settings().node_id}, owner.id()});
   CHECK(AmqpWorld::said(
             world.define<amqp::Defined>(amqp::DefineBinding{"/", false, "amq.fanout", "mine", "", {}, who}).refusal) ==
         "ok");

@@ -8,8 +8,8 @@
 #include <random>
 
 #include "actors/amqp/completion_window.hpp"
-#include "actors/amqp/direct_reply.hpp"
 #include "actors/vhosts/definitions/interface.hpp"
+#include "actors/vhosts/direct_reply.hpp"
 #include "actors/vhosts/interval.hpp"
 #include "actors/vhosts/stream_reader.hpp"
 #include "actors/vhosts/traffic/publish_batches.hpp"
@@ -301,7 +301,7 @@ TEST_CASE("messages of different priorities share a batch only when no queue of 
 }
 
 TEST_CASE("a reply address reads back, and nothing else is one") {
-  const ReplyAddress address{17, 0xfedcba9876543210, 3};
+  const ReplyAddress address{NodeId{INT32_MAX}, 17, 0xfedcba9876543210, 3};
   const std::string text = print(address);
   CHECK(text.starts_with("amq.rabbitmq.reply-to."));
   CHECK(text.size() <= 255);

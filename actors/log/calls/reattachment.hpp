@@ -1,7 +1,7 @@
 // Braid, Apache-2.0.
 //
 // Which nodes a new data node still waits for. Each of them attaches its connections again, and then says so. All
-// loops of the data node share one of these.
+// loops of the data node share one of these for each protocol.
 #pragma once
 
 #include <map>
@@ -12,7 +12,7 @@
 #include "actors/log/services.hpp"
 #include "cluster/leases/incarnations.hpp"
 
-namespace braid::mqtt {
+namespace braid::calls {
 
 class Reattachment {
  public:
@@ -41,4 +41,4 @@ class Reattachment {
   std::optional<std::int64_t> began_at_ms_;
 };
 
-}  // namespace braid::mqtt
+}  // namespace braid::calls

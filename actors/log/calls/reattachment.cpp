@@ -1,9 +1,9 @@
 // Braid, Apache-2.0.
-#include "actors/sessions/remote/reattachment.hpp"
+#include "actors/log/calls/reattachment.hpp"
 
 #include "cluster/member_link.hpp"
 
-namespace braid::mqtt {
+namespace braid::calls {
 
 void Reattachment::note_report(leases::Incarnation from, std::uint32_t stand_ins) {
   const std::lock_guard lock(mutex_);
@@ -31,4 +31,4 @@ Reattachment::Progress Reattachment::look(LogServices& services) {
   return waits ? Progress::none : Progress::reachable;
 }
 
-}  // namespace braid::mqtt
+}  // namespace braid::calls
