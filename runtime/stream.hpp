@@ -62,7 +62,7 @@ class StreamHandler {
   virtual void on_read(ReceiveBuffer& received) = 0;
   /// unsent_bytes() had passed the high mark and has fallen to the low mark.
   virtual void on_drained() = 0;
-  /// The node that has the socket (Stream::is_relayed) stops or is drained: the session is to end as if its own node
+  /// Another node has the socket, and it stops or is drained: the session is to end as if its own node
   /// did. Once at most, also while reading is paused.
   virtual void on_asked_to_end() {}
   /// The last callback, exactly once. The stream may be destroyed in it.
@@ -112,8 +112,6 @@ class Stream {
   virtual const Address& local_address() const = 0;
   /// Null unless the connection is encrypted.
   virtual const TlsFacts* tls() const { return nullptr; }
-  /// Another node has the socket, and passes the bytes on.
-  virtual bool is_relayed() const { return false; }
 };
 
 /// Accepts connections until it is destroyed.

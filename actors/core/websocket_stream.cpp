@@ -247,7 +247,6 @@ class WebSocketStream final : public TransferableStream {
   const Address& peer() const override { return peer_; }
   const Address& local_address() const override { return local_; }
   const TlsFacts* tls() const override { return tcp().tls(); }
-  bool is_relayed() const override { return tcp().is_relayed(); }
 
  private:
   Stream& tcp() const { return *socket_->tcp(); }

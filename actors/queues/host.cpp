@@ -330,17 +330,17 @@ void QueueHostActor::describe(const DescribeQueues& request, Promise<QueuesDescr
 void QueueHostActor::listen(const ListenToQueues& request, Promise<QueuesDescribed> promise) {
   listeners_[static_cast<std::size_t>(request.owner)] = request.listener;
   const bool ends_pause = request.owner == QueueOwner::amqp && std::exchange(awaits_consumers_, false);
-  std::vector<QueueId> abandoned;
   DescribeQueues its;
   rows_.each([&](QueueId id, Row& row) {
     if (row.queue.owner != request.owner) return;
     its.queues.push_back(id);
-    if (ends_pause && row.had_consumers && row.queue.settings.auto_delete) abandoned.push_back(id);
     if (!row.active) return;
     row.active->queue.dead_letters_taken(true);
     schedule_pump(row);
   });
-  for (const QueueId id : abandoned) gate_.when_open(this, id, &QueueHostActor::delete_if_abandoned);
+  for (const QueueId id : request.transient)
+    if (const Row* row = find(id); ends_pause && row && row->had_consumers)
+      gate_.when_open(this, id, &QueueHostActor::delete_if_abandoned);
   if (its.queues.empty()) return promise.deliver(QueuesDescribed{});  // none would mean all
   describe(its, std::move(promise));
 }

@@ -399,6 +399,8 @@ using QueueListener = Interface<Takes<QueueGone>, Answers<DeadLetters, DeadLette
 struct ListenToQueues {
   QueueOwner owner = QueueOwner::amqp;
   QueueListener listener;
+  /// The auto-delete queues that are not durable. A new leader deletes those whose consumers have not returned.
+  std::vector<QueueId> transient = {};
 };
 /// The answer comes when what is stored has been read: queues of the owner that survived.
 using QueueHost = Interface<

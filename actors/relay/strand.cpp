@@ -47,7 +47,6 @@ class Strand::Handle final : public TransferableStream {
         Backlog::Connection{[&it] { return it.outbox_.taken_bytes(); }, [&it] { return it.outbox_.own_bytes(); },
                             [&it](CloseReason reason) { it.abort(reason.kind); }});
   }
-  bool is_relayed() const override { return true; }
   void pause_reading() override { it_->is_paused_ = true; }
   void resume_reading() override {
     if (!std::exchange(it_->is_paused_, false)) return;

@@ -18,7 +18,8 @@
 #                                                     `pid`, which it answers
 #
 # With BRAID_CLUSTER=1 in its own environment the ports are those of a node that keeps nothing, in front of three that do;
-# `restart` and `crash` then meet the one of these that leads.
+# `restart` and `crash` then meet the one of these that leads. With BRAID_AMQP_ACROSS_NODES=1 too, BRAID_AMQP_PORTS has the
+# AMQP ports of all four.
 import argparse
 import json
 import os

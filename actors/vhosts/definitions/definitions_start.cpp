@@ -230,9 +230,16 @@ void DefinitionsKeeper::get_ready() {
 
 /// From now on hosts tell when a queue goes; what went since they were asked is missing in the answer.
 void DefinitionsKeeper::listen() {
+  std::vector<std::vector<QueueId>> transient(services_.queues.size());
+  directory().for_each([&](VhostView& view) {
+    view.for_each_queue([&](std::string_view, const QueuePlace& place) {
+      if (place.auto_delete && !place.durable && place.loop < transient.size())
+        transient[place.loop].push_back(place.queue);
+    });
+  });
   for (std::size_t at = 0; at < services_.queues.size(); ++at)
     ask(
-        this, services_.queues[at], ListenToQueues{QueueOwner::amqp, listeners_[at]},
+        this, services_.queues[at], ListenToQueues{QueueOwner::amqp, listeners_[at], std::move(transient[at])},
         [this, at](const QueuesDescribed& described) {
           std::unordered_set<QueueId> there;
           for (const auto& queue : described.queues) there.insert(queue.queue);

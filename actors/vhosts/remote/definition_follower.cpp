@@ -9,6 +9,7 @@
 #include "actors/vhosts/remote/request_link.hpp"
 #include "actors/vhosts/remote/spawn.hpp"
 #include "model/portion.hpp"
+#include "model/usage/ledger.hpp"
 
 namespace braid::amqp {
 
@@ -103,6 +104,9 @@ class DefinitionFollower final : public Pinned<WakeTarget::base> {
       if (shard_of(added->place.queue).value >= services_.shard_homes.size()) return false;
       added->place.loop = services_.host_number_of(added->place.queue);
       share(added->place.rules);
+      if (auto& charge = added->place.charge)
+        charge = std::make_shared<usage::Charge>(services_.usage->owner_of(charge->owner()->key),
+                                                 usage::Resource::queues, 0);
     } else if (auto* changed = std::get_if<SetQueueRules>(&change.what)) {
       share(changed->rules);
     } else if (auto* policy = std::get_if<DefinePolicy>(&change.what)) {

@@ -91,8 +91,7 @@ void ServedStandIn::close() {
 void ServedStandIn::take(QueueRequest request) {
   if (resuming_ > 0 && !reports_) {
     if (auto* session = std::get_if<ResumeSession>(&request.body)) return resume(request.session, *session);
-    if (auto* settled = std::get_if<ResumeSettlements>(&request.body))
-      return restore(server_, {}, settled->ranges);
+    if (auto* settled = std::get_if<ResumeSettlements>(&request.body)) return restore(server_, {}, settled->ranges);
     if (const auto* report = std::get_if<SessionsResumed>(&request.body)) {
       reports_ = report->reports;
       find_resent_batches();

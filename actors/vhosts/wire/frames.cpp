@@ -28,6 +28,16 @@ struct WireForm<SubscriptionFilter> {
   }
 };
 
+/// Only the data node counts a user's queues. The other nodes learn whose they are, for the user's disk quota.
+template <>
+struct WireForm<usage::Charge> {
+  using Form = std::string;
+  static Form pack(const usage::Charge& charge) { return charge.owner() ? charge.owner()->key : Form(); }
+  static usage::Charge unpack(const Form& key) {
+    return {std::make_shared<usage::Owner>(usage::Owner{nullptr, nullptr, key}), usage::Resource::queues, 0};
+  }
+};
+
 /// Rates travel in thousandths.
 template <>
 struct WireForm<QueueTraffic::Figures> {
@@ -106,7 +116,7 @@ BRAID_FIELDS(PolicyRules, &S::message_ttl_ms, &S::expires_ms, &S::max_length, &S
 BRAID_FIELDS(DeadLetterArguments, &S::exchange, &S::routing_key);
 BRAID_FIELDS(QueuePlace, &S::queue, &S::max_priority, &S::type, &S::durable, &S::auto_delete,
              &S::single_active_consumer, &S::exclusive_to, &S::consumer_timeout_ms, &S::rules, &S::dead_letters,
-             &S::subscription);
+             &S::charge, &S::subscription);
 BRAID_FIELDS(AddQueue, &S::vhost, &S::name, &S::place);
 BRAID_FIELDS(RemoveQueue, &S::vhost, &S::name);
 BRAID_FIELDS(SetQueueRules, &S::vhost, &S::name, &S::rules);

@@ -69,6 +69,25 @@ class Access(ClusterCase):
                     for number, each in enumerate(log_ins)]
         self.assertEqual([each.getresponse().status for each in late], [401, 401, 201])
 
+    def test_a_disk_quota_stops_a_user_who_fills_a_queue_through_any_node(self):
+        nodes = self.formed(*self.secured)
+        self.administrator(nodes[0], "ada")
+        nodes[0].braid("quota", "set", "max_disk_bytes=100KiB", "--user", "ada", "--address", f"{HOST}:{nodes[0].ports['kafka']}")
+
+        def is_refused(node):
+            login = pika.PlainCredentials("ada", PASSWORD)
+            with pika.BlockingConnection(pika.ConnectionParameters(HOST, node.ports["amqp"], credentials=login)) as connection:
+                channel = connection.channel()
+                channel.confirm_delivery()
+                channel.queue_declare("hers", durable=True)
+                try:
+                    channel.basic_publish("", "hers", "x" * 10000)
+                except pika.exceptions.ChannelClosedByBroker as closed:
+                    return "max_disk_bytes" in closed.reply_text
+
+        for node in nodes:
+            eventually(lambda: is_refused(node), f"node {node.id} refuses", pause_s=0.05)
+
     def test_a_will_holds_again_when_its_right_is_back_also_for_the_next_data_node(self):
         one, *others = self.formed(*self.secured)
         self.administrator(self.serving(one), "ada")

@@ -291,7 +291,7 @@ class QueueFeatures(QueuesCase):
         self.assertEqual(len(third.get("/api/v1/queues/%2F/own/messages")["messages"]), 3)
         third.braid("policy", "set", "short", "--pattern", "^own$", "--define", "max-length=1")
         self.assertEqual([each.body for each in Consumer(other, "dead", auto_ack=True).wait(2)], [b"0", b"1"])
-        self.assertEqual({each["name"]: each["ready"] for each in third.get("/api/v1/queues")["queues"]},
+        self.assertEqual({each["name"]: each["messages_ready"] for each in third.get("/api/v1/queues")["queues"]},
                          {"own": 1, "dead": 0})
         third.braid("queue", "purge", "own", "--yes")
         self.assertEqual(self.taken(owner, "own"), [])
