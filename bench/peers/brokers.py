@@ -228,6 +228,9 @@ class RabbitMQ(Broker):
     plugins = ""
 
     def prepare(self):
+        if other := os.environ.get("RABBITMQ_HOME"):
+            self.home = pathlib.Path(other)
+            return f"RabbitMQ in {other}"
         debian("rabbitmq-server", "rabbitmq-server")
         homes = sorted(pathlib.Path("/usr/lib/rabbitmq/lib").glob("rabbitmq_server-*"))
         if not homes:

@@ -20,6 +20,7 @@ import clusters
 import failover
 import laps
 import measure
+import round_trips
 import wills
 from clusters import AllCachingBraidNode, BraidNode, EncryptingKafkaNode, KafkaNode, RabbitNode, ShortLivedKafkaNode, three
 from far_nodes import FarNode
@@ -243,6 +244,16 @@ def beside_rabbitmq(options):
         row(f"{payload} B", *side_by_side(ours, theirs))
 
 
+def amqp_round_trips(options):
+    sides = []
+    for kind in (BraidNode, RabbitNode):
+        with three(kind) as cluster:
+            sides.append(round_trips.measure_all(cluster.ports_of("amqp"), options.seconds))
+    table("one at a time", "Braid, ms", "RabbitMQ, ms")
+    for title, ours, theirs in zip(("RPC", "RPC with a new reply queue", "confirmed fan-out to 100 queues"), *sides):
+        row(title, f"{ours:.2f}", f"{theirs:.2f}")
+
+
 def fan_out(options):
     """New nodes for each window, since the queues stay bound. With --before the two programs take turns."""
     kinds = [BraidNode] + [type("Before", (BraidNode,), {"binary": options.before})] * bool(options.before)
@@ -365,7 +376,7 @@ def many_wills(options):
 
 PARTS = {"kafka": beside_kafka, "cache": page_cache, "freeing": freeing, "spread": spread, "apart": apart,
          "amqp": beside_rabbitmq, "fan": fan_out, "kills": kills, "wills": many_wills, "idle": idle, "away": catch_up,
-         "scrubbing": scrubbing, "wide": many_partitions}
+         "scrubbing": scrubbing, "wide": many_partitions, "rpc": amqp_round_trips}
 
 
 def main():
