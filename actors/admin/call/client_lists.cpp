@@ -29,6 +29,10 @@ void find_own_client(AdminAgent& agent, const calls::ListClients& request, const
 
 void list_own_clients(AdminAgent& agent, const calls::ListClients& request, const TakeListed& done) {
   if (!request.id.empty()) return find_own_client(agent, request, done);
+  if (request.page.limit == 0) {
+    calls::ClientsListed none;
+    return done(none);
+  }
   const auto pager = std::make_shared<Pager<ClientFacts>>(request.page);
   const std::string node = rising_key(static_cast<std::uint64_t>(agent.services.settings.node_id));
   const auto offer = [pager, request, node](ClientFacts& client) {
@@ -50,20 +54,7 @@ void list_own_clients(AdminAgent& agent, const calls::ListClients& request, cons
 }  // namespace
 
 void serve_client_lists(const std::vector<Services*>& all, Services& services) {
-  services.call_handlers[static_cast<std::size_t>(calls::Kind::list_clients)] =
-      [all, &services](const calls::Caller&, const cluster::CallBody& body, const calls::Respond& respond) {
-        const auto request = calls::decode<calls::ListClients>(body);
-        if (!request || request->page.limit == 0) return false;
-        const auto handle = spawn_on<AdminAgent>(services.loop, all, services);
-        auto& agent = *static_cast<AdminAgent*>(caf::actor_cast<caf::abstract_actor*>(handle));
-        agent.enter([&] {
-          list_own_clients(agent, *request, [&agent, respond](const calls::ClientsListed& listed) {
-            respond(Errc::none, calls::encode(listed));
-            agent.quit();
-          });
-        });
-        return true;
-      };
+  serve_with_agent<calls::ListClients>(all, services, list_own_clients);
 }
 
 std::vector<NodeId> find_live_nodes(Services& services) {

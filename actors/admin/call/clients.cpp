@@ -13,23 +13,33 @@ bool describe_entry(caf::actor_id id, const SessionRegistry::Entry& entry, bool 
 }  // namespace
 
 void walk_clients(AdminAgent& call, bool with_details, std::function<void(ClientFacts&)> visit, AdminAgent::Then done) {
+  walk_clients_from(
+      call, {}, with_details, [visit = std::move(visit)](ClientFacts& facts) { return visit(facts), true; },
+      [done = std::move(done)](std::optional<ClientCursor>) { done(); });
+}
+
+void walk_clients_from(AdminAgent& call, ClientCursor from, bool with_details, std::function<bool(ClientFacts&)> visit,
+                       std::function<void(std::optional<ClientCursor>)> done) {
+  const auto rest = std::make_shared<std::optional<ClientCursor>>();
   call.on_every_loop(
-      [with_details, visit = std::move(visit), next = caf::actor_id{0}](Services& there) mutable {
+      [with_details, visit = std::move(visit), next = from, rest](Services& there) mutable {
+        if (*rest || there.loop.index().value != next.loop) return false;
         const auto& all = there.sessions.all();
         std::size_t steps = 0;
-        for (auto at = all.lower_bound(std::exchange(next, 0)); at != all.end(); ++at) {
-          if (steps >= AdminAgent::kPerStep) {
-            next = at->first;
-            return true;
-          }
+        for (auto at = all.lower_bound(next.actor); at != all.end(); ++at) {
+          if (steps >= AdminAgent::kPerStep) return true;
+          next.actor = at->first + 1;
           ClientFacts facts;
           const bool is_in = describe_entry(at->first, at->second, with_details, facts);
           steps += 2 + facts.filters.size() + facts.channels.size() + facts.consumers.size() + facts.senders.size();
-          if (is_in) visit(facts);
+          if (!is_in || visit(facts)) continue;
+          *rest = next;
+          return false;
         }
+        next = {next.loop + 1, 0};
         return false;
       },
-      std::move(done));
+      [rest, done = std::move(done)] { done(*rest); });
 }
 
 void find_client(AdminAgent& call, std::uint64_t id, bool kicks,

@@ -10,6 +10,14 @@ namespace braid {
 
 /// `visit` runs on the clients' loops, for one at a time, and must own what it touches.
 void walk_clients(AdminAgent& call, bool with_details, std::function<void(ClientFacts&)> visit, AdminAgent::Then done);
+
+struct ClientCursor {
+  std::uint64_t loop = 0, actor = 0;
+};
+/// The walk ends early when `visit` returns false. Then `done` gets the place from which to go on.
+void walk_clients_from(AdminAgent& call, ClientCursor from, bool with_details, std::function<bool(ClientFacts&)> visit,
+                       std::function<void(std::optional<ClientCursor>)> done);
+
 /// With details; null: there is none. `kicks`: its connection ends.
 void find_client(AdminAgent& call, std::uint64_t id, bool kicks,
                  std::function<void(std::shared_ptr<ClientFacts>)> then);

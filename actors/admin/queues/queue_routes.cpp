@@ -1,6 +1,7 @@
 // Braid, Apache-2.0.
 //
 // Queues: a page of them, RabbitMQ's list, one of them; declaring, deleting and purging.
+#include "actors/admin/call/amqp_clients.hpp"
 #include "actors/admin/queues/connections.hpp"
 #include "actors/admin/queues/listing.hpp"
 #include "actors/admin/queues/queue_rows.hpp"
@@ -132,12 +133,12 @@ void add_consumers(AdminCall& call, const QueueRow& row, Json::Object& queue) {
     answer_columns(call, std::move(queue));
   };
   if (row.consumers == 0 || !call.caller.may(Verb::describe, kCluster)) return answer();
-  walk_clients(
+  walk_amqp_clients(
       call, true,
-      [consumers, vhost = row.vhost, name = row.name, node = node_name(call.services)](const ClientFacts& client) {
+      [consumers, vhost = row.vhost, name = row.name](const AmqpClient& client) {
         for (const ClientFacts::Consumer& each : client.consumers)
           if (client.vhost == vhost && each.queue == name && consumers->size() < AdminAgent::kPerStep / 4)
-            consumers->push_back(consumer_json(client, each, node));
+            consumers->push_back(consumer_json(client, each, node_name(client.node)));
       },
       answer);
 }

@@ -35,7 +35,7 @@ Json policy_rules_json(const amqp::PolicyRules& rules) {
 /// The rows from `first` to `behind`.
 void describe_some(AdminCall& call, const std::shared_ptr<QueueRows>& rows, std::size_t first, std::size_t behind,
                    const AdminAgent::Then& done) {
-  const auto missing = std::make_shared<std::size_t>(call.services.loops + 1);
+  const auto missing = std::make_shared<std::size_t>(call.services.queue_hosts() + 1);
   const auto one_less = [missing, done] {
     if (--*missing == 0) done();
   };

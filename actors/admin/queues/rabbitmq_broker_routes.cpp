@@ -4,6 +4,7 @@
 // their channels and consumers. What Braid does not know is left out, not said to be 0.
 #include <unistd.h>
 
+#include "actors/admin/call/amqp_clients.hpp"
 #include "actors/admin/node_admin.hpp"
 #include "actors/admin/queues/connections.hpp"
 #include "actors/admin/queues/listing.hpp"
@@ -28,24 +29,23 @@ Json::Object queue_totals(const QueueRows& queues) {
           {"messages_unacknowledged", count_json(unacknowledged)}};
 }
 
-/// Rates are sums over the queues. So are the counters, unless the caller may see those of the whole node.
-Json::Object overall_stats(const QueueRows& queues, const LoopMetrics* node) {
+/// Rates are sums over the queues. So are the counters, unless the caller may see those of all nodes.
+Json::Object overall_stats(const QueueRows& queues, const calls::AmqpCounts* nodes) {
   QueueTraffic::Figures sum{};
   for (const QueueRow& row : queues)
     for (std::size_t i = 0; i < (row.place.type == amqp::QueueType::stream ? 1 : sum.size()); ++i)
       sum[i] = {sum[i].count + row.traffic[i].count, sum[i].per_second + row.traffic[i].per_second};
-  if (!node) return message_stats_json(sum);
-  const std::array counts{node->amqp_published, node->amqp_delivered, node->amqp_redelivered, node->amqp_acknowledged};
+  if (!nodes) return message_stats_json(sum);
+  const std::array counts{nodes->published, nodes->delivered, nodes->redelivered, nodes->acknowledged};
   for (std::size_t i = 0; i < sum.size(); ++i) sum[i].count = counts[i];
   Json::Object stats = message_stats_json(sum);
-  stats.emplace_back("drop_unroutable", count_json(node->amqp_unroutable));
+  stats.emplace_back("drop_unroutable", count_json(nodes->unroutable));
   return stats;
 }
 
-void rabbitmq_overview(AdminCall& call) {
-  gather_queues(call, std::nullopt, false, [&call](const std::shared_ptr<QueueRows>& queues) {
-    call.node.gather_figures(call.guard([&call, queues](const NodeFigures& node) {
-      const LoopMetrics all = node.counted();
+void show_overview(AdminCall& call, const calls::AmqpCounts& all) {
+  gather_queues(call, std::nullopt, false, [&call, all](const std::shared_ptr<QueueRows>& queues) {
+    call.node.gather_figures(call.guard([&call, queues, all](const NodeFigures& node) {
       const ListenerSettings& listener = call.services.settings.amqp;
       std::uint64_t predeclared = 0;
       amqp::Vhost("", 0).each_exchange([&](const amqp::Vhost::ExchangeInfo&) { ++predeclared; });
@@ -64,9 +64,9 @@ void rabbitmq_overview(AdminCall& call) {
           {"node", node_name(call.services)},
           {"rates_mode", "basic"},
           {"listeners", std::move(listeners)},
-          {"object_totals", Json::Object{{"connections", count_json(all.amqp_connections)},
-                                         {"channels", count_json(all.amqp_channels)},
-                                         {"consumers", count_json(all.amqp_consumers)},
+          {"object_totals", Json::Object{{"connections", count_json(all.connections)},
+                                         {"channels", count_json(all.channels)},
+                                         {"consumers", count_json(all.consumers)},
                                          {"queues", count_json(node.queues)},
                                          {"exchanges", count_json(node.exchanges + node.vhosts * predeclared)}}}});
       const bool sees_all = call.caller.may(Verb::describe, kCluster);
@@ -81,6 +81,10 @@ void rabbitmq_overview(AdminCall& call) {
           [&call, overview] { answer_columns(call, *overview); });
     }));
   });
+}
+
+void rabbitmq_overview(AdminCall& call) {
+  count_amqp_clients(call, [&call](const calls::AmqpCounts& all) { show_overview(call, all); });
 }
 
 /// Of the others a node knows only whether they are there.
@@ -169,15 +173,16 @@ enum class Part : std::uint8_t { connections, channels, consumers };
 
 struct ConnectionRows {
   struct Row {
-    const ClientFacts* client;
+    const AmqpClient* client;
     std::size_t index;  ///< of its channel or consumer
     std::string name;
   };
-  std::deque<ClientFacts> clients;
+  std::deque<AmqpClient> clients;
   std::deque<Row> rows;
 
-  Json json(Part part, std::size_t i, const std::string& node) const {
+  Json json(Part part, std::size_t i) const {
     const auto& [client, index, name] = rows[i];
+    const std::string node = node_name(client->node);
     return part == Part::connections ? connection_json(*client, node)
            : part == Part::channels  ? channel_json(*client, client->channels[index], node)
                                      : consumer_json(*client, client->consumers[index], node);
@@ -190,8 +195,8 @@ void gather_connections(AdminCall& call, Part part, const std::function<void(std
   const bool of_vhost = !call.names.empty() && (call.path.starts_with("/api/vhosts") || part == Part::consumers);
   const bool sees_all = call.caller.may(Verb::describe, kCluster);
   const auto add = [=, rights = call.caller.rights(),
-                    wanted = call.names.empty() ? std::nullopt : std::optional(call.names[0])](ClientFacts& facts) {
-    if (facts.protocol != "amqp" || (of_vhost && facts.vhost != wanted)) return;
+                    wanted = call.names.empty() ? std::nullopt : std::optional(call.names[0])](AmqpClient& facts) {
+    if (of_vhost && facts.vhost != wanted) return;
     // RabbitMQ's tags show a user its own connections, and the consumers of its queues.
     const bool is_own = facts.user == rights.principal().name && facts.tenant == rights.principal().tenant;
     if (!sees_all && (part == Part::consumers ? !may_manage(rights, Verb::describe, facts.vhost) : !is_own)) return;
@@ -201,7 +206,7 @@ void gather_connections(AdminCall& call, Part part, const std::function<void(std
       });
     const std::string name = connection_name(facts);
     if (!of_vhost && wanted && wanted != name && !wanted->starts_with(name + " (")) return;
-    const ClientFacts& client = found->clients.emplace_back(std::move(facts));
+    const AmqpClient& client = found->clients.emplace_back(std::move(facts));
     if (part == Part::connections) found->rows.push_back({&client, 0, name});
     for (std::size_t i = 0; part == Part::channels && i < client.channels.size(); ++i)
       found->rows.push_back({&client, i, name + " (" + std::to_string(client.channels[i].number) + ")"});
@@ -209,9 +214,9 @@ void gather_connections(AdminCall& call, Part part, const std::function<void(std
       found->rows.push_back({&client, i, client.consumers[i].queue});
   };
   find_vhosts(call, of_vhost ? vhost_named(call) : std::nullopt, [=, &call](const std::vector<VhostRef>&) {
-    walk_clients(call, part != Part::connections, add, [=, &call] {
+    walk_amqp_clients(call, part != Part::connections, add, [=, &call] {
       if (!of_vhost && !call.names.empty() && found->clients.empty()) return call.fail(404, "not_found", {});
-      if (call.count_memory(found->clients.size() * sizeof(ClientFacts) + found->rows.size() * 256)) then(found);
+      if (call.count_memory(found->clients.size() * sizeof(AmqpClient) + found->rows.size() * 256)) then(found);
     });
   });
 }
@@ -219,13 +224,12 @@ void gather_connections(AdminCall& call, Part part, const std::function<void(std
 template <Part part>
 void list_parts(AdminCall& call) {
   gather_connections(call, part, [&call](const std::shared_ptr<ConnectionRows>& found) {
-    answer_listing(call,
-                   {found->rows.size(),
-                    [found](std::size_t i) {
-                      return std::pair<std::string_view, std::string_view>(found->rows[i].client->vhost,
-                                                                           found->rows[i].name);
-                    },
-                    [found, node = node_name(call.services)](std::size_t i) { return found->json(part, i, node); }});
+    answer_listing(call, {found->rows.size(),
+                          [found](std::size_t i) {
+                            return std::pair<std::string_view, std::string_view>(found->rows[i].client->vhost,
+                                                                                 found->rows[i].name);
+                          },
+                          [found](std::size_t i) { return found->json(part, i); }});
   });
 }
 
@@ -233,8 +237,7 @@ template <Part part>
 void show_part(AdminCall& call) {
   gather_connections(call, part, [&call](const std::shared_ptr<ConnectionRows>& found) {
     for (std::size_t i = 0; i < found->rows.size(); ++i)
-      if (found->rows[i].name == call.names[0])
-        return answer_columns(call, found->json(part, i, node_name(call.services)));
+      if (found->rows[i].name == call.names[0]) return answer_columns(call, found->json(part, i));
     call.fail(404, "not_found", {});
   });
 }
@@ -242,8 +245,12 @@ void show_part(AdminCall& call) {
 void close_connection(AdminCall& call) {
   gather_connections(call, Part::connections, [&call](const std::shared_ptr<ConnectionRows>& found) {
     if (found->rows[0].name != call.names[0]) return call.fail(404, "not_found", {});
-    find_client(call, found->clients[0].id, true,
-                [&call](const std::shared_ptr<ClientFacts>&) { call.answer(Json(), 204); });
+    const AmqpClient& client = found->clients[0];
+    list_clients(call, {client.node}, {.id = client.id_in_cluster, .kicks = true},
+                 [&call](calls::ClientsListed&, const std::vector<NodeId>& silent) {
+                   if (silent.empty()) return call.answer(Json(), 204);
+                   call.fail(503, "unavailable", "the node that has the connection does not answer", "try again");
+                 });
   });
 }
 

@@ -119,7 +119,11 @@ std::optional<Bytes> arguments_of(AdminCall& call) {
 }
 
 std::string node_name(const Services& services) {
-  return "braid@" + std::to_string(services.settings.node_id);
+  return node_name(NodeId{services.settings.node_id});
+}
+
+std::string node_name(NodeId node) {
+  return "braid@" + std::to_string(node.value);
 }
 
 }  // namespace braid

@@ -54,5 +54,6 @@ std::string exchange_named(const std::string& said);
 std::optional<Bytes> arguments_of(AdminCall& call);
 /// "braid@1"
 std::string node_name(const Services& services);
+std::string node_name(NodeId node);
 
 }  // namespace braid

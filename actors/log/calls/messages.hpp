@@ -41,8 +41,10 @@ enum class Kind : std::uint8_t {
   local_queue_events = 25,
   definition_reports = 26,
   definition_updates = 27,
+  list_amqp_clients = 28,
+  count_amqp_clients = 29,
 };
-inline constexpr std::size_t kKinds = 28;
+inline constexpr std::size_t kKinds = 30;
 
 /// Calls of these kinds go to the node that their target names, and not to a leader.
 inline bool is_for_node(Kind kind) {

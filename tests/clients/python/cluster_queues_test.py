@@ -5,6 +5,8 @@ import os
 import pathlib
 import threading
 import time
+import urllib.parse
+import urllib.request
 
 import pika
 import pika.exceptions
@@ -295,6 +297,28 @@ class QueueFeatures(QueuesCase):
                          {"own": 1, "dead": 0})
         third.braid("queue", "purge", "own", "--yes")
         self.assertEqual(self.taken(owner, "own"), [])
+
+    def test_the_management_api_lists_and_closes_the_connections_of_all_nodes(self):
+        nodes = self.formed()
+        leader = self.serving(*nodes)
+        far = next(node for node in nodes if node is not leader)
+        self.channel(leader).queue_declare("jobs", durable=True)
+        # The other node needs several answers for so many consumers.
+        channels = [self.channel(far) for _ in range(5)]
+        for channel in channels:
+            for _ in range(500):
+                channel.basic_consume("jobs", print)
+        listed = leader.get("/api/connections")
+        self.assertCountEqual([each["node"] for each in listed], [f"braid@{node.id}" for node in [leader] + [far] * 5])
+        self.assertEqual(len({each["consumer_tag"] for each in far.get("/api/consumers")}), 2500)
+        totals = leader.get("/api/overview")["object_totals"]
+        self.assertEqual([totals[name] for name in ("connections", "channels", "consumers")], [6, 6, 2500])
+        details = leader.get("/api/queues/%2F/jobs")["consumer_details"]
+        self.assertEqual({each["channel_details"]["node"] for each in details}, {f"braid@{far.id}"})
+        name = urllib.parse.quote(next(each["name"] for each in listed if each["node"] == f"braid@{far.id}"))
+        address = f"http://{HOST}:{leader.ports['http']}/api/connections/{name}"
+        self.assertEqual(urllib.request.urlopen(urllib.request.Request(address, method="DELETE")).status, 204)
+        eventually(lambda: len(leader.get("/api/consumers")) == 2000)
 
     def test_a_long_exclusive_queue_goes_to_the_disk_of_its_node_alone(self):
         nodes = self.formed()
