@@ -40,6 +40,8 @@ def compiled_tests() -> Iterator[Test]:
         yield from (Test(f"{module}: {case}", [path.name], {f"test_{module}"}) for case in test_cases(path))
     for path in TESTS.glob("e2e/*_test.cpp"):
         cases = [path.stem] if path.stem.startswith("mqtt_conformance_") else test_cases(path)
+        if re.fullmatch(r"mqtt_(conformance_.*|order_test|test)", path.stem):
+            cases.append(f"{path.stem} across nodes")
         yield from (Test(f"e2e: {case}", [path.name], {f"e2e_{path.stem}"}) for case in cases)
     for path in TESTS.glob("clients/paho_c/*.cpp"):
         yield from (Test(f"clients: {case}", [path.name], {"clients_paho_c"}) for case in test_cases(path))

@@ -216,7 +216,7 @@ braid_python_suite("proton access" PACKAGES ${CMAKE_CURRENT_SOURCE_DIR}:${BRAID_
 set(across_nodes ENVIRONMENT BRAID_CLUSTER=1 BRAID_AMQP_ACROSS_NODES=1)
 braid_python_suite("proton across nodes" MODULES proton_test ${across_nodes})
 braid_python_suite("pika declaring across nodes" MODULES pika_exchange_test pika_queue_test pika_arguments_test ${across_nodes})
-braid_python_suite("pika messages across nodes" MODULES pika_publish_test pika_consumer_test pika_bridge_test ${across_nodes})
+braid_python_suite("pika publishing across nodes" MODULES pika_publish_test pika_consumer_test pika_bridge_test ${across_nodes})
 braid_python_suite("pika policies across nodes" PACKAGES ${BRAID_CLIENTS_CACHE}/python/packages
   MODULES pika_policy_test pika_stream_test ${across_nodes})
 braid_python_suite("amqp10 frames" MODULES amqp10_frames_test.Transport amqp10_transactions_test amqp10_recovery_test
