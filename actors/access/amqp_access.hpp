@@ -42,6 +42,10 @@ class PublishWays {
   /// Whether a mandatory message reaches anybody.
   bool is_kept(std::string_view name) const { return services_.routes.topic_for(name, services_.directory) != nullptr; }
   bool is_wanted_elsewhere(std::string_view name) const { return services_.is_wanted_elsewhere(name); }
+  bool may_be_wanted_on_data_node(std::string_view name) const { return services_.may_be_wanted_on_data_node(name); }
+  Interface<Answers<FindSubscribers, SubscribersFound>> routers_of_data_node() const {
+    return services_.queue_stand_in;
+  }
   const InterestTable& interest() const { return services_.interest; }
   Interface<Answers<FindSubscribers, SubscribersFound>> router(std::size_t loop) const {
     return services_.routers[loop];
@@ -112,14 +116,17 @@ class Access final : public ConnectionAccess {
   bool is_other_node(NodeId other) const { return other != node() && services_.is_replicated(); }
   ConnectionNumber connection(std::uint64_t actor_id) const { return connection_number({node(), actor_id}); }
   /// Then this node's definitions may be out of date, and nothing is to be routed.
-  bool lacks_lease() const { return !services_.has_residents && !services_.cluster_interest.leased_snapshot(); }
-  bool is_cut_off() const { return services_.cluster_interest.is_cut_off(); }
-  /// These two of this node, or of the data node.
+  bool lacks_lease() const {
+    return !services_.has_residents && (services_.lacks_quorum || !services_.cluster_interest.leased_snapshot());
+  }
+  bool is_cut_off() const { return services_.lacks_quorum || services_.cluster_interest.is_cut_off(); }
+  /// On this node, or on the data node.
   bool is_memory_short() const {
     return services_.budget.exceeded() || (!services_.has_residents && services_.follower->is_memory_short);
   }
+  /// On the data node.
   bool is_disk_short() const {
-    return services_.disk_space->low() || (!services_.has_residents && services_.follower->is_disk_short);
+    return services_.has_residents ? services_.disk_space->low() : services_.follower->is_disk_short.load();
   }
 
  private:

@@ -53,6 +53,12 @@ struct LoopServices {
   std::optional<cluster::KafkaEndpoints> data_elsewhere;  ///< set until a node of a cluster has residents
   /// It was the data node, has lost that role without a majority, and only waits for its restart.
   bool is_deposed = false;
+  /// It is not the data node, and misses most of the catalog's voters or of the shards' voters.
+  bool lacks_quorum = false;
+  /// It has told its sessions to end some time ago. They are to wait for no more answers.
+  bool abandons_sessions = false;
+  /// Whether MQTT and AMQP publishers have to wait for space here. Those of other nodes wait for their shards' leaders.
+  bool has_no_room_for_publishers() const { return !data_elsewhere && disk_space->low(); }
   std::shared_ptr<const cluster::Loans> loans;  ///< never null
   /// Open when the subscriptions of stored MQTT sessions are in force again: connections wait for it, since what is
   /// published before would pass them by.

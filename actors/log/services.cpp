@@ -88,6 +88,14 @@ bool LogServices::is_wanted_elsewhere(std::string_view name) {
          });
 }
 
+bool LogServices::may_be_wanted_on_data_node(std::string_view name) {
+  if (has_residents || !routes_across_nodes()) return false;
+  const auto& snapshot = cluster_interest.leased_snapshot();
+  return !snapshot || std::ranges::any_of(snapshot->find(name).owners, [](interest::Owner owner) {
+    return owner.kind != interest::Owner::Kind::node;
+  });
+}
+
 bool LogServices::is_wanted_elsewhere(const Topic& topic) {
   if (!routes_across_nodes() || topic.internal) return false;
   const auto& snapshot = cluster_interest.leased_snapshot();

@@ -158,9 +158,12 @@ struct LogServices : LoopServices {
 
   /// Whether what is published here has to go through `origin`, which finds the subscribers on all nodes.
   bool routes_across_nodes() const { return is_replicated() && !is_deposed; }
+
   /// Whether another node may have a clean session that subscribes to this name, or to any record of this topic.
   bool is_wanted_elsewhere(std::string_view name);
   bool is_wanted_elsewhere(const Topic& topic);
+  /// Whether a persistent session or a shared subscription on the data node may want this name. It is false there.
+  bool may_be_wanted_on_data_node(std::string_view name);
 };
 
 }  // namespace braid

@@ -202,8 +202,10 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
 
   void run_routing() {
     if (!replica_) return;
-    routing_.look({left_ ? nullptr : options_.link->routing(), noted_ ? data_node() : std::nullopt,
-                   absences_.stalled().contains(options_.place.node)});
+    // While the disk hangs, sessions cannot finish their publishes. Other nodes would wait for that at a takeover.
+    has_given_up_lease_ |= waits_for_disk();
+    routing_.look({left_ || has_given_up_lease_ ? nullptr : options_.link->routing(),
+                   noted_ ? data_node() : std::nullopt, absences_.stalled().contains(options_.place.node)});
   }
 
   // -- what the node owes the catalog ---------------------------------------------------------------------------------
@@ -289,7 +291,8 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
       return fmt::format("node {} leads the shards now", noted_->replica.node.value);
     if (relief_.has_given_up()) return "no successor could be named";
     const auto told = options_.link->lanes();
-    return told ? told->ending : "";
+    if (told && !told->ending.empty()) return told->ending;
+    return has_given_up_lease_ ? "the node has given up its lease while its disk hung" : "";
   }
   /// A start would gain nothing, and end the connections that the node keeps (actors/node/node_stranded.cpp).
   bool is_stranded() const {
@@ -412,6 +415,7 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
     replace_node(Duty::catalog, std::move(contents));
   }
   void replace_node(Duty duty, CatalogContents contents) {
+    has_given_up_lease_ = false;
     options_.link->release();
     options_.link = options_.link->successor();
     connect_link();
@@ -552,6 +556,7 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
   ProblemLog problems_;
   std::function<void()> left_;
   bool looks_at_routing_soon_ = false;
+  bool has_given_up_lease_ = false;  ///< Only a new start gives the node another incarnation.
   RoutingPart routing_{{loop(), options_.place.node, status_, facts_, std::bind_front(&Member::send_note, this),
                         [this](Bytes command) { replica_->propose(std::move(command), [](const ApplyResult&) {}); }}};
   Timer next_round_, next_refresh_, next_telling_;

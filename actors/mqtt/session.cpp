@@ -107,6 +107,8 @@ Session::behavior_type Session::make_behavior() {
 }
 
 void Session::received(ReceiveBuffer& buffer) {
+  if (phase_ == Phase::claiming && paused_) [[unlikely]]
+    return stream().pause_reading();  // It only watches for the end of the stream.
   last_received_ms_ = loop().now_ms();
   in_read_ = true;
   // The node takes some turns to get round to all sessions.

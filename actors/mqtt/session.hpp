@@ -194,6 +194,7 @@ class Session : public ConnectionActor<SessionActor::base>, public ConnectedClie
   /// The registry knows the connection no more, so there is nothing to finish or to hand over.
   void abandon();
   void drain();
+  void withdraw_claim();
   /// The connection is over: sees to the will, and begins to leave.
   void leave(std::string_view why);
   void go_on_leaving();

@@ -15,6 +15,7 @@ namespace braid::mqtt {
 namespace {
 /// What stands before the properties.
 constexpr std::size_t kConnackBytes = 2;
+constexpr std::int64_t kWatchForEndAfterMs = 250;
 
 /// Mosquitto takes so many at a time unless it is told otherwise. Before MQTT 5 it cannot say so: beyond them it drops
 /// messages of QoS 2 and acknowledges them, or hangs up.
@@ -151,6 +152,12 @@ void Session::claim_with_will(bool is_rewritten) {
   phase_ = Phase::claiming;
   claimed_ = true;
   timer_ = Timer();
+  // A claim can wait seconds for a data node. If its client has given up meanwhile, it would take over the connection
+  // that the client has made since. So the session watches for the end of the stream.
+  if (access_.is_remote())
+    timer_ = after(kWatchForEndAfterMs, [this] {
+      if (phase_ == Phase::claiming && !closed_early_) stream().resume_reading();
+    });
   ask(
       this, access_.registry(),
       ClaimClient{access_.whole_id(), id(), clean_start_, granted_expiry_s_, will_, TakeoverTarget(SessionActor(this)),

@@ -20,7 +20,8 @@ bool Session::hold(const Packet& packet, std::string_view bytes) {
   if (!publish || phase_ != Phase::connected) return false;
   if (!held_) {
     // What nobody acknowledges and nobody keeps needs no room; where it does it is dropped (Publisher::add).
-    if (!services_.disk_space->low() || is_stranded_ || (publish->qos == QoS::at_most_once && !publish->retain))
+    if (!services_.has_no_room_for_publishers() || is_stranded_ ||
+        (publish->qos == QoS::at_most_once && !publish->retain))
       return false;
     held_ = std::make_unique<Held>();
     wait_for_room();
@@ -37,7 +38,7 @@ void Session::wait_for_room() {
   held_->timer = after(aliased_bytes_ >= kAliasedBytesPerTurn ? kNextPortionMs : kLookForRoomMs, [this] {
     // Back pressure on the socket does not reach what has been read.
     const bool is_full = publishing_bytes() - held_->packets.size() > services_.settings.limits.max_inflight_bytes;
-    if (services_.disk_space->low() || subscribing_ != 0 || awaits_hook_ || is_full) {
+    if (services_.has_no_room_for_publishers() || subscribing_ != 0 || awaits_hook_ || is_full) {
       wait_for_room();
       // They count as on their way, but nothing finishes that would end a pause for memory.
       return put_back_pressure();

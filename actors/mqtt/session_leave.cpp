@@ -135,16 +135,20 @@ void Session::abandon() {
 void Session::drain() {
   // What was read is answered first: publishes that wait for the disk hold the end back, until the node loses patience.
   const bool owes = acknowledger_.waiting() != 0 || (lasting_ && !lasting_->withheld.empty());
-  if (phase_ == Phase::connected && !is_stranded_ && !services_.is_deposed && !access_.is_cut_off() && owes) {
+  if (phase_ == Phase::connected && !is_stranded_ && !services_.is_deposed && !access_.is_cut_off() &&
+      !services_.abandons_sessions && owes) {
     draining_ = true;
     timer_ = after(20, [this] { drain(); });
     return put_back_pressure();
   }
   end(ReasonCode::server_shutting_down,
       access_.is_cut_off() ? "this node cannot reach a quorum" : "the broker is stopping");
-  if (phase_ != Phase::claiming) return;
   // Thousands may stand in line, and each would be let in before it ends. One that ends for another reason keeps its
   // place: so the line is never longer than there are connections.
+  if (phase_ == Phase::claiming) withdraw_claim();
+}
+
+void Session::withdraw_claim() {
   auto departure = std::make_shared<Departure>();
   departure->withdraws = true;
   send(access_.registry(), ReleaseClient{access_.whole_id(), id(), nullptr, std::move(departure)});
@@ -156,6 +160,7 @@ void Session::closed(CloseReason reason) {
   if (phase_ == Phase::connected) return leave("connection lost");
   if (phase_ == Phase::claiming) {
     closed_early_ = true;
+    if (access_.is_remote()) withdraw_claim();
     return;
   }
   phase_ = Phase::ended;

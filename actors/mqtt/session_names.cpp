@@ -43,7 +43,7 @@ ReasonCode Session::pass_on(std::string_view topic, const Publish& publish, Ackn
 
 ReasonCode Session::store(DelayedName meant, const Publish& publish, Acknowledger::Receipt receipt) {
   // Others have waited for room (session_hold.cpp).
-  if (meant.delay_ms != 0 && publish.qos == QoS::at_most_once && services_.disk_space->low()) {
+  if (meant.delay_ms != 0 && publish.qos == QoS::at_most_once && services_.has_no_room_for_publishers()) {
     ++services_.metrics.delayed_refused;
     return ReasonCode::quota_exceeded;
   }

@@ -25,6 +25,7 @@ class ConnectionWatch final : public Pinned<WakeTarget::base> {
 
  private:
   static constexpr std::size_t kClosedAtOnce = 100;
+  static constexpr std::int64_t kAwaitAnswersMs = 2000;
 
   void look_later() {
     timer_ = after(until_next_round(loop(), kRoundEveryMs), [this] { look(0); });
@@ -34,7 +35,11 @@ class ConnectionWatch final : public Pinned<WakeTarget::base> {
     if (!services_.is_replicated()) return look_later();
     const std::int64_t limit_ms = services_.settings.cluster.close_connections_after_ms;
     const bool is_cut_off = limit_ms != 0 && services_.cluster_interest.without_lease_ms() >= limit_ms;
-    if (!is_cut_off && (services_.has_residents || relay_.refusal().empty())) return look_later();
+    const bool ends_sessions = is_cut_off || (!services_.has_residents && !relay_.refusal().empty());
+    services_.lacks_quorum = !services_.has_residents && !relay_.reaches_majority();
+    if (!ends_sessions) kept_sessions_at_ms_ = loop().now_ms();
+    services_.abandons_sessions = loop().now_ms() - kept_sessions_at_ms_ > kRoundEveryMs + kAwaitAnswersMs;
+    if (!ends_sessions) return look_later();
     // A session that waits for the data node would not end.
     if (from == 0 && calls::find_own_shard(services_)) amqp::abandon_sessions_unless_served(services_.queue_stand_in);
     const auto& all = services_.sessions.all();
@@ -59,6 +64,7 @@ class ConnectionWatch final : public Pinned<WakeTarget::base> {
 
   VhostServices& services_;
   const relay::Relay& relay_;
+  std::int64_t kept_sessions_at_ms_ = loop().now_ms();  ///< The last round that ended no session.
   Timer timer_;
 };
 

@@ -113,6 +113,11 @@ bool QueueHostActor::publish_some(const std::shared_ptr<PublishJob>& job, const 
     if (room < count) refuse(job, *row, request, room);
     if (room == 0) continue;
     const Durability durability = durability_of(*row, request);
+    // Publishers wait only for the data node's disk.
+    if (local_ && durability != Durability::memory && !services_.has_residents && services_.disk_space->low()) {
+      job->reply.error = QueueErrc::storage_failed;
+      continue;
+    }
     const auto fits = [&](const Group& group) {
       return group.journal == row->shard->journal && group.durability == durability && group.count == room;
     };

@@ -31,6 +31,7 @@ class Relay {
   std::optional<NodeId> find_target() const;
   /// Why this node takes no clients, or nothing.
   std::string refusal() const;
+  bool reaches_majority() const { return cluster::reaches_both_majorities(*link_.status()); }
   /// One is about to be chosen, if there is none.
   bool expects_data_node() const { return refusal().empty() && reaches_majority(); }
   /// Takes no more, has the data node end the sessions of its clients, and gives all a moment for their last words.
@@ -45,7 +46,6 @@ class Relay {
  private:
   using Route = std::pair<NodeId, std::uint64_t>;  ///< the other end, and the trunk's id
 
-  bool reaches_majority() const { return cluster::reaches_both_majorities(*link_.status()); }
   Trunk* find_outgoing() const;
   Trunk& add_trunk(NodeId to, cluster::Bundle blank);
   void accept(std::string listener, std::unique_ptr<Stream> stream);

@@ -54,7 +54,7 @@ void Publisher::add(std::string_view topic, const Publish& publish, Acknowledger
     if (way.loops.empty() && !publish.retain && !is_in_cluster_)
       return acknowledger.finish(receipt, ReasonCode::no_matching_subscribers);
     live_loops_ |= way.loops;
-  } else if (publish.qos == QoS::at_most_once && services_.disk_space->low()) {
+  } else if (publish.qos == QoS::at_most_once && services_.has_no_room_for_publishers()) {
     ++services_.metrics.mqtt_dropped;
     return acknowledger.finish(receipt, ReasonCode::success);  // a will has one
   }

@@ -149,6 +149,7 @@ void Checker::see_consumer(const Event& event, Reader& reader) {
     return scenario_.checks_undisturbed && reader.nodes.contains(client) &&
            undisturbed_.is_healthy(reader.nodes.at(client), event.ms);
   };
+  reader.was_disturbed |= !is_healthy(event.client);
   for (const auto& [client, node] : reader.nodes) reader.was_disturbed |= !is_healthy(client);
   if (!is_healthy(event.client) || !scenario_.has_single_active_consumer(reader.plan->address)) return;
   if (const std::string before = std::exchange(reader.active, event.client);

@@ -23,7 +23,7 @@ class StandIn final : public Pinned<SessionStandIn::base> {
   bool has_settled_all() const { return !stream_ || (stream_->is_idle() && unsettled_ == 0); }
 
   bool is_served() const {
-    return stream_ && !services_.cluster_interest.is_cut_off() &&
+    return stream_ && !services_.cluster_interest.is_cut_off() && !services_.abandons_sessions &&
            (services_.has_residents ||
             cluster::still_serves(*services_.lending.member()->status(), *services_.data_elsewhere));
   }

@@ -32,7 +32,7 @@ struct QueueRequest {
                    StartConsuming, StopConsuming, GrantCredit, GetMessage, Settle, SyncSettlements, ClaimMessages,
                    PeekQueue, RemoveMessages, DeclareQueue, ChangeQueue, DeleteQueue, PurgeQueue, DescribeQueues,
                    PassReplies, OpenVhost, DefineExchange, DropExchange, DefineBinding, DropBinding, DefineVhost,
-                   DropVhost, DefinePolicy, DropPolicy, DefineQueue, DropQueue, EmptyQueue, QueueGone>;
+                   DropVhost, DefinePolicy, DropPolicy, DefineQueue, DropQueue, EmptyQueue, QueueGone, FindSubscribers>;
   std::uint64_t session = 0;  ///< The id of its actor, where that matters.
   std::uint64_t number = 0;   ///< Its answer has the same. It is 0 if there is none.
   Body body = {};
@@ -47,9 +47,10 @@ struct ShortageChanged {
 };
 
 struct QueueEvent {
-  using Body = std::variant<RequestFailed, Published, ConsumeStarted, ConsumeStopped, MessageGot, SettlementsSynced,
-                            QueuePeeked, QueueEmptied, QueueDeclared, QueueChanged, QueuesDescribed, RepliesPassed,
-                            Defined, QueueDefined, QueueDropped, DeliverMessages, ConsumerCancelled, ShortageChanged>;
+  using Body =
+      std::variant<RequestFailed, Published, ConsumeStarted, ConsumeStopped, MessageGot, SettlementsSynced, QueuePeeked,
+                   QueueEmptied, QueueDeclared, QueueChanged, QueuesDescribed, RepliesPassed, Defined, QueueDefined,
+                   QueueDropped, DeliverMessages, ConsumerCancelled, ShortageChanged, SubscribersFound>;
   std::uint64_t session = 0;
   std::uint64_t number = 0;  ///< Of the request that it answers.
   Body body = {};

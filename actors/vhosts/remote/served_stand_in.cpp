@@ -207,6 +207,16 @@ void ServedStandIn::handle(const QueueRequest& of, PassReplies& request) {
   tell({0, of.number, passed});
 }
 
+void ServedStandIn::handle(const QueueRequest& of, FindSubscribers& request) {
+  const auto all =
+      std::make_shared<std::pair<std::size_t, SubscribersFound>>(services_.routers.size(), SubscribersFound{});
+  for (const RouterActor& router : services_.routers)
+    ask_from<SubscribersFound>(server_, router, request, [this, all, asked = of.number](const SubscribersFound* found) {
+      all->second.any |= !found || found->any;
+      if (--all->first == 0) tell({0, asked, all->second});
+    });
+}
+
 // -- consuming --------------------------------------------------------------------------------------------------------
 
 void ServedStandIn::handle(const QueueRequest& of, StartConsuming& request) {

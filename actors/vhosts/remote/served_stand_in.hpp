@@ -74,6 +74,7 @@ class ServedStandIn : public std::enable_shared_from_this<ServedStandIn> {
   void handle(const QueueRequest& of, EndSession& told);
   void handle(const QueueRequest& of, DeclareQueue& request);
   void handle(const QueueRequest& of, PassReplies& request);
+  void handle(const QueueRequest& of, FindSubscribers& request);
   void handle(const QueueRequest& of, DefineQueue& request);
   void handle(const QueueRequest& of, QueueGone& told);
   template <class Request>

@@ -23,7 +23,7 @@ class StandIn final : public Pinned<QueueStandIn::base> {
   bool has_settled_all() const { return !leader_.ends() || (leader_.is_idle() && !consumers_.has_settled()); }
 
   bool is_served() const {
-    return leader_.ends() && !services_.cluster_interest.is_cut_off() &&
+    return leader_.ends() && !services_.cluster_interest.is_cut_off() && !services_.abandons_sessions &&
            (services_.has_residents ||
             cluster::still_serves(*services_.lending.member()->status(), *services_.data_elsewhere));
   }
@@ -81,6 +81,7 @@ class StandIn final : public Pinned<QueueStandIn::base> {
         [this](const EmptyQueue& it) { return forward<QueueDropped>({}, it); },
         [this](const QueueGone& it) { request<Defined>({}, it, 0, [](Defined*) {}); },
         [this](const DelayMessages& it) { return forward<Published>({}, it); },
+        [this](const FindSubscribers& it) { return forward<SubscribersFound>({}, it); },
         [this](const PassReplies& it) { return forward<RepliesPassed>(it.to.node, it); },
     };
   }

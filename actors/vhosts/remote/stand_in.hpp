@@ -6,13 +6,15 @@
 #include <atomic>
 
 #include "actors/queues/delays.hpp"
+#include "actors/routing/interface.hpp"
 #include "actors/vhosts/definitions/interface.hpp"
 #include "actors/vhosts/direct_reply.hpp"
 
 namespace braid::amqp {
 
 using QueueStandIn =
-    QueueAccess::extend_with<DefinitionsActor, DelayActor>::extend<Answers<PassReplies, RepliesPassed>>;
+    QueueAccess::extend_with<DefinitionsActor, DelayActor>::extend<Answers<PassReplies, RepliesPassed>,
+                                                                   Answers<FindSubscribers, SubscribersFound>>;
 
 /// What the loops of a node know of the data node.
 struct FollowerState {

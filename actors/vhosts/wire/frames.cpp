@@ -82,6 +82,10 @@ BRAID_FIELDS(QueuePeeked, &S::error, &S::runs, &S::next, &S::end);
 BRAID_FIELDS(RemoveMessages, &S::queue, &S::runs, &S::are_rejected);
 BRAID_FIELDS(QueueGone, &S::queue, &S::name, &S::owner);
 
+// Mandatory messages for MQTT sessions.
+BRAID_FIELDS(FindSubscribers, &S::topic, &S::publisher);
+BRAID_FIELDS(SubscribersFound, &S::any);
+
 // Direct reply-to.
 BRAID_FIELDS(ReplyAddress, &S::node, &S::session, &S::channel, &S::secret);
 BRAID_FIELDS(DirectReply, &S::to, &S::routing_key, &S::properties, &S::body);

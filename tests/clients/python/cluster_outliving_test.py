@@ -164,8 +164,8 @@ class Outliving(ShardsCase):
         for key in ("bound", "unbound"):
             channel.basic_publish("plain", key, key, PERSISTENT)
         self.assertEqual(drained(channel, "orders"), ["bound"])
-        for name in ("deleted", "automatic"):
-            self.assertRaisesRegex(pika.exceptions.ChannelClosedByBroker, "NOT_FOUND", amqp_channel(*nodes).exchange_declare, name, passive=True)
+        channel.exchange_declare("automatic", passive=True)  # The other nodes remember it.
+        self.assertRaisesRegex(pika.exceptions.ChannelClosedByBroker, "NOT_FOUND", channel.exchange_declare, "deleted", passive=True)
 
     def mqtt(self, nodes):
         """Sessions and retained messages."""

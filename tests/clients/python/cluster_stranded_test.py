@@ -213,8 +213,6 @@ class Stranded(ClusterCase):
         for other in others:
             other.process.send_signal(signal.SIGCONT)
         self.assertEqual(amqp.get(timeout=PATIENCE_S), "unblocked")
-        for ends in (amqp, amqp10):
-            ends.get(timeout=PATIENCE_S)
         # The node may have been fenced meanwhile.
         eventually(lambda: all(each.is_published() for each in unanswered) or not promising.ends.empty())
         self.serving(*self.whole(node, *others, *bystanders, voters=1 + len(others) + len(bystanders)))

@@ -119,13 +119,14 @@ class EveryClient:
         self.assertEqual(sum(len({number % 5 for number in its}) for its in by_name), 5, by_name)
         self.assertNotIn(by_chance[0], ([], list(range(0, 40, 2))))
 
-    def test_a_member_at_the_leader_is_chosen_for_as_long_as_there_is_one(self):
-        far, near = (self.subscriber(f"$share/g/{self.name}", port=node.ports["mqtt"]) for node in (cluster(), cluster().leader()))
+    def test_a_member_at_the_publishers_node_is_chosen_for_as_long_as_there_is_one(self):
+        near, far = (self.subscriber(f"$share/g/{self.name}", port=node.ports["mqtt"]) for node in (cluster(), cluster().leader()))
+        publisher = self.client(port=cluster().ports["mqtt"])
         for payload in "abcd":
-            far.publish(self.name, payload)
+            publisher.publish(self.name, payload)
         self.assertEqual(near.until("d"), ["a", "b", "c"])
         near.close()
-        far.publish(self.name, "last")
+        publisher.publish(self.name, "last")
         self.assertLessEqual(set(far.until("last")), set("abcd"))  # what the other had not acknowledged yet
 
     def test_an_exclusive_subscription_is_one_clients_until_it_goes(self):

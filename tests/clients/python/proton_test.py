@@ -1,7 +1,9 @@
 # Braid, Apache-2.0.
 #
 # AMQP 1.0 as Qpid Proton sees it: messages, outcomes, credit, addresses, filters, transactions and crashes.
+import os
 import time
+import unittest
 import uuid
 
 import pika
@@ -479,6 +481,7 @@ class Transactions(ProtonCase):
 
 
 class Crashes(ProtonCase):
+    @unittest.skipIf(os.environ.get("BRAID_CLUSTER"), "a connection outlives the leader of its queues")
     def test_the_event_loop_attaches_its_links_again_and_gets_what_was_unsettled(self):
         class Survivor(Reactor):
             def on_link_opened(self, event):

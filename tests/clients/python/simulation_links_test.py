@@ -79,7 +79,7 @@ clients: [{name: boss, protocol: amqp, publish: jobs, node: 1, every: 300ms}]
         self.simulate(DEVICES + "faults: [{at: 5s, do: stop, node: 1}]", "--seeds=1..3")
 
     def test_a_client_that_is_sent_away_is_disturbed(self):
-        kick = "faults: [{at: 5s, do: request, node: 1, line: POST /api/v1/cluster/nodes/2/drain}]"
+        kick = "faults: [{at: 5s, do: request, node: 1, line: PUT /api/v1/nodes/2/drain}]"
         violations = self.events(DEVICES + kick, code=1)[-1]["violations"]
         self.assertRegex(str(violations), "undisturbed: \\w+ loses its connection to the healthy node 2")
 
