@@ -139,8 +139,8 @@ class Cluster:
         self.start(port)
 
     def start_all(self, cores=CORE):
-        # RabbitMQ's nodes join the one that is there; the others wait for each other.
-        with concurrent.futures.ThreadPoolExecutor(1 if self.kind is RabbitNode else 3) as pool:
+        # The nodes of RabbitMQ 3 join the one that is there; the others wait for each other.
+        with concurrent.futures.ThreadPoolExecutor(1 if self.version.startswith("RabbitMQ 3") else 3) as pool:
             list(pool.map(lambda port: self.start(port, cores), self.ports))
 
     def kill(self, port):

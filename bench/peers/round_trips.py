@@ -1,6 +1,6 @@
 # Braid, Apache-2.0.
 #
-# How long one AMQP operation takes in a cluster that does nothing else: a remote procedure call, or a confirmed fan-out.
+# How long one AMQP operation takes in an otherwise idle cluster: a remote procedure call, or a confirmed fan-out.
 import statistics
 import time
 from collections.abc import Callable

@@ -60,7 +60,8 @@ void DefinitionsKeeper::in_parts(std::size_t from, std::size_t end, const std::f
 void DefinitionsKeeper::restore() {
   apply({BeginReplacement{}});
   // A replicated queue has precedence over a local one of its name.
-  std::ranges::stable_partition(found_, [](const QueueDescription& each) { return !is_local_queue(each.queue); });
+  std::stable_partition(found_.begin(), found_.end(),
+                        [](const QueueDescription& each) { return !is_local_queue(each.queue); });
   const auto bindings = std::stable_partition(
       stored_.begin(), stored_.end(), [](const Definition& each) { return each.kind != DefinitionKind::amqp_binding; });
   first_binding_ = static_cast<std::size_t>(bindings - stored_.begin());

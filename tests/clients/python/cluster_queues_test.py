@@ -228,11 +228,12 @@ class QueueFeatures(QueuesCase):
         before = index()
         with self.pumping(server.connection):
             for _ in range(count // at_once):
-                queues = [asker.queue_declare("", exclusive=True, auto_delete=True).method.queue for _ in range(at_once)]
+                queues = [asker.queue_declare("", exclusive=True, auto_delete=True).method.queue
+                          for _ in range(at_once)]
                 consumers = [Consumer(asker, queue, auto_ack=True) for queue in queues]
                 for queue in queues:
                     asker.basic_publish("", "requests", queue, pika.BasicProperties(reply_to=queue))
-                for queue, consumer in zip(queues, consumers):
+                for queue, consumer in zip(queues, consumers, strict=True):
                     self.assertEqual((consumer.messages or consumer.wait(1))[0].body.decode(), queue)
                     asker.basic_cancel(consumer.tag)
         self.assertLess(index() - before, 100)
@@ -241,7 +242,7 @@ class QueueFeatures(QueuesCase):
     def test_direct_replies_find_their_node(self):
         channels = [self.channel(node) for node in self.formed()]
         channels[0].queue_declare("requests")
-        for asker, server in zip(channels, channels[1:] + channels[:1]):
+        for asker, server in zip(channels, channels[1:] + channels[:1], strict=True):
             replies = Consumer(asker, "amq.rabbitmq.reply-to", auto_ack=True)
             asker.basic_publish("", "requests", "ping", pika.BasicProperties(reply_to="amq.rabbitmq.reply-to"))
             address = server.basic_get("requests", auto_ack=True)[1].reply_to

@@ -136,7 +136,7 @@ class SessionFailover(SessionsCase):
         for how, lasting in itertools.product(("kill", "freeze", "stop"), (False, True)):
             name = f"twin-{how}-{lasting}"
             twins = [self.device(random.choice(nodes), name, lasting)]
-            self.replace_data_node(how, lambda: twins.extend(
+            self.replace_data_node(how, lambda twins=twins: twins.extend(
                 self.device(node, name, lasting, waits=False) for node in nodes))  # noqa: B023
             alive = eventually(lambda: len(it := [x for x in twins if not x.has_ended]) == 1 and it[0])  # noqa: B023
             self.assertIsNot(alive, twins[0])
@@ -231,7 +231,7 @@ class SessionOutage(SessionsCase):
         for node in lost:
             node.kill()
         # The first one still has its lease, and the second one has no majority.
-        for node, device in zip(nodes, devices):
+        for node, device in zip(nodes, devices, strict=True):
             device.client.publish("state", "waits", 2, retain=True)
             self.assertEqual(node.stop(), 0, node.text())
         self.start(*lost)
@@ -271,7 +271,7 @@ class SessionFeatures(SessionsCase):
         before = counted(four, "wchar"), counted(five, "rchar")
         for _ in range(count):
             writer.publish("news", os.urandom(size))
-        for bytes_now, bytes_before in zip((counted(four, "wchar"), counted(five, "rchar")), before):
+        for bytes_now, bytes_before in zip((counted(four, "wchar"), counted(five, "rchar")), before, strict=True):
             self.assertGreater(bytes_now - bytes_before, count * size)
             self.assertLess(bytes_now - bytes_before, 2 * count * size)
         eventually(lambda: fleet.received == 1000 * count)
