@@ -29,7 +29,8 @@ void serve_applied_generations(LogServices& services) {
 }
 
 void await_applied_generation(PinnedBase& self, LogServices& services, const std::string& extension,
-                              std::int64_t generation, std::int64_t deadline_ms, std::function<void(bool)> done) {
+                              std::int64_t generation, std::int64_t deadline_ms,
+                              const std::function<void(bool)>& done) {
   constexpr std::int64_t kAskAgainMs = 10;
   constexpr calls::Patience kOnce{500, 0};
   struct Round {

@@ -29,6 +29,6 @@ void serve_applied_generations(LogServices& services);
 
 /// Calls `done` when every other unfenced node applies that generation, or with false at the deadline.
 void await_applied_generation(PinnedBase& self, LogServices& services, const std::string& extension,
-                              std::int64_t generation, std::int64_t deadline_ms, std::function<void(bool)> done);
+                              std::int64_t generation, std::int64_t deadline_ms, const std::function<void(bool)>& done);
 
 }  // namespace braid

@@ -61,8 +61,9 @@ void QueueHostActor::search_next_log(const std::shared_ptr<BatchSearch>& search)
   for (; !search->logs.empty(); search->logs.pop_back()) {
     const auto [id, priority] = search->logs.back();
     const Row* const row = find(id);
+    if (!row) continue;
     const PartitionId partition = queue_partition(id, priority);
-    const LogState log = row ? row->shard->logs->state(partition) : LogState{};
+    const LogState log = row->shard->logs->state(partition);
     if (log.log_start == log.end || log.max_timestamp < search->request.since) continue;
     return row->shard->logs->batch_for_timestamp(
         partition, log.log_start, search->request.since,

@@ -10,7 +10,7 @@ StoreReceipt NodeRouters::await(std::size_t answers, Done done) {
   return {last_token_, caf::actor_cast<Waiter>(owner_.caf_actor()->ctrl())};
 }
 
-bool NodeRouters::route(PublishBatch published, Done done) {
+bool NodeRouters::route(PublishBatch published, const Done& done) {
   const LoopSet possible = services_.interest.any();
   LoopSet loops;
   if (!possible.empty())

@@ -40,7 +40,7 @@ class NodeRouters {
   bool serves_shards() const { return services_.serves_at_home() && services_.clients_may_come.is_open(); }
 
   /// Returns whether any router may want the batch. `done` follows in either case, perhaps at once.
-  bool route(PublishBatch published, Done done);
+  bool route(PublishBatch published, const Done& done);
   void store_retained(PublishBatch published, usage::OwnerRef owner, Done done);
   void stored(const MessagesStored& message);
   void clear() { open_.clear(); }

@@ -176,6 +176,7 @@ class DefinitionFollower final : public Pinned<WakeTarget::base> {
 
 caf::actor spawn_definition_follower(const std::vector<VhostServices*>& services, std::uint32_t reports) {
   std::vector<DefinitionReplica> replicas;
+  replicas.reserve(services.size());
   for (VhostServices* each : services)
     replicas.push_back(spawn_definition_replica(each->loop, each->amqp, [each] { return each->has_residents; }));
   VhostServices& own = *services[services.front()->loop_of(kDefinitionShard)];

@@ -207,15 +207,19 @@ void ServedStandIn::handle(const QueueRequest& of, PassReplies& request) {
   tell({0, of.number, passed});
 }
 
+// NOLINTBEGIN(clang-analyzer-cplusplus.NewDeleteLeaks): it does not follow the reference count of Bytes.
 void ServedStandIn::handle(const QueueRequest& of, FindSubscribers& request) {
   const auto all =
       std::make_shared<std::pair<std::size_t, SubscribersFound>>(services_.routers.size(), SubscribersFound{});
   for (const RouterActor& router : services_.routers)
-    ask_from<SubscribersFound>(server_, router, request, [this, all, asked = of.number](const SubscribersFound* found) {
-      all->second.any |= !found || found->any;
-      if (--all->first == 0) tell({0, asked, all->second});
-    });
+    ask_from<SubscribersFound>(server_, router, FindSubscribers{Bytes::copy(request.topic.view()), request.publisher},
+                               [this, all, asked = of.number](const SubscribersFound* found) {
+                                 all->second.any |= !found || found->any;
+                                 if (--all->first == 0) tell({0, asked, all->second});
+                               });
 }
+
+// NOLINTEND(clang-analyzer-cplusplus.NewDeleteLeaks)
 
 // -- consuming --------------------------------------------------------------------------------------------------------
 
@@ -243,7 +247,7 @@ void ServedStandIn::handle(const QueueRequest& of, Settle& told) {
     if (!by_host[number].empty())
       tell_from_outside(host(number),
                         Settle{agents_.at(of.session).id(), std::move(by_host[number]), told.amendment.compact()});
-}
+}  // NOLINT(clang-analyzer-cplusplus.NewDeleteLeaks): it does not follow the reference count of Bytes.
 
 void ServedStandIn::handle(const QueueRequest& of, SyncSettlements& request) {
   const auto all = std::make_shared<std::pair<std::size_t, SettlementsSynced>>(hosts(), SettlementsSynced{});

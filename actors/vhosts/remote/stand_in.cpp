@@ -156,7 +156,7 @@ class StandIn final : public Pinned<QueueStandIn::base> {
       if (reply && note) note(*reply);
       answer(reply);
     });
-    return std::move(later);
+    return std::move(later);  // NOLINT(clang-analyzer-cplusplus.NewDeleteLeaks): the request owns the callback.
   }
 
   void tell(Home home, std::uint64_t session, QueueRequest::Body body) {
@@ -272,7 +272,7 @@ class StandIn final : public Pinned<QueueStandIn::base> {
         if (part) std::ranges::move(part->queues, std::back_inserter(all->whole.queues));
         if (--all->missing == 0) all->then(&all->whole);
       });
-    return std::move(later);
+    return std::move(later);  // NOLINT(clang-analyzer-cplusplus.NewDeleteLeaks): the request owns the callback.
   }
 
   // -- consuming ------------------------------------------------------------------------------------------------------

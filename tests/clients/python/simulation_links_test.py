@@ -1,7 +1,6 @@
 # Braid, Apache-2.0.
 """The simulator's link delays, its faults for single leaders and connections, and its check "undisturbed"."""
 import json
-import re
 import statistics
 import unittest
 
