@@ -6,7 +6,7 @@
 
 namespace braid::leases {
 namespace {
-constexpr std::int64_t kComplaintHoldsMs = 1000;
+constexpr std::int64_t kComplaintHoldsMs = 1000, kSpareComplainerMs = 1000;
 }  // namespace
 
 void FenceJudge::hear(const NoProgress& complaint, std::int64_t now_ms) {
@@ -32,7 +32,10 @@ std::optional<Condemn> FenceJudge::tick(const CatalogView& catalog, std::int64_t
     return std::pair(each.second.complaint.is_silent, each.second.complaint.lasts_ms);
   });
   const NoProgress& complaint = first->second.complaint;
-  condemned_ = complaint.is_silent ? choose_end(complaint.from, complaint.with, needed) : complaint.with;
+  const Incarnation chosen = complaint.is_silent ? choose_end(complaint.from, complaint.with, needed) : complaint.with;
+  // The other end may be silent to all. Then the voters are about to fence it, and this complaint is only the first.
+  if (chosen == complaint.from && complaint.lasts_ms < kSilentForMs + kSpareComplainerMs) return std::nullopt;
+  condemned_ = chosen;
   return Condemn{*condemned_};
 }
 

@@ -165,7 +165,7 @@ TEST_CASE("one cut link between two of three nodes hangs no change, and fences o
   world.cut(from, to);
   if (is_cut_both_ways) world.cut(to, from);
   const std::array changed{world.change(1), world.change(2), world.change(3)};
-  world.run(5000);
+  world.run(6000);
   CHECK(world.is_fenced(from) != world.is_fenced(to));
   world.run(60'000);
   for (const int id : {1, 2, 3}) {
@@ -176,6 +176,19 @@ TEST_CASE("one cut link between two of three nodes hangs no change, and fences o
   CHECK_FALSE(world.is_fenced(world.leader->value));
   world.heal();
   CHECK(world.run_until([&] { return world.acknowledges(from) && world.acknowledges(to); }, 2000));
+}
+
+TEST_CASE("The first node to miss a silent data node is condemned only if the voters do not fence that one") {
+  const CatalogView view = three_joined_voters();
+  const Incarnation data_node = view.incarnations.current(NodeId{2}), other = view.incarnations.current(NodeId{3});
+  FenceJudge judge(NodeId{1});
+  REQUIRE_FALSE(judge.tick(view, 0, data_node.node));
+  judge.hear({other, data_node, true, kSilentForMs + 500}, 10'000);
+  CHECK_FALSE(judge.tick(view, 10'000, data_node.node));
+  judge.hear({other, data_node, true, kSilentForMs + 1000}, 10'500);
+  const auto condemned = judge.tick(view, 10'500, data_node.node);
+  REQUIRE(condemned);
+  CHECK(condemned->incarnation == other);
 }
 
 TEST_CASE("a slow node gets ten seconds, and slow nodes are fenced one at a time") {
