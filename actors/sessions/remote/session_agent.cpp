@@ -45,6 +45,7 @@ class Agent final : public Pinned<AgentHandle::base> {
   void on_exit() override {
     if (is_counted_) --services_.lasting_sessions->all;
     offers_.clear();
+    claim_.owner = nullptr;  // It refers to this actor, which would never be freed.
     link_.reset();
     Pinned::on_exit();
   }
