@@ -31,7 +31,7 @@ def setUpModule():
     enter_namespaces()
 
 
-def in_time(request):
+def in_time(request, more_s=0):
     """Returns the result of a blocking call. It raises TimeoutError if the call does not end."""
     result = concurrent.futures.Future()
 
@@ -42,7 +42,7 @@ def in_time(request):
             result.set_result(None)
 
     threading.Thread(target=run, daemon=True).start()
-    return result.result(LONGEST_REQUEST_S)
+    return result.result(LONGEST_REQUEST_S + more_s)
 
 
 class Device:
@@ -118,8 +118,10 @@ class Barrier(CutsCase, SpreadCase):
             return values <= self.received and values
 
     def bind(self, node, number):
-        channel = in_time(lambda: amqp_channel(node))
-        is_bound = channel and in_time(lambda: channel.queue_bind("tap", "amq.topic", f"feed.{number}"))
+        # A stalled node cannot see its own fence. It ends the request after cluster.close_connections_after.
+        more_s = 12 if (node.directory / "stall").exists() else 0
+        channel = in_time(lambda: amqp_channel(node), more_s)
+        is_bound = channel and in_time(lambda: channel.queue_bind("tap", "amq.topic", f"feed.{number}"), more_s)
         return is_bound and self.produce(number)
 
     def test_all_that_is_acknowledged_arrives_and_every_request_ends(self):
