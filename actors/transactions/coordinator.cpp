@@ -258,12 +258,15 @@ void TransactionCoordinatorActor::run_steps(Entry& entry) {
     if (error == ErrorCode::concurrent_transactions) return;
     auto then = std::move(entry.waiting.front().then);
     entry.waiting.pop_front();
-    // A refusal ends the producer, which may have gone on with this node's successor. Only a commit shows there is
-    // none.
+    // A refusal ends the producer, which may have gone on with this node's successor. Only a commit of a write
+    // that begins now shows that there is none.
     const bool is_in_doubt =
         error != ErrorCode::none && services_.is_replicated() && transaction.record().producer.is_set();
-    if (is_in_doubt) add_unwritten(entry);
-    if (!is_in_doubt && entry.held.empty() && entry.durable_version == transaction.version()) {
+    if (is_in_doubt) {
+      transaction.touch();
+      add_unwritten(entry);
+    }
+    if (entry.held.empty() && entry.durable_version == transaction.version()) {
       then(error, transaction.next_identity(), &entry);
     } else {
       entry.held.push_back({transaction.version(), error, transaction.next_identity(), std::move(then)});

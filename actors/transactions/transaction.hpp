@@ -89,6 +89,8 @@ class Transaction {
   const TransactionRecord& record() const { return record_; }
   /// Grows with each change of the record.
   std::uint64_t version() const { return version_; }
+  /// Makes the state count as unwritten, although it has not changed.
+  void touch() { ++version_; }
   /// Who the producer is to be from now on; markers bear `record().producer`.
   ProducerIdentity next_identity() const;
   bool is_ongoing() const { return record_.state == TransactionState::ongoing; }
