@@ -123,7 +123,7 @@ void Directory::apply(const CatalogChange& change) {
   if (change.resources) resources_ = change.resources;
   // Routes are among the settings, and say which topic stores a name.
   if (told.upserted.empty() && told.removed.empty() && !change.settings) return;
-  for (std::size_t i = 0, count = listeners_.size(); i < count; ++i) listeners_[i](told);
+  listeners_.tell(told);
 }
 
 std::size_t Directory::memory_bytes() const {

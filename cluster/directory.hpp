@@ -17,6 +17,7 @@
 #include "cluster/slot_index.hpp"
 #include "persistence/catalog/results.hpp"
 #include "persistence/catalog/topic.hpp"
+#include "runtime/listeners.hpp"
 
 namespace braid {
 
@@ -62,8 +63,10 @@ class Directory {
   std::uint64_t version() const { return version_; }
 
   void apply(const CatalogChange& change);
-  /// Called on this loop for every change of topics or settings from now on; lives as long as the directory.
-  void on_change(Listener listener) { listeners_.push_back(std::move(listener)); }
+  /// Called on this loop for every change of topics or settings from now on.
+  void on_change(Listener listener, std::optional<Lifetime> lifetime = std::nullopt) {
+    listeners_.add(std::move(listener), std::move(lifetime));
+  }
 
   /// Of the table, without the topics.
   std::size_t memory_bytes() const;
@@ -96,7 +99,7 @@ class Directory {
   ClientQuotasRef quotas_ = std::make_shared<const ClientQuotas>();
   ResourceConfigsRef resources_ = std::make_shared<const ResourceConfigs>();
   std::uint64_t version_ = 0;
-  std::deque<Listener> listeners_;  ///< a listener may add others while it is called
+  Listeners<const DirectoryChange&> listeners_;
 };
 
 }  // namespace braid

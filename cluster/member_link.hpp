@@ -24,7 +24,7 @@ namespace braid::cluster {
 
 class Lane;
 
-/// What a node does. It goes from `catalog` to `data` while it runs; for any other change it is started anew.
+/// What a node does. It goes between `catalog` and `data` while it runs; for any other change it restarts.
 enum class Duty : std::uint8_t {
   waiting,  ///< says on its admin port whom it waits for
   catalog,  ///< answers from the catalog and changes it; follows the shards; sends or relays clients to the data node

@@ -206,6 +206,7 @@ void PinnedBase::Weak::enter(CallbackRef callback) const {
 
 void PinnedBase::run_entered(CallbackRef callback) {
   if (running_) return callback();
+  if (is_suspended_) return;
   const caf::strong_actor_ptr alive_meanwhile(actor_.ctrl());
   if (actor_.getf(caf::abstract_actor::is_cleaned_up_flag) || !actor_.activate(&loop_)) return;
   actor_.current_mailbox_element(nullptr);
@@ -262,6 +263,7 @@ caf::resumable::resume_result PinnedBase::resume_on_loop(caf::execution_unit* un
 
 caf::invoke_message_result PinnedBase::consume_on_loop(caf::mailbox_element& element) {
   detail::sanitizer_acquire(&actor_);
+  if (is_suspended_) return caf::invoke_message_result::skipped;
   try {
     requests_.arrange(at_hand_, element.mid);
     return actor_.caf::scheduled_actor::consume(element);
@@ -279,6 +281,11 @@ caf::strong_actor_ptr PinnedBase::leave_loop() {
   while (timers_) timers_->stop();
   while (promises_) promises_->drop();
   return std::move(self_);
+}
+
+void PinnedBase::suspend() {
+  enter([] {});  // One that has not begun yet would begin after its end.
+  is_suspended_ = true;
 }
 
 void PinnedBase::kill_pinned() {

@@ -108,6 +108,8 @@ class PinnedBase : public PinnedHook {
   detail::OpenPromise** open_promises() { return &promises_; }
 
   void kill_pinned() final;
+  /// From now on the actor runs no handler and no callback, until it is killed. Requests for it fail only then.
+  void suspend();
 
  protected:
   /// `actor` is this object. `at_hand` is the vector in which CAF keeps its open requests.
@@ -163,6 +165,7 @@ class PinnedBase : public PinnedHook {
 
   bool running_ = false;  ///< inside a handler or `enter`; the loop's thread only
   bool killed_ = false;
+  bool is_suspended_ = false;
   caf::scheduled_actor& actor_;
   OpenRequests::AtHand& at_hand_;
   Loop& loop_;

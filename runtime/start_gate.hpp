@@ -16,37 +16,41 @@ namespace braid {
 
 class StartGate {
  public:
-  bool is_open() const { return open_; }
-  /// For ever. On the loop.
+  bool is_open() const { return state_->is_open; }
+  /// On the loop.
   void open(Loop& loop) {
-    open_ = true;
-    let_through(loop, waiting_);
+    if (!std::exchange(state_->is_open, true)) let_through(loop, state_);
   }
+  /// What has not gone through yet waits for the next opening.
+  void close() { state_->is_open = false; }
   /// `work` runs now, or on the loop when the gate opens.
   void when_open(std::function<void()> work) {
-    if (open_)
+    if (is_open())
       work();
     else
-      waiting_->push_back(std::move(work));
+      state_->waiting.push_back(std::move(work));
   }
   /// Drops what waits.
-  void clear() { waiting_->clear(); }
+  void clear() { state_->waiting.clear(); }
 
  private:
-  using Waiting = std::shared_ptr<std::deque<std::function<void()>>>;
+  struct State {
+    bool is_open = false;
+    std::deque<std::function<void()>> waiting;
+  };
   static constexpr std::size_t kAtOnce = 50;
 
-  static void let_through(Loop& loop, const Waiting& waiting) {
-    for (std::size_t i = 0; i < portion(kAtOnce) && !waiting->empty(); ++i) {
-      const std::function<void()> work = std::move(waiting->front());
-      waiting->pop_front();
+  static void let_through(Loop& loop, const std::shared_ptr<State>& state) {
+    const auto has_more = [&] { return state->is_open && !state->waiting.empty(); };
+    for (std::size_t i = 0; i < portion(kAtOnce) && has_more(); ++i) {
+      const std::function<void()> work = std::move(state->waiting.front());
+      state->waiting.pop_front();
       work();
     }
-    if (!waiting->empty()) loop.post([&loop, waiting] { let_through(loop, waiting); });
+    if (has_more()) loop.post([&loop, state] { let_through(loop, state); });
   }
 
-  bool open_ = false;
-  Waiting waiting_ = std::make_shared<std::deque<std::function<void()>>>();
+  std::shared_ptr<State> state_ = std::make_shared<State>();
 };
 
 }  // namespace braid

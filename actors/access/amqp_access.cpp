@@ -65,7 +65,7 @@ Refusal check_key_count(const BasicProperties& properties, std::size_t most) {
 Access::Access(Caller caller, Services& services)
     : ConnectionAccess(std::move(caller), services),
       services_(services),
-      definitions_(services.has_residents ? services.amqp_definitions : DefinitionsActor(services.queue_stand_in)) {}
+      definitions_(is_remote() ? DefinitionsActor(services.queue_stand_in) : services.amqp_definitions) {}
 
 bool Access::need(Verb verb, const Resource& resource, const security::Decision& decision) {
   if (note(verb, resource, decision)) return true;

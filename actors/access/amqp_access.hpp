@@ -17,8 +17,9 @@ using Granted = Result<const Worker*, TopologyError>;
 /// The hosts of queues by their numbers, as one connection reaches them.
 class QueueHosts {
  public:
-  explicit QueueHosts(VhostServices& services) : services_(services), is_remote_(!services.has_residents) {}
-  /// The connection has not begun on the data node. It uses the stand-in even if its node becomes that.
+  explicit QueueHosts(VhostServices& services)
+      : services_(services), is_remote_(services.is_replicated() || !services.shard_life.is_here()) {}
+  /// The connection has begun in a cluster. It uses the stand-in, which follows the shards.
   bool is_remote() const { return is_remote_; }
   QueueAccess operator[](std::size_t number) const {
     return is_remote_ && number != services_.local_host() ? QueueAccess(services_.queue_stand_in)
@@ -112,21 +113,22 @@ class Access final : public ConnectionAccess {
   /// For direct replies to other nodes.
   Interface<Answers<PassReplies, RepliesPassed>> other_nodes() const { return services_.queue_stand_in; }
 
+  bool is_remote() const { return ways_.hosts_.is_remote(); }
   NodeId node() const { return NodeId{services_.settings.node_id}; }
   bool is_other_node(NodeId other) const { return other != node() && services_.is_replicated(); }
   ConnectionNumber connection(std::uint64_t actor_id) const { return connection_number({node(), actor_id}); }
   /// Then this node's definitions may be out of date, and nothing is to be routed.
   bool lacks_lease() const {
-    return !services_.has_residents && (services_.lacks_quorum || !services_.cluster_interest.leased_snapshot());
+    return !services_.shard_life.is_here() && (services_.lacks_quorum || !services_.cluster_interest.leased_snapshot());
   }
   bool is_cut_off() const { return services_.lacks_quorum || services_.cluster_interest.is_cut_off(); }
   /// On this node, or on the data node.
   bool is_memory_short() const {
-    return services_.budget.exceeded() || (!services_.has_residents && services_.follower->is_memory_short);
+    return services_.budget.exceeded() || (!services_.shard_life.is_here() && services_.follower->is_memory_short);
   }
   /// On the data node.
   bool is_disk_short() const {
-    return services_.has_residents ? services_.disk_space->low() : services_.follower->is_disk_short.load();
+    return services_.shard_life.is_here() ? services_.disk_space->low() : services_.follower->is_disk_short.load();
   }
 
  private:

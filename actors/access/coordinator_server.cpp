@@ -93,7 +93,7 @@ class CoordinatorServer final : public Pinned<WakeTarget::base> {
     const ConnectionKey key{caller.sender, forwarded.connection};
     ShareConnectionHandle& handle = connections_[key];
     if (!handle) {
-      handle = spawn_on<ShareConnection>(loop());
+      handle = services_.shard_life.add_service(spawn_on<ShareConnection>(loop()));
       monitor(handle);
       keys_[handle.id()] = key;
     }

@@ -118,6 +118,7 @@ class Access final : public ConnectionAccess {
   /// Asks each coordinator, and calls `done(GroupsListed)` with what of its answer the client may describe.
   template <class Self, class Done>
   std::size_t list_groups(Self* self, Done done) {
+    if (!services_.shard_life.is_here()) return 0;
     for (const GroupCoordinator& coordinator : services_.coordinators)
       ask(
           self, coordinator, ListGroups{},
@@ -155,6 +156,7 @@ class Access final : public ConnectionAccess {
   /// may be told those that its `rights()` let it describe.
   template <class Self, class Done>
   std::size_t list_transactions(Self* self, Done done) {
+    if (!services_.shard_life.is_here()) return 0;
     for (const TransactionCoordinator& coordinator : services_.transaction_coordinators)
       ask(
           self, coordinator, ListTransactions{}, [done](TransactionsListed& listed) { done(std::move(listed)); },

@@ -41,7 +41,7 @@ void Access::connect(std::string_view client_id) {
 }
 
 void Access::choose_way_to_state() {
-  is_remote_ = services_.is_replicated() && !(services_.has_residents && services_.clients_may_come.is_open());
+  is_remote_ = services_.is_replicated();
 }
 
 SubscriptionUpkeep Access::router_of_share(std::uint64_t share) const {

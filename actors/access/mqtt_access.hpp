@@ -49,7 +49,7 @@ class Access final : public ConnectionAccess {
 
   /// Behind the log-in, and before all that follows.
   void connect(std::string_view client_id);
-  /// For a client's session, before its claim: from now on it uses the stand-in, unless this node serves the sessions.
+  /// For a client's session, before its claim: in a cluster it uses the stand-in, which follows the shards.
   void choose_way_to_state();
   bool is_remote() const { return is_remote_; }
   bool is_in_cluster() const { return services_.is_replicated(); }
@@ -108,7 +108,7 @@ class Access final : public ConnectionAccess {
   bool receive(std::string_view& name) { return is_unlimited() || may_receive(name); }
 
   SessionUpkeep registry() const { return registry_or_stand_in<SessionUpkeep>(); }
-  SessionUpkeep registry_of_loop() const { return services_.clients[services_.loop.index().value]; }
+
   /// `loop` is as SessionState::router_of returns it.
   SubscriptionUpkeep router(std::size_t loop) const { return router_or_stand_in<SubscriptionUpkeep>(loop); }
   SubscriptionUpkeep router_of_share(std::uint64_t share) const;

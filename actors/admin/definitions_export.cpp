@@ -74,6 +74,8 @@ class Export : public std::enable_shared_from_this<Export> {
 
   /// One part after the other: of an exchange's bindings, say, or of the queues of a host.
   void go_on() {
+    if (has_failed_)
+      return reply_(Unexpected{AdminError{Errc::shutting_down, "the broker is stopping, or the shards have moved"}});
     while (!names_.empty()) {
       const auto view = services_.amqp.find(names_.begin()->first);
       Progress& at = names_.begin()->second;
@@ -143,7 +145,10 @@ class Export : public std::enable_shared_from_this<Export> {
             for (const QueueDescription& queue : described.queues) self->export_queue(queue);
             one_less();
           },
-          [one_less](const caf::error&) { one_less(); });
+          [self = shared_from_this(), one_less](const caf::error&) {
+            self->has_failed_ = true;
+            one_less();
+          });
     one_less();
   }
 
@@ -177,6 +182,7 @@ class Export : public std::enable_shared_from_this<Export> {
   std::map<std::string, Progress> names_;  ///< of virtual hosts that are not done
   const std::map<std::string, Json::Object> limits_ = kVhostLimits.find_all(*services_.directory.quotas());
   Json::Array vhosts_, parameters_, policies_, queues_, exchanges_, bindings_;
+  bool has_failed_ = false;  ///< A queue host has not answered.
 };
 
 }  // namespace

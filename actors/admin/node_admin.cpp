@@ -28,6 +28,10 @@ namespace {
 /// More partitions than this are not asked one by one for a description.
 constexpr std::size_t kMaxDescribed = 1000;
 
+Unexpected<AdminError> not_answered() {
+  return Unexpected{AdminError{Errc::shutting_down, "the broker is shutting down, or the shards have moved"}};
+}
+
 /// One metric for the files of `tls` and of `cluster.tls`, so that one alert watches both.
 void add_certificates_of_nodes(LoopMetrics& to, const cluster::CertificateFigures& of_nodes) {
   to.tls_reloads_done += of_nodes.reloads_done;
@@ -100,9 +104,7 @@ void ask_keeper(AdminAgent* self, const Services& services, const Request& reque
   ask(
       self, services.amqp_definitions, request,
       [reply, said](const amqp::Defined& defined) { reply(said(defined.refusal)); },
-      [reply](caf::error) {
-        reply(Unexpected{AdminError{Errc::shutting_down, "the broker is shutting down"}});
-      });
+      [reply](const caf::error&) { reply(not_answered()); });
 }
 
 /// `answer` is what is said of it when that is done.
@@ -146,9 +148,7 @@ void NodeAdmin::with_definitions(AdminReply<T> reply, Work work) {
     ask(
         self, services_.amqp_definitions, amqp::OpenVhost{std::string(amqp::default_vhost)},
         [self, reply, work](const amqp::Defined&) { work(self, reply); },
-        [reply](caf::error) {
-          reply(Unexpected{AdminError{Errc::shutting_down, "the broker is shutting down"}});
-        });
+        [reply](const caf::error&) { reply(not_answered()); });
   });
 }
 
@@ -180,9 +180,7 @@ void NodeAdmin::create_topic(const NewTopicRequest& request, AdminReply<TopicInf
           if (outcome.error != Errc::none) return reply(Unexpected{error_of(outcome.error, outcome.reason)});
           reply(info_of(*outcome.topic));
         },
-        [reply](caf::error) {
-          reply(Unexpected{AdminError{Errc::shutting_down, "the broker is shutting down"}});
-        });
+        [reply](const caf::error&) { reply(not_answered()); });
   });
 }
 
@@ -201,9 +199,7 @@ void NodeAdmin::delete_topic(const std::string& name, AdminReply<std::monostate>
           if (outcome.error != Errc::none) return reply(Unexpected{error_of(outcome.error, outcome.reason)});
           reply(ok);
         },
-        [reply](caf::error) {
-          reply(Unexpected{AdminError{Errc::shutting_down, "the broker is shutting down"}});
-        });
+        [reply](const caf::error&) { reply(not_answered()); });
   });
 }
 
@@ -335,9 +331,7 @@ void NodeAdmin::change_settings(const SettingEdits& edits, bool has_administrato
           if (applied.error != Errc::none) return reply(Unexpected{error_of(applied.error, applied.reason)});
           reply(list_settings());
         },
-        [reply](caf::error) {
-          reply(Unexpected{AdminError{Errc::shutting_down, "the broker is shutting down"}});
-        });
+        [reply](const caf::error&) { reply(not_answered()); });
   });
 }
 
@@ -346,9 +340,7 @@ void NodeAdmin::ask_registry(AskRegistry request, AdminReply<RegistryAnswered> r
   as_agent([&](AdminAgent* self) {
     ask(
         self, registry_, std::move(request), [reply](const RegistryAnswered& answered) { reply(answered); },
-        [reply](caf::error) {
-          reply(Unexpected{AdminError{Errc::shutting_down, "the broker is shutting down"}});
-        });
+        [reply](const caf::error&) { reply(not_answered()); });
   });
 }
 
@@ -406,9 +398,7 @@ void NodeAdmin::accept_damage(AdminReply<std::size_t> reply) {
               AdminError{Errc::storage_failed,
                          "the damage was accepted, but writing that to disk failed: accept it again after a restart"}});
         },
-        [reply](caf::error) {
-          reply(Unexpected{AdminError{Errc::shutting_down, "the broker is shutting down"}});
-        });
+        [reply](const caf::error&) { reply(not_answered()); });
   });
 }
 

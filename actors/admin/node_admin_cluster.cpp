@@ -116,7 +116,7 @@ void NodeAdmin::catch_up(AdminReply<std::monostate> reply) {
   services_.read_barrier->wait([&services = services_, reply](const MemberAnswer& answer) {
     if (answer.error != Errc::none) return reply(Unexpected{AdminError{answer.error, answer.text}});
     // The news may be that it has a successor. Its residents would still answer, with what they had.
-    if (services.has_residents && !services.serves_at_home())
+    if (services.shard_life.is_here() && !services.serves_at_home())
       return reply(Unexpected{AdminError{Errc::not_leader, "this node is no longer the data node"}});
     reply(ok);
   });

@@ -40,7 +40,6 @@
 #include "actors/access/amqp_access.hpp"
 #include "actors/amqp/channel.hpp"
 #include "actors/core/connected_client.hpp"
-#include "actors/core/idle_connection.hpp"
 #include "actors/vhosts/definitions/interface.hpp"
 #include "actors/vhosts/direct_reply.hpp"
 #include "actors/vhosts/traffic/settlements.hpp"
@@ -66,7 +65,7 @@ class Session : public ConnectionActor<SessionActor::base>, public ConnectedClie
   void on_exit() override;
   bool describe_client(ClientFacts& facts, bool with_details) override;
   void kick(std::string_view reason) override;
-  bool strand() override;
+  bool is_bound_to_shards() const override { return !access_.is_remote(); }
 
  protected:
   behavior_type make_behavior() override;
@@ -172,7 +171,6 @@ class Session : public ConnectionActor<SessionActor::base>, public ConnectedClie
   // session_time.cpp
   void watch_handshake();
   /// What its client gets from a node without a majority.
-  Idling idling() const;
   void watch();
   void tick();
   void check_consumer_timeouts();

@@ -58,27 +58,6 @@ void Session::end_with_vhost() {
   fail_connection(ReplyCode::connection_forced, fmt::format("vhost '{}' is deleted", vhost_->name()));
 }
 
-Idling Session::idling() const {
-  ByteWriter notice, heartbeat, farewell;
-  if (wants_blocked_notice_) {
-    encode_method(notice, 0, ConnectionBlocked{"the node has no quorum"});
-    encode_method(farewell, 0, ConnectionUnblocked{});
-  }
-  encode_heartbeat(heartbeat);
-  return {std::string(notice.view()), std::string(heartbeat.view()), heartbeat_s_ * 1000u / 2,
-          std::string(farewell.view())};
-}
-
-bool Session::strand() {
-  if (phase_ != Phase::running || is_lost_) return false;
-  enter([&] {
-    flush();
-    leave_idle(services_, stream(), access_.give_up_admission(), idling());
-    end();
-  });
-  return true;
-}
-
 /// The timer may have to look more often from now on.
 void Session::note_timeout(std::int64_t timeout_ms) {
   if (timeout_ms == 0 || (shortest_timeout_ms_ > 0 && shortest_timeout_ms_ <= timeout_ms)) return;

@@ -12,7 +12,6 @@
 #include "actors/access/amqp_access.hpp"
 #include "actors/amqp10/state.hpp"
 #include "actors/core/connected_client.hpp"
-#include "actors/core/idle_connection.hpp"
 #include "actors/vhosts/traffic/settlements.hpp"
 #include "codecs/amqp10/conversion.hpp"
 #include "codecs/amqp10/filters.hpp"
@@ -36,7 +35,7 @@ class Connection : public ConnectionActor<ConnectionHandle::base>, public Connec
   void on_exit() override;
   bool describe_client(ClientFacts& facts, bool with_details) override;
   void kick(std::string_view reason) override;
-  bool strand() override;
+  bool is_bound_to_shards() const override { return !access_.is_remote(); }
 
  protected:
   behavior_type make_behavior() override;
@@ -158,7 +157,6 @@ class Connection : public ConnectionActor<ConnectionHandle::base>, public Connec
   std::string node_name() const;
   void watch_handshake();
   /// What its client gets from a node without a majority.
-  Idling idling() const;
   void watch();
   void tick();
   void take_close();

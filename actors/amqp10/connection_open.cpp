@@ -219,22 +219,6 @@ void Connection::watch() {
   timer_ = after(period_ms, [this] { go_on([this] { tick(); }); });
 }
 
-Idling Connection::idling() const {
-  ByteWriter empty_frame;
-  end_frame(empty_frame, begin_frame(empty_frame, FrameType::amqp, 0));
-  return {{}, std::string(empty_frame.view()), peer_idle_ms_ / 3};
-}
-
-bool Connection::strand() {
-  if (phase_ != Phase::running || is_lost_) return false;
-  enter([&] {
-    flush();
-    leave_idle(services_, stream(), access_.give_up_admission(), idling());
-    end();
-  });
-  return true;
-}
-
 void Connection::tick() {
   const std::int64_t now_ms = loop().now_ms();
   // What `open` has said is half of the patience, 2.4.5.
@@ -275,8 +259,6 @@ void Connection::drain() {
 }
 
 void Connection::give_no_answer(std::string why) {
-  // The residents' failures may come before the node has got round to this connection.
-  if (services_.is_deposed && strand()) return;
   fail({condition::connection_forced, std::move(why)});
 }
 

@@ -19,12 +19,12 @@
 #include "actors/core/disk_space.hpp"
 #include "actors/core/metrics.hpp"
 #include "actors/core/session_registry.hpp"
+#include "actors/core/shard_life.hpp"
 #include "cluster/kafka_endpoints.hpp"
 #include "config/settings.hpp"
 #include "runtime/expiry_clock.hpp"
 #include "runtime/loop.hpp"
 #include "runtime/memory_budget.hpp"
-#include "runtime/start_gate.hpp"
 
 namespace braid {
 
@@ -50,9 +50,7 @@ struct LoopServices {
   std::shared_ptr<DiskSpace> disk_space = std::make_shared<DiskSpace>();  ///< of all loops
   std::shared_ptr<usage::Ledger> usage;                                   ///< Never null, and shared by all loops.
   std::string cluster_id;
-  std::optional<cluster::KafkaEndpoints> data_elsewhere;  ///< set until a node of a cluster has residents
-  /// It was the data node, has lost that role without a majority, and only waits for its restart.
-  bool is_deposed = false;
+  std::optional<cluster::KafkaEndpoints> data_elsewhere;  ///< It is set unless this node serves the shards.
   /// It is not the data node, and misses most of the catalog's voters or of the shards' voters.
   bool lacks_quorum = false;
   /// It has told its sessions to end some time ago. They are to wait for no more answers.
@@ -60,9 +58,7 @@ struct LoopServices {
   /// Whether MQTT and AMQP publishers have to wait for space here. Those of other nodes wait for their shards' leaders.
   bool has_no_room_for_publishers() const { return !data_elsewhere && disk_space->low(); }
   std::shared_ptr<const cluster::Loans> loans;  ///< never null
-  /// Open when the subscriptions of stored MQTT sessions are in force again: connections wait for it, since what is
-  /// published before would pass them by.
-  StartGate clients_may_come;
+  ShardLife shard_life{loop};                   ///< Of the shards that the data node leads.
   SessionRegistry sessions;
   LoopMetrics metrics;
   std::vector<FilterCounts> filter_counts;

@@ -13,7 +13,8 @@ namespace braid {
 
 namespace {
 
-constexpr std::int64_t kGatherMs = 1000;
+constexpr std::int64_t kGatherMs = 1000, kTryAgainMs = 200;
+constexpr int kTriesInCluster = 3;
 /// Of a loop in that time.
 constexpr std::size_t kMostRefusals = 50, kMostChanges = 500;
 constexpr std::size_t kAuditBatchBytes = 256 << 10;
@@ -27,7 +28,8 @@ class AuditTopic : public Pinned<AuditWriter::base> {
  protected:
   behavior_type make_behavior() override {
     return {[this](const WriteAudit& request) {
-      if (!services_.has_residents && (request.batches.empty() || !reaches_log())) return write_to_log(request.batches);
+      if (!services_.shard_life.is_here() && (request.batches.empty() || !reaches_log()))
+        return write_to_log(request.batches);
       waiting_.insert(waiting_.end(), request.batches.begin(), request.batches.end());
       if (!creating_) services_.directory.find(kAuditTopic) ? append() : create_topic();
     }};
@@ -70,14 +72,21 @@ class AuditTopic : public Pinned<AuditWriter::base> {
         lose(batch);
         continue;
       }
-      AppendBatch request;
-      request.batch = batch;
-      request.trusted = true;
-      services_.partitions.request(this, topic->partitions.front().id, std::move(request),
-                                   [this, batch](const Appended& appended) {
-                                     if (appended.error != Errc::none) lose(batch);
-                                   });
+      append_to(topic->partitions.front().id, batch, kTriesInCluster);
     }
+  }
+
+  /// An append fails when the data node changes. An event is rather written twice than not at all.
+  void append_to(PartitionId partition, const Bytes& batch, int tries_left) {
+    AppendBatch request;
+    request.batch = batch;
+    request.trusted = true;
+    services_.partitions.request(this, partition, std::move(request), [=, this](const Appended& appended) {
+      if (appended.error == Errc::none) return;
+      const bool has_moved = appended.error == Errc::unknown_outcome || appended.error == Errc::not_leader;
+      if (!has_moved || !services_.is_replicated() || tries_left == 1) return lose(batch);
+      loop().after(kTryAgainMs, guard([=, this] { append_to(partition, batch, tries_left - 1); }));
+    });
   }
 
   void lose(const Bytes& batch) {

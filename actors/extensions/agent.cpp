@@ -68,6 +68,7 @@ ExtensionAgent::behavior_type ExtensionAgent::make_behavior() {
 
 /// What the extension has handed in goes here, on its loop.
 void ExtensionAgent::on_exit() {
+  lifetime_.reset();
   for (const auto& [filter, its] : filters_) send(router_of(filter), ForgetSession{id(), {Bytes::copy(filter)}});
   for (const auto& [partition, readings] : parked_) services.partitions.tell(this, partition, Unpark{id()});
   by_identifier_.clear();
@@ -103,7 +104,7 @@ void ExtensionAgent::open_access(std::string_view client_id) {
 }
 
 bool ExtensionAgent::acts_for_hooks_elsewhere() const {
-  return !services.has_residents && !has_stream() && extension.has_message_hooks && !services.hosts.empty();
+  return !services.shard_life.is_here() && !has_stream() && extension.has_message_hooks && !services.hosts.empty();
 }
 
 void ExtensionAgent::when_ready(std::function<void()> work) {
@@ -112,17 +113,28 @@ void ExtensionAgent::when_ready(std::function<void()> work) {
 }
 
 void ExtensionAgent::when_readable(std::function<void()> work) {
-  if (services.has_residents) return when_ready(std::move(work));
+  if (services.shard_life.is_here() && extension.has_message_hooks && !services.shard_life.has_loaded())
+    return when_not_loading([this, work = std::move(work)] { when_readable(work); });
+  if (services.shard_life.is_here()) return when_ready(std::move(work));
   // An instance may add its hooks later in the same call.
   soon([this, work = std::move(work)] { acts_for_hooks_elsewhere() ? work() : when_ready(work); });
 }
 
 void ExtensionAgent::when_open(std::function<void()> work) {
-  services.clients_may_come.when_open([&home = loop(), guarded = guard(std::move(work))] { home.post(guarded); });
+  const auto guarded = guard([this, work = std::move(work)] {
+    if (!services.shard_life.has_loaded() && !acts_for_hooks_elsewhere()) return when_open(work);
+    has_used_shards_ = true;
+    work();
+  });
+  services.shard_life.when_loaded([&home = loop(), guarded] { home.post(guarded); });
+}
+
+void ExtensionAgent::when_not_loading(std::function<void()> work) {
+  services.shard_life.when_not_loading([&home = loop(), guarded = guard(std::move(work))] { home.post(guarded); });
 }
 
 void ExtensionAgent::if_ready(const ext::Done& then, std::function<void()> work) {
-  if (mqtt_ && services.has_residents) return when_ready(std::move(work));
+  if (mqtt_ && services.shard_life.is_here()) return when_ready(std::move(work));
   const ext::Status status = mqtt_ ? ext::Status{Code::unavailable, "this node is not the data node"}
                                    : ext::Status{Code::denied, "the client is not authenticated"};
   soon([this, then, status] { finish(then, status); });

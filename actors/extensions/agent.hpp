@@ -71,6 +71,10 @@ class ExtensionAgent : public ConnectionActor<AgentActor::base> {
   using ReadDone = std::function<void(const std::shared_ptr<const RecordsRead>&)>;
   void read_topic(std::string topic, std::int32_t partition, Offset from, ReadDone then);
 
+  /// Whether it does work that only the data node is to do. An extension with hooks may read and send on any node.
+  bool works_for_data_node() const { return !filters_.empty() || (has_used_shards_ && !extension.has_message_hooks); }
+  Lifetime lifetime() const { return lifetime_; }
+
  protected:
   behavior_type make_behavior() override;
   void received(ReceiveBuffer&) override {}
@@ -88,6 +92,8 @@ class ExtensionAgent : public ConnectionActor<AgentActor::base> {
   void when_readable(std::function<void()> work);
   /// The same, for work that an instance on another node can have done as well.
   void when_open(std::function<void()> work);
+  void when_not_loading(std::function<void()> work);
+
   /// Whether this is an instance on another node whose hooks see messages there, and so may have to send some.
   bool acts_for_hooks_elsewhere() const;
   /// The same for a verb that does not wait for a node to become the data node.
@@ -176,6 +182,8 @@ class ExtensionAgent : public ConnectionActor<AgentActor::base> {
   std::map<std::uint32_t, const Filter*> by_identifier_;
   std::map<PartitionId, std::vector<Reading>> parked_;
   std::map<std::uint64_t, PartitionId> fetches_;  ///< that are neither answered nor cancelled
+  bool has_used_shards_ = false;
+  std::shared_ptr<const void> lifetime_ = std::make_shared<char>();
 };
 
 /// The verbs of ext::Access, for the interfaces that have them.

@@ -106,7 +106,8 @@ void BrokerVerbs::on_topics_changed(std::function<void()> changed) {
       if (of_routes) *routes = it_.services.settings.routes;
       if (of_topics || of_routes) it_.run(changed);
     });
-  }));
+  }),
+                                   it_.lifetime());
 }
 
 std::string BrokerVerbs::topic_storing(std::string_view name) {

@@ -66,6 +66,7 @@ class ExtensionSession final : public ExtensionAgent, public ConnectedClient {
     ExtensionSession& it_;
   };
 
+  bool is_bound_to_shards() const override { return true; }
   const LimitSettings& limits() const { return services.settings.limits; }
 
   void begin() override {

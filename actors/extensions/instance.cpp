@@ -112,14 +112,29 @@ void ExtensionInstance::begin() {
     return soon([this, recovered] { state_->recover(recovered); });
   }
   if (extension.is_built_in) {
-    services.directory.on_change(guard([this](const DirectoryChange&) { start_built_in_if_used(); }));
+    services.directory.on_change(guard([this](const DirectoryChange&) { start_built_in_if_used(); }), lifetime());
     start_built_in_if_used();
   } else if (extension.on_each_loop) {
     start([this] { extension.on_each_loop(*face_); });
   }
   if (!extension.at_each_shard) return;
-  when_ready([this] {
-    services.directory.on_change(guard([this](const DirectoryChange&) { start_shards(); }));
+  extension.uses_data_node = true;
+  services.directory.on_change(guard([this](const DirectoryChange&) { start_shards(); }), lifetime());
+  services.shard_life.watch(guard([this] { follow_shards(); }), lifetime());
+  follow_shards();
+}
+
+bool ExtensionInstance::may_run_shards() const {
+  return services.shard_life.phase() == ShardLife::Phase::serving && !has_stopped_shards_;
+}
+
+void ExtensionInstance::follow_shards() {
+  if (!may_run_shards()) {
+    for (const auto& [index, shard] : std::exchange(shards_, {})) send(shard, DrainSession{});
+    return;
+  }
+  soon([this] {
+    if (!may_run_shards()) return;
     if (place_.index == 0 && (!extension.is_built_in || has_started_built_in_)) create_state_topic();
     start_shards();
   });
@@ -188,10 +203,13 @@ void ExtensionInstance::start_shards() {
 }
 
 void ExtensionInstance::start_shard(std::size_t index, std::size_t count) {
-  if (has_stopped_shards_) return;
-  const auto failed = guard([=, this] { start_timer(kStartAgainMs, [=, this] { start_shard(index, count); }); });
-  shards_[index] =
-      spawn_on<ExtensionInstance>(loop(), services, door_, extension, Place{Of::shard, index, count, failed});
+  if (!may_run_shards()) return;
+  const auto start_again = [=, this, epoch = services.shard_life.epoch()] {
+    if (!epoch.expired()) start_shard(index, count);
+  };
+  const auto failed = guard([=, this] { start_timer(kStartAgainMs, start_again); });
+  shards_[index] = services.shard_life.add_service(
+      spawn_on<ExtensionInstance>(loop(), services, door_, extension, Place{Of::shard, index, count, failed}));
 }
 
 void ExtensionInstance::stop_shards() {

@@ -40,6 +40,8 @@ class ExtensionInstance final : public ExtensionAgent {
   void start(const std::function<void()>& work);
   void start_built_in_if_used();
   void create_state_topic();
+  bool may_run_shards() const;
+  void follow_shards();
   void start_shards();
   void start_shard(std::size_t index, std::size_t count);
 

@@ -11,7 +11,8 @@
 namespace braid {
 
 struct NodeExtensions::Home {
-  Home(Services& its_services, const ExtensionList& extensions) : services(its_services), hooks(Hooks::of(services)) {
+  Home(Services& its_services, Door& its_door, const ExtensionList& extensions)
+      : services(its_services), door(its_door), hooks(Hooks::of(services)) {
     hooks.set_extensions(extensions);
     services.lending.demand_of_extensions = [this] { return demand_for_leaders(); };
     serve_applied_generations(services);
@@ -53,7 +54,22 @@ struct NodeExtensions::Home {
     });
   }
 
+  /// The new instance begins at once, so that no message passes its hooks by.
+  void restart(AgentActor& actor, const ExtensionInstance::Place& place) {
+    ExtensionInstance& old = begun(actor);
+    Extension& extension = old.extension;
+    if (extension.is_built_in || extension.is_stopped() || !old.works_for_data_node()) return;
+    old.kill_pinned();
+    if (place.kind == ExtensionInstance::Of::loop) {
+      hooks.add_before_store(extension, nullptr);
+      hooks.add_before_delivery(extension, nullptr);
+    }
+    actor = spawn_on<ExtensionInstance>(services.loop, services, door, extension, place);
+    begun(actor);
+  }
+
   Services& services;
+  Door& door;
   Hooks& hooks;
   std::vector<AgentActor> of_loop, of_node;
   std::unordered_set<TopicId> topics;  ///< of the first loop
@@ -65,7 +81,7 @@ NodeExtensions::NodeExtensions(ExtensionList extensions, std::vector<OfLoop> loo
   using Of = ExtensionInstance::Of;
   for (std::size_t i = 0; i < loops.size(); ++i) {
     auto& [services, door] = loops[i];
-    Home& home = *homes_.emplace_back(std::make_unique<Home>(services, extensions_));
+    Home& home = *homes_.emplace_back(std::make_unique<Home>(services, door, extensions_));
     for (const auto& each : extensions_)
       if (!each->is_disabled)
         home.of_loop.push_back(
@@ -104,6 +120,13 @@ void NodeExtensions::accept(std::size_t loop, std::string_view listener, Caller 
   ExtensionInstance& instance = *homes_[loop]->serving(listener);
   spawn_extension_session(instance.services, instance.extension, instance.accepted, std::move(caller),
                           std::move(stream));
+}
+
+void NodeExtensions::give_up_shards(std::size_t loop) {
+  using Of = ExtensionInstance::Of;
+  Home& home = *homes_[loop];
+  for (AgentActor& each : home.of_loop) home.restart(each, {Of::loop, loop, homes_.size()});
+  for (AgentActor& each : home.of_node) home.restart(each, {Of::node, 0, 1});
 }
 
 void NodeExtensions::stop(std::size_t loop) {

@@ -28,7 +28,8 @@ std::int32_t place_of_followed(std::int32_t partition) {
 
 void ShardState::follow(std::string topic, Each each) {
   Followed& followed = followed_.emplace_back(Followed{std::move(topic), std::move(each)});
-  it_.services.directory.on_change(it_.guard([this, &followed](const DirectoryChange&) { find_partitions(followed); }));
+  it_.services.directory.on_change(it_.guard([this, &followed](const DirectoryChange&) { find_partitions(followed); }),
+                                   it_.lifetime());
   it_.soon([this, &followed] { find_partitions(followed); });
 }
 

@@ -89,13 +89,16 @@ GroupCoordinator spawn_group_coordinator(LogServices& services) {
 
 GroupCoordinatorActor::behavior_type GroupCoordinatorActor::make_behavior() {
   set_down_handler([this](const caf::down_msg& down) { ended(down); });
-  services_.directory.on_change(guard([this](const DirectoryChange& change) { topics_changed(change); }));
+  services_.directory.on_change(guard([this](const DirectoryChange& change) { topics_changed(change); }),
+                                services_.shard_life.epoch());
   adopt_partitions();
   sweep_all();
-  services_.when_disk_is_low.push_back(guard([this] {
-    for (auto& [index, shard] : shards_)
-      if (shard.state == Shard::State::ready && shard.log->snapshot_makes_room()) snapshot(shard);
-  }));
+  services_.when_disk_is_low.add(guard([this] {
+                                   for (auto& [index, shard] : shards_)
+                                     if (shard.state == Shard::State::ready && shard.log->snapshot_makes_room())
+                                       snapshot(shard);
+                                 }),
+                                 services_.shard_life.epoch());
   return {
       [this](const JoinGroup& request) { return join(request); },
       [this](const SyncGroup& request) { return sync(request); },
@@ -184,6 +187,7 @@ GroupCoordinatorActor::Entry& GroupCoordinatorActor::open(const std::string& gro
   };
   entry.actor = spawn_on<GroupActor>(loop(), group, limits, GroupOwner(this), services_.budget, services_.directory,
                                      kept->record, kept->consumers);
+  services_.shard_life.add_service(entry.actor);
   monitor(entry.actor);
   by_actor_[entry.actor.id()] = group;
   return entry;

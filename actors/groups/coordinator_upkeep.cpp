@@ -68,7 +68,7 @@ void GroupCoordinatorActor::load(Shard& shard) {
 
 void GroupCoordinatorActor::loaded(Shard& shard, Errc error) {
   if (error != Errc::none) {
-    if (error != Errc::not_leader)  // else the node is about to start anew, and says why
+    if (error != Errc::not_leader)  // Otherwise the shard has moved, and this actor is about to end.
       log::error("group", {{"partition", shard.partition.value}}, "cannot read committed offsets: {}; trying again",
                  to_string(error));
     shard.state = Shard::State::failed;
@@ -83,7 +83,7 @@ void GroupCoordinatorActor::loaded(Shard& shard, Errc error) {
   log::debug("group", {{"partition", shard.partition.value}}, "{} groups read", shard.table.groups().size());
   shard.restored.emplace();
   // In a turn of its own: the last record may have had ten thousand members. Their sessions begin when they can come.
-  services_.clients_may_come.when_open(
+  services_.shard_life.when_loaded(
       [&home = loop(), restore = guard([this, &shard] { restore_groups(shard); })] { home.post(restore); });
   if (shard.old_records != 0) {
     log::info("group", {{"partition", shard.partition.value}},

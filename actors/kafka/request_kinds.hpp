@@ -5,6 +5,7 @@
 #pragma once
 
 #include <cstddef>
+#include <string_view>
 
 #include "codecs/kafka/api_keys.hpp"
 
@@ -44,14 +45,14 @@ inline bool is_for_leader(ApiKey key) {
 }
 
 /// What members of a group and transactional producers send. kafkajs and aiokafka look for another coordinator when
-/// they are told to, not when a connection ends. OffsetFetch only as far as kafkajs speaks it, which would
-/// else spend all its tries here: librdkafka passes the error on to who asks for committed offsets.
-inline bool is_for_coordinator(ApiKey key, std::int16_t version) {
+/// they are told to, not when a connection ends. OffsetFetch is the exception for librdkafka, which would pass the
+/// error on to whoever asks for committed offsets.
+inline bool is_for_coordinator(ApiKey key, std::string_view client_software) {
   using enum ApiKey;
-  if (key == offset_fetch) return version <= 4;
+  if (key == offset_fetch) return client_software != "librdkafka" && !client_software.starts_with("confluent-kafka");
   return key == join_group || key == sync_group || key == heartbeat || key == leave_group || key == offset_commit ||
-         key == consumer_group_heartbeat || key == add_partitions_to_txn || key == add_offsets_to_txn ||
-         key == txn_offset_commit || key == end_txn;
+         key == consumer_group_heartbeat || key == share_group_heartbeat || key == streams_group_heartbeat ||
+         key == add_partitions_to_txn || key == add_offsets_to_txn || key == txn_offset_commit || key == end_txn;
 }
 
 }  // namespace braid::kafka

@@ -260,12 +260,14 @@ bool Session::points_to_data(ApiKey key, std::int16_t version) {
   }
   // Its ports are closed, and with one connection left kafkajs would take it for alive and wait for the other.
   if (status->lacks_majority) draining_ = true;
-  if ((is_for_leader(key) || key == ApiKey::share_fetch || key == ApiKey::share_acknowledge) && borrows() &&
-      status->reaches_majority() && !status->lacks_majority)
-    return true;
+  const bool needs_leader = is_for_leader(key) || key == ApiKey::share_fetch || key == ApiKey::share_acknowledge;
+  if (needs_leader && borrows() && status->reaches_majority() && !status->lacks_majority) return true;
   const bool there = !endpoint().host.empty();
-  if (there && (needs_only_catalog(key) || is_for_coordinator(key, version) ||
-                (is_for_leader(key) && status->leads_in_reach(data.node))))
+  // The shards have left the node that has served last, and the next leader is about to be known.
+  const bool is_moving =
+      status->follows_majority() && (data.node.value == services_.settings.node_id || data.node != status->data_node());
+  if (there && (needs_only_catalog(key) || is_for_coordinator(key, software_name()) ||
+                (needs_leader && (status->leads_in_reach(data.node) || is_moving))))
     return true;
   end_after_protocol_error(fmt::format("{} must be sent to node {}, which is the data node{}", to_string(key),
                                        data.node.value, there ? "" : " but has no matching listener"));
@@ -459,17 +461,6 @@ void Session::closed(CloseReason reason) {
   log::debug("kafka", {{"peer", peer_}}, "ended: {}", reason.text());
   ended_ = true;
   quit();
-}
-
-/// A member of a group is to hear NOT_COORDINATOR: kafkajs keeps to a coordinator that has merely ended the connection.
-bool Session::strand() {
-  constexpr std::int64_t all_refused_within_ms = 1000;
-  if (!is_of_member_) return false;
-  // What has no answer by then waits for other members, who will not come.
-  loop().after(all_refused_within_ms, guard([this] {
-                 if (!queue_.empty()) drain();
-               }));
-  return true;
 }
 
 void Session::drain() {

@@ -62,7 +62,6 @@ class Session : public ConnectionActor<SessionActor::base>, public ConnectedClie
   void on_exit() override;
   bool describe_client(ClientFacts& facts, bool with_details) override;
   void kick(std::string_view reason) override;
-  bool strand() override;
 
   // For handlers.
 

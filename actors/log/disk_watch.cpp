@@ -170,10 +170,7 @@ class DiskWatch : public Pinned<DiskWatchActor::base> {
 
   void make_room() {
     make_room_ms_ = loop().now_ms() + kMakeRoomMs;
-    for (LogServices* services : all_)
-      services->loop.post([services] {
-        for (const auto& removes_something : services->when_disk_is_low) removes_something();
-      });
+    for (LogServices* services : all_) services->loop.post([services] { services->when_disk_is_low.tell(); });
   }
 
   void keep_reserve(std::uint64_t left) {

@@ -20,13 +20,14 @@ constexpr std::size_t kSurveyedAtOnce = 2000;
 void Lending::begin() {
   for (ShardId shard{0}; shard.value < services_.shard_homes.size(); ++shard.value)
     if (services_.has(shard)) tenure_changed(shard);
+  if (std::exchange(has_begun_, true)) return;
   if (services_.loop.index().value == 0)
     services_.directory.on_change([this](const DirectoryChange& change) { topics_changed(change); });
-  services_.clients_may_come.when_open([this] { look_regularly(); });
+  services_.shard_life.when_loaded([this] { look_regularly(); });
 }
 
 void Lending::tenure_changed(ShardId shard) {
-  if (!link_ || !services_.has_residents) return;
+  if (!link_ || !services_.shard_life.is_here()) return;
   const cluster::Loan loan = services_.loans->of(shard);
   const bool leads = !loan.borrower && services_.has_partitions_of(shard);
   link_->pins().note_led(shard, leads ? std::optional(loan.epoch) : std::nullopt);
@@ -44,7 +45,7 @@ bool Lending::is_bound(const Topic& topic) const {
 // -- pinning ----------------------------------------------------------------------------------------------------------
 
 bool Lending::pin(ShardId shard) {
-  if (!link_ || !services_.has_residents || !services_.is_replicated() || shard.value < services_.state_shards)
+  if (!link_ || !services_.shard_life.is_here() || !services_.is_replicated() || shard.value < services_.state_shards)
     return true;
   if (link_->pins().pin(shard, services_.loop.now_ms() + services_.settings.cluster.spread_after_ms)) return true;
   tell_member();
@@ -80,7 +81,7 @@ void Lending::look_regularly() {
 }
 
 void Lending::look() {
-  if (!services_.has_residents || !services_.is_replicated() || is_surveying_) return;
+  if (!services_.shard_life.has_loaded() || !services_.is_replicated() || is_surveying_) return;
   if (!takes_part_in_loans(services_.settings) || demand_of_extensions() == Demand::all) return void(pin_all());
   for (ShardId shard{services_.state_shards}; shard.value < services_.shard_homes.size(); ++shard.value)
     is_surveying_ |= services_.has(shard) && link_->pins().may_be_released(shard, services_.loop.now_ms());
@@ -114,6 +115,7 @@ bool Lending::has_more_than_records(const PartitionPlacement& partition) const {
 
 void Lending::conclude(const Survey& done) {
   is_surveying_ = false;
+  if (!services_.shard_life.has_loaded()) return;
   const bool may_release = demand_of_extensions() == Demand::none;
   bool has_released = false;
   for (ShardId shard{services_.state_shards}; shard.value < done.is_needed.size(); ++shard.value) {

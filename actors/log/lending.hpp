@@ -50,7 +50,7 @@ class Lending {
   /// read, the leaders stay where they are.
   enum class Demand : std::uint8_t { none, unknown, all };
   std::function<Demand()> demand_of_extensions = [] { return Demand::none; };
-  /// The node has got its residents.
+  /// The node has got the shards, at each of its leader epochs.
   void begin();
   /// Of a shard of this loop, whose partitions have begun or ended here.
   void tenure_changed(ShardId shard);
@@ -82,7 +82,7 @@ class Lending {
 
   LogServices& services_;
   std::shared_ptr<cluster::MemberLink> link_;
-  bool is_surveying_ = false, is_telling_ = false;
+  bool has_begun_ = false, is_surveying_ = false, is_telling_ = false;
 };
 
 }  // namespace braid

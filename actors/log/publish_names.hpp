@@ -76,7 +76,11 @@ class PublishNames {
   /// Some message takes long to be stored: partial notes are as good as written now.
   void renew_partial(Timestamp now) { partial_.renewed = now; }
   /// This node begins or ceases to lead the shard, so its marks in the notes may be wrong.
-  void forget_marks(ShardId shard) { whole_.shards.erase(shard); }
+  void forget_marks(ShardId shard) {
+    whole_.shards.erase(shard);
+    partial_.shards.erase(shard);
+    owed_.erase(shard);
+  }
 
   /// Has the loop do that in a second or so.
   using Later = std::function<void(std::function<void()>)>;

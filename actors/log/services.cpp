@@ -48,9 +48,9 @@ bool LogServices::is_replicated() const {
 }
 
 bool LogServices::has_partitions_of(ShardId shard) const {
-  if (!lane) return has_residents;
+  if (!lane) return shard_life.is_here();
   const cluster::ShardReplica& replica = lane->replica_of(shard);
-  return replica.has_tenure() && (has_residents || replica.is_lent());
+  return replica.has_tenure() && (shard_life.is_here() || replica.is_lent());
 }
 
 std::uint32_t LogServices::tenure_of(ShardId shard) const {
@@ -62,8 +62,8 @@ bool LogServices::serves(ShardId shard) const {
 }
 
 bool LogServices::serves_at_home() const {
-  if (!lane) return has_residents && !is_deposed;
-  return has_residents && (!is_replicated() || (lane->serves() && !lane->options().has_node_ended()));
+  if (!lane) return shard_life.is_here();
+  return shard_life.is_here() && (!is_replicated() || (lane->serves() && !lane->options().has_node_ended()));
 }
 
 Errc LogServices::append_shared(Journal& journal, const SharedAppendRequest& request, AppendDone done) const {
@@ -89,7 +89,7 @@ bool LogServices::is_wanted_elsewhere(std::string_view name) {
 }
 
 bool LogServices::may_be_wanted_on_data_node(std::string_view name) {
-  if (has_residents || !routes_across_nodes()) return false;
+  if (shard_life.is_here() || !routes_across_nodes()) return false;
   const auto& snapshot = cluster_interest.leased_snapshot();
   return !snapshot || std::ranges::any_of(snapshot->find(name).owners, [](interest::Owner owner) {
     return owner.kind != interest::Owner::Kind::node;

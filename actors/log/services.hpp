@@ -63,9 +63,8 @@ struct LogServices : LoopServices {
   const RouteTable& routes;
   std::shared_ptr<NodeHealth> health;           ///< of all loops
   std::shared_ptr<QuotaBuckets> quota_buckets;  ///< likewise
-  /// Called on this loop every few seconds while the disk has too little left: for who can remove something. Each is a
-  /// callback that its actor has guarded.
-  std::vector<std::function<void()>> when_disk_is_low;
+  /// They are called on this loop every few seconds while the disk has too little left, and remove what they can.
+  Listeners<> when_disk_is_low;
   Directory directory;
   /// By what they ask of a partition's place; see Reach.
   PartitionClient partitions, home_partitions, led_partitions, kept_partitions;
@@ -84,15 +83,13 @@ struct LogServices : LoopServices {
   std::shared_ptr<ColdLogs> cold;
   std::shared_ptr<tier::Archive> archive;
   TopicSchemas* schemas = nullptr;  ///< checks and decodes payloads (actors/registry/); null without journals
-  /// False on a node that follows the shards: it keeps their logs, and has no residents.
-  bool has_residents = true;
+
   /// Every start of the node is a new leadership of its partitions (KIP-320): what was not durable may be gone, and
   /// clients find out by the change.
   LeaderEpoch start_epoch{0};
   /// That epoch as it was when this run of the node began.
   LeaderEpoch first_epoch{0};
-  /// That epoch, of a data node that has given up its sessions. Its open calls name it, so that leaders can fence them.
-  LeaderEpoch deposed_epoch{0};
+
   ProducerId first_producer_of_era{0};  ///< lower ids are from before the last restore (model/eras.hpp) or heir
   std::int64_t era = 0;                 ///< grows with each of those, also where nobody takes producer ids
   std::shared_ptr<LastingSessions> lasting_sessions = std::make_shared<LastingSessions>();
@@ -138,8 +135,10 @@ struct LogServices : LoopServices {
   bool has_partitions_of(ShardId shard) const;
   std::uint32_t tenure_of(ShardId shard) const;
   bool serves(ShardId shard) const;
-  /// Whether the node has residents, and this loop has not found their term to be over.
+  /// Whether the node has the shard services, and this loop has not found their term to be over.
   bool serves_at_home() const;
+  /// The same for one leader epoch. A result that is worked out after this has turned false may lack the shards' part.
+  bool serves_in(LeaderEpoch epoch) const { return epoch == start_epoch && serves_at_home(); }
   /// These two by the catalog, whoever leads the shard by now.
   bool is_led_elsewhere(ShardId shard) const;
   bool has_borrowed(ShardId shard) const;
@@ -157,7 +156,7 @@ struct LogServices : LoopServices {
   LoopSet interested_loops(const Topic& topic, bool has_names = false) const;
 
   /// Whether what is published here has to go through `origin`, which finds the subscribers on all nodes.
-  bool routes_across_nodes() const { return is_replicated() && !is_deposed; }
+  bool routes_across_nodes() const { return is_replicated(); }
 
   /// Whether another node may have a clean session that subscribes to this name, or to any record of this topic.
   bool is_wanted_elsewhere(std::string_view name);

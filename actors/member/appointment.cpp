@@ -98,7 +98,8 @@ DataNode as_data_node(const Situation& now) {
   // choose.
   const bool is_alone_and_broken = now.catalog.roster.enrolled().size() == 1 && is_only_voter_broken(next, now.lanes);
   if (!next.copies.empty() && (is_alone_and_broken || !has_majority_of_copies(now.catalog.roster, next)))
-    return founded_anew(now, next.replica, !now.serves || (now.lanes && !now.lanes->ending.empty()));
+    return founded_anew(now, next.replica,
+                        !now.serves || (now.lanes && !(now.lanes->ending.empty() && now.lanes->lost_lead.empty())));
   if (now.lanes && now.lanes->leads_all && now.lanes->own) {
     cluster::Followers all = *now.lanes->own;
     if (now.of_loans) all.add(*now.of_loans);
@@ -163,12 +164,6 @@ bool is_welcome_to_lead(const Situation& now, NodeId node) {
   const cluster::NodeCard* card = now.catalog.roster.card_of(node);
   return card && card->traits.is_journal && !now.wishes.drained.contains(node) &&
          (now.wishes.replicas.empty() || std::ranges::count(now.wishes.replicas, node) > 0);
-}
-
-bool does_port_refuse(const cluster::ReplicaStatus& catalog, NodeId node) {
-  const cluster::NodeCard* card = catalog.roster.card_of(node);
-  const auto why = card ? catalog.unreached.find(card->address) : catalog.unreached.end();
-  return why != catalog.unreached.end() && why->second.ends_with("connection refused");
 }
 
 bool is_lease_over(const cluster::ReplicaStatus& catalog, NodeId node, std::optional<std::int64_t> pulsed_at_ms,

@@ -6,6 +6,7 @@
 #pragma once
 
 #include "cluster/facts.hpp"
+#include "cluster/port_refuses.hpp"
 #include "cluster/replica/options.hpp"
 #include "cluster/shards/order.hpp"
 
@@ -39,7 +40,6 @@ struct Situation {
 
 bool is_welcome_to_lead(const Situation& now, NodeId node);
 
-bool does_port_refuse(const cluster::ReplicaStatus& catalog, NodeId node);
 /// Whether that data node's lease (actors/node/read_lease.hpp) is over, as far as this node has renewed it. That its
 /// connections have broken here it may not know: only a port that refuses says that nobody is there.
 bool is_lease_over(const cluster::ReplicaStatus& catalog, NodeId node, std::optional<std::int64_t> pulsed_at_ms,

@@ -28,7 +28,7 @@ void InterestExchange::follow_incarnations() {
 void InterestExchange::look(bool is_data_node) {
   follow_incarnation();
   take_changes();
-  // The data node restarts instead. Any other one has closed their connections by now.
+  // The node has closed their connections by now, and a data node has given up the shards.
   if (!own_.has_clean_sessions() && restored_loops_ == 0) has_lost_subscribers_ = false;
   send_pieces();
   publish_table();
@@ -54,18 +54,27 @@ void InterestExchange::follow_incarnation() {
 
 void InterestExchange::take_changes() {
   for (interest::RoutingLink::Changes& changes : link_->take_changes()) {
+    if (changes.gives_up_shards) give_up_shards();
     // A subscription may have come and gone in one turn.
     for (const interest::OwnedFilter& filter : changes.added) {
       own_.add(filter);
       summaries_.note_added(filter);
     }
     for (const interest::OwnedFilter& filter : changes.removed) own_.remove(filter);
-    if (changes.restored.count != 0 && ++restored_loops_ == link_->loops()) {
+    if (changes.restored.count != 0 && !changes.gives_up_shards && ++restored_loops_ == link_->loops()) {
       own_.own_shards(changes.restored);
       for (Waiting& early : waiting_) early.version = own_.version();
     }
     if (changes.in_force) waiting_.push_back({own_.version(), std::move(changes.in_force), changes.needs_shards});
   }
+}
+
+/// Each loop says so. The last one is heard after all that the others have announced for the shards.
+void InterestExchange::give_up_shards() {
+  restored_loops_ = 0;
+  in_force_version_ = 0;
+  if (own_.shards().count != 0) own_.own_shards({});
+  for (Waiting& each : waiting_) each.needs_shards = false;
 }
 
 void InterestExchange::send_pieces() {
@@ -107,7 +116,7 @@ void InterestExchange::confirm_subscriptions(bool is_data_node) {
   // A node that has just joined needs this one's interest even if nobody subscribes, so something always waits for it.
   if (covered > awaited_version_ || (!barrier_.newest_awaited() && barrier_.passed(incarnations_) < covered))
     barrier_.wait(awaited_version_ = covered, [this, covered, owns_shards] {
-      if (owns_shards) in_force_version_ = std::max(in_force_version_, covered);
+      if (owns_shards && own_.shards().count != 0) in_force_version_ = std::max(in_force_version_, covered);
     });
   barrier_.tick(incarnations_, member_.loop.now_ms());
 }

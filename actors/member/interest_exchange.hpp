@@ -48,6 +48,7 @@ class InterestExchange {
   void follow_incarnations();
   void follow_incarnation();
   void take_changes();
+  void give_up_shards();
   void send_pieces();
   void confirm_subscriptions(bool is_data_node);
   void publish_table();

@@ -49,12 +49,11 @@ void KafkaDues::follow_facts() {
 void KafkaDues::note_endpoints(std::optional<cluster::KafkaEndpoints> endpoints) {
   // The member may start a node anew while that is getting its residents, and hear of them afterwards.
   if (endpoints && endpoints->epoch.value != 0 && member_.options.duty != cluster::Duty::data) return;
-  if (!endpoints) is_stopping_ = was_stranded_ = false;  // that was the node before
+  if (!endpoints) is_stopping_ = false;  // that was the node before
   endpoints_ = std::move(endpoints);
 }
 
-void KafkaDues::note_stranded() {
-  was_stranded_ = true;
+void KafkaDues::note_stepped_down() {
   if (endpoints_) endpoints_->epoch = LeaderEpoch{0};
 }
 

@@ -44,10 +44,8 @@ class KafkaDues {
 
   /// Nothing: the node that listened there ends.
   void note_endpoints(std::optional<cluster::KafkaEndpoints> endpoints);
-  /// It has lost its term and puts off its start: others are to know that it serves no more.
-  void note_stranded();
-  /// Until the next node is started.
-  bool was_stranded() const { return was_stranded_; }
+  /// The node has given up the shards, which the others are to know.
+  void note_stepped_down();
   void note_failed_disk();
   void note_stopping() { is_stopping_ = true; }
   /// Whenever the member looks, also while it can propose nothing.
@@ -82,7 +80,7 @@ class KafkaDues {
   SetWatch set_watch_;
   /// The generation and the changes of the loans to which that was proposed last.
   std::optional<std::pair<std::uint64_t, std::uint64_t>> lent_at_;
-  bool is_stopping_ = false, was_stranded_ = false;
+  bool is_stopping_ = false;
   std::int64_t disk_trusted_from_ms_ = INT64_MIN;
 };
 

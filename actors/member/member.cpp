@@ -24,7 +24,7 @@
 #include "actors/member/setup.hpp"
 #include "actors/member/succession.hpp"
 #include "actors/member/tenure_mark.hpp"
-#include "cluster/lacks_keepers.hpp"
+
 #include "cluster/nodes/steering.hpp"
 #include "cluster/replica/catalog_replica.hpp"
 #include "config/check.hpp"
@@ -154,14 +154,14 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
   bool cannot_start() const {
     if (status_.phase == cluster::Phase::member || status_.phase == cluster::Phase::stopped) return waits_for_disk();
     const auto told = options_.link->lanes();
-    return waits_for_disk() || relief_.has_begun() || (told && !told->ending.empty());
+    return waits_for_disk() || (told && !told->ending.empty());
   }
 
   std::string awaited() const {
     if (waits_for_disk()) return "this node has to start again from its journals, and still reads the catalog";
     if (options_.duty == Duty::catalog && is_noted_for_data()) return awaited_for_promotion(*noted_, lanes());
-    if (options_.duty != Duty::waiting && !has_stand_in_) return {};
-    return awaited_for_start(status_, has_stand_in_ || is_start_due() || is_founder() ? std::nullopt : data_node());
+    if (options_.duty != Duty::waiting) return {};
+    return awaited_for_start(status_, is_start_due() || is_founder() ? std::nullopt : data_node());
   }
 
   void end(const std::string& why) {
@@ -204,8 +204,11 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
     if (!replica_) return;
     // While the disk hangs, sessions cannot finish their publishes. Other nodes would wait for that at a takeover.
     has_given_up_lease_ |= waits_for_disk();
+    // The next data node waits for this one's report, which cannot come while its catalog is stalled.
+    const bool is_stalled = absences_.stalled().contains(options_.place.node);
+    const bool is_stalled_former_leader = is_stalled && is_noted_for_data() && options_.duty != Duty::data;
     routing_.look({left_ || has_given_up_lease_ ? nullptr : options_.link->routing(),
-                   noted_ ? data_node() : std::nullopt, absences_.stalled().contains(options_.place.node)});
+                   noted_ ? data_node() : std::nullopt, is_stalled, is_stalled_former_leader});
   }
 
   // -- what the node owes the catalog ---------------------------------------------------------------------------------
@@ -263,7 +266,7 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
     now.unfit = absences_.unfit();
     now.next_producer = ProducerId{state_.next_producer_id};
     now.has_stopped = relief_.has_stopped();
-    now.stops_first = now.serves && !now.has_stopped && !dues_.was_stranded();
+    now.stops_first = now.serves && !now.has_stopped;
     return now;
   }
 
@@ -285,19 +288,18 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
     options_.link->order_lanes(order);
   }
 
-  /// Why the node that runs cannot go on; or nothing.
+  /// Why the node that runs has to restart, or nothing. A lost election is never the reason.
   std::string ending() const {
-    if (options_.duty == Duty::data && noted_ && !is_noted_for_data())
-      return fmt::format("node {} leads the shards now", noted_->replica.node.value);
-    if (relief_.has_given_up()) return "no successor could be named";
     const auto told = options_.link->lanes();
     if (told && !told->ending.empty()) return told->ending;
     return has_given_up_lease_ ? "the node has given up its lease while its disk hung" : "";
   }
-  /// A start would gain nothing, and end the connections that the node keeps (actors/node/node_stranded.cpp).
-  bool is_stranded() const {
-    return options_.duty == Duty::data && is_noted_for_data() && !relief_.has_begun() && !ending().empty() &&
-           !cluster::reaches_both_majorities(*options_.link->status());
+  /// Why the data node has to give up the shards, or nothing.
+  std::string reason_to_step_down() const {
+    if (noted_ && !is_noted_for_data()) return fmt::format("node {} leads the shards now", noted_->replica.node.value);
+    if (relief_.has_stopped()) return "the shards are being transferred";
+    const auto told = options_.link->lanes();
+    return told && !told->lost_lead.empty() ? told->lost_lead : ending();
   }
   bool is_start_due() const {
     return options_.duty == Duty::waiting &&
@@ -306,7 +308,8 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
   bool is_promotion_due() const {
     const auto told = lanes();
     if (options_.duty != Duty::catalog || !is_noted_for_data() || !succession_.may_begin()) return false;
-    if (!told || !told->leads_all || !told->ending.empty()) return false;
+    if (!told || !told->leads_all || !told->ending.empty() || !told->lost_lead.empty() || relief_.has_begun())
+      return false;
     // The first message of a cluster that was formed of three is on a majority of them, too.
     return has_anybody_served() ||
            2 * noted_->copies.size() > cluster::voters_among_keepers(own_status().wanted_copies());
@@ -320,11 +323,31 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
     if (std::exchange(looks_soon_, true)) return;
     loop().post(guard([this] {
       looks_soon_ = false;
+      step_down_if_due();
       run_routing();
       dues_.confirm_pins();
       look_at_term();
       look();
     }));
+  }
+
+  /// This needs neither the catalog nor a majority.
+  void step_down_if_due() {
+    if (!replica_ || !options_.ended) return;
+    if (const std::string why = options_.duty == Duty::data ? reason_to_step_down() : ""; !why.empty()) {
+      if (relief_.has_stopped())
+        log::info("cluster", "{}: this node is no longer the leader", why);
+      else
+        log::warning("cluster", "{}: this node is no longer the leader", why);
+      options_.duty = Duty::catalog;
+      // During a transfer its replicas go on leading, so that they can hand over without an election.
+      is_confirmed_ &= relief_.has_stopped();
+      has_new_epoch_ = false;
+      dues_.note_stepped_down();
+      options_.step_down(options_.link);
+      show_and_order();
+    }
+    if (options_.duty != Duty::data && (!is_noted_for_data() || relief_.has_given_up())) relief_.finish();
   }
 
   /// Also while the node stops: its successor waits for its word.
@@ -337,15 +360,10 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
     replica_->tell_ended_lease(succession_.look(now, former, replica_->pulses(), loop().now_ms(), is_unsure));
     const Relief::Step step = is_at_work() ? relief_.look(now, loop().now_ms()) : Relief::Step::none;
     if (step == Relief::Step::name_successor) propose_successor();
-    if (step != Relief::Step::stop) return;
-    dues_.note_stopping();
-    options_.make_way();
+    if (step == Relief::Step::stop) options_.drain();
   }
 
   void look() {
-    // A relief closes all ports, and the next node needs the catalog. Until then one that waits tells why.
-    if (options_.ended && relief_.has_begun() && cannot_start() && !std::exchange(has_stand_in_, true))
-      replace_node(Duty::waiting, {{{}, {}, std::make_shared<ClusterSettings>(settings_), {}}, state_});
     if (!is_at_work()) return;
     order_lanes();
     if (!is_noted_for_data()) has_disk_failed_ = is_confirmed_ = has_new_epoch_ = false;
@@ -354,7 +372,7 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
     if (const auto unfit = absences_.unfit(); unfit.contains(options_.place.node)) replica_->make_way(unfit);
     if (is_noted_for_data()) loop_watch_.look(*options_.link, *replica_, loop().now_ms());
     // This must not wait behind a round.
-    if (!ending().empty()) is_stranded() ? dues_.note_stranded() : start_anew();
+    if (!ending().empty()) start_anew();
     const bool owes_nothing = !is_start_due() && !is_promotion_due() && is_confirmed_ == is_noted_for_data();
     if (!round_.expired() || !status_.leader || (owes_nothing && owed_command().empty())) return;
     const Round round = std::make_shared<char>();
@@ -405,22 +423,20 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
 
   void hand_over(CatalogContents contents) {
     options_.duty = Duty::catalog;
-    is_confirmed_ = has_new_epoch_ = has_stand_in_ = false;
+    is_confirmed_ = has_new_epoch_ = false;
     new_start_.note_started(loop().now_ms());
-    relief_.note_new_start();
+    relief_.finish();
     order_lanes();  // so that residents do not wait for answers
     former_lanes_ = options_.link->lanes().value_or(cluster::LaneStatus{});
     accounts_ = {};
     dues_.note_endpoints(std::nullopt);
-    replace_node(Duty::catalog, std::move(contents));
-  }
-  void replace_node(Duty duty, CatalogContents contents) {
+
     has_given_up_lease_ = false;
     options_.link->release();
     options_.link = options_.link->successor();
     connect_link();
     options_.link->carry({std::make_shared<CatalogChange>(), contents.state, *contents.whole.settings}, [] {});
-    options_.hand_over({duty, options_.link, std::move(contents)});
+    options_.hand_over({Duty::catalog, options_.link, std::move(contents)});
   }
 
   void connect_link() {
@@ -434,15 +450,11 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
   // -- what the node asks ---------------------------------------------------------------------------------------------
 
   void apply(std::vector<Bytes> commands, CatalogBackend::Answer answer) override {
-    // Else all who stand behind this batch wait for its time to run out, too. And to residents that have lost their
-    // clients all seems unused.
-    if (lacks_majority() || is_stranded() || dues_.was_stranded())
-      return answer(
-          std::vector(commands.size(),
-                      refused_command(Errc::timed_out, status_.leader ? "the shards have no majority: ask another node"
-                                                                      : "the cluster has no majority")));
+    // Else all who stand behind this batch wait for its time to run out, too.
+    if (lacks_majority())
+      return answer(std::vector(commands.size(), refused_command(Errc::timed_out, "the cluster has no majority")));
     if (options_.duty != Duty::data) return replica_->apply(std::move(commands), std::move(answer));
-    const auto is_deposed = [this] { return dues_.was_stranded() || (noted_ && !is_noted_for_data() && !left_); };
+    const auto is_deposed = [this] { return noted_ && !is_noted_for_data() && !left_; };
     apply_unless_deposed(*replica_, is_deposed, std::move(commands), std::move(answer));
   }
 
@@ -546,7 +558,7 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
   Succession succession_;
   Relief relief_;
   bool is_confirmed_ = false;  ///< as the data node, by a majority, since the node that runs now was started
-  bool has_new_epoch_ = false, makes_way_ = false, has_disk_failed_ = false, looks_soon_ = false, has_stand_in_ = false;
+  bool has_new_epoch_ = false, makes_way_ = false, has_disk_failed_ = false, looks_soon_ = false;
   NewStart new_start_;
   RoomWatch rooms_;
   EmptiedNodes emptied_;

@@ -25,8 +25,10 @@ struct MemberOptions {
   std::shared_ptr<cluster::MemberLink> link;
   std::optional<Administrator> reset;  ///< whom `braid user reset` has asked for
 
-  /// The data node is to stop in order; `hand_over` follows.
-  std::function<void()> make_way;
+  /// The data node is to drain the shards for a planned move, and then to call `name_successor`.
+  std::function<void()> drain;
+  /// The node at that link is to end its shard services. It keeps its connections, and follows the next leader.
+  std::function<void(std::shared_ptr<cluster::MemberLink>)> step_down;
   /// The node that runs is to end, and one to start from this.
   std::function<void(Handover)> hand_over;
   /// The node at that link leads the shards that are at home, and is to be the data node. Its directories have

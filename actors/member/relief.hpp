@@ -1,7 +1,7 @@
 // Braid, Apache-2.0.
 //
-// A planned change of the data node. While the catalog still names it, it stops as at a signal (actors/node/
-// node_stop.cpp); then it names its successor, and starts anew. Nothing here lets a successor begin sooner: that is
+// A planned change of the data node. While the catalog still names it, it drains the shards (actors/node/
+// node_shards.cpp). Then it gives them up, and names its successor. Nothing here lets a successor begin sooner: that is
 // succession.hpp, as behind a failure.
 //
 // That it is drained, or none of the wished replicas, the data node sees in the catalog; so too that another has the
@@ -31,9 +31,10 @@ class Relief {
 
   enum class Step : std::uint8_t { none, stop, name_successor };
   Step look(const Situation& now, std::int64_t now_ms);
-  /// The node's replicas have stopped, for this reason or another.
+  /// The shards are drained, or the node's replicas have stopped.
   void note_stopped(std::int64_t now_ms);
-  void note_new_start() { phase_ = Phase::none; }
+  /// The transfer is over, with or without a successor.
+  void finish() { phase_ = Phase::none; }
 
   std::optional<NodeId> wished() const { return wished_; }
   bool has_begun() const { return phase_ != Phase::none; }

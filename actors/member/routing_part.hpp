@@ -18,6 +18,7 @@ class RoutingPart {
     std::shared_ptr<interest::RoutingLink> link;  ///< It is null unless the node runs.
     std::optional<NodeId> data_node = {};
     bool is_stalled = false;
+    bool gives_up_lease = false;
   };
 
   explicit RoutingPart(MemberParts member) : member_(std::move(member)) {}

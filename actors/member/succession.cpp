@@ -12,7 +12,7 @@ constexpr std::int64_t kPulseHoldsMs = 1500;
 
 bool keeps_residents(const Situation& now) {
   return now.serves && !now.makes_way && now.noted.replica == now.catalog.replica &&
-         (!now.lanes || now.lanes->ending.empty());
+         (!now.lanes || (now.lanes->ending.empty() && now.lanes->lost_lead.empty()));
 }
 
 }  // namespace

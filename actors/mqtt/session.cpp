@@ -79,7 +79,7 @@ Session::behavior_type Session::make_behavior() {
         count_kept();
       },
       [this](const OfferDeliveries& offer) {
-        if (phase_ != Phase::connected || is_stranded_) return DeliveriesTaken{Errc::shutting_down};
+        if (phase_ != Phase::connected) return DeliveriesTaken{Errc::shutting_down};
         const bool has_room = std::ranges::all_of(offer.deliveries, std::bind_front(&Session::send_or_enqueue, this));
         work_on_queue();
         flush();
@@ -111,9 +111,7 @@ void Session::received(ReceiveBuffer& buffer) {
     return stream().pause_reading();  // It only watches for the end of the stream.
   last_received_ms_ = loop().now_ms();
   in_read_ = true;
-  // The node takes some turns to get round to all sessions.
-  if (services_.is_deposed && !is_stranded_) [[unlikely]]
-    strand();
+
   if (waits_for_memory(buffer.size())) [[unlikely]]
     return finish_read();
   const std::size_t offered = buffer.size();
@@ -153,7 +151,7 @@ void Session::received(ReceiveBuffer& buffer) {
 /// One that has something on its way waits for that instead, and is woken by it.
 bool Session::waits_for_memory(std::size_t read_bytes) {
   if (awaits_memory_) return true;
-  if (!services_.budget.holds_back(read_bytes) || budget_.bytes() != 0 || is_stranded_) return false;
+  if (!services_.budget.holds_back(read_bytes) || budget_.bytes() != 0) return false;
   awaits_memory_ = true;
   loop().after(kLookForMemoryMs, guard([this] {
                  awaits_memory_ = false;
@@ -204,7 +202,7 @@ std::string Session::peer() {
 }
 
 void Session::publish_read() {
-  if (!lasting_ || is_stranded_) return flush_publisher();
+  if (!lasting_) return flush_publisher();
   if (!lasting_->noting && !(lasting_->begun.empty() && lasting_->resent.empty())) note_begun();
   if (!lasting_->noting) flush_publisher();
 }
@@ -227,8 +225,7 @@ void Session::flush_publisher() {
 void Session::handle_packet(const Packet& packet) {
   if (phase_ == Phase::handshake && type_of(packet) != PacketType::connect && type_of(packet) != PacketType::auth)
     return refuse(ReasonCode::protocol_error, "a packet other than AUTH before the CONNACK [MQTT-3.1.2-30]");
-  if (is_stranded_ && !is_taken_while_stranded(type_of(packet))) [[unlikely]]
-    return;
+
   if (wants_answer(packet)) ++services_.metrics.mqtt_packets_sent;
   switch (type_of(packet)) {
     case PacketType::connect:
@@ -286,8 +283,8 @@ void Session::put_back_pressure() {
   const bool full = publishing_bytes() > most_bytes || budget_.should_wait() || awaits_memory_ ||
                     stream().unsent_bytes() > limits.max_send_buffer_bytes || phase_ == Phase::claiming ||
                     phase_ == Phase::verifying || access_.is_over_quota(Direction::produce) ||
-                    (postponed_ && waits(*postponed_)) || (lasting_ && lasting_->noting && !is_stranded_) ||
-                    said_goodbye_ || routing_delayed_ != 0 || looking_up() || holds_enough() ||
+                    (postponed_ && waits(*postponed_)) || (lasting_ && lasting_->noting) || said_goodbye_ ||
+                    routing_delayed_ != 0 || looking_up() || holds_enough() ||
                     acknowledger_.waiting() > kMaxUnacknowledged || draining_;
   if (full == paused_) return;
   // With hysteresis, so that a socket is not stopped and started for every batch.

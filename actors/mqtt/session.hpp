@@ -9,8 +9,7 @@
 // disk is full), session_deliver.cpp (messages to the client), session_subscribe.cpp; and session_lasting.cpp (the
 // queue of a session with an expiry). What goes beyond the specification is in session_admit.cpp (who is turned away,
 // rates), session_names.cpp (names that mean something else) and session_watch.cpp (events, counts, slow subscribers).
-// Extensions see messages in session_hooks.cpp. What is left of it on a deposed data node is in
-// session_stranded.cpp. On any other node of a cluster it reaches its state through a stand-in
+// Extensions see messages in session_hooks.cpp. In a cluster it reaches its state through a stand-in
 // (actors/sessions/remote/).
 #pragma once
 
@@ -60,7 +59,7 @@ class Session : public ConnectionActor<SessionActor::base>, public ConnectedClie
   bool describe_client(ClientFacts& facts, bool with_details) override;
   void kick(std::string_view reason) override;
   void reconsider() override;
-  bool strand() override;
+  bool is_bound_to_shards() const override { return claimed_ && !access_.is_remote(); }
 
   /// As routers know who has published something.
   PublishingActor source() { return this; }
@@ -159,10 +158,6 @@ class Session : public ConnectionActor<SessionActor::base>, public ConnectedClie
   void judge_probe();
   void note_slow();
 
-  // session_stranded.cpp
-  bool is_taken_while_stranded(PacketType type) const;
-  void publish_stranded(std::string_view topic, Publish publish);
-
   // session_login.cpp
   void log_in(const Connect& connect);
   void handle(const Auth& auth);
@@ -193,6 +188,10 @@ class Session : public ConnectionActor<SessionActor::base>, public ConnectedClie
   void hear_out(std::int64_t until_ms, int quiet_looks);
   /// The registry knows the connection no more, so there is nothing to finish or to hand over.
   void abandon();
+  /// Then the next data node will take what has failed here, so the connection ends without a refusal.
+  bool has_lost_shards() const {
+    return !access_.is_remote() && (extensions_.has_lost_term || !services_.shard_life.is_here());
+  }
   void drain();
   void withdraw_claim();
   /// The connection is over: sees to the will, and begins to leave.
@@ -220,7 +219,7 @@ class Session : public ConnectionActor<SessionActor::base>, public ConnectedClie
   std::size_t publishing_bytes() const {
     return (access_.publisher() ? access_.publisher()->in_flight_bytes() : 0) +
            (access_.delays() ? access_.delays()->in_flight_bytes() : 0) + (held_ ? held_->packets.size() : 0) +
-           (is_stranded_ ? 0 : changing_bytes_ + (lasting_ ? lasting_->retained_bytes : 0));
+           changing_bytes_ + (lasting_ ? lasting_->retained_bytes : 0);
   }
   /// What its CONNECT has brought. The access and the registry have the identifier too.
   std::size_t connect_bytes() const {
@@ -418,7 +417,7 @@ class Session : public ConnectionActor<SessionActor::base>, public ConnectedClie
   };
   std::unique_ptr<Probe> probe_;
   Timestamp accepted_at_;
-  bool is_stranded_ = false;
+
   bool is_limited_ = false;      ///< in what it may publish, or how quickly
   bool awaits_hook_ = false;     ///< a publish does, and so all behind it
   bool delivery_waits_ = false;  ///< at its gate: what needs a place in the window stays where it is

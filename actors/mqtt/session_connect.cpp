@@ -38,7 +38,7 @@ void Session::refuse(ReasonCode reason, std::string_view sentence) {
 
 void Session::send_refusal(ReasonCode reason, std::string_view sentence) {
   // MQTT.js would never come again.
-  if (reason == ReasonCode::server_unavailable && extensions_.has_lost_term) return;
+  if (reason == ReasonCode::server_unavailable && has_lost_shards()) return;
   // Before MQTT 5 some reasons have no return code; then the connection just closes. As it does when the client, if it
   // has come to say so, has no room for even the shortest CONNACK.
   const bool fits = client_max_packet_bytes_ == 0 || packet_bytes(kConnackBytes + 1) <= client_max_packet_bytes_;

@@ -26,8 +26,7 @@ bool Session::may_send() const {
 
 void Session::deliver(const Delivery& delivery) {
   if (lasting_ && phase_ == Phase::leaving) return;
-  if (is_stranded_ && (delivery.qos != 0 || phase_ != Phase::connected)) [[unlikely]]
-    return;
+
   switch (phase_) {
     case Phase::connected:
       break;
@@ -42,7 +41,7 @@ void Session::deliver(const Delivery& delivery) {
   }
   if (overtaking_) [[unlikely]]
     overtaking_->note_live(delivery.publication);
-  if (lasting_ || is_stranded_)  // what is stored comes from the queue
+  if (lasting_)  // what is stored comes from the queue
     return may_send() ? write_publish(delivery) : drop_for_no_room(delivery);
   if (!send_or_enqueue(delivery)) drop_for_no_room(delivery);
 }
@@ -64,7 +63,7 @@ bool Session::enqueue(const Delivery& delivery) {
   if (delivery.qos == 0 && !settings.queue_qos0) return false;
   if (!state_.queue) {
     DeliveryQueue::Limits limits = queue_limits(settings);
-    if (access_.is_remote()) limits.memory_bytes = limits.max_bytes;  // Only the data node has a log to spill to.
+    if (access_.is_remote()) limits.memory_bytes = limits.max_bytes;  // A node of a cluster has no log to spill to.
     state_.queue = std::make_shared<DeliveryQueue>(limits, services_.budget);
   }
   return state_.queue->push(delivery);
@@ -77,7 +76,7 @@ void Session::drop_for_no_room(const Delivery& delivery) {
 }
 
 void Session::work_on_queue() {
-  if (!state_.queue || phase_ != Phase::connected || is_stranded_) return;
+  if (!state_.queue || phase_ != Phase::connected) return;
   const MqttSettings& limits = services_.settings.mqtt_protocol;
   const bool is_half_full =
       2 * state_.queue->messages() > limits.max_queued_messages || 2 * state_.queue->bytes() > limits.max_queued_bytes;
@@ -172,7 +171,7 @@ void Session::write(const Publication& publication, const OutboundPublish& publi
 }
 
 void Session::pump() {
-  if (phase_ != Phase::connected || is_stranded_) return;
+  if (phase_ != Phase::connected) return;
   if (lasting_) tell_queue();
   std::size_t left = portion(kPumpedAtOnce);
   if (state_.queue) {

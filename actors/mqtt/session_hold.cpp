@@ -20,8 +20,7 @@ bool Session::hold(const Packet& packet, std::string_view bytes) {
   if (!publish || phase_ != Phase::connected) return false;
   if (!held_) {
     // What nobody acknowledges and nobody keeps needs no room; where it does it is dropped (Publisher::add).
-    if (!services_.has_no_room_for_publishers() || is_stranded_ ||
-        (publish->qos == QoS::at_most_once && !publish->retain))
+    if (!services_.has_no_room_for_publishers() || (publish->qos == QoS::at_most_once && !publish->retain))
       return false;
     held_ = std::make_unique<Held>();
     wait_for_room();

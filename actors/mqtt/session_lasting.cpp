@@ -76,7 +76,7 @@ void Session::consume() {
 }
 
 void Session::deliver(const DeliverMessages& message) {
-  if (phase_ != Phase::connected || is_stranded_) return;  // they go back with the end of the connection
+  if (phase_ != Phase::connected) return;  // they go back with the end of the connection
   lasting_->written_bytes += message.bytes;
   lasting_->granted -= std::min(lasting_->granted, message.messages);
   for (const MessageRun& run : message.runs) {
@@ -305,7 +305,6 @@ void Session::store_retained(const RetainedFound& found) {
   } else {
     const auto answered = [this, sent, before, more = found.more, next = found.position](const RetainedQueued& reply) {
       if (reply.stored.error != QueueErrc::none) {
-        if (is_stranded_) return;
         // The next connection begins with this lot.
         state_.retained.erase_if([&](const RetainedCursor& cursor) {
           return more && cursor.filter.view() == before.filter.view() && cursor.position.view() == next.view();

@@ -52,7 +52,7 @@ void Session::handle(const Disconnect& disconnect) {
   // Only 0x00 drops the will [MQTT-3.14.4-3].
   const bool drops_will = disconnect.reason == ReasonCode::normal_disconnection && std::exchange(will_, nullptr);
   said_goodbye_ = true;
-  if (!lasting_ || is_stranded_ || (expiry_s_ == granted_expiry_s_ && !drops_will)) return;
+  if (!lasting_ || (expiry_s_ == granted_expiry_s_ && !drops_will)) return;
   // The client may take the end of the connection for an answer, so the session is as it wants it before.
   ++lasting_->answering;
   const auto stored = [this] {
@@ -67,14 +67,13 @@ void Session::handle(const Disconnect& disconnect) {
 
 /// What a client sent before its DISCONNECT is answered before the connection ends.
 bool Session::may_go() const {
-  return said_goodbye_ && (is_stranded_ || (acknowledger_.waiting() == 0 && subscribing_ + unsubscribing_ == 0 &&
-                                            (!lasting_ || (lasting_->answering == 0 && lasting_->withheld.empty()))));
+  return said_goodbye_ && acknowledger_.waiting() == 0 && subscribing_ + unsubscribing_ == 0 &&
+         (!lasting_ || (lasting_->answering == 0 && lasting_->withheld.empty()));
 }
 
 void Session::end(ReasonCode reason, std::string_view sentence) {
   if (phase_ == Phase::leaving || phase_ == Phase::ended) return;
-  // The residents' failures may come before the node has got round to this session.
-  if (reason == ReasonCode::unspecified_error && services_.is_deposed && strand()) return;
+
   BRAID_LOG_LIMITED(info, "mqtt", {{"peer", peer()}, {"client", client_id_}}, "closed: {}",
                     describe(DecodeError{reason, sentence}));
   // A server says DISCONNECT only after a good CONNACK, and only in MQTT 5 [MQTT-3.14.0-1].
@@ -133,10 +132,13 @@ void Session::abandon() {
 }
 
 void Session::drain() {
+  if (is_bound_to_shards() && !services_.shard_life.is_here()) {
+    if (!lasting_) forget_subscriptions();  // The registry has ended, and cannot do it.
+    return abandon();
+  }
   // What was read is answered first: publishes that wait for the disk hold the end back, until the node loses patience.
   const bool owes = acknowledger_.waiting() != 0 || (lasting_ && !lasting_->withheld.empty());
-  if (phase_ == Phase::connected && !is_stranded_ && !services_.is_deposed && !access_.is_cut_off() &&
-      !services_.abandons_sessions && owes) {
+  if (phase_ == Phase::connected && !access_.is_cut_off() && !services_.abandons_sessions && owes) {
     draining_ = true;
     timer_ = after(20, [this] { drain(); });
     return put_back_pressure();
@@ -186,10 +188,7 @@ void Session::leave(std::string_view why) {
 void Session::go_on_leaving() {
   if (phase_ != Phase::leaving) return;
   budget_.set(publishing_bytes());  // its last read may have ended it
-  if (is_stranded_) {
-    if (will_ && will_->delay_s != 0 && !session_ends()) will_.reset();  // it comes from where the session is kept
-    return quit();  // nothing can be finished: `on_exit` does what it does after a failure
-  }
+
   switch (leaving_) {
     case Leaving::publishing:
       if (is_publishing() || (lasting_ && lasting_->retained_bytes != 0)) return;
@@ -275,9 +274,7 @@ void Session::on_exit() {
   // An actor that failed takes a session that does not last with it.
   if (phase_ != Phase::ended) {
     // Until the client is accepted its will is only what somebody has said.
-    if (will_ && accepted_)
-      send(is_stranded_ ? access_.registry_of_loop() : access_.registry(),
-           PublishWill{std::move(will_), std::string(access_.whole_id())});
+    if (will_ && accepted_) send(access_.registry(), PublishWill{std::move(will_), std::string(access_.whole_id())});
     if (!lasting_) forget_subscriptions();
   }
   phase_ = Phase::ended;

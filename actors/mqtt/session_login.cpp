@@ -104,7 +104,7 @@ void Session::judge_will() {
   const std::string said = mqtt_name_within(access_.tenant(), will->topic.view()).value_or("");
   if (std::string_view name = said; access_.allow_publish(name) == (will_ != nullptr)) return;
   will_.swap(forbidden_will_);
-  if (is_stranded_ || phase_ != Phase::connected) return;
+  if (phase_ != Phase::connected) return;
   // The log may have it too, for the next start or the next data node.
   ask(
       this, access_.registry(),

@@ -77,7 +77,6 @@ void Session::handle(const Publish& publish) {
   if (is_limited_) [[unlikely]] {
     if (const auto refusal = check_flags(publish.qos, publish.retain)) return end(refusal->reason, refusal->sentence);
     draw_from_rates(topic.size() + publish.payload.size());
-    if (is_stranded_) return publish_stranded(topic, publish);
   }
   once_ = {};
   const auto opened = open_receipt(publish);
@@ -105,8 +104,7 @@ void Session::finished(const std::vector<Publisher::Receipt>& receipts, ReasonCo
 }
 
 void Session::acknowledge_ready() {
-  // Nor when it is about to be stranded: a client does not send again what was refused.
-  if (is_stranded_ || (services_.is_deposed && listener_) || (lasting_ && lasting_->noting)) return;
+  if (lasting_ && lasting_->noting) return;
   bool failed = false, frees = false;
   acknowledger_.drain([&](const Acknowledger::Ready& ready) {
     ReasonCode reason = gates_ && note_failed_hold(ready) ? ReasonCode::unspecified_error : ready.reason;
@@ -133,7 +131,7 @@ void Session::acknowledge_ready() {
     // Only here: an identifier that was kept for a refused publish would have its repetition acknowledged.
     if (failed) return;
     const bool is_cut_short =
-        extensions_.has_lost_term || ((draining_ || is_revoked()) && reason == ReasonCode::unspecified_error);
+        has_lost_shards() || ((draining_ || is_revoked()) && reason == ReasonCode::unspecified_error);
     if (is_failure(reason) && (!v5() || is_cut_short)) {
       // MQTT 3 has no word for it, nor MQTT 5 for "not now": without an acknowledgement the client sends the message
       // again, later.

@@ -35,8 +35,8 @@ void Session::judge_shares() {
     });
     return found;
   };
-  if (!is_stranded_)
-    for (const auto& [filter, options] : those_of(resting_shares_, true)) rejoin_share(filter, options);
+
+  for (const auto& [filter, options] : those_of(resting_shares_, true)) rejoin_share(filter, options);
   for (const auto& [filter, options] : those_of(shares_, false)) leave_share(filter, options);
 }
 

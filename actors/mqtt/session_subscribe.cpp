@@ -59,17 +59,16 @@ bool Session::waits(PacketType type) {
   if (takes_lines_) return true;
   switch (type) {
     case PacketType::publish:
-      return (subscribing_ + unsubscribing_ != 0 && !(lasting_ && is_stranded_)) || (is_limited_ && is_held_back()) ||
+      return subscribing_ + unsubscribing_ != 0 || (is_limited_ && is_held_back()) ||
              aliased_bytes_ >= kAliasedBytesPerTurn;
     case PacketType::unsubscribe:
-      if (subscribing_ != 0 && !(lasting_ && is_stranded_)) return true;
+      if (subscribing_ != 0) return true;
       [[fallthrough]];
     case PacketType::subscribe:
       publish_read();
-      return (is_publishing() && !is_stranded_) ||
-             (subscribing_ + unsubscribing_ >= kMostChanging && !(lasting_ && is_stranded_));
+      return is_publishing() || subscribing_ + unsubscribing_ >= kMostChanging;
     case PacketType::pubrel:
-      return lasting_ && lasting_->completed.size() + lasting_->completing >= kMostReleasing && !is_stranded_;
+      return lasting_ && lasting_->completed.size() + lasting_->completing >= kMostReleasing;
     default:
       return false;
   }
@@ -153,7 +152,7 @@ void Session::subscribe(const std::shared_ptr<Subscribing>& work, const Bytes& k
       state_.filters.insert(filter.view(), state_.filters.empty() ? loop().random() : 0);
     }
     // Without a majority the other nodes cannot be told of it, so it promises nothing.
-    const bool is_local = is_stranded_ || (!lasting_ && !has_group && access_.is_remote() && access_.is_cut_off());
+    const bool is_local = !lasting_ && !has_group && access_.is_cut_off();
     const QoS qos = is_local ? QoS::at_most_once : std::min(request.options.maximum_qos, max_qos());  // [MQTT-3.2.2-10]
     answer(static_cast<ReasonCode>(qos));
     // Retained messages are not for shared subscriptions (4.8.2).
@@ -273,8 +272,8 @@ void Session::subscribed(Subscribing& work) {
   if (--work.missing != 0 || phase_ != Phase::connected) return;
   --subscribing_;
   forget_retained(work.anew);
-  if (!is_stranded_)
-    for (auto& cursor : work.retained) state_.retained.push_back(std::move(cursor));
+
+  for (auto& cursor : work.retained) state_.retained.push_back(std::move(cursor));
   if (packet_bytes(3 + work.reasons.size()) > client_max_packet_bytes_)
     return end(ReasonCode::packet_too_large, "the Maximum Packet Size is too small for the SUBACK [MQTT-3.1.2-24]");
   Suback suback;

@@ -66,7 +66,7 @@ class Bridge : public Pinned<caf::event_based_actor> {
 
  protected:
   caf::behavior make_behavior() override {
-    services_.clients_may_come.when_open(guard([this] { begin(); }));
+    services_.shard_life.when_loaded(guard([this] { begin(); }));
     return {[](const DrainSession&) {}};  // an actor without any behavior would end
   }
 
@@ -358,7 +358,7 @@ class Bridge : public Pinned<caf::event_based_actor> {
 }  // namespace
 
 void spawn_bridge(SessionServices& services, const BridgeSetting& settings, BridgeWays ways) {
-  spawn_on<Bridge>(services.loop, services, settings, std::move(ways));
+  services.shard_life.add_service(spawn_on<Bridge>(services.loop, services, settings, std::move(ways)));
 }
 
 }  // namespace braid::mqtt

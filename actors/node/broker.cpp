@@ -1,8 +1,8 @@
 // Braid, Apache-2.0.
 //
 // The process's own thread. It runs one node after the other: in a cluster first one that only says whom it waits for,
-// then one that follows the shards and may come to lead them, and another whenever that has lost them. What blocks, and
-// what must not happen at once (stopping, growing, a new duty), is a chore of this thread.
+// then one that follows the shards and may come to lead them, and another whenever its journals have failed. What
+// blocks, and what must not happen at once (stopping, growing, a new duty), is a chore of this thread.
 #include "actors/node/broker.hpp"
 
 #include <atomic>
@@ -121,8 +121,7 @@ class Broker {
     bool in_time = true;
     do {
       in_time = run_node();
-      // Behind one that has made way the member names a successor first. And an end that has come meanwhile is not to
-      // wait until the next node has read its journals.
+      // An end that has come meanwhile is not to wait until the next node has read its journals.
       while (!is_stopping_ && (!next_ || chores_.has_any())) chores_.do_next();
     } while (!is_stopping_);
     if (member_)
@@ -145,13 +144,12 @@ class Broker {
     }
     NodeThreads threads{process_, std::move(loops)};
     running_ = &threads;
-    makes_way_ = false;
     bool in_time = true;
     if (!start_node()) {
       is_stopping_ = true;
       return in_time;
     }
-    while (!next_ && !makes_way_ && !is_stopping_) chores_.do_next();
+    while (!next_ && !is_stopping_) chores_.do_next();
     owes_readiness_ = false;
     if (is_stopping_) link_->visit([](cluster::MemberRequests& member) { member.hurry(); });
     wait_for(process_, [&](auto stopped) {
@@ -277,11 +275,27 @@ class Broker {
   }
 
   void promote(member::Handover promotion) {
-    if (promotion.link != link_ || next_) return;
+    if (promotion.link != link_ || !is_node_running()) return;
     const auto run_alone = std::bind_front(&Loops::run_alone, running_->loops.get());
     if (!running_->node->promote(std::move(promotion.contents), run_on(), run_alone)) return;
     log::info("broker", "this node is the data node, and serves every protocol");
     tell_readiness();
+  }
+
+  /// Chores are also done between the end of one node and the start of the next.
+  bool is_node_running() const { return !next_ && !is_stopping_; }
+
+  void drain() {
+    if (!is_node_running()) return;
+    log::info("broker", "another node is becoming the data node: this node drains the shards");
+    wait_for(process_, [this](auto drained) { run_on()(0, [&] { running_->node->drain_shards(drained); }); });
+    link_->visit([](cluster::MemberRequests& member) { member.name_successor(); });
+  }
+
+  void step_down(const std::shared_ptr<cluster::MemberLink>& link) {
+    if (link != link_ || !is_node_running()) return;
+    running_->node->step_down(run_on(), std::bind_front(wait_for, std::ref(process_)));
+    if (owes_readiness_) tell_readiness();
   }
 
   /// All that can fail, before anything is changed.
@@ -317,11 +331,11 @@ class Broker {
     if (running_->signals) run_on()(0, [this] { running_->signals.reset(); });
     const auto reset = directory_->noted_reset(loop.disk());
     if (!reset) log::error("access", "{}", reset.error());
-    member::MemberOptions options{place, duty, link_, reset.value_or(std::nullopt), {}, {}, {}, {}, {}};
+    member::MemberOptions options{place, duty, link_, reset.value_or(std::nullopt), {}, {}, {}, {}, {}, {}};
     options.setup = member::setup_of(settings_, memory_budget_bytes(settings_));
-    options.make_way = [this] {
-      log::info("broker", "another node is becoming the data node: this node stops cleanly and restarts");
-      chores_.add([this] { makes_way_ = true; });
+    options.drain = [this] { chores_.add([this] { drain(); }); };
+    options.step_down = [this](std::shared_ptr<cluster::MemberLink> link) {
+      chores_.add([this, link = std::move(link)] { step_down(link); });
     };
     options.promote = [this](member::Handover promotion) {
       chores_.add([this, promotion = std::move(promotion)]() mutable { promote(std::move(promotion)); });
@@ -371,7 +385,8 @@ class Broker {
     };
     const KafkaSettings& kafka = settings_.kafka_protocol;
     const Services& services = running_->node->services(0);
-    cluster::KafkaEndpoints own{member_->place.node, services.has_residents ? services.start_epoch : LeaderEpoch{0},
+    cluster::KafkaEndpoints own{member_->place.node,
+                                services.shard_life.is_here() ? services.start_epoch : LeaderEpoch{0},
                                 endpoint("kafka", kafka.advertised), endpoint("kafka_tls", kafka.advertised_tls)};
     for (const NamedListener& it : settings_.more_listeners)
       if (!it.advertised.empty() && !endpoint(it.name, it.advertised).empty()) own.more[it.name] = it.advertised;
@@ -389,7 +404,7 @@ class Broker {
   std::optional<member::Handover> next_;
   NodeCertificates certificates_;  ///< for the next node
   std::atomic<Stage> stage_ = Stage::other;
-  bool makes_way_ = false, is_stopping_ = false, has_failed_ = false;
+  bool is_stopping_ = false, has_failed_ = false;
   bool owes_readiness_ = false;  ///< the node that runs has put off saying so until its promotion
 };
 

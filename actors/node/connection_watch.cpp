@@ -35,8 +35,8 @@ class ConnectionWatch final : public Pinned<WakeTarget::base> {
     if (!services_.is_replicated()) return look_later();
     const std::int64_t limit_ms = services_.settings.cluster.close_connections_after_ms;
     const bool is_cut_off = limit_ms != 0 && services_.cluster_interest.without_lease_ms() >= limit_ms;
-    const bool ends_sessions = is_cut_off || (!services_.has_residents && !relay_.refusal().empty());
-    services_.lacks_quorum = !services_.has_residents && !relay_.reaches_majority();
+    const bool ends_sessions = is_cut_off || (!services_.shard_life.is_here() && !relay_.refusal().empty());
+    services_.lacks_quorum = !services_.shard_life.is_here() && !relay_.reaches_majority();
     if (!ends_sessions) kept_sessions_at_ms_ = loop().now_ms();
     services_.abandons_sessions = loop().now_ms() - kept_sessions_at_ms_ > kRoundEveryMs + kAwaitAnswersMs;
     if (!ends_sessions) return look_later();

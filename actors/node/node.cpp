@@ -4,9 +4,7 @@
 #include <algorithm>
 #include <cassert>
 
-#include "actors/access/coordinator_calls.hpp"
 #include "actors/access/hooked_forms.hpp"
-#include "actors/admin/admin_agent.hpp"
 #include "actors/admin/call/amqp_clients.hpp"
 #include "actors/admin/node_admin.hpp"
 #include "actors/admin/routes.hpp"
@@ -19,10 +17,8 @@
 #include "actors/door/follower.hpp"
 #include "actors/extensions/loader.hpp"
 #include "actors/extensions/node_extensions.hpp"
-#include "actors/groups/coordinator.hpp"
 #include "actors/kafka/session.hpp"
 #include "actors/log/calls/partition_server.hpp"
-#include "actors/log/calls/reattachment.hpp"
 #include "actors/log/calls/stream.hpp"
 #include "actors/log/delivery/route_server.hpp"
 #include "actors/log/disk_watch.hpp"
@@ -30,31 +26,23 @@
 #include "actors/log/health/health_watch.hpp"
 #include "actors/log/health/node_health.hpp"
 #include "actors/log/partition/host.hpp"
-#include "actors/log/spill/partition_pool.hpp"
-#include "actors/member/tenure_mark.hpp"
 #include "actors/metrics/client_telemetry.hpp"
 #include "actors/mqtt/session.hpp"
 #include "actors/node/connection_watch.hpp"
 #include "actors/node/read_lease.hpp"
 #include "actors/queues/host.hpp"
 #include "actors/routing/origin/origin.hpp"
-#include "actors/routing/retained.hpp"
 #include "actors/routing/router.hpp"
-#include "actors/sessions/delay_release.hpp"
 #include "actors/sessions/events.hpp"
 #include "actors/sessions/sys_topics.hpp"
 #include "actors/tier/archive.hpp"
 #include "actors/tls/acceptor.hpp"
-#include "actors/topic_bridge/bridge.hpp"
-#include "actors/transactions/coordinator.hpp"
-#include "actors/vhosts/definitions/definitions.hpp"
 #include "actors/vhosts/remote/spawn.hpp"
 #include "cluster/catalog_service.hpp"
 #include "cluster/shards/lane.hpp"
 #include "config/address.hpp"
 #include "config/ports.hpp"
 #include "config/version.hpp"
-#include "model/eras.hpp"
 #include "model/usage/ledger.hpp"
 #include "runtime/log.hpp"
 #include "runtime/machine_facts.hpp"
@@ -65,26 +53,6 @@ namespace braid {
 namespace {
 constexpr std::uint32_t kAdminConnections = 1024;
 
-/// Those of exclusive queues are not in the catalog. One binding is the bridge's own.
-bool has_bridged_bindings(const amqp::VhostDirectory& directory) {
-  const amqp::Vhost& topology = directory.find(amqp::default_vhost)->topology();
-  return topology.info(*topology.find_exchange(amqp::bridge_exchange)).bindings > 1;
-}
-
-/// Queues that are bound to amq.topic are subscribers as stored sessions are: clients come when both are in force.
-void await_bindings(Services& services, bool has_any) {
-  const auto tell = [&services] {
-    for (const auto& registry : services.clients) tell_from_outside(registry, mqtt::SessionsRestored{});
-  };
-  if (!has_any) return tell();
-  const auto agent = spawn_on<AdminAgent>(services.loop, std::vector<Services*>(), services);
-  auto* const self = static_cast<AdminAgent*>(caf::actor_cast<caf::abstract_actor*>(agent));
-  self->enter([&] {
-    ask(
-        self, services.amqp_definitions, amqp::OpenVhost{std::string(amqp::default_vhost)},
-        [tell](const amqp::Defined&) { tell(); }, [tell](const caf::error&) { tell(); });
-  });
-}
 }  // namespace
 
 std::uint64_t memory_budget_bytes(const Settings& settings) {
@@ -130,7 +98,8 @@ Outcome<std::string> Node::open(NodeCertificates certificates) {
     services_.push_back(std::make_unique<Services>(*loop, loops_.size(), view.settings, view.routes, budget_));
     services_.back()->expiry_clock.now();  // it knows a jump only by an earlier look
     services_.back()->duty = start_.duty;
-    services_.back()->has_residents = has_data();
+    if (!has_data()) services_.back()->shard_life.end_epoch();
+    services_.back()->shard_life.watch([this, &own = *services_.back()] { follow_shard_life(own); });
     if (start_.duty == cluster::Duty::catalog) services_.back()->data_elsewhere.emplace();
     services_.back()->member = start_.link;
     services_.back()->lending.open(start_.link);
@@ -178,37 +147,6 @@ Outcome<std::string> Node::open(NodeCertificates certificates) {
 void Node::give_up_store(std::function<void()> closed) {
   for (const RouterActor& router : services_.front()->routers) tell_from_outside(router, AnnounceFirstLevels{});
   growing_.lock()->give_way(std::move(closed));
-}
-
-bool Node::promote(CatalogContents contents, const RunOn& run_on, const RunAlone& run_alone) {
-  bool leads = true;
-  for (std::size_t i = 0; i < loops_.size() && leads; ++i)
-    run_on(i, [&, &services = *services_[i]] {
-      leads = !services.lane || services.lane->serve();
-      if (leads) tidy_logs(services);
-    });
-  if (!leads) return false;
-  // Residents take each other's handles for granted, so none may run before all are there.
-  run_alone([&] {
-    start_.duty = cluster::Duty::data;
-    start_.contents = std::move(contents);
-    const ProducerId restored = start_of_era(ProducerId{start_.contents.state.next_producer_id});
-    const cluster::DataNode noted = views_.front().facts.data_node().value_or(cluster::DataNode{});
-    for (auto& services : services_) {
-      services->duty = start_.duty;
-      services->has_residents = true;
-      services->start_epoch = epoch_at(start_.contents.state);
-      services->first_producer_of_era = std::max(restored, noted.first_producer);
-      services->era = restored.value + noted.heirs;
-      // Kafka's clients that are connected already have to wait as new ones do.
-      services->clients_may_come.when_open([&own = *services] { own.data_elsewhere.reset(); });
-      services->loop.post([&own = *services] { own.cluster_interest.tell_watchers(); });
-    }
-    spawn_residents();
-    report_heir();
-    start_.contents = {};
-  });
-  return true;
 }
 
 Outcome<std::string> Node::open_data() {
@@ -284,11 +222,11 @@ void Node::start_session(Services& services, const std::string& listener, std::u
     Caller its = caller("http");
     spawn_http_session((listener == "http" ? admin_ports_ : relayed_admin_ports_)[loop], std::move(its),
                        std::move(stream));
-  } else if (services.has_residents && !services.clients_may_come.is_open()) {
+  } else if (services.shard_life.phase() == ShardLife::Phase::loading) {
     // Until what it publishes finds all who are to have it.
     const auto waiting =
         std::make_shared<std::pair<std::unique_ptr<Stream>, Admission>>(std::move(stream), std::move(admission));
-    services.clients_may_come.when_open([this, &services, listener, waiting] {
+    services.shard_life.when_not_loading([this, &services, listener, waiting] {
       start_session(services, listener, std::move(waiting->first), std::move(waiting->second));
     });
   } else if (listener == "kafka" || listener.ends_with("@kafka")) {
@@ -302,6 +240,8 @@ void Node::start_session(Services& services, const std::string& listener, std::u
     amqp::spawn_session(std::move(access), std::move(stream),
                         [this, &services](auto... handed) { start_amqp10(services, std::move(handed)...); });
   } else if (listener.ends_with("@extension")) {
+    if (!services.shard_life.is_here())
+      return take_connection(services, listener, std::move(stream), std::move(admission));
     const std::string name = listener.substr(0, listener.rfind('@'));
     if (const char* protocol = extensions_ ? extensions_->protocol_name(loop, name) : nullptr) {
       Caller its = caller(protocol);
@@ -321,18 +261,16 @@ void Node::start_amqp10(Services& services, std::unique_ptr<Stream> stream, Admi
   amqp10::spawn_connection(std::move(access), amqp10_ledgers_, std::move(stream));
 }
 
-template <class Handle>
-void Node::guard_against_failure(std::string name, const Handle& actor) {
-  caf::actor_cast<caf::abstract_actor*>(actor)->attach_functor(
-      [this, name = std::move(name)](const caf::error& reason) {
-        // Killed and ended in order is how they end with the node.
-        if (!reason || reason == caf::exit_reason::kill || reason == caf::exit_reason::normal ||
-            reason == caf::exit_reason::user_shutdown)
-          return;
-        if (has_lost_term_) return;  // their writes are refused, and the node is about to start anew
-        log::error("node", "{} has failed: {}", name, describe(reason));
-        if (broken_) broken_(name);
-      });
+void Node::watch_for_failure(std::string name, caf::abstract_actor& actor) {
+  actor.attach_functor([this, name = std::move(name)](const caf::error& reason) {
+    // Killed and ended in order is how they end with the node.
+    if (!reason || reason == caf::exit_reason::kill || reason == caf::exit_reason::normal ||
+        reason == caf::exit_reason::user_shutdown)
+      return;
+    if (has_lost_term_) return;  // Their writes are refused, and the node is about to step down.
+    log::error("node", "{} has failed: {}", name, describe(reason));
+    if (broken_) broken_(name);
+  });
 }
 
 void Node::spawn_actors() {
@@ -433,69 +371,6 @@ void Node::spawn_forwarders() {
     spawn_connection_watch(services, relays_[i]);
   }
   guard_against_failure("the follower of AMQP definitions", amqp::spawn_definition_follower(all, amqp_reports));
-}
-
-void Node::spawn_residents() {
-  const auto served_last = views_.front().facts.kafka();
-  const auto reattachment = served_last ? std::make_shared<calls::Reattachment>(served_last->node) : nullptr;
-  std::vector<GroupCoordinator> coordinators;
-  std::vector<TransactionCoordinator> transactions;
-  std::vector<mqtt::ClientRegistry> clients;
-  std::vector<QueueHost> queues;
-  for (auto& services : services_) {
-    if (const TopicRef each_state_shard = services->directory.find(kQueuesTopic))
-      services->state_shards = static_cast<std::uint32_t>(each_state_shard->partitions.size());
-    services->lending.begin();
-    services->reattachment = reattachment;
-  }
-  for (std::size_t i = 0; i < loops_.size(); ++i) {
-    clients.push_back(mqtt::spawn_client_registry(*services_[i]));
-    coordinators.push_back(spawn_group_coordinator(*services_[i]));
-    transactions.push_back(spawn_transaction_coordinator(*services_[i], services_[i]->coordinators));
-    queues.push_back(spawn_queue_host(*services_[i]));
-    services_[i]->delays = spawn_delays(*services_[i]);
-    guard_against_failure("the release of delayed messages", spawn_delay_release(*services_[i]));
-    guard_against_failure("the server of remote MQTT sessions", mqtt::spawn_session_server(*services_[i]));
-  }
-  const auto retained = spawn_retained(*services_.front());
-  const auto pool = spawn_partition_pool(*services_.front());
-  for (std::size_t i = 0; i < loops_.size(); ++i) {
-    guard_against_failure("the registry of MQTT clients", clients[i]);
-    guard_against_failure("the group coordinator", coordinators[i]);
-    guard_against_failure("the coordinator of transactions", transactions[i]);
-    guard_against_failure("the queue host", queues[i]);
-  }
-  std::vector<Services*> all;
-  for (auto& services : services_) all.push_back(services.get());
-  const bool has_bindings =
-      has_bridged_bindings(all.front()->amqp) ||
-      std::ranges::count(start_.contents.amqp, DefinitionKind::amqp_binding, &Definition::kind) > 0;
-  const auto amqp_reattachment = served_last ? std::make_shared<calls::Reattachment>(served_last->node) : nullptr;
-  const auto feed = amqp::spawn_definition_feed({all.begin(), all.end()}, amqp_reattachment);
-  guard_against_failure("the feed of AMQP definitions", feed);
-  const auto bridge = amqp::spawn_topic_bridge(*all.front());
-  topic_bridge_ = bridge.address();
-  const auto definitions = amqp::spawn_definitions({all.begin(), all.end()}, bridge, std::move(start_.contents.amqp),
-                                                   {member::tenure_mark_in(start_.contents.whole)}, feed);
-  guard_against_failure("the store of AMQP definitions", definitions);
-  guard_against_failure("the store of retained messages", retained);
-  guard_against_failure("the pool of partitions for queues", pool);
-  for (auto& services : services_) {
-    services->partition_pool = pool;
-    services->set_routing(services->routers, retained);
-    services->coordinators = coordinators;
-    services->transaction_coordinators = transactions;
-    services->clients = clients;
-    services->queues = queues;
-    guard_against_failure("the server of queues", amqp::spawn_queue_server(*services, amqp_reattachment));
-  }
-  all.front()->loop.post([&first = *all.front(), has_bindings] { await_bindings(first, has_bindings); });
-  tier::Archive::open({all.begin(), all.end()}, coordinators,
-                      [this](const caf::actor& tier) { guard_against_failure("the tier", tier); });
-  spawn_bridges();
-  for (Services* services : all)
-    guard_against_failure("the server of calls to coordinators", calls::spawn_coordinator_server(*services));
-  for (auto& admin : admins_) admin->set_registry(caf::actor_cast<SchemaRegistry>(schema_registry_));
 }
 
 void Node::spawn_schema_checks() {

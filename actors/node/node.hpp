@@ -81,6 +81,14 @@ class Node {
   /// For a node that has followed the shards, and leads them now: it gets their residents. Its understudies are gone.
   /// False if it has lost a term meanwhile, of which its member hears. Not from a loop.
   bool promote(CatalogContents contents, const RunOn& run_on, const RunAlone& run_alone);
+  /// On loop 0, for a planned move: the shard services take nothing new, and commit and answer what they have. Then
+  /// it calls `done` on loop 0.
+  void drain_shards(std::function<void()> done);
+  /// Calls its argument with a function, and waits until that function has been called or dropped.
+  using WaitFor = std::function<void(const std::function<void(std::function<void()>)>&)>;
+  /// Ends the shard services, and makes this a node that follows the shards. Its clients stay connected, and it can be
+  /// promoted again. Not from a loop.
+  void step_down(const RunOn& run_on, const WaitFor& wait_for);
   /// On loop 0: stops accepting, lets sessions answer what is in flight, finishes appends, has a successor named,
   /// syncs and closes the journals; then calls `done` on loop 0. Actors still live afterwards; the runtime ends them.
   void stop(std::function<void(bool in_time)> done);
@@ -110,7 +118,6 @@ class Node {
     Settings settings;
     RouteTable routes{settings.routes};
     cluster::Facts facts{};
-    bool strands_sessions = false;  ///< it has given its residents up, and not all sessions know of it yet
   };
 
   bool has_data() const { return start_.duty == cluster::Duty::data; }
@@ -123,6 +130,8 @@ class Node {
   Outcome<std::string> read_store();
   Outcome<std::string> open_catalog();
   void follow(std::size_t loop, const CatalogChange& change);
+  /// For a loop that does not serve the shards.
+  void follow_data_node(std::size_t loop);
   void report_heir();
   CatalogActor spawn_catalog(DirectoryActor accounts);
   /// Users and rules; an administrator if one is needed and there is none.
@@ -146,6 +155,9 @@ class Node {
   void spawn_forwarders();
   void spawn_schema_checks();
   void spawn_residents();
+  /// The actor ends with the present leader epoch, and the node cannot do without it until then.
+  template <class Handle>
+  void add_shard_service(std::string name, const Handle& actor);
   void open_admin_ports();
   void open_traces();
   /// Before any other actor, so that no message passes them by.
@@ -173,16 +185,25 @@ class Node {
   /// A connection to the admin port that is for another listener: MQTT over WebSocket, or the data node's admin port.
   void take_from_admin_port(Services& services, const std::string& listener, std::unique_ptr<Stream> stream);
 
-  /// On the loop of a lane whose term is over.
+  /// Makes a step of a Terminator that runs `work` on every loop, and ends on the first when all have called back.
+  std::function<void(Terminator::Done)> everywhere(std::function<void(Services&, std::function<void()>)> work);
+  /// The steps in which the shard services finish what they have begun on their own.
+  void add_step_to_finish_markers(Terminator& steps);
+  void add_step_to_finish_bridge(Terminator& steps);
+  void add_step_to_settle_queues(Terminator& steps);
+  /// On the loop of a lane that has ended: the clients are disconnected if the node cannot restart.
   void await_new_start(Services& services);
-  void give_up_residents(Services& services);
+  void follow_shard_life(Services& services);
   void open_read_leases();
   /// Has each loop look, soon. From any thread.
   void review_read_leases();
   /// As `LaneOptions::followed`, on that lane's loop.
   void renew_read_leases(std::size_t loop, std::int64_t followed_at_ms);
   template <class Handle>
-  void guard_against_failure(std::string name, const Handle& actor);
+  void guard_against_failure(std::string name, const Handle& actor) {
+    watch_for_failure(std::move(name), *caf::actor_cast<caf::abstract_actor*>(actor));
+  }
+  void watch_for_failure(std::string name, caf::abstract_actor& actor);
 
   const Settings& settings_;  ///< its own; those in force are in `views_`
   std::vector<Loop*> loops_;
@@ -218,9 +239,11 @@ class Node {
   std::unique_ptr<NodeExtensions> extensions_;
   std::string first_password_;
   bool first_start_ = false;
+  /// The shards at home take no more changes. It is reset when the node has stepped down, unless a lane has ended.
   std::atomic<bool> has_lost_term_ = false;
+  std::atomic<bool> has_lane_ended_ = false;
   std::atomic<std::int64_t> followed_at_ms_ = INT64_MIN;  ///< so long as it has served in no cluster
-  std::unique_ptr<Terminator> terminator_;
+  std::unique_ptr<Terminator> terminator_, drainer_;
   std::function<void(const std::string&)> broken_;
   std::function<void()> has_secrets_ = [] {};
 };

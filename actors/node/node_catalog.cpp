@@ -84,11 +84,15 @@ void Node::follow(std::size_t loop, const CatalogChange& change) {
       services.loans = std::make_shared<const cluster::Loans>(std::move(loans));
       if (services.lane) services.lane->follow(services.loans);
     }
-  if (services.duty == cluster::Duty::catalog) {
-    services.data_elsewhere = view.facts.kafka().value_or(cluster::KafkaEndpoints{});
-    services.start_epoch = services.data_elsewhere->epoch;
-    services.cluster_interest.tell_watchers();
-  }
+  if (services.duty != cluster::Duty::catalog) return;
+  follow_data_node(loop);
+  services.cluster_interest.tell_watchers();
+}
+
+void Node::follow_data_node(std::size_t loop) {
+  Services& services = *services_[loop];
+  services.data_elsewhere = views_[loop].facts.kafka().value_or(cluster::KafkaEndpoints{});
+  services.start_epoch = services.data_elsewhere->epoch;
 }
 
 void Node::report_heir() {

@@ -175,10 +175,9 @@ void Node::open_lanes() {
       if (own.is_replicated() && !std::exchange(has_grown, true))
         for (const auto& each : services_) each->loop.post([&its = *each] { its.has_replicating_neighbour = true; });
       if (std::exchange(waits, status.needs_low_disk) != status.needs_low_disk) own.disk_space->count_low(waits);
-      if (!status.ending.empty() && !has_lost_term_.exchange(true)) {
-        review_read_leases();
-        await_new_start(own);
-      }
+      const bool has_ended = !status.ending.empty();
+      if (has_ended && !has_lane_ended_.exchange(true)) await_new_start(own);
+      if ((has_ended || !status.lost_lead.empty()) && !has_lost_term_.exchange(true)) review_read_leases();
       start_.link->report(own.lane, std::move(status));
     };
     options.followed = std::bind_front(&Node::renew_read_leases, this, services->loop.index().value);
@@ -219,7 +218,7 @@ void Node::open_lanes() {
     services->lane = lanes_.emplace_back(std::make_shared<cluster::Lane>(services->loop, shards, options)).get();
     services->lane->follow(services->loans);
     // By the next tick the others might have written all that is left.
-    services->when_disk_is_low.push_back([lane = services->lane] { lane->status_changed(); });
+    services->when_disk_is_low.add([lane = services->lane] { lane->status_changed(); });
     all.push_back(services->lane);
   }
   start_.link->open_lanes(std::move(all));

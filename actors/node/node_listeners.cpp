@@ -111,9 +111,9 @@ void Node::take_connection(Services& services, const std::string& listener, std:
   relay::Relay& relay = relays_[services.loop.index().value];
   if (listener == "relayed http" || listener.ends_with("@extension"))
     return relay.take(listener, std::move(stream), std::move(admission));
-  const std::string refusal = !has_journals()          ? "this node has not joined its cluster yet"
-                              : services.has_residents ? std::string()
-                                                       : relay.refusal();
+  const std::string refusal = !has_journals()                 ? "this node has not joined its cluster yet"
+                              : services.shard_life.is_here() ? std::string()
+                                                              : relay.refusal();
   if (refusal.empty()) return start_session(services, listener, std::move(stream), std::move(admission));
   BRAID_LOG_LIMITED(warning, listener == "amqp" ? "amqp" : "mqtt", {{"peer", stream->peer().text()}}, "refused: {}",
                     refusal);
@@ -156,7 +156,7 @@ void Node::spawn_bridges() {
     tls::Acceptor* const tls = bridge.ca.empty() ? nullptr : bridge_tls_.at(bridge.name).get();
     const auto dial = [this, tls](const HostPort& to, Network::Connected connected) {
       // The other broker would take its session away from the bridge of the next data node.
-      if (!services_.front()->has_residents)
+      if (!services_.front()->shard_life.is_here())
         return loops_.front()->post([connected] { connected(Unexpected{std::string("this node has no quorum")}); });
       loops_.front()->network().connect(to.host, to.port, kBridgeDialMs, [=, this](auto tcp) {
         if (!tcp || !tls) return connected(std::move(tcp));
@@ -171,7 +171,7 @@ void Node::spawn_bridges() {
 Result<std::unique_ptr<Stream>, std::string> Node::connect_to_itself() {
   if (terminator_) return Unexpected{std::string("this node is stopping")};
   Services& services = *services_.front();
-  if (!services.has_residents) return Unexpected{std::string("this node has no quorum")};
+  if (!services.shard_life.is_here()) return Unexpected{std::string("this node has no quorum")};
   auto ends = services.loop.network().open_pair();
   if (!ends) return Unexpected{ends.error()};
   auto& [brokers, bridges] = *ends;

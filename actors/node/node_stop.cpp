@@ -53,7 +53,7 @@ void make_last_call(Services& services) {
 void await_return_of_loans(Services& services, std::int64_t until_ms, const std::function<void()>& then) {
   const auto status = services.member->status();
   const bool is_heard = status && status->replica.phase == cluster::Phase::member && status->reaches_majority() &&
-                        status->data && (services.has_residents || status->leads_in_reach(*status->data_node()));
+                        status->data && (services.shard_life.is_here() || status->leads_in_reach(*status->data_node()));
   const bool serves_any = services.lane && !services.lane->has_ending() && services.lane->leads_any_loan();
   if (!is_heard || !serves_any || services.loop.now_ms() >= until_ms) return then();
   services.loop.after(kLookAtLoansMs, [=, &services] { await_return_of_loans(services, until_ms, then); });
@@ -68,10 +68,11 @@ void await_group_members(Services& services, const std::atomic<bool>& has_lost_t
                       [=, &services, &has_lost_term] { await_group_members(services, has_lost_term, until_ms, then); });
 }
 
+/// A session that is ending makes one request after the other, so this goes on until the node has stopped.
 void abandon_unserved_connections(Services& services) {
-  if (!services.stand_in || !calls::find_own_shard(services) || services.has_residents) return;
+  if (!services.stand_in || !calls::find_own_shard(services)) return;
   amqp::abandon_sessions_unless_served(services.queue_stand_in);
-  if (mqtt::abandon_connections_unless_served(services.stand_in)) return;
+  mqtt::abandon_connections_unless_served(services.stand_in);
   services.loop.after(kLookAtSessionsMs, [&services] { abandon_unserved_connections(services); });
 }
 
@@ -87,29 +88,51 @@ void await_settled_connections(Services& services, std::int64_t until_ms, const 
 
 }  // namespace
 
+std::function<void(Terminator::Done)> Node::everywhere(std::function<void(Services&, std::function<void()>)> work) {
+  return [this, &home = *loops_.front(), work = std::move(work)](Terminator::Done finished) {
+    auto left = std::make_shared<std::size_t>(loops_.size());
+    for (std::size_t i = 0; i < loops_.size(); ++i)
+      loops_[i]->post([this, i, &home, work, left, finished] {
+        work(*services_[i], [&home, left, finished] {
+          home.post([left, finished] {
+            if (--*left == 0) finished();
+          });
+        });
+      });
+  };
+}
+
+void Node::add_step_to_finish_markers(Terminator& steps) {
+  steps.add("finish markers", kDrainPartitionsMs,
+            everywhere([this](Services& services, std::function<void()> finished) {
+              if (has_lost_term_ || !services.shard_life.is_here()) return finished();
+              drain_transactions(services.loop, services.transaction_coordinators[services.loop.index().value],
+                                 std::move(finished));
+            }));
+}
+
+void Node::add_step_to_finish_bridge(Terminator& steps) {
+  steps.add("finish amq.topic and streams", kDrainPartitionsMs, [this](Terminator::Done finished) {
+    has_lost_term_ || !has_data() ? finished() : amqp::drain_topic_bridge(topic_bridge_, finished);
+  });
+}
+
+void Node::add_step_to_settle_queues(Terminator& steps) {
+  steps.add("settle queues", kDrainPartitionsMs, everywhere([this](Services& services, std::function<void()> finished) {
+              has_lost_term_ || !services.shard_life.is_here() ? finished()
+                                                               : drain_queues(services, std::move(finished));
+            }));
+}
+
 void Node::stop(std::function<void(bool)> done) {
   services_.front()->health->stops();
   Loop& home = *loops_.front();
-  // Work on every loop; `done` on the first when all have reported.
-  auto everywhere = [this, &home](std::function<void(Services&, std::function<void()>)> work) {
-    return [this, &home, work = std::move(work)](Terminator::Done finished) {
-      auto left = std::make_shared<std::size_t>(loops_.size());
-      for (std::size_t i = 0; i < loops_.size(); ++i)
-        loops_[i]->post([this, i, &home, work, left, finished] {
-          work(*services_[i], [&home, left, finished] {
-            home.post([left, finished] {
-              if (--*left == 0) finished();
-            });
-          });
-        });
-    };
-  };
   terminator_ = std::make_unique<Terminator>(home);
   terminator_->add("hand over partition leadership", 2 * kGiveUpLoansMs,
                    everywhere([](Services& services, std::function<void()> finished) {
                      await_return_of_loans(services, services.loop.now_ms() + kGiveUpLoansMs, finished);
                    }));
-  const bool hands_over = services_.front()->has_residents && services_.front()->is_replicated();
+  const bool hands_over = services_.front()->shard_life.is_here() && services_.front()->is_replicated();
   if (hands_over)
     terminator_->add("notify groups", kDrainSessionsMs,
                      everywhere([this](Services& services, std::function<void()> finished) {
@@ -120,7 +143,7 @@ void Node::stop(std::function<void(bool)> done) {
                        caf::anon_send(listener, StopListening{});
                      if (certificates_) acceptors_[services.loop.index().value]->stop_accepting();
                      relays_[services.loop.index().value].stop();
-                     services.clients_may_come.clear();
+                     services.shard_life.drop_waiting_work();
                      if (extensions_) extensions_->stop(services.loop.index().value);
                      doors_[services.loop.index().value]->audit().flush();
                      finished();
@@ -149,15 +172,8 @@ void Node::stop(std::function<void(bool)> done) {
                        await_settled_connections(services, services.loop.now_ms() + settle_ms, finished);
                      });
                    }));
-  terminator_->add("finish markers", kDrainPartitionsMs,
-                   everywhere([this](Services& services, std::function<void()> finished) {
-                     const auto& coordinators = services.transaction_coordinators;
-                     if (has_lost_term_ || coordinators.empty()) return finished();
-                     drain_transactions(services.loop, coordinators[services.loop.index().value], std::move(finished));
-                   }));
-  terminator_->add("finish amq.topic and streams", kDrainPartitionsMs, [this](Terminator::Done finished) {
-    has_lost_term_ ? finished() : amqp::drain_topic_bridge(topic_bridge_, finished);
-  });
+  add_step_to_finish_markers(*terminator_);
+  add_step_to_finish_bridge(*terminator_);
   terminator_->add("close the catalog", kCloseCatalogMs, [this, &home](Terminator::Done finished) {
     start_.link->set_routing(nullptr);  // It applies no more changes, so nobody is to wait for it.
     const auto agent = spawn_on<AdminAgent>(home, std::vector<Services*>(), *services_.front());
@@ -169,11 +185,7 @@ void Node::stop(std::function<void(bool)> done) {
     });
   });
   if (!has_journals()) return terminator_->run(std::move(done));
-  if (has_data())
-    terminator_->add("settle queues", kDrainPartitionsMs,
-                     everywhere([this](Services& services, std::function<void()> finished) {
-                       has_lost_term_ ? finished() : drain_queues(services, std::move(finished));
-                     }));
+  add_step_to_settle_queues(*terminator_);
   terminator_->add("finish appends", kDrainPartitionsMs,
                    everywhere([](Services& services, std::function<void()> finished) {
                      services.drain_partitions(std::move(finished));

@@ -30,7 +30,8 @@ class ReadLease {
   /// As `LaneOptions::followed`, of any lane; nothing unless the node has residents in a cluster.
   using FollowedAt = std::function<std::optional<std::int64_t>()>;
 
-  /// It outlives the turning of its loop. `is_deposed`: the node has residents, and knows that their term is over.
+  /// It outlives the turning of its loop. `is_deposed`: the node has the shard services, and knows that their term is
+  /// over.
   ReadLease(
       Loop& loop, HoldingNetwork& network, cluster::MemberLink& link, cluster::ReadBarrier& barrier,
       std::function<bool()> is_deposed, FollowedAt followed_at_ms = [] { return std::optional<std::int64_t>(); })

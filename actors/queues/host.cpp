@@ -61,13 +61,14 @@ QueueHostActor::behavior_type QueueHostActor::make_behavior() {
     clients_came_ms_ = loop().now_ms();
     gate_.open(this);
   } else {
-    services_.clients_may_come.when_open(guard([this] { clients_came_ms_ = loop().now_ms(); }));
+    services_.shard_life.when_loaded(guard([this] { clients_came_ms_ = loop().now_ms(); }));
     adopt_shards();
   }
   tick_timer_ = after(until_next_round(loop(), kTickMs), [this] { tick(QueueId(0)); });
-  services_.when_disk_is_low.push_back(guard([this] {
-    for (auto& [id, shard] : shards_) snapshot_if_due(shard, true);
-  }));
+  services_.when_disk_is_low.add(guard([this] {
+                                   for (auto& [id, shard] : shards_) snapshot_if_due(shard, true);
+                                 }),
+                                 services_.shard_life.epoch());
   return {
       [this](const DeclareQueue& request) { return gate_.when_open(this, request, &QueueHostActor::declare); },
       [this](const ChangeQueue& request) { return gate_.when_open(this, request, &QueueHostActor::change); },

@@ -51,7 +51,8 @@ class QueueHostActor : public Pinned<QueueHost::base> {
   const char* name() const override { return "queue-host"; }
   /// Sessions and listeners have a handle of this actor and it has theirs: none of them would ever be destroyed.
   void on_exit() override;
-  /// For the ordered end: further dead letters stay in their queues. Whether some are still on their way.
+  /// For the ordered end: further dead letters stay in their queues, and replicated queues deliver no more. Returns
+  /// whether dead letters are still on their way.
   bool stop_routing();
 
  protected:
@@ -195,7 +196,11 @@ class QueueHostActor : public Pinned<QueueHost::base> {
 
   bool is_replicated() const { return !local_ && services_.is_replicated(); }
   /// A new leader neither delivers nor trims until the other nodes have said what they hold.
-  bool is_paused(const Row& row) const { return awaits_consumers_ && row.queue.owner == QueueOwner::amqp; }
+  bool is_paused(const Row& row) const {
+    return (awaits_consumers_ && row.queue.owner == QueueOwner::amqp) || hands_over(row);
+  }
+  /// Its consumers go on with the next leader, which is to know what they have not been sent.
+  bool hands_over(const Row& row) const { return !routes_ && is_replicated() && row.queue.owner == QueueOwner::amqp; }
 
   // host.cpp
   void declare(const DeclareQueue& request, Promise<QueueDeclared> promise);

@@ -390,7 +390,12 @@ void QueueHostActor::read(Row& row, const QueueOutput::Read& wanted) {
 }
 
 bool QueueHostActor::stop_routing() {
-  routes_ = false;
+  if (std::exchange(routes_, false))
+    rows_.each([this](QueueId, Row& row) {
+      if (!hands_over(row) || !row.active || row.active->consumers.empty()) return;
+      row.active->queue.touch_positions();
+      mark_dirty(row);
+    });
   return dead_outputs_ > 0;
 }
 

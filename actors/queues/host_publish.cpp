@@ -114,7 +114,7 @@ bool QueueHostActor::publish_some(const std::shared_ptr<PublishJob>& job, const 
     if (room == 0) continue;
     const Durability durability = durability_of(*row, request);
     // Publishers wait only for the data node's disk.
-    if (local_ && durability != Durability::memory && !services_.has_residents && services_.disk_space->low()) {
+    if (local_ && durability != Durability::memory && !services_.shard_life.is_here() && services_.disk_space->low()) {
       job->reply.error = QueueErrc::storage_failed;
       continue;
     }

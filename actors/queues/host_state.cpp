@@ -26,11 +26,11 @@ constexpr std::size_t kFlushSlice = 1000;
 constexpr std::size_t kSnapshotStep = 10'000;
 
 /// As they go to the log. A session's messages are delivered behind their sync, and need no more than the truth.
-std::vector<Queue::Change> changes_to_keep(QueueId id, Queue& queue, bool everything) {
+std::vector<Queue::Change> changes_to_keep(QueueId id, Queue& queue, bool everything, bool hands_over) {
   auto changes = queue.changes(everything);
   if (queue.consumers() == 0 || is_session_queue(id)) return changes;
   for (Queue::Change& change : changes)
-    if (!change.page) change.value = with_all_delivered(*change.value);
+    if (!change.page) change.value = hands_over ? as_handed_over(*change.value) : with_all_delivered(*change.value);
   return changes;
 }
 
@@ -144,7 +144,7 @@ void QueueHostActor::start() {
       Row& row = add_row(id, shard, std::move(*read.definition));
       for (auto& [priority, stored] : read.priorities) {
         if (!stored.position.empty()) row.saved.push_back({priority, std::nullopt, stored.position});
-        if (is_paused(row) && !stored.position.empty()) row.had_consumers |= has_all_delivered(stored.position);
+        if (is_paused(row) && !stored.position.empty()) row.had_consumers |= shows_consumers(stored.position);
         for (auto& [page, value] : stored.pages) row.saved.push_back({priority, page, std::move(value)});
       }
       bool sound = true;
@@ -277,7 +277,7 @@ void QueueHostActor::flush() {
     if (!row || !row->active) continue;
     Active& active = *row->active;
     active.dirty = false;
-    const auto changes = changes_to_keep(id, active.queue, std::exchange(active.rewrite, false));
+    const auto changes = changes_to_keep(id, active.queue, std::exchange(active.rewrite, false), hands_over(*row));
     if (row->amended_bytes > 0) count_amendments(*row, active.queue.amended_bytes());
     if (!row->is_stored() || changes.empty()) continue;
     Batch& batch = batches[row->shard->id];
@@ -394,7 +394,8 @@ bool QueueHostActor::add_live(Shard& shard, SnapshotPlace& place, StateSlice& sl
     if (!is_session_queue(id)) slice.add({encode_key({'D', id}), encode_definition(row.queue)});
     if (place.only_definitions) continue;
     if (row.active) {
-      for (const Queue::Change& change : changes_to_keep(id, row.active->queue, true)) slice.add(to_state(id, change));
+      for (const Queue::Change& change : changes_to_keep(id, row.active->queue, true, hands_over(row)))
+        slice.add(to_state(id, change));
     } else {
       for (const Queue::Change& change : row.saved) slice.add(to_state(id, change));
     }

@@ -75,7 +75,7 @@ ext::Verdict SchemaChecker::judge_for(std::vector<TopicRef> topics, bool is_queu
   const auto verdict_by = [this, is_queued, has_caught_up](const TopicRef& topic, std::vector<TopicRef> others,
                                                            const schemas::Reading& reading, ext::Message& it,
                                                            const std::shared_ptr<ext::Postponed>& waiting) {
-    if (reading.is != schemas::Reading::Is::fits && !services_.has_residents && !has_caught_up) {
+    if (reading.is != schemas::Reading::Is::fits && !services_.shard_life.is_here() && !has_caught_up) {
       others.push_back(topic);
       return judge_after_catching_up(std::move(others), is_queued, it, waiting);
     }
@@ -132,7 +132,7 @@ ext::Verdict SchemaChecker::act(const Topic& topic, const schemas::Reading& read
   const Action action = action_for(topic, reading);
   // Its schema may have been registered with this node's successor, and its publisher would not send it again.
   const bool is_in_doubt =
-      services_.is_replicated() && services_.has_residents && message.qos() > 0 && !message.is_will();
+      services_.is_replicated() && services_.shard_life.is_here() && message.qos() > 0 && !message.is_will();
   if (action == Action::drop) {
     if (is_in_doubt) confirm_lead(message.hold());
     return ++services_.metrics.schema_dropped, ext::Verdict::drop;

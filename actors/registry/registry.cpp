@@ -59,6 +59,9 @@ class RegistryKeeper final : public Pinned<SchemaRegistry::base> {
 
  protected:
   behavior_type make_behavior() override {
+    services_.shard_life.watch(guard([this] {
+      if (!topic_.is_zero()) follow_later();
+    }));
     return {[this](const AskRegistry& asked) -> caf::result<RegistryAnswered> {
       if (!asked.request) return refresh();
       auto& line = asked.only_looks ? readers_ : writers_;
@@ -99,7 +102,7 @@ class RegistryKeeper final : public Pinned<SchemaRegistry::base> {
 
   /// On the data node each change comes through this actor. Elsewhere it has to look for them.
   void follow_later() {
-    if (services_.has_residents || follow_timer_.running()) return;
+    if (services_.shard_life.is_here() || follow_timer_.running()) return;
     follow_timer_ = after(kFollowEveryMs, [this] {
       is_follow_due_ = true;
       go_on();
@@ -114,6 +117,7 @@ class RegistryKeeper final : public Pinned<SchemaRegistry::base> {
     const bool follows = std::exchange(is_follow_due_, false) || !refreshes_.empty();
     if (!follows && readers_.empty() && (writers_.empty() || writer_)) return;
     is_catching_up_ = true;
+    if (!writer_) writers_epoch_ = services_.shard_life.epoch();
     const auto refreshed = std::make_shared<decltype(refreshes_)>(std::exchange(refreshes_, {}));
     catch_up([this, refreshed, was_writing = writer_.has_value()](Errc error) {
       is_catching_up_ = false;
@@ -181,7 +185,7 @@ class RegistryKeeper final : public Pinned<SchemaRegistry::base> {
 
   void note(const Applied& applied) {
     next_ = applied.next;
-    if (!services_.has_residents) ++*changes_;
+    if (!services_.shard_life.is_here()) ++*changes_;
     lost_records_ += applied.lost_records;
     memory_->set(tables_->bytes());
     if (applied.strange_records != 0)
@@ -262,6 +266,8 @@ class RegistryKeeper final : public Pinned<SchemaRegistry::base> {
 
   /// `seen`: the topic that the request was checked against.
   void append(const Worked& worked, const TopicId& seen) {
+    // Another leader may have given out the same id since the request was checked.
+    if (writers_epoch_.expired()) return finish(writer_, failure("The schema registry has moved to another node"));
     const TopicRef topic = services_.directory.find(seen);
     if (!topic) return finish(writer_, failure("The topic _schemas has been deleted"));
     if (topic->partitions.size() != 1 || topic->settings.deletes_old())
@@ -281,6 +287,7 @@ class RegistryKeeper final : public Pinned<SchemaRegistry::base> {
 
   LogServices& services_;
   const RegistryChanges changes_;
+  Lifetime writers_epoch_;  ///< The leader epoch in which the tables have caught up for the writer.
   std::optional<DefinedMemory> memory_{std::in_place, services_.budget, MemoryOf::schemas};
   std::shared_ptr<schemas::Tables> tables_ = std::make_shared<schemas::Tables>(services_.usage.get());
   TopicId topic_;  ///< that they are of; zero: there is none

@@ -13,7 +13,7 @@ constexpr std::int64_t relay_tick_ms = 200, last_words_ms = 1000;
 }  // namespace
 
 void Relay::take(const std::string& listener, std::unique_ptr<Stream> stream, Admission admission) {
-  if (services_.has_residents) return serve_(listener, std::move(stream), std::move(admission));
+  if (services_.shard_life.is_here()) return serve_(listener, std::move(stream), std::move(admission));
   spawn_splice(*this, listener, std::move(stream), std::move(admission));
 }
 
@@ -26,7 +26,7 @@ std::string Relay::refusal() const {
 }
 
 std::optional<NodeId> Relay::find_target() const {
-  if (services_.has_residents || !services_.data_elsewhere || !refusal().empty()) return std::nullopt;
+  if (services_.shard_life.is_here() || !services_.data_elsewhere || !refusal().empty()) return std::nullopt;
   const cluster::KafkaEndpoints& served_last = *services_.data_elsewhere;
   return cluster::still_serves(*link_.status(), served_last) ? std::optional(served_last.node) : std::nullopt;
 }
@@ -62,11 +62,11 @@ void Relay::hear(NodeId from, const cluster::Bundle& bundle) {
   if (const auto known = trunks_.find({from, bundle.trunk}); known != trunks_.end()) return known->second->hear(bundle);
   if (bundle.is_over) return;
   Trunk& trunk = add_trunk(from, {bundle.trunk, bundle.loop, !bundle.is_from_entrance});
-  bundle.is_from_entrance&& services_.has_residents ? trunk.hear(bundle) : trunk.end();
+  bundle.is_from_entrance&& services_.shard_life.is_here() ? trunk.hear(bundle) : trunk.end();
 }
 
 void Relay::accept(std::string listener, std::unique_ptr<Stream> stream) {
-  if (last_words_until_ms_ || !services_.has_residents) return;
+  if (last_words_until_ms_ || !services_.shard_life.is_here()) return;
   const Address peer = stream->peer();
   ConnectionGate& gate = gate_of_(listener);
   if (gate.admit(peer.ip) != ConnectionGate::Verdict::admitted) {

@@ -70,7 +70,7 @@ class Splice final : public ConnectionActor<DrainTarget::base> {
 
   void look(std::int64_t until_ms) {
     stream().pause_reading();
-    if (relay_.services().has_residents) {
+    if (relay_.services().shard_life.is_here()) {
       auto own = take_over(stream());
       own->resume_reading();
       relay_.take(listener_, std::move(own), std::move(admission_));

@@ -165,15 +165,20 @@ struct DeliveredNoted {};
 /// The node has founded a cluster, whose other nodes have to know of the subscriptions that it has already.
 struct AnnounceFirstLevels {};
 
-using RouterActor =
-    caf::typed_actor<caf::reacts_to<PublishBatch>, caf::replies_to<FindSubscribers>::with<SubscribersFound>,
-                     caf::replies_to<ListSubscribers>::with<SubscribersListed>,
-                     caf::replies_to<InterestChanged>::with<InterestNoted>,
-                     caf::replies_to<Subscribe>::with<Subscribed>, caf::replies_to<Unsubscribe>::with<Unsubscribed>,
-                     caf::reacts_to<ForgetSession>, caf::replies_to<Rebind>::with<Rebound>, caf::reacts_to<MemberBusy>,
-                     caf::replies_to<Redispatch>::with<Redispatched>,
-                     caf::replies_to<RestoreSubscriptions>::with<Subscribed>, caf::reacts_to<AnnounceFirstLevels>,
-                     caf::reacts_to<DeliverRetained>, caf::replies_to<NoteDelivered>::with<DeliveredNoted>>;
+/// The shards have moved away. The router removes the subscriptions that belong to them, and those of sessions that
+/// have ended and left them to the shard services. Then it calls `done`.
+struct DropShardSubscriptions {
+  std::function<void()> done;
+};
+
+using RouterActor = caf::typed_actor<
+    caf::reacts_to<PublishBatch>, caf::replies_to<FindSubscribers>::with<SubscribersFound>,
+    caf::replies_to<ListSubscribers>::with<SubscribersListed>, caf::replies_to<InterestChanged>::with<InterestNoted>,
+    caf::replies_to<Subscribe>::with<Subscribed>, caf::replies_to<Unsubscribe>::with<Unsubscribed>,
+    caf::reacts_to<ForgetSession>, caf::replies_to<Rebind>::with<Rebound>, caf::reacts_to<MemberBusy>,
+    caf::replies_to<Redispatch>::with<Redispatched>, caf::replies_to<RestoreSubscriptions>::with<Subscribed>,
+    caf::reacts_to<AnnounceFirstLevels>, caf::reacts_to<DropShardSubscriptions>, caf::reacts_to<DeliverRetained>,
+    caf::replies_to<NoteDelivered>::with<DeliveredNoted>>;
 
 /// Returns the retained message as a new subscription gets it.
 inline Delivery retained_delivery(std::shared_ptr<const Publication> message, std::uint8_t granted_qos,
@@ -255,6 +260,7 @@ BRAID_MESSAGE(braid::ListSubscribers)
 BRAID_MESSAGE(braid::SubscribersListed)
 BRAID_MESSAGE(braid::RestoreSubscriptions)
 BRAID_MESSAGE(braid::AnnounceFirstLevels)
+BRAID_MESSAGE(braid::DropShardSubscriptions)
 BRAID_MESSAGE(braid::DeliverRetained)
 BRAID_MESSAGE(braid::NoteDelivered)
 BRAID_MESSAGE(braid::DeliveredNoted)

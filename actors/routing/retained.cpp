@@ -90,9 +90,11 @@ void add_error(Errc& outcome, Errc error) {
 
 RetainedKeeper::behavior_type RetainedKeeper::make_behavior() {
   recover();
-  services_.when_disk_is_low.push_back(guard([this] {
-    if (gate_.is_open() && (log_->snapshot_makes_room() || log_->has_outgrown(index_.bytes()))) snapshot();
-  }));
+  services_.when_disk_is_low.add(
+      guard([this] {
+        if (gate_.is_open() && (log_->snapshot_makes_room() || log_->has_outgrown(index_.bytes()))) snapshot();
+      }),
+      services_.shard_life.epoch());
   return {
       [this](const Retain& request) { return gate_.when_open(this, request, &RetainedKeeper::retain); },
       [this](const MarkRetained& request) -> caf::result<RetainedMarked> {

@@ -48,6 +48,10 @@ class RetainedKeeper : public Pinned<RetainedActor::base> {
 
  protected:
   behavior_type make_behavior() override;
+  void on_exit() override {
+    services_.metrics.mqtt_retained = services_.metrics.mqtt_retained_bytes = 0;
+    Pinned::on_exit();
+  }
 
  private:
   using Message = std::shared_ptr<const Publication>;

@@ -52,6 +52,7 @@ Router::behavior_type Router::make_behavior() {
         return DeliveredNoted{};
       },
       [this](const AnnounceFirstLevels&) { announce_first_levels(); },
+      [this](const DropShardSubscriptions& request) { drop_shard_subscriptions(request.done); },
       [this](const DeliverRetained& message) { deliver_retained(message); },
   };
 }

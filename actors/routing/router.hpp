@@ -247,6 +247,7 @@ class Router : public Pinned<RouterActor::base> {
   Unsubscribed unsubscribe(std::uint64_t session, const std::vector<Bytes>& filters);
   routing::SubscriptionIndex::Unsubscribed remove(std::string_view filter, std::uint32_t slot);
   Rebound rebind(const Rebind& request);
+  void drop_shard_subscriptions(const std::function<void()>& done);
   /// Whether the answer has to wait until the other nodes know of the subscriptions.
   bool awaits_nodes(const Subscribe& request) const;
   /// The filter is whole, also if it is shared.

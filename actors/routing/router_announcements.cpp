@@ -1,6 +1,7 @@
 // Braid, Apache-2.0.
 //
-// What a router tells the other nodes of its subscriptions (actors/log/interest/).
+// What a router tells the other nodes of its subscriptions (actors/log/interest/), and which of them go with the
+// shards.
 #include "actors/routing/offer.hpp"
 #include "actors/routing/router.hpp"
 
@@ -17,8 +18,8 @@ constexpr ShardId kShardOfBindings{0};
 bool Router::awaits_nodes(const Subscribe& request) const {
   if (services_.cluster_interest.mode() == AnnouncingMode::off) return false;
   // What a data node restores was confirmed before, and its clients wait for it.
-  if (request.client == kBoundQueuesClient || request.is_remote) return services_.clients_may_come.is_open();
-  return !services_.is_deposed && (services_.has_residents || !services_.cluster_interest.is_cut_off());
+  if (request.client == kBoundQueuesClient || request.is_remote) return services_.shard_life.has_loaded();
+  return is_lasting(request.session) || !services_.cluster_interest.is_cut_off();
 }
 
 void Router::announce_to_nodes(const Subscriber& subscriber, std::string_view filter, bool is_added) {
@@ -40,6 +41,29 @@ void Router::announce_to_nodes(const InterestChanged& news) {
     if (news.wildcard_first) cluster.announce(owner, "#", news.interested);
     for (const Bytes& level : news.first_levels) cluster.announce(owner, level.str() + "/#", news.interested);
   }
+}
+
+void Router::drop_shard_subscriptions(const std::function<void()>& dropped) {
+  const auto goes = [this](const routing::Posting& posting) {
+    if ((posting.subscriber() & routing::SharedGroups::group_bit) != 0) return false;
+    const Subscriber& it = subscribers_[posting.subscriber()];
+    return is_lasting(it.session) || it.is_remote || it.client == kBoundQueuesClient || !it.connected || !it.actor ||
+           caf::actor_cast<caf::abstract_actor*>(it.actor)->getf(caf::abstract_actor::is_cleaned_up_flag);
+  };
+  const auto drop = [this, goes, dropped] {
+    const auto drop_filter = [&](std::string_view filter, std::span<const routing::Posting> postings) {
+      for (const routing::Posting& posting : postings)
+        if (goes(posting))
+          change_later([this, session = subscribers_[posting.subscriber()].session,
+                        text = Bytes::copy(filter)] { unsubscribe(session, {text}); },
+                       false, true);
+    };
+    index_.each_filter(drop_filter);
+    groups_.each(drop_filter);
+    change_later(dropped, false, true);
+  };
+  // The removals wait behind this change, so the index stays as it is while it is walked.
+  change_later(drop, true, true);
 }
 
 void Router::announce_first_levels() {

@@ -56,7 +56,7 @@ std::vector<StoreForSessions::Part> encode(const std::vector<Delivery>& deliveri
 void Router::gather(Subscriber& subscriber) {
   // Nothing is left for the next time: there may be a million of them.
   auto pending = std::exchange(subscriber.pending, {});
-  if (!services_.settings.mqtt_protocol.queue_qos0 || !services_.has_residents) {
+  if (!services_.settings.mqtt_protocol.queue_qos0) {
     const auto stored = std::stable_partition(pending.begin(), pending.end(),
                                               [](const Delivery& delivery) { return delivery.qos == 0; });
     if (stored != pending.begin()) {

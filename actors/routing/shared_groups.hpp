@@ -92,6 +92,11 @@ class SharedGroups {
   bool any(std::uint32_t group, Fits fits) const {
     return std::ranges::any_of(members_.view(groups_[group].members), fits);
   }
+  /// Calls `visit(std::string_view shared_filter, std::span<const Posting> members)` for each group.
+  template <class Visit>
+  void each(Visit visit) const {
+    for (const auto& [name, group] : names_) visit(name, members_.view(groups_[group].members));
+  }
   std::size_t size() const { return names_.size(); }
 
  private:

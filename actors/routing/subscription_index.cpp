@@ -3,6 +3,8 @@
 // See subscription_index.hpp.
 #include "actors/routing/subscription_index.hpp"
 
+#include <algorithm>
+#include <string>
 #include <utility>
 
 #include "codecs/mqtt/topic.hpp"
@@ -225,6 +227,35 @@ void SubscriptionIndex::visit(Match& match, std::size_t& steps) const {
     if (level.name == NameTable::none) continue;
     const auto child = edges_.find(step.node, level.name);
     if (child != none) match.pending_.push_back({child, step.depth + 1});
+  }
+}
+
+void SubscriptionIndex::each_filter(
+    const std::function<void(std::string_view, std::span<const Posting>)>& visit) const {
+  const auto visit_list = [&](std::string_view filter, PostingLists::List list) {
+    if (list != PostingLists::empty) visit(filter, postings_.view(list));
+  };
+  filters_.each([&](std::string_view filter) { visit_list(filter, exact_lists_[filters_.find(filter)]); });
+  if (root_ == none) return;
+  std::vector<PathStep> edges;
+  edges.reserve(edges_.size());
+  edges_.each([&](std::uint32_t parent, std::uint32_t level, std::uint32_t child) {
+    edges.push_back({parent, level, child});
+  });
+  std::ranges::sort(edges, {}, &PathStep::parent);
+  // Each path but the root's ends with a separator.
+  std::vector<std::pair<std::uint32_t, std::string>> pending{{root_, ""}};
+  while (!pending.empty()) {
+    const auto [number, path] = std::move(pending.back());
+    pending.pop_back();
+    const Node& node = nodes_[number];
+    if (!path.empty()) visit_list(std::string_view(path).substr(0, path.size() - 1), node.here);
+    visit_list(path + '#', node.below);
+    if (node.tail != NameTable::none) visit_list(path + std::string(tails_.text(node.tail)), node.tail_list);
+    if (node.plus != none) pending.emplace_back(node.plus, path + "+/");
+    for (auto edge = std::ranges::lower_bound(edges, number, {}, &PathStep::parent);
+         edge != edges.end() && edge->parent == number; ++edge)
+      pending.emplace_back(edge->child, path + std::string(levels_.text(edge->level)) + '/');
   }
 }
 

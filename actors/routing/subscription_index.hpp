@@ -14,6 +14,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <span>
 #include <string_view>
 #include <utility>
@@ -134,6 +135,9 @@ class SubscriptionIndex {
   void each_first_level(Each&& each) const {
     first_levels_.each([&](std::string_view text) { each(text); });
   }
+
+  /// Calls `visit` for each distinct filter, in no particular order. It must not change the index.
+  void each_filter(const std::function<void(std::string_view, std::span<const Posting>)>& visit) const;
 
   std::size_t subscriptions() const { return subscriptions_; }
   std::size_t memory_bytes() const;

@@ -39,6 +39,7 @@ class Registry : public Pinned<ClientRegistry::base> {
 
  protected:
   behavior_type make_behavior() override;
+  void on_exit() override;
 
  private:
   struct Claim {

@@ -37,6 +37,13 @@ Registry::Registry(caf::actor_config& config, Loop& loop, SessionServices& servi
   services_.health->reads("MQTT sessions");
 }
 
+void Registry::on_exit() {
+  services_.lasting_sessions->all -= std::exchange(services_.metrics.mqtt_sessions, 0);
+  services_.lasting_sessions->away -= std::exchange(services_.metrics.mqtt_away, 0);
+  services_.are_sessions_restored = false;
+  Pinned::on_exit();
+}
+
 ClientsNamed Registry::name_clients(const NameClients& request) const {
   constexpr std::size_t clients_per_turn = 8192;
   ClientsNamed named;
@@ -293,7 +300,7 @@ void Registry::publish(const std::shared_ptr<const WillMessage>& held, std::stri
     return;
   ++services_.metrics.mqtt_wills;
   // A node without a majority passes on only what nobody waits for.
-  if (!services_.has_residents && will.qos == QoS::at_most_once) kept_in = nullptr;
+
   const auto receipt = kept_in ? will_receipts_.open({}, will.qos) : Acknowledger::none;
   publisher_.speak_for(will.publisher, tenant_of_client(client_id));
   publisher_.set_owner(will.owner);

@@ -53,7 +53,7 @@ void Registry::note_end(Entry& entry, const LastingRef& session) {
   keep_until_drained(entry.first, *session);
   if (services_.settings.mqtt_protocol.session_durability == Durability::memory) {
     put(shard_of_session(*session), {end_record(entry.first, session->number, session->was_member())}, [](bool) {});
-    return services_.clients_may_come.when_open(guard([this, session] { forget(session); }));
+    return services_.shard_life.when_loaded(guard([this, session] { forget(session); }));
   }
   if (!entry.second.presence) entry.second.presence = std::make_unique<Presence>();
   ++entry.second.presence->ending;
@@ -66,7 +66,7 @@ void Registry::store_end(Entry& entry, const LastingRef& session) {
     Client& client = entry.second;
     if (stored) {
       // A start may find one replaced before those are subscribed again who are to get what waits for it.
-      services_.clients_may_come.when_open(guard([this, session] { forget(session); }));
+      services_.shard_life.when_loaded(guard([this, session] { forget(session); }));
       --client.presence->ending;
       return go_on(entry);
     }
@@ -227,7 +227,7 @@ void Registry::count_kept(Entry& entry) {
     bytes += presence->before->will->memory_bytes();
   session.kept.set(this, bytes, [this, &entry, number = session.number] {
     // No session ends while the start is putting them in force, and its will would pass others by.
-    services_.clients_may_come.when_open(guard([this, client_id = entry.first, number] {
+    services_.shard_life.when_loaded(guard([this, client_id = entry.first, number] {
       if (Entry* known = find(client_id, number)) end_for_memory(*known);
     }));
   });

@@ -11,9 +11,9 @@ void Registry::await_nodes() {
   constexpr std::int64_t kLookAgainMs = 5;
   using Progress = calls::Reattachment::Progress;
   const Progress progress = services_.reattachment ? services_.reattachment->look(services_) : Progress::all;
-  if (progress != Progress::none && !services_.clients_may_come.is_open()) let_clients_come();
+  if (progress != Progress::none && services_.shard_life.phase() == ShardLife::Phase::loading) let_clients_come();
   if (progress != Progress::all) {
-    if (!services_.is_deposed) await_timer_ = after(kLookAgainMs, [this] { await_nodes(); });
+    await_timer_ = after(kLookAgainMs, [this] { await_nodes(); });
     return;
   }
   knows_all_connections_ = true;

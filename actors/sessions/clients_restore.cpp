@@ -113,7 +113,7 @@ bool Registry::store(Entry& entry, std::function<void(bool)> stored) {
 }
 
 void Registry::look_after_logs(bool disk_is_low) {
-  if (!services_.clients_may_come.is_open()) return;
+  if (!services_.shard_life.has_loaded()) return;
   std::size_t begun = 0;
   for (auto& shard : shards_) {
     if (begun == kSnapshotsPerTick) return;
@@ -175,7 +175,7 @@ bool Registry::add_live(const Entry& entry, SnapshotPlace& place, StateSlice& sl
 
 void Registry::adopt_shards() {
   tick_ = after(until_next_round(loop(), kTickMs), [this] { tick(); });
-  services_.when_disk_is_low.push_back(guard([this] { look_after_logs(true); }));
+  services_.when_disk_is_low.add(guard([this] { look_after_logs(true); }), services_.shard_life.epoch());
   const auto topic = services_.directory.find(kSessionsTopic);
   shards_.resize(topic ? topic->partitions.size() : 0);
   for (std::size_t i = 0; i < shards_.size(); ++i) {
@@ -204,7 +204,7 @@ void Registry::tick() {
   tick_ = after(until_next_round(loop(), kTickMs), [this] { tick(); });
   for (const auto& [entry, session] : std::exchange(unstored_ends_, {})) store_end(*entry, session);
   look_after_logs(false);
-  if (services_.usage->limits_disk() && services_.clients_may_come.is_open()) measure_disk(kMeasuringTurns);
+  if (services_.usage->limits_disk() && services_.shard_life.has_loaded()) measure_disk(kMeasuringTurns);
   services_.publish_names.trim(services_.expiry_clock.now());
 }
 
@@ -429,7 +429,7 @@ void Registry::let_clients_come() {
         "mqtt",
         "stored sessions take {} bytes, over half of limits.memory_budget_bytes: all stay, and none may grow large",
         services_.budget.inherited_bytes());
-  services_.clients_may_come.open(loop());
+  services_.shard_life.begin_serving();
 }
 
 void Registry::tell_if_wills_are_out() {

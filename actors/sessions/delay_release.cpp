@@ -23,7 +23,7 @@ class DelayRelease : public Pinned<ReleaseActor::base> {
  protected:
   behavior_type make_behavior() override {
     // What comes before MQTT sessions are subscribed again would pass them by.
-    services_.clients_may_come.when_open(guard([this] {
+    services_.shard_life.when_loaded(guard([this] {
       ask(
           this, services_.queues[loop().index().value], ListenToQueues{QueueOwner::topics, ReleaseActor(this)},
           [](const QueuesDescribed&) {}, [](const caf::error&) {});

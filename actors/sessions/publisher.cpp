@@ -22,9 +22,7 @@ const Publisher::Way& Publisher::way_of(std::string_view name) {
   way_.name = name;
   way_.topic = services_.routes.topic_for(name, services_.directory);
   way_.key_from = 0;
-  // A deposed node stores nothing, and cannot tell what fits a schema.
-  const bool is_unchecked = services_.is_deposed && way_.topic && way_.topic->settings.schemas.any();
-  if (services_.is_deposed) way_.topic.reset();
+
   if (way_.topic) {
     if (!tenant_.empty() && name_within(tenant_, name) && name_within(tenant_, way_.topic->name))
       way_.key_from = tenant_.size() + 1;
@@ -33,7 +31,7 @@ const Publisher::Way& Publisher::way_of(std::string_view name) {
     way_.partition = way_.topic->partition(PartitionIndex{index})->id;
   } else {
     way_.partition = PartitionId{};
-    way_.loops = is_unchecked ? LoopSet() : services_.interest.loops(first_level(name));
+    way_.loops = services_.interest.loops(first_level(name));
   }
   return way_;
 }
@@ -43,12 +41,10 @@ void Publisher::add(std::string_view topic, const Publish& publish, Acknowledger
   auto flags = static_cast<std::uint8_t>(static_cast<unsigned>(publish.qos) |
                                          (publish.retain ? PublishFlags::retain : std::uint8_t{0}));
   acknowledger.expect(receipt);
-  // Its way would pass the log by, and end in success.
-  if (receipt != Acknowledger::none && services_.is_deposed) [[unlikely]]
-    return acknowledger.finish(receipt, ReasonCode::unspecified_error);
+
   const Way& way = way_of(topic);
   if (is_in_cluster_ && publish.qos == QoS::at_most_once && receipt == Acknowledger::none &&
-      (way.topic || publish.retain) && !services_.has_residents && services_.cluster_interest.is_cut_off()) [[unlikely]]
+      (way.topic || publish.retain) && services_.cluster_interest.is_cut_off()) [[unlikely]]
     return add_while_cut_off(topic, publish, now);
   if (!way.topic) {
     if (way.loops.empty() && !publish.retain && !is_in_cluster_)

@@ -63,7 +63,7 @@ class SysTopics : public Pinned<SysTopicsActor::base> {
                      waiting_ = false;
                      LoopMetrics totals;
                      for (const LoopFigures& each : node.loops) totals += each.counted;
-                     all_.front()->has_residents ? publish(totals) : report(totals);
+                     all_.front()->shard_life.is_here() ? publish(totals) : report(totals);
                    }));
   }
 

@@ -90,7 +90,10 @@ void Checker::see(const Event& event) {
             !message.is_acknowledged || event.ms - message.acknowledged_ms <= kNoticedWithinMs;
   }
   const ClientPlan* client = clients_.contains(event.client) ? clients_.at(event.client) : nullptr;
-  if (scenario_.checks_undisturbed)
+  if (event.kind == acknowledged) formed_at_ms_ = std::min(formed_at_ms_, event.ms + kLearnOfLeaderMs);
+  // A node that knows of no leader yet sends Kafka's clients on to the other nodes.
+  const bool is_too_early = client && client->protocol == Protocol::kafka && event.ms < formed_at_ms_;
+  if (scenario_.checks_undisturbed && !is_too_early)
     if (const auto violation = undisturbed_.see(event, client && client->will)) violate(kUndisturbed, *violation);
   if (!client) return;
   if (event.kind == sent) see_sent(event, *client);

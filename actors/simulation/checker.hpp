@@ -107,6 +107,8 @@ class Checker {
   std::map<std::pair<const ClientPlan*, std::int32_t>, std::int64_t> last_offsets_;  ///< by writer and partition
   std::size_t sent_before_calm_ = SIZE_MAX;  ///< messages; those behind them have had one data node, and no fault
   UndisturbedCheck undisturbed_;
+  static constexpr std::int64_t kLearnOfLeaderMs = 500;
+  std::int64_t formed_at_ms_ = INT64_MAX;
   std::int64_t compacted_ = 0;
   std::vector<std::string> violations_;
   std::map<std::string_view, int> told_;  ///< by rule

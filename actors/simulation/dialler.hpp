@@ -18,6 +18,8 @@ class Dialler : StreamHandler {
 
   /// 0: any node. Ends with `on_hung_up`, at the latest when the node has said nothing for `patience_ms`.
   void dial(std::int32_t node, std::uint16_t port, std::int64_t patience_ms);
+  /// For a connection that has been idle: the node has until the end of its patience from now on.
+  void expect_answer() { heard_ms_ = stage_.loop.now_ms(); }
   void write(Bytes bytes);
   void write(std::vector<Bytes> chunks);
   void hang_up(const std::string& why);

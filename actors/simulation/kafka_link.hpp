@@ -27,6 +27,7 @@ class KafkaLink final : Dialler {
   /// One at a time. It dials if it has to.
   void ask(std::vector<Bytes> request) {
     is_asking_ = true;
+    expect_answer();
     if (is_connected()) return write(std::move(request));
     unsent_ = std::move(request);
     if (!std::exchange(is_dialling_, true)) dial(node_, port_, kPatienceMs);

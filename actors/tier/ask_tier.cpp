@@ -19,7 +19,8 @@ void ask_tier(Archive& archive, std::size_t loop, std::function<void(Tier&, Tier
   };
   if (archive.stopping) throw StepFailed("the node is stopping");
   LogServices& services = *archive.loops[loop];
-  services.loop.post([&services, work = std::move(work), done] {
+  services.loop.post([&services, &archive, work = std::move(work), done] {
+    if (services.archive.get() != &archive) return;  // The shards have moved, and the archive is stopping.
     Tier& tier = static_cast<Tier&>(*services.cold);
     tier.enter([&] { tier.when_loaded([&tier, work, done] { work(tier, done); }); });
   });

@@ -174,8 +174,11 @@ void Packer::work() {
   if (has_worked) {
     backoff_.reset();
     next_look_ms_ = 0;
-    // By way of a loop, which stands still before the threads end.
-    return archive_.loops.front()->loop.post([this, now_ms] { work_if_due(now_ms); });
+    // By way of a loop, which stands still or has let go of the archive before the threads end.
+    LogServices& first = *archive_.loops.front();
+    return first.loop.post([this, &first, archive = &archive_, now_ms] {
+      if (first.archive.get() == archive) work_if_due(now_ms);
+    });
   }
   next_look_ms_ = has_chosen ? 0 : now_ms + archive_.settings.upload_interval_ms;
   if (has_chosen) not_before_ms_ = now_ms + backoff_.failed(now_ms, static_cast<std::uint64_t>(now_ms));

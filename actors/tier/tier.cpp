@@ -24,7 +24,8 @@ Tier::Tier(caf::actor_config& config, Loop& loop, LogServices& own, Archive& arc
 Tier::behavior_type Tier::make_behavior() {
   services.health->reads("the manifests of object stores");
   services.health->stores_have({});
-  services.directory.on_change(guard([this](const DirectoryChange& changed) { follow(changed); }));
+  services.directory.on_change(guard([this](const DirectoryChange& changed) { follow(changed); }),
+                               services.shard_life.epoch());
   if (const TopicRef own = services.directory.find(kTierTopic); own && own->internal) open_manifests(*own);
   ++loading_;
   take_in_from(0);

@@ -62,10 +62,14 @@ class Bridge : public Pinned<TopicBridge::base> {
   }
 
  protected:
+  void on_exit() override {
+    services_.lasting_sessions->all -= filter_count_;
+    Pinned::on_exit();
+  }
   behavior_type make_behavior() override {
     return {[this](const StartBridge& start) {
               // What comes before MQTT sessions are subscribed again would pass them by.
-              services_.clients_may_come.when_open(guard([this, start] { consume(start); }));
+              services_.shard_life.when_loaded(guard([this, start] { consume(start); }));
             },
             [this](const SetTopicFilters& filters) { return set_filters(filters); },
             [this](const DeliverMessages& delivery) { take_delivery(delivery); },
@@ -404,6 +408,7 @@ class Bridge : public Pinned<TopicBridge::base> {
     // Each counts as a stored session: publishers ask routers for a receipt only while there is one.
     services_.lasting_sessions->all += filters.add.size();
     services_.lasting_sessions->all -= filters.remove.size();
+    filter_count_ += filters.add.size() - filters.remove.size();
     auto promise = std::make_shared<Promise<TopicFiltersSet>>(this);
     const auto later = promise->later();
     const auto& router = services_.routers[loop().index().value];
@@ -556,6 +561,7 @@ class Bridge : public Pinned<TopicBridge::base> {
   BridgeEncoder encoder_;
   std::vector<Timer> retries_;
   std::size_t open_units_ = 0;
+  std::size_t filter_count_ = 0;
   bool is_draining_ = false;
   std::function<void()> drained_;
   std::size_t routing_delayed_ = 0;               ///< routers that are busy with what came out of AMQP

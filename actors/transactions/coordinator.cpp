@@ -39,8 +39,9 @@ struct TransactionCoordinatorActor::Listing {
 
 TransactionCoordinatorActor::behavior_type TransactionCoordinatorActor::make_behavior() {
   // Not before sessions of MQTT are back: what a crash has left to commit is for them, too.
-  services_.clients_may_come.when_open(guard([this] {
-    services_.directory.on_change(guard([this](const DirectoryChange&) { adopt_partitions(); }));
+  services_.shard_life.when_loaded(guard([this] {
+    services_.directory.on_change(guard([this](const DirectoryChange&) { adopt_partitions(); }),
+                                  services_.shard_life.epoch());
     adopt_partitions();
   }));
   return {

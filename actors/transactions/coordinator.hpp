@@ -36,6 +36,10 @@ class TransactionCoordinatorActor : public Pinned<TransactionCoordinator::base> 
 
  protected:
   behavior_type make_behavior() override;
+  void on_exit() override {
+    services_.metrics.kafka_open_transactions = 0;
+    Pinned::on_exit();
+  }
 
  private:
   struct Entry;

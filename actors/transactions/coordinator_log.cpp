@@ -37,10 +37,11 @@ void TransactionCoordinatorActor::adopt_partitions() {
     load(shards_[i]);
   }
   expire_regularly();
-  services_.when_disk_is_low.push_back(guard([this] {
-    for (auto& [index, shard] : shards_)
-      if (shard.is_ready && shard.log->snapshot_makes_room()) snapshot(shard);
-  }));
+  services_.when_disk_is_low.add(guard([this] {
+                                   for (auto& [index, shard] : shards_)
+                                     if (shard.is_ready && shard.log->snapshot_makes_room()) snapshot(shard);
+                                 }),
+                                 services_.shard_life.epoch());
 }
 
 void TransactionCoordinatorActor::load(Shard& shard) {

@@ -24,9 +24,9 @@ struct VhostServices : virtual RoutingServices {
 
   std::uint64_t last_batch_mark = loop.random();
 
-  /// Before a batch is published. The data node's own are never sent to another leader.
+  /// Before a batch is published. By its mark the next leader finds a batch that is sent again.
   void mark_batch(Bytes& batch) {
-    if (!has_residents) set_mark(batch, ++last_batch_mark % kBatchMarks);
+    if (is_replicated()) set_mark(batch, ++last_batch_mark % kBatchMarks);
   }
 
   // A queue's place has the number of its host. Those below `loops` are the hosts of the shards, and two more follow.
@@ -38,7 +38,7 @@ struct VhostServices : virtual RoutingServices {
     return node_of(queue).value == settings.node_id ? local_host() : other_nodes_host();
   }
   QueueAccess queue_host(std::size_t number) const {
-    if (number < queues.size()) return queues[number];
+    if (number < queues.size() && shard_life.is_here()) return queues[number];
     return number == local_host() ? QueueAccess(local_queues) : QueueAccess(queue_stand_in);
   }
 };

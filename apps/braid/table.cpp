@@ -434,7 +434,7 @@ std::vector<Command> CommandRows::make() const {
       {"partition transfer", "ID", partition_transfer,
        "Make an in-sync node the data node\n"
        "It leads queues, sessions and all partitions that are not assigned to another leader.\n"
-       "Clients must reconnect, as they do when the data node stops.",
+       "Clients stay connected, and wait while it loads the queues and sessions.",
        "braid partition transfer 2", waiting},
       {"shard list", "", shard_list, "List each shard with its leader, replicas and in-sync replicas",
        "braid shard list", listing},

@@ -67,8 +67,8 @@ void Lane::follow(const LaneOrder& order) {
   all_generations_ = order.all_generations();
   stir();
   if (has_halted()) return;
-  if (serves_ && !is_wanted_as_leader()) end("another node is to lead the shards");
-  if (serves_ && order.is_fenced) end("this node was fenced");
+  if (serves_ && !is_wanted_as_leader()) lose_lead("another node is to lead the shards");
+  if (serves_ && order.is_fenced) lose_lead("this node was fenced");
   if (is_first) pass_on_loans();
   for (const auto& replica : replicas_) {
     if (is_first) replica->log().replicate(*replica);
@@ -185,7 +185,7 @@ bool Lane::serve() {
   serves_ = !is_stopped_ && order_ && is_wanted_as_leader() && std::ranges::all_of(replicas_, [](const auto& replica) {
     return replica->is_lent() || replica->is_able();
   });
-  if (!serves_) end("a term ended before this node began to serve");
+  if (!serves_) lose_lead("a term ended before this node began to serve");
   for (const auto& replica : replicas_)
     if (serves_ && !replica->is_lent()) replica->begin_tenure();
   if (serves_) options_.followed(loop_.now_ms());  // its member has just asked a majority
@@ -217,6 +217,27 @@ void Lane::end(std::string why) {
   for (const auto& replica : replicas_) replica->lose_term();
   patcher.stop();  // the next lanes go on with it
   report();        // before any resident finds out
+}
+
+void Lane::lose_lead(std::string why) {
+  if (lost_lead_.empty()) lost_lead_ = std::move(why);
+  serves_ = false;
+  for (const auto& replica : replicas_)
+    if (!replica->is_lent()) replica->lose_term();
+  report();  // This comes before any service finds out.
+}
+
+void Lane::stop_serving() {
+  serves_ = false;
+  lost_lead_.clear();
+  std::map<ShardId, std::vector<LogCut>> in_memory_only;
+  for (const Journal* journal : journals_)
+    for (const PartitionId partition : journal->partitions())
+      if (const LogState log = journal->state(partition); std::max(log.disk_end, log.log_start) < log.end)
+        in_memory_only[log.shard].push_back({partition, std::max(log.disk_end, log.log_start)});
+  for (const auto& replica : replicas_)
+    if (!replica->is_lent()) replica->end_tenure_at_home(in_memory_only[replica->shard()]);
+  report();
 }
 
 void Lane::make_way(std::string why) {
@@ -274,7 +295,7 @@ bool Lane::write_ended(std::size_t bytes, Errc error) {
 void Lane::term_ended(ShardId shard) {
   // Residents count on all shards that they have at home. A borrower's partitions simply end.
   ShardReplica& replica = *by_shard_[shard.value];
-  if (replica.serves() && !replica.is_lent()) end(fmt::format("this node no longer leads shard {}", shard.value));
+  if (replica.serves() && !replica.is_lent()) lose_lead(fmt::format("this node no longer leads shard {}", shard.value));
   replica.lose_term();
   offers_changed();
   status_changed();

@@ -34,7 +34,7 @@ struct LaneOptions {
   std::function<DiskRoom()> room = [] { return DiskRoom::ample; };
   /// The tails of the shards that it leads have grown by so many bytes, or shrunk; in whole MiB.
   std::function<void(std::int64_t)> tails_changed = [](std::int64_t) {};
-  /// Some lane of the node, on whatever thread, has reported an ending.
+  /// Some lane of the node, on whatever thread, has reported an ending or a lost lead.
   std::function<bool()> has_node_ended = [] { return false; };
   /// A copy is made without these records: no voter can read them.
   std::function<void(const DamagedRange&)> lost = [](const DamagedRange&) {};
@@ -101,8 +101,10 @@ class Lane {
   /// Takes what is for its own shards.
   void hear(NodeId from, const Parcel& parcel);
   /// Lets residents write, for as long as it leads all shards that are at home in these terms. If it does not now, it
-  /// has an ending.
+  /// reports a lost lead.
   bool serve();
+  /// The shard services have ended. The shards at home become a follower's, and the lane may serve again later.
+  void stop_serving();
   /// As Journal::append_shared, but the batch is an entry in each of the shards. Answers keep the order of the calls.
   Errc append_shared(const SharedAppendRequest& request, AppendDone done);
   /// To that node's `hear_remote`; it may be lost.
@@ -119,6 +121,7 @@ class Lane {
   bool serves() const { return serves_; }
   bool is_wanted_as_leader() const { return order_->leader == order_->own.node && !has_ending(); }
   bool has_ending() const { return !ending_.empty(); }
+  bool has_lost_lead() const { return !lost_lead_.empty(); }
   bool is_disk_behind() const { return unsynced_bytes_ > std::min(options_.unsynced_bytes, options_.tail_bytes / 4); }
   bool is_copy_budget_spent() const { return *options_.copies_paid_until_us > loop_.now_us(); }
   void count_copied(std::size_t bytes, bool is_from_budget = true);
@@ -204,6 +207,8 @@ class Lane {
   void write_once(std::span<const Sharer> sharers);
   /// The residents' time is over. The replicas go on, so that they can hand over what they have.
   void end(std::string why);
+  /// The same for the shards at home alone, until `stop_serving`.
+  void lose_lead(std::string why);
   void fail_disk(std::string why);
 
   Loop& loop_;
@@ -219,7 +224,7 @@ class Lane {
   bool is_stopped_ = false, is_scheduled_ = false, has_disk_failed_ = false;
   bool are_offers_due_ = false, is_status_due_ = false, are_loans_due_ = false, is_confirming_ = false;
   bool is_clearing_ = false;  ///< its last copy has gone, and not yet all of their files
-  std::string ending_;
+  std::string ending_, lost_lead_;
   std::optional<LaneStatus> reported_;
 
   std::atomic<std::size_t> posted_bytes_ = 0;  ///< and not heard yet

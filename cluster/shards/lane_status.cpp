@@ -16,6 +16,7 @@ void LaneStatus::add(const LaneStatus& other) {
   has_disk_failed |= other.has_disk_failed;
   room = std::min(room, other.room);
   if (ending.empty()) ending = other.ending;
+  if (lost_lead.empty()) lost_lead = other.lost_lead;
   is_second_behind |= other.is_second_behind;
   apart.insert(other.apart.begin(), other.apart.end());
   remains.insert(other.remains.begin(), other.remains.end());
@@ -59,6 +60,7 @@ void Lane::report() {
     }
   status.has_disk_failed = has_disk_failed_;
   status.ending = ending_;
+  status.lost_lead = lost_lead_;
   if (reported_ != status) options_.report(*(reported_ = std::move(status)));
 }
 

@@ -65,8 +65,10 @@ struct LaneStatus {
   std::vector<DamagedRange> being_patched{};
   bool has_disk_failed = false;
   DiskRoom room = DiskRoom::ample;
-  /// Why the node has to start anew: its residents have lost their term, or its journal has halted. Else empty.
+  /// Why the node has to restart, as when its journal has halted. It is empty otherwise.
   std::string ending{};
+  /// Why the node has to give up the shards that are at home. It is empty otherwise, and again when it has done so.
+  std::string lost_lead{};
   /// Of two keepers, that which does not vote has not caught up in some shard that this node leads.
   bool is_second_behind = false;
   SetReports apart{};        ///< these are in neither `own` nor `borrowed`

@@ -33,6 +33,11 @@ void PinnedShards::note_led(ShardId shard, std::optional<LeaderEpoch> epoch) {
   pins_[shard].led = epoch;
 }
 
+void PinnedShards::clear() {
+  const std::lock_guard lock(mutex_);
+  pins_.clear();
+}
+
 void PinnedShards::confirm(const Loans& loans) {
   const std::lock_guard lock(mutex_);
   for (auto& [shard, pin] : pins_)

@@ -24,6 +24,9 @@ class PinnedShards {
   /// The shard's loop leads it at home by the assignment of this epoch, or does not.
   void note_led(ShardId shard, std::optional<LeaderEpoch> epoch);
 
+  /// The node is no longer the data node.
+  void clear();
+
   /// The member calls this when no change of these loans is on its way into the catalog.
   void confirm(const Loans& loans);
   /// What the next change of the loans is to do.

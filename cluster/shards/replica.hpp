@@ -74,7 +74,7 @@ class ShardReplica final : public Quorum {
 
   // replica_tenure.cpp
   /// A *tenure* is a time in which the shard's partitions are on this node, in one term and by one loan. The number
-  /// changes when one begins or ends. At home one ends only by a loan: else the node starts anew.
+  /// changes when one begins or ends. At home one ends by a loan, or when the node gives up all these shards.
   std::uint32_t tenure() const { return tenure_; }
   bool has_tenure() const { return has_tenure_; }
   /// Residents are at work in it, and are answered.
@@ -93,11 +93,13 @@ class ShardReplica final : public Quorum {
   };
   std::optional<Pursuit> pursuit() const;
   void pursue();
-  /// It leads, and is not handing over.
+  /// It leads, is not handing over, and has committed all that it has written in its last tenure at home.
   bool is_able() const;
   void begin_tenure();
   /// What waits has an unknown outcome.
   void lose_term();
+  /// The logs lose what they have had in memory only, which no other replica has.
+  void end_tenure_at_home(std::span<const LogCut> in_memory_only);
 
   // replica_leading.cpp
   /// It leads, and has applied all that others committed.
@@ -296,6 +298,7 @@ class ShardReplica final : public Quorum {
   std::uint32_t tenure_ = 0, ticks_of_loan_ = 0;
   bool has_tenure_;
   bool has_stood_for_loan_ = false;
+  raft::Position last_of_tenure_;  ///< The last entry of its last tenure at home.
 
   // Of residents: what they have asked is in force for them at once.
   Fifo<Answer> answers_;

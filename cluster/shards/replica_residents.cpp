@@ -48,7 +48,9 @@ ReadResult ShardReplica::judge(const ReadRequest& request, ReadResult result) {
     if (!serves() || mark_.members.voters.size() > 1) result.error = Errc::storage_failed;
   }
   // The journal follows a successor by now, who drops logs and cuts tails that the residents here still count on.
-  if (lane_.has_ending() && request.from < request.limit && result.batches.empty()) result.error = Errc::storage_failed;
+  if ((lane_.has_ending() || (lane_.has_lost_lead() && !is_lent())) && request.from < request.limit &&
+      result.batches.empty())
+    result.error = Errc::storage_failed;
   return result;
 }
 

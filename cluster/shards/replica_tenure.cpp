@@ -47,7 +47,9 @@ bool ShardReplica::may_lead(raft::ReplicaId replica) const {
 }
 
 bool ShardReplica::is_able() const {
-  return leads() && !raft_->leadership()->is_handing_over();
+  // New services would read their state without the entries that are yet to be committed.
+  const bool has_old_tail = applied_.index < last_of_tenure_.index && led_term_ == last_of_tenure_.term;
+  return leads() && !raft_->leadership()->is_handing_over() && !has_old_tail;
 }
 
 void ShardReplica::follow_loans(const Loans& loans) {
@@ -98,6 +100,14 @@ void ShardReplica::end_tenure() {
   if (!std::exchange(has_tenure_, false)) return;
   ++tenure_;
   lane_.options().tenure_changed(shard());
+}
+
+void ShardReplica::end_tenure_at_home(std::span<const LogCut> in_memory_only) {
+  if (!has_tenure_) return;
+  end_tenure();
+  lose_term();
+  last_of_tenure_ = last_written();
+  if (raft_ && !in_memory_only.empty()) save(last_written(), applied_, in_memory_only, nullptr);
 }
 
 void ShardReplica::lose_term() {

@@ -34,16 +34,24 @@ AdminCall::AdminCall(caf::actor_config& config, Loop& loop, const std::vector<Se
 void AdminCall::begin(AdminTask task, bool changes_data) {
   enter([&] {
     timer_ = after(kLongestCallMs, [this] { fail(504, "timed_out", "the broker did not answer in time"); });
+    if (task.needs_data) services.shard_life.watch(guard([this] { fail_if_shards_are_gone(); }), lifetime_);
     changes_data ? when_clients_may_come(task.begin) : task.begin(*this);
   });
 }
 
 void AdminCall::when_clients_may_come(void (*work)(AdminCall&)) {
-  if (services.clients_may_come.is_open()) return work(*this);
-  services.clients_may_come.when_open(guard([this, work] { work(*this); }));
+  if (services.shard_life.has_loaded()) return work(*this);
+  services.shard_life.when_loaded(guard([this, work] { work(*this); }));
+}
+
+void AdminCall::fail_if_shards_are_gone() {
+  if (services.shard_life.is_here()) return;
+  fail(503, "not_leader", "this node is no longer the data node; the request may or may not have been carried out",
+       "try again");
 }
 
 void AdminCall::on_exit() {
+  lifetime_.reset();
   for (const Then& work : std::exchange(at_end_, {})) work();
   memory_.set(0);
   const bool is_killed = fail_state() == caf::exit_reason::kill;

@@ -66,7 +66,7 @@ class AdminCall final : public AdminAgent {
   void inquire(const Handle& whom, Request question, std::function<void(Reply&)> then) {
     ask(
         this, whom, std::move(question), [then = std::move(then)](Reply& reply) { then(reply); },
-        [this](const caf::error&) { fail(Errc::shutting_down, "the broker is stopping"); });
+        [this](const caf::error&) { fail(Errc::shutting_down, "the broker is stopping, or the shards have moved"); });
   }
   template <class Request>
   void inquire_partition(PartitionId partition, Request question,
@@ -120,6 +120,9 @@ class AdminCall final : public AdminAgent {
   void keep_alive();
 
   AdminAnswer reply_;  ///< until it has answered
+  void fail_if_shards_are_gone();
+
+  std::shared_ptr<const void> lifetime_ = std::make_shared<char>();
   std::shared_ptr<AdminOutlet> outlet_;
   std::function<bool()> may_send_events_;  ///< set when it does
   Then when_drained_;

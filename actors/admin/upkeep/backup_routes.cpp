@@ -37,7 +37,7 @@ void hold_files(AdminCall& call, std::int64_t until_ms) {
         409, "kept_apart", "replicas are spread over the nodes, so no node has all the data for a backup",
         "if the voters have capacity for all data, set cluster.spread_replicas to false and wait until they have it");
   if (!leads_all_shards(call.services)) {
-    if (!call.services.has_residents || call.loop().now_ms() >= until_ms)
+    if (!call.services.shard_life.is_here() || call.loop().now_ms() >= until_ms)
       return call.fail(503, "unavailable", "this node does not lead all shards, so its backup would be partial",
                        "try again when `braid cluster status` shows no problem");
     return void(call.loop().after(Lending::kAskAgainMs, call.guard([&call, until_ms] { hold_files(call, until_ms); })));

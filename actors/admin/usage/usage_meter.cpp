@@ -92,7 +92,7 @@ class UsageMeter final : public AdminAgent {
           }
           return next < topics.size();
         },
-        [this] { !services.has_residents || services.clients_may_come.is_open() ? list_queues() : measure(); });
+        [this] { !services.shard_life.is_here() || services.shard_life.has_loaded() ? list_queues() : measure(); });
   }
 
   void list_queues() {
@@ -112,7 +112,7 @@ class UsageMeter final : public AdminAgent {
           }
           return !vhosts.empty();
         },
-        [this] { services.has_residents&& services.clients_may_come.is_open() ? list_delays() : measure(); });
+        [this] { services.shard_life.is_here() && services.shard_life.has_loaded() ? list_delays() : measure(); });
   }
 
   void list_delays() {

@@ -68,6 +68,8 @@ struct Patience {
   bool fails_fast = false;
   /// Unless it is 0, the call is sent only while this incarnation of the caller holds a lease, and ends with that.
   std::uint64_t incarnation = 0;
+  /// Unless it is 0, the call is made for a shard service of this epoch. It ends with that, and leaders refuse it then.
+  LeaderEpoch sender_epoch{0};
 };
 
 struct CallShard {

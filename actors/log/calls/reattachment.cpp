@@ -2,6 +2,7 @@
 #include "actors/log/calls/reattachment.hpp"
 
 #include "cluster/member_link.hpp"
+#include "cluster/port_refuses.hpp"
 
 namespace braid::calls {
 
@@ -21,7 +22,8 @@ Reattachment::Progress Reattachment::look(LogServices& services) {
   if (!awaited_ && membership) awaited_ = membership->all.unfenced();
   if (!awaited_ || !membership) return Progress::none;
   std::erase_if(*awaited_, [&](leases::Incarnation each) {
-    return each.node == former_ || complete_.contains(each) || membership->all.is_over(each);
+    return (each.node == former_ && cluster::does_port_refuse(status->replica, former_)) || complete_.contains(each) ||
+           membership->all.is_over(each);
   });
   if (awaited_->empty()) return Progress::all;
   const auto is_reachable = [&](leases::Incarnation each) {

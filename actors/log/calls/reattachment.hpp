@@ -22,7 +22,7 @@ class Reattachment {
     all,        ///< Each node has reported, or is fenced.
   };
 
-  /// `former` was the data node before. Its connections ended with that, so nobody waits for it.
+  /// `former` was the data node before. Nobody waits for it if its port refuses, because its process has ended then.
   explicit Reattachment(NodeId former) : former_(former) {}
 
   /// One of the node's `stand_ins` has attached all its connections.

@@ -86,9 +86,13 @@ caf::result<Appended> RemotePartition::append(const AppendBatch& request) {
   auto later = promise.later();
   const ProducerId producer = header->has_producer() ? header->producer_id : kNoProducer;
   lines_[producer].waiting.push_back({request, *header, std::move(promise), bytes, turn_began_us});
-  // Once this node is fenced, others publish the client's will and accept its next connection.
-  if (request.is_routed_by_sender && !services_.has_residents)
-    lines_[producer].waiting.back().incarnation = services_.cluster_interest.own_incarnation();
+  Waiting& waiting = lines_[producer].waiting.back();
+  const bool is_of_connection = request.is_routed_by_sender && request.source;
+  if (services_.is_replicated() && services_.shard_life.is_here() && !is_of_connection)
+    waiting.epoch = services_.start_epoch;
+  else if (services_.is_replicated() && request.is_routed_by_sender)
+    // Once this node is fenced, others publish the client's will and accept its next connection.
+    waiting.incarnation = services_.cluster_interest.own_incarnation();
   advance(producer);
   return later;
 }
@@ -98,6 +102,7 @@ void RemotePartition::advance(ProducerId producer) {
   if (found == lines_.end() || found->second.in_call > 0) return;
   Line& line = found->second;
   const auto is_fenced = [this](const Waiting& each) {
+    if (each.epoch.value != 0) return !services_.serves_in(each.epoch);
     return each.incarnation &&
            (each.incarnation == 0u || each.incarnation != services_.cluster_interest.own_incarnation());
   };
@@ -112,7 +117,8 @@ void RemotePartition::advance(ProducerId producer) {
 }
 
 void RemotePartition::call_append(ProducerId producer, Line& line, AppendBatch request, Patience patience) {
-  line.routes_here = services_.has_residents;
+  patience.sender_epoch = line.waiting.front().epoch;
+  line.routes_here = !services_.is_replicated() || patience.sender_epoch.value != 0;
   request.routed_at = line.routes_here ? std::optional(NodeId{services_.settings.node_id}) : std::nullopt;
   call_partition(this, services_, partition_, request, patience,
                  [this, producer](const Appended& appended) { finish_call(producer, appended); });
@@ -145,8 +151,8 @@ void RemotePartition::append_merged(Line& line) {
     bytes += each.request.batch.size();
     if (!parts.empty() && (bytes > most_bytes || parts.size() == portion(kMostMergedAppends) ||
                            each.request.is_routed_by_sender != first.request.is_routed_by_sender ||
-                           each.incarnation != first.incarnation || !can_merge(first.request, first.header) ||
-                           !can_merge(each.request, each.header)))
+                           each.incarnation != first.incarnation || each.epoch != first.epoch ||
+                           !can_merge(first.request, first.header) || !can_merge(each.request, each.header)))
       break;
     parts.push_back(&each.request);
   }
@@ -201,13 +207,14 @@ void RemotePartition::finish_call(ProducerId producer, const Appended& appended)
 
 void RemotePartition::route_and_answer(const TopicRef& topic, Waiting waiting, const Appended& appended) {
   const std::uint64_t token = local_routing_.draw_token();
-  if (!local_routing_.route(token, topic, waiting.request, {waiting.arrived_us})) return answer(waiting, appended);
+  const bool is_awaited = local_routing_.route(token, topic, waiting.request, {waiting.arrived_us});
   routing_.emplace(token, Routing{std::move(waiting), appended});
+  if (!is_awaited) routed(token, Errc::none);
 }
 
 void RemotePartition::routed(std::uint64_t token, Errc error) {
   auto [append, appended] = std::move(routing_.extract(token).mapped());
-  if (error != Errc::none) {
+  if (error != Errc::none || (append.epoch.value != 0 && !services_.serves_in(append.epoch))) {
     appended.error = Errc::unknown_outcome;
     appended.reason = delivery::kNotStoredForAll;
   }

@@ -45,7 +45,7 @@ void disconnect_for_malformed_call(LogServices& services, NodeId from) {
 }
 
 ShardCalls::Address ShardCalls::address_of(ShardId shard) const {
-  const bool is_data_node = services_.has_residents || !services_.data_elsewhere;
+  const bool is_data_node = services_.shard_life.is_here() || !services_.data_elsewhere;
   const NodeId data_node = is_data_node ? NodeId{services_.settings.node_id} : services_.data_elsewhere->node;
   return {services_.loans->of(shard).borrower.value_or(data_node),
           services_.loans->epoch_of(shard, services_.start_epoch)};
@@ -103,10 +103,10 @@ void ShardCalls::send_attempt(std::uint64_t id, Open& open) {
   if (patience.incarnation != 0 && (patience.incarnation != services_.cluster_interest.own_incarnation() ||
                                     !services_.cluster_interest.leased_snapshot()))
     return set_due(id, open, host_.loop().now_ms() + kCallTickMs);
-  const LeaderEpoch own_epoch = services_.has_residents ? services_.start_epoch : services_.deposed_epoch;
+
   send(address.node, {target.shard, 0, 0,
                       cluster::Call{static_cast<std::uint8_t>(kind), sender_, id, ++last_number_, address.epoch,
-                                    own_epoch, target.partition.value_or(PartitionId{0}), body}});
+                                    patience.sender_epoch, target.partition.value_or(PartitionId{0}), body}});
 }
 
 void ShardCalls::set_due(std::uint64_t id, Open& open, std::int64_t at_ms) {
@@ -132,10 +132,17 @@ void ShardCalls::follow_leaders() {
   if (followed_loans_ == services_.loans && followed_epoch_ == services_.start_epoch) return;
   followed_loans_ = services_.loans;
   followed_epoch_ = services_.start_epoch;
-  // A former leader answers what it has taken before it hands over, so a call that is sent only once keeps waiting.
-  for (auto& [id, open] : open_)
-    if (open.sent_to && open.request.patience.resend_ms != 0 && open.sent_to != address_of(open.request.target.shard))
+  std::vector<std::uint64_t> unanswerable;
+  for (auto& [id, open] : open_) {
+    const CallShard& request = open.request;
+    if (!open.sent_to || open.sent_to == address_of(request.target.shard)) continue;
+    // A partition's former leader answers what it has taken, but a shard service has ended with its epoch.
+    if (request.patience.resend_ms != 0)
       set_due(id, open, 0);
+    else if (!request.target.node && !request.target.partition)
+      unanswerable.push_back(id);
+  }
+  for (const std::uint64_t id : unanswerable) finish(id, {error_without_answer(open_.at(id).request.kind)});
 }
 
 void ShardCalls::retry_or_end(std::uint64_t id, Errc last_error) {
@@ -145,6 +152,7 @@ void ShardCalls::retry_or_end(std::uint64_t id, Errc last_error) {
   if (target.partition && !services_.find_shard(*target.partition)) return finish(id, {Errc::unknown_partition});
   if (patience.incarnation != 0 && patience.incarnation != services_.cluster_interest.own_incarnation())
     return finish(id, {last_error});
+  if (patience.sender_epoch.value != 0 && !services_.serves_in(patience.sender_epoch)) return finish(id, {last_error});
   if (now_ms < open.until_ms) return send_attempt(id, open);
   if (patience.fails_fast) fails_until_ms_[target.shard] = now_ms + patience.total_ms;
   finish(id, {last_error});

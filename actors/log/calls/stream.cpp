@@ -30,10 +30,9 @@ std::optional<ShardId> find_own_shard(const LogServices& services) {
 
 std::optional<StreamEnds> find_ends_to_data_node(LogServices& services, ShardId shard) {
   const std::uint64_t own = services.cluster_interest.own_incarnation();
-  if (own == 0 || services.is_deposed || (!services.has_residents && !services.data_elsewhere) ||
-      services.start_epoch.value <= 0)
+  if (own == 0 || (!services.shard_life.is_here() && !services.data_elsewhere) || services.start_epoch.value <= 0)
     return std::nullopt;
-  const NodeId node = services.has_residents ? NodeId{services.settings.node_id} : services.data_elsewhere->node;
+  const NodeId node = services.shard_life.is_here() ? NodeId{services.settings.node_id} : services.data_elsewhere->node;
   return StreamEnds{node, shard, own, static_cast<std::uint64_t>(services.start_epoch.value)};
 }
 

@@ -31,8 +31,7 @@ struct PushFrames {
 /// Returns a shard of this loop, if it has any. An actor that owns streams must live on such a loop.
 std::optional<ShardId> find_own_shard(const LogServices& services);
 
-/// The ends of a stream from this node's incarnation to the data node's leader epoch, if there are both. A deposed node
-/// has none: its connections are over for its successor, which does not wait for their report.
+/// The ends of a stream from this node's incarnation to the data node's leader epoch, if there are both.
 std::optional<StreamEnds> find_ends_to_data_node(LogServices& services, ShardId shard);
 
 /// It keeps each frame until the peer has confirmed it. Any actor of the owner's loop may call it.

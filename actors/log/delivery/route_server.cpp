@@ -19,11 +19,13 @@ class RouteServer final : public Pinned<LocalRouting::Waiter::base> {
  protected:
   behavior_type make_behavior() override {
     calls::serve<calls::RouteBatches>(this, services_, std::bind_front(&RouteServer::take_call, this));
+    services_.shard_life.wait_in_drain_for([this] { return open_for_sessions_ == 0; }, lifetime_);
     return {[this](const MessagesStored& message) { routing_.stored(message); }};
   }
 
   void on_exit() override {
     memory_.set(0);
+    lifetime_.reset();
     Pinned::on_exit();
   }
 
@@ -37,13 +39,14 @@ class RouteServer final : public Pinned<LocalRouting::Waiter::base> {
     LeaderEpoch epoch;
     calls::BatchesRouted reply;
     std::size_t missing = 1;
-    bool is_early = false;  ///< One of its batches is still being routed to the connections alone.
+    bool is_early = false;  ///< One of its batches is still being routed, but not to this epoch's sessions.
   };
   struct OpenBatch {
     PartitionId partition;
     Offset first, end;
     std::uint64_t bytes = 0;
     Audience audience = Audience::all;
+    LeaderEpoch epoch{0};
     /// A leader sends it again if the answer takes long. Each entry is a call, and the batch's place in that.
     std::vector<std::pair<std::shared_ptr<OpenCall>, std::size_t>> calls = {};
   };
@@ -55,14 +58,16 @@ class RouteServer final : public Pinned<LocalRouting::Waiter::base> {
     std::size_t ranges() const { return to_connections.size() + to_sessions.size(); }
   };
 
-  bool serves() const { return services_.serves_at_home() && services_.clients_may_come.is_open(); }
-  bool serves(LeaderEpoch epoch) const { return epoch.value == 0 || (epoch == services_.start_epoch && serves()); }
+  bool serves(LeaderEpoch epoch) const {
+    return epoch.value == 0 || (services_.serves_in(epoch) && services_.shard_life.has_loaded());
+  }
 
   void take_call(const calls::Caller& caller, calls::RouteBatches& request,
                  const calls::Responder<calls::RouteBatches>& responder) {
     const auto place = services_.directory.find_partition(caller.partition);
     // A node that has lost its shards, or is still loading them, must not say that nobody subscribes.
-    if (!place || !serves(request.epoch)) return responder.refuse(Errc::not_leader);
+    const bool is_too_late = request.epoch.value != 0 && services_.shard_life.is_draining();
+    if (!place || !serves(request.epoch) || is_too_late) return responder.refuse(Errc::not_leader);
     const auto call =
         std::make_shared<OpenCall>(OpenCall{responder, request.epoch, {std::vector<Errc>(request.parts.size())}});
     for (std::size_t i = 0; i < request.parts.size() && !call->is_early; ++i)
@@ -80,15 +85,18 @@ class RouteServer final : public Pinned<LocalRouting::Waiter::base> {
     const bool to_sessions = call->epoch.value != 0 && !history.to_sessions.contains(part.offset);
     if (!to_connections && !to_sessions) return;
     if (const auto open = history.open.find(part.offset); open != history.open.end()) {
-      call->is_early = to_sessions && open_.at(open->second).audience == Audience::connections;
+      const OpenBatch& earlier = open_.at(open->second);
+      call->is_early = to_sessions && (earlier.audience == Audience::connections || earlier.epoch != call->epoch);
       return wait_for(open_.at(open->second), call, place);
     }
     const Audience audience = !to_sessions     ? Audience::connections
                               : to_connections ? Audience::all
                                                : Audience::sessions;
     const std::uint64_t token = routing_.draw_token();
-    OpenBatch& batch = open_[token] = {
-        partition, part.offset, Offset(part.offset.value + header->last_offset_delta + 1), part.batch.size(), audience};
+    OpenBatch& batch =
+        open_[token] = {partition,         part.offset, Offset(part.offset.value + header->last_offset_delta + 1),
+                        part.batch.size(), audience,    call->epoch};
+    open_for_sessions_ += audience != Audience::connections;
     memory_.set(memory_.bytes() + batch.bytes);
     if (part.offset.value >= 0) history.open[part.offset] = token;
     wait_for(batch, call, place);
@@ -113,10 +121,11 @@ class RouteServer final : public Pinned<LocalRouting::Waiter::base> {
     const OpenBatch batch = std::move(open_.extract(token).mapped());
     History& history = history_of(batch.partition);
     history.open.erase(batch.first);
+    open_for_sessions_ -= batch.audience != Audience::connections;
     const std::size_t ranges = history.ranges();
     if (batch.first.value >= 0 && batch.audience != Audience::sessions)
       history.to_connections.add(batch.first, batch.end);
-    if (batch.first.value >= 0 && batch.audience != Audience::connections && error == Errc::none && serves())
+    if (batch.first.value >= 0 && batch.audience != Audience::connections && error == Errc::none && serves(batch.epoch))
       history.to_sessions.add(batch.first, batch.end);
     memory_.set(memory_.bytes() - batch.bytes + kRangeBytes * history.ranges() - kRangeBytes * ranges);
     for (const auto& [call, place] : batch.calls) {
@@ -157,6 +166,8 @@ class RouteServer final : public Pinned<LocalRouting::Waiter::base> {
   std::map<PartitionId, History> histories_;
   BudgetShare memory_;
   Timer sweep_;
+  std::size_t open_for_sessions_ = 0;
+  std::shared_ptr<const void> lifetime_ = std::make_shared<char>();
 };
 
 }  // namespace

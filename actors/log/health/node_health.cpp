@@ -100,6 +100,12 @@ void NodeHealth::has_read(const std::string& what) {
   if (--found->second == 0) reading_.erase(found);
 }
 
+void NodeHealth::forget_shard_services() {
+  const std::lock_guard lock(mutex_);
+  reading_.clear();
+  stores_.reset();
+}
+
 void NodeHealth::listens() {
   const std::lock_guard lock(mutex_);
   listening_ = true;

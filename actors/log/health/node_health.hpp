@@ -35,6 +35,8 @@ class NodeHealth {
   /// Somebody has to read state from the log before he can answer; and has. Calls come in pairs.
   void reads(const std::string& what);
   void has_read(const std::string& what);
+  /// They have ended, also those that were still reading.
+  void forget_shard_services();
   void listens();
   void stops();
   bool is_stopping() const { return stopping_; }

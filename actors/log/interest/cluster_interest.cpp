@@ -17,10 +17,20 @@ void ClusterInterest::begin(Mode mode) {
   mode_ = mode;
   opened_at_ms_ = services_.loop.now_ms();
   seed_ = seed_of_cluster(services_.cluster_id);
-  services_.clients_may_come.when_open([this] {
+  services_.shard_life.watch([this] { follow_shards(); });
+  if (services_.shard_life.has_loaded()) follow_shards();
+}
+
+void ClusterInterest::follow_shards() {
+  const ShardLife& life = services_.shard_life;
+  if (life.has_loaded() && !std::exchange(has_announced_shards_, true)) {
     changes_.restored = {static_cast<std::uint32_t>(services_.shard_homes.size()), services_.start_epoch};
     flush_soon();
-  });
+  } else if (!life.is_here()) {
+    has_announced_shards_ = false;
+    changes_.gives_up_shards = true;
+    flush();  // The member has to know of this before any router withdraws a filter of these shards.
+  }
 }
 
 void ClusterInterest::announce(Owner owner, std::string_view filter, bool is_added) {
@@ -47,7 +57,7 @@ void ClusterInterest::flush() {
       if ((due_ += count) == count) run_due();
     });
     changes.in_force = [back] { back({}); };
-    changes.needs_shards = services_.has_residents;
+    changes.needs_shards = services_.shard_life.is_here();
   }
   if (link_->hand_in(std::move(changes))) member.visit([](cluster::MemberRequests& it) { it.look_at_routing(); });
 }
@@ -85,10 +95,6 @@ std::int64_t ClusterInterest::without_lease_ms() const {
   if (!link_ || !services_.is_replicated()) return -1;
   // A node needs a moment to join, and to get its first lease.
   return services_.loop.now_ms() - std::max(link_->last_lease_until_ms(), opened_at_ms_ + leases::kLeaseMs);
-}
-
-void ClusterInterest::tell_watchers() {
-  for (const auto& changed : watchers_) changed();
 }
 
 }  // namespace braid::interest

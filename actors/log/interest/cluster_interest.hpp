@@ -9,6 +9,7 @@
 #include <string_view>
 
 #include "actors/log/interest/routing_link.hpp"
+#include "runtime/listeners.hpp"
 
 namespace braid {
 struct LogServices;
@@ -32,7 +33,7 @@ class ClusterInterest {
 
   /// Before the loop turns.
   void open(std::shared_ptr<RoutingLink> link);
-  /// If the node gets the sessions of the shards, their interest counts as whole when clients may come.
+  /// The interest of the shards is announced whenever this node has loaded them, and until they move away.
   void begin(Mode mode);
   Mode mode() const { return mode_; }
 
@@ -59,12 +60,15 @@ class ClusterInterest {
   }
 
   /// `changed` runs on this loop after the membership or the data node has changed, and sometimes without a reason.
-  void watch(std::function<void()> changed) { watchers_.push_back(std::move(changed)); }
-  void tell_watchers();
+  void watch(std::function<void()> changed, std::optional<Lifetime> lifetime = std::nullopt) {
+    watchers_.add(std::move(changed), std::move(lifetime));
+  }
+  void tell_watchers() { watchers_.tell(); }
 
  private:
   static constexpr std::int64_t kCutOffAfterMs = 1000;
 
+  void follow_shards();
   void refresh();
   void flush_soon();
   void flush();
@@ -83,7 +87,8 @@ class ClusterInterest {
   std::shared_ptr<const Membership> membership_;
   std::uint64_t snapshot_version_ = 0;
   std::int64_t opened_at_ms_ = 0;
-  std::vector<std::function<void()>> watchers_;
+  bool has_announced_shards_ = false;
+  Listeners<> watchers_;
 };
 
 }  // namespace braid::interest

@@ -30,8 +30,10 @@ class RoutingLink {
   /// What the router of one loop has changed in one turn.
   struct Changes {
     std::vector<OwnedFilter> added = {}, removed = {};
-    /// It is set once for each loop, when that has restored the subscriptions of these shards' sessions.
+    /// It is set once for each loop and epoch, when that has restored the subscriptions of these shards' sessions.
     OwnedShards restored = {};
+    /// The shards have moved away. Other nodes keep their interest until the next leader replaces it.
+    bool gives_up_shards = false;
     /// If set, the member calls it when these changes and all earlier ones are applied on every unfenced node.
     std::function<void()> in_force = {};
     bool needs_shards = false;  ///< Some of these changes may belong to shards.

@@ -230,7 +230,7 @@ void PartitionHostActor::count_memory_regularly() {
     if (loop().index().value == 0) bytes += services_.cluster_interest.memory_bytes();
     journal_memory_.set(bytes);
     // On the data node the registry of MQTT clients does this.
-    if (!services_.has_residents) services_.publish_names.trim(services_.expiry_clock.now());
+    if (!services_.shard_life.is_here()) services_.publish_names.trim(services_.expiry_clock.now());
     count_memory_regularly();
   });
 }

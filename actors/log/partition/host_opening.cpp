@@ -32,7 +32,7 @@ void PartitionHostActor::ask_owner(PartitionClient& client, OpenPartition wish) 
     wish.reach = Reach::home;
   }
   // It is about to come home anyway, and the client need not go round.
-  if (wish.reach == Reach::led && services_.has_residents && services_.is_replicated() &&
+  if (wish.reach == Reach::led && services_.shard_life.is_here() && services_.is_replicated() &&
       !services_.loans->set_of(shard) && services_.lending.is_bound(*place->topic))
     wish.reach = Reach::home;
   await([this, &client, wish, shard, until_ms = loop().now_ms() + Lending::kAwaitHomecomingMs] {
@@ -95,7 +95,8 @@ bool PartitionHostActor::try_to_open(const OpeningRef& opening) {
 
   const bool is_lent = services_.loans->of(shard).borrower.has_value();
   const bool is_as_borrower = reach == Reach::led && is_lent;
-  if (!(is_as_borrower ? services_.has_borrowed(shard) : services_.has_residents)) return refuse(Errc::not_leader);
+  if (!(is_as_borrower ? services_.has_borrowed(shard) : services_.shard_life.is_here()))
+    return refuse(Errc::not_leader);
   const bool is_ready = is_as_borrower ? services_.lending.may_be_lent(*place->topic) : !is_lent;
   if (reach != Reach::kept && !(is_ready && services_.has_partitions_of(shard) && has_read_names(shard)))
     return loop().now_ms() >= opening->until_ms && refuse(Errc::not_leader);

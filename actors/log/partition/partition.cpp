@@ -30,6 +30,7 @@ Partition::Partition(caf::actor_config& config, Loop& loop, LogServices& service
       epoch_(services.leader_epoch(placement_)),
       tenure_(services.tenure_of(placement_.shard)),
       is_lent_(services.loans->of(placement_.shard).borrower.has_value()),
+      home_epoch_(services.shard_life.epoch()),
       high_watermark_(log_.committed_end(placement_.id)),
       put_off_(services.budget) {
   if (guest_of_)
@@ -78,11 +79,12 @@ Offset Partition::log_start() const {
 }
 
 Errc Partition::check_epoch(const std::optional<LeaderEpoch>& epoch) const {
-  // Until a deposed data node starts anew its logs are a follower's, which are cut, or dropped when it keeps them no
-  // more. A consumer that was told of their ends would begin anew, or skip. One that has given up its residents still
-  // has their partitions awake, and answers, as any node without residents, only for what it has borrowed.
+  // Once the shard has moved, its logs here are a follower's, which may be cut or dropped. A consumer that was told of
+  // their ends would start over, or skip records.
   if (services_.is_replicated() &&
-      !(services_.has_residents ? services_.lane->serves() : services_.has_partitions_of(placement_.shard)))
+      (has_outlived_epoch() ||
+       !(services_.shard_life.is_here() ? services_.lane->serves() || (is_lent_ && !has_lost_lead())
+                                        : services_.has_partitions_of(placement_.shard))))
     return Errc::not_leader;
   if (!epoch || epoch->value < 0) return Errc::none;
   if (*epoch < epoch_) return Errc::fenced_leader_epoch;
@@ -374,7 +376,9 @@ void Partition::rest() {
   // of a guest would do so without end.
   if (!guest_of_ || tenure_ != services_.tenure_of(placement_.shard))
     for (auto& [id, parked] : std::exchange(parked_, {})) send(parked.target, Wake{parked.token});
-  if (!pending_.empty() || !staged_.empty() || reading_ != 0 || !storing_.empty() || !retaining_.empty()) {
+  // The object store and the retained store are shard services, and do not answer after their epoch.
+  const bool awaits_services = !has_outlived_epoch() && (!staged_.empty() || reading_ != 0 || !retaining_.empty());
+  if (!pending_.empty() || !storing_.empty() || awaits_services) {
     idle_timer_ = after(5, [this] { rest(); });
     return;
   }

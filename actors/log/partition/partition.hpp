@@ -190,6 +190,8 @@ class Partition : public Pinned<PartitionActor::base> {
   caf::result<RecordsDeleted> delete_records(const DeleteRecords& request);
   void removed();
   void rest();
+  /// Whether it has served the data node's shards in a leader epoch that is over.
+  bool has_outlived_epoch() const { return !is_lent_ && home_epoch_.expired(); }
   void watch_idleness();
   Offset log_start() const;
   BatchesRead watermarks(Errc error) const;
@@ -204,6 +206,7 @@ class Partition : public Pinned<PartitionActor::base> {
   const LeaderEpoch epoch_;
   const std::uint32_t tenure_;
   const bool is_lent_;  ///< Its subscribers may be on any node. Otherwise all are on this one.
+  const Lifetime home_epoch_;
   Offset high_watermark_;
   Offset routed_from_ = high_watermark_;  ///< of batches before it nobody knows whether the sessions have them
   std::optional<Offset> first_unstable_;  ///< as the log has it

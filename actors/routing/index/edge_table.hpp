@@ -22,6 +22,12 @@ class EdgeTable {
   /// The edge must exist.
   void erase(std::uint32_t parent, std::uint32_t level);
 
+  /// Calls `visit(parent, level, child)` for each edge.
+  template <class Visit>
+  void each(Visit visit) const {
+    slots_.each([&](const Slot& slot) { visit(slot.parent, slot.level, slot.child); });
+  }
+
   std::size_t size() const { return slots_.size(); }
   std::size_t memory_bytes() const { return slots_.memory_bytes(); }
 

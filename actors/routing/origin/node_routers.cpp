@@ -29,12 +29,20 @@ bool NodeRouters::route(PublishBatch published, const Done& done) {
 
 void NodeRouters::store_retained(PublishBatch published, usage::OwnerRef owner, Done done) {
   StoreReceipt receipt = await(1, std::move(done));
+  open_.at(receipt.token).is_for_retained_store = true;
   receipt.owner = std::move(owner);
   ask(
       owner_.caf_actor(), services_.retained, Retain{std::move(published), receipt, true}, [](const Retained&) {},
       [this, token = receipt.token](const caf::error&) {
         stored({token, Errc::unknown_outcome});
       });
+}
+
+void NodeRouters::fail_retained_stores() {
+  std::vector<std::uint64_t> tokens;
+  for (const auto& [token, open] : open_)
+    if (open.is_for_retained_store) tokens.push_back(token);
+  for (const std::uint64_t token : tokens) stored({token, Errc::unknown_outcome});
 }
 
 void NodeRouters::stored(const MessagesStored& message) {

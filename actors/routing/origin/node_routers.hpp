@@ -36,13 +36,12 @@ class NodeRouters {
 
   NodeRouters(PinnedBase& owner, RoutingServices& services) : owner_(owner), services_(services) {}
 
-  /// Whether the node has the sessions and the retained messages, and has read them.
-  bool serves_shards() const { return services_.serves_at_home() && services_.clients_may_come.is_open(); }
-
   /// Returns whether any router may want the batch. `done` follows in either case, perhaps at once.
   bool route(PublishBatch published, const Done& done);
   void store_retained(PublishBatch published, usage::OwnerRef owner, Done done);
   void stored(const MessagesStored& message);
+  /// The retained store has ended, and will send no more receipts.
+  void fail_retained_stores();
   void clear() { open_.clear(); }
 
  private:
@@ -50,6 +49,7 @@ class NodeRouters {
     std::size_t missing = 0;
     Done done;
     Errc error = Errc::none;
+    bool is_for_retained_store = false;
   };
   StoreReceipt await(std::size_t answers, Done done);
 

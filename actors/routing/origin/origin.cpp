@@ -12,6 +12,7 @@
 #include <unordered_map>
 
 #include "actors/log/interest/table.hpp"
+#include "actors/routing/offer.hpp"
 #include "actors/routing/origin/node_routers.hpp"
 #include "actors/routing/origin/publish_frames.hpp"
 
@@ -36,7 +37,7 @@ class Origin final : public Pinned<PublishOrigin::extend<Takes<MessagesStored>>:
            return answer.has_value();
          }});
     services_.cluster_interest.watch(guard([this] { follow_cluster(); }));
-    services_.clients_may_come.when_open(guard([this] { follow_cluster(); }));
+    services_.shard_life.wait_in_drain_for([this] { return open_local_parts_ == 0; }, lifetime_);
     follow_cluster();
     return {[this](const Retain& request) { return publish(request); },
             [this](const MessagesStored& message) { routers_.stored(message); }};
@@ -44,6 +45,7 @@ class Origin final : public Pinned<PublishOrigin::extend<Takes<MessagesStored>>:
   void on_exit() override {
     forget_all();
     routers_.clear();
+    lifetime_.reset();
     Pinned::on_exit();
   }
 
@@ -84,6 +86,11 @@ class Origin final : public Pinned<PublishOrigin::extend<Takes<MessagesStored>>:
 
   NodeId own_node() const { return NodeId{services_.settings.node_id}; }
   bool is_data_node() const { return data_node_ && data_node_->node == own_node(); }
+  /// While the shards drain, only their own services may add to them. What clients publish waits for the next leader.
+  bool goes_to_own_shards(const Batch& batch) const {
+    const std::uint64_t publisher = batch.published.publisher;
+    return is_data_node() && (!services_.shard_life.is_draining() || publisher == 0 || publisher == kBoundQueuesClient);
+  }
 
   caf::result<PublishRouted> publish(const Retain& request) {
     const PublishBatch& published = request.published;
@@ -96,7 +103,7 @@ class Origin final : public Pinned<PublishOrigin::extend<Takes<MessagesStored>>:
     auto later = batch->promise.later();
     follow_cluster_if_changed();
     // The clients of a fenced node are being disconnected, and their wills may be out already.
-    if (services_.is_deposed || (was_fenced_ && !services_.has_residents)) return fail(*batch), later;
+    if (was_fenced_) return fail(*batch), later;
     const bool may_overtake = batch->may_be_dropped && services_.cluster_interest.is_cut_off();
     if (!batch->retained.waiter && (may_overtake || !storing_.contains(batch->flow))) return route(batch), later;
     storing_[batch->flow].push_back(batch);
@@ -117,11 +124,15 @@ class Origin final : public Pinned<PublishOrigin::extend<Takes<MessagesStored>>:
   void route(const BatchRef& batch) {
     const bool is_next = !addressing_.contains(batch->flow);
     // One pass serves both audiences. The data node's own table needs no lease, because the commit confirms it.
-    batch->has_reached_sessions = is_next && is_data_node();
+    batch->has_reached_sessions = is_next && goes_to_own_shards(*batch);
     PublishBatch local = batch->published;
     local.audience = batch->has_reached_sessions ? Audience::all : Audience::connections;
-    ++batch->missing;
-    batch->outcome.is_wanted |= routers_.route(std::move(local), [this, batch](Errc error) { finish(*batch, error); });
+    NodeRouters::Done routed = [batch](Errc error) { finish(*batch, error); };
+    if (batch->has_reached_sessions && !batch->may_be_dropped)
+      routed = await_own_shards(add_part(batch, Part::For::sessions));
+    else
+      ++batch->missing;
+    batch->outcome.is_wanted = routers_.route(std::move(local), routed);
     if (is_next && address(batch)) return;
     addressing_[batch->flow].push_back(batch);
     if (!address_timer_.running()) address_timer_ = after(kLookAgainMs, [this] { address_waiting(); });
@@ -203,11 +214,22 @@ class Origin final : public Pinned<PublishOrigin::extend<Takes<MessagesStored>>:
     return frame;
   }
 
+  /// Returns what takes the answer. If the shards move first, the part stays open and goes to their next leader.
+  NodeRouters::Done await_own_shards(std::uint64_t number) {
+    parts_.at(number).node = own_node();
+    ++open_local_parts_;
+    return [this, number, epoch = data_node_->epoch](Errc error) {
+      --open_local_parts_;
+      if (services_.serves_in(epoch)) finish_part(number, error);
+    };
+  }
+
   /// Without a data node the part waits for the next one.
   void send_to_data_node(std::uint64_t number) {
     if (!data_node_) return;
     Part& part = parts_.at(number);
     const BatchRef batch = part.batch;
+    if (is_data_node() && !goes_to_own_shards(*batch)) return;
     const bool is_for_store = part.purpose == Part::For::retained_store;
     OnceNames once = batch->published.once;
     once.again |= std::exchange(part.node, data_node_->node).value >= 0;
@@ -215,7 +237,7 @@ class Origin final : public Pinned<PublishOrigin::extend<Takes<MessagesStored>>:
       PublishBatch local = batch->published;
       local.once = std::move(once);
       local.audience = Audience::sessions;
-      const auto answered = [this, number](Errc error) { finish_part(number, error); };
+      const auto answered = await_own_shards(number);
       return is_for_store ? routers_.store_retained(std::move(local), batch->retained.owner, answered)
                           : void(routers_.route(std::move(local), answered));
     }
@@ -278,7 +300,8 @@ class Origin final : public Pinned<PublishOrigin::extend<Takes<MessagesStored>>:
     const bool has_ended = own_incarnation_ != 0 && own != own_incarnation_;
     was_fenced_ = own == 0 && (was_fenced_ || has_ended);
     own_incarnation_ = own;
-    if (has_ended || services_.is_deposed) fail_all();
+    if (has_ended) fail_all();
+    if (!services_.shard_life.is_here()) routers_.fail_retained_stores();
     forget_fenced_nodes();
     const std::optional<DataNode> serving = find_data_node();
     if (std::exchange(data_node_, serving) == serving) return;
@@ -290,11 +313,11 @@ class Origin final : public Pinned<PublishOrigin::extend<Takes<MessagesStored>>:
   }
 
   std::optional<DataNode> find_data_node() const {
-    if (services_.has_residents)
-      return services_.clients_may_come.is_open() ? std::optional(DataNode{own_node(), 0, services_.start_epoch})
-                                                  : std::nullopt;
+    if (services_.shard_life.is_here())
+      return services_.shard_life.has_loaded() ? std::optional(DataNode{own_node(), 0, services_.start_epoch})
+                                               : std::nullopt;
     const auto& served = services_.data_elsewhere;
-    if (services_.is_deposed || own_incarnation_ == 0 || !served || served->node == own_node()) return std::nullopt;
+    if (own_incarnation_ == 0 || !served || served->node == own_node()) return std::nullopt;
     const leases::Incarnation current = membership_->all.current(served->node);
     if (!membership_->all.find_unfenced(current)) return std::nullopt;
     return DataNode{current.node, current.number, served->epoch};
@@ -339,6 +362,8 @@ class Origin final : public Pinned<PublishOrigin::extend<Takes<MessagesStored>>:
   std::unordered_map<std::uint64_t, std::deque<BatchRef>> storing_, addressing_;
   std::map<std::uint64_t, Part> parts_;  ///< The unanswered ones, in the order in which they have to arrive.
   std::uint64_t last_part_ = 0;
+  std::size_t open_local_parts_ = 0;
+  std::shared_ptr<const void> lifetime_ = std::make_shared<char>();
   std::map<calls::StreamEnds, calls::StreamSender> streams_;
 
   std::shared_ptr<const interest::Membership> membership_;

@@ -24,14 +24,18 @@ class PublishServer final : public Pinned<NodeRouters::Waiter::base> {
     calls::receive_streams(
         *this, services_, calls::Kind::publish_parts,
         {std::bind_front(&PublishServer::accepts, this), std::bind_front(&PublishServer::take, this)});
-    services_.cluster_interest.watch(
-        guard([this] { std::erase_if(answers_, [this](const auto& each) { return !is_alive(each.first); }); }));
+    services_.cluster_interest.watch(guard([this] {
+      std::erase_if(answers_, [this](const auto& each) { return !is_alive(each.first); });
+      if (!services_.shard_life.is_here()) routers_.fail_retained_stores();
+    }));
+    services_.shard_life.wait_in_drain_for([this] { return open_shard_parts_ == 0; }, lifetime_);
     return {[this](const MessagesStored& message) { routers_.stored(message); }};
   }
   void on_exit() override {
     answers_.clear();
     routers_.clear();
     memory_.set(0);
+    lifetime_.reset();
     Pinned::on_exit();
   }
 
@@ -49,14 +53,16 @@ class PublishServer final : public Pinned<NodeRouters::Waiter::base> {
     return is_alive(ends) && memory_.bytes() < services_.budget.cache_bytes(services_.loops);
   }
   /// Otherwise that epoch is over, and the origin sends the part to the next data node.
-  bool has_shards_in(LeaderEpoch epoch) const { return epoch == services_.start_epoch && services_.serves_at_home(); }
-  bool can_store() const { return services_.clients_may_come.is_open() && !services_.disk_space->low(); }
+  bool takes_parts_for(LeaderEpoch epoch) const {
+    return services_.serves_in(epoch) && !services_.shard_life.is_draining();
+  }
+  bool can_store() const { return services_.shard_life.has_loaded() && !services_.disk_space->low(); }
   static std::uint64_t bytes_of(const calls::PublishParts& parts) { return parts.batch.size() + kOpenPartBytes; }
 
   bool take(const calls::StreamEnds& from, const cluster::CallBody& frame) {
     auto parts = calls::decode<calls::PublishParts>(frame);
     if (!parts) return false;
-    if (!has_shards_in(parts->epoch)) parts->for_sessions = parts->for_retained_store = 0;
+    if (!takes_parts_for(parts->epoch)) parts->for_sessions = parts->for_retained_store = 0;
     if ((parts->for_sessions != 0 || parts->for_retained_store != 0) && (!held_.empty() || !can_store())) {
       memory_.set(memory_.bytes() + bytes_of(*parts));
       held_.push_back({from, *parts});
@@ -70,7 +76,7 @@ class PublishServer final : public Pinned<NodeRouters::Waiter::base> {
   void release_held() {
     for (std::size_t left = portion(std::size_t{256}); left > 0 && !held_.empty(); --left, held_.pop_front()) {
       const auto& [from, parts] = held_.front();
-      const bool is_wanted = is_alive(from) && has_shards_in(parts.epoch);
+      const bool is_wanted = is_alive(from) && takes_parts_for(parts.epoch);
       if (is_wanted && !can_store()) break;
       memory_.set(memory_.bytes() - bytes_of(parts));
       if (is_wanted) carry_out(from, parts);
@@ -88,11 +94,13 @@ class PublishServer final : public Pinned<NodeRouters::Waiter::base> {
                          : parts.for_connections == 0 ? Audience::sessions
                                                       : Audience::all;
     memory_.set(memory_.bytes() + bytes_of(parts));
+    open_shard_parts_ += for_shards != 0;
     const auto answered = [this, from, for_shards, for_connections = parts.for_connections, epoch = parts.epoch,
                            bytes = bytes_of(parts)](Errc error) {
       memory_.set(memory_.bytes() - bytes);
+      open_shard_parts_ -= for_shards != 0;
       answer(from, {for_connections});
-      if (has_shards_in(epoch) && (error == Errc::none || !services_.health->is_stopping()))
+      if (services_.serves_in(epoch) && (error == Errc::none || !services_.health->is_stopping()))
         answer(from, {for_shards, error});
     };
     if (parts.for_retained_store != 0)
@@ -124,6 +132,8 @@ class PublishServer final : public Pinned<NodeRouters::Waiter::base> {
   std::deque<Held> held_;
   BudgetShare memory_;
   Timer held_timer_;
+  std::size_t open_shard_parts_ = 0;
+  std::shared_ptr<const void> lifetime_ = std::make_shared<char>();
 };
 
 }  // namespace

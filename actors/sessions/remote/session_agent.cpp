@@ -427,7 +427,7 @@ class Agent final : public Pinned<AgentHandle::base> {
 
 SessionAgent spawn_session_agent(SessionServices& services, std::shared_ptr<StandInLink> link,
                                  std::uint64_t connection) {
-  return spawn_on<Agent>(services.loop, services, std::move(link), connection);
+  return services.shard_life.add_service(spawn_on<Agent>(services.loop, services, std::move(link), connection));
 }
 
 }  // namespace braid::mqtt

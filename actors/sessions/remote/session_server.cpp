@@ -42,7 +42,9 @@ class ServedStandIn final : public StandInLink {
   NodeId node() const override { return incarnation_.node; }
   void tell(const SessionEvent& event) override {
     // After one event is withheld all others are, so that the stand-in never has a later one without it.
-    is_silent_ |= !services_.serves_at_home() || (services_.health->is_stopping() && reports_failure(event.body));
+    is_silent_ |=
+        !services_.serves_at_home() ||
+        ((services_.health->is_stopping() || services_.shard_life.is_draining()) && reports_failure(event.body));
     if (events_ && !is_silent_) events_->send(calls::encode(event));
   }
   bool is_congested() const override {
@@ -58,6 +60,7 @@ class ServedStandIn final : public StandInLink {
     stand_ins_ = stand_ins;
     finish_resuming();
   }
+  bool has_told_all() const { return !events_ || events_->is_idle(); }
   void close() { events_.reset(); }
 
   std::map<std::uint64_t, SessionAgent> agents;  ///< By connection.
@@ -82,7 +85,12 @@ class SessionServer final : public Pinned<WakeTarget::base> {
     calls::receive_streams(
         *this, services_, calls::Kind::session_requests,
         {std::bind_front(&SessionServer::accepts, this), std::bind_front(&SessionServer::take, this)});
-    services_.cluster_interest.watch(guard([this] { end_fenced(); }));
+    services_.cluster_interest.watch(guard([this] { end_fenced(); }), services_.shard_life.epoch());
+    services_.shard_life.wait_in_drain_for(
+        [this] {
+          return std::ranges::all_of(stand_ins_, [](const auto& each) { return each.second->has_told_all(); });
+        },
+        services_.shard_life.epoch());
     return {[](const Wake&) {}};
   }
   void on_exit() override {
@@ -102,7 +110,8 @@ class SessionServer final : public Pinned<WakeTarget::base> {
     return membership && membership->all.is_over({ends.peer, ends.peer_life});
   }
   bool accepts(const calls::StreamEnds& ends) const {
-    return services_.are_sessions_restored && services_.serves_at_home() && services_.cluster_interest.membership() &&
+    return services_.are_sessions_restored && services_.serves_at_home() && !services_.shard_life.is_draining() &&
+           services_.cluster_interest.membership() &&
            ends.own_life == static_cast<std::uint64_t>(services_.start_epoch.value) && !is_over(ends);
   }
 

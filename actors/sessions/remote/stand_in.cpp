@@ -24,7 +24,7 @@ class StandIn final : public Pinned<SessionStandIn::base> {
 
   bool is_served() const {
     return stream_ && !services_.cluster_interest.is_cut_off() && !services_.abandons_sessions &&
-           (services_.has_residents ||
+           (services_.shard_life.is_here() ||
             cluster::still_serves(*services_.lending.member()->status(), *services_.data_elsewhere));
   }
 
@@ -234,8 +234,7 @@ class StandIn final : public Pinned<SessionStandIn::base> {
   }
 
   void look_at_claims() {
-    const std::int64_t longest_ms =
-        services_.is_deposed || services_.cluster_interest.is_cut_off() ? kAwaitWithoutLeaseMs : kAwaitDataNodeMs;
+    const std::int64_t longest_ms = services_.cluster_interest.is_cut_off() ? kAwaitWithoutLeaseMs : kAwaitDataNodeMs;
     for (; !claims_.empty(); claims_.pop_front()) {
       const auto found = connections_.find(claims_.front().second);
       if (found == connections_.end() || !found->second.session || found->second.token) continue;

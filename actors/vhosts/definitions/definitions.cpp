@@ -66,8 +66,9 @@ DefinitionsActor spawn_definitions(const std::vector<VhostServices*>& services, 
   std::vector<DefinitionReplica> replicas;
   std::vector<QueueListener> listeners;
   for (VhostServices* each : services) {
-    if (each != services.front()) replicas.push_back(spawn_definition_replica(each->loop, each->amqp));
-    listeners.push_back(spawn_dead_letter_router(*each));
+    if (each != services.front())
+      replicas.push_back(each->shard_life.add_service(spawn_definition_replica(each->loop, each->amqp)));
+    listeners.push_back(each->shard_life.add_service(spawn_dead_letter_router(*each)));
   }
   auto definitions =
       spawn_on<DefinitionsKeeper>(services.front()->loop, *services.front(), std::move(replicas), std::move(listeners),
@@ -113,6 +114,10 @@ DefinitionsKeeper::behavior_type DefinitionsKeeper::make_behavior() {
 
 void DefinitionsKeeper::on_exit() {
   feed_ = nullptr;  // It has a handle of this actor.
+  // The node goes on with these definitions until the next leader has sent its own.
+  services_.amqp.for_each([](VhostView& view) { view.topology().watch({}); });
+  if (restored_.is_open() && services_.follower)
+    services_.follower->synced_incarnation = services_.cluster_interest.own_incarnation();
   Pinned::on_exit();
 }
 

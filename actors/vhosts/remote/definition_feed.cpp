@@ -23,7 +23,7 @@ class Feed final : public Pinned<DefinitionFeed::base> {
   behavior_type make_behavior() override {
     calls::receive_streams(*this, services_, calls::Kind::definition_reports,
                            {std::bind_front(&Feed::accepts, this), std::bind_front(&Feed::take, this)});
-    services_.cluster_interest.watch(guard([this] { end_fenced(); }));
+    services_.cluster_interest.watch(guard([this] { end_fenced(); }), services_.shard_life.epoch());
     return {[this](const AwaitReports& request) {
               leader_ = request.leader;
               reported_ = Promise<NodeReport>(this);
@@ -93,7 +93,7 @@ class Feed final : public Pinned<DefinitionFeed::base> {
   void await_reports() {
     constexpr std::int64_t kLookAgainMs = 5;
     if (reattachment_ && reattachment_->look(services_) != calls::Reattachment::Progress::all) {
-      if (!services_.is_deposed) await_timer_ = after(kLookAgainMs, [this] { await_reports(); });
+      await_timer_ = after(kLookAgainMs, [this] { await_reports(); });
       return;
     }
     end_fenced();

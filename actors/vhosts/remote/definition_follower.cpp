@@ -50,7 +50,7 @@ class DefinitionFollower final : public Pinned<WakeTarget::base> {
     // The other nodes have taken its local queues for gone.
     if (const std::uint64_t before = std::exchange(incarnation_, own); before != 0 && before != own)
       send(services_.local_queues, DeleteQueuesNamed{});
-    if (services_.has_residents) memory_.set(0);
+    if (services_.shard_life.is_here()) memory_.set(0);
     const auto ends = calls::find_ends_to_data_node(services_, kDefinitionShard);
     if (ends == (stream_ ? std::optional(stream_->ends()) : std::nullopt)) return;
     ++stream_number_;
@@ -178,7 +178,7 @@ caf::actor spawn_definition_follower(const std::vector<VhostServices*>& services
   std::vector<DefinitionReplica> replicas;
   replicas.reserve(services.size());
   for (VhostServices* each : services)
-    replicas.push_back(spawn_definition_replica(each->loop, each->amqp, [each] { return each->has_residents; }));
+    replicas.push_back(spawn_definition_replica(each->loop, each->amqp, [each] { return each->shard_life.is_here(); }));
   VhostServices& own = *services[services.front()->loop_of(kDefinitionShard)];
   return caf::actor_cast<caf::actor>(spawn_on<DefinitionFollower>(
       own.loop, own, std::move(replicas), spawn_dead_letter_router(*services.front()), reports));

@@ -25,7 +25,12 @@ class QueueServer final : public Pinned<WakeTarget::base> {
     calls::receive_streams(*this, services_,
                            is_local_ ? calls::Kind::local_queue_requests : calls::Kind::queue_requests,
                            {std::bind_front(&QueueServer::accepts, this), std::bind_front(&QueueServer::take, this)});
-    services_.cluster_interest.watch(guard([this] { end_fenced(); }));
+    services_.cluster_interest.watch(guard([this] { end_fenced(); }),
+                                     is_local_ ? std::nullopt : std::optional(services_.shard_life.epoch()));
+    if (!is_local_)
+      services_.shard_life.wait_in_drain_for(
+          [this] { return std::ranges::all_of(stand_ins_, [](const auto& each) { return each.second->is_idle(); }); },
+          services_.shard_life.epoch());
     // This is answered when all nodes have resumed their sessions, and have the definitions.
     if (!is_local_)
       ask(
@@ -55,8 +60,8 @@ class QueueServer final : public Pinned<WakeTarget::base> {
            (is_local_ && ends.own_life != own_life());
   }
   bool accepts(const calls::StreamEnds& ends) const {
-    return (is_local_ || services_.serves_at_home()) && services_.cluster_interest.membership() &&
-           ends.own_life == own_life() && !is_over(ends);
+    return (is_local_ || (services_.serves_at_home() && !services_.shard_life.is_draining())) &&
+           services_.cluster_interest.membership() && ends.own_life == own_life() && !is_over(ends);
   }
 
   bool take(const calls::StreamEnds& from, const cluster::CallBody& frame) {

@@ -69,7 +69,9 @@ ServedStandIn::ServedStandIn(PinnedBase& server, VhostServices& services, const 
 void ServedStandIn::tell(const QueueEvent& event) {
   // After one event is withheld all others are, so that the stand-in never has a later one without it.
   is_silent_ |=
-      !is_local_ && (!services_.serves_at_home() || (services_.health->is_stopping() && reports_failure(event.body)));
+      !is_local_ &&
+      (!services_.serves_at_home() ||
+       ((services_.health->is_stopping() || services_.shard_life.is_draining()) && reports_failure(event.body)));
   if (events_ && !is_silent_) events_->send(calls::encode(event));
 }
 

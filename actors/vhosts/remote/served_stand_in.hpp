@@ -28,6 +28,9 @@ class ServedStandIn : public std::enable_shared_from_this<ServedStandIn> {
   /// The hosts take back what its sessions hold.
   void close();
 
+  /// Whether the stand-in has the answers to all requests that have been begun.
+  bool is_idle() const { return open_requests_.use_count() == 1 && (!events_ || events_->is_idle()); }
+
   void tell(const QueueEvent& event);
 
  private:
@@ -56,7 +59,8 @@ class ServedStandIn : public std::enable_shared_from_this<ServedStandIn> {
     const auto self = shared_from_this();
     asker.enter([&] {
       ask(
-          asker.caf_actor(), receiver, std::move(request), [self, then](const Reply& reply) { then(&reply); },
+          asker.caf_actor(), receiver, std::move(request),
+          [self, then, open = open_requests_](const Reply& reply) { then(&reply); },
           [self, then](const caf::error&) { then(nullptr); });
     });
   }
@@ -86,6 +90,7 @@ class ServedStandIn : public std::enable_shared_from_this<ServedStandIn> {
   const NodeId node_;
   std::optional<calls::StreamSender> events_;
   bool is_silent_ = false;
+  const std::shared_ptr<char> open_requests_ = std::make_shared<char>();  ///< Each of them holds a copy.
   ShortageChanged shortage_;
   std::map<std::uint64_t, QueueConsumer> agents_;  ///< By session.
 

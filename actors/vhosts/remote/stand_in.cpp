@@ -24,7 +24,7 @@ class StandIn final : public Pinned<QueueStandIn::base> {
 
   bool is_served() const {
     return leader_.ends() && !services_.cluster_interest.is_cut_off() && !services_.abandons_sessions &&
-           (services_.has_residents ||
+           (services_.shard_life.is_here() ||
             cluster::still_serves(*services_.lending.member()->status(), *services_.data_elsewhere));
   }
 
@@ -202,7 +202,7 @@ class StandIn final : public Pinned<QueueStandIn::base> {
   void look_at_openings() {
     if (openings_.empty()) return;
     if (!services_.cluster_interest.leased_snapshot() ||
-        (!services_.has_residents && services_.follower->synced_incarnation != incarnation_)) {
+        (!services_.shard_life.is_here() && services_.follower->synced_incarnation != incarnation_)) {
       openings_timer_ = after(kLookAtOpeningsMs, [this] { look_at_openings(); });
       return;
     }

@@ -197,7 +197,7 @@ void partition_move(Call& call) {
 void partition_transfer(Call& call) {
   const std::int64_t id = node_named(call.operands[0]);
   const std::string node = "node " + call.operands[0];
-  call.confirm("Make " + node + " the data node? Clients have to connect again.");
+  call.confirm("Make " + node + " the data node? Clients wait while it takes over.");
   const Json begun = call.ask("PUT", "/api/v1/cluster/leader", Json::Object{{"node", id}});
   if (call.has("no-wait")) return call.say(begun, node + " is appointed");
   AwaitedTransfer transfer(id, monotonic_us());

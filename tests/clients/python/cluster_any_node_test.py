@@ -35,11 +35,11 @@ class AnyNode(ShardsCase):
     HAS_TLS = True
 
     def test_a_node_that_starts_anew_keeps_its_certificate_while_the_files_are_unfit(self):
-        one, two, _ = self.formed("cluster.spread_leaders=false")
+        one, *_ = self.formed("cluster.spread_leaders=false")
         key, = (each.removeprefix("tls.key=") for each in one.settings if each.startswith("tls.key="))
         os.truncate(key, 10)
         before = len(one.text())
-        two.braid("partition", "transfer", two.id)
+        self.fail_a_write(one)
         eventually(lambda: "; ready" in one.text()[before:].partition("starts again from its journals")[2] or not one.runs(), one.text)
         self.assertTrue(one.runs(), one.text()[before:])
         with socket.create_connection((HOST, one.tls_ports["mqtt"]), PATIENCE_S) as tcp:
@@ -51,12 +51,12 @@ class AnyNode(ShardsCase):
         far.start()
         self.addCleanup(far.kill)
         bridge = {"name": "hq", "address": f"{HOST}:{far.tls_ports['mqtt']}", "ca": str(far.authority.certificate)}
-        one, two, _ = nodes = self.formed("cluster.spread_leaders=false", "mqtt.bridges=" + json.dumps([bridge]),
-                                          'mqtt.bridge_topics=[{"bridge": "hq", "filter": "up/#"}]')
+        one, *_ = nodes = self.formed("cluster.spread_leaders=false", "mqtt.bridges=" + json.dumps([bridge]),
+                                      'mqtt.bridge_topics=[{"bridge": "hq", "filter": "up/#"}]')
         one.says(f"connected to {HOST}")
         os.truncate(far.authority.certificate, 10)
         before = len(one.text())
-        two.braid("partition", "transfer", two.id)
+        self.fail_a_write(one)
         eventually(lambda: "; ready" in one.text()[before:].partition("starts again from its journals")[2] or not one.runs(), one.text)
         self.assertTrue(one.runs(), one.text()[before:])
         self.whole(*nodes)

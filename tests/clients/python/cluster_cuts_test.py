@@ -186,7 +186,7 @@ class Healing(CutsCase):
         leader, data, lonely = sorted(nodes, key=lambda node, leader=nodes[0].status()["leader"]: node.id != leader)
         if (before := self.serving(*nodes)) is not data:
             data.braid("partition", "transfer", data.id, "-y")
-            before.says("starts again from its journals")
+            before.says("is no longer the leader")
         self.spread(*self.whole(*nodes))
         connection, member = (self.enterContext(socket.create_connection((lonely.host, lonely.ports["kafka"]), PATIENCE_S)) for _ in range(2))
         self.assertTrue(ask(connection, "ApiVersions", 0) and ask(member, "ApiVersions", 0))
@@ -237,7 +237,7 @@ class Healing(CutsCase):
         leader, asked, other = sorted(nodes, key=lambda node, leader=nodes[0].status()["leader"]: node.id != leader)
         if (before := self.serving(*nodes)) is not leader:
             leader.braid("partition", "transfer", leader.id, "-y")
-            before.says("starts again from its journals")
+            before.says("is no longer the leader")
         self.spread(*self.whole(*nodes))
         leader.braid("topic", "create", "orders", "--partitions", 24)
         self.cut(list(itertools.permutations([asked, other])))

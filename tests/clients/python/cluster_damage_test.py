@@ -264,9 +264,8 @@ class Damage(ShardsCase):
 
     @unittest.skipIf(os.environ.get("BRAID_OPTIMIZED") == "0", "without a pipe UBSan takes every vptr for invalid")
     def test_a_node_that_has_to_start_anew_without_descriptors_ends_with_a_sentence(self):
-        one, two, _ = self.formed("cluster.spread_leaders=false")
-        resource.prlimit(one.process.pid, resource.RLIMIT_NOFILE, (3, 3))
-        two.tries("partition", "transfer", two.id, "-y")
+        one, *_ = self.formed("cluster.spread_leaders=false")
+        self.fail_a_write(one, lambda: resource.prlimit(one.process.pid, resource.RLIMIT_NOFILE, (3, 3)))
         one.ends_with("cannot start: no event loop")
 
     def test_a_node_whose_catalog_has_failed_names_all_brokers_and_denies_no_topic(self):

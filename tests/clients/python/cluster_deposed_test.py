@@ -87,7 +87,8 @@ class Deposed(ShardsCase):
         device.sendall(packet(0x32, b"\0\4news\0\1x"))
         one.process.send_signal(signal.SIGCONT)
         with contextlib.suppress(ConnectionError):
-            self.assertEqual(receive(device, 4), b"")
+            if receive(device, 4)[:1] == b"\x40":
+                self.assertEqual(receive(subscriber, 11), packet(0x32, b"\0\4news\0\1x"))
 
     def test_it_neither_confirms_nor_returns_nor_denies_what_only_the_successor_has_a_queue_for(self):
         one, *others = self.formed("cluster.spread_leaders=false")
@@ -145,7 +146,7 @@ class Deposed(ShardsCase):
         self.assertEqual(dict(it for it in self.asked_asleep(one, questions).items() if it in stale.items()), {})
 
     def test_nor_does_one_that_has_given_up_its_residents_and_finds_a_majority_again(self):
-        """It has loans, so until it has started anew it takes requests for partitions. This one's shard is at home."""
+        """It has assigned shards, so it takes requests for partitions. This one's shard is led by the data node."""
         one, *others = self.formed("node.loops=1")
         one.braid("topic", "create", "log", "--partitions", "1")
         subscriber = self.mqtt3(one, b"stored", flags=b"\0")
@@ -156,17 +157,17 @@ class Deposed(ShardsCase):
         for node in others:
             node.freeze()
         one.process.send_signal(signal.SIGCONT)
-        eventually(lambda: " no more" in one.text() or " no longer " in one.text(), "it finds that it is deposed")
+        one.says("is no longer the leader")
         for node in others:
             node.process.send_signal(signal.SIGCONT)
         ends = set()
 
-        def asks_until_it_has_started():
+        def asks_until_it_follows():
             with contextlib.suppress(ConnectionError), socket.create_connection((HOST, one.ports["kafka"]), PATIENCE_S) as connection:
                 ends.update(found(ask(connection, "ListOffsets", 1, replica_id=-1, name="log", partition_index=0, timestamp=-1), "offset"))
-            return "http on" in one.text().partition("starts again from its journals")[2]
+            return one.probe("/readyz?in_sync") == 200
 
-        eventually(asks_until_it_has_started, one.text, pause_s=0)
+        eventually(asks_until_it_follows, one.text, pause_s=0)
         self.assertNotIn(1, ends)
 
     def test_one_that_has_stood_still_and_has_no_successor_answers_what_it_was_sent_meanwhile(self):
@@ -183,7 +184,7 @@ class Deposed(ShardsCase):
         for node in others:
             node.process.send_signal(signal.SIGCONT)
 
-    def test_one_that_has_given_up_its_residents_starts_anew_without_waiting_for_a_request(self):
+    def test_one_that_has_given_up_the_shards_is_ready_again_without_waiting_for_a_request(self):
         """As for that of a probe, which it does not read if it has stood still."""
         one, *others = self.formed("cluster.spread_leaders=false")
         for node in others:
@@ -193,26 +194,29 @@ class Deposed(ShardsCase):
             self.assertEqual(one.probe("/livez"), 200)  # so the one before it is accepted
             for node in others:
                 node.process.send_signal(signal.SIGCONT)
-            eventually(lambda: "http on" in one.text().partition("starts again from its journals")[2], one.text)
-        self.assertNotIn("finish sessions", one.text())
+            eventually(lambda: one.probe("/readyz?in_sync") == 200, one.text)
+        self.assertNotIn("starts again from its journals", one.text())
 
     def test_one_that_makes_way_refuses_no_durable_subscription_of_amqp_10(self):
         one, two, _ = self.formed("cluster.spread_leaders=false")
         durable = composite("source", "/exchanges/amq.topic/news", 2)
         wire, errors = self.enterContext(contextlib.closing(Wire((HOST, one.ports["amqp"]), opening()))), []
+        end = threading.Event()
 
         def subscribe_until_the_end():
-            with contextlib.suppress(ConnectionError):
-                while True:
-                    wire.send(frame("attach", "news", 0, True, None, None, durable, composite("target")), frame("detach", 0, True))
-                    while (answer := wire.next()).name != "detach":
-                        if answer.name in ("close", "gone"):
-                            return
-                    errors.append(answer.fields[2])
+            while not end.is_set():
+                wire.send(frame("attach", "news", 0, True, None, None, durable, composite("target")), frame("detach", 0, True))
+                while (answer := wire.next()).name != "detach":
+                    self.assertNotIn(answer.name, ("close", "gone"), answer)
+                errors.append(answer.fields[2])
 
         subscribing = self.enterContext(concurrent.futures.ThreadPoolExecutor()).submit(subscribe_until_the_end)
+        self.addCleanup(end.set)
         eventually(lambda: errors)
         eventually(lambda: two.tries("partition", "transfer", two.id, "-y") and two.leads())
+        so_far = len(errors)
+        eventually(lambda: len(errors) > so_far + 10 or subscribing.done())
+        end.set()
         subscribing.result(PATIENCE_S)
         self.assertEqual({str(each.value) for each in errors if each is not None}, set())
 
@@ -240,9 +244,13 @@ class Deposed(ShardsCase):
         self.serving(*others)
         one.process.send_signal(signal.SIGCONT)
         with self.subTest("MQTT"), contextlib.suppress(ConnectionError):
-            self.assertNotIn(b"\0\1\x80", receive(device, 5))
+            head = receive(device, 2)
+            if head[:1] == b"\x40":
+                self.assertLess(receive(device, head[1])[2:3], b"\x80")
         with self.subTest("AMQP"), contextlib.suppress(ConnectionError):
-            self.assertIn(wire.next().name, ("close", "gone"))
+            answer = wire.next()
+            if answer.name not in ("close", "gone"):  # An attach without a source is a refusal.
+                self.assertEqual((answer.name, answer.fields[5].value[0]), ("attach", "/exchanges/amq.topic/news"))
 
     def test_a_record_is_not_refused_for_a_schema_that_only_the_successor_has(self):
         one, *others = self.formed("cluster.spread_leaders=false")
@@ -265,10 +273,12 @@ class Deposed(ShardsCase):
         for schema_id in (old, old + 1):
             publish(schema_id)
             self.assertEqual(receive(device, 4), b"\x40\2\0\1")
-        publish(self.registered(self.overtaken(one, others), "new"))
+        successor = self.overtaken(one, others)
+        publish(new := self.registered(successor, "new"))
         one.process.send_signal(signal.SIGCONT)
         with contextlib.suppress(ConnectionError):
-            self.assertEqual(receive(device, 4), b"")
+            if receive(device, 4)[:1] == b"\x40":
+                self.assertEqual(self.records(successor, "checked"), [framed(it).decode() for it in (old, new)])
 
     def test_its_admin_port_does_not_deny_what_only_the_successor_has(self):
         one, *others = self.formed("cluster.spread_leaders=false")

@@ -21,6 +21,7 @@ from kafka.admin import NewTopic
 import launch
 from broker import HOST, eventually
 from cluster_case import SECRET, ClusterCase
+from cluster_clients import ShardsCase
 from secured import Mqtt
 from tls_case import PATIENCE_S, run
 
@@ -213,7 +214,7 @@ class Forming(ClusterCase):
         self.assertNotEqual(run("sh", "-c", advice[-1]).returncode, 0)
 
 
-class GoingOn(ClusterCase):
+class GoingOn(ShardsCase):
     def test_who_was_told_created_finds_the_topic_on_every_node(self):
         one, two, three = nodes = self.formed()
         for number, (maker, late) in enumerate([(three, two), (one, three), (two, one)]):
@@ -343,8 +344,7 @@ class GoingOn(ClusterCase):
             node.kill()
 
     def test_a_node_that_is_starting_anew_stops_in_order(self):
-        nodes = self.formed()
-        leader = self.serving(*nodes)
+        leader = self.serving(*self.formed("cluster.spread_leaders=false"))
         before = len(leader.text())
 
         def is_worst_moment_or_over():
@@ -352,9 +352,7 @@ class GoingOn(ClusterCase):
             return (not int(caught, 16) >> (signal.SIGTERM - 1) & 1
                     or "http on" in leader.text()[before:].partition("starts again from its journals")[2])
 
-        leader.freeze()
-        self.serving(*set(nodes) - {leader})
-        leader.process.send_signal(signal.SIGCONT)
+        self.fail_a_write(leader)
         eventually(is_worst_moment_or_over, leader.text, pause_s=0.001)
         self.assertEqual(leader.stop(), 0)
 

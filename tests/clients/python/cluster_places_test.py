@@ -157,11 +157,27 @@ class Places(ShardsCase):
     def test_a_data_node_that_is_drained_stops_in_order(self):
         self.stops_in_order(lambda one, two, _: two.braid("node", "drain", one.id, "-y"))
 
-    def test_a_data_node_that_is_asked_for_a_transfer_stops_in_order(self):
-        self.stops_in_order(lambda one, two, _: one.braid("partition", "transfer", two.id, "-y"))
+    def keeps_its_clients(self, move):
+        one, two, three = nodes = self.formed()
+        watcher = Mqtt(three.ports["mqtt"])
+        watcher.subscribe("gone/#")
+        device = Mqtt(one.ports["mqtt"], will="gone/device")
+        channel = amqp_channel(one)
+        channel.queue_declare("passing", durable=True, auto_delete=True)
+        channel.basic_consume("passing", lambda *_: None)
 
-    def test_a_data_node_stops_in_order_when_another_is_asked_for_a_transfer(self):
-        self.stops_in_order(lambda _, two, three: two.braid("partition", "transfer", three.id, "-y"))
+        move(*nodes)
+        self.serving(two, three)
+        self.assertEqual(channel.queue_declare("passing", passive=True).method.consumer_count, 1)
+        device.publish("gone/not")
+        self.assertEqual(watcher.next()[0], "gone/not")
+        self.whole(*nodes)
+
+    def test_a_data_node_that_is_asked_for_a_transfer_keeps_its_clients(self):
+        self.keeps_its_clients(lambda one, two, _: one.braid("partition", "transfer", two.id, "-y"))
+
+    def test_a_data_node_keeps_its_clients_when_another_is_asked_for_a_transfer(self):
+        self.keeps_its_clients(lambda _, two, three: two.braid("partition", "transfer", three.id, "-y"))
 
     def test_replicas_go_into_all_racks_and_are_as_many_as_is_set(self):
         one, two, three = nodes = self.formed("node.rack=a")

@@ -91,12 +91,12 @@ class SessionsCase(ClusterCase):
         self.whole(*self.stores, *self.fronts, voters=5)
 
     @contextlib.contextmanager
-    def counting(self, device, name, qos, retain=False):
+    def counting(self, device, name, qos, retain=False, pause_s=0.002):
         """Publishes 0, 1, 2 and so on meanwhile, and then waits for all answers. It yields the message ids."""
         sent, is_over = [], threading.Event()
 
         def publish():
-            while not is_over.wait(0.002):
+            while not is_over.wait(pause_s):
                 if len(sent) - len(device.acknowledged) < 100:
                     sent.append(device.client.publish(name, len(sent), qos, retain).mid)
 

@@ -9,6 +9,7 @@ import resource
 import shutil
 import signal
 import socket
+import threading
 import time
 
 import confluent_kafka
@@ -129,17 +130,23 @@ class Failover(ShardsCase):
 
         def publish_until_the_end():
             publish = lambda number: device.sendall(packet(0x32, b"\0\4kept" + number + b"\0"))
-            with contextlib.suppress(ConnectionError):
-                for number in range(1, 51):
-                    publish(number.to_bytes(2, "big"))
-                while (head := receive(device, 2))[:1] == b"\x40":
-                    answer = receive(device, head[1])
-                    reasons.append(answer[2:3] or b"\0")
-                    publish(answer[:2])
+            for number in range(1, 51):
+                publish(number.to_bytes(2, "big"))
+            while not end.is_set():
+                head = receive(device, 2)
+                self.assertEqual(head[:1], b"\x40")
+                answer = receive(device, head[1])
+                reasons.append(answer[2:3] or b"\0")
+                publish(answer[:2])
 
+        end = threading.Event()
+        self.addCleanup(end.set)
         publishing = concurrent.futures.ThreadPoolExecutor().submit(publish_until_the_end)
         eventually(lambda: reasons)
         eventually(lambda: two.tries("partition", "transfer", two.id, "-y") and two.leads())
+        so_far = len(reasons)
+        eventually(lambda: len(reasons) > so_far + 100 or publishing.done())
+        end.set()
         publishing.result(PATIENCE_S)
         self.assertLess(max(reasons), b"\x80")
 
@@ -177,10 +184,15 @@ class Failover(ShardsCase):
         plain.send(transfer(0, 0, message("who knows")))
         committing.send(transfer(1, 2, message(composite("discharge", name, False))))
         one.process.send_signal(signal.SIGCONT)
+        accepted = 0
         for wire in (plain, committing):
             with contextlib.closing(wire), contextlib.suppress(ConnectionError):
-                while (frame := wire.next()).name not in ("close", "gone"):
-                    self.assertNotEqual(frame.name, "disposition", frame)
+                while (frame := wire.next()).name not in ("close", "gone", "disposition"):
+                    pass
+                if frame.name == "disposition":
+                    self.assertEqual(frame.fields[4], composite("accepted"))
+                    accepted += 1
+        self.assertGreaterEqual(drained(amqp_channel(others[0]), "work").count("who knows"), accepted)
 
     def test_a_leader_whose_disk_refuses_makes_way(self):
         one, *others = nodes = self.formed()
@@ -259,9 +271,15 @@ class Failover(ShardsCase):
             node.kill()
         answer = concurrent.futures.ThreadPoolExecutor().submit(channel.basic_publish, "", "work", "who knows", PERSISTENT)
         eventually(lambda: not one.leads() and one.probe("/readyz") == 503)
+        self.assertFalse(answer.done())
         self.start(others[0])
-        self.assertIsInstance(answer.exception(PATIENCE_S), AMQP_ENDS)
-        self.assertEqual(drained(amqp_channel(self.serving(one, others[0])), "work")[0], "kept")
+        ending = answer.exception(PATIENCE_S)
+        left = drained(amqp_channel(self.serving(one, others[0])), "work")
+        if ending:  # The node may have been fenced meanwhile.
+            self.assertIsInstance(ending, AMQP_ENDS)
+            self.assertEqual(left[0], "kept")
+        else:
+            self.assertEqual(left, ["kept", "who knows"])
 
     def test_a_transaction_ends_for_good_though_its_topic_has_gone_to_memory(self):
         one, *_ = nodes = self.formed()
@@ -426,7 +444,7 @@ class Copies(ShardsCase):
         self.start(three)
         self.whole(*nodes)
         one.braid("partition", "transfer", three.id, "-y")
-        one.says("starts again from its journals")
+        one.says("is no longer the leader")
         send("next")
         self.assertEqual(answers, [None] * 3)
 

@@ -21,7 +21,9 @@ struct StreamWorld : AmqpWorld {
     return amqp::spawn_stream_reader(services(0), {topic, {amqp::StreamOffset::From::next, 0}, session(heard), 1, 1});
   }
   void lead(bool leads) {
-    for (std::size_t i = 0; i < loops; ++i) services(i).has_residents = leads;
+    for (std::size_t i = 0; i < loops; ++i)
+      if (ShardLife& life = services(i).shard_life; life.is_here() != leads)
+        leads ? life.begin_loading() : life.end_epoch();
   }
   void append_to(std::size_t partition) {
     BatchBuilder batch;

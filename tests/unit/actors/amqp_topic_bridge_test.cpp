@@ -426,7 +426,7 @@ TEST_CASE("clients are let in when all bindings of amq.topic are in force, howev
              std::optional<amqp::Defined>());
   }
   world.restart();
-  const auto lets_in = [&] { return services().clients_may_come.is_open(); };
+  const auto lets_in = [&] { return services().shard_life.has_loaded(); };
   hang_disk(world.machine(), true);
   world.world().run_until(lets_in, 20'000);
   hang_disk(world.machine(), false);

@@ -316,7 +316,7 @@ class AmqpWorld {
     std::vector<Services*> all;
     for (std::size_t i = 0; i < loops; ++i) {
       services_.push_back(std::make_unique<Services>(machine.loop(i), loops, settings_, routes_, budget_));
-      services_.back()->clients_may_come.open(machine.loop(i));  // there are no sessions of MQTT
+      services_.back()->shard_life.begin_serving();  // there are no sessions of MQTT
       all.push_back(services_.back().get());
       all.back()->directory.apply(everything);
       auto journal = Journal::open(machine.loop(i).disk(), {.directory = "data/" + std::to_string(i),

@@ -235,11 +235,12 @@ TEST_CASE("the sessions of members do not run while a start keeps clients out") 
   caf::anon_send_exit(services.coordinators.front(), caf::exit_reason::user_shutdown);
   world.world().run_for(50);
   world.world().on(services.loop, [&] {
-    services.clients_may_come = StartGate();
+    services.shard_life.end_epoch();
+    services.shard_life.begin_loading();
     services.coordinators.front() = spawn_group_coordinator(services);
   });
   world.world().run_for(20'000);
-  world.world().on(services.loop, [&] { services.clients_may_come.open(services.loop); });
+  world.world().on(services.loop, [&] { services.shard_life.begin_serving(); });
   HeartbeatRequest beat;
   beat.group_id = Text("g");
   beat.generation_id = 1;

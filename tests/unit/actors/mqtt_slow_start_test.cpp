@@ -33,7 +33,7 @@ TEST_CASE("the expiry and the will delay of a client that was connected do not r
   const auto& services = world.node().services(0);
   REQUIRE(world.world().run_until([&] { return services.lasting_sessions->all != 0; }, 10'000));
   hang_disk(world.machine(), true);
-  world.world().run_until([&] { return services.clients_may_come.is_open(); }, 20'000);
+  world.world().run_until([&] { return services.shard_life.has_loaded(); }, 20'000);
   hang_disk(world.machine(), false);
   auto& watcher = world.client({.client_id = "w"});
   watcher.subscribe("will");

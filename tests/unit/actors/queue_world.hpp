@@ -278,7 +278,7 @@ class QueueWorld {
   }
 
   void let_clients_in() {
-    for (auto& services : services_) world.on(services->loop, [&] { services->clients_may_come.open(services->loop); });
+    for (auto& services : services_) world.on(services->loop, [&] { services->shard_life.begin_serving(); });
   }
 
   static constexpr std::size_t kLoops = 2;
@@ -299,7 +299,7 @@ class QueueWorld {
     for (std::size_t i = 0; i < kLoops; ++i) {
       services_.push_back(std::make_unique<Services>(machine.loop(i), kLoops, settings_, routes_, budget_));
       services_[i]->directory.apply(everything);
-      if (!keeps_clients_out) services_[i]->clients_may_come.open(machine.loop(i));
+      if (!keeps_clients_out) services_[i]->shard_life.begin_serving();
       auto journal =
           Journal::open(machine.loop(i).disk(), {.directory = "data/" + std::to_string(i), .file_bytes = 1 << 20});
       REQUIRE(journal);

@@ -265,3 +265,18 @@ TEST_CASE("all first levels can be listed, for a publisher that asks late") {
   CHECK(levels == std::set<std::string>{"", "a", "b"});
   CHECK(index.has_wildcard_first());
 }
+
+TEST_CASE("each filter of the index is visited once, with its subscribers") {
+  SubscriptionIndex index;
+  const std::map<std::string, Ids> wanted{{"a/b", {1, 2}}, {"a/+/c", {3}}, {"#", {4}},   {"/", {5}},
+                                          {"a/#", {6}},    {"+", {7}},     {"a//", {8}}, {"a", {9}}};
+  for (const auto& [filter, ids] : wanted)
+    for (const std::uint32_t id : ids) index.subscribe(filter, plain(id));
+  std::map<std::string, Ids> visited;
+  index.each_filter([&](std::string_view filter, std::span<const Posting> postings) {
+    Ids& ids = visited[std::string(filter)];
+    for (const Posting& posting : postings) ids.push_back(posting.subscriber());
+    std::ranges::sort(ids);
+  });
+  CHECK(visited == wanted);
+}

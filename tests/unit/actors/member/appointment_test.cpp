@@ -421,7 +421,8 @@ TEST_CASE("no client is sent to a data node that says that it does not serve", "
   status.data = first_of_three;
   status.data->replica = replica_of(3);
   for (std::size_t loop = 0; loop < world.node().loops(); ++loop) {
-    world.node().services(loop).has_residents = false;
+    Services& services = world.node().services(loop);
+    world.world().on(services.loop, [&] { services.shard_life.end_epoch(); });
     world.node().services(loop).data_elsewhere = cluster::KafkaEndpoints{NodeId{3}, LeaderEpoch{7}, "three:9092"};
   }
   for (const std::int32_t over : {0, 5, 7}) {
@@ -443,7 +444,8 @@ TEST_CASE("while no data node serves, no node says that there are no groups or t
   status.replica = catalog_of(1, nodes_of({1, 2, 3}), nodes_of({2, 3}));
   status.data = first_of_three;
   for (std::size_t loop = 0; loop < world.node().loops(); ++loop) {
-    world.node().services(loop).has_residents = false;
+    Services& services = world.node().services(loop);
+    world.world().on(services.loop, [&] { services.shard_life.end_epoch(); });
     world.node().services(loop).data_elsewhere = cluster::KafkaEndpoints{NodeId{3}, LeaderEpoch{7}, "three:9092"};
   }
   // This node is about to serve, another is, or the last one still does.

@@ -188,7 +188,7 @@ TEST_CASE_METHOD(Resting, "a journal that has halted answers a rewrite, for whic
 TEST_CASE_METHOD(Resting, "what a deposed leader does not find is not called gone", "[shards]") {
   Keeper& leader = shards.appointed();
   shards.isolate(leader);
-  REQUIRE(shards.run_until([&] { return leader.lane->has_ending(); }));
+  REQUIRE(shards.run_until([&] { return leader.lane->has_lost_lead(); }));
 
   // As if its successor had taken away a queue's log, or the end of it.
   std::optional<Errc> error;

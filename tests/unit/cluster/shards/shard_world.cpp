@@ -171,7 +171,7 @@ void ShardWorld::on(Keeper& keeper, const std::function<void()>& work) {
 
 void ShardWorld::attend(Keeper& keeper) {
   if (!keeper.node.running()) return;
-  if (keeper.status.ending.empty()) {
+  if (keeper.status.ending.empty() && keeper.status.lost_lead.empty()) {
     if (!keeper.status.leads_all || keeper.lane->serves() || !keeper.lane->is_wanted_as_leader()) return;
     world.on(keeper.node.loop(), [&] { tally["promotions"] += keeper.lane->serve(); });
     keeper.status.leads_all = keeper.lane->serves();
@@ -179,6 +179,10 @@ void ShardWorld::attend(Keeper& keeper) {
     keeper.ended_at_us = world.now_us();
     ++tally[keeper.status.has_disk_failed ? "failed disks" : "lost terms"];
   } else if (world.now_us() > keeper.ended_at_us + 100'000) {
+    if (keeper.status.ending.empty()) {
+      keeper.ended_at_us = 0;
+      return world.on(keeper.node.loop(), [&] { keeper.lane->stop_serving(); });
+    }
     crash(keeper, false);
     start(keeper);
   }

@@ -2,7 +2,8 @@
 //
 // Simulated machines with a journal and a lane each, between which parcels go as frames do: encoded, in their order, or
 // not at all. The test stands for the catalog, and a machine does on its own what a node and its member would: it
-// serves when it leads all shards, and starts anew when its lane has an ending. BRAID_TEST_LOG=1 shows what they say.
+// serves when it leads all shards, steps down when it loses one, and restarts when its lane has an ending.
+// BRAID_TEST_LOG=1 shows what they say.
 #pragma once
 
 #include "cluster/shards/lane.hpp"

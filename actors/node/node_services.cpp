@@ -1,0 +1,121 @@
+// Braid, Apache-2.0.
+//
+// The shard services, which a node starts at each of its leader epochs (actors/core/shard_life.hpp).
+#include "actors/access/coordinator_calls.hpp"
+#include "actors/admin/admin_agent.hpp"
+#include "actors/admin/node_admin.hpp"
+#include "actors/groups/coordinator.hpp"
+#include "actors/log/calls/reattachment.hpp"
+#include "actors/log/spill/partition_pool.hpp"
+#include "actors/member/tenure_mark.hpp"
+#include "actors/node/node.hpp"
+#include "actors/queues/host.hpp"
+#include "actors/routing/retained.hpp"
+#include "actors/sessions/delay_release.hpp"
+#include "actors/tier/archive.hpp"
+#include "actors/topic_bridge/bridge.hpp"
+#include "actors/transactions/coordinator.hpp"
+#include "actors/vhosts/definitions/definitions.hpp"
+#include "actors/vhosts/remote/spawn.hpp"
+
+namespace braid {
+namespace {
+
+/// Those of exclusive queues are not in the catalog. One binding is the bridge's own.
+bool has_bridged_bindings(const amqp::VhostDirectory& directory) {
+  const amqp::Vhost& topology = directory.find(amqp::default_vhost)->topology();
+  return topology.info(*topology.find_exchange(amqp::bridge_exchange)).bindings > 1;
+}
+
+/// Queues that are bound to amq.topic are subscribers as stored sessions are: clients come when both are in force.
+void await_bindings(Services& services, bool has_any, const Lifetime& epoch) {
+  const auto tell = [&services, epoch] {
+    if (epoch.expired()) return;
+    for (const auto& registry : services.clients) tell_from_outside(registry, mqtt::SessionsRestored{});
+  };
+  if (!has_any || epoch.expired()) return tell();
+  const auto agent = spawn_on<AdminAgent>(services.loop, std::vector<Services*>(), services);
+  auto* const self = static_cast<AdminAgent*>(caf::actor_cast<caf::abstract_actor*>(agent));
+  self->enter([&] {
+    ask(
+        self, services.amqp_definitions, amqp::OpenVhost{std::string(amqp::default_vhost)},
+        [tell](const amqp::Defined&) { tell(); }, [](const caf::error&) {});  // The store has ended with its epoch.
+  });
+}
+
+}  // namespace
+
+template <class Handle>
+void Node::add_shard_service(std::string name, const Handle& actor) {
+  const auto& pinned = dynamic_cast<PinnedBase&>(*caf::actor_cast<caf::abstract_actor*>(actor));
+  services_[pinned.loop().index().value]->shard_life.add_service(actor);
+  guard_against_failure(std::move(name), actor);
+}
+
+void Node::spawn_residents() {
+  const auto served_last = views_.front().facts.kafka();
+  const auto reattachment = served_last ? std::make_shared<calls::Reattachment>(served_last->node) : nullptr;
+  std::vector<GroupCoordinator> coordinators;
+  std::vector<TransactionCoordinator> transactions;
+  std::vector<mqtt::ClientRegistry> clients;
+  std::vector<QueueHost> queues;
+  for (auto& services : services_) {
+    if (const TopicRef each_state_shard = services->directory.find(kQueuesTopic))
+      services->state_shards = static_cast<std::uint32_t>(each_state_shard->partitions.size());
+    services->lending.begin();
+    services->reattachment = reattachment;
+  }
+  for (std::size_t i = 0; i < loops_.size(); ++i) {
+    clients.push_back(mqtt::spawn_client_registry(*services_[i]));
+    coordinators.push_back(spawn_group_coordinator(*services_[i]));
+    transactions.push_back(spawn_transaction_coordinator(*services_[i], services_[i]->coordinators));
+    queues.push_back(spawn_queue_host(*services_[i]));
+    services_[i]->delays = spawn_delays(*services_[i]);
+    add_shard_service("the queues of delayed messages", services_[i]->delays);
+    add_shard_service("the release of delayed messages", spawn_delay_release(*services_[i]));
+    add_shard_service("the server of remote MQTT sessions", mqtt::spawn_session_server(*services_[i]));
+  }
+  const auto retained = spawn_retained(*services_.front());
+  const auto pool = spawn_partition_pool(*services_.front());
+  for (std::size_t i = 0; i < loops_.size(); ++i) {
+    add_shard_service("the registry of MQTT clients", clients[i]);
+    add_shard_service("the group coordinator", coordinators[i]);
+    add_shard_service("the coordinator of transactions", transactions[i]);
+    add_shard_service("the queue host", queues[i]);
+  }
+  std::vector<Services*> all;
+  for (auto& services : services_) all.push_back(services.get());
+  const bool has_bindings =
+      has_bridged_bindings(all.front()->amqp) ||
+      std::ranges::count(start_.contents.amqp, DefinitionKind::amqp_binding, &Definition::kind) > 0;
+  const auto amqp_reattachment = served_last ? std::make_shared<calls::Reattachment>(served_last->node) : nullptr;
+  const auto feed = amqp::spawn_definition_feed({all.begin(), all.end()}, amqp_reattachment);
+  add_shard_service("the feed of AMQP definitions", feed);
+  const auto bridge = amqp::spawn_topic_bridge(*all.front());
+  topic_bridge_ = all.front()->shard_life.add_service(bridge).address();
+  const auto definitions = amqp::spawn_definitions({all.begin(), all.end()}, bridge, std::move(start_.contents.amqp),
+                                                   {member::tenure_mark_in(start_.contents.whole)}, feed);
+  add_shard_service("the store of AMQP definitions", definitions);
+  add_shard_service("the store of retained messages", retained);
+  add_shard_service("the pool of partitions for queues", pool);
+  for (auto& services : services_) {
+    services->partition_pool = pool;
+    services->set_routing(services->routers, retained);
+    services->coordinators = coordinators;
+    services->transaction_coordinators = transactions;
+    services->clients = clients;
+    services->queues = queues;
+    add_shard_service("the server of queues", amqp::spawn_queue_server(*services, amqp_reattachment));
+  }
+  all.front()->loop.post([&first = *all.front(), has_bindings, epoch = all.front()->shard_life.epoch()] {
+    await_bindings(first, has_bindings, epoch);
+  });
+  tier::Archive::open({all.begin(), all.end()}, coordinators,
+                      [this](const caf::actor& tier) { add_shard_service("the tier", tier); });
+  spawn_bridges();
+  for (Services* services : all)
+    add_shard_service("the server of calls to coordinators", calls::spawn_coordinator_server(*services));
+  for (auto& admin : admins_) admin->set_registry(caf::actor_cast<SchemaRegistry>(schema_registry_));
+}
+
+}  // namespace braid
