@@ -294,7 +294,13 @@ class Agent final : public Pinned<AgentHandle::base> {
   // -- the session's requests -----------------------------------------------------------------------------------------
 
   void handle(std::uint64_t number, const braid::Subscribe& request) {
-    if (has_identifier_) join_groups(request.filters, [this, number](const Subscribed& reply) { tell(number, reply); });
+    if (!has_identifier_) return;
+    // While the shards are loading, the routers take it for a resumed subscription, and do not wait for other nodes.
+    join_groups(request.filters,
+                [this, number, is_early = !services_.shard_life.has_loaded()](const Subscribed& reply) {
+                  if (!is_early) return tell(number, reply);
+                  services_.cluster_interest.when_in_force(guard([this, number, reply] { tell(number, reply); }));
+                });
   }
   void handle(std::uint64_t number, const braid::Unsubscribe& request) {
     leave_groups(request.filters,

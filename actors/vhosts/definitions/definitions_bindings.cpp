@@ -86,7 +86,14 @@ void DefinitionsKeeper::bind(const DefineBinding& request, Promise<Defined> prom
   const bool durable = is_durable(topology);
   const DefinitionEdit edit = durable ? amqp::store(binding) : DefinitionEdit{};
   if (durable && topology.bindings() > before) next_.edits.push_back(edit);
-  answer_later(std::move(promise), Defined{}, edit.key);
+  if (!bridged_filter(binding) || services_.cluster_interest.mode() == interest::ClusterInterest::Mode::off)
+    return answer_later(std::move(promise), Defined{}, edit.key);
+  // The router does not wait for the other nodes while the shards are loading, nor for a filter that it has restored.
+  // Those nodes may still route by the former leader's filters.
+  const auto answer = [this, held = std::make_shared<Promise<Defined>>(std::move(promise)), key = edit.key] {
+    answer_later(std::move(*held), Defined{}, key);
+  };
+  when_everywhere([this, answer](bool) { services_.cluster_interest.when_in_force(guard(answer)); });
 }
 
 void DefinitionsKeeper::unbind(const DropBinding& request, Promise<Defined> promise) {

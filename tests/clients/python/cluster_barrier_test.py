@@ -124,8 +124,7 @@ class Barrier(CutsCase, SpreadCase):
         is_bound = channel and in_time(lambda: channel.queue_bind("tap", "amq.topic", f"feed.{number}"), more_s)
         return is_bound and self.produce(number)
 
-    def test_all_that_is_acknowledged_arrives_and_every_request_ends(self):
-        """The long form harms each node in each way, and cuts each link in each direction."""
+    def begin(self):
         self.nodes = nodes = self.formed(SOON)
         self.created(nodes, "feed")
         amqp_channel(*nodes).queue_declare("tap", durable=True)
@@ -134,7 +133,24 @@ class Barrier(CutsCase, SpreadCase):
             nodes, enable_idempotence=True, linger_ms=0, request_timeout_ms=3000, socket_timeout_ms=3000,
             socket_connection_setup_timeout_ms=1000, topic_metadata_refresh_interval_ms=500,
             reconnect_backoff_max_ms=500))
-        self.received, owed, numbers = set(), set(), itertools.count()
+        self.received = set()
+        return nodes
+
+    def test_a_binding_that_a_new_data_node_confirms_while_it_loads_gets_all_later_records(self):
+        nodes, numbers = self.begin(), itertools.count()
+        for harm in (self.killing, self.pausing, self.pausing) * (5 if LONG else 1):
+            self.is_spread("feed", *self.whole(*nodes))
+            self.produce(next(numbers))
+            usable, heal = harm(self.serving(*nodes))
+            owed = eventually(lambda usable=usable: self.bind(random.choice(usable), next(numbers)), pause_s=0.1)
+            heal()
+            channel = amqp_channel(self.serving(*self.whole(*nodes)))
+            self.assertEqual(owed - set(drained(channel, "tap")), set())
+            channel.connection.close()
+
+    def test_all_that_is_acknowledged_arrives_and_every_request_ends(self):
+        """The long form harms each node in each way, and cuts each link in each direction."""
+        nodes, owed, numbers = self.begin(), set(), itertools.count()
         kinds = [[functools.partial(harm, node) for node in nodes]
                  for harm in (self.killing, self.pausing, self.stalling)]
         kinds.append([functools.partial(self.cutting, *way) for way in itertools.permutations(nodes, 2)])
