@@ -151,7 +151,7 @@ std::shared_ptr<const cluster::MemberStatus> Machine::status() const {
   return link && !is_stopping_ ? link->status() : nullptr;
 }
 
-/// A node serves once at most: for another term it starts anew.
+/// It is empty while the node does not serve, and differs after a restart.
 std::optional<std::int64_t> Machine::term() const {
   const auto own = status();
   const bool serves = own && own->data && own->data->replica == own->replica.replica && own->awaited.empty();

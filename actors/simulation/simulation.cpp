@@ -43,6 +43,7 @@ class Run {
     for (Machine* machine : cluster_.machines()) machine->start();
     create_topics(scenario.topics.begin());
     faults_.begin();
+    stage_.before_receipt = [this] { look_for_leader(); };
     while (stage_.loop.now_ms() < scenario.duration_ms) go_on();
     faults_.heal();
     const std::int64_t healed_ms = stage_.loop.now_ms();
@@ -79,16 +80,22 @@ class Run {
     stage_.run_for(kLookMs);
     stage_.may_publish =
         std::ranges::all_of(clients_, [](const auto& it) { return it->is_ready() || it->plan.from_ms != 0; });
-    if (const Machine* leader = cluster_.leader()) note_leader(*leader);
+    look_for_leader();
     if (cluster_.problem().empty()) faults_.note_whole();
     most_kept_elsewhere_ = std::max(most_kept_elsewhere_, cluster_.shards_kept_elsewhere());
+  }
+
+  void look_for_leader() {
+    if (const Machine* leader = cluster_.leader()) note_leader(*leader);
   }
 
   /// One that follows itself is not appointed again, so that shows only when it serves.
   void note_leader(const Machine& leader) {
     const auto term = leader.term();
-    const bool is_new = std::exchange(leader_, &leader) != &leader || (term && term_ && term != term_);
+    const bool is_new =
+        std::exchange(leader_, &leader) != &leader || (term && term_ && (term != term_ || has_stepped_down_));
     if (is_new || term) term_ = term;
+    has_stepped_down_ = !term && term_;
     if (is_new) stage_.record({.kind = Event::Kind::leads, .node = leader.id});
   }
 
@@ -148,6 +155,7 @@ class Run {
   std::vector<std::unique_ptr<Client>> clients_;
   const Machine* leader_ = nullptr;
   std::optional<std::int64_t> term_;  ///< in which that has served last, since it was appointed
+  bool has_stepped_down_ = false;
   std::int64_t recovery_ms_ = -1, most_kept_elsewhere_ = 0;
 };
 

@@ -13,6 +13,7 @@ Stage::Stage(const Scenario& played, std::ostream* history)
       history_(history) {}
 
 void Stage::record(Event event) {
+  if (event.kind == Event::Kind::received && before_receipt) before_receipt();
   event.ms = loop.now_ms();
   ++counts_[event.kind];
   checker.see(event);

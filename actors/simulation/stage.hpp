@@ -28,6 +28,8 @@ class Stage {
   std::string_view thread_at_work;  ///< the machine whose broker has its own thread running, for the log
 
   void record(Event event);
+  /// It runs before a `received` event is recorded, and may record what the checker has to know by then.
+  std::function<void()> before_receipt;
   /// How often each kind was recorded.
   std::int64_t count_of(Event::Kind kind) { return counts_[kind]; }
 

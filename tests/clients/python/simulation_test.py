@@ -393,7 +393,8 @@ faults: [{at: 3s, every: 200ms, do: transfer}, {at: 3s, every: 2s, do: stop, for
     def test_a_deposed_data_node_does_not_take_the_topic_of_a_stream_that_its_successor_has_declared_again(self):
         """It has deleted the queue, and stands still before the deletion of the topic leaves it."""
         stream = '{"durable": true, "arguments": {"x-queue-type": "stream"}}'
-        faults = [{"at": "4s", "do": "pause", "node": 1, "for": "7s"}, {"at": "15s", "do": "request", "node": 2, "line": "GET /api/v1/topics"}]
+        faults = [{"at": "4s", "do": "pause", "node": 1, "for": "7s"}, {"at": "15s", "do": "request", "node": 2, "line": "GET /api/v1/topics"},
+                  {"at": "15s", "do": "request", "node": 2, "line": "GET /api/queues"}]
         streams = {f"s{ms}": ms for ms in range(3900, 4000, 4)}
         for name, ms in streams.items():
             faults += [{"at": at, "do": "request", "node": node, "line": f"PUT /api/queues/%2F/{name}", "body": stream} for at, node in (("3s", 1), ("9s", 2))]
@@ -403,7 +404,10 @@ faults: [{at: 3s, every: 200ms, do: transfer}, {at: 3s, every: 2s, do: stop, for
             events = self.events(f"{CLIENTS.replace('8s', '16s')}faults: {json.dumps(faults)}\n", f"--seed={seed}")
             answers = [event for event in events if event["event"] == "answered" and event["ms"] >= 9000]
             again = {each["to"].rpartition("/")[2] for each in answers if each["to"].startswith("PUT") and each["status"] < 300}
-            topics, = (json.loads(each["value"])["topics"] for each in answers if each["to"].startswith("GET"))
+            lists = {each["to"]: json.loads(each["value"]) for each in answers if each["to"].startswith("GET")}
+            topics, queues = lists["GET /api/v1/topics"]["topics"], {each["name"] for each in lists["GET /api/queues"]}
+            # A deletion that the node reads only when it wakes up is carried out by its successor, as a whole.
+            again -= {each["to"].rpartition("/")[2] for each in answers if each["to"].startswith("DELETE") and each["status"] < 300} - queues
             self.assertEqual(again - {each["name"] for each in topics}, set(), seed)
             declared += len(again)
         self.assertGreaterEqual(declared, 6 * len(streams))
