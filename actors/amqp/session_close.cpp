@@ -56,7 +56,7 @@ void Session::fail_connection(ReplyCode code, std::string_view sentence, MethodI
     paused_ = false;
     stream().resume_reading();
   }
-  timer_ = after(code == ReplyCode::connection_forced ? kStopMs : kCloseMs, [this] { end(); });
+  timer_ = after(code == ReplyCode::connection_forced || draining_ ? kStopMs : kCloseMs, [this] { end(); });
 }
 
 void Session::end() {
@@ -242,11 +242,12 @@ void Session::finish_leaving() {
 // -- the connection, by the broker ------------------------------------------------------------------------------------
 
 void Session::drain() {
-  draining_ = true;
+  const bool was_draining = std::exchange(draining_, true);
   if (phase_ == Phase::ended) return quit();
   if (phase_ == Phase::leaving) return;
   if (phase_ == Phase::closing) {
-    timer_ = after(kStopMs, [this] { end(); });
+    // It may be asked again and again, which must not put the end off.
+    if (!was_draining) timer_ = after(kStopMs, [this] { end(); });
     return;
   }
   if (!is_open()) return end();

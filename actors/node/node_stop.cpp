@@ -23,21 +23,27 @@ constexpr std::int64_t kDrainSessionsMs = 5000, kCloseCatalogMs = 10000, kDrainP
                        kCloseJournalsMs = 30000;
 constexpr std::int64_t kGiveUpLoansMs = 1500, kLookAtLoansMs = 10;
 constexpr std::int64_t kLookAtSessionsMs = 20, kStandstillMs = 200, kNoticeMs = 500, kLastCallMs = 2000;
+/// A session may wait for a shard whose other replicas have stopped. It has promised nothing that depends on that.
+constexpr std::int64_t kStandstillOfFollowerMs = 3000;
 
 /// Sessions that have answers to give, or a will to store, end behind their commits. When for a while no loop has had a
 /// session end or anything to commit, those that are left wait for their peers.
 struct SessionsEnding {
   std::atomic<std::size_t> loops_with_sessions;
   std::atomic<std::int64_t> moved_at_ms;
+  bool hurries = false;
 };
 
 void await_standstill(Services& services, std::size_t sessions_before, const std::shared_ptr<SessionsEnding>& ending,
                       const std::function<void()>& then) {
   const std::size_t sessions = services.sessions.all().size();
   const std::int64_t now_ms = services.loop.now_ms();
-  const bool commits = services.lane && services.lane->serves() && services.lane->tail_bytes > 0;
+  // Without a lease the sessions answer nothing, whatever is committed.
+  const bool commits = ending->hurries && services.lane && services.lane->serves() && services.lane->tail_bytes > 0 &&
+                       services.cluster_interest.leased_snapshot();
   if (sessions < sessions_before || commits) ending->moved_at_ms = now_ms;
-  if (ending->loops_with_sessions == 0 || now_ms - ending->moved_at_ms >= kStandstillMs) return then();
+  const std::int64_t longest_ms = ending->hurries ? kStandstillMs : kStandstillOfFollowerMs;
+  if (ending->loops_with_sessions == 0 || now_ms - ending->moved_at_ms >= longest_ms) return then();
   services.loop.after(kLookAtSessionsMs, [=, &services] { await_standstill(services, sessions, ending, then); });
 }
 
@@ -151,12 +157,13 @@ void Node::stop(std::function<void(bool)> done) {
   const auto ending = std::make_shared<SessionsEnding>();
   ending->loops_with_sessions = loops_.size();
   // Until it has started anew the cluster lacks it. And a request that the read lease holds back would never come.
-  const bool hurries = hands_over || has_lost_term_;
+  ending->hurries = hands_over || has_lost_term_;
   terminator_->add("finish sessions", kDrainSessionsMs,
-                   everywhere([ending, hurries](Services& services, std::function<void()> finished) {
+                   everywhere([ending](Services& services, std::function<void()> finished) {
                      services.loop.after(kLastCallMs, [&services] { make_last_call(services); });
                      services.loop.after(kLastCallMs, [&services] { abandon_unserved_connections(services); });
-                     if (!hurries) return services.sessions.drain(std::move(finished));
+                     if (!ending->hurries && !services.is_replicated())
+                       return services.sessions.drain(std::move(finished));
                      services.sessions.drain([ending] { --ending->loops_with_sessions; });
                      await_standstill(services, SIZE_MAX, ending, [&services, finished] {
                        make_last_call(services);

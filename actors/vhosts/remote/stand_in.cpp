@@ -3,6 +3,7 @@
 
 #include <set>
 
+#include "actors/core/connected_client.hpp"
 #include "actors/vhosts/remote/consumer_records.hpp"
 #include "actors/vhosts/remote/request_link.hpp"
 #include "actors/vhosts/services.hpp"
@@ -190,7 +191,9 @@ class StandIn final : public Pinned<QueueStandIn::base> {
   }
 
   caf::result<Defined> open(const OpenVhost& request) {
-    if (current_sender()) add_session(caf::actor_cast<QueueConsumer>(current_sender())).is_connection = true;
+    if (current_sender())  // It may also be a request of the admin port.
+      add_session(caf::actor_cast<QueueConsumer>(current_sender())).is_connection =
+          dynamic_cast<const ConnectedClient*>(current_sender()->get()) != nullptr;
     const std::uint64_t session = find_sender();
     auto [later, answer] = promise_answer<Defined>();
     openings_.push_back({session, request, std::move(answer)});

@@ -146,7 +146,7 @@ class Places(ShardsCase):
         move(*nodes)
         successor = self.serving(two, three)
         eventually(lambda: successor.probe("/readyz") == 200)
-        self.assertEqual([each["name"] for each in eventually(lambda: successor.get("/api/queues"))], ["lasting"])
+        eventually(lambda: [each["name"] for each in successor.get("/api/queues") or ()] == ["lasting"])
         behind = heir(successor)
         self.assertEqual(behind.next()[0], f"gone/{one.id}")
         self.assertEqual(devices[0].ends.get(timeout=PATIENCE_S), SERVER_SHUTTING_DOWN)

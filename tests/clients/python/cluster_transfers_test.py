@@ -184,6 +184,14 @@ class Transfers(QueuesCase):
         self.assertFalse(reader.has_ended or sender.has_ended)
         self.assert_none_has_restarted(nodes)
 
+    def test_a_former_leader_stops_in_order_alone_though_a_client_ignores_the_close(self):
+        leader, *others = nodes = self.formed()
+        self.channel(leader).queue_declare("own", exclusive=True)
+        self.transfer(nodes)
+        for other in others:
+            other.kill()
+        self.assertEqual(leader.stop(), 0, leader.text())
+
     def test_the_schema_registry_follows_the_shards(self):
         def register(node, number):
             schema = {"type": "fixed", "name": f"f{number}", "size": 1}
