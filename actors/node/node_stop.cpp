@@ -65,6 +65,18 @@ void await_return_of_loans(Services& services, std::int64_t until_ms, const std:
   services.loop.after(kLookAtLoansMs, [=, &services] { await_return_of_loans(services, until_ms, then); });
 }
 
+/// The member of a node that stops closes its links as soon as the catalog has no leader. Nothing can be committed from
+/// then on, which the replicas would take seconds to notice.
+void stop_replicas_without_links(Services& services, std::atomic<bool>& has_lost_term) {
+  if (!services.lane || !services.lane->serves()) return;
+  const auto status = services.member->status();
+  if (status && status->replica.phase == cluster::Phase::stopped && status->data && status->data->copies.size() > 1) {
+    has_lost_term = true;
+    return services.lane->stop();
+  }
+  services.loop.after(kLookAtSessionsMs, [&] { stop_replicas_without_links(services, has_lost_term); });
+}
+
 /// Members of groups can only be told that their coordinator goes when they ask something (kafka::Access), as those do
 /// that are reading, or whose partition has just moved. The node serves meanwhile, unless it has lost its term.
 void await_group_members(Services& services, const std::atomic<bool>& has_lost_term, std::int64_t until_ms,
@@ -135,7 +147,8 @@ void Node::stop(std::function<void(bool)> done) {
   Loop& home = *loops_.front();
   terminator_ = std::make_unique<Terminator>(home);
   terminator_->add("hand over partition leadership", 2 * kGiveUpLoansMs,
-                   everywhere([](Services& services, std::function<void()> finished) {
+                   everywhere([this](Services& services, std::function<void()> finished) {
+                     stop_replicas_without_links(services, has_lost_term_);
                      await_return_of_loans(services, services.loop.now_ms() + kGiveUpLoansMs, finished);
                    }));
   const bool hands_over = services_.front()->shard_life.is_here() && services_.front()->is_replicated();
