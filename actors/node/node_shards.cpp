@@ -88,13 +88,13 @@ void Node::follow_shard_life(Services& services) {
 void Node::drain_shards(std::function<void()> done) {
   if (!services_.front()->shard_life.has_loaded()) return done();
   drainer_ = std::make_unique<Terminator>(*loops_.front());
-  const auto await_all_answers = everywhere([](Services& services, std::function<void()> finished) {
+  const auto await_all_answers = everywhere([](Services& services, const std::function<void()>& finished) {
     await_answers(services, services.loop.now_ms() + kAwaitAnswersMs, finished);
   });
   // A commit brings its records to the stored sessions, so this needs the shards to take requests.
   add_step_to_finish_markers(*drainer_);
   drainer_->add("take no more requests", kFinishAppendsMs,
-                everywhere([](Services& services, std::function<void()> finished) {
+                everywhere([](Services& services, const std::function<void()>& finished) {
                   services.shard_life.begin_draining();
                   end_bound_sessions(services);
                   finished();

@@ -55,7 +55,7 @@ void Router::drop_shard_subscriptions(const std::function<void()>& dropped) {
       for (const routing::Posting& posting : postings)
         if (goes(posting))
           change_later([this, session = subscribers_[posting.subscriber()].session,
-                        text = Bytes::copy(filter)] { unsubscribe(session, {text}); },
+                        text = std::string(filter)] { unsubscribe(session, {Bytes::copy(text)}); },
                        false, true);
     };
     index_.each_filter(drop_filter);
