@@ -27,7 +27,7 @@ bool has_bridged_bindings(const amqp::VhostDirectory& directory) {
   return topology.info(*topology.find_exchange(amqp::bridge_exchange)).bindings > 1;
 }
 
-/// Queues that are bound to amq.topic are subscribers as stored sessions are: clients come when both are in force.
+/// Queues that are bound to amq.topic are subscribers, like stored sessions. Clients are admitted when both are loaded.
 void await_bindings(Services& services, bool has_any, const Lifetime& epoch) {
   const auto tell = [&services, epoch] {
     if (epoch.expired()) return;
