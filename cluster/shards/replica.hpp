@@ -74,7 +74,7 @@ class ShardReplica final : public Quorum {
 
   // replica_tenure.cpp
   /// A *tenure* is a time in which the shard's partitions are on this node, in one term and by one loan. The number
-  /// changes when one begins or ends. At home one ends by a loan, or when the node gives up all these shards.
+  /// changes when one begins or ends. At home one ends when the shard is assigned, or the node steps down.
   std::uint32_t tenure() const { return tenure_; }
   bool has_tenure() const { return has_tenure_; }
   /// Residents are at work in it, and are answered.
