@@ -22,8 +22,9 @@ class QueueHosts {
   /// The connection has begun in a cluster. It uses the stand-in, which follows the shards.
   bool is_remote() const { return is_remote_; }
   QueueAccess operator[](std::size_t number) const {
-    return is_remote_ && number != services_.local_host() ? QueueAccess(services_.queue_stand_in)
-                                                          : services_.queue_host(number);
+    if (!is_remote_ && number < services_.queues.size()) return services_.queues[number];
+    return number == services_.local_host() ? QueueAccess(services_.local_queues)
+                                            : QueueAccess(services_.queue_stand_in);
   }
 
  private:
@@ -122,13 +123,11 @@ class Access final : public ConnectionAccess {
     return !services_.shard_life.is_here() && (services_.lacks_quorum || !services_.cluster_interest.leased_snapshot());
   }
   bool is_cut_off() const { return services_.lacks_quorum || services_.cluster_interest.is_cut_off(); }
-  /// On this node, or on the data node.
-  bool is_memory_short() const {
-    return services_.budget.exceeded() || (!services_.shard_life.is_here() && services_.follower->is_memory_short);
-  }
-  /// On the data node.
+  /// On this node, or on one that leads queues.
+  bool is_memory_short() const { return services_.budget.exceeded() || services_.follower->is_memory_short; }
+  /// On a node that leads queues.
   bool is_disk_short() const {
-    return services_.shard_life.is_here() ? services_.disk_space->low() : services_.follower->is_disk_short.load();
+    return (services_.shard_life.is_here() && services_.disk_space->low()) || services_.follower->is_disk_short;
   }
 
  private:

@@ -2,8 +2,8 @@
 #include "actors/access/coordinator_calls.hpp"
 
 #include "actors/groups/coordinator_of.hpp"
+#include "actors/groups/offset_fields.hpp"
 #include "actors/log/calls/append_fields.hpp"
-#include "actors/queues/delay_fields.hpp"
 #include "model/internal_topics.hpp"
 
 namespace braid::calls {
@@ -28,8 +28,8 @@ BRAID_CALL_FIELDS(RecordsShared, &S::error, &S::lock_ms, &S::partitions);
 BRAID_CALL_FIELDS(EndShareConnection, &S::connection);
 BRAID_CALL_FIELDS(ShareConnectionEnded, );
 
-BRAID_CALL_BODY(DelayMessages);
-BRAID_CALL_FIELDS(MessagesDelayed, &S::are_stored);
+BRAID_CALL_FIELDS(CommitInTransaction, &S::producer, &S::commit);
+BRAID_CALL_FIELDS(CommittedInTransaction, &S::error, &S::committed);
 
 namespace {
 constexpr Patience kCoordinatorPatience{.total_ms = 5000, .resend_ms = 0};
@@ -38,20 +38,14 @@ constexpr std::int64_t kLongestForwardedWaitMs = 2000;
 constexpr std::int64_t kMostForwardedFetchBytes = 4 << 20;
 }  // namespace
 
-std::optional<ShardId> RemoteCoordinators::find_shard(std::string_view coordinators_topic, std::string_view key) const {
-  const TopicRef found = services_.directory.find(coordinators_topic);
-  if (!found || found->partitions.empty() || services_.hosts.empty()) return std::nullopt;
-  return found->partition(offsets_partition(key, static_cast<std::int32_t>(found->partitions.size())))->shard;
-}
-
 std::optional<ShardId> RemoteCoordinators::find_shard_of_group(std::string_view group) const {
-  return find_shard(kOffsetsTopic, group);
+  return find_coordinator_shard(services_, kOffsetsTopic, group);
 }
 
 void RemoteCoordinators::append_in_transaction(PinnedBase* self, const AppendInTransaction& request,
                                                std::function<void(const AppendedInTransaction&)> done) const {
   const AppendedInTransaction unavailable{kafka::ErrorCode::coordinator_not_available};
-  const auto shard = find_shard(kTransactionsTopic, request.producer.id);
+  const auto shard = find_coordinator_shard(services_, kTransactionsTopic, request.producer.id);
   if (!shard) return done(unavailable);
   call(self, services_, {*shard}, ForwardAppend{request.producer, request.topic->id, request.partition, request.append},
        kCoordinatorPatience,
@@ -70,10 +64,13 @@ void RemoteCoordinators::share_records(PinnedBase* self, ShardId coordinator, Fo
   });
 }
 
-void RemoteCoordinators::delay_messages(PinnedBase* self, const DelayMessages& request,
-                                        std::function<void(bool)> done) const {
-  call(self, services_, {ShardId{0}}, request, kCoordinatorPatience,
-       [done = std::move(done)](const auto& reply) { done(reply && reply->are_stored); });
+void RemoteCoordinators::commit_in_transaction(PinnedBase* self, const CommitInTransaction& request,
+                                               std::function<void(const CommittedInTransaction&)> done) const {
+  const CommittedInTransaction unavailable{kafka::ErrorCode::coordinator_not_available};
+  const auto shard = find_coordinator_shard(services_, kTransactionsTopic, request.producer.id);
+  if (!shard) return done(unavailable);
+  call(self, services_, {*shard}, request, kCoordinatorPatience,
+       [unavailable, done = std::move(done)](const auto& reply) { done(reply ? *reply : unavailable); });
 }
 
 void RemoteCoordinators::end_share_connection(ShardId coordinator, std::uint64_t connection) const {

@@ -1,12 +1,13 @@
 // Braid, Apache-2.0.
 //
-// Kafka's clients send transactional batches, delayed records and share fetches to a partition's leader. On a node
-// other than the data node, these calls carry them to the coordinators. Each is sent once, and the client retries.
+// Kafka's clients send transactional batches and share fetches to a partition's leader, and transactional offsets to a
+// group's coordinator. These calls carry them to a coordinator on another node. Each is sent once, and the client
+// retries.
 #pragma once
 
 #include "actors/groups/shares/messages.hpp"
 #include "actors/log/calls/call.hpp"
-#include "actors/queues/delays.hpp"
+
 #include "actors/transactions/interface.hpp"
 
 namespace braid {
@@ -29,9 +30,6 @@ struct EndShareConnection {
   std::uint64_t connection = 0;
 };
 struct ShareConnectionEnded {};
-struct MessagesDelayed {
-  bool are_stored = false;
-};
 
 template <>
 struct CallOf<ForwardAppend> : CallTraits<Kind::append_in_transaction, AppendedInTransaction> {};
@@ -40,15 +38,18 @@ struct CallOf<ForwardShareRecords> : CallTraits<Kind::share_records, RecordsShar
 template <>
 struct CallOf<EndShareConnection> : CallTraits<Kind::end_share_connection, ShareConnectionEnded> {};
 template <>
-struct CallOf<DelayMessages> : CallTraits<Kind::delay_messages, MessagesDelayed> {};
+struct CallOf<CommitInTransaction> : CallTraits<Kind::commit_in_transaction, CommittedInTransaction> {};
 
 /// What a session may ask of coordinators by calls, once it has opened the group, the transaction or the topic.
 class RemoteCoordinators {
  public:
   explicit RemoteCoordinators(LogServices& services) : services_(services) {}
 
-  /// Whether the sessions of this node have to use these calls.
-  bool are_used() const { return services_.data_elsewhere || encodes_local_calls(); }
+  /// Whether a session has to use these calls for a group or a transaction that it has opened.
+  template <class Opened>
+  static bool are_needed(const Opened& opened) {
+    return opened.coordinator ? encodes_local_calls() : opened.error == kafka::ErrorCode::not_coordinator;
+  }
   std::optional<ShardId> find_shard_of_group(std::string_view group) const;
 
   /// In these three, a call that fails gives the reply of a coordinator that is not available.
@@ -56,16 +57,15 @@ class RemoteCoordinators {
                              std::function<void(const AppendedInTransaction&)> done) const;
   void share_records(PinnedBase* self, ShardId coordinator, ForwardShareRecords request,
                      std::function<void(RecordsShared)> done) const;
-  void delay_messages(PinnedBase* self, const DelayMessages& request, std::function<void(bool)> done) const;
+  void commit_in_transaction(PinnedBase* self, const CommitInTransaction& request,
+                             std::function<void(const CommittedInTransaction&)> done) const;
   void end_share_connection(ShardId coordinator, std::uint64_t connection) const;
 
  private:
-  std::optional<ShardId> find_shard(std::string_view coordinators_topic, std::string_view key) const;
-
   LogServices& services_;
 };
 
-/// Answers the calls on one loop of the data node.
+/// Answers the calls on one loop.
 caf::actor spawn_coordinator_server(KafkaServices& services);
 
 }  // namespace braid::calls

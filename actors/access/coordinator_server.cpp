@@ -1,6 +1,6 @@
 // Braid, Apache-2.0.
 //
-// The data node's end of coordinator_calls.hpp.
+// The coordinators' end of coordinator_calls.hpp.
 #include "actors/access/coordinator_calls.hpp"
 #include "actors/access/kafka_services.hpp"
 #include "actors/groups/coordinator_of.hpp"
@@ -55,7 +55,7 @@ class CoordinatorServer final : public Pinned<WakeTarget::base> {
   behavior_type make_behavior() override {
     serve<ForwardAppend>(this, services_, std::bind_front(&CoordinatorServer::append, this));
     serve<ForwardShareRecords>(this, services_, std::bind_front(&CoordinatorServer::share, this));
-    serve<DelayMessages>(this, services_, std::bind_front(&CoordinatorServer::delay, this));
+    serve<CommitInTransaction>(this, services_, std::bind_front(&CoordinatorServer::commit, this));
     serve<EndShareConnection>(
         this, services_, [this](const Caller& caller, EndShareConnection& request, const auto& responder) {
           if (const auto ended = connections_.extract(ConnectionKey{caller.sender, request.connection}))
@@ -75,8 +75,7 @@ class CoordinatorServer final : public Pinned<WakeTarget::base> {
 
   void append(const Caller&, ForwardAppend& request, const Responder<ForwardAppend>& responder) {
     const TopicRef topic = services_.directory.find(request.topic);
-    if (services_.data_elsewhere || !topic || !topic->partition(PartitionIndex{request.partition}))
-      return responder.refuse(Errc::not_leader);
+    if (!topic || !topic->partition(PartitionIndex{request.partition})) return responder.refuse(Errc::not_leader);
     request.append.batch = Bytes::copy(request.append.batch.view());  // The partition writes into it.
     ask(
         this, services_.transaction_coordinators.at(loop().index().value),
@@ -87,25 +86,23 @@ class CoordinatorServer final : public Pinned<WakeTarget::base> {
 
   void share(const Caller& caller, ForwardShareRecords& forwarded, const Responder<ForwardShareRecords>& responder) {
     const auto coordinator = coordinator_of(services_, services_.coordinators, forwarded.request.group);
-    if (services_.data_elsewhere || !coordinator) return responder.refuse(Errc::not_leader);
+    if (!coordinator) return responder.refuse(Errc::not_leader);
     // A member has a session at each leader.
     forwarded.request.member.append(1, '\0').append(std::to_string(caller.node.value));
     const ConnectionKey key{caller.sender, forwarded.connection};
     ShareConnectionHandle& handle = connections_[key];
     if (!handle) {
-      handle = services_.shard_life.add_service(spawn_on<ShareConnection>(loop()));
+      handle = spawn_on<ShareConnection>(loop());
       monitor(handle);
       keys_[handle.id()] = key;
     }
     send(handle, AskShareGroup{*coordinator, std::move(forwarded.request), responder});
   }
 
-  void delay(const Caller&, DelayMessages& request, const Responder<DelayMessages>& responder) {
-    if (services_.data_elsewhere) return responder.refuse(Errc::not_leader);
-    request.batch = Bytes::copy(request.batch.view());
+  void commit(const Caller&, CommitInTransaction& request, const Responder<CommitInTransaction>& responder) {
     ask(
-        this, services_.delays, std::move(request),
-        [responder](const Published& it) { responder.reply({it.error == QueueErrc::none && it.refused.empty()}); },
+        this, services_.transaction_coordinators.at(loop().index().value), std::move(request),
+        [responder](const CommittedInTransaction& committed) { responder.reply(committed); },
         [responder](const caf::error&) { responder.refuse(Errc::unknown_outcome); });
   }
 

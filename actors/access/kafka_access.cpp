@@ -48,12 +48,27 @@ bool Access::misses_coordinator() const {
   return services_.data_elsewhere && !cluster::still_serves(*member_status(), *services_.data_elsewhere);
 }
 
-OpenGroup Access::open_group(Verb verb, std::string_view name) {
+Access::Coordinator Access::find_coordinator(std::string_view topic, std::string_view key) const {
+  // The data node creates the topic of transactions when the first producer comes.
+  const ShardId shard = find_coordinator_shard(services_, topic, whole_name(tenant(), key)).value_or(ShardId{0});
+  const NodeId node = services_.leader_of(shard);
+  if (!services_.loans->of(shard).borrower) return {node, !misses_coordinator()};
+  return {node, services_.has_borrowed(shard) || member_status()->is_in_reach(node)};
+}
+
+OpenGroup Access::open_group_on_any_node(Verb verb, std::string_view name) {
   if (!allow(verb, {Kind::group, name})) return {{}, {}, ErrorCode::group_authorization_failed};
   OpenGroup group{whole_name(tenant(), name), {}};
   if (group.name.size() > INT16_MAX) return {{}, {}, ErrorCode::invalid_group_id};  // its records could not be written
-  if (services_.data_elsewhere) return {std::move(group.name), {}, ErrorCode::not_coordinator};
   group.coordinator = coordinator_of(services_, services_.coordinators, group.name);
+  return group;
+}
+
+OpenGroup Access::open_group(Verb verb, std::string_view name) {
+  OpenGroup group = open_group_on_any_node(verb, name);
+  if (group.coordinator && services_.is_replicated() &&
+      !services_.is_leader_of(*find_coordinator_shard(services_, kOffsetsTopic, group.name)))
+    return {std::move(group.name), {}, ErrorCode::not_coordinator};
   return group;
 }
 
@@ -115,12 +130,11 @@ OpenTransaction Access::open_transaction(Verb verb, std::string_view id) {
 }
 
 OpenTransaction Access::find_transaction(std::string whole, ErrorCode without_topic) const {
-  if (services_.data_elsewhere || services_.transaction_coordinators.empty())
+  const auto shard = find_coordinator_shard(services_, kTransactionsTopic, whole);
+  if (services_.transaction_coordinators.empty() || !services_.is_leader_of(shard.value_or(ShardId{0})))
     return {std::move(whole), {}, ErrorCode::not_coordinator};
-  const TopicRef topic = services_.directory.find(kTransactionsTopic);
-  if (!topic) return {std::move(whole), {}, without_topic};
-  const PartitionIndex index = offsets_partition(whole, static_cast<std::int32_t>(topic->partitions.size()));
-  return {std::move(whole), services_.transaction_coordinators[services_.loop_of(topic->partition(index)->shard)],
+  if (!shard) return {std::move(whole), {}, without_topic};
+  return {std::move(whole), services_.transaction_coordinators[services_.loop_of(*shard)],
           ErrorCode::coordinator_not_available};
 }
 

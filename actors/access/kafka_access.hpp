@@ -99,16 +99,25 @@ class Access final : public ConnectionAccess {
   OpenTopic open_topic(Verb verb, const TopicId& id);
   TopicList list_topics() const;
   /// Where the records wait that are delayed on their way to a topic that was opened for writing.
-  const DelayActor& delays(const OpenTopic&) const { return services_.delays; }
+  const DelayActor& delays(const OpenTopic&) const { return services_.reach_delays(); }
   /// For the catalog. A name that is none stays as it is, and is refused there.
   std::string whole_topic(std::string_view name) const;
   /// What the client calls a topic that it has opened.
   std::string_view name_of(const Topic& topic) const { return name_within(tenant(), topic.name).value(); }
 
-  /// No node is known to serve groups and transactions now. The next one may be this, or one that has answered already.
+  /// No data node is known to serve now. The next one may be this, or one that has answered already.
   bool misses_coordinator() const;
+  bool is_any_state_shard_assigned() const { return services_.is_any_state_shard_assigned(); }
+  struct Coordinator {
+    NodeId node;
+    bool is_available = true;
+  };
+  /// Of a group or a transactional id, by the name of the coordinators' topic.
+  Coordinator find_coordinator(std::string_view topic, std::string_view key) const;
 
   OpenGroup open_group(Verb verb, std::string_view name);
+  /// For the requests that are forwarded if another node coordinates the group (actors/groups/dispatcher.hpp).
+  OpenGroup open_group_on_any_node(Verb verb, std::string_view name);
   /// A coordinator that is about to stop says NOT_COORDINATOR first, since kafkajs looks for another only when it is
   /// told to. It lets nobody join: who has just done so is not told again.
   OpenGroup open_group_to_join(std::string_view name);
@@ -118,7 +127,6 @@ class Access final : public ConnectionAccess {
   /// Asks each coordinator, and calls `done(GroupsListed)` with what of its answer the client may describe.
   template <class Self, class Done>
   std::size_t list_groups(Self* self, Done done) {
-    if (!services_.shard_life.is_here()) return 0;
     for (const GroupCoordinator& coordinator : services_.coordinators)
       ask(
           self, coordinator, ListGroups{},
@@ -156,7 +164,6 @@ class Access final : public ConnectionAccess {
   /// may be told those that its `rights()` let it describe.
   template <class Self, class Done>
   std::size_t list_transactions(Self* self, Done done) {
-    if (!services_.shard_life.is_here()) return 0;
     for (const TransactionCoordinator& coordinator : services_.transaction_coordinators)
       ask(
           self, coordinator, ListTransactions{}, [done](TransactionsListed& listed) { done(std::move(listed)); },

@@ -17,8 +17,8 @@ struct KafkaServices : virtual RoutingServices {
   KafkaServices(Loop& at, std::size_t count, const Settings& given, const RouteTable& table, MemoryBudget& memory)
       : RoutingServices(at, count, given, table, memory) {}
 
-  std::vector<GroupCoordinator> coordinators;                    ///< There is one for each loop.
-  std::vector<TransactionCoordinator> transaction_coordinators;  ///< There is one for each loop.
+  std::vector<GroupCoordinator> coordinators;                    ///< The dispatchers, by loop.
+  std::vector<TransactionCoordinator> transaction_coordinators;  ///< The dispatchers, by loop.
   std::shared_ptr<ClientTelemetry> telemetry;                    ///< All loops share it.
   std::shared_ptr<cluster::MemberLink> member;
   std::optional<cluster::ReadBarrier> read_barrier;

@@ -140,7 +140,7 @@ class Export : public std::enable_shared_from_this<Export> {
     };
     for (auto& [loop, queues] : by_loop)
       ask(
-          self_, services_.queues[loop], DescribeQueues{std::move(queues)},
+          self_, services_.queue_host(loop), DescribeQueues{std::move(queues)},
           [self = shared_from_this(), one_less](const QueuesDescribed& described) {
             for (const QueueDescription& queue : described.queues) self->export_queue(queue);
             one_less();

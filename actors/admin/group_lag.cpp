@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "actors/groups/coordinator_of.hpp"
+#include "model/internal_topics.hpp"
 #include "model/record_batch.hpp"
 
 namespace braid {
@@ -124,11 +125,15 @@ void list_groups(AdminAgent* self, AdminReply<GroupList> reply) {
     const auto more = std::make_shared<std::vector<ListedGroup>>(std::move(listed.groups));
     self->elsewhere([all, more] { std::ranges::move(std::exchange(*more, {}), std::back_inserter(*all)); }, next);
   };
+  std::vector<ShardId> shards;
+  if (const TopicRef offsets = self->services.directory.find(kOffsetsTopic))
+    for (const PartitionPlacement& partition : offsets->partitions)
+      if (std::ranges::count(shards, partition.shard) == 0) shards.push_back(partition.shard);
   self->one_by_one(
-      self->services.coordinators.size(),
-      [self, add, reply](std::size_t i, const AdminAgent::Then& next) {
+      shards.size(),
+      [self, add, reply, shards](std::size_t i, const AdminAgent::Then& next) {
         ask(
-            self, self->services.coordinators[i], ListGroups{},
+            self, self->services.coordinators.at(self->services.loop_of(shards[i])), ListGroups{shards[i]},
             [add, next](GroupsListed& listed) { add(listed, next); },
             [reply](const caf::error&) { reply(groups_not_there()); });
       },

@@ -58,7 +58,8 @@ struct LoopServices {
   /// Whether MQTT and AMQP publishers have to wait for space here. Those of other nodes wait for their shards' leaders.
   bool has_no_room_for_publishers() const { return !data_elsewhere && disk_space->low(); }
   std::shared_ptr<const cluster::Loans> loans;  ///< never null
-  ShardLife shard_life{loop};                   ///< Of the shards that the data node leads.
+  ShardLife shard_life{loop};                   ///< Of the services that only the data node has.
+  ShardLives shard_lives;
   SessionRegistry sessions;
   LoopMetrics metrics;
   std::vector<FilterCounts> filter_counts;

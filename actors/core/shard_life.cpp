@@ -1,6 +1,7 @@
 // Braid, Apache-2.0.
 #include "actors/core/shard_life.hpp"
 
+#include <algorithm>
 #include <cassert>
 
 #include "runtime/pinned.hpp"
@@ -21,8 +22,10 @@ void ShardLife::enter(Phase phase) {
   if (phase != Phase::loading) not_loading_.open(loop_);
 }
 
-void ShardLife::begin_loading() {
+void ShardLife::begin_loading(const Leadership& leadership) {
   assert(phase_ == Phase::gone);
+  set_leadership(leadership);
+  refuses_requests_ = false;
   epoch_ = std::make_shared<char>();
   not_loading_.close();
   phase_ = Phase::loading;
@@ -37,7 +40,12 @@ void ShardLife::begin_draining() {
   if (phase_ == Phase::serving) enter(Phase::draining);
 }
 
+void ShardLife::refuse_requests() {
+  if (is_draining() && !std::exchange(refuses_requests_, true)) watchers_.tell();
+}
+
 void ShardLife::end_epoch() {
+  note_lost();
   // A service that begins here may start others, which are appended.
   for (std::size_t i = 0; i < services_.size(); ++i)
     if (const caf::strong_actor_ptr alive = services_[i].lock()) pinned(alive).suspend();
@@ -79,6 +87,14 @@ bool ShardLife::is_drained() {
   bool is_drained = true;
   drain_checks_.tell(is_drained);
   return is_drained;
+}
+
+void ShardLives::add(Loop& loop, const Leadership& leadership) {
+  const ShardId shard = leadership.shard;
+  by_shard_.resize(std::max<std::size_t>(by_shard_.size(), shard.value + 1));
+  by_shard_[shard.value] = std::make_unique<ShardLife>(loop, leadership);
+  by_shard_[shard.value]->watch([this, shard] { watchers_.tell(shard); });
+  shards_.push_back(shard);
 }
 
 }  // namespace braid

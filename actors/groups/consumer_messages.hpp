@@ -84,6 +84,7 @@ struct ConsumerTold {
 struct DescribeConsumers {
   std::string group;
   GroupKind kind = GroupKind::consumer;
+  bool is_brief = false;  ///< The members and what they are assigned will do, so that another node may answer.
 };
 struct DescribedConsumer {
   std::string member, client_id, client_host;

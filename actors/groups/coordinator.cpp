@@ -78,27 +78,39 @@ ErrorCode commit_error(Errc error) {
 
 }  // namespace
 
-GroupCoordinatorActor::GroupCoordinatorActor(caf::actor_config& config, Loop& loop, LogServices& services)
-    : Pinned(config, loop), services_(services), memory_(services.budget, MemoryOf::offsets) {
-  services_.health->reads("committed offsets");
+GroupCoordinatorActor::GroupCoordinatorActor(caf::actor_config& config, Loop& loop, LogServices& services,
+                                             ShardId shard)
+    : Pinned(config, loop),
+      services_(services),
+      own_shard_(shard),
+      life_(services.shard_lives.of(shard)),
+      memory_(services.budget, MemoryOf::offsets),
+      is_reading_(services.shard_life.phase() == ShardLife::Phase::loading) {
+  if (is_reading_) services_.health->reads("committed offsets");
 }
 
-GroupCoordinator spawn_group_coordinator(LogServices& services) {
-  return spawn_on<GroupCoordinatorActor>(services.loop, services);
+GroupCoordinator spawn_group_coordinator(LogServices& services, ShardId shard) {
+  return spawn_on<GroupCoordinatorActor>(services.loop, services, shard);
 }
 
 GroupCoordinatorActor::behavior_type GroupCoordinatorActor::make_behavior() {
   set_down_handler([this](const caf::down_msg& down) { ended(down); });
   services_.directory.on_change(guard([this](const DirectoryChange& change) { topics_changed(change); }),
-                                services_.shard_life.epoch());
+                                life_.epoch());
   adopt_partitions();
   sweep_all();
+  life_.wait_in_drain_for(
+      [this] {
+        return life_.takes_requests() ||
+               std::ranges::all_of(shards_, [](const auto& each) { return each.second.log->is_idle(); });
+      },
+      life_.epoch());
   services_.when_disk_is_low.add(guard([this] {
                                    for (auto& [index, shard] : shards_)
                                      if (shard.state == Shard::State::ready && shard.log->snapshot_makes_room())
                                        snapshot(shard);
                                  }),
-                                 services_.shard_life.epoch());
+                                 life_.epoch());
   return {
       [this](const JoinGroup& request) { return join(request); },
       [this](const SyncGroup& request) { return sync(request); },
@@ -187,7 +199,7 @@ GroupCoordinatorActor::Entry& GroupCoordinatorActor::open(const std::string& gro
   };
   entry.actor = spawn_on<GroupActor>(loop(), group, limits, GroupOwner(this), services_.budget, services_.directory,
                                      kept->record, kept->consumers);
-  services_.shard_life.add_service(entry.actor);
+  life_.add_service(entry.actor);
   monitor(entry.actor);
   by_actor_[entry.actor.id()] = group;
   return entry;

@@ -1,8 +1,8 @@
 // Braid, Apache-2.0.
 //
-// The coordinator of the groups whose `__consumer_offsets` partitions live on one loop. It reads these partitions at
-// start, starts an actor per group when somebody joins, and keeps committed offsets: a commit is checked by the group,
-// written to the group's partition, and answered when it is durable.
+// The coordinator of the groups whose `__consumer_offsets` partitions are in one shard, for one leader epoch. It reads
+// these partitions at start, starts an actor per group when somebody joins, and keeps committed offsets: a commit is
+// checked by the group, written to the group's partition, and answered when it is durable.
 //
 // Until a partition has been read its groups are answered with COORDINATOR_LOAD_IN_PROGRESS. A generation that has
 // begun is kept there too: its members go on after a restart as if nothing had been.
@@ -34,13 +34,14 @@ using GroupCoordinatorBase =
 
 class GroupCoordinatorActor : public Pinned<GroupCoordinatorBase::base> {
  public:
-  GroupCoordinatorActor(caf::actor_config& config, Loop& loop, LogServices& services);
+  GroupCoordinatorActor(caf::actor_config& config, Loop& loop, LogServices& services, ShardId shard);
   const char* name() const override { return "group-coordinator"; }
   /// Its groups have a handle of this actor: none of them would ever be destroyed.
   void on_exit() override {
     groups_.clear();
     shares_.clear();
     by_actor_.clear();
+    stop_reading();
     Pinned::on_exit();
   }
 
@@ -83,6 +84,7 @@ class GroupCoordinatorActor : public Pinned<GroupCoordinatorBase::base> {
   void load(Shard& shard);
   void loaded(Shard& shard, Errc error);
   void tell_whether_read();
+  void stop_reading();
   /// Of this group; or why there is none to talk to.
   Shard* shard_of(const std::string& group, kafka::ErrorCode& error);
   /// The same for a request that is not for share groups, to which one says `otherwise`.
@@ -170,16 +172,18 @@ class GroupCoordinatorActor : public Pinned<GroupCoordinatorBase::base> {
   bool has_topic(const std::string& topic, const CommittedOffset& committed) const;
 
   LogServices& services_;
+  const ShardId own_shard_;
+  ShardLife& life_;
   std::map<std::int32_t, Shard> shards_;  ///< by index of the offsets partition
   std::int32_t partitions_ = 0;           ///< of the whole offsets topic
   DefinedMemory memory_;                  ///< of the tables
-  bool has_read_ = false;                 ///< every shard, once
+  bool is_reading_;                       ///< The node is not ready until it has read its partitions.
   std::unordered_map<std::string, Entry> groups_;
   std::unordered_map<std::string, ShareActorHandle> shares_;
   std::unordered_map<caf::actor_id, std::string> by_actor_;  ///< of both
   Timer next_sweep_;
 };
 
-GroupCoordinator spawn_group_coordinator(LogServices& services);
+GroupCoordinator spawn_group_coordinator(LogServices& services, ShardId shard);
 
 }  // namespace braid

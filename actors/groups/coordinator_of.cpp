@@ -51,14 +51,18 @@ PartitionIndex offsets_partition(std::string_view group, std::int32_t partitions
   return PartitionIndex{static_cast<std::int32_t>(magnitude % partitions)};
 }
 
+std::optional<ShardId> find_coordinator_shard(const LogServices& services, std::string_view topic,
+                                              std::string_view key) {
+  const TopicRef found = services.directory.find(topic);
+  if (!found || found->partitions.empty()) return std::nullopt;
+  return found->partition(offsets_partition(key, static_cast<std::int32_t>(found->partitions.size())))->shard;
+}
+
 std::optional<GroupCoordinator> coordinator_of(const LogServices& services,
                                                const std::vector<GroupCoordinator>& by_loop, std::string_view group) {
-  const TopicRef offsets = services.directory.find(kOffsetsTopic);
-  if (!offsets || offsets->partitions.empty()) return std::nullopt;
-  const PartitionIndex index = offsets_partition(group, static_cast<std::int32_t>(offsets->partitions.size()));
-  const std::size_t loop = services.loop_of(offsets->partition(index)->shard);
-  if (loop >= by_loop.size()) return std::nullopt;
-  return by_loop[loop];
+  const auto shard = find_coordinator_shard(services, kOffsetsTopic, group);
+  if (!shard || by_loop.empty()) return std::nullopt;
+  return by_loop[services.loop_of(*shard)];
 }
 
 }  // namespace braid

@@ -20,7 +20,11 @@ std::int32_t java_string_hash(std::string_view text);
 /// The group's partition of an offsets topic with `partitions` of them (1 at least).
 PartitionIndex offsets_partition(std::string_view group, std::int32_t partitions);
 
-/// Nothing when the offsets topic is not there (yet).
+/// The shard of the partition that a group or a transactional id belongs to. Nothing if that topic does not exist yet.
+std::optional<ShardId> find_coordinator_shard(const LogServices& services, std::string_view topic,
+                                              std::string_view key);
+
+/// The dispatcher on the loop of the group's shard. Nothing when the offsets topic is not there (yet).
 std::optional<GroupCoordinator> coordinator_of(const LogServices& services,
                                                const std::vector<GroupCoordinator>& by_loop, std::string_view group);
 

@@ -28,7 +28,7 @@ caf::result<RecordsShared> GroupCoordinatorActor::share_records(const ShareRecor
   if (is_committing(*shard, request.group)) return RecordsShared{ErrorCode::coordinator_load_in_progress};
   const ShareActorHandle actor = shares_[request.group] =
       spawn_on<ShareActor>(loop(), services_, request.group, ShareOwner(this), shard->table);
-  services_.shard_life.add_service(actor);
+  life_.add_service(actor);
   monitor(actor);
   by_actor_[actor.id()] = request.group;
   return delegate(actor, request);

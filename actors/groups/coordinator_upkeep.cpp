@@ -32,7 +32,7 @@ void GroupCoordinatorActor::adopt_partitions() {
   partitions_ = static_cast<std::int32_t>(offsets->partitions.size());
   for (std::int32_t i = 0; i < partitions_; ++i) {
     const PartitionPlacement& placement = offsets->partitions[static_cast<std::size_t>(i)];
-    if (services_.loop_of(placement.shard) != services_.loop.index().value) continue;
+    if (placement.shard != own_shard_) continue;
     Shard& shard = shards_[i];
     shard.partition = placement.id;
     shard.shard = placement.shard;
@@ -43,16 +43,19 @@ void GroupCoordinatorActor::adopt_partitions() {
 
 void GroupCoordinatorActor::tell_whether_read() {
   const auto is_ready = [](const auto& shard) { return shard.second.state == Shard::State::ready; };
-  if (has_read_ || !std::all_of(shards_.begin(), shards_.end(), is_ready)) return;
-  has_read_ = true;
-  services_.health->has_read("committed offsets");
+  if (std::all_of(shards_.begin(), shards_.end(), is_ready)) stop_reading();
+}
+
+void GroupCoordinatorActor::stop_reading() {
+  if (std::exchange(is_reading_, false)) services_.health->has_read("committed offsets");
 }
 
 void GroupCoordinatorActor::load(Shard& shard) {
   shard.state = Shard::State::loading;
   shard.table = OffsetTable(*services_.usage);
   shard.strange_records = shard.old_records = 0;
-  shard.log = std::make_unique<StateLog>(services_.partitions, shard.partition, StateLog::Limits{});
+  shard.log =
+      std::make_unique<StateLog>(services_.own_partitions, shard.partition, StateLog::Limits{}, life_.leadership());
   shard.log->recover(
       this,
       [this, &shard](const Bytes& key, const std::optional<Bytes>& value) {
@@ -83,8 +86,8 @@ void GroupCoordinatorActor::loaded(Shard& shard, Errc error) {
   log::debug("group", {{"partition", shard.partition.value}}, "{} groups read", shard.table.groups().size());
   shard.restored.emplace();
   // In a turn of its own: the last record may have had ten thousand members. Their sessions begin when they can come.
-  services_.shard_life.when_loaded(
-      [&home = loop(), restore = guard([this, &shard] { restore_groups(shard); })] { home.post(restore); });
+  const auto restore = [&home = loop(), work = guard([this, &shard] { restore_groups(shard); })] { home.post(work); };
+  life_.leadership()->is_of_data_node ? services_.shard_life.when_not_loading(restore) : restore();
   if (shard.old_records != 0) {
     log::info("group", {{"partition", shard.partition.value}},
               "rewriting {} records from an older version of Braid in Kafka's format", shard.old_records);
@@ -116,7 +119,7 @@ void GroupCoordinatorActor::restore_groups(Shard& shard) {
 void GroupCoordinatorActor::put(Shard& shard, std::vector<StateChange> changes) {
   if (changes.empty()) return;
   shard.log->put(this, std::move(changes), loop().wall_clock(), [&shard](Errc error) {
-    if (error != Errc::none)
+    if (error != Errc::none && error != Errc::not_leader)
       BRAID_LOG_LIMITED(warning, "group", {{"partition", shard.partition.value}},
                         "group maintenance records could not be written: {}", to_string(error));
   });

@@ -1,7 +1,7 @@
 // Braid, Apache-2.0.
 //
-// Consumer groups as actors. Each loop has a coordinator for the groups whose `__consumer_offsets` partition lives
-// there; it starts an actor per group. What the messages mean: `messages.hpp`.
+// Consumer groups as actors. Each shard with partitions of `__consumer_offsets` has a coordinator, which starts an
+// actor per group. Requests reach it through dispatcher.hpp. What the messages mean: `messages.hpp`.
 #pragma once
 
 #include "actors/groups/consumer_messages.hpp"

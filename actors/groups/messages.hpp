@@ -184,7 +184,9 @@ struct GroupDescription {
   std::vector<DescribedMember> members;
 };
 /// All groups of one coordinator.
-struct ListGroups {};
+struct ListGroups {
+  std::optional<ShardId> shard = {};  ///< Without one, it lists those that the loop coordinates.
+};
 struct ListedGroup {
   std::string group, protocol_type;
   GroupState state = GroupState::empty;

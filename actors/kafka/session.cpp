@@ -239,7 +239,7 @@ bool Session::has_gap_lasted(const NumberedBatch& behind) {
   return now_ms - gap_->found_ms >= lasts_after_ms;
 }
 
-/// This node coordinates nothing, and leads only what it has borrowed. Who asks for another partition is told the
+/// This node leads and coordinates only what it has borrowed. Who asks for another partition is told the
 /// leader, if the data node is in reach. Else the connection is closed: that makes a client ask other nodes too, which
 /// may know more.
 bool Session::points_to_data(ApiKey key, std::int16_t version) {
@@ -266,6 +266,7 @@ bool Session::points_to_data(ApiKey key, std::int16_t version) {
   // The shards have left the node that has served last, and the next leader is about to be known.
   const bool is_moving =
       status->follows_majority() && (data.node.value == services_.settings.node_id || data.node != status->data_node());
+  if (is_about_coordinated_state(key) && access_.is_any_state_shard_assigned()) return true;
   if (there && (needs_only_catalog(key) || is_for_coordinator(key, software_name()) ||
                 (needs_leader && (status->leads_in_reach(data.node) || is_moving))))
     return true;

@@ -15,12 +15,18 @@ namespace {
 constexpr std::int64_t kLookEveryMs = 2000;
 constexpr std::size_t kSurveyedAtOnce = 2000;
 
+/// The others of the broker's own topics are written by services of the data node.
+bool moves_with_its_shard(std::string_view name) {
+  return name == kQueuesTopic || name == kSessionsTopic || name == kOffsetsTopic || name == kTransactionsTopic ||
+         name == kAuditTopic;
+}
+
 }  // namespace
 
 void Lending::begin() {
   for (ShardId shard{0}; shard.value < services_.shard_homes.size(); ++shard.value)
     if (services_.has(shard)) tenure_changed(shard);
-  if (std::exchange(has_begun_, true)) return;
+  if (std::exchange(has_begun_, true)) return services_.shard_life.when_loaded([this] { look(); });
   if (services_.loop.index().value == 0)
     services_.directory.on_change([this](const DirectoryChange& change) { topics_changed(change); });
   services_.shard_life.when_loaded([this] { look_regularly(); });
@@ -34,8 +40,8 @@ void Lending::tenure_changed(ShardId shard) {
 }
 
 bool Lending::may_be_lent(const Topic& topic) const {
-  return services_.settings.tier.stores.empty() && !topic.internal && needs_only_its_log(topic.settings) &&
-         topic.name != kSchemasTopic && demand_of_extensions() != Demand::all;
+  return services_.settings.tier.stores.empty() && (!topic.internal || moves_with_its_shard(topic.name)) &&
+         needs_only_its_log(topic.settings) && topic.name != kSchemasTopic && demand_of_extensions() != Demand::all;
 }
 
 bool Lending::is_bound(const Topic& topic) const {
@@ -45,8 +51,7 @@ bool Lending::is_bound(const Topic& topic) const {
 // -- pinning ----------------------------------------------------------------------------------------------------------
 
 bool Lending::pin(ShardId shard) {
-  if (!link_ || !services_.shard_life.is_here() || !services_.is_replicated() || shard.value < services_.state_shards)
-    return true;
+  if (!link_ || !services_.shard_life.is_here() || !services_.is_replicated()) return true;
   if (link_->pins().pin(shard, services_.loop.now_ms() + services_.settings.cluster.spread_after_ms)) return true;
   tell_member();
   return false;
@@ -58,11 +63,18 @@ bool Lending::pin_all() {
   return are_at_home;
 }
 
+bool Lending::may_move(ShardId shard) const {
+  return link_ && link_->pins().may_move(shard);
+}
+
 void Lending::topics_changed(const DirectoryChange& change) {
   if (!services_.is_replicated()) return;
-  for (const TopicRef& topic : change.upserted)
+  for (const TopicRef& topic : change.upserted) {
     if (is_bound(*topic))
       for (const PartitionPlacement& partition : topic->partitions) pin(partition.shard);
+    if (topic->name.starts_with(kExtensionTopics))
+      for (ShardId shard{0}; shard.value < services_.state_shards; ++shard.value) pin(shard);
+  }
 }
 
 /// Thousands of partitions may ask at once, and again every few milliseconds.
@@ -83,7 +95,7 @@ void Lending::look_regularly() {
 void Lending::look() {
   if (!services_.shard_life.has_loaded() || !services_.is_replicated() || is_surveying_) return;
   if (!takes_part_in_loans(services_.settings) || demand_of_extensions() == Demand::all) return void(pin_all());
-  for (ShardId shard{services_.state_shards}; shard.value < services_.shard_homes.size(); ++shard.value)
+  for (ShardId shard{0}; shard.value < services_.shard_homes.size(); ++shard.value)
     is_surveying_ |= services_.has(shard) && link_->pins().may_be_released(shard, services_.loop.now_ms());
   if (is_surveying_)
     survey(std::make_shared<Survey>(Survey{.is_needed = std::vector<bool>(services_.shard_homes.size())}));
@@ -98,6 +110,7 @@ void Lending::survey(const std::shared_ptr<Survey>& so_far) {
     if (!topics[it.place]) continue;
     const Topic& topic = *topics[it.place];
     const bool binds = is_bound(topic);
+    it.has_extension_state |= topic.name.starts_with(kExtensionTopics);
     for (; it.partition < topic.partitions.size(); ++it.partition) {
       if (++things > portion(kSurveyedAtOnce)) return services_.loop.post([this, so_far] { survey(so_far); });
       const PartitionPlacement& partition = topic.partitions[it.partition];
@@ -118,9 +131,14 @@ void Lending::conclude(const Survey& done) {
   if (!services_.shard_life.has_loaded()) return;
   const bool may_release = demand_of_extensions() == Demand::none;
   bool has_released = false;
-  for (ShardId shard{services_.state_shards}; shard.value < done.is_needed.size(); ++shard.value) {
+  for (ShardId shard{0}; shard.value < done.is_needed.size(); ++shard.value) {
     if (!services_.has(shard)) continue;
-    if (done.is_needed[shard.value])
+    // The first shard makes its leader the data node. Instances of extensions use the coordinators of their own node.
+    const bool is_state_needed =
+        shard.value < services_.state_shards &&
+        (shard.value == 0 || done.has_extension_state ||
+         (has_bound_state && link_->pins().may_be_released(shard, services_.loop.now_ms()) && has_bound_state(shard)));
+    if (done.is_needed[shard.value] || is_state_needed)
       pin(shard);
     else if (may_release)
       has_released |= link_->pins().release(shard, services_.loop.now_ms());

@@ -5,6 +5,7 @@
 //
 // A borrower has no object stores and no instances of extensions' shards, and records in memory go with their leader.
 // So a topic that needs one of these is *bound* to the data node. All others are reached by calls (calls/).
+// A state shard is also pinned while it has MQTT sessions or wills.
 #pragma once
 
 #include <algorithm>
@@ -50,6 +51,8 @@ class Lending {
   /// read, the leaders stay where they are.
   enum class Demand : std::uint8_t { none, unknown, all };
   std::function<Demand()> demand_of_extensions = [] { return Demand::none; };
+  /// Whether a service of the data node has state in this shard of this loop.
+  std::function<bool(ShardId)> has_bound_state = nullptr;
   /// The node has got the shards, at each of its leader epochs.
   void begin();
   /// Of a shard of this loop, whose partitions have begun or ended here.
@@ -64,12 +67,15 @@ class Lending {
   /// could wait for them. Otherwise the shards are on their way.
   bool pin(ShardId shard);
   bool pin_all();
+  /// On the data node: whether nothing keeps the shard there.
+  bool may_move(ShardId shard) const;
 
  private:
   /// A look at all topics, in parts.
   struct Survey {
     std::size_t place = 0, partition = 0;
     std::vector<bool> is_needed;  ///< by shard
+    bool has_extension_state = false;
   };
 
   void look_regularly();

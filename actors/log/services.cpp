@@ -29,6 +29,19 @@ bool LogServices::has_borrowed(ShardId shard) const {
   return loans->of(shard).borrower == NodeId{settings.node_id};
 }
 
+NodeId LogServices::leader_of(ShardId shard) const {
+  return loans->of(shard).borrower.value_or(data_elsewhere ? data_elsewhere->node : NodeId{settings.node_id});
+}
+
+bool LogServices::is_leader_of(ShardId shard) const {
+  return loans->of(shard).borrower ? has_borrowed(shard) : !data_elsewhere;
+}
+
+bool LogServices::is_any_state_shard_assigned() const {
+  const auto state = std::span(loans->shards).first(std::min<std::size_t>(state_shards, loans->shards.size()));
+  return std::ranges::any_of(state, [](const cluster::Loan& each) { return each.borrower.has_value(); });
+}
+
 void LogServices::open_shards(std::vector<Journal*> own_journals, std::vector<ShardHome> homes) {
   journals = std::move(own_journals);
   shard_homes = std::move(homes);
@@ -36,10 +49,12 @@ void LogServices::open_shards(std::vector<Journal*> own_journals, std::vector<Sh
   shard_logs.resize(shard_homes.size());
   for (std::uint32_t shard = 0; shard < shard_homes.size(); ++shard) {
     ShardHome& home = shard_homes[shard];
-    if (home.loop == loop.index().value)
-      shard_logs[shard] = std::make_unique<ShardLog>(ShardId(shard), *home.journal);
-    else
+    if (home.loop != loop.index().value) {
       home.journal = nullptr;
+      continue;
+    }
+    shard_logs[shard] = std::make_unique<ShardLog>(ShardId(shard), *home.journal);
+    shard_lives.add(loop, {ShardId(shard), start_epoch});
   }
 }
 
@@ -89,7 +104,7 @@ bool LogServices::is_wanted_elsewhere(std::string_view name) {
 }
 
 bool LogServices::may_be_wanted_on_data_node(std::string_view name) {
-  if (shard_life.is_here() || !routes_across_nodes()) return false;
+  if (shard_life.has_loaded() || !routes_across_nodes()) return false;
   const auto& snapshot = cluster_interest.leased_snapshot();
   return !snapshot || std::ranges::any_of(snapshot->find(name).owners, [](interest::Owner owner) {
     return owner.kind != interest::Owner::Kind::node;
@@ -101,7 +116,7 @@ bool LogServices::is_wanted_elsewhere(const Topic& topic) {
   const auto& snapshot = cluster_interest.leased_snapshot();
   if (!snapshot) return true;
   AppendBatch any;
-  any.routed_at = NodeId{settings.node_id};
+  if (serves_at_home() && shard_life.has_loaded()) any.routed_at = NodeId{settings.node_id};
   const auto found = delivery::find_destinations(*snapshot, routes, topic, any);
   return !found || !found->empty();
 }

@@ -67,7 +67,7 @@ struct LogServices : LoopServices {
   Listeners<> when_disk_is_low;
   Directory directory;
   /// By what they ask of a partition's place; see Reach.
-  PartitionClient partitions, home_partitions, led_partitions, kept_partitions;
+  PartitionClient partitions, home_partitions, led_partitions, kept_partitions, own_partitions;
   Lending lending{*this};
   InterestTable interest;  ///< Of this node's loops. The loop's router keeps it.
   braid::interest::ClusterInterest cluster_interest{*this};
@@ -75,7 +75,7 @@ struct LogServices : LoopServices {
   std::vector<Journal*> journals;
   std::vector<ShardHome> shard_homes;                 ///< of all shards; without the journals of other loops
   std::vector<std::unique_ptr<ShardLog>> shard_logs;  ///< by shard; null where another loop has it
-  /// So many, from the first, have queues, sessions and the broker's own topics, and are never lent.
+  /// So many, from the first, have queues, sessions and the broker's own topics. They move only on request.
   std::uint32_t state_shards = 0;
   cluster::Lane* lane = nullptr;           ///< their replicas; null where there are none
   bool has_replicating_neighbour = false;  ///< For a loop without a lane: the lane of another loop is replicated.
@@ -142,6 +142,10 @@ struct LogServices : LoopServices {
   /// These two by the catalog, whoever leads the shard by now.
   bool is_led_elsewhere(ShardId shard) const;
   bool has_borrowed(ShardId shard) const;
+  /// By the catalog. The data node counts only when it has loaded its shards.
+  NodeId leader_of(ShardId shard) const;
+  bool is_leader_of(ShardId shard) const;
+  bool is_any_state_shard_assigned() const;
   /// For logs of that journal, whatever their shards. Where they are replicated each shard commits it by itself.
   Errc append_shared(Journal& journal, const SharedAppendRequest& request, std::function<void(Errc)> done) const;
 
@@ -161,7 +165,8 @@ struct LogServices : LoopServices {
   /// Whether another node may have a clean session that subscribes to this name, or to any record of this topic.
   bool is_wanted_elsewhere(std::string_view name);
   bool is_wanted_elsewhere(const Topic& topic);
-  /// Whether a persistent session or a shared subscription on the data node may want this name. It is false there.
+  /// Whether a persistent session or a shared subscription on the data node may want this name. It is false there,
+  /// once the sessions are loaded.
   bool may_be_wanted_on_data_node(std::string_view name);
 };
 

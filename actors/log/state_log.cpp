@@ -48,23 +48,25 @@ void StateLog::snapshot(PinnedBase* self, Fill fill) {
 
 void StateLog::read_on(PinnedBase* self, Offset from, std::shared_ptr<Replay> replay) {
   const ReadBatches request{.from = from, .max_bytes = portion(limits_.read_bytes, 128)};
-  partitions_.request(self, partition_, request, [this, self, from, replay](const BatchesRead& read) {
-    if (read.error == Errc::offset_out_of_range && from < read.log_start) return read_on(self, read.log_start, replay);
-    if (read.error == Errc::storage_failed) {
-      read_again_ = self->after(kReadAgainMs, [this, self, from, replay] { read_on(self, from, replay); });
-      return;
-    }
-    if (read.error == Errc::damaged) {
-      assert(read.readable_from > from);
-      replay->lost({partition_, from, Offset(read.readable_from.value - 1)});
-      return read_on(self, read.readable_from, replay);
-    }
-    if (read.error != Errc::none) return replay->done(read.error);
-    if (read.batches.empty()) return replay->done(Errc::none);
-    Offset next = from;
-    for (const auto& batches : read.batches) next = apply_records(batches, next, *replay);
-    read_on(self, next, replay);
-  });
+  partitions_.request(self, partition_, request, while_alive([this, self, from, replay](const BatchesRead& read) {
+                        if (read.error == Errc::offset_out_of_range && from < read.log_start)
+                          return read_on(self, read.log_start, replay);
+                        if (read.error == Errc::storage_failed) {
+                          read_again_ =
+                              self->after(kReadAgainMs, [this, self, from, replay] { read_on(self, from, replay); });
+                          return;
+                        }
+                        if (read.error == Errc::damaged) {
+                          assert(read.readable_from > from);
+                          replay->lost({partition_, from, Offset(read.readable_from.value - 1)});
+                          return read_on(self, read.readable_from, replay);
+                        }
+                        if (read.error != Errc::none) return replay->done(read.error);
+                        if (read.batches.empty()) return replay->done(Errc::none);
+                        Offset next = from;
+                        for (const auto& batches : read.batches) next = apply_records(batches, next, *replay);
+                        read_on(self, next, replay);
+                      }));
 }
 
 void StateLog::write_slice(PinnedBase* self, Fill fill) {
@@ -73,7 +75,7 @@ void StateLog::write_slice(PinnedBase* self, Fill fill) {
   auto batches = encode_state(settled(slice), self->loop().wall_clock(), kPutBytes);
   if (batches.empty()) {
     if (!more) return finish_snapshot(self);
-    self->loop().post(self->guard([this, self, fill = std::move(fill)] { write_slice(self, fill); }));
+    self->loop().post(self->guard(while_alive([this, self, fill = std::move(fill)] { write_slice(self, fill); })));
     return;
   }
   for (const Bytes& batch : batches) snapshot_->bytes += batch.size();
@@ -115,11 +117,13 @@ void StateLog::append(PinnedBase* self, std::vector<Bytes> batches, std::optiona
     request.trusted = true;
     request.internal = true;
     request.durability = durability;
-    partitions_.request(self, partition_, std::move(request), [progress, i, done](const Appended& appended) {
-      if (appended.error != Errc::none) progress->error = appended.error;
-      if (i == 0) progress->first = appended.base_offset;
-      if (--progress->left == 0) done(progress->error, progress->first);
-    });
+    request.sender = writer_;
+    partitions_.request(self, partition_, std::move(request),
+                        while_alive([progress, i, done](const Appended& appended) {
+                          if (appended.error != Errc::none) progress->error = appended.error;
+                          if (i == 0) progress->first = appended.base_offset;
+                          if (--progress->left == 0) done(progress->error, progress->first);
+                        }));
   }
 }
 

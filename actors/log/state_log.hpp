@@ -74,7 +74,7 @@ struct StateSnapshot {
   void wrote(Offset at) { first = first.value < 0 ? at : std::min(first, at); }
 };
 
-/// Owned by one Pinned actor, in whose context all callbacks run; must live as long as that actor.
+/// Owned by one Pinned actor, in whose context all callbacks run. None runs after the log has been destroyed.
 class StateLog {
  public:
   using Apply = std::function<void(const Bytes& key, const std::optional<Bytes>& value)>;
@@ -93,8 +93,9 @@ class StateLog {
   /// batches lie between each other, so they are read side by side in small steps: what the disk brings is for all.
   static Limits in_each_shard() { return {.snapshot_at_least_bytes = 64u << 10, .read_bytes = 16u << 10}; }
 
-  StateLog(PartitionClient& partitions, PartitionId partition, Limits limits)
-      : partitions_(partitions), partition_(partition), limits_(limits) {}
+  /// With a `writer`, nothing is stored after that epoch.
+  StateLog(PartitionClient& partitions, PartitionId partition, Limits limits, ShardEpochRef writer = {})
+      : partitions_(partitions), partition_(partition), limits_(limits), writer_(std::move(writer)) {}
 
   /// Of changes from the next on, in the place of the topic's. Not of snapshots: the power may take one that is only
   /// written, and leave the log start behind which it is all there is.
@@ -108,6 +109,8 @@ class StateLog {
   /// when they are durable); the log has them in the order of these calls.
   void put(PinnedBase* self, std::vector<StateChange> changes, Timestamp now, Done done);
 
+  /// Whether all changes have been answered.
+  bool is_idle() const { return in_flight_.empty(); }
   bool snapshot_due() const {
     return !snapshot_ && bytes_since_snapshot_ > portion(limits_.snapshot_at_least_bytes, 512) &&
            bytes_since_snapshot_ > limits_.snapshot_factor * snapshot_bytes_ && bytes_since_snapshot_ >= try_at_bytes_;
@@ -160,9 +163,18 @@ class StateLog {
   void append(PinnedBase* self, std::vector<Bytes> batches, std::optional<Durability> durability,
               std::function<void(Errc, Offset)> done);
 
+  template <class Callback>
+  auto while_alive(Callback callback) const {
+    return [alive = std::weak_ptr(alive_), callback = std::move(callback)](const auto&... arguments) {
+      if (!alive.expired()) callback(arguments...);
+    };
+  }
+
   PartitionClient& partitions_;
   PartitionId partition_;
   Limits limits_;
+  ShardEpochRef writer_;
+  std::shared_ptr<const char> alive_ = std::make_shared<char>();
   std::optional<Durability> durability_;
   std::deque<Put> in_flight_;  ///< put and not yet finished, in the order of the log
   std::uint64_t next_put_ = 0;

@@ -71,6 +71,7 @@ void KafkaDues::look() {
 void KafkaDues::complete(cluster::MemberStatus& status) const {
   status.replicas = member_.in_force.cluster.replicas;
   status.shards = member_.state.shards;
+  status.state_shards = member_.options.link->pins().state_shards();
   status.brokers = known_.brokers;
   status.loans = known_.loans;
   status.with_copies = known_.with_copies;
@@ -153,7 +154,16 @@ Bytes KafkaDues::owed_loans() {
     seen.apart_after_ms = member_.in_force.cluster.spread_replicas_after_ms;
   fitness.sets = set_watch_.judge(seen, now_ms);
 
-  cluster::PinnedShards::Wanted wanted = member_.options.link->pins().wanted(loans);
+  cluster::PinnedShards& pins = member_.options.link->pins();
+  fitness.state_shards = pins.state_shards();
+  std::erase_if(fitness.sets.ripe, [&](ShardId shard) { return shard.value < fitness.state_shards; });
+  for (const auto& [shard, node] : fitness.preferred) pins.accept_offer(shard);
+  cluster::PinnedShards::Wanted wanted = pins.wanted(loans);
+  std::erase_if(wanted.released, [&](ShardId shard) {
+    const auto wish = fitness.preferred.find(shard);
+    return shard.value < fitness.state_shards &&
+           (wish == fitness.preferred.end() || !fitness.may_get.contains(wish->second));
+  });
   hold_back_recalls(wanted, loans, known_.borrowers, fitness, own_node());
   const auto is_at_home = [&](ShardId shard) { return !loans.of(shard).borrower; };
   const bool may_lend = fitness.is_settled && std::ranges::any_of(wanted.released, is_at_home);

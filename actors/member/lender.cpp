@@ -26,7 +26,8 @@ std::optional<NodeId> borrower_for(std::size_t shard, const Fitness& fitness) {
   return *std::next(nodes.begin(), static_cast<std::ptrdiff_t>((shard + shard / 40) % nodes.size()));
 }
 
-bool is_lopsided(const Loans& loans, const std::set<NodeId>& nodes) {
+bool is_lopsided(Loans loans, const std::set<NodeId>& nodes, std::uint32_t state_shards) {
+  std::fill_n(loans.shards.begin(), std::min<std::size_t>(state_shards, loans.shards.size()), Loan{});
   std::size_t least = SIZE_MAX, most = 0;
   for (const NodeId node : nodes) {
     least = std::min(least, loans.count_of(node));
@@ -59,17 +60,22 @@ Loans next_loans(const Loans& loans, const cluster::PinnedShards::Wanted& wanted
   Loans next = with_pins(loans, wanted, fitness.sets.keeps_apart, epoch);
   next = with_next_sets(std::move(next), fitness.sets, epoch);
   const auto is_just_back = [&](NodeId node) { return fitness.just_back.contains(node); };
-  const bool balances =
-      fitness.is_settled && std::ranges::none_of(fitness.may_get, is_just_back) && is_lopsided(next, fitness.may_get);
+  const bool balances = fitness.is_settled && std::ranges::none_of(fitness.may_get, is_just_back) &&
+                        is_lopsided(next, fitness.may_get, fitness.state_shards);
   for (std::size_t shard = 0; shard < next.shards.size(); ++shard) {
     const auto borrower = next.shards[shard].borrower;
     if (!borrower || next.set_of(ShardId(static_cast<std::uint32_t>(shard)))) continue;
     const bool may_move = fitness.is_settled && fitness.may_get.contains(*borrower);
-    if (!fitness.may_keep.contains(*borrower) || (may_move && (balances || preferred_for(shard, fitness))))
+    const bool is_state = shard < fitness.state_shards;
+    if (is_state && may_move && !fitness.preferred.contains(ShardId(static_cast<std::uint32_t>(shard))))
+      move(next, shard, std::nullopt, epoch);
+    else if (!fitness.may_keep.contains(*borrower) ||
+             (may_move && ((balances && !is_state) || preferred_for(shard, fitness))))
       move(next, shard, borrower_for(shard, fitness), epoch);
   }
   for (const ShardId shard : wanted.released)
-    if (!loans.of(shard).borrower) move(next, shard.value, borrower_for(shard.value, fitness), epoch);
+    if (!loans.of(shard).borrower && (shard.value >= fitness.state_shards || preferred_for(shard.value, fitness)))
+      move(next, shard.value, borrower_for(shard.value, fitness), epoch);
   if (next != loans) next.changes = loans.changes + 1;
   return next;
 }

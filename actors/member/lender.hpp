@@ -21,6 +21,8 @@ struct Fitness {
   std::set<NodeId> reached{};             ///< of all nodes, those that follow the catalog too
   SetOutlook sets{};
   std::set<NodeId> just_back{};  ///< clients may not dial them yet, so they get nothing for balance alone
+  /// So many shards, from the first, leave the data node only for a preferred leader.
+  std::uint32_t state_shards = 0;
 };
 
 /// What the loans are to be next; or the same. `epoch` is greater than any that was given out.

@@ -153,6 +153,7 @@ Outcome<std::string> Node::open_data() {
   if (auto opened = open_journals(); !opened) return opened;
   if (auto forgotten = forget_deleted_partitions(); !forgotten) return forgotten;
   if (auto placed = place_shards(); !placed) return placed;
+  open_shard_runners();
   open_lanes();
   if (has_data())
     for (auto& services : services_) tidy_logs(*services);
@@ -282,6 +283,7 @@ void Node::spawn_actors() {
   if (has_journals()) {
     spawn_hosts();
     spawn_routers();
+    spawn_shard_hosts();
     spawn_forwarders();
     spawn_schema_checks();
   }
@@ -344,15 +346,14 @@ void Node::spawn_forwarders() {
     if (calls::find_own_shard(*services)) with_shards.push_back(services.get());
   const QueueHost local_queues = spawn_local_queue_host(*services_.front());
   guard_against_failure("the host of exclusive queues", local_queues);
-  // One of each stand-in for queues, and one of the follower.
-  const auto amqp_reports = static_cast<std::uint32_t>(with_shards.size() + 1);
+  const auto stand_ins = static_cast<std::uint32_t>(with_shards.size());
   for (Services* services : with_shards) {
     const ShardId shard = *calls::find_own_shard(*services);
     services->origin = routing::spawn_origin(*services, shard);
-    services->stand_in = mqtt::spawn_session_stand_in(*services, shard, static_cast<std::uint32_t>(with_shards.size()));
-    services->queue_stand_in = amqp::spawn_queue_stand_in(*services, shard, amqp_reports);
+    services->stand_in = mqtt::spawn_session_stand_in(*services, shard, stand_ins);
+    services->queue_stand_in = amqp::spawn_queue_stand_in(*services, shard, stand_ins);
     guard_against_failure("the stand-in for queues", services->queue_stand_in);
-    guard_against_failure("the server of exclusive queues", amqp::spawn_local_queue_server(*services));
+
     guard_against_failure("the origin of published messages", services->origin);
     guard_against_failure("the stand-in for MQTT sessions", services->stand_in);
     guard_against_failure("the server of published messages", routing::spawn_publish_server(*services));
@@ -366,11 +367,12 @@ void Node::spawn_forwarders() {
       services.queue_stand_in = with_shards[i % with_shards.size()]->queue_stand_in;
     }
     services.local_queues = local_queues;
+    services.delay_stand_in = services.queue_stand_in;
     all.push_back(&services);
     mqtt::spawn_event_publisher(services);
     spawn_connection_watch(services, relays_[i]);
   }
-  guard_against_failure("the follower of AMQP definitions", amqp::spawn_definition_follower(all, amqp_reports));
+  guard_against_failure("the follower of AMQP definitions", amqp::spawn_definition_follower(all));
 }
 
 void Node::spawn_schema_checks() {

@@ -20,6 +20,7 @@
 #include "actors/core/listener.hpp"
 #include "actors/door/door.hpp"
 #include "actors/member/member.hpp"
+#include "actors/node/shard_runner.hpp"
 #include "actors/relay/relay.hpp"
 #include "cluster/growing_catalog.hpp"
 #include "config/settings.hpp"
@@ -153,6 +154,8 @@ class Node {
   void spawn_routers();
   /// The actors through which this node's publishers and sessions reach other nodes.
   void spawn_forwarders();
+  /// The actors that serve whichever shards this node leads.
+  void spawn_shard_hosts();
   void spawn_schema_checks();
   void spawn_residents();
   /// The actor ends with the present leader epoch, and the node cannot do without it until then.
@@ -187,10 +190,10 @@ class Node {
 
   /// Makes a step of a Terminator that runs `work` on every loop, and ends on the first when all have called back.
   std::function<void(Terminator::Done)> everywhere(std::function<void(Services&, std::function<void()>)> work);
-  /// The steps in which the shard services finish what they have begun on their own.
-  void add_step_to_finish_markers(Terminator& steps);
-  void add_step_to_finish_bridge(Terminator& steps);
-  void add_step_to_settle_queues(Terminator& steps);
+  /// For a planned move of all shards, and for a node's stop.
+  void add_step_to_begin_draining(Terminator& steps, ShardRunner::Scope scope);
+  void add_step_to_refuse_requests(Terminator& steps);
+  void open_shard_runners();
   /// On the loop of a lane that has ended: the clients are disconnected if the node cannot restart.
   void await_new_start(Services& services);
   void follow_shard_life(Services& services);
@@ -229,7 +232,8 @@ class Node {
   std::vector<std::unique_ptr<ReadLease>> read_leases_;                ///< by loop
   std::vector<std::vector<ListenerActor>> listeners_;                  ///< by loop
   caf::actor_addr schema_registry_;
-  caf::actor_addr topic_bridge_;                                      ///< on the first loop, of a node with residents
+  std::deque<ShardRunner> runners_;                                   ///< by loop, of a node with journals
+  std::vector<caf::actor_addr> carriers_;                             ///< likewise
   std::unique_ptr<tls::CertificateWatch> certificates_;               ///< null without TLS
   std::vector<std::unique_ptr<tls::Acceptor>> acceptors_;             ///< by loop, with TLS
   std::vector<std::unique_ptr<SpanRecorder>> span_recorders_;         ///< by loop

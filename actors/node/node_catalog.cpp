@@ -81,8 +81,11 @@ void Node::follow(std::size_t loop, const CatalogChange& change) {
   view.facts.follow(change);
   if (cluster::Facts::concerns_loans(change))
     if (cluster::Loans loans = view.facts.loans(); loans != *services.loans) {
-      services.loans = std::make_shared<const cluster::Loans>(std::move(loans));
-      if (services.lane) services.lane->follow(services.loans);
+      const auto before = std::exchange(services.loans, std::make_shared<const cluster::Loans>(std::move(loans)));
+      if (!runners_.empty()) {
+        runners_[loop].follow_assignments(*before);
+        services.cluster_interest.tell_watchers();
+      }
     }
   if (services.duty != cluster::Duty::catalog) return;
   follow_data_node(loop);
@@ -93,6 +96,8 @@ void Node::follow_data_node(std::size_t loop) {
   Services& services = *services_[loop];
   services.data_elsewhere = views_[loop].facts.kafka().value_or(cluster::KafkaEndpoints{});
   services.start_epoch = services.data_elsewhere->epoch;
+  if (const auto noted = views_[loop].facts.data_node())
+    services.first_producer_of_era = std::max(services.first_producer_of_era, noted->first_producer);
 }
 
 void Node::report_heir() {

@@ -213,7 +213,10 @@ void Node::open_lanes() {
     options.confirm = services->read_catalog;
     options.is_in_reach = [this](NodeId node) { return start_.link->status()->replica.peers.contains(node); };
     options.follows_catalog = [this] { return start_.link->status()->replica.leader.has_value(); };
-    options.tenure_changed = [&own = *services](ShardId shard) { own.tenure_changed(shard); };
+    options.tenure_changed = [&own = *services, &runner = runners_[services->loop.index().value]](ShardId shard) {
+      own.tenure_changed(shard);
+      runner.tenure_changed(shard);
+    };
     options.hear_remote = std::ref(services->hear_remote);
     services->lane = lanes_.emplace_back(std::make_shared<cluster::Lane>(services->loop, shards, options)).get();
     services->lane->follow(services->loans);

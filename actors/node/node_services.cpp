@@ -1,11 +1,13 @@
 // Braid, Apache-2.0.
 //
-// The shard services, which a node starts at each of its leader epochs (actors/core/shard_life.hpp).
+// The hosts of the shard services, which every node has, and the services that a node starts each time that it becomes
+// the data node (actors/core/shard_life.hpp).
 #include "actors/access/coordinator_calls.hpp"
 #include "actors/admin/admin_agent.hpp"
 #include "actors/admin/node_admin.hpp"
-#include "actors/groups/coordinator.hpp"
+#include "actors/groups/dispatcher.hpp"
 #include "actors/log/calls/reattachment.hpp"
+#include "actors/log/calls/stream.hpp"
 #include "actors/log/spill/partition_pool.hpp"
 #include "actors/member/tenure_mark.hpp"
 #include "actors/node/node.hpp"
@@ -14,7 +16,8 @@
 #include "actors/sessions/delay_release.hpp"
 #include "actors/tier/archive.hpp"
 #include "actors/topic_bridge/bridge.hpp"
-#include "actors/transactions/coordinator.hpp"
+#include "actors/topic_bridge/carrier.hpp"
+#include "actors/transactions/dispatcher.hpp"
 #include "actors/vhosts/definitions/definitions.hpp"
 #include "actors/vhosts/remote/spawn.hpp"
 
@@ -52,37 +55,51 @@ void Node::add_shard_service(std::string name, const Handle& actor) {
   guard_against_failure(std::move(name), actor);
 }
 
+void Node::spawn_shard_hosts() {
+  std::vector<GroupCoordinator> groups;
+  std::vector<TransactionCoordinator> transactions;
+  std::vector<QueueHost> queues;
+  std::vector<amqp::QueueServer> servers;
+  for (auto& services : services_) {
+    guard_against_failure("the queue host", queues.emplace_back(spawn_queue_host(*services)));
+    guard_against_failure("the group coordinator", groups.emplace_back(spawn_group_dispatcher(*services)));
+    guard_against_failure("the coordinator of transactions",
+                          transactions.emplace_back(spawn_transaction_dispatcher(*services, services->coordinators)));
+    guard_against_failure("the server of calls to coordinators", calls::spawn_coordinator_server(*services));
+    services->delays = spawn_delays(*services);
+    guard_against_failure("the queues of delayed messages", services->delays);
+    guard_against_failure("the release of delayed messages", spawn_delay_release(*services));
+    const caf::actor carrier = amqp::spawn_topic_carrier(*services);
+    guard_against_failure("the carrier of amq.topic and streams", carrier);
+    carriers_.push_back(carrier.address());
+    if (calls::find_own_shard(*services))
+      guard_against_failure("the server of queues", servers.emplace_back(amqp::spawn_queue_server(*services)));
+  }
+  for (auto& services : services_) {
+    services->coordinators = groups;
+    services->transaction_coordinators = transactions;
+    services->queues = queues;
+    if (calls::find_own_shard(*services))
+      guard_against_failure("the opener of shards", amqp::spawn_shard_opener(*services, servers));
+  }
+}
+
 void Node::spawn_residents() {
   const auto served_last = views_.front().facts.kafka();
   const auto reattachment = served_last ? std::make_shared<calls::Reattachment>(served_last->node) : nullptr;
-  std::vector<GroupCoordinator> coordinators;
-  std::vector<TransactionCoordinator> transactions;
   std::vector<mqtt::ClientRegistry> clients;
-  std::vector<QueueHost> queues;
   for (auto& services : services_) {
-    if (const TopicRef each_state_shard = services->directory.find(kQueuesTopic))
-      services->state_shards = static_cast<std::uint32_t>(each_state_shard->partitions.size());
     services->lending.begin();
     services->reattachment = reattachment;
   }
   for (std::size_t i = 0; i < loops_.size(); ++i) {
     clients.push_back(mqtt::spawn_client_registry(*services_[i]));
-    coordinators.push_back(spawn_group_coordinator(*services_[i]));
-    transactions.push_back(spawn_transaction_coordinator(*services_[i], services_[i]->coordinators));
-    queues.push_back(spawn_queue_host(*services_[i]));
-    services_[i]->delays = spawn_delays(*services_[i]);
-    add_shard_service("the queues of delayed messages", services_[i]->delays);
-    add_shard_service("the release of delayed messages", spawn_delay_release(*services_[i]));
+    add_shard_service("the registry of MQTT clients", clients.back());
     add_shard_service("the server of remote MQTT sessions", mqtt::spawn_session_server(*services_[i]));
   }
   const auto retained = spawn_retained(*services_.front());
   const auto pool = spawn_partition_pool(*services_.front());
-  for (std::size_t i = 0; i < loops_.size(); ++i) {
-    add_shard_service("the registry of MQTT clients", clients[i]);
-    add_shard_service("the group coordinator", coordinators[i]);
-    add_shard_service("the coordinator of transactions", transactions[i]);
-    add_shard_service("the queue host", queues[i]);
-  }
+
   std::vector<Services*> all;
   for (auto& services : services_) all.push_back(services.get());
   const bool has_bindings =
@@ -92,7 +109,7 @@ void Node::spawn_residents() {
   const auto feed = amqp::spawn_definition_feed({all.begin(), all.end()}, amqp_reattachment);
   add_shard_service("the feed of AMQP definitions", feed);
   const auto bridge = amqp::spawn_topic_bridge(*all.front());
-  topic_bridge_ = all.front()->shard_life.add_service(bridge).address();
+  all.front()->shard_life.add_service(bridge);
   const auto definitions = amqp::spawn_definitions({all.begin(), all.end()}, bridge, std::move(start_.contents.amqp),
                                                    {member::tenure_mark_in(start_.contents.whole)}, feed);
   add_shard_service("the store of AMQP definitions", definitions);
@@ -101,20 +118,16 @@ void Node::spawn_residents() {
   for (auto& services : services_) {
     services->partition_pool = pool;
     services->set_routing(services->routers, retained);
-    services->coordinators = coordinators;
-    services->transaction_coordinators = transactions;
     services->clients = clients;
-    services->queues = queues;
-    add_shard_service("the server of queues", amqp::spawn_queue_server(*services, amqp_reattachment));
+    add_shard_service("the server of AMQP definitions", amqp::spawn_definition_server(*services));
   }
   all.front()->loop.post([&first = *all.front(), has_bindings, epoch = all.front()->shard_life.epoch()] {
     await_bindings(first, has_bindings, epoch);
   });
-  tier::Archive::open({all.begin(), all.end()}, coordinators,
+  tier::Archive::open({all.begin(), all.end()}, all.front()->coordinators,
                       [this](const caf::actor& tier) { add_shard_service("the tier", tier); });
   spawn_bridges();
-  for (Services* services : all)
-    add_shard_service("the server of calls to coordinators", calls::spawn_coordinator_server(*services));
+
   for (auto& admin : admins_) admin->set_registry(caf::actor_cast<SchemaRegistry>(schema_registry_));
 }
 

@@ -5,6 +5,7 @@
 #include "actors/core/connected_client.hpp"
 #include "actors/extensions/node_extensions.hpp"
 #include "actors/log/health/node_health.hpp"
+#include "actors/member/first_commands.hpp"
 #include "actors/node/node.hpp"
 #include "actors/node/read_lease.hpp"
 #include "actors/tier/archive.hpp"
@@ -17,7 +18,7 @@ namespace braid {
 namespace {
 
 constexpr std::int64_t kLookForRestartMs = 100;
-constexpr std::int64_t kAwaitAnswersMs = 500, kLookAtAnswersMs = 2, kFinishAppendsMs = 1000;
+constexpr std::int64_t kAwaitAnswersMs = 500, kLookAtAnswersMs = 2, kFinishAppendsMs = 1000, kFinishOwnWorkMs = 2000;
 
 /// These have connected while the node was alone, or speak the protocol of an extension.
 void end_bound_sessions(Services& services) {
@@ -33,16 +34,11 @@ void await_answers(Services& services, std::int64_t until_ms, const std::functio
 /// The lists keep their sizes, because work that is under way may still look a handle up. Its request then fails.
 void forget_shard_services(Services& services) {
   std::ranges::fill(services.clients, mqtt::ClientRegistry());
-  std::ranges::fill(services.queues, QueueHost());
-  std::ranges::fill(services.coordinators, GroupCoordinator());
-  std::ranges::fill(services.transaction_coordinators, TransactionCoordinator());
   services.set_routing(services.routers, {});
-  services.delays = nullptr;
   services.partition_pool = nullptr;
   services.amqp_definitions = nullptr;
   using enum calls::Kind;
-  for (const calls::Kind kind : {append_in_transaction, share_records, end_share_connection, delay_messages,
-                                 session_requests, queue_requests, definition_reports})
+  for (const calls::Kind kind : {session_requests, definition_requests, definition_reports})
     services.call_handlers[static_cast<std::size_t>(kind)] = nullptr;
   services.reattachment.reset();
   services.cold.reset();
@@ -50,6 +46,21 @@ void forget_shard_services(Services& services) {
 }
 
 }  // namespace
+
+void Node::open_shard_runners() {
+  const auto end_all_bound_sessions = [this] {
+    for (const auto& each : services_) each->loop.post([&its = *each] { end_bound_sessions(its); });
+  };
+  // The first data node of a cluster creates the topic.
+  const TopicRef in_each = services_.front()->directory.find(kQueuesTopic);
+  const std::uint32_t state_shards = in_each ? static_cast<std::uint32_t>(in_each->partitions.size())
+                                             : member::state_shards_of(start_.contents.state.shards);
+  start_.link->pins().set_state_shards(state_shards);
+  for (auto& services : services_) {
+    services->state_shards = state_shards;
+    runners_.emplace_back(*services, has_lost_term_, end_all_bound_sessions).open();
+  }
+}
 
 bool Node::promote(CatalogContents contents, const RunOn& run_on, const RunAlone& run_alone) {
   bool leads = true;
@@ -65,10 +76,11 @@ bool Node::promote(CatalogContents contents, const RunOn& run_on, const RunAlone
     start_.contents = std::move(contents);
     const ProducerId restored = start_of_era(ProducerId{start_.contents.state.next_producer_id});
     const cluster::DataNode noted = views_.front().facts.data_node().value_or(cluster::DataNode{});
+    const NodeId former = views_.front().facts.kafka().value_or(cluster::KafkaEndpoints{}).node;
     for (auto& services : services_) {
       services->duty = start_.duty;
-      services->shard_life.begin_loading();
       services->start_epoch = epoch_at(start_.contents.state);
+      runners_[services->loop.index().value].begin_as_data_node(former);
       services->first_producer_of_era = std::max(restored, noted.first_producer);
       services->era = restored.value + noted.heirs;
     }
@@ -85,6 +97,20 @@ void Node::follow_shard_life(Services& services) {
   services.cluster_interest.tell_watchers();
 }
 
+void Node::add_step_to_begin_draining(Terminator& steps, ShardRunner::Scope scope) {
+  steps.add("finish markers, dead letters and streams", 2 * kFinishOwnWorkMs,
+            everywhere([this, scope](Services& services, const std::function<void()>& finished) {
+              runners_[services.loop.index().value].begin_draining(scope, kFinishOwnWorkMs, finished);
+            }));
+}
+
+void Node::add_step_to_refuse_requests(Terminator& steps) {
+  steps.add("settle queues and groups", 2 * kFinishOwnWorkMs,
+            everywhere([this](Services& services, const std::function<void()>& finished) {
+              runners_[services.loop.index().value].refuse_requests(kFinishOwnWorkMs, finished);
+            }));
+}
+
 void Node::drain_shards(std::function<void()> done) {
   if (!services_.front()->shard_life.has_loaded()) return done();
   drainer_ = std::make_unique<Terminator>(*loops_.front());
@@ -92,7 +118,7 @@ void Node::drain_shards(std::function<void()> done) {
     await_answers(services, services.loop.now_ms() + kAwaitAnswersMs, finished);
   });
   // A commit brings its records to the stored sessions, so this needs the shards to take requests.
-  add_step_to_finish_markers(*drainer_);
+  add_step_to_begin_draining(*drainer_, ShardRunner::Scope::of_data_node);
   drainer_->add("take no more requests", kFinishAppendsMs,
                 everywhere([](Services& services, const std::function<void()>& finished) {
                   services.shard_life.begin_draining();
@@ -100,8 +126,7 @@ void Node::drain_shards(std::function<void()> done) {
                   finished();
                 }));
   drainer_->add("answer requests", 2 * kAwaitAnswersMs, await_all_answers);
-  add_step_to_finish_bridge(*drainer_);
-  add_step_to_settle_queues(*drainer_);
+  add_step_to_refuse_requests(*drainer_);
   drainer_->add("send the last answers", 2 * kAwaitAnswersMs, await_all_answers);
   drainer_->add("finish appends", kFinishAppendsMs,
                 everywhere([this](Services& services, std::function<void()> finished) {
@@ -126,6 +151,7 @@ void Node::step_down(const RunOn& run_on, const WaitFor& wait_for) {
   });
   on_each_loop([this](Services& services) {
     services.shard_life.end_services();
+    runners_[services.loop.index().value].end_as_data_node();
     forget_shard_services(services);
     end_bound_sessions(services);
     if (extensions_) extensions_->give_up_shards(services.loop.index().value);

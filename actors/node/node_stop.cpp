@@ -11,8 +11,8 @@
 #include "actors/node/node.hpp"
 #include "actors/queues/host.hpp"
 #include "actors/tls/acceptor.hpp"
-#include "actors/topic_bridge/bridge.hpp"
-#include "actors/transactions/coordinator.hpp"
+#include "actors/topic_bridge/carrier.hpp"
+#include "actors/transactions/dispatcher.hpp"
 #include "cluster/catalog_service.hpp"
 #include "cluster/shards/lane.hpp"
 
@@ -120,28 +120,6 @@ std::function<void(Terminator::Done)> Node::everywhere(std::function<void(Servic
   };
 }
 
-void Node::add_step_to_finish_markers(Terminator& steps) {
-  steps.add("finish markers", kDrainPartitionsMs,
-            everywhere([this](Services& services, std::function<void()> finished) {
-              if (has_lost_term_ || !services.shard_life.is_here()) return finished();
-              drain_transactions(services.loop, services.transaction_coordinators[services.loop.index().value],
-                                 std::move(finished));
-            }));
-}
-
-void Node::add_step_to_finish_bridge(Terminator& steps) {
-  steps.add("finish amq.topic and streams", kDrainPartitionsMs, [this](Terminator::Done finished) {
-    has_lost_term_ || !has_data() ? finished() : amqp::drain_topic_bridge(topic_bridge_, finished);
-  });
-}
-
-void Node::add_step_to_settle_queues(Terminator& steps) {
-  steps.add("settle queues", kDrainPartitionsMs, everywhere([this](Services& services, std::function<void()> finished) {
-              has_lost_term_ || !services.shard_life.is_here() ? finished()
-                                                               : drain_queues(services, std::move(finished));
-            }));
-}
-
 void Node::stop(std::function<void(bool)> done) {
   services_.front()->health->stops();
   Loop& home = *loops_.front();
@@ -192,8 +170,20 @@ void Node::stop(std::function<void(bool)> done) {
                        await_settled_connections(services, services.loop.now_ms() + settle_ms, finished);
                      });
                    }));
-  add_step_to_finish_markers(*terminator_);
-  add_step_to_finish_bridge(*terminator_);
+  const bool is_alone = has_journals() && !services_.front()->is_replicated();
+  if (is_alone) {
+    terminator_->add(
+        "finish markers", kDrainPartitionsMs, everywhere([](Services& services, const std::function<void()>& finished) {
+          drain_transactions(services.loop, services.transaction_coordinators[services.loop.index().value], finished);
+        }));
+    terminator_->add("finish amq.topic and streams", kDrainPartitionsMs,
+                     everywhere([this](Services& services, const std::function<void()>& finished) {
+                       amqp::drain_topic_carrier(carriers_[services.loop.index().value], finished);
+                     }));
+  } else if (has_journals()) {
+    add_step_to_begin_draining(*terminator_, ShardRunner::Scope::all);
+    add_step_to_refuse_requests(*terminator_);
+  }
   terminator_->add("close the catalog", kCloseCatalogMs, [this, &home](Terminator::Done finished) {
     start_.link->set_routing(nullptr);  // It applies no more changes, so nobody is to wait for it.
     const auto agent = spawn_on<AdminAgent>(home, std::vector<Services*>(), *services_.front());
@@ -205,7 +195,10 @@ void Node::stop(std::function<void(bool)> done) {
     });
   });
   if (!has_journals()) return terminator_->run(std::move(done));
-  add_step_to_settle_queues(*terminator_);
+  terminator_->add(
+      "settle queues", kDrainPartitionsMs, everywhere([this](Services& services, std::function<void()> finished) {
+        has_lost_term_ || !services.shard_life.is_here() ? finished() : drain_queues(services, std::move(finished));
+      }));
   terminator_->add("finish appends", kDrainPartitionsMs,
                    everywhere([](Services& services, std::function<void()> finished) {
                      services.drain_partitions(std::move(finished));

@@ -5,7 +5,6 @@
 
 #include <algorithm>
 
-#include "actors/log/health/node_health.hpp"
 #include "actors/queues/delays.hpp"
 #include "model/portion.hpp"
 #include "runtime/log.hpp"
@@ -28,12 +27,9 @@ QueueHostActor::QueueHostActor(caf::actor_config& config, Loop& loop, QueueServi
     : Pinned(config, loop),
       services_(services),
       local_(is_local ? std::make_unique<LocalJournal>(services) : nullptr),
-      awaits_consumers_(is_replicated()),
       loaded_memory_(services.budget, true),
       most_cached_bytes_(std::clamp(services.budget.cache_bytes(services.loops), kLeastCachedBytes, kMostCachedBytes)),
-      defined_(services.budget, MemoryOf::queues) {
-  if (!local_) services_.health->reads("queues");
-}
+      defined_(services.budget, MemoryOf::queues) {}
 
 QueueHost spawn_queue_host(QueueServices& services) {
   return spawn_on<QueueHostActor>(services.loop, services);
@@ -48,6 +44,7 @@ void QueueHostActor::on_exit() {
   sessions_.clear();
   listeners_ = {};
   bypasses_.clear();
+  watching_ = {};
   endings_.clear();
   gate_.clear();
   Pinned::on_exit();
@@ -58,17 +55,19 @@ QueueHostActor::behavior_type QueueHostActor::make_behavior() {
   set_down_handler([this](const caf::down_msg& down) { gate_.when_open(this, down, &QueueHostActor::ended); });
   if (local_) {
     local_->remove_files();
-    clients_came_ms_ = loop().now_ms();
     gate_.open(this);
   } else {
-    services_.shard_life.when_loaded(guard([this] { clients_came_ms_ = loop().now_ms(); }));
-    adopt_shards();
+    // All are attached before any is loaded, so that the gate does not open after the first.
+    for (const ShardId id : services_.shard_lives.shards())
+      if (services_.shard_lives.of(id).phase() == ShardLife::Phase::loading) attach(id);
+    services_.shard_lives.watch(guard([this](ShardId id) { follow(id); }));
+    for (auto& [id, shard] : shards_) load(shard);
+    stop_reading_if_done();
   }
   tick_timer_ = after(until_next_round(loop(), kTickMs), [this] { tick(QueueId(0)); });
   services_.when_disk_is_low.add(guard([this] {
-                                   for (auto& [id, shard] : shards_) snapshot_if_due(shard, true);
-                                 }),
-                                 services_.shard_life.epoch());
+    for (auto& [id, shard] : shards_) snapshot_if_due(shard, true);
+  }));
   return {
       [this](const DeclareQueue& request) { return gate_.when_open(this, request, &QueueHostActor::declare); },
       [this](const ChangeQueue& request) { return gate_.when_open(this, request, &QueueHostActor::change); },
@@ -106,6 +105,10 @@ QueueHostActor::behavior_type QueueHostActor::make_behavior() {
         return gate_.when_open(this, request, &QueueHostActor::restore_deliveries);
       },
       [this](const FindBatches& request) { return gate_.when_open(this, request, &QueueHostActor::find_batches); },
+      [this](const ResumeDeliveries& request) {
+        return gate_.when_open(this, request, &QueueHostActor::resume_deliveries);
+      },
+      [this](const WatchQueues& request) { watch(request); },
       [this](const ListenToQueues& request) { return gate_.when_open(this, request, &QueueHostActor::listen); },
   };
 }
@@ -122,6 +125,8 @@ QueueHostActor::Shard* QueueHostActor::find_shard_for(std::string_view name) {
   ShardLog* const logs = local_->open();
   if (!logs) return nullptr;
   Shard& shard = shards_[ShardId(0)];
+  shard.stage = Shard::Stage::serving;
+  shard.clients_came_ms = loop().now_ms();
   shard.logs = logs;
   shard.journal = &logs->journal();
   shard.next_queue = loop().random() % kLocalQueueNumbers;  // Other nodes may still name those of an earlier start.
@@ -231,7 +236,7 @@ void QueueHostActor::declare(const DeclareQueue& request, Promise<QueueDeclared>
         reply.error = error == Errc::unknown_outcome ? QueueErrc::unknown_outcome : QueueErrc::storage_failed;
       each.deliver(std::move(reply));
     }
-    if (error != Errc::none) erase(*created, [](Errc) {});
+    error == Errc::none ? tell_watcher(*created) : erase(*created, [](Errc) {});
   });
 }
 
@@ -260,7 +265,7 @@ void QueueHostActor::change(const ChangeQueue& request, Promise<QueueChanged> pr
 
 void QueueHostActor::remove(const DeleteQueue& request, Promise<QueueEmptied> promise) {
   // Who waits for no answer counts on the next SyncSettlements: its virtual host has gone, and all its exchanges.
-  if (!promise.pending()) return remove_now(request, std::move(promise));
+  if (!promise.pending() || request.at_once) return remove_now(request, std::move(promise));
   const Row* row = request.once_consumed ? find(request.queue) : nullptr;
   const Offset end = row ? row->shard->logs->state(queue_partition(row->id, 0)).end : Offset(0);
   const auto then = [this, request, end, held = std::make_shared<Promise<QueueEmptied>>(std::move(promise))] {
@@ -309,12 +314,19 @@ void QueueHostActor::describe(const DescribeQueues& request, Promise<QueuesDescr
     QueuesDescribed reply = {};
   };
   const auto job = std::make_shared<Job>(Job{std::move(promise), request.queues});
-  if (request.queues.empty()) rows_.each([&](QueueId id, Row&) { job->queues.push_back(id); });
+  if (request.shard) {
+    const Shard* const shard = find_shard(*request.shard);
+    if (!shard) return;  // The promise answers with an error: an empty list would say that its queues have gone.
+    job->queues.assign(shard->rows.begin(), shard->rows.end());
+  } else if (request.queues.empty()) {
+    rows_.each([&](QueueId id, Row&) { job->queues.push_back(id); });
+  }
   if (!request.only_depths && !request.only_delays) job->reply.queues.reserve(job->queues.size());
   const auto describe_some = [this, job, only_depths = request.only_depths, only_delays = request.only_delays] {
     for (; job->next < job->queues.size(); ++job->next, gate_.spend(1)) {
       if (gate_.steps_left() == 0) return false;
       const Row* row = find(job->queues[job->next]);
+      if (only_depths && !row) job->reply.unknown.push_back(job->queues[job->next]);
       if (only_depths)
         job->reply.depths.push_back(!row          ? 0
                                     : row->active ? row->active->queue.ready() + row->active->queue.held()
@@ -330,7 +342,7 @@ void QueueHostActor::describe(const DescribeQueues& request, Promise<QueuesDescr
 
 void QueueHostActor::listen(const ListenToQueues& request, Promise<QueuesDescribed> promise) {
   listeners_[static_cast<std::size_t>(request.owner)] = request.listener;
-  const bool ends_pause = request.owner == QueueOwner::amqp && std::exchange(awaits_consumers_, false);
+
   DescribeQueues its;
   rows_.each([&](QueueId id, Row& row) {
     if (row.queue.owner != request.owner) return;
@@ -339,9 +351,7 @@ void QueueHostActor::listen(const ListenToQueues& request, Promise<QueuesDescrib
     row.active->queue.dead_letters_taken(true);
     schedule_pump(row);
   });
-  for (const QueueId id : request.transient)
-    if (const Row* row = find(id); ends_pause && row && row->had_consumers)
-      gate_.when_open(this, id, &QueueHostActor::delete_if_abandoned);
+
   if (its.queues.empty()) return promise.deliver(QueuesDescribed{});  // none would mean all
   describe(its, std::move(promise));
 }
@@ -438,7 +448,7 @@ void QueueHostActor::delete_if_unused(const ExpiryDue& due) {
   if (parse_delay_queue_name(row->queue.name) &&
       (describe(*row).ready > 0 || (row->active && !row->active->queue.idle())))
     used(*row);
-  row->used_ms = std::max(row->used_ms, clients_came_ms_.value_or(loop().now_ms()));
+  row->used_ms = std::max(row->used_ms, row->shard->clients_came_ms.value_or(loop().now_ms()));
   if (due.at_ms - row->used_ms < *row->queue.settings.expires_ms) return watch_expiry(*row);
   behind_letters(queue, [this, queue, used_ms = row->used_ms] {
     if (Row* unused = find(queue)) unused->used_ms == used_ms ? erase(*unused, [](Errc) {}) : watch_expiry(*unused);

@@ -9,6 +9,7 @@
 // goes a little later, by moving its log start.
 //
 //   host.cpp           start, definitions, life of queues
+//   host_shards.cpp    shards that attach and detach
 //   host_end.cpp       their end
 //   host_publish.cpp   messages in
 //   host_sessions.cpp  the same for queues of sessions, which nobody declares
@@ -51,7 +52,7 @@ class QueueHostActor : public Pinned<QueueHost::base> {
   const char* name() const override { return "queue-host"; }
   /// Sessions and listeners have a handle of this actor and it has theirs: none of them would ever be destroyed.
   void on_exit() override;
-  /// For the ordered end: further dead letters stay in their queues, and replicated queues deliver no more. Returns
+  /// For the node's stop: further dead letters stay in their queues, and replicated queues deliver no more. Returns
   /// whether dead letters are still on their way.
   bool stop_routing();
 
@@ -64,10 +65,20 @@ class QueueHostActor : public Pinned<QueueHost::base> {
   /// What is acknowledged of messages in memory is let go when there are so many more, and not a second later.
   static constexpr std::uint64_t kTrimBytes = 256u << 10;
 
-  /// A shard of this loop: where its queues' messages and their state lie.
+  /// A shard that is attached: where its queues' messages and their state lie.
   struct Shard {
+    enum class Stage : std::uint8_t { reading, restoring, correcting, serving };
     ShardId id;
-    Journal* journal = nullptr;  ///< for what goes to queues of several shards
+    ShardEpochRef epoch;  ///< It is null for the local queues.
+    Stage stage = Stage::reading;
+    /// A new leader neither delivers nor trims until the other nodes have said what they hold.
+    bool awaits_consumers = false;
+    bool is_draining = false;
+    std::size_t open_corrections = 0;
+    std::size_t dead_outputs = 0, unstored_tombstones = 0;
+    std::set<std::uint64_t> open_puts;
+    std::optional<std::int64_t> clients_came_ms;  ///< No queue was unused before anybody could use it.
+    Journal* journal = nullptr;                   ///< for what goes to queues of several shards
     ShardLog* logs = nullptr;
     PartitionId partition;
     std::unique_ptr<StateLog> log;
@@ -87,8 +98,9 @@ class QueueHostActor : public Pinned<QueueHost::base> {
     std::map<std::uint64_t, Read> read;
     std::uint64_t strange_records = 0;  ///< in the state, and not understood
     bool damaged = false;               ///< some of the state could not be read
-    bool loaded = false;
     Timer retry;
+
+    bool is_lost() const { return epoch && epoch->is_over(); }
   };
   /// What a queue that is used has beside its row.
   struct Active {
@@ -195,12 +207,29 @@ class QueueHostActor : public Pinned<QueueHost::base> {
   }
 
   bool is_replicated() const { return !local_ && services_.is_replicated(); }
-  /// A new leader neither delivers nor trims until the other nodes have said what they hold.
   bool is_paused(const Row& row) const {
-    return (awaits_consumers_ && row.queue.owner == QueueOwner::amqp) || hands_over(row);
+    return (row.shard->awaits_consumers && row.queue.owner == QueueOwner::amqp) || hands_over(row);
   }
   /// Its consumers go on with the next leader, which is to know what they have not been sent.
-  bool hands_over(const Row& row) const { return !routes_ && is_replicated() && row.queue.owner == QueueOwner::amqp; }
+  bool hands_over(const Row& row) const {
+    return (!routes_ || row.shard->is_draining) && is_replicated() && row.queue.owner == QueueOwner::amqp;
+  }
+
+  // host_shards.cpp
+  /// Attaches, drains or detaches the shard, as its life cycle says.
+  void follow(ShardId id);
+  /// Returns null if the shard has no queues. Otherwise its state is to be loaded next.
+  Shard* attach(ShardId id);
+  void begin_serving(Shard& shard);
+  void resume_deliveries(const ResumeDeliveries& request, Promise<DeliveriesResumed> promise);
+  void watch(const WatchQueues& request);
+  void tell_watcher(const Row& row);
+  void begin_draining(Shard& shard);
+  void write_true_position(Row& row);
+  bool is_drained(Shard& shard);
+  /// Forgets all of the shard, and writes nothing.
+  void detach(Shard& shard);
+  void stop_reading_if_done();
 
   // host.cpp
   void declare(const DeclareQueue& request, Promise<QueueDeclared> promise);
@@ -242,6 +271,8 @@ class QueueHostActor : public Pinned<QueueHost::base> {
   void behind_letters(QueueId queue, std::function<void()> then, Offset consumed_to = Offset(0));
   void remove_named(const DeleteQueuesNamed& request);
   void go_on_ending(const QueueId& queue);
+  /// Takes the row out of all tables. Who waits for it is told that the queue is unknown.
+  void remove_row(Row& row);
   /// The queue is gone at once; `done` when its definition is, too.
   void erase(Row& row, std::function<void(Errc)> done);
   void put_tombstone(Tombstone tombstone, std::function<void(Errc)> done);
@@ -299,6 +330,7 @@ class QueueHostActor : public Pinned<QueueHost::base> {
   void forget_row(QueueId queue);
   /// Messages of a session's queue up to here are as durable as asked.
   Offset arrived_end(QueueId queue, Offset log_end) const;
+  /// Returns null unless the shard is attached and loaded.
   Shard* find_shard(ShardId id);
 
   // host_consume.cpp
@@ -344,12 +376,10 @@ class QueueHostActor : public Pinned<QueueHost::base> {
   void search_from(const std::shared_ptr<BatchSearch>& search, Offset from);
 
   // host_state.cpp
-  void adopt_shards();
   void load(Shard& shard);
   void loaded(Shard& shard, Errc error);
   /// Makes rows of what was read, some in a turn.
   void start();
-  void part_started();
   /// A log that the state does not speak of is of a queue that was deleted, or has lost its name.
   void adopt_log(PartitionId partition);
   /// Queues with something in them look at their heads once, in case they expire.
@@ -378,11 +408,12 @@ class QueueHostActor : public Pinned<QueueHost::base> {
 
   QueueServices& services_;
   std::unique_ptr<LocalJournal> local_;  ///< Null unless this is the host of the local queues.
-  bool awaits_consumers_;
   std::map<ShardId, Shard> shards_;
-  std::size_t starts_missing_ = 1;               ///< start() itself, and the corrections that it has put
-  RequestGate gate_;                             ///< open when the state has been read
-  std::optional<std::int64_t> clients_came_ms_;  ///< no queue was unused before anybody could use it
+  bool is_starting_ = false;
+  bool is_reading_ = false;  ///< The node is not ready until its shards are loaded.
+  /// On a single node it opens when all shards are loaded. In a cluster nothing is sent to a shard before that.
+  RequestGate gate_;
+  WatchQueues watching_;
 
   RowTable<Row> rows_;
   std::map<std::string_view, Row*> by_name_;  ///< keys lie in the rows; a tree, for a hash table grows all at once
@@ -436,7 +467,7 @@ class QueueHostActor : public Pinned<QueueHost::base> {
 QueueHost spawn_queue_host(QueueServices& services);
 /// One per node, on the first loop.
 QueueHost spawn_local_queue_host(QueueServices& services);
-/// For the ordered end: calls `drained` on the loop when what was settled in its queues, or has left them as a dead
+/// For the node's stop: calls `drained` on the loop when what was settled in its queues, or has left them as a dead
 /// letter, is on the disk.
 void drain_queues(QueueServices& services, std::function<void()> drained);
 /// The shard that has, or will have, the queue of this name.

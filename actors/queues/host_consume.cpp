@@ -141,7 +141,8 @@ void QueueHostActor::stopped(Row& row, const ConsumerKey& key) {
 
 void QueueHostActor::delete_if_abandoned(const QueueId& queue) {
   const Row* const row = find(queue);
-  if (!row || (row->active && !row->active->consumers.empty())) return;
+  // A shard that is lost would tell the owner of an end that it cannot store.
+  if (!row || row->shard->is_lost() || (row->active && !row->active->consumers.empty())) return;
   behind_letters(queue, [this, id = queue] {
     Row* left = find(id);
     if (!left || (left->active && !left->active->consumers.empty())) return;
@@ -289,7 +290,7 @@ void QueueHostActor::pump_all() {
 }
 
 void QueueHostActor::pump(Row& row) {
-  if (is_paused(row)) return;
+  if (is_paused(row) || row.shard->is_lost()) return;
   Active& active = *row.active;
   active.compact = false;
   const auto wake = [this, id = row.id] {
@@ -390,20 +391,16 @@ void QueueHostActor::read(Row& row, const QueueOutput::Read& wanted) {
 }
 
 bool QueueHostActor::stop_routing() {
-  if (std::exchange(routes_, false))
-    rows_.each([this](QueueId, Row& row) {
-      if (!hands_over(row) || !row.active || row.active->consumers.empty()) return;
-      row.active->queue.touch_positions();
-      mark_dirty(row);
-    });
+  if (std::exchange(routes_, false)) rows_.each([this](QueueId, Row& row) { write_true_position(row); });
   return dead_outputs_ > 0;
 }
 
 void QueueHostActor::route(Row& row, QueueOutput::Dead dead) {
-  if (!routes_) return;
-  const auto settled = [this, id = row.id, serial = row.active->serial,
+  if (!routes_ || row.shard->is_draining) return;
+  const auto settled = [this, id = row.id, serial = row.active->serial, of = row.shard->id, epoch = row.shard->epoch,
                         token = dead.token](const DeadLettersRouted& routed) {
     --dead_outputs_;
+    if (Shard* const shard = find_shard(of); shard && shard->epoch == epoch) --shard->dead_outputs;
     Row* from = find(id);
     if (!from || !from->active || from->active->serial != serial) return;
     from->active->queue.dead_done(token, routed.done, routed.kept);
@@ -411,6 +408,7 @@ void QueueHostActor::route(Row& row, QueueOutput::Dead dead) {
     schedule_pump(*from);
   };
   ++dead_outputs_;
+  ++row.shard->dead_outputs;
   ask(
       this, listeners_[static_cast<std::size_t>(row.queue.owner)],
       DeadLetters{row.id, row.queue.name, row.queue.definition, dead.reason, std::move(dead.runs),

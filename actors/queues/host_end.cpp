@@ -47,7 +47,9 @@ void QueueHostActor::go_on_ending(const QueueId& queue) {
 void QueueHostActor::remove_named(const DeleteQueuesNamed& request) {
   const auto remove_some = [this, request] {
     while (gate_.steps_left() > 0) {
-      const auto next = by_name_.lower_bound(request.prefix);
+      auto next = by_name_.lower_bound(request.prefix);
+      const auto is_loading = [&] { return next->second->shard->stage != Shard::Stage::serving; };
+      while (next != by_name_.end() && next->first.starts_with(request.prefix) && is_loading()) ++next;
       if (next == by_name_.end() || !next->first.starts_with(request.prefix)) return true;
       erase(*next->second, [](Errc) {});
     }
@@ -56,15 +58,10 @@ void QueueHostActor::remove_named(const DeleteQueuesNamed& request) {
   if (!remove_some()) gate_.go_on(this, remove_some);
 }
 
-void QueueHostActor::erase(Row& row, std::function<void(Errc)> erased) {
-  bypasses_.erase(row.id);
-  gate_.spend(kStepsPerEnd);
+void QueueHostActor::remove_row(Row& row) {
   const QueueId id = row.id;
-  Shard& shard = *row.shard;
-  Tombstone tombstone{{id, row.queue.name, row.queue.owner}, row.queue.settings.max_priority};
-  const bool stored = row.is_stored();
+  bypasses_.erase(id);
   if (row.active) {
-    tombstone.consumers = std::make_shared<std::set<ConsumerKey>>(std::move(row.active->consumers));
     for (const ConsumerKey& key : row.active->queue.all_known()) forget(id, key);
     loaded_bytes_ -= row.active->loaded_bytes;
     active_.erase(id);
@@ -86,13 +83,23 @@ void QueueHostActor::erase(Row& row, std::function<void(Errc)> erased) {
   count_amendments(row, 0);
   defined_.set(defined_.bytes() - row.defined_bytes());
   if (!is_session_queue(id)) by_name_.erase(row.queue.name);
-  shard.rows.erase(id);
+  row.shard->rows.erase(id);
   rows_.erase(id);
+}
+
+void QueueHostActor::erase(Row& row, std::function<void(Errc)> erased) {
+  gate_.spend(kStepsPerEnd);
+  Shard& shard = *row.shard;
+  Tombstone tombstone{{row.id, row.queue.name, row.queue.owner}, row.queue.settings.max_priority};
+  const bool stored = row.is_stored();
+  if (row.active) tombstone.consumers = std::make_shared<std::set<ConsumerKey>>(std::move(row.active->consumers));
+  remove_row(row);
   if (!stored) {
     finish_end(tombstone);
     return erased(Errc::none);
   }
   ++unstored_tombstones_;
+  ++shard.unstored_tombstones;
   put_tombstone(tombstone, std::move(erased));
 }
 
@@ -102,6 +109,7 @@ void QueueHostActor::put_tombstone(Tombstone tombstone, std::function<void(Errc)
       [this, tombstone, finished = std::move(finished)](Errc error) {
         if (error != Errc::none) return failed_tombstones_.push_back(tombstone), finished(error);
         --unstored_tombstones_;
+        --shards_.at(shard_of(tombstone.of.queue)).unstored_tombstones;
         finish_end(tombstone);
         finished(error);
       });

@@ -23,7 +23,12 @@ struct QueueHostActor::PublishJob {
   std::weak_ptr<const void> retention;
   std::vector<QueueId> by_shard;  ///< the same, if it fans out
 
+  bool skips_lost_shards = false;
+
   bool is_paced() const { return !by_shard.empty(); }
+  void note_lost_shard() {
+    if (!skips_lost_shards) reply.error = QueueErrc::unknown_outcome;
+  }
   void finish_one() {
     if (--left == 0) promise.deliver(std::move(reply));
   }
@@ -36,6 +41,7 @@ struct QueueHostActor::Appending {
   Bytes batch = {};
   std::uint32_t count = 0;
   std::uint64_t bytes = 0;
+  std::vector<ShardEpochRef> epochs = {};
 };
 
 namespace {
@@ -69,6 +75,7 @@ void QueueHostActor::publish(const PublishToQueues& request, Promise<Published> 
   auto job = std::make_shared<PublishJob>();
   job->promise = std::move(promise);
   job->retention = request.retention;
+  job->skips_lost_shards = request.skips_lost_shards;
   sizes_.clear();
   if (!measure_batch(request.batch, sizes_) || sizes_.empty()) {
     job->reply.error = QueueErrc::invalid_batch;
@@ -104,6 +111,11 @@ bool QueueHostActor::publish_some(const std::shared_ptr<PublishJob>& job, const 
   for (; job->next < behind; ++job->next) {
     const QueueId id = queues[job->next];
     Row* row = find(id);
+    if (const Shard* shard = row ? row->shard : find_shard(shard_of(id));
+        is_replicated() && (!shard || shard->is_lost() || shard->stage != Shard::Stage::serving)) {
+      job->note_lost_shard();
+      continue;
+    }
     if (!row) {
       job->reply.unknown.push_back(id);
       continue;
@@ -159,7 +171,7 @@ bool QueueHostActor::pass_by(const std::shared_ptr<PublishJob>& job, Row& row, c
     if (reply.error != QueueErrc::none) job->reply.error = reply.error;
     job->finish_one();
   };
-  ask(this, bypass->second.target, PassMessages{bypass->second.consumer, std::move(run)}, passed,
+  ask(this, bypass->second.target, PassMessages{bypass->second.consumer, std::move(run), bypass->first}, passed,
       [passed](const caf::error&) {
         passed({QueueErrc::unknown_outcome, {}, {}});
       });
@@ -188,6 +200,8 @@ void QueueHostActor::append(const std::shared_ptr<PublishJob>& job, Journal& jou
       const std::uint8_t level = std::min(priority, rows[i]->queue.settings.max_priority);
       appending->parts.push_back({rows[i]->id, rows[i]->active->serial, level, awaits_commits && rows[i]->is_stored()});
       appending->targets.push_back({queue_partition(rows[i]->id, level)});
+      if (awaits_commits && (i == from || rows[i]->shard != rows[i - 1]->shard))
+        appending->epochs.push_back(rows[i]->shard->epoch);
     }
     const Errc taken = append_copies(journal,
                                      {.shard = rows[from]->shard->id,
@@ -231,6 +245,12 @@ void QueueHostActor::take_batch(Row& row, std::uint8_t priority, const Bytes& ba
 }
 
 void QueueHostActor::appended(const std::shared_ptr<PublishJob>& job, const Appending& appending, Errc error) {
+  // A replicated append fails only in the shards whose term has ended. The others have committed it.
+  const auto is_lost = [](const ShardEpochRef& epoch) { return epoch->is_over(); };
+  if (error != Errc::none && std::ranges::any_of(appending.epochs, is_lost)) {
+    job->note_lost_shard();
+    error = Errc::none;
+  }
   if (error != Errc::none) job->reply.error = to_queue_error(error);
   for (std::size_t i = 0; i < appending.parts.size(); ++i) {
     const PublishPart& part = appending.parts[i];
@@ -238,7 +258,7 @@ void QueueHostActor::appended(const std::shared_ptr<PublishJob>& job, const Appe
     Row* row = find(part.queue);
     if (!row || !row->active || row->active->serial != part.serial) continue;
     if (part.awaits_commit) {
-      // A replicated append fails only with the leader's term, so no later one arrives.
+      // After a failure no later append arrives.
       row->active->queue.expect(-std::int64_t{appending.count}, -static_cast<std::int64_t>(appending.bytes));
       if (error == Errc::none)
         take_batch(*row, part.priority, appending.batch, appending.targets[i].base_offset, appending.count,

@@ -62,7 +62,7 @@ struct QueueHostActor::StoreJob {
 
 QueueHostActor::Shard* QueueHostActor::find_shard(ShardId id) {
   const auto at = shards_.find(id);
-  return at == shards_.end() ? nullptr : &at->second;
+  return at == shards_.end() || at->second.stage != Shard::Stage::serving ? nullptr : &at->second;
 }
 
 void QueueHostActor::store(const StoreForSessions& request, Promise<StoredForSessions> promise) {
@@ -116,7 +116,10 @@ bool QueueHostActor::store_some(const std::shared_ptr<StoreJob>& job, const Stor
   for (; job->queue < job->queues.size(); ++job->queue) {
     const QueueId queue = job->queues[job->queue];
     Shard* const its = shard && shard->id == shard_of(queue) ? shard : find_shard(shard_of(queue));
-    if (!its) continue;  // not of this loop: nobody would ever find it there
+    if (!its) {
+      if (is_replicated()) job->reply.error = QueueErrc::shutting_down;  // The shard has moved.
+      continue;
+    }
     if (!shard || its->journal != shard->journal || together.size() == portion(SharedAppendRequest::max_targets)) {
       append();
       if ((is_paced && waits_for_copies()) || gate_.steps_left() == 0) return false;
@@ -251,7 +254,7 @@ void QueueHostActor::forget_row(QueueId queue) {
 
 void QueueHostActor::keep_sessions(const KeepSessionQueues& request, Promise<SessionQueuesKept> promise) {
   Shard* shard = find_shard(request.shard);
-  if (!shard) return promise.deliver({});
+  if (!shard) return;  // The promise answers with an error.
   for (const QueueId queue : request.queues) {
     shard->found.erase(queue);
     shard->next_session = std::max(shard->next_session, session_queue_number(queue) + 1);
@@ -264,11 +267,14 @@ void QueueHostActor::keep_sessions(const KeepSessionQueues& request, Promise<Ses
     shard->found = {};
   }
   if (drop_found(*shard)) return promise.deliver({shard->next_session});
-  gate_.go_on(this, [this, shard, held = std::make_shared<Promise<SessionQueuesKept>>(std::move(promise))] {
-    if (!drop_found(*shard)) return false;
-    held->deliver({shard->next_session});
-    return true;
-  });
+  gate_.go_on(this,
+              [this, epoch = shard->epoch, held = std::make_shared<Promise<SessionQueuesKept>>(std::move(promise))] {
+                if (epoch->is_over()) return true;
+                Shard& still = shards_.at(epoch->shard);
+                if (!drop_found(still)) return false;
+                held->deliver({still.next_session});
+                return true;
+              });
 }
 
 bool QueueHostActor::drop_found(Shard& shard) {

@@ -5,9 +5,7 @@
 #include <algorithm>
 
 #include "actors/log/health/health_watch.hpp"
-#include "actors/log/health/node_health.hpp"
 #include "actors/queues/host.hpp"
-#include "model/internal_topics.hpp"
 #include "model/portion.hpp"
 #include "persistence/queue/position.hpp"
 #include "runtime/log.hpp"
@@ -38,32 +36,12 @@ std::vector<Queue::Change> changes_to_keep(QueueId id, Queue& queue, bool everyt
 
 // -- start ------------------------------------------------------------------------------------------------------------
 
-void QueueHostActor::adopt_shards() {
-  const auto topic = services_.directory.find(kQueuesTopic);
-  if (!topic) return;
-  for (const auto& placement : topic->partitions) {
-    if (!services_.has(placement.shard)) continue;
-    Shard& shard = shards_[placement.shard];
-    shard.id = placement.shard;
-    shard.journal = &services_.journal_of(placement.shard);
-    shard.logs = &services_.log_of(placement.shard);
-    shard.partition = placement.id;
-    const auto unspent = [&](bool of_sessions) {
-      const Offset end = shard.logs->state(spent_numbers_partition(shard.id, of_sessions)).end;
-      return std::max<std::uint64_t>(1, static_cast<std::uint64_t>(end.value));
-    };
-    shard.next_queue = unspent(false);
-    shard.next_session = unspent(true);
-  }
-  for (auto& [id, shard] : shards_) load(shard);
-  if (shards_.empty()) start();
-}
-
 void QueueHostActor::load(Shard& shard) {
   shard.read.clear();
   shard.strange_records = 0;
   shard.damaged = false;
-  shard.log = std::make_unique<StateLog>(services_.partitions, shard.partition, StateLog::in_each_shard());
+  shard.log =
+      std::make_unique<StateLog>(services_.own_partitions, shard.partition, StateLog::in_each_shard(), shard.epoch);
   const LogState log = shard.logs->state(shard.partition);
   if (log.log_start == log.end) return loaded(shard, Errc::none);  // most shards of most brokers never had a queue
   shard.log->recover(
@@ -116,13 +94,17 @@ void QueueHostActor::loaded(Shard& shard, Errc error) {
                shard.id.value, shard.strange_records);
     return quit(caf::make_error(caf::exit_reason::unhandled_exception));
   }
-  shard.loaded = true;
-  if (std::all_of(shards_.begin(), shards_.end(), [](const auto& each) { return each.second.loaded; })) start();
+  shard.stage = Shard::Stage::restoring;
+  // Shards that start together share one look at the journals. A single node waits for all anyway.
+  const auto is_reading = [](const auto& each) { return each.second.stage == Shard::Stage::reading; };
+  if ((is_replicated() || std::ranges::none_of(shards_, is_reading)) && !std::exchange(is_starting_, true))
+    loop().post(guard([this] { start(); }));
 }
 
 void QueueHostActor::start() {
   std::size_t left = portion(kStartSlice);
   for (auto& [shard_id, shard] : shards_) {
+    if (shard.stage != Shard::Stage::restoring) continue;
     std::vector<StateChange> corrections;
     std::vector<QueueId> plain;
     for (; left > 0 && !shard.read.empty(); --left) {
@@ -172,11 +154,13 @@ void QueueHostActor::start() {
     }
     for (const QueueId id : plain) forget_row(id);
     if (corrections.empty()) continue;
-    ++starts_missing_;
-    put(shard, std::move(corrections), [this, shard_id = shard_id](Errc error) {
+    ++shard.open_corrections;
+    put(shard, std::move(corrections), [this, &corrected = shard](Errc error) {
       // Queues whose state speaks of what the log has not must not be written to before it is put right.
-      if (error == Errc::none) return part_started();
-      log::error("queues", "the state of the queues of shard {} cannot be written: {}", shard_id.value,
+      if (error == Errc::none && --corrected.open_corrections == 0 && corrected.stage == Shard::Stage::correcting)
+        begin_serving(corrected);
+      if (error == Errc::none || corrected.is_lost()) return;
+      log::error("queues", "the state of the queues of shard {} cannot be written: {}", corrected.id.value,
                  to_string(error));
       quit(caf::make_error(caf::exit_reason::unhandled_exception));
     });
@@ -185,20 +169,19 @@ void QueueHostActor::start() {
   for (const Journal* journal : services_.journals)
     for (const PartitionId partition : journal->partitions())
       if (is_queue_partition(partition)) adopt_log(partition);
-  part_started();
-}
-
-void QueueHostActor::part_started() {
-  if (--starts_missing_ > 0) return;
-  gate_.open(this);
-  services_.health->has_read("queues");
+  is_starting_ = false;
+  for (auto& [id, shard] : shards_) {
+    if (shard.stage != Shard::Stage::restoring) continue;
+    shard.stage = Shard::Stage::correcting;
+    if (shard.open_corrections == 0) begin_serving(shard);
+  }
   wake_some();
 }
 
 void QueueHostActor::adopt_log(PartitionId partition) {
   const QueueId id = queue_of(partition);
   const auto at = shards_.find(shard_of(id));
-  if (at == shards_.end()) return;
+  if (at == shards_.end() || at->second.stage != Shard::Stage::restoring) return;
   Shard& shard = at->second;
   if (is_session_queue(id)) {  // who knows which sessions there are says it: KeepSessionQueues
     shard.next_session = std::max(shard.next_session, session_queue_number(id) + 1);
@@ -240,6 +223,8 @@ void QueueHostActor::restore(Row& row, Queue& queue, bool& sound) const {
 void QueueHostActor::wake_some() {
   for (std::size_t i = 0; i < portion(kWakeSlice) && !waking_.empty(); ++i) {
     Row* row = find(waking_.front());
+    if (row && row->shard->stage != Shard::Stage::serving)
+      return loop().after(kFlushMs, guard([this] { wake_some(); })), void();
     waking_.pop_front();
     if (!row || row->active) continue;
     activate(*row);
@@ -279,7 +264,7 @@ void QueueHostActor::flush() {
     active.dirty = false;
     const auto changes = changes_to_keep(id, active.queue, std::exchange(active.rewrite, false), hands_over(*row));
     if (row->amended_bytes > 0) count_amendments(*row, active.queue.amended_bytes());
-    if (!row->is_stored() || changes.empty()) continue;
+    if (!row->is_stored() || changes.empty() || row->shard->is_lost()) continue;
     Batch& batch = batches[row->shard->id];
     batch.queues.push_back(id);
     for (const Queue::Change& change : changes) batch.changes.push_back(to_state(id, change));
@@ -315,11 +300,13 @@ void QueueHostActor::answer_syncs() {
 void QueueHostActor::put(Shard& shard, std::vector<StateChange> changes, std::function<void(Errc)> finished) {
   const std::uint64_t number = ++puts_started_;
   open_puts_.insert(number);
+  shard.open_puts.insert(number);
   shard.log->put(this, std::move(changes), loop().wall_clock(),
-                 [this, number, finished = std::move(finished)](Errc error) {
+                 [this, &shard, number, finished = std::move(finished)](Errc error) {
                    open_puts_.erase(number);
+                   shard.open_puts.erase(number);
                    // A flush that failed is tried again, so only those who wait for it now are concerned.
-                   if (error != Errc::none)
+                   if (error != Errc::none && !shard.is_lost())
                      for (Sync& sync : syncs_)
                        if (sync.put >= number) sync.error = error;
                    finished(error);
@@ -373,7 +360,7 @@ void QueueHostActor::trim(Row& row, bool a_tick_late) {
 }
 
 void QueueHostActor::snapshot_if_due(Shard& shard, bool disk_is_low) {
-  if (!gate_.is_open() || local_) return;
+  if (local_ || shard.stage != Shard::Stage::serving || shard.is_draining) return;
   if (!shard.log->snapshot_due() && !(disk_is_low && shard.log->snapshot_makes_room())) return;
   shard.log->snapshot(this, [this, &shard, place = SnapshotPlace()](StateSlice& slice) mutable {
     return add_live(shard, place, slice);

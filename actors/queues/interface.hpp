@@ -13,12 +13,14 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
 
+#include "actors/core/shard_epoch.hpp"
 #include "actors/queues/traffic.hpp"
 #include "model/bytes.hpp"
 #include "model/ids.hpp"
@@ -122,6 +124,9 @@ struct DeleteQueue {
   bool if_empty = false;
   /// Waits until what it has now is acknowledged; not_empty after five seconds. For a queue without priorities.
   bool once_consumed = false;
+  /// It does not wait for dead letters, so the next SyncSettlements covers it. This is implied if it is sent as a
+  /// message.
+  bool at_once = false;
 };
 /// All whose names begin so, with their dead letters. They are gone for good behind the next SyncSettlements.
 struct DeleteQueuesNamed {
@@ -137,11 +142,12 @@ struct PurgeQueue {
   QueueId queue;
 };
 
-/// Empty: all queues of the loop.
+/// Empty: all queues of the loop, or of `shard`.
 struct DescribeQueues {
   std::vector<QueueId> queues;
   bool only_depths = false;
   bool only_delays = false;  ///< Leaves out all queues but those of delays.hpp.
+  std::optional<ShardId> shard = {};
 };
 struct QueueDescription {
   QueueId queue;
@@ -157,6 +163,7 @@ struct QueueDescription {
 struct QueuesDescribed {
   std::vector<QueueDescription> queues;    ///< unknown ones are left out
   std::vector<std::uint64_t> depths = {};  ///< instead: ready and unacknowledged, of each that was asked for
+  std::vector<QueueId> unknown = {};       ///< A host says this along with the depths.
 };
 
 // -- publishing -------------------------------------------------------------------------------------------------------
@@ -173,6 +180,8 @@ struct PublishToQueues {
   /// Its sender keeps what a full queue refuses, so that neither drops its head nor makes dead letters for it.
   bool only_if_room = false;
   std::weak_ptr<const void> retention = {};  ///< While this lives the logs keep the batch, for FindBatches.
+  /// Its sender finds out itself which shards have moved, and publishes there again. Otherwise that is an error.
+  bool skips_lost_shards = false;
 };
 struct Published {
   QueueErrc error = QueueErrc::none;  ///< for the whole batch
@@ -190,6 +199,7 @@ struct Published {
 struct PassMessages {
   std::uint64_t consumer = 0;
   MessageRun run;
+  QueueId queue = {};
 };
 using QueueBypass = Interface<Answers<PassMessages, Published>>;
 
@@ -326,12 +336,19 @@ struct SettlementsSynced {
 
 // -- after a change of the leader -------------------------------------------------------------------------------------
 
-/// What the former leader had delivered. It comes before ListenToQueues, until which a new leader delivers nothing.
+/// What the former leader had delivered. It comes before ResumeDeliveries, until which a new leader delivers nothing.
 struct RestoreDeliveries {
   QueueConsumer session;  ///< Its consumers hold the messages. If it is null, the ranges say how they were settled.
   std::vector<Settle::Range> ranges;
 };
 struct DeliveriesRestored {};
+/// All nodes have restored their consumers in this epoch of a shard.
+struct ResumeDeliveries {
+  ShardEpochRef epoch;
+  /// Says by its definition whether an auto-delete queue is not durable. It goes if its consumers have not returned.
+  std::function<bool(const Bytes&)> is_transient;
+};
+struct DeliveriesResumed {};
 /// Looks for batches whose publishers have had no answer.
 struct FindBatches {
   std::vector<QueueId> queues = {};
@@ -399,27 +416,38 @@ using QueueListener = Interface<Takes<QueueGone>, Answers<DeadLetters, DeadLette
 struct ListenToQueues {
   QueueOwner owner = QueueOwner::amqp;
   QueueListener listener;
-  /// The auto-delete queues that are not durable. A new leader deletes those whose consumers have not returned.
-  std::vector<QueueId> transient = {};
+};
+/// An AMQP queue that a watcher wants has been declared, or its shard has been loaded.
+struct QueueAppeared {
+  QueueId queue;
+  std::string name;
+  ShardEpochRef epoch;
+};
+/// There is one watcher for each loop.
+struct WatchQueues {
+  Interface<Takes<QueueAppeared>> watcher;
+  std::function<bool(std::string_view name, const Bytes& definition)> wants;
 };
 /// The answer comes when what is stored has been read: queues of the owner that survived.
-using QueueHost = Interface<
-    Answers<DeclareQueue, QueueDeclared>, Answers<ChangeQueue, QueueChanged>, Answers<DeleteQueue, QueueEmptied>,
-    Answers<PurgeQueue, QueueEmptied>, Answers<DescribeQueues, QueuesDescribed>, Answers<PublishToQueues, Published>,
-    Answers<StartConsuming, ConsumeStarted>, Answers<StopConsuming, ConsumeStopped>,
-    Answers<StoreForSessions, StoredForSessions>, Answers<KeepSessionQueues, SessionQueuesKept>,
-    Takes<DropSessionQueue>, Takes<GrantCredit>, Answers<GetMessage, MessageGot>, Takes<Settle>,
-    Answers<SyncSettlements, SettlementsSynced>, Answers<ListenToQueues, QueuesDescribed>,
-    Answers<PeekQueue, QueuePeeked>, Answers<RemoveMessages, QueueEmptied>, Takes<ClaimMessages>, Takes<NoteStored>,
-    Takes<DeleteQueuesNamed>, Answers<RestoreDeliveries, DeliveriesRestored>, Answers<FindBatches, BatchesFound>>;
-/// The part of that which reaches a queue on any node.
-using QueueAccess =
+using QueueHost =
     Interface<Answers<DeclareQueue, QueueDeclared>, Answers<ChangeQueue, QueueChanged>,
               Answers<DeleteQueue, QueueEmptied>, Answers<PurgeQueue, QueueEmptied>,
               Answers<DescribeQueues, QueuesDescribed>, Answers<PublishToQueues, Published>,
-              Answers<StartConsuming, ConsumeStarted>, Answers<StopConsuming, ConsumeStopped>, Takes<GrantCredit>,
-              Answers<GetMessage, MessageGot>, Takes<Settle>, Answers<SyncSettlements, SettlementsSynced>,
-              Answers<PeekQueue, QueuePeeked>, Answers<RemoveMessages, QueueEmptied>, Takes<ClaimMessages>>;
+              Answers<StartConsuming, ConsumeStarted>, Answers<StopConsuming, ConsumeStopped>,
+              Answers<StoreForSessions, StoredForSessions>, Answers<KeepSessionQueues, SessionQueuesKept>,
+              Takes<DropSessionQueue>, Takes<GrantCredit>, Answers<GetMessage, MessageGot>, Takes<Settle>,
+              Answers<SyncSettlements, SettlementsSynced>, Answers<ListenToQueues, QueuesDescribed>,
+              Answers<PeekQueue, QueuePeeked>, Answers<RemoveMessages, QueueEmptied>, Takes<ClaimMessages>,
+              Takes<NoteStored>, Takes<DeleteQueuesNamed>, Answers<RestoreDeliveries, DeliveriesRestored>,
+              Answers<FindBatches, BatchesFound>, Answers<ResumeDeliveries, DeliveriesResumed>, Takes<WatchQueues>>;
+/// The part of that which reaches a queue on any node.
+using QueueAccess = Interface<Answers<DeclareQueue, QueueDeclared>, Answers<ChangeQueue, QueueChanged>,
+                              Answers<DeleteQueue, QueueEmptied>, Answers<PurgeQueue, QueueEmptied>,
+                              Answers<DescribeQueues, QueuesDescribed>, Answers<PublishToQueues, Published>,
+                              Answers<StartConsuming, ConsumeStarted>, Answers<StopConsuming, ConsumeStopped>,
+                              Takes<GrantCredit>, Answers<GetMessage, MessageGot>, Takes<Settle>,
+                              Answers<SyncSettlements, SettlementsSynced>, Answers<PeekQueue, QueuePeeked>,
+                              Answers<RemoveMessages, QueueEmptied>, Takes<ClaimMessages>, Takes<DeleteQueuesNamed>>;
 
 }  // namespace braid
 
@@ -464,5 +492,9 @@ BRAID_MESSAGE(braid::QueueGone)
 BRAID_MESSAGE(braid::ListenToQueues)
 BRAID_MESSAGE(braid::RestoreDeliveries)
 BRAID_MESSAGE(braid::DeliveriesRestored)
+BRAID_MESSAGE(braid::ResumeDeliveries)
+BRAID_MESSAGE(braid::DeliveriesResumed)
+BRAID_MESSAGE(braid::QueueAppeared)
+BRAID_MESSAGE(braid::WatchQueues)
 BRAID_MESSAGE(braid::FindBatches)
 BRAID_MESSAGE(braid::BatchesFound)

@@ -13,7 +13,10 @@ struct QueueServices : LogServices {
   using LogServices::LogServices;
 
   std::vector<QueueHost> queues;  ///< by loop
-  DelayActor delays;              ///< this loop's
+  DelayActor delays;              ///< This loop's. It reaches only the queues that this node leads.
+  DelayActor delay_stand_in;
+
+  const DelayActor& reach_delays() const { return is_replicated() ? delay_stand_in : delays; }
 };
 
 }  // namespace braid

@@ -6,6 +6,7 @@
 //   clients_lasting.cpp   sessions that outlive their connection: what changes in them, and when they are due
 //   clients_ending.cpp    their end
 //   clients_restore.cpp   all that in the log: the start, and snapshots
+//   clients_shards.cpp    which shards are loaded
 //   clients_owners.cpp    whose they are, and what they count as
 //   clients_remote.cpp    connections of other nodes that an earlier data node has granted
 //   clients_facts.cpp     what an operator sees of them
@@ -147,6 +148,10 @@ class Registry : public Pinned<ClientRegistry::base> {
   struct Shard {
     ShardId id;
     PartitionId partition;
+    ShardEpochRef epoch;  ///< It is null unless the shard is loaded, or being loaded.
+    bool is_loaded = false;
+    bool holds_up_start = false;
+    std::vector<std::string> claimers;  ///< These wait until the shard is pinned and loaded.
     std::unique_ptr<StateLog> log;
     Gathered gathered;
     std::uint64_t next_number = 1;
@@ -245,6 +250,26 @@ class Registry : public Pinned<ClientRegistry::base> {
   void count_kept(Entry& entry);
   void end_for_memory(Entry& entry);
 
+  // clients_shards.cpp
+  /// Loads those that the data node leads as such. The others have no sessions.
+  void adopt_shards();
+  bool begin_loading(Shard& shard);
+  void end_loading(Shard& shard);
+  void look_at_shards_later();
+  void follow_shard(ShardId id);
+  /// Returns whether sessions and wills may be stored in the shard. Otherwise it is on its way here.
+  bool pin(Shard& shard);
+  void await_shard(Shard& shard, Entry& entry);
+  void look_at_awaited_shards();
+  static bool has_stored_state(const Shard& shard);
+  /// The result calls `work` unless the shard's present epoch is over by then.
+  template <class Work>
+  static auto in_epoch(const Shard& shard, Work work) {
+    return [epoch = shard.epoch, work = std::move(work)](const auto&... arguments) {
+      if (!epoch->is_over()) work(arguments...);
+    };
+  }
+
   // clients_owners.cpp
   /// The key of the user who has the session, else the connection, else the waiting claim. Empty if there is none.
   static std::string_view holder_of(const Client& client);
@@ -284,7 +309,7 @@ class Registry : public Pinned<ClientRegistry::base> {
   }
   StoredSession record_of(const Entry& entry) const;
   static StateChange record_of(const std::string& client_id, const LoneWill& lone);
-  void adopt_shards();
+  void begin_restoring();
   void load(Shard& shard);
   void apply(Shard& shard, const Bytes& key, const std::optional<Bytes>& value);
   void loaded(Shard& shard);
@@ -341,7 +366,7 @@ class Registry : public Pinned<ClientRegistry::base> {
   DueQueue<Entry*, PlaceOfEntry> due_;  ///< sessions that end, and wills that come
   std::int64_t armed_us_ = INT64_MAX;
   std::int64_t next_portion_us_ = INT64_MIN;  ///< when more was due than `fire` takes: not before then
-  Timer timer_, tick_;
+  Timer timer_, tick_, shard_timer_;
   std::size_t measured_shard_ = 0, measured_bucket_ = 0;  ///< Where `measure_disk` goes on.
 
   // At the start:

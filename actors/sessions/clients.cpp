@@ -41,6 +41,7 @@ void Registry::on_exit() {
   services_.lasting_sessions->all -= std::exchange(services_.metrics.mqtt_sessions, 0);
   services_.lasting_sessions->away -= std::exchange(services_.metrics.mqtt_away, 0);
   services_.are_sessions_restored = false;
+  services_.lending.has_bound_state = nullptr;
   Pinned::on_exit();
 }
 
@@ -59,7 +60,7 @@ ClientsNamed Registry::name_clients(const NameClients& request) const {
 }
 
 Registry::behavior_type Registry::make_behavior() {
-  adopt_shards();
+  begin_restoring();
   const auto answer_later = [this]<class Request, class Reply>(const Request& request,
                                                                void (Registry::*work)(const Request&, Promise<Reply>)) {
     Promise<Reply> promise(this);
@@ -164,6 +165,8 @@ void Registry::go_on(Entry& entry) {
   const bool stores_will = request.will && services_.is_replicated();
   if (((is_lasting || stores_will) && opening_ >= portion(kMostOpening)) || (stores_will && awaits_old_wills()))
     return join_line();
+  if (Shard& shard = *shard_of_client(entry.first); (is_lasting || stores_will) && !pin(shard))
+    return await_shard(shard, entry);
   if (!admit(client)) return go_on(entry);
   if (client.session && (request.clean_start || client.session->is_over(loop().now_us()))) end(entry);
   if (client.has_will_under_way()) return;  // of the session that has just ended

@@ -113,6 +113,7 @@ void Registry::settle(const SettleClient& request, Promise<ClientSettled> promis
     schedule(*entry);
   }
   Shard& shard = *shard_of_client(request.client_id);
+  if (!shard.is_loaded) return promise.deliver({});
   // The deletion of a session that never exists gives the answer something to wait for.
   if (shard.gathered.changes.empty()) put(shard, {{encode_session_key({'S', 0}), std::nullopt}}, [](bool) {});
   shard.gathered.waiting.emplace_back(

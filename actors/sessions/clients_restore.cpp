@@ -10,7 +10,6 @@
 #include "actors/routing/shared_groups.hpp"
 #include "actors/sessions/client_registry.hpp"
 #include "cluster/shards/loans.hpp"
-#include "model/internal_topics.hpp"
 #include "model/portion.hpp"
 #include "model/tenant.hpp"
 #include "model/usage/ledger.hpp"
@@ -42,6 +41,7 @@ constexpr int kMeasuringTurns = 20;
 // -- writing ----------------------------------------------------------------------------------------------------------
 
 void Registry::put(Shard& shard, std::vector<StateChange> changes, std::function<void(bool)> stored) {
+  if (!shard.log) return loop().post(guard([stored = std::move(stored)] { stored(false); }));
   const bool waits = services_.settings.mqtt_protocol.session_durability != Durability::memory;
   // The connection may be gone, or answered, long before. The log has each as a change and in a batch.
   std::uint64_t bytes = kBytesOfPut;
@@ -117,7 +117,9 @@ void Registry::look_after_logs(bool disk_is_low) {
   std::size_t begun = 0;
   for (auto& shard : shards_) {
     if (begun == kSnapshotsPerTick) return;
-    if (!shard || !(shard->log->snapshot_due() || (disk_is_low && shard->log->snapshot_makes_room()))) continue;
+    if (!shard || !shard->is_loaded ||
+        !(shard->log->snapshot_due() || (disk_is_low && shard->log->snapshot_makes_room())))
+      continue;
     ++begun;
     shard->log->snapshot(this, [this, &shard = *shard, place = SnapshotPlace()](StateSlice& slice) mutable {
       append_gathered(shard);  // a slice leaves out what is on its way, so the log has to know of that
@@ -173,24 +175,12 @@ bool Registry::add_live(const Entry& entry, SnapshotPlace& place, StateSlice& sl
 
 // -- the start --------------------------------------------------------------------------------------------------------
 
-void Registry::adopt_shards() {
+void Registry::begin_restoring() {
   tick_ = after(until_next_round(loop(), kTickMs), [this] { tick(); });
   services_.when_disk_is_low.add(guard([this] { look_after_logs(true); }), services_.shard_life.epoch());
-  const auto topic = services_.directory.find(kSessionsTopic);
-  shards_.resize(topic ? topic->partitions.size() : 0);
-  for (std::size_t i = 0; i < shards_.size(); ++i) {
-    const auto& placement = topic->partitions[i];
-    if (services_.loop_of(placement.shard) != loop().index().value) continue;
-    auto& shard = shards_.at(placement.shard.value);
-    shard = std::make_unique<Shard>();
-    shard->id = placement.shard;
-    shard->partition = placement.id;
-    ++reading_;
-  }
   // Others wait for this one as well.
   ++reading_;
-  for (auto& shard : shards_)
-    if (shard) load(*shard);
+  adopt_shards();
   for (ShardId of_topics{services_.state_shards}; of_topics.value < services_.shard_homes.size(); ++of_topics.value) {
     // The leader of an assigned shard reads its names.
     if (!services_.has(of_topics) || services_.loans->of(of_topics).borrower) continue;
@@ -212,7 +202,8 @@ void Registry::load(Shard& shard) {
   shard.loading.clear();
   shard.strange_records = 0;
   shard.damaged = false;
-  shard.log = std::make_unique<StateLog>(services_.partitions, shard.partition, StateLog::in_each_shard());
+  shard.log =
+      std::make_unique<StateLog>(services_.own_partitions, shard.partition, StateLog::in_each_shard(), shard.epoch);
   const LogState log = services_.log_of(shard.id).state(shard.partition);
   if (log.log_start == log.end) return loaded(shard);  // most shards of most brokers never had a session
   shard.log->recover(
@@ -282,7 +273,9 @@ void Registry::loaded(Shard& shard) {
   }
   if (!shard.loading.empty()) shard.clients.reserve(shard.loading.size());
   // Before any queue is dropped: it may be the last to show that a message was stored.
-  load_names(shard.id, [this, &shard] { adopt_some(shard); });
+  const auto adopt = in_epoch(shard, [this, &shard] { adopt_some(shard); });
+  load_names(shard.id,
+             in_epoch(shard, [this, id = shard.id, adopt] { services_.shard_lives.of(id).when_loaded(guard(adopt)); }));
 }
 
 void Registry::adopt_some(Shard& shard) {
@@ -297,27 +290,32 @@ void Registry::adopt_some(Shard& shard) {
   if (kept.last) shard.loading.rehash(0);
   ask(
       this, services_.queues[loop().index().value], std::move(kept),
-      [this, &shard, last = kept.last](const SessionQueuesKept& reply) {
+      [this, &shard, epoch = shard.epoch, last = kept.last](const SessionQueuesKept& reply) {
+        if (epoch->is_over()) return;
         if (!last) return adopt_some(shard);
         shard.next_number = std::max(shard.next_number, reply.next_number);
-        read_one();
+        shard.is_loaded = true;
+        end_loading(shard);
       },
-      [this](caf::error reason) { quit(std::move(reason)); });
+      [this, epoch = shard.epoch](caf::error reason) {
+        if (!epoch->is_over()) quit(std::move(reason));
+      });
 }
 
 void Registry::load_names(ShardId shard, std::function<void()> then) {
   const auto later = guard([this](const std::function<void()>& again) { loop().after(kRetryMs, guard(again)); });
   services_.publish_names.load(services_.log_of(shard), services_.expiry_clock.now(), later,
                                guard([this, then = std::move(then)](const std::vector<std::uint64_t>& names) {
-                                 names_.insert(names_.end(), names.begin(), names.end());
+                                 if (!services_.are_sessions_restored)
+                                   names_.insert(names_.end(), names.begin(), names.end());
                                  then();
                                }));
 }
 
 void Registry::adopt(Shard& shard, Loading loading) {
   StoredSession& record = *loading.record;
-  auto [at, fresh] = shard.clients.try_emplace(record.client_id);
-  if (!fresh) {
+  const auto at = shard.clients.try_emplace(record.client_id).first;
+  if (at->second.session) {
     // Its client began anew, and the broker ended before the old session was forgotten.
     if (at->second.session->number > loading.session->number) return note_end(*at, std::move(loading.session));
     std::erase(restoring_, &*at);
@@ -405,6 +403,7 @@ void Registry::subscribed_one() {
   if (--missing_ != 0) return;
   if (!restoring_.empty()) return loop().post(guard([this] { subscribe_some(); }));
   restoring_.shrink_to_fit();
+  if (services_.are_sessions_restored) return;
   const SessionsRestored restored{std::exchange(names_, {})};
   for (const auto& registry : services_.clients) send(registry, restored);
 }

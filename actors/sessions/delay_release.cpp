@@ -23,7 +23,7 @@ class DelayRelease : public Pinned<ReleaseActor::base> {
  protected:
   behavior_type make_behavior() override {
     // What comes before MQTT sessions are subscribed again would pass them by.
-    services_.shard_life.when_loaded(guard([this] {
+    services_.shard_life.when_not_loading(guard([this] {
       ask(
           this, services_.queues[loop().index().value], ListenToQueues{QueueOwner::topics, ReleaseActor(this)},
           [](const QueuesDescribed&) {}, [](const caf::error&) {});
@@ -42,6 +42,7 @@ class DelayRelease : public Pinned<ReleaseActor::base> {
     Promise<DeadLettersRouted> promise;
     std::size_t missing = 1;
     std::uint32_t letters = 0;
+    ShardEpochRef epoch = {};
     std::vector<std::uint32_t> failed = {};  ///< their places: only these are tried again
   };
   struct Letter {
@@ -52,6 +53,7 @@ class DelayRelease : public Pinned<ReleaseActor::base> {
   caf::result<DeadLettersRouted> release(const DeadLetters& waited) {
     const auto lot = std::make_shared<Lot>(Lot{Promise<DeadLettersRouted>(this)});
     const auto later = lot->promise.later();
+    lot->epoch = services_.shard_lives.of(shard_of(waited.queue)).leadership();
     const DelayQueue queue = parse_delay_queue_name(waited.name).value_or(DelayQueue{});
     publisher_.speak_for(0, queue.space);
     for (const MessageRun& run : waited.runs) {
@@ -101,6 +103,7 @@ class DelayRelease : public Pinned<ReleaseActor::base> {
     AppendBatch request;
     request.batch = Bytes::copy(record.value.value_or(""));  // the partition writes into it
     request.trusted = true;
+    request.sender = letter.lot->epoch;
     const auto header = read_batch_header(request.batch);
     if (!partition || !header) return;  // they end with their topic
     ++letter.lot->missing;

@@ -44,6 +44,7 @@ const Faults::Kind Faults::kinds[] = {
     {"replace", &Faults::replace, true},
     {"join", &Faults::join},
     {"transfer", &Faults::transfer},
+    {"move_state", &Faults::move_state},
     {"move", &Faults::move},
     {"move_leader", &Faults::move_leader},
     {"drain", &Faults::drain},
@@ -376,6 +377,15 @@ Faults::Undo Faults::move_leader(Machine& machine) {
   }
   const std::int64_t shard = movable.empty() ? stage_.below(stage_.scenario.shards) : stage_.any_of(movable);
   operator_.request(0, fmt::format("PUT /api/v1/shards/{}/leader", shard),
+                    fmt::format(R"({{"node": {}}})", machine.id));
+  return nullptr;
+}
+
+/// The cluster refuses this for a shard that has to stay with the data node.
+Faults::Undo Faults::move_state(Machine& machine) {
+  const auto status = machine.status();
+  if (!status || status->state_shards < 2) return nullptr;
+  operator_.request(0, fmt::format("PUT /api/v1/shards/{}/leader", 1 + stage_.below(status->state_shards - 1)),
                     fmt::format(R"({{"node": {}}})", machine.id));
   return nullptr;
 }

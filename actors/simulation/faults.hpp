@@ -53,6 +53,7 @@ class Faults {
   Undo hang_disk(Machine&), hang_reads(Machine&), fail_disk(Machine&), fill_disk(Machine&), crowd_disk(Machine&),
       damage(Machine&), rot(Machine&), wipe(Machine&), put_back(Machine&);
   Undo replace(Machine&), join(Machine&), transfer(Machine&), move(Machine&), move_leader(Machine&), drain(Machine&);
+  Undo move_state(Machine&);
 
   Stage& stage_;
   Cluster& cluster_;

@@ -7,6 +7,7 @@
 #include "actors/simulation/client.hpp"
 #include "actors/simulation/kafka_link.hpp"
 #include "codecs/kafka/header.hpp"
+#include "codecs/kafka/messages/find_coordinator.hpp"
 #include "codecs/kafka/messages/metadata.hpp"
 
 namespace braid::simulation {
@@ -66,10 +67,7 @@ class KafkaClient : public Client {
     request.allow_auto_topic_creation = false;
     ask<kafka::MetadataResponse>(request, 9, [this](const kafka::MetadataResponse& answer) {
       if (has_failed(answer.topics.at(0).error_code)) return;
-      if ((plan.transactions || !plan.group.empty()) && answer.controller_id != dialled()) {
-        sent_to_node_ = std::max(answer.controller_id, 0);
-        return hang_up("the coordinator is node " + std::to_string(answer.controller_id));
-      }
+
       for (const auto& partition : answer.topics[0].partitions) {
         if (has_failed(partition.error_code)) return;
         std::int32_t& newest = newest_epochs_[partition.partition_index];
@@ -78,8 +76,20 @@ class KafkaClient : public Client {
         if (partition.leader_id <= 0) return hang_up("it knows no leader");
         leaders_[partition.partition_index] = partition.leader_id;
       }
-      if (!std::exchange(knows_leaders_, true)) record({.kind = Event::Kind::connected, .node = dialled()});
+      plan.transactions || !plan.group.empty() ? ask_for_coordinator() : note_connected();
     });
+  }
+  void ask_for_coordinator() {
+    const kafka::FindCoordinatorRequest request{plan.transactions ? plan.name : plan.group, plan.transactions, {}};
+    ask<kafka::FindCoordinatorResponse>(request, 2, [this](const kafka::FindCoordinatorResponse& answer) {
+      if (has_failed(answer.error_code)) return;
+      if (answer.node_id == dialled()) return note_connected();
+      sent_to_node_ = answer.node_id;
+      hang_up("the coordinator is node " + std::to_string(answer.node_id));
+    });
+  }
+  void note_connected() {
+    if (!std::exchange(knows_leaders_, true)) record({.kind = Event::Kind::connected, .node = dialled()});
   }
   void forget_connection() override {
     knows_leaders_ = false;

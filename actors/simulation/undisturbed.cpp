@@ -10,8 +10,8 @@ namespace braid::simulation {
 namespace {
 
 /// These faults leave every node healthy.
-constexpr std::array<std::string_view, 5> kHarmlessFaults{"break_connection", "join", "move", "move_leader",
-                                                          "transfer"};
+constexpr std::array<std::string_view, 6> kHarmlessFaults{"break_connection", "join",       "move",
+                                                          "move_leader",      "move_state", "transfer"};
 
 }  // namespace
 

@@ -23,9 +23,9 @@ constexpr std::uint64_t kEntryBytes = 512, kPartitionBytes = 160;
 constexpr std::size_t kFewPartitions = 100;
 }  // namespace
 
-TransactionCoordinator spawn_transaction_coordinator(LogServices& services,
+TransactionCoordinator spawn_transaction_coordinator(LogServices& services, ShardId shard,
                                                      const std::vector<GroupCoordinator>& groups) {
-  return spawn_on<TransactionCoordinatorActor>(services.loop, services, groups);
+  return spawn_on<TransactionCoordinatorActor>(services.loop, services, shard, groups);
 }
 
 /// A list of all ids that is being written, some of them each turn.
@@ -38,12 +38,15 @@ struct TransactionCoordinatorActor::Listing {
 };
 
 TransactionCoordinatorActor::behavior_type TransactionCoordinatorActor::make_behavior() {
-  // Not before sessions of MQTT are back: what a crash has left to commit is for them, too.
-  services_.shard_life.when_loaded(guard([this] {
-    services_.directory.on_change(guard([this](const DirectoryChange&) { adopt_partitions(); }),
-                                  services_.shard_life.epoch());
-    adopt_partitions();
-  }));
+  // A single node waits for MQTT's sessions: what a crash has left to commit is for them, too.
+  const auto load_all = guard([this] { adopt_partitions(); });
+  epoch_->is_of_data_node ? services_.shard_life.when_not_loading(load_all) : adopt_partitions();
+  life_.wait_in_drain_for(
+      [this] {
+        const auto is_written = [](const auto& each) { return each.second.log->is_idle(); };
+        return !stop_marking() && (life_.takes_requests() || std::ranges::all_of(shards_, is_written));
+      },
+      life_.epoch());
   return {
       [this](const InitTransactions& request) { return init(request); },
       [this](const EnrolInTransaction& request) { return enrol(request); },
@@ -57,13 +60,7 @@ TransactionCoordinatorActor::behavior_type TransactionCoordinatorActor::make_beh
         go_on_listing(listing);
         return later;
       },
-      [this](const WriteMarker& request) {
-        const auto promise = std::make_shared<Promise<TransactionAnswer>>(this);
-        auto later = promise->later();
-        write_marker(std::make_shared<DueMarker>(DueMarker{request}),
-                     [promise](Errc error) { promise->deliver({kafka::to_error_code(error)}); });
-        return later;
-      },
+      [](const WriteMarker&) { return TransactionAnswer{ErrorCode::not_coordinator}; },  // The dispatcher writes these.
   };
 }
 
@@ -121,7 +118,8 @@ caf::result<AppendedInTransaction> TransactionCoordinatorActor::append(const App
   const auto pass_on = [this, one](ErrorCode error, ProducerIdentity, Entry* entry) {
     if (error != ErrorCode::none) return one->promise.deliver({error});
     ++entry->passed_on;
-    one->request.append.durability = durability_in(*one->request.topic);
+    one->request.append.durability = markers_.durability_in(*one->request.topic);
+    one->request.append.sender = epoch_;
     const PartitionId partition = one->request.topic->partition(PartitionIndex{one->request.partition})->id;
     services_.partitions.request(this, partition, std::move(one->request.append),
                                  [this, one, kept = entry->shared_from_this()](const Appended& appended) {
@@ -155,13 +153,9 @@ caf::result<CommittedInTransaction> TransactionCoordinatorActor::commit(const Co
       --kept->passed_on;
       mark_if_ready(*kept);
     };
-    const GroupCoordinator group = coordinator_of(services_, groups_, one->request.commit.group).value();
-    ask(
-        this, group, std::move(one->request.commit),
-        [answer](const OffsetsCommitted& committed) {
-          answer({ErrorCode::none, committed});
-        },
-        [answer](const caf::error&) { answer({ErrorCode::coordinator_not_available}); });
+    markers_.commit_pending(std::move(one->request.commit), [answer](const OffsetsCommitted* committed) {
+      committed ? answer({ErrorCode::none, *committed}) : answer({ErrorCode::coordinator_not_available});
+    });
   };
   begin_step(request.producer.id, {change, pass_on});
   return later;
@@ -306,8 +300,9 @@ void TransactionCoordinatorActor::account(Entry& entry) {
   by_tenant_.add(entry.id, static_cast<std::int64_t>(bytes - entry.bytes));
   memory_.set(memory_.bytes() + bytes - std::exchange(entry.bytes, bytes));
   const bool is_open = transaction.is_ongoing() || transaction.ending();
-  services_.metrics.kafka_open_transactions += is_open;
-  services_.metrics.kafka_open_transactions -= std::exchange(entry.is_counted_open, is_open);
+  const int more_open = is_open - std::exchange(entry.is_counted_open, is_open);
+  services_.metrics.kafka_open_transactions += more_open;
+  open_transactions_ += more_open;
   if (!transaction.is_ongoing()) return entry.timer.cancel();
   if (entry.timer) return;
   // A clock that was set back does not make it longer.

@@ -1,6 +1,7 @@
 // Braid, Apache-2.0.
 //
-// The coordinator of the transactional ids whose partitions of `__transaction_state` live on one loop.
+// The coordinator of the transactional ids whose partitions of `__transaction_state` are in one shard, for one leader
+// epoch.
 //
 // A request changes its transaction in memory at once, and is answered, or passed on to its partition, when that state
 // is durable. So all that comes in a turn is one write, of however many producers and partitions. The state never goes
@@ -19,6 +20,7 @@
 #include "actors/log/services.hpp"
 #include "actors/log/state_log.hpp"
 #include "actors/transactions/interface.hpp"
+#include "actors/transactions/marker_writer.hpp"
 #include "model/usage/ledger.hpp"
 #include "runtime/pinned.hpp"
 
@@ -27,9 +29,14 @@ namespace braid {
 class TransactionCoordinatorActor : public Pinned<TransactionCoordinator::base> {
  public:
   /// `groups`: the coordinators of all loops, by the time that anybody asks.
-  TransactionCoordinatorActor(caf::actor_config& config, Loop& loop, LogServices& services,
+  TransactionCoordinatorActor(caf::actor_config& config, Loop& loop, LogServices& services, ShardId shard,
                               const std::vector<GroupCoordinator>& groups)
-      : Pinned(config, loop), services_(services), groups_(groups), memory_(services.budget, MemoryOf::transactions) {}
+      : Pinned(config, loop),
+        services_(services),
+        life_(services.shard_lives.of(shard)),
+        epoch_(life_.leadership()),
+        markers_(*this, services, groups, epoch_),
+        memory_(services.budget, MemoryOf::transactions) {}
   const char* name() const override { return "transaction-coordinator"; }
   /// For an ordered stop: no marker is begun any more. Whether some are still on their way.
   bool stop_marking();
@@ -37,7 +44,7 @@ class TransactionCoordinatorActor : public Pinned<TransactionCoordinator::base> 
  protected:
   behavior_type make_behavior() override;
   void on_exit() override {
-    services_.metrics.kafka_open_transactions = 0;
+    services_.metrics.kafka_open_transactions -= open_transactions_;
     Pinned::on_exit();
   }
 
@@ -60,12 +67,7 @@ class TransactionCoordinatorActor : public Pinned<TransactionCoordinator::base> 
     ProducerIdentity identity;
     decltype(Step::then) then;
   };
-  /// A marker on its way, which may take several tries.
-  struct DueMarker : WriteMarker {
-    bool is_decided = false;  ///< by this coordinator, not by an operator
-    Offset unpublished{0};    ///< subscribers have the transaction up to here; -1: all of it
-  };
-  using MarkerRef = std::shared_ptr<DueMarker>;
+
   /// A partition of the topic.
   struct Shard {
     bool is_ready = false;
@@ -145,28 +147,22 @@ class TransactionCoordinatorActor : public Pinned<TransactionCoordinator::base> 
   void mark_if_ready(Entry& entry);
   void mark_some(const std::shared_ptr<Marking>& marking);
   void marked_all(const std::shared_ptr<Marking>& marking);
-  void write_marker(const MarkerRef& marker, std::function<void(Errc)> marked);
-  void publish_committed(const MarkerRef& marker, PartitionId partition, std::function<void(Errc)> published);
-  Durability durability() const;
-  /// Of what a transaction writes to the topic; nothing: as the topic has it.
-  std::optional<Durability> durability_in(const Topic& topic) const;
 
   LogServices& services_;
-  const std::vector<GroupCoordinator>& groups_;
+  ShardLife& life_;
+  const ShardEpochRef epoch_;
+  MarkerWriter markers_;
   std::map<std::int32_t, Shard> shards_;  ///< by index
   std::int32_t partitions_ = 0;           ///< of the whole topic
   DefinedMemory memory_;
   usage::NamedMetadata by_tenant_{services_.usage.get()};
   Timer next_expiry_;
   std::size_t markers_under_way_ = 0;
+  std::uint64_t open_transactions_ = 0;
   bool is_stopping_ = false;
 };
 
-TransactionCoordinator spawn_transaction_coordinator(LogServices& services,
+TransactionCoordinator spawn_transaction_coordinator(LogServices& services, ShardId shard,
                                                      const std::vector<GroupCoordinator>& groups);
-/// On the coordinator's loop, while partitions, routers and queues still work. Subscribers get a transaction before its
-/// marker is written, and would get it again from the next coordinator if the node ended between the two. So markers
-/// that are on their way are waited for, and the others are left to that one.
-void drain_transactions(Loop& loop, const TransactionCoordinator& coordinator, std::function<void()> drained);
 
 }  // namespace braid

@@ -32,7 +32,7 @@ void TransactionCoordinatorActor::adopt_partitions() {
   partitions_ = static_cast<std::int32_t>(topic->partitions.size());
   for (std::int32_t i = 0; i < partitions_; ++i) {
     const PartitionPlacement& placement = *topic->partition(PartitionIndex{i});
-    if (!services_.has(placement.shard)) continue;
+    if (placement.shard != epoch_->shard) continue;
     shards_[i].placement = placement;
     load(shards_[i]);
   }
@@ -41,11 +41,11 @@ void TransactionCoordinatorActor::adopt_partitions() {
                                    for (auto& [index, shard] : shards_)
                                      if (shard.is_ready && shard.log->snapshot_makes_room()) snapshot(shard);
                                  }),
-                                 services_.shard_life.epoch());
+                                 life_.epoch());
 }
 
 void TransactionCoordinatorActor::load(Shard& shard) {
-  shard.log = std::make_unique<StateLog>(services_.partitions, shard.placement.id, StateLog::Limits{});
+  shard.log = std::make_unique<StateLog>(services_.own_partitions, shard.placement.id, StateLog::Limits{}, epoch_);
   const auto apply = [&shard](const Bytes& key, const std::optional<Bytes>& value) {
     const auto id = decode_transaction_key(key);
     if (id && !value) return void(shard.entries.erase(*id));
@@ -112,7 +112,7 @@ void TransactionCoordinatorActor::write(Shard& shard) {
   }
   if (versions.empty()) return;
   write_soon(shard);
-  shard.log->set_durability(durability());
+  shard.log->set_durability(markers_.durability());
   shard.log->put(this, std::move(slice.changes()), loop().wall_clock(),
                  [this, &shard, versions = std::move(versions)](Errc error) {
                    for (const auto& [entry, version] : versions) written(*entry, version, error);
@@ -175,17 +175,6 @@ void TransactionCoordinatorActor::expire_ids(Shard& shard, const std::string& fr
   // When this fails they expire again after the next start.
   if (!tombstones.changes().empty()) shard.log->put(this, std::move(tombstones.changes()), now, [](Errc) {});
   if (at != shard.entries.end()) loop().post(guard([this, &shard, next = at->first] { expire_ids(shard, next); }));
-}
-
-Durability TransactionCoordinatorActor::durability() const {
-  const bool syncs = services_.settings.kafka_protocol.transaction_durability == DiskDurability::sync;
-  return syncs ? Durability::sync : Durability::os;
-}
-
-/// No less than the state's. A batch that the power takes behind "prepare" would leave half a transaction committed,
-/// and a marker that it takes behind "complete" would never be written again.
-std::optional<Durability> TransactionCoordinatorActor::durability_in(const Topic& topic) const {
-  return topic.settings.durability == Durability::os ? std::optional(durability()) : std::nullopt;
 }
 
 }  // namespace braid

@@ -20,20 +20,7 @@ constexpr std::size_t kManyMarkers = 1000;
 constexpr std::int64_t kMarkAgainMs = 200;
 /// Far from the time-outs of clients.
 constexpr std::int64_t kCommitWaitsMs = 2000;
-/// A cluster takes no write while its data node stops, and a marker may wait for a store that does not answer.
-constexpr std::int64_t kLastMarkersMs = 2000, kLookAtMarkersMs = 2;
-
-void await_markers(Loop& loop, const TransactionCoordinator& coordinator, std::int64_t until_ms,
-                   const std::function<void()>& then) {
-  auto* const actor = static_cast<TransactionCoordinatorActor*>(caf::actor_cast<caf::abstract_actor*>(coordinator));
-  if (!actor->stop_marking() || loop.now_ms() >= until_ms) return then();
-  loop.after(kLookAtMarkersMs, [=, &loop] { await_markers(loop, coordinator, until_ms, then); });
-}
 }  // namespace
-
-void drain_transactions(Loop& loop, const TransactionCoordinator& coordinator, std::function<void()> drained) {
-  await_markers(loop, coordinator, loop.now_ms() + kLastMarkersMs, drained);
-}
 
 bool TransactionCoordinatorActor::stop_marking() {
   is_stopping_ = true;
@@ -75,7 +62,7 @@ void TransactionCoordinatorActor::mark_if_ready(Entry& entry) {
 }
 
 void TransactionCoordinatorActor::mark_some(const std::shared_ptr<Marking>& marking) {
-  if (is_stopping_) return;
+  if (is_stopping_ || life_.is_draining()) return;
   const auto one_less = [this, marking] {
     if (--marking->under_way != 0) return;
     if (marking->left.empty()) return marked_all(marking);
@@ -88,11 +75,12 @@ void TransactionCoordinatorActor::mark_some(const std::shared_ptr<Marking>& mark
     marking->left.pop_back();
     ++marking->under_way;
     ++markers_under_way_;
-    write_marker(marker, [this, marking, marker, one_less](Errc error) {
+    markers_.write(marker, [this, marking, marker, one_less](Errc error) {
       --markers_under_way_;
       if (error != Errc::none && error != Errc::unknown_partition) {
-        BRAID_LOG_LIMITED(warning, "transactions", {{"topic", marker->topic->name}},
-                          "a marker was not written: {}; trying again", to_string(error));
+        if (!epoch_->is_over())
+          BRAID_LOG_LIMITED(warning, "transactions", {{"topic", marker->topic->name}},
+                            "a marker was not written: {}; trying again", to_string(error));
         marking->failed.push_back(marker);
       }
       one_less();
@@ -117,44 +105,6 @@ void TransactionCoordinatorActor::marked_all(const std::shared_ptr<Marking>& mar
   entry.transaction.complete(loop().wall_clock());
   note_change(entry);
   run_steps(entry);
-}
-
-void TransactionCoordinatorActor::write_marker(const MarkerRef& marker, std::function<void(Errc)> marked) {
-  const Topic& topic = *marker->topic;
-  const PartitionPlacement* partition = topic.partition(PartitionIndex{marker->partition});
-  if (!partition) return marked(Errc::unknown_partition);
-  if (topic.name == kOffsetsTopic)
-    return ask(
-        this, groups_.at(services_.loop_of(partition->shard)),
-        EndPendingOffsets{PartitionIndex{marker->partition}, marker->producer.id, marker->marker},
-        [marked](const GroupError& ended) {
-          marked(ended.error == kafka::ErrorCode::none ? Errc::none : Errc::overloaded);
-        },
-        [marked](const caf::error&) { marked(Errc::shutting_down); });
-  if (marker->marker == Marker::abort ||
-      (services_.interested_loops(topic).empty() && !services_.is_wanted_elsewhere(topic)))
-    marker->unpublished = Offset{-1};
-  publish_committed(marker, partition->id, [this, marker, id = partition->id, marked](Errc error) {
-    if (error != Errc::none) return marked(error);
-    AppendBatch append;
-    append.batch = encode_marker(marker->producer, marker->marker, services_.start_epoch.value, loop().wall_clock());
-    append.internal = true;
-    append.trusted = marker->is_decided;
-    append.durability = durability_in(*marker->topic);
-    services_.partitions.request(this, id, std::move(append),
-                                 [marked](const Appended& appended) { marked(appended.error); });
-  });
-}
-
-void TransactionCoordinatorActor::publish_committed(const MarkerRef& marker, PartitionId partition,
-                                                    std::function<void(Errc)> published) {
-  if (marker->unpublished.value < 0) return published(Errc::none);
-  services_.partitions.request(this, partition, PublishCommitted{marker->producer.id, marker->unpublished},
-                               [this, marker, partition, published](const Appended& part) {
-                                 if (part.error != Errc::none) return published(part.error);
-                                 marker->unpublished = part.base_offset;
-                                 publish_committed(marker, partition, published);
-                               });
 }
 
 }  // namespace braid

@@ -1,8 +1,8 @@
 // Braid, Apache-2.0.
 //
-// What a coordinator of transactions is asked. Each loop has one, for the transactional ids whose partition of
-// `__transaction_state` lives there. Names are whole ones; errors are Kafka's, as its newest versions have them
-// (transaction.hpp). Every answer comes when what it says is durable.
+// What a coordinator of transactions is asked. Each shard with partitions of `__transaction_state` has one,
+// which requests reach through dispatcher.hpp. Names are whole ones; errors are Kafka's, as its newest versions have
+// them (transaction.hpp). Every answer comes when what it says is durable.
 #pragma once
 
 #include <string>
@@ -80,7 +80,7 @@ struct TransactionsListed {
   std::vector<ListedTransaction> transactions = {};
 };
 
-/// To any coordinator, from an operator: a marker for one partition, whatever the state of its transaction is.
+/// To any dispatcher, from an operator: a marker for one partition, whatever the state of its transaction is.
 struct WriteMarker {
   ProducerIdentity producer;
   Marker marker = Marker::abort;

@@ -4,15 +4,15 @@
 // the MQTT name that its routing key stands for, into the topic of that name and to MQTT subscribers; what MQTT clients
 // publish and what topics store goes to the queues that are bound to it.
 //
-// One actor on loop 0 carries both ways. Out of AMQP: a queue that the broker binds to amq.topic for itself, so that a
-// confirmed message reaches its topic whatever happens; it is acknowledged when the topic has it. Into AMQP: a
-// subscription with the filters of the exchange's bindings, as any MQTT client has one at QoS 1. Publishers wait for
-// it as for a stored session.
+// Out of AMQP, a carrier consumes a queue that the broker binds to amq.topic for itself. So a confirmed message reaches
+// its topic whatever happens: it is acknowledged when the topic has it. Into AMQP, the bridge on the data node
+// subscribes with the filters of the exchange's bindings, as an MQTT client does at QoS 1. Publishers wait for it as
+// for a stored session.
 //
 // Stream queues that were declared are carried to the topics of their names in the same way.
 //
-// In a cluster messages bypass these queues, and their confirms wait for the topic. So they take no room on the data
-// node's disk, and a partition without a leader holds up only its own publishers.
+// In a cluster messages bypass these queues, and their confirms wait for the topic. So they take no room in a
+// state shard, and a partition without a leader holds up only its own publishers.
 #pragma once
 
 #include <string>
@@ -41,23 +41,15 @@ std::optional<QueueNumber> find_own_stream(const VhostServices& services, VhostV
 /// route of `vhost`. The message has to bear its name (`own_stream`): routes may be others when the bridge gets it.
 Routed without_own_stream(const VhostServices& services, VhostView& vhost, std::string_view routing_key, Routed routed);
 
-/// Carries what comes into this queue.
-struct StartBridge {
-  QueueId queue;
-  std::uint32_t loop = 0;
-  std::string stream = {};  ///< the topic that it goes to; empty: that of each message's name
-};
 /// Of the bindings of amq.topic, each once. Answered when messages published from now on are delivered.
 struct SetTopicFilters {
   std::vector<Bytes> add, remove;
 };
 struct TopicFiltersSet {};
-using TopicBridge = Interface<Takes<StartBridge>, Answers<SetTopicFilters, TopicFiltersSet>, Takes<DeliverMessages>,
-                              Takes<ConsumerCancelled>, Takes<Deliver>, Answers<OfferDeliveries, DeliveriesTaken>,
-                              Takes<RoutingDelayed>, Takes<MessagesStored>, Answers<PassMessages, Published>>;
+using TopicBridge =
+    Interface<Answers<SetTopicFilters, TopicFiltersSet>, Takes<Deliver>, Answers<OfferDeliveries, DeliveriesTaken>>;
 
 }  // namespace braid::amqp
 
-BRAID_MESSAGE(braid::amqp::StartBridge)
 BRAID_MESSAGE(braid::amqp::SetTopicFilters)
 BRAID_MESSAGE(braid::amqp::TopicFiltersSet)

@@ -38,8 +38,20 @@ struct VhostServices : virtual RoutingServices {
     return node_of(queue).value == settings.node_id ? local_host() : other_nodes_host();
   }
   QueueAccess queue_host(std::size_t number) const {
-    if (number < queues.size() && shard_life.is_here()) return queues[number];
+    if (number < queues.size() && !is_replicated()) return queues[number];
     return number == local_host() ? QueueAccess(local_queues) : QueueAccess(queue_stand_in);
+  }
+  /// Together they have all queues of the shards.
+  std::vector<QueueAccess> shard_hosts() const {
+    if (is_replicated()) return {queue_stand_in};
+    return {queues.begin(), queues.end()};
+  }
+
+  /// Whether this loop has every definition that a client has been told of.
+  bool has_current_definitions() {
+    if (!is_replicated()) return true;
+    if (shard_life.is_here()) return follower->is_deciding;
+    return cluster_interest.leased_snapshot() && follower->synced_incarnation == cluster_interest.own_incarnation();
   }
 };
 

@@ -240,6 +240,13 @@ void Lane::stop_serving() {
   report();
 }
 
+void Lane::end_tenure(ShardId shard, const std::string& why) {
+  ShardReplica& replica = *by_shard_[shard.value];
+  if (is_stopped_ || !replica.serves()) return;
+  replica.is_lent() ? replica.lose_term() : lose_lead(why);
+  loans_changed();
+}
+
 void Lane::make_way(std::string why) {
   has_disk_failed_ = true;
   end(std::move(why));

@@ -105,6 +105,8 @@ class Lane {
   bool serve();
   /// The shard services have ended. The shards at home become a follower's, and the lane may serve again later.
   void stop_serving();
+  /// The services of this shard have to load again. If the node leads it as the data node, it steps down.
+  void end_tenure(ShardId shard, const std::string& why);
   /// As Journal::append_shared, but the batch is an entry in each of the shards. Answers keep the order of the calls.
   Errc append_shared(const SharedAppendRequest& request, AppendDone done);
   /// To that node's `hear_remote`; it may be lost.

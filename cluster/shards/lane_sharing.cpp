@@ -60,7 +60,10 @@ class JointEntry {
 }  // namespace
 
 Errc Lane::append_shared(const SharedAppendRequest& request, AppendDone done) {
-  if (!serves_ || options_.has_node_ended()) return Errc::not_leader;
+  for (const auto& [partition, base_offset] : request.targets) {
+    const ShardId shard = is_queue_partition(partition) ? shard_of(queue_of(partition)) : request.shard;
+    if (!by_shard_[shard.value]->takes_changes()) return Errc::not_leader;
+  }
   if (request.durability == Durability::memory) {
     Journal& journal = by_shard_[request.shard.value]->log().journal();
     if (shared_.empty()) return journal.append_shared(request, std::move(done));

@@ -83,6 +83,7 @@ class ShardReplica final : public Quorum {
   /// else one would take a message away that another has refused to store.
   bool takes_changes() const;
   bool is_lent() const { return loan_.borrower.has_value(); }
+  const Loan& assignment() const { return loan_; }
   void follow_loans(const Loans& loans);
   std::size_t wanted_voters() const;
   /// What it wants to go on with, once the catalog has confirmed the loan.
@@ -93,7 +94,7 @@ class ShardReplica final : public Quorum {
   };
   std::optional<Pursuit> pursuit() const;
   void pursue();
-  /// It leads, is not handing over, and has committed all that it has written in its last tenure at home.
+  /// It leads, is not handing over, and has committed all that it has written in its last tenure.
   bool is_able() const;
   void begin_tenure();
   /// What waits has an unknown outcome.
@@ -298,7 +299,7 @@ class ShardReplica final : public Quorum {
   std::uint32_t tenure_ = 0, ticks_of_loan_ = 0;
   bool has_tenure_;
   bool has_stood_for_loan_ = false;
-  raft::Position last_of_tenure_;  ///< The last entry of its last tenure at home.
+  raft::Position last_of_tenure_;  ///< The last entry of its last tenure.
 
   // Of residents: what they have asked is in force for them at once.
   Fifo<Answer> answers_;

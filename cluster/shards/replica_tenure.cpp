@@ -99,6 +99,7 @@ void ShardReplica::begin_tenure() {
 void ShardReplica::end_tenure() {
   if (!std::exchange(has_tenure_, false)) return;
   ++tenure_;
+  last_of_tenure_ = last_written();
   lane_.options().tenure_changed(shard());
 }
 
@@ -106,7 +107,6 @@ void ShardReplica::end_tenure_at_home(std::span<const LogCut> in_memory_only) {
   if (!has_tenure_) return;
   end_tenure();
   lose_term();
-  last_of_tenure_ = last_written();
   if (raft_ && !in_memory_only.empty()) save(last_written(), applied_, in_memory_only, nullptr);
 }
 

@@ -30,9 +30,11 @@ struct Call {
   std::uint64_t id = 0;         ///< It stays the same when the call is resent.
   std::uint64_t attempt = 0;    ///< It grows with everything that the sender sends.
   LeaderEpoch epoch{0};         ///< The leader epoch of the shard that the call is meant for.
-  LeaderEpoch sender_epoch{0};  ///< The epoch of the data node, if that is the sender, or else 0.
+  LeaderEpoch sender_epoch{0};  ///< The epoch of the shard whose service is the sender, or else 0.
   PartitionId partition{0};     ///< For kinds that concern one partition.
   CallBody body{};
+  ShardId sender_shard{0};
+  bool is_from_data_node = true;  ///< The sender leads that shard as the data node.
 };
 
 struct CallReply {

@@ -188,7 +188,9 @@ class Unpacker {
             LeaderEpoch(it.epoch()),
             LeaderEpoch(it.sender_epoch()),
             PartitionId(it.partition()),
-            {bytes(it.fields()), list(it.payloads(), SIZE_MAX)}};
+            {bytes(it.fields()), list(it.payloads(), SIZE_MAX)},
+            ShardId(it.sender_shard()),
+            it.is_from_data_node()};
   }
   CallReply unpack(const wire::CallReply& it) {
     return {

@@ -7,6 +7,7 @@
 #include "actors/access/coordinator_calls.hpp"
 #include "actors/admin/call/amqp_clients.hpp"
 #include "actors/extensions/applied_generations.hpp"
+#include "actors/groups/group_calls.hpp"
 #include "actors/log/calls/partition_calls.hpp"
 #include "actors/log/delivery/route_calls.hpp"
 #include "actors/sessions/remote/frames.hpp"
@@ -44,8 +45,8 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
                                std::vector<Bytes>(data[0] % 8, Bytes::copy("payload"))};
   round_trips<AppendBatch, ReadBatches, AwaitRecords, FindOffset, FindEpochEnd, DeleteRecords, DescribeLog,
               DescribeProducers, MeasureCommitted, ForwardAppend, ForwardShareRecords, EndShareConnection,
-              DelayMessages, RouteBatches, PublishCommitted, ReportCounters, ListClients, FindApplied, ListAmqpClients,
-              CountAmqpClients>(body);
+              CommitInTransaction, GroupCall, PendingOffsetsCall, RouteBatches, PublishCommitted, ReportCounters,
+              ListClients, FindApplied, ListAmqpClients, CountAmqpClients>(body);
   round_trip<PushFrames>(body);
   round_trip<PublishParts>(body);
   round_trip<PartAnswered>(body);

@@ -30,7 +30,7 @@ void read_assignment(const Directory& directory, std::string_view group, const B
 void try_kind(AdminCall& call, const GroupCoordinator& coordinator, const std::string& name, GroupKind kind,
               const GroupThen& then) {
   call.inquire<ConsumersDescribed>(
-      coordinator, DescribeConsumers{name, kind}, [=, &call](const ConsumersDescribed& found) {
+      coordinator, DescribeConsumers{name, kind, true}, [=, &call](const ConsumersDescribed& found) {
         if (!is_answered(call, found.error)) return;
         const bool is_it = found.error == kafka::ErrorCode::none;
         if (!is_it && kind != GroupKind::streams)

@@ -140,7 +140,7 @@ void page_groups(AdminCall& call) {
 
 /// False: it is denied, and that is answered.
 bool open_group(AdminCall& call, Verb verb, kafka::OpenGroup& group) {
-  group = call.access<kafka::Access>().open_group(verb, call.names[0]);
+  group = call.access<kafka::Access>().open_group_on_any_node(verb, call.names[0]);
   if (group.is_denied())
     call.deny(verb, {Kind::group, call.names[0]});
   else if (call.names[0].empty())

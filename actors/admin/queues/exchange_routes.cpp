@@ -220,7 +220,7 @@ void send_routed(AdminCall& call, amqp::Access& access, amqp::VhostView& vhost, 
                             stored);
   message.expiration = {};  // its time to live begins when it has waited
   for (const amqp::ExchangeNumber waiting : routed.delayed)
-    call.inquire<Published>(call.services.delays,
+    call.inquire<Published>(call.services.reach_delays(),
                             DelayMessages{vhost.name(), std::string(vhost.topology().exchange_name(waiting)),
                                           amqp::delay_ms(properties), batch(), properties.persistent()},
                             stored);

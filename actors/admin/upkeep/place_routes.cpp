@@ -65,17 +65,21 @@ void move_shard_leader(AdminCall& call) {
     return call.fail(404, "unknown_shard", "there is no shard " + call.names.front(), "GET /api/v1/shards lists them");
   const ShardId shard{static_cast<std::uint32_t>(*number)};
   const NodeId node{static_cast<std::int32_t>(call.given.number("node", 0))};
-  if (call.services.member->status() && is_state_shard(call.services, shard))
+  if (call.services.member->status() && is_state_shard(call.services, shard) && !call.services.lending.may_move(shard))
     return call.invalid(
-        fmt::format("shard {} is a state shard, and the data node leads all of those together", shard.value),
-        "`braid partition transfer` moves them all");
+        fmt::format("shard {} has to stay with the data node. That keeps shard 0, and the state shards with MQTT "
+                    "sessions, wills, retained or spilled messages, or schemas. It keeps all state shards while "
+                    "extensions have state, and whenever it keeps all other shards",
+                    shard.value),
+        "`braid partition transfer` moves the data node, with all its shards");
   direct_cluster(call, {.kind = cluster::Direction::Kind::lead_shard, .nodes = {node}, .shard = shard},
                  Json::Object{{"shard", *number}, {"preferred_leader", node.value}});
 }
 
 constexpr AdminRoute kPlaceRoutes[] = {
     {"GET", "/api/v1/shards", kLookAtCluster, task_of_any_node<list_shards>},
-    {"PUT", "/api/v1/shards/*/leader", kAdminister, task_of_any_node<move_shard_leader>, AdminRoute::Body::needed},
+    at_data_node(
+        {"PUT", "/api/v1/shards/*/leader", kAdminister, upkeep_task<move_shard_leader>, AdminRoute::Body::needed}),
     {"PUT", "/api/v1/cluster/replicas", kAdminister, task_of_any_node<place_replicas<true>>, AdminRoute::Body::needed},
     {"DELETE", "/api/v1/cluster/replicas", kAdminister, task_of_any_node<place_replicas<false>>},
     {"PUT", "/api/v1/cluster/leader", kAdminister, task_of_any_node<appoint_leader>, AdminRoute::Body::needed},

@@ -11,7 +11,8 @@ void add_offsets_to_txn(Session& session, const Call& call, AddOffsetsToTxnReque
   const OpenTransaction transaction = session.access().open_transaction(Verb::write, request.transactional_id.view());
   if (transaction.is_denied()) return refuse<AddOffsetsToTxnResponse>(session, call, transaction.error);
   const OpenGroup group = session.access().open_group(Verb::read, request.group_id.view());
-  if (!group.coordinator) return refuse<AddOffsetsToTxnResponse>(session, call, group.error);
+  if (!group.coordinator && group.error != ErrorCode::not_coordinator)
+    return refuse<AddOffsetsToTxnResponse>(session, call, group.error);
   const ProducerIdentity identity{ProducerId{request.producer_id}, ProducerEpoch{request.producer_epoch}};
   session.ask_coordinator<TransactionAnswer>(transaction, EnrolInTransaction{{{}, identity}, {}, group.name},
                                              [&session, call](const TransactionAnswer& answer) {

@@ -27,13 +27,10 @@ struct Delaying : std::enable_shared_from_this<Delaying> {
       const auto note = [self = shared_from_this(), count = parts[asked].count](bool is_taken) {
         self->note(is_taken, count);
       };
-      if (const auto remote = session.access().remote_coordinators(); remote.are_used())
-        remote.delay_messages(&session, parts[asked].request, note);
-      else
-        ask(
-            &session, delays, parts[asked].request,
-            [note](const Published& reply) { note(reply.error == QueueErrc::none && reply.refused.empty()); },
-            [note](const caf::error&) { note(false); });
+      ask(
+          &session, delays, parts[asked].request,
+          [note](const Published& reply) { note(reply.error == QueueErrc::none && reply.refused.empty()); },
+          [note](const caf::error&) { note(false); });
     }
     if (answered == asked) done(appended);
   }

@@ -1,8 +1,9 @@
 // Braid, Apache-2.0.
 //
-// FindCoordinator: one node coordinates all groups and all transactions.
+// FindCoordinator: a group or a transactional id is coordinated by the leader of its partition's shard.
 #include "actors/kafka/handlers/handlers.hpp"
 #include "actors/kafka/old_news.hpp"
+#include "model/internal_topics.hpp"
 
 namespace braid::kafka {
 
@@ -23,14 +24,19 @@ FindCoordinatorResponse::Coordinator find(Session& session, const Call& call, st
                                      {key_type == kGroup ? Kind::group : Kind::transactional_id, key.view()})) {
     found.error_code =
         key_type == kGroup ? ErrorCode::group_authorization_failed : ErrorCode::transactional_id_authorization_failed;
-  } else if (session.access().misses_coordinator() && !needs_any_coordinator(session, call.key, call.version)) {
-    // librdkafka waits for a coordinator that it was told of, also when Metadata has long since named another.
-    found.error_code = ErrorCode::coordinator_not_available;
-    found.error_message = Text::literal("the data node is unreachable");
   } else {
-    found.node_id = session.node_id();
-    found.host = Text(session.endpoint().host);
-    found.port = session.endpoint().port;
+    const auto coordinator =
+        session.access().find_coordinator(key_type == kGroup ? kOffsetsTopic : kTransactionsTopic, key.view());
+    const Endpoint at = session.endpoint_of(coordinator.node.value);
+    if (at.host.empty() || (!coordinator.is_available && !needs_any_coordinator(session, call.key, call.version))) {
+      // librdkafka waits for a coordinator that it was told of, also when Metadata has long since named another.
+      found.error_code = ErrorCode::coordinator_not_available;
+      found.error_message = Text::literal("the coordinator's node is unreachable");
+      return found;
+    }
+    found.node_id = coordinator.node.value;
+    found.host = Text(at.host);
+    found.port = at.port;
     found.error_message.reset();
   }
   return found;

@@ -101,10 +101,14 @@ struct CommitWork : std::enable_shared_from_this<CommitWork<Response>> {
       return session.ask_coordinator(
           group, std::move(part), OffsetsCommitted{},
           [have, error = group.error](const OffsetsCommitted& committed) { have(committed, error); });
-    session.ask_coordinator<CommittedInTransaction>(*transaction, CommitInTransaction{producer, std::move(part)},
-                                                    [have, of = call](const CommittedInTransaction& answer) {
-                                                      have(answer.committed, transaction_error(of, answer.error));
-                                                    });
+    const auto answered = [have, of = call](const CommittedInTransaction& answer) {
+      have(answer.committed, transaction_error(of, answer.error));
+    };
+    CommitInTransaction request{producer, std::move(part)};
+    if (!calls::RemoteCoordinators::are_needed(*transaction))
+      return session.ask_coordinator<CommittedInTransaction>(*transaction, std::move(request), answered);
+    request.producer.id = transaction->id;
+    session.access().remote_coordinators().commit_in_transaction(&session, request, answered);
   }
 };
 

@@ -9,6 +9,7 @@
 
 #include "actors/kafka/handlers/handlers.hpp"
 #include "actors/kafka/large_requests.hpp"
+#include "actors/kafka/request_kinds.hpp"
 #include "model/portion.hpp"
 
 namespace braid::kafka {
@@ -54,7 +55,9 @@ struct FetchInParts : std::enable_shared_from_this<FetchInParts<Topic>> {
 
   FetchInParts(Session& its_session, const Text& name, bool wants_all, bool wants_stable)
       : session(its_session),
-        group(its_session.access().open_group(Verb::describe, name.view())),
+        group(is_for_coordinator(ApiKey::offset_fetch, its_session.software_name())
+                  ? its_session.access().open_group(Verb::describe, name.view())
+                  : its_session.access().open_group_on_any_node(Verb::describe, name.view())),
         all(wants_all),
         stable_only(wants_stable) {}
 

@@ -449,11 +449,10 @@ class Appender {
       work->one_done();
     };
     Session& session = work_->session;
-    const auto remote = session.access().remote_coordinators();
-    if (!remote.are_used() || !(transaction_->coordinator || transaction_->error == ErrorCode::not_coordinator))
+    if (!calls::RemoteCoordinators::are_needed(*transaction_))
       return session.ask_coordinator<AppendedInTransaction>(*transaction_, std::move(request), answered);
     request.producer.id = transaction_->id;
-    remote.append_in_transaction(&session, request, answered);
+    session.access().remote_coordinators().append_in_transaction(&session, request, answered);
   }
 
   std::shared_ptr<ProduceWork> work_;

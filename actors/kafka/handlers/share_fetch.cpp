@@ -61,8 +61,8 @@ class ShareWork : public std::enable_shared_from_this<ShareWork<Request, Respons
     if (!asked.group_id || asked.group_id->empty())
       return work->refuse(ErrorCode::invalid_request, "the group has no name");
     work->group_ = session.access().open_group(Verb::read, asked.group_id->view());
-    if (const auto remote = session.access().remote_coordinators(); remote.are_used() && !work->group_.name.empty())
-      work->remote_ = remote.find_shard_of_group(work->group_.name);
+    if (calls::RemoteCoordinators::are_needed(work->group_))
+      work->remote_ = session.access().remote_coordinators().find_shard_of_group(work->group_.name);
     if (!work->group_.coordinator && !work->remote_) return work->refuse(work->group_.error, {});
     if (!asked.member_id || asked.member_id->empty()) fault = "the member has no id";
     if (is_too_much(asked)) fault = "the request names more partitions or records than a session may have";

@@ -6,6 +6,7 @@
 #include <functional>
 #include <optional>
 
+#include "actors/core/shard_epoch.hpp"
 #include "cluster/wire/call.hpp"
 #include "runtime/spelling.hpp"
 
@@ -25,7 +26,7 @@ enum class Kind : std::uint8_t {
   append_in_transaction = 9,
   share_records = 10,
   end_share_connection = 11,
-  delay_messages = 12,
+  commit_in_transaction = 12,
   route_batches = 13,
   publish_committed = 14,
   report_counters = 15,
@@ -35,20 +36,22 @@ enum class Kind : std::uint8_t {
   session_events = 19,
   list_clients = 20,
   find_applied = 21,
-  queue_requests = 22,
-  queue_events = 23,
-  local_queue_requests = 24,
-  local_queue_events = 25,
+  definition_requests = 22,
+  definition_events = 23,
+  queue_requests = 24,
+  queue_events = 25,
   definition_reports = 26,
   definition_updates = 27,
   list_amqp_clients = 28,
   count_amqp_clients = 29,
+  group_request = 30,
+  pending_offsets = 31,
 };
-inline constexpr std::size_t kKinds = 30;
+inline constexpr std::size_t kKinds = 32;
 
 /// Calls of these kinds go to the node that their target names, and not to a leader.
 inline bool is_for_node(Kind kind) {
-  return kind == Kind::route_batches || kind >= Kind::publish_parts;
+  return kind == Kind::route_batches || (kind >= Kind::publish_parts && kind <= Kind::count_amqp_clients);
 }
 
 struct Target {
@@ -56,6 +59,8 @@ struct Target {
   std::optional<PartitionId> partition = {};  ///< The call ends with `unknown_partition` when this is deleted.
   /// Only for the kinds that go to a node. The shard then chooses the event loops.
   std::optional<NodeId> node = {};
+  /// If it is set, the call is made for a shard service of this epoch. It ends with that, and leaders refuse it then.
+  ShardEpochRef sender = {};
 };
 
 struct Patience {
@@ -68,8 +73,6 @@ struct Patience {
   bool fails_fast = false;
   /// Unless it is 0, the call is sent only while this incarnation of the caller holds a lease, and ends with that.
   std::uint64_t incarnation = 0;
-  /// Unless it is 0, the call is made for a shard service of this epoch. It ends with that, and leaders refuse it then.
-  LeaderEpoch sender_epoch{0};
 };
 
 struct CallShard {

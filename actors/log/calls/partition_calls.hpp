@@ -58,8 +58,10 @@ void call_partition(PinnedBase* self, LogServices& services, PartitionId partiti
     failed.error = reply.error();
     done(failed);
   };
+  ShardEpochRef sender;
+  if constexpr (std::is_same_v<Request, AppendBatch>) sender = request.sender;
   const auto shard = services.find_shard(partition);
-  shard ? call(self, services, {*shard, partition}, request, patience, answer)
+  shard ? call(self, services, {*shard, partition, std::nullopt, std::move(sender)}, request, patience, answer)
         : answer(Unexpected{Errc::unknown_partition});
 }
 

@@ -88,8 +88,10 @@ caf::result<Appended> RemotePartition::append(const AppendBatch& request) {
   lines_[producer].waiting.push_back({request, *header, std::move(promise), bytes, turn_began_us});
   Waiting& waiting = lines_[producer].waiting.back();
   const bool is_of_connection = request.is_routed_by_sender && request.source;
-  if (services_.is_replicated() && services_.shard_life.is_here() && !is_of_connection)
-    waiting.epoch = services_.start_epoch;
+  waiting.is_of_data_node =
+      services_.is_replicated() && services_.shard_life.is_here() && !is_of_connection && !request.sender;
+  if (waiting.is_of_data_node)
+    waiting.request.sender = services_.shard_life.leadership();
   else if (services_.is_replicated() && request.is_routed_by_sender)
     // Once this node is fenced, others publish the client's will and accept its next connection.
     waiting.incarnation = services_.cluster_interest.own_incarnation();
@@ -102,7 +104,7 @@ void RemotePartition::advance(ProducerId producer) {
   if (found == lines_.end() || found->second.in_call > 0) return;
   Line& line = found->second;
   const auto is_fenced = [this](const Waiting& each) {
-    if (each.epoch.value != 0) return !services_.serves_in(each.epoch);
+    if (each.request.sender) return each.request.sender->is_over();
     return each.incarnation &&
            (each.incarnation == 0u || each.incarnation != services_.cluster_interest.own_incarnation());
   };
@@ -117,8 +119,8 @@ void RemotePartition::advance(ProducerId producer) {
 }
 
 void RemotePartition::call_append(ProducerId producer, Line& line, AppendBatch request, Patience patience) {
-  patience.sender_epoch = line.waiting.front().epoch;
-  line.routes_here = !services_.is_replicated() || patience.sender_epoch.value != 0;
+  request.sender = line.waiting.front().request.sender;
+  line.routes_here = !services_.is_replicated() || line.waiting.front().is_of_data_node;
   request.routed_at = line.routes_here ? std::optional(NodeId{services_.settings.node_id}) : std::nullopt;
   call_partition(this, services_, partition_, request, patience,
                  [this, producer](const Appended& appended) { finish_call(producer, appended); });
@@ -151,7 +153,7 @@ void RemotePartition::append_merged(Line& line) {
     bytes += each.request.batch.size();
     if (!parts.empty() && (bytes > most_bytes || parts.size() == portion(kMostMergedAppends) ||
                            each.request.is_routed_by_sender != first.request.is_routed_by_sender ||
-                           each.incarnation != first.incarnation || each.epoch != first.epoch ||
+                           each.incarnation != first.incarnation || each.request.sender != first.request.sender ||
                            !can_merge(first.request, first.header) || !can_merge(each.request, each.header)))
       break;
     parts.push_back(&each.request);
@@ -214,7 +216,7 @@ void RemotePartition::route_and_answer(const TopicRef& topic, Waiting waiting, c
 
 void RemotePartition::routed(std::uint64_t token, Errc error) {
   auto [append, appended] = std::move(routing_.extract(token).mapped());
-  if (error != Errc::none || (append.epoch.value != 0 && !services_.serves_in(append.epoch))) {
+  if (error != Errc::none || (append.is_of_data_node && append.request.sender->is_over())) {
     appended.error = Errc::unknown_outcome;
     appended.reason = delivery::kNotStoredForAll;
   }

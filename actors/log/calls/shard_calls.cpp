@@ -18,7 +18,8 @@ constexpr std::size_t kRetriesPerTick = 500;
 
 /// These calls need credit, and must not overtake each other.
 bool carries_records(Kind kind) {
-  return kind == Kind::append || kind == Kind::append_in_transaction || kind == Kind::delay_messages;
+  return kind == Kind::append || kind == Kind::append_in_transaction || kind == Kind::commit_in_transaction ||
+         kind == Kind::pending_offsets;
 }
 
 Errc error_without_answer(Kind kind) {
@@ -104,9 +105,11 @@ void ShardCalls::send_attempt(std::uint64_t id, Open& open) {
                                     !services_.cluster_interest.leased_snapshot()))
     return set_due(id, open, host_.loop().now_ms() + kCallTickMs);
 
-  send(address.node, {target.shard, 0, 0,
-                      cluster::Call{static_cast<std::uint8_t>(kind), sender_, id, ++last_number_, address.epoch,
-                                    patience.sender_epoch, target.partition.value_or(PartitionId{0}), body}});
+  const Leadership sender = target.sender ? Leadership(*target.sender) : Leadership{};
+  send(address.node,
+       {target.shard, 0, 0,
+        cluster::Call{static_cast<std::uint8_t>(kind), sender_, id, ++last_number_, address.epoch, sender.epoch,
+                      target.partition.value_or(PartitionId{0}), body, sender.shard, sender.is_of_data_node}});
 }
 
 void ShardCalls::set_due(std::uint64_t id, Open& open, std::int64_t at_ms) {
@@ -152,7 +155,7 @@ void ShardCalls::retry_or_end(std::uint64_t id, Errc last_error) {
   if (target.partition && !services_.find_shard(*target.partition)) return finish(id, {Errc::unknown_partition});
   if (patience.incarnation != 0 && patience.incarnation != services_.cluster_interest.own_incarnation())
     return finish(id, {last_error});
-  if (patience.sender_epoch.value != 0 && !services_.serves_in(patience.sender_epoch)) return finish(id, {last_error});
+  if (target.sender && target.sender->is_over()) return finish(id, {last_error});
   if (now_ms < open.until_ms) return send_attempt(id, open);
   if (patience.fails_fast) fails_until_ms_[target.shard] = now_ms + patience.total_ms;
   finish(id, {last_error});
@@ -180,11 +183,19 @@ void ShardCalls::take_reply(NodeId from, const cluster::CallReply& reply) {
 
 // -- as the callee ----------------------------------------------------------------------------------------------------
 
-bool ShardCalls::is_fenced(NodeId from, const cluster::Call& call) {
+/// What an earlier leader of `shard` has seen was assigned before this tenure began. Later assignments fence a sender
+/// only when its successor has called, so that it can still finish its work while it drains.
+bool ShardCalls::is_fenced(NodeId from, ShardId shard, const cluster::Call& call) {
   if (call.sender_epoch.value == 0 || !services_.is_replicated()) return false;
+  if (call.sender_shard.value >= services_.shard_homes.size()) return true;
   const auto status = services_.lending.member()->status();
-  if (call.sender_epoch < highest_sender_epoch_ || !status || status->data_node() != from) return true;
-  highest_sender_epoch_ = call.sender_epoch;
+  if (call.is_from_data_node && (!status || status->data_node() != from)) return true;
+  auto& [tenure, known] = known_in_tenure_[shard];
+  if (std::exchange(tenure, services_.tenure_of(shard)) != services_.tenure_of(shard) || !known)
+    known = services_.loans;
+  LeaderEpoch& highest = highest_sender_epochs_[call.sender_shard];
+  if (call.sender_epoch < std::max(highest, known->of(call.sender_shard).epoch)) return true;
+  highest = call.sender_epoch;
   return false;
 }
 
@@ -199,7 +210,7 @@ void ShardCalls::take_call(NodeId from, ShardId shard, const cluster::Call& call
   if (!handler || (is_for_leader && address_of(shard) != Address{NodeId{services_.settings.node_id}, call.epoch}))
     return respond(Errc::not_leader, {});
   if (carries_records(static_cast<Kind>(call.kind))) {
-    if (is_fenced(from, call)) return respond(Errc::fenced_leader_epoch, {});
+    if (is_fenced(from, shard, call)) return respond(Errc::fenced_leader_epoch, {});
     Seen& seen = seen_[{from, shard}];
     if (seen.sender == call.sender && call.attempt <= seen.attempt) return respond(Errc::unknown_outcome, {});
     seen = {call.sender, call.attempt};

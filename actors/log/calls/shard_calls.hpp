@@ -58,7 +58,7 @@ class ShardCalls {
   void take_reply(NodeId from, const cluster::CallReply& reply);
 
   void take_call(NodeId from, ShardId shard, const cluster::Call& call);
-  bool is_fenced(NodeId from, const cluster::Call& call);
+  bool is_fenced(NodeId from, ShardId shard, const cluster::Call& call);
 
   PinnedBase& host_;
   LogServices& services_;
@@ -73,7 +73,9 @@ class ShardCalls {
   Timer timer_;
 
   std::map<std::pair<NodeId, ShardId>, Seen> seen_;
-  LeaderEpoch highest_sender_epoch_{0};
+  std::map<ShardId, LeaderEpoch> highest_sender_epochs_;
+  /// By target shard: the assignments at the first fenced call of its present tenure.
+  std::map<ShardId, std::pair<std::uint32_t, std::shared_ptr<const cluster::Loans>>> known_in_tenure_;
 };
 
 }  // namespace braid::calls

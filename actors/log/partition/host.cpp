@@ -59,6 +59,7 @@ PartitionHostActor::behavior_type PartitionHostActor::make_behavior() {
   serve(services_.home_partitions, Reach::home);
   serve(services_.led_partitions, Reach::led);
   serve(services_.kept_partitions, Reach::kept);
+  serve(services_.own_partitions, Reach::own);
   services_.tenure_changed = [&own = loop(), changed = guard([this](ShardId shard) { tenure_changed(shard); })](
                                  ShardId shard) { own.post([changed, shard]() mutable { changed(shard); }); };
   services_.hear_remote = guard([this](NodeId from, const cluster::ShardMessage& it) { calls_.hear(from, it); });
@@ -93,8 +94,8 @@ PartitionHostActor::behavior_type PartitionHostActor::make_behavior() {
 }
 
 void PartitionHostActor::forget(PartitionId partition) {
-  for (auto* client :
-       {&services_.partitions, &services_.home_partitions, &services_.led_partitions, &services_.kept_partitions})
+  for (auto* client : {&services_.partitions, &services_.home_partitions, &services_.led_partitions,
+                       &services_.kept_partitions, &services_.own_partitions})
     client->forget(partition);
 }
 

@@ -95,10 +95,14 @@ bool PartitionHostActor::try_to_open(const OpeningRef& opening) {
 
   const bool is_lent = services_.loans->of(shard).borrower.has_value();
   const bool is_as_borrower = reach == Reach::led && is_lent;
-  if (!(is_as_borrower ? services_.has_borrowed(shard) : services_.shard_life.is_here()))
-    return refuse(Errc::not_leader);
+  // While a shard drains, the catalog names its next leader already.
+  const bool is_here = reach == Reach::own ? services_.has_partitions_of(shard)
+                       : is_as_borrower    ? services_.has_borrowed(shard)
+                                           : services_.shard_life.is_here();
+  if (!is_here) return refuse(Errc::not_leader);
   const bool is_ready = is_as_borrower ? services_.lending.may_be_lent(*place->topic) : !is_lent;
-  if (reach != Reach::kept && !(is_ready && services_.has_partitions_of(shard) && has_read_names(shard)))
+  if (reach != Reach::kept && reach != Reach::own &&
+      !(is_ready && services_.has_partitions_of(shard) && has_read_names(shard)))
     return loop().now_ms() >= opening->until_ms && refuse(Errc::not_leader);
 
   const auto at = active_.find(partition);

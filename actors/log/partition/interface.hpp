@@ -11,6 +11,7 @@
 #include <type_traits>
 #include <vector>
 
+#include "actors/core/shard_epoch.hpp"
 #include "actors/log/calls/messages.hpp"
 #include "actors/log/published.hpp"
 #include "model/bytes.hpp"
@@ -51,6 +52,8 @@ struct AppendBatch {
   std::optional<NodeId> routed_at = {};
   /// The sender routes it on all nodes instead (actors/routing/origin/).
   bool is_routed_by_sender = false;
+  /// The epoch of the shard whose service sends it. The batch is not stored when that is over.
+  ShardEpochRef sender = {};
 };
 /// A record that its batch was refused for, by its place in the batch.
 struct RecordFault {
@@ -224,6 +227,7 @@ enum class Reach : std::uint8_t {
   home,  ///< a resident: the shard comes home to the data node, and stays while it is used
   led,   ///< a Kafka client: not_leader, unless this node leads it or is about to
   kept,  ///< who only looks (look_at.hpp): if another node leads it, what is known here to be committed
+  own,   ///< A service of the partition's own shard: not_leader, unless that shard is served here.
 };
 
 /// Starts partition actors on the loop that owns them; one per loop.

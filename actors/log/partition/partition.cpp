@@ -98,7 +98,8 @@ caf::result<Appended> Partition::append(const AppendBatch& request) {
   ++uses_;
   Promise<Appended> promise(this);
   auto later = promise.later();
-  if (has_lost_lead()) return refuse(promise, Errc::not_leader, {}), later;
+  if (has_lost_lead() || (request.sender && request.sender->is_over()))
+    return refuse(promise, Errc::not_leader, {}), later;
   const Timestamp now = loop().wall_clock();
   CheckedBatch checked =
       check_batch(request, {topic_->settings, now, max_inflated_bytes(topic_->settings, services_.budget)});

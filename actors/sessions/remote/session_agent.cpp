@@ -319,7 +319,7 @@ class Agent final : public Pinned<AgentHandle::base> {
   }
   void handle(std::uint64_t number, DelayMessages& request) {
     request.batch = Bytes::copy(request.batch.view());
-    relay<Published>(number, services_.delays, std::move(request));
+    relay<Published>(number, services_.reach_delays(), std::move(request));
   }
   /// The server takes these itself.
   void handle(std::uint64_t, const SettleClient&) {}

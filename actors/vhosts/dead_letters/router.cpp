@@ -123,7 +123,7 @@ class DeadLetterRouter : public Pinned<QueueListener::base> {
       for (const MessageRun& run : letters.runs) routing->deaths += run.count;
     if (const auto waiting = interrupted_.find(letters.queue); waiting != interrupted_.end()) {
       waiting->second.push_back({letters, routing});
-    } else if (!route_some(letters, routing)) {
+    } else if (!services_.has_current_definitions() || !route_some(letters, routing)) {
       interrupted_[letters.queue].push_back({letters, routing});
       resume_later(letters.queue);
     }
@@ -148,7 +148,11 @@ class DeadLetterRouter : public Pinned<QueueListener::base> {
   }
 
   void resume_later(QueueId queue) {
+    constexpr std::int64_t kLookAtDefinitionsMs = 20;
+    if (!services_.has_current_definitions())
+      return loop().after(kLookAtDefinitionsMs, guard([this, queue] { resume_later(queue); })), void();
     loop().post(guard([this, queue] {
+      if (!services_.has_current_definitions()) return resume_later(queue);
       Fifo<Unsure>& waiting = interrupted_.at(queue);
       if (route_some(waiting.front().letters, waiting.front().routing)) waiting.pop_front();
       waiting.empty() ? void(interrupted_.erase(queue)) : resume_later(queue);
@@ -520,7 +524,8 @@ class DeadLetterRouter : public Pinned<QueueListener::base> {
     std::shared_ptr<Routing> routing;
   };
   Fifo<Unsure> unsure_;
-  /// The first of each queue has a long match. The others wait, so that a queue's letters stay in order.
+  /// The first of each queue has a long match, or needs current definitions. The others wait, so that a queue's letters
+  /// stay in order.
   std::map<QueueId, Fifo<Unsure>> interrupted_;
   std::string scratch_;
 };

@@ -68,7 +68,7 @@ DefinitionsActor spawn_definitions(const std::vector<VhostServices*>& services, 
   for (VhostServices* each : services) {
     if (each != services.front())
       replicas.push_back(each->shard_life.add_service(spawn_definition_replica(each->loop, each->amqp)));
-    listeners.push_back(each->shard_life.add_service(spawn_dead_letter_router(*each)));
+    if (!each->is_replicated()) listeners.push_back(each->shard_life.add_service(spawn_dead_letter_router(*each)));
   }
   auto definitions =
       spawn_on<DefinitionsKeeper>(services.front()->loop, *services.front(), std::move(replicas), std::move(listeners),
@@ -118,6 +118,7 @@ void DefinitionsKeeper::on_exit() {
   services_.amqp.for_each([](VhostView& view) { view.topology().watch({}); });
   if (restored_.is_open() && services_.follower)
     services_.follower->synced_incarnation = services_.cluster_interest.own_incarnation();
+  if (services_.follower) services_.follower->is_deciding = false;
   Pinned::on_exit();
 }
 
@@ -428,7 +429,8 @@ void DefinitionsKeeper::await_stored_ends(const WaitingVhost& waiting) {
     std::size_t missing;
     bool has_failed = false;
   };
-  const auto asked = std::make_shared<Asked>(Asked{services_.queues.size()});
+  const std::vector<QueueAccess> hosts = services_.shard_hosts();
+  const auto asked = std::make_shared<Asked>(Asked{hosts.size()});
   const auto answered = [this, waiting, asked, told = told_ends_](bool stored) {
     asked->has_failed |= !stored;
     if (--asked->missing > 0) return;
@@ -438,7 +440,7 @@ void DefinitionsKeeper::await_stored_ends(const WaitingVhost& waiting) {
     stored_ends_ = std::max(stored_ends_, told);
     restored_.when_open(this, waiting, &DefinitionsKeeper::define_waiting);
   };
-  for (const QueueHost& host : services_.queues)
+  for (const QueueAccess& host : hosts)
     ask(
         this, host, SyncSettlements{},
         [answered](const SettlementsSynced& synced) { answered(synced.error == QueueErrc::none); },
@@ -476,7 +478,7 @@ void DefinitionsKeeper::drop(const DropVhost& request, Promise<Defined> promise)
 }
 
 void DefinitionsKeeper::drop_delayed(std::string_view vhost) {
-  for (const QueueHost& host : services_.queues)
+  for (const QueueAccess& host : services_.shard_hosts())
     send(host, DeleteQueuesNamed{delay_queue_prefix(QueueOwner::amqp, vhost)});
 }
 

@@ -246,8 +246,6 @@ void DefinitionsKeeper::declared(const Declaration& declaration, const QueueDecl
                    answer.settings.single_active_consumer, owner, consumer_timeout_ms_of(wanted), declaration.rules,
                    dead_letter_arguments(wanted), declaration.charge, subscription_filter_of(wanted.table())}}});
     if (declaration.policies_version != view->policies_version()) set_rules_anew(request.vhost, request.name, type);
-    if (type == QueueType::stream)
-      send(bridge_, StartBridge{answer.queue, host, stream_topic(request.vhost, request.name)});
   }
   if (type == QueueType::stream && declaration.rules) change_queues({{host, {answer.queue}}}, [] {});
   if (owns_topic)

@@ -21,11 +21,13 @@ constexpr std::size_t kRestoredAtOnce = 400;
 constexpr std::int64_t kLongestPartUs = 5000;
 }  // namespace
 
-/// Virtual hosts and exchanges first, then the queues that the hosts have, then what connects them. A host that has
-/// ended takes the node with it, and nothing is restored: the bindings of its queues would be dropped as left over.
+/// Virtual hosts and exchanges first, then the queues that the hosts have, then what connects them. A host or a
+/// stand-in fails only when its node ends, and nothing is restored then: the bindings of its queues would be dropped as
+/// left over.
 void DefinitionsKeeper::find_queues() {
-  answers_missing_ = services_.queues.size() + 1;
-  for (const auto& host : services_.queues)
+  const std::vector<QueueAccess> hosts = services_.shard_hosts();
+  answers_missing_ = hosts.size() + 1;
+  for (const QueueAccess& host : hosts)
     ask(
         this, host, DescribeQueues{}, [this](const QueuesDescribed& described) { found(described); },
         [](const caf::error&) {});
@@ -133,8 +135,7 @@ void DefinitionsKeeper::restore_queue(std::size_t index) {
                    charge_user(definition->owner),
                    subscription_filter_of(definition->table())};
   apply({AddQueue{std::string(name->vhost), std::string(name->queue), place}});
-  if (place.type == QueueType::stream)
-    send(bridge_, StartBridge{place.queue, place.loop, stream_topic(name->vhost, name->queue)});
+
   if (definition->owns_topic) own_topics_.insert(stream_topic(name->vhost, name->queue));
 }
 
@@ -212,7 +213,7 @@ void DefinitionsKeeper::bridge_declared(const QueueDeclared& declared, std::uint
   const std::string vhost(default_vhost), queue(bridge_queue);
   apply({AddQueue{vhost, queue, place}});
   apply({DefineBinding{vhost, false, std::string(bridge_exchange), queue, "#", {}, bridge_owner}});
-  send(bridge_, StartBridge{declared.queue, host, {}});
+
   get_ready();
 }
 
@@ -224,23 +225,17 @@ void DefinitionsKeeper::get_ready() {
   drop_left_topics();
   wants_snapshot_ = services_.is_replicated();
   when_everywhere([this](bool) {
-    listen();
+    if (services_.follower) services_.follower->is_deciding = true;
+    if (!services_.is_replicated()) listen();
     restored_.open(this);
   });
 }
 
 /// From now on hosts tell when a queue goes; what went since they were asked is missing in the answer.
 void DefinitionsKeeper::listen() {
-  std::vector<std::vector<QueueId>> transient(services_.queues.size());
-  directory().for_each([&](VhostView& view) {
-    view.for_each_queue([&](std::string_view, const QueuePlace& place) {
-      if (place.auto_delete && !place.durable && place.loop < transient.size())
-        transient[place.loop].push_back(place.queue);
-    });
-  });
   for (std::size_t at = 0; at < services_.queues.size(); ++at)
     ask(
-        this, services_.queues[at], ListenToQueues{QueueOwner::amqp, listeners_[at], std::move(transient[at])},
+        this, services_.queues[at], ListenToQueues{QueueOwner::amqp, listeners_[at]},
         [this, at](const QueuesDescribed& described) {
           std::unordered_set<QueueId> there;
           for (const auto& queue : described.queues) there.insert(queue.queue);

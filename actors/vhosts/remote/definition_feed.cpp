@@ -78,8 +78,8 @@ class Feed final : public Pinned<DefinitionFeed::base> {
     if (!followers_.contains(from)) end_fenced();  // The queues of its former incarnation go first.
     Follower& follower = followers_[from];
     if (reported_.pending()) append(follower.report, frame->part);
-    if (frame->reports != 0) {
-      if (reattachment_) reattachment_->note_report({from.peer, from.peer_life}, frame->reports);
+    if (frame->is_last_part) {
+      if (reattachment_) reattachment_->note_report({from.peer, from.peer_life}, 1);
       if (from.peer.value == services_.settings.node_id) return true;
       follower.updates.emplace(*this, services_, calls::Kind::definition_updates, from);
       // Those that report in time get the snapshot with which the store begins.

@@ -18,12 +18,11 @@ namespace {
 class DefinitionFollower final : public Pinned<WakeTarget::base> {
  public:
   DefinitionFollower(caf::actor_config& config, Loop& loop, VhostServices& services,
-                     std::vector<DefinitionReplica> replicas, QueueListener listener, std::uint32_t reports)
+                     std::vector<DefinitionReplica> replicas, std::vector<QueueListener> listeners)
       : Pinned(config, loop),
         services_(services),
         replicas_(std::move(replicas)),
-        listener_(std::move(listener)),
-        reports_(reports),
+        listeners_(std::move(listeners)),
         memory_(services.budget, MemoryOf::queues) {}
   const char* name() const override { return "definition-follower"; }
 
@@ -32,9 +31,7 @@ class DefinitionFollower final : public Pinned<WakeTarget::base> {
     calls::receive_streams(*this, services_, calls::Kind::definition_updates,
                            {[this](const calls::StreamEnds& ends) { return stream_ && stream_->ends() == ends; },
                             [this](const calls::StreamEnds&, const cluster::CallBody& frame) { return take(frame); }});
-    ask(
-        this, services_.local_queues, ListenToQueues{QueueOwner::amqp, listener_}, [](const QueuesDescribed&) {},
-        [](const caf::error&) {});
+    listen_to(services_.local_queues, listeners_.front());
     services_.cluster_interest.watch(guard([this] { follow_cluster(); }));
     follow_cluster();
     return {[](const Wake&) {}};
@@ -45,7 +42,16 @@ class DefinitionFollower final : public Pinned<WakeTarget::base> {
   }
 
  private:
+  void listen_to(const QueueHost& host, const QueueListener& listener) {
+    ask(
+        this, host, ListenToQueues{QueueOwner::amqp, listener}, [](const QueuesDescribed&) {},
+        [](const caf::error&) {});
+  }
+
   void follow_cluster() {
+    // On a single node the store of definitions does this.
+    if (services_.is_replicated() && !std::exchange(is_listening_, true))
+      for (std::size_t i = 0; i < listeners_.size(); ++i) listen_to(services_.queues[i], listeners_[i]);
     const std::uint64_t own = services_.cluster_interest.own_incarnation();
     // The other nodes have taken its local queues for gone.
     if (const std::uint64_t before = std::exchange(incarnation_, own); before != 0 && before != own)
@@ -86,7 +92,7 @@ class DefinitionFollower final : public Pinned<WakeTarget::base> {
     send_all(&NodeReport::exchanges);
     send_all(&NodeReport::bindings);
     send_all(&NodeReport::bound_exchanges);
-    stream_->send(calls::encode(FollowerFrame{.reports = reports_}));
+    stream_->send(calls::encode(FollowerFrame{.is_last_part = true}));
   }
 
   bool take(const cluster::CallBody& frame) {
@@ -160,8 +166,8 @@ class DefinitionFollower final : public Pinned<WakeTarget::base> {
 
   VhostServices& services_;
   const std::vector<DefinitionReplica> replicas_;  ///< By loop.
-  const QueueListener listener_;
-  const std::uint32_t reports_;
+  const std::vector<QueueListener> listeners_;     ///< By loop.
+  bool is_listening_ = false;
   std::uint64_t incarnation_ = 0;
   std::optional<calls::StreamSender> stream_;
   std::uint64_t stream_number_ = 0;
@@ -174,14 +180,16 @@ class DefinitionFollower final : public Pinned<WakeTarget::base> {
 
 }  // namespace
 
-caf::actor spawn_definition_follower(const std::vector<VhostServices*>& services, std::uint32_t reports) {
+caf::actor spawn_definition_follower(const std::vector<VhostServices*>& services) {
   std::vector<DefinitionReplica> replicas;
-  replicas.reserve(services.size());
-  for (VhostServices* each : services)
+  std::vector<QueueListener> listeners;
+  for (VhostServices* each : services) {
     replicas.push_back(spawn_definition_replica(each->loop, each->amqp, [each] { return each->shard_life.is_here(); }));
+    listeners.push_back(spawn_dead_letter_router(*each));
+  }
   VhostServices& own = *services[services.front()->loop_of(kDefinitionShard)];
-  return caf::actor_cast<caf::actor>(spawn_on<DefinitionFollower>(
-      own.loop, own, std::move(replicas), spawn_dead_letter_router(*services.front()), reports));
+  return caf::actor_cast<caf::actor>(
+      spawn_on<DefinitionFollower>(own.loop, own, std::move(replicas), std::move(listeners)));
 }
 
 }  // namespace braid::amqp

@@ -12,6 +12,12 @@ namespace braid::amqp {
 
 // -- between a stand-in and a server of queues ------------------------------------------------------------------------
 
+/// The first frame of a stream to a node. That then says which shards it serves.
+struct Greeting {};
+/// The stand-in uses this node for the shard from now on. The frames of its resumption follow.
+struct AttachShard {
+  std::uint64_t opening = 0;  ///< As in ShardOpened.
+};
 struct ResumeSession {
   std::vector<StartConsuming> consumers = {};
   std::vector<Settle::Range> held = {};
@@ -20,11 +26,20 @@ struct ResumeSession {
 struct ResumeSettlements {
   std::vector<Settle::Range> ranges;
 };
-/// The requests before this frame may have reached a former leader.
+/// The shard's requests before this frame may have reached a former leader.
 struct SessionsResumed {
-  std::uint32_t reports = 1;  ///< So many come from its node.
+  std::uint32_t stand_ins = 1;  ///< Its node has so many.
 };
 struct EndSession {};
+/// It is answered when the hosts have all earlier requests for the shard.
+struct ReachShard {};
+/// A PeekQueue with a reservation, which lasts until EndReservation.
+struct ReservingPeek {
+  PeekQueue peek;
+};
+struct EndReservation {
+  QueueId queue;
+};
 
 struct QueueRequest {
   using Body =
@@ -32,10 +47,16 @@ struct QueueRequest {
                    StartConsuming, StopConsuming, GrantCredit, GetMessage, Settle, SyncSettlements, ClaimMessages,
                    PeekQueue, RemoveMessages, DeclareQueue, ChangeQueue, DeleteQueue, PurgeQueue, DescribeQueues,
                    PassReplies, OpenVhost, DefineExchange, DropExchange, DefineBinding, DropBinding, DefineVhost,
-                   DropVhost, DefinePolicy, DropPolicy, DefineQueue, DropQueue, EmptyQueue, QueueGone, FindSubscribers>;
+                   DropVhost, DefinePolicy, DropPolicy, DefineQueue, DropQueue, EmptyQueue, QueueGone, FindSubscribers,
+                   Greeting, AttachShard, ReachShard, ReservingPeek, EndReservation, DeleteQueuesNamed>;
   std::uint64_t session = 0;  ///< The id of its actor, where that matters.
   std::uint64_t number = 0;   ///< Its answer has the same. It is 0 if there is none.
   Body body = {};
+  /// They ascend, and there are none for local queues and definitions. Only PublishToQueues, SyncSettlements and
+  /// DeleteQueuesNamed have several.
+  std::vector<ShardId> shards = {};
+  /// Unless it is 0, a data node of this epoch has decided it. It is refused when a later one is known.
+  LeaderEpoch decided_in{0};
 };
 
 struct RequestFailed {
@@ -46,15 +67,38 @@ struct ShortageChanged {
   friend bool operator==(const ShortageChanged&, const ShortageChanged&) = default;
 };
 
+/// The node has loaded the shard.
+struct ShardOpened {
+  LeaderEpoch epoch{0};
+  std::uint64_t opening = 0;  ///< A node may load a shard twice in one epoch.
+};
+/// All nodes have attached to the shard, and this stand-in's earlier requests have been begun.
+struct ShardReady {};
+
 struct QueueEvent {
-  using Body =
-      std::variant<RequestFailed, Published, ConsumeStarted, ConsumeStopped, MessageGot, SettlementsSynced, QueuePeeked,
-                   QueueEmptied, QueueDeclared, QueueChanged, QueuesDescribed, RepliesPassed, Defined, QueueDefined,
-                   QueueDropped, DeliverMessages, ConsumerCancelled, ShortageChanged, SubscribersFound>;
+  using Body = std::variant<RequestFailed, Published, ConsumeStarted, ConsumeStopped, MessageGot, SettlementsSynced,
+                            QueuePeeked, QueueEmptied, QueueDeclared, QueueChanged, QueuesDescribed, RepliesPassed,
+                            Defined, QueueDefined, QueueDropped, DeliverMessages, ConsumerCancelled, ShortageChanged,
+                            SubscribersFound, ShardOpened, ShardReady>;
   std::uint64_t session = 0;
   std::uint64_t number = 0;  ///< Of the request that it answers.
   Body body = {};
+  std::vector<ShardId> shards = {};  ///< It holds for these only. The others of its request have moved.
 };
+
+/// A node that stops or drains fails requests that its successor will carry out.
+inline bool reports_failure(const QueueEvent::Body& body) {
+  const auto is_failure = [](const auto& it) {
+    if constexpr (requires { it.error; })
+      return it.error == QueueErrc::storage_failed || it.error == QueueErrc::unknown_outcome ||
+             it.error == QueueErrc::shutting_down;
+    else if constexpr (requires { it.refusal; })
+      return it.refusal && it.refusal->code == ReplyCode::internal_error;
+    else
+      return false;
+  };
+  return std::holds_alternative<RequestFailed>(body) || std::visit(is_failure, body);
+}
 
 /// Adds the answer for further queues.
 inline void merge(Published& whole, const Published& part) {
@@ -68,7 +112,7 @@ inline void merge(Published& whole, const Published& part) {
 /// A follower's stream begins with the parts of its report. Then it confirms updates.
 struct FollowerFrame {
   NodeReport part = {};
-  std::uint32_t reports = 0;  ///< As in SessionsResumed, with the last part.
+  bool is_last_part = false;
   std::uint64_t applied = 0;
 };
 struct DefinitionUpdate {

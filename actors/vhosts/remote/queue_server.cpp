@@ -1,67 +1,43 @@
 // Braid, Apache-2.0.
 //
-// Accepts the streams of stand-ins, and ends the sessions of those whose node is fenced.
-#include "actors/log/partition/interface.hpp"
+// Accepts the streams of stand-ins, tells them which shards this node serves, and ends the sessions of a fenced node.
+#include <set>
+
 #include "actors/vhosts/remote/served_stand_in.hpp"
 #include "actors/vhosts/remote/spawn.hpp"
+#include "runtime/rounds.hpp"
 
 namespace braid::amqp {
 
 namespace {
 
-class QueueServer final : public Pinned<WakeTarget::base> {
+class Server final : public Pinned<QueueServer::base> {
  public:
-  QueueServer(caf::actor_config& config, Loop& loop, VhostServices& services, bool is_local,
-              std::shared_ptr<calls::Reattachment> reattachment)
-      : Pinned(config, loop),
-        services_(services),
-        is_local_(is_local),
-        is_serving_(is_local),
-        reattachment_(std::move(reattachment)) {}
+  Server(caf::actor_config& config, Loop& loop, VhostServices& services) : Pinned(config, loop), services_(services) {}
   const char* name() const override { return "queue-server"; }
 
  protected:
   behavior_type make_behavior() override {
-    calls::receive_streams(*this, services_,
-                           is_local_ ? calls::Kind::local_queue_requests : calls::Kind::queue_requests,
-                           {std::bind_front(&QueueServer::accepts, this), std::bind_front(&QueueServer::take, this)});
-    services_.cluster_interest.watch(guard([this] { end_fenced(); }),
-                                     is_local_ ? std::nullopt : std::optional(services_.shard_life.epoch()));
-    if (!is_local_)
-      services_.shard_life.wait_in_drain_for(
-          [this] { return std::ranges::all_of(stand_ins_, [](const auto& each) { return each.second->is_idle(); }); },
-          services_.shard_life.epoch());
-    // This is answered when all nodes have resumed their sessions, and have the definitions.
-    if (!is_local_)
-      ask(
-          this, services_.amqp_definitions, OpenVhost{std::string(default_vhost)},
-          [this](const Defined&) {
-            is_serving_ = true;
-            for (const auto& [ends, served] : stand_ins_) served->begin_serving();
-          },
-          [](const caf::error&) {});
-    return {[](const Wake&) {}};
+    calls::receive_streams(*this, services_, calls::Kind::queue_requests,
+                           {std::bind_front(&Server::accepts, this), std::bind_front(&Server::take, this)});
+    services_.cluster_interest.watch(guard([this] { end_fenced(); }));
+    return {[this](const ShardChanged& changed) { follow(changed.shard); }};
   }
   void on_exit() override {
     for (const auto& [ends, served] : std::exchange(stand_ins_, {})) served->close();
+    for (const auto& served : std::exchange(closing_, {})) served->close();
     Pinned::on_exit();
   }
 
  private:
-  static constexpr std::int64_t kMaintainEveryMs = 250;
+  static constexpr std::int64_t kMaintainEveryMs = 250, kLookAtAnswersMs = 1, kCloseAfterMs = 1000;
 
-  std::uint64_t own_life() const {
-    return is_local_ ? services_.cluster_interest.own_incarnation()
-                     : static_cast<std::uint64_t>(services_.start_epoch.value);
-  }
-  bool is_over(const calls::StreamEnds& ends) const {
-    const auto& membership = services_.cluster_interest.membership();
-    return (membership && membership->all.is_over({ends.peer, ends.peer_life})) ||
-           (is_local_ && ends.own_life != own_life());
+  bool is_own_life(const calls::StreamEnds& ends) const {
+    return ends.own_life == services_.cluster_interest.own_incarnation();
   }
   bool accepts(const calls::StreamEnds& ends) const {
-    return (is_local_ || (services_.serves_at_home() && !services_.shard_life.is_draining())) &&
-           services_.cluster_interest.membership() && ends.own_life == own_life() && !is_over(ends);
+    const auto& membership = services_.cluster_interest.membership();
+    return membership && is_own_life(ends) && !membership->all.is_over({ends.peer, ends.peer_life});
   }
 
   bool take(const calls::StreamEnds& from, const cluster::CallBody& frame) {
@@ -69,43 +45,79 @@ class QueueServer final : public Pinned<WakeTarget::base> {
     if (!request) return false;
     auto& served = stand_ins_[from];
     if (!served) {
-      served = std::make_shared<ServedStandIn>(*this, services_, from, is_local_);
-      if (reattachment_)
-        served->when_resumed([this, from](std::uint32_t reports) {
-          reattachment_->note_report({from.peer, from.peer_life}, reports);
-        });
-      if (is_serving_) served->begin_serving();
-      if (!is_local_ && !timer_.running()) maintain();
+      served = std::make_shared<ServedStandIn>(*this, services_, from);
+      for (const auto& [id, shard] : shards_) served->follow(shard);
+      if (!timer_.running()) maintain();
     }
     served->take(*std::move(request));
     return true;
   }
 
+  void follow(const std::shared_ptr<OpenShard>& shard) {
+    const ShardId id = shard->epoch->shard;
+    if (!shard->epoch->has_ended())
+      shards_[id] = shard;
+    else if (const auto known = shards_.find(id); known != shards_.end() && known->second == shard)
+      shards_.erase(known);
+    for (const auto& [ends, served] : stand_ins_) served->follow(shard);
+    if (!timer_.running()) maintain();
+    if (shard->takes_requests || shard->epoch->has_ended()) return;
+    // Several messages may find it so, and only the first counts.
+    std::erase_if(finishing_, [](const auto& each) { return each->epoch->has_ended(); });
+    if (finishing_.insert(shard).second) await_answers(shard);
+  }
+
+  /// It looks later, when the agents have passed on the deliveries that the host has sent before.
+  void await_answers(const std::shared_ptr<OpenShard>& shard) {
+    loop().after(kLookAtAnswersMs, guard([this, shard] {
+                   if (shard->epoch->has_ended()) return;
+                   const auto is_done = [&](const auto& each) {
+                     return each.second->has_told_all(shard->epoch->shard);
+                   };
+                   std::ranges::all_of(stand_ins_, is_done) ? void(--shard->busy_servers) : await_answers(shard);
+                 }));
+  }
+
   void maintain() {
-    for (const auto& [ends, served] : stand_ins_) served->maintain();
-    timer_ = after(kMaintainEveryMs - loop().now_ms() % kMaintainEveryMs, [this] { maintain(); });
+    for (const auto& [ends, served] : stand_ins_) served->maintain(!shards_.empty());
+    if (!shards_.empty() && !stand_ins_.empty())
+      timer_ = after(until_next_round(loop(), kMaintainEveryMs), [this] { maintain(); });
   }
 
   void end_fenced() {
-    std::erase_if(stand_ins_, [this](const auto& each) { return is_over(each.first) && (each.second->close(), true); });
+    for (auto at = stand_ins_.begin(); at != stand_ins_.end();) {
+      const auto& [ends, served] = *at;
+      if (accepts(ends)) {
+        ++at;
+        continue;
+      }
+      is_own_life(ends) ? served->close() : close_later(served);
+      at = stand_ins_.erase(at);
+    }
+  }
+
+  /// This node was fenced, and gives up its shards. Before that their queues must not find their consumers gone.
+  void close_later(const std::shared_ptr<ServedStandIn>& served) {
+    served->fall_silent();
+    closing_.push_back(served);
+    loop().after(kCloseAfterMs, guard([this] {
+                   closing_.front()->close();
+                   closing_.pop_front();
+                 }));
   }
 
   VhostServices& services_;
-  const bool is_local_;
-  bool is_serving_;
-  const std::shared_ptr<calls::Reattachment> reattachment_;
+  std::map<ShardId, std::shared_ptr<OpenShard>> shards_;
+  std::set<std::shared_ptr<OpenShard>> finishing_;
   std::map<calls::StreamEnds, std::shared_ptr<ServedStandIn>> stand_ins_;
+  std::deque<std::shared_ptr<ServedStandIn>> closing_;
   Timer timer_;
 };
 
 }  // namespace
 
-caf::actor spawn_local_queue_server(VhostServices& services) {
-  return caf::actor_cast<caf::actor>(spawn_on<QueueServer>(services.loop, services, true, nullptr));
-}
-
-caf::actor spawn_queue_server(VhostServices& services, std::shared_ptr<calls::Reattachment> reattachment) {
-  return caf::actor_cast<caf::actor>(spawn_on<QueueServer>(services.loop, services, false, std::move(reattachment)));
+QueueServer spawn_queue_server(VhostServices& services) {
+  return spawn_on<Server>(services.loop, services);
 }
 
 }  // namespace braid::amqp

@@ -17,6 +17,9 @@ class RequestLink {
   using Answer = std::function<bool(QueueEvent::Body&)>;
 
   std::optional<calls::StreamEnds> ends() const { return stream_ ? std::optional(stream_->ends()) : std::nullopt; }
+  /// Numbers of frames since the stream began.
+  std::uint64_t sent() const { return stream_ ? stream_->sent() : 0; }
+  std::uint64_t confirmed() const { return stream_ ? stream_->confirmed() : 0; }
   bool is_idle() const { return !stream_ || stream_->is_idle(); }
   void open(PinnedBase& owner, LogServices& services, calls::Kind kind, calls::StreamEnds ends) {
     stream_.emplace(owner, services, kind, ends);
@@ -24,8 +27,9 @@ class RequestLink {
   void close() { stream_.reset(); }
 
   /// The frame is dropped while there is no stream.
-  void tell(std::uint64_t session, QueueRequest::Body body) {
-    if (stream_) stream_->send(calls::encode(QueueRequest{session, 0, std::move(body)}));
+  void tell(std::uint64_t session, QueueRequest::Body body) { send({session, 0, std::move(body)}); }
+  void send(const QueueRequest& frame) {
+    if (stream_) stream_->send(calls::encode(frame));
   }
   void request(const QueueRequest& request, Answer answer) {
     const cluster::CallBody frame = calls::encode(request);

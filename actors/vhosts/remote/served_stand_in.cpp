@@ -2,7 +2,6 @@
 #include "actors/vhosts/remote/served_stand_in.hpp"
 
 #include "actors/log/health/node_health.hpp"
-#include "model/portion.hpp"
 
 namespace braid::amqp {
 
@@ -17,12 +16,12 @@ class SessionAgent final : public Pinned<QueueConsumer::base> {
 
  protected:
   behavior_type make_behavior() override {
-    return {[this](DeliverMessages& delivery) {
-              served_->tell({session_, 0, std::move(delivery)});
-            },
-            [this](const ConsumerCancelled& cancelled) {
-              served_->tell({session_, 0, cancelled});
-            }};
+    return {
+        [this](DeliverMessages& delivery) {
+          const QueueId queue = delivery.queue;
+          served_->tell_session(session_, queue, std::move(delivery));
+        },
+        [this](const ConsumerCancelled& cancelled) { served_->tell_session(session_, cancelled.queue, cancelled); }};
   }
   void on_exit() override {
     served_.reset();
@@ -43,90 +42,109 @@ void end_agent(const QueueConsumer& handle) {
   agent.enter([&agent] { agent.quit(); });
 }
 
-/// A data node that stops fails requests that its successor will carry out.
-bool reports_failure(const QueueEvent::Body& body) {
-  const auto is_failure = [](const auto& it) {
-    if constexpr (requires { it.error; })
-      return it.error == QueueErrc::storage_failed || it.error == QueueErrc::unknown_outcome ||
-             it.error == QueueErrc::shutting_down;
-    else if constexpr (requires { it.refusal; })
-      return it.refusal && it.refusal->code == ReplyCode::internal_error;
-    else
-      return false;
-  };
-  return std::holds_alternative<RequestFailed>(body) || std::visit(is_failure, body);
-}
-
 const Published kOutcomeUnknown{QueueErrc::unknown_outcome, {}, {}};
 
 }  // namespace
 
-ServedStandIn::ServedStandIn(PinnedBase& server, VhostServices& services, const calls::StreamEnds& ends, bool is_local)
-    : server_(server), services_(services), is_local_(is_local), node_(ends.peer), resuming_(is_local ? 0 : 1) {
-  events_.emplace(server, services, is_local ? calls::Kind::local_queue_events : calls::Kind::queue_events, ends);
+ServedStandIn::Job::Job(const QueueRequest& request, std::vector<AttachmentRef> its_attachments)
+    : session(request.session), number(request.number), attachments(std::move(its_attachments)) {
+  for (const AttachmentRef& each : attachments) ++each->open_requests;
 }
 
-void ServedStandIn::tell(const QueueEvent& event) {
-  // After one event is withheld all others are, so that the stand-in never has a later one without it.
-  is_silent_ |=
-      !is_local_ &&
-      (!services_.serves_at_home() ||
-       ((services_.health->is_stopping() || services_.shard_life.is_draining()) && reports_failure(event.body)));
-  if (events_ && !is_silent_) events_->send(calls::encode(event));
+ServedStandIn::Job::~Job() {
+  for (const AttachmentRef& each : attachments) --each->open_requests;
 }
 
-void ServedStandIn::maintain() {
-  if (!events_ || is_local_) return;
-  while (!is_silent_ && !retentions_.empty() && retentions_.front().first <= events_->confirmed())
-    retentions_.pop_front();
-  const ShortageChanged now{services_.budget.exceeded(), services_.disk_space->low()};
-  if (std::exchange(shortage_, now) != now) tell({0, 0, now});
+ServedStandIn::ServedStandIn(PinnedBase& server, VhostServices& services, const calls::StreamEnds& ends)
+    : server_(server), services_(services), incarnation_{ends.peer, ends.peer_life} {
+  events_.emplace(server, services, calls::Kind::queue_events, ends);
+}
+
+void ServedStandIn::follow(const std::shared_ptr<OpenShard>& shard) {
+  const auto known = attachments_.find(shard->epoch->shard);
+  const bool is_known = known != attachments_.end() && known->second->shard == shard;
+  if (is_known && !shard->epoch->has_ended()) return serve_waiting(AttachmentRef(known->second));
+  if (known != attachments_.end() && known->second->shard->epoch->has_ended())
+    end_waiting_sessions(*attachments_.extract(known).mapped());
+  if (!shard->epoch->has_ended()) {
+    const AttachmentRef& attachment = attachments_[shard->epoch->shard] = std::make_shared<Attachment>(shard);
+    tell({&attachment, 1}, {0, 0, ShardOpened{shard->epoch->epoch, shard->opening}});
+  }
+}
+
+void ServedStandIn::tell(std::span<const AttachmentRef> attachments, QueueEvent event) {
+  if (!events_) return;
+  for (const AttachmentRef& each : attachments) {
+    const bool is_leaving = services_.health->is_stopping() || !each->shard->takes_requests;
+    each->is_silent |= each->shard->epoch->is_over() || (is_leaving && reports_failure(event.body));
+    if (each->is_silent) continue;
+    event.shards.push_back(each->id());
+    each->last_event = events_->sent() + 1;
+  }
+  if (attachments.empty() || !event.shards.empty()) events_->send(calls::encode(event));
+}
+
+void ServedStandIn::tell_session(std::uint64_t session, QueueId queue, QueueEvent::Body body) {
+  if (is_local_queue(queue)) return tell({}, {session, 0, std::move(body)});
+  const auto found = attachments_.find(shard_of(queue));
+  if (found != attachments_.end() && found->second->stage != Attachment::Stage::announced)
+    tell({&found->second, 1}, {session, 0, std::move(body)});
+}
+
+bool ServedStandIn::has_told_all(ShardId shard) const {
+  const auto found = attachments_.find(shard);
+  return found == attachments_.end() || !events_ ||
+         (found->second->open_requests == 0 && found->second->last_event <= events_->confirmed());
+}
+
+void ServedStandIn::maintain(bool leads_queues) {
+  if (!events_) return;
+  while (!retentions_.empty() && retentions_.front().first <= events_->confirmed()) retentions_.pop_front();
+  const ShortageChanged now{leads_queues && services_.budget.exceeded(), leads_queues && services_.disk_space->low()};
+  if (std::exchange(shortage_, now) != now) tell({}, {0, 0, now});
 }
 
 void ServedStandIn::close() {
   events_.reset();
-  waiting_.clear();
-  resumed_ = nullptr;
+  for (const auto& [id, attachment] : std::exchange(attachments_, {})) attachment->waiting.clear();
+  reservations_.clear();
   for (const auto& [session, agent] : std::exchange(agents_, {})) end_agent(agent);
 }
 
+/// A frame is dropped for a shard that is not served here, because the stand-in sends it again to the next leader.
 void ServedStandIn::take(QueueRequest request) {
-  if (resuming_ > 0 && !reports_) {
-    if (auto* session = std::get_if<ResumeSession>(&request.body)) return resume(request.session, *session);
-    if (auto* settled = std::get_if<ResumeSettlements>(&request.body)) return restore(server_, {}, settled->ranges);
-    if (const auto* report = std::get_if<SessionsResumed>(&request.body)) {
-      reports_ = report->reports;
-      find_resent_batches();
-      return finish_one();
-    }
+  if (request.shards.empty()) return serve(request, {});
+  std::vector<AttachmentRef> ready;
+  for (const ShardId shard : request.shards) {
+    const auto found = attachments_.find(shard);
+    if (found == attachments_.end()) continue;
+    const AttachmentRef& attachment = found->second;
+    if (attachment->is_silent || !attachment->shard->takes_requests || attachment->shard->epoch->is_over()) continue;
+    if (attachment->stage == Attachment::Stage::ready)
+      ready.push_back(attachment);
+    else if (request.shards.size() == 1 && !take_resumption(attachment, request))
+      return attachment->waiting.push_back(std::move(request));
   }
-  if (is_serving_ && resuming_ == 0 && waiting_.empty()) return serve(request);
-  waiting_.push_back(std::move(request));
+  if (!ready.empty()) serve(request, std::move(ready));
 }
 
-void ServedStandIn::begin_serving() {
-  is_serving_ = true;
-  serve_waiting();
+void ServedStandIn::serve(QueueRequest& request, std::vector<AttachmentRef> attachments) {
+  const auto job = std::make_shared<const Job>(request, std::move(attachments));
+  // A data node that has been replaced might delete the queues of a virtual host that it does not know.
+  if (request.decided_in.value != 0 && request.decided_in < services_.start_epoch) return answer(*job, RequestFailed{});
+  std::visit([&](auto& body) { this->handle(job, body); }, request.body);
 }
 
-void ServedStandIn::serve_waiting() {
-  constexpr std::size_t kServedAtOnce = 256;
-  if (!is_serving_ || resuming_ > 0 || is_going_on_) return;
-  for (std::size_t left = portion(kServedAtOnce); left > 0 && !waiting_.empty(); --left, waiting_.pop_front())
-    serve(waiting_.front());
-  if (waiting_.empty()) {
-    stored_.clear();
-    return resent_retention_.reset();
-  }
-  is_going_on_ = true;
-  services_.loop.post(server_.guard([self = shared_from_this()] {
-    self->is_going_on_ = false;
-    self->serve_waiting();
-  }));
+const QueueHost& ServedStandIn::host_of(const Job& job) const {
+  return job.attachments.empty() ? services_.local_queues : host_of(job.attachments.front()->id());
 }
 
-std::size_t ServedStandIn::host_number_of(QueueId queue) const {
-  return is_local_ || shard_of(queue).value >= services_.shard_homes.size() ? 0 : services_.loop_of(shard_of(queue));
+std::vector<std::size_t> ServedStandIn::loops_of(const Job& job) const {
+  std::vector<std::size_t> loops;
+  for (const AttachmentRef& each : job.attachments)
+    if (const std::size_t loop = services_.loop_of(each->id()); std::ranges::count(loops, loop) == 0)
+      loops.push_back(loop);
+  return loops;
 }
 
 const QueueConsumer& ServedStandIn::agent_of(std::uint64_t session) {
@@ -140,186 +158,191 @@ PinnedBase& ServedStandIn::asker_for(std::uint64_t session) const {
   return agent == agents_.end() ? server_ : agent_behind(agent->second);
 }
 
-template <class Reply, class Handle, class Request>
-void ServedStandIn::relay(const QueueRequest& of, PinnedBase& asker, const Handle& receiver, Request request) {
-  ask_from<Reply>(asker, receiver, std::move(request), [this, number = of.number](const Reply* reply) {
-    reply ? tell({0, number, *reply}) : tell({0, number, RequestFailed{}});
-  });
+template <class Reply, class Request>
+void ServedStandIn::relay(const JobRef& job, PinnedBase& asker, Request request) {
+  ask_from<Reply>(asker, host_of(*job), std::move(request),
+                  [this, job](const Reply* reply) { reply ? answer(*job, *reply) : answer(*job, RequestFailed{}); });
 }
 
 // -- publishing -------------------------------------------------------------------------------------------------------
 
-void ServedStandIn::answer_publish(std::uint64_t number, const Published& reply, Retention retention) {
-  tell({0, number, reply});
-  if (!events_ || !retention) return;
-  retentions_.emplace_back(events_->sent(), std::move(retention));
-  maintain();
+ServedStandIn::Retention ServedStandIn::retention_for(const Job& job) {
+  if (job.attachments.empty()) return nullptr;
+  const Retention& of_resent = job.attachments.front()->resent_retention;
+  return of_resent ? of_resent : std::make_shared<char>();
 }
 
-void ServedStandIn::handle(const QueueRequest& of, PublishToQueues& request) {
-  struct Job {
+void ServedStandIn::answer_publish(const Job& job, const Published& reply, Retention retention) {
+  answer(job, reply);
+  if (!events_ || !retention) return;
+  // An answer that is withheld leaves the batch for the shard's next leader to find.
+  for (const AttachmentRef& each : job.attachments)
+    if (each->is_silent) each->withheld.push_back(retention);
+  retentions_.emplace_back(events_->sent(), std::move(retention));
+  while (!retentions_.empty() && retentions_.front().first <= events_->confirmed()) retentions_.pop_front();
+}
+
+void ServedStandIn::handle(const JobRef& job, PublishToQueues& request) {
+  struct Parts {
     Retention retention;
     Published whole = {};
     std::size_t missing = 1;
   };
-  const auto job = std::make_shared<Job>();
-  if (!is_local_) job->retention = resent_retention_ ? resent_retention_ : std::make_shared<char>();
-  const auto take_part = [this, job, number = of.number](const Published* part) {
-    merge(job->whole, part ? *part : kOutcomeUnknown);
-    if (--job->missing == 0) answer_publish(number, job->whole, std::move(job->retention));
+  const auto parts = std::make_shared<Parts>(Parts{retention_for(*job)});
+  const auto take_part = [this, job, parts](const Published* part) {
+    merge(parts->whole, part ? *part : kOutcomeUnknown);
+    if (--parts->missing == 0) answer_publish(*job, parts->whole, std::move(parts->retention));
   };
-  const auto copies = stored_.empty() ? stored_.end() : stored_.find(mark_of(request.batch).value_or(kBatchMarks));
+  if (job->attachments.empty()) return ask_from<Published>(server_, services_.local_queues, request, take_part);
+  // Only a request for one shard can have been resent.
+  const auto& stored = job->attachments.front()->stored;
+  const auto copies = stored.empty() ? stored.end() : stored.find(mark_of(request.batch).value_or(kBatchMarks));
   Published found;
-  std::vector<std::vector<QueueId>> by_host(hosts());
+  std::vector<std::vector<QueueId>> by_loop(services_.queues.size());
   for (const QueueId queue : std::exchange(request.queues, {})) {
-    if (copies == stored_.end() || !copies->second.contains(queue))
-      by_host[host_number_of(queue)].push_back(queue);
+    if (!std::ranges::binary_search(job->attachments, shard_of(queue), {}, &Attachment::id)) continue;
+    if (copies == stored.end() || !copies->second.contains(queue))
+      by_loop[services_.loop_of(shard_of(queue))].push_back(queue);
     else if (const std::uint32_t taken = copies->second.at(queue);
              std::cmp_less(taken, read_batch_header(request.batch)->record_count))
       found.refused.push_back({queue, taken});
   }
-  request.retention = job->retention;
-  for (std::size_t number = 0; number < by_host.size(); ++number) {
-    request.queues = std::move(by_host[number]);
+  request.retention = parts->retention;
+  request.skips_lost_shards = true;
+  for (std::size_t loop = 0; loop < by_loop.size(); ++loop) {
+    request.queues = std::move(by_loop[loop]);
     if (request.queues.empty()) continue;
-    ++job->missing;
-    ask_from<Published>(server_, host(number), request, take_part);
+    ++parts->missing;
+    ask_from<Published>(server_, services_.queues[loop], request, take_part);
   }
   take_part(&found);
 }
 
-void ServedStandIn::handle(const QueueRequest& of, DelayMessages& request) {
-  if (is_local_) return tell({0, of.number, RequestFailed{}});
-  const Retention retention = resent_retention_ ? resent_retention_ : std::make_shared<char>();
-  if (stored_.contains(mark_of(request.batch).value_or(kBatchMarks))) return answer_publish(of.number, {}, retention);
+void ServedStandIn::handle(const JobRef& job, DelayMessages& request) {
+  if (job->attachments.empty()) return answer(*job, RequestFailed{});
+  const Retention retention = retention_for(*job);
+  if (job->attachments.front()->stored.contains(mark_of(request.batch).value_or(kBatchMarks)))
+    return answer_publish(*job, {}, retention);
   request.retention = retention;
-  ask_from<Published>(server_, services_.delays, std::move(request),
-                      [this, number = of.number, retention](const Published* reply) {
-                        answer_publish(number, reply ? *reply : kOutcomeUnknown, retention);
-                      });
+  ask_from<Published>(server_, services_.delays, std::move(request), [this, job, retention](const Published* reply) {
+    answer_publish(*job, reply ? *reply : kOutcomeUnknown, retention);
+  });
 }
 
-void ServedStandIn::handle(const QueueRequest& of, PassReplies& request) {
+void ServedStandIn::handle(const JobRef& job, PassReplies& request) {
   ReplyTaker asker = find_asker(services_.loop.system(), request.vhost, request.to);
   const RepliesPassed passed{asker != nullptr};
   // They may be for several channels of that session, of which some have closed.
   for (auto reply = request.replies.begin(); !asker && reply != request.replies.end(); ++reply)
     asker = find_asker(services_.loop.system(), request.vhost, reply->to);
   if (asker && !request.replies.empty()) tell_from_outside(asker, DirectReplies{std::move(request.replies)});
-  tell({0, of.number, passed});
+  answer(*job, passed);
 }
-
-// NOLINTBEGIN(clang-analyzer-cplusplus.NewDeleteLeaks): it does not follow the reference count of Bytes.
-void ServedStandIn::handle(const QueueRequest& of, FindSubscribers& request) {
-  const auto all =
-      std::make_shared<std::pair<std::size_t, SubscribersFound>>(services_.routers.size(), SubscribersFound{});
-  for (const RouterActor& router : services_.routers)
-    ask_from<SubscribersFound>(server_, router, FindSubscribers{Bytes::copy(request.topic.view()), request.publisher},
-                               [this, all, asked = of.number](const SubscribersFound* found) {
-                                 all->second.any |= !found || found->any;
-                                 if (--all->first == 0) tell({0, asked, all->second});
-                               });
-}
-
-// NOLINTEND(clang-analyzer-cplusplus.NewDeleteLeaks)
 
 // -- consuming --------------------------------------------------------------------------------------------------------
 
-void ServedStandIn::handle(const QueueRequest& of, StartConsuming& request) {
-  request.session = agent_of(of.session);
-  relay<ConsumeStarted>(of, asker_for(of.session), host_of(request.queue), request);
+void ServedStandIn::handle(const JobRef& job, StartConsuming& request) {
+  request.session = agent_of(job->session);
+  relay<ConsumeStarted>(job, asker_for(job->session), request);
 }
 
-void ServedStandIn::handle(const QueueRequest& of, StopConsuming& request) {
-  if (!agents_.contains(of.session)) return tell({0, of.number, ConsumeStopped{}});
-  request.session = agents_.at(of.session).id();
-  relay<ConsumeStopped>(of, asker_for(of.session), host_of(request.queue), request);
+void ServedStandIn::handle(const JobRef& job, StopConsuming& request) {
+  if (!agents_.contains(job->session)) return answer(*job, ConsumeStopped{});
+  request.session = agents_.at(job->session).id();
+  relay<ConsumeStopped>(job, asker_for(job->session), request);
 }
 
-void ServedStandIn::handle(const QueueRequest& of, GetMessage& request) {
-  request.session = agent_of(of.session);
-  relay<MessageGot>(of, asker_for(of.session), host_of(request.queue), request);
+void ServedStandIn::handle(const JobRef& job, GetMessage& request) {
+  request.session = agent_of(job->session);
+  relay<MessageGot>(job, asker_for(job->session), request);
 }
 
-void ServedStandIn::handle(const QueueRequest& of, Settle& told) {
-  if (!agents_.contains(of.session)) return;
-  std::vector<std::vector<Settle::Range>> by_host(hosts());
-  for (const Settle::Range& range : told.ranges) by_host[host_number_of(range.queue)].push_back(range);
-  for (std::size_t number = 0; number < by_host.size(); ++number)
-    if (!by_host[number].empty())
-      tell_from_outside(host(number),
-                        Settle{agents_.at(of.session).id(), std::move(by_host[number]), told.amendment.compact()});
+void ServedStandIn::handle(const JobRef& job, Settle& told) {
+  if (!agents_.contains(job->session)) return;
+  tell_from_outside(host_of(*job),
+                    Settle{agents_.at(job->session).id(), std::move(told.ranges), told.amendment.compact()});
 }  // NOLINT(clang-analyzer-cplusplus.NewDeleteLeaks): it does not follow the reference count of Bytes.
 
-void ServedStandIn::handle(const QueueRequest& of, SyncSettlements& request) {
-  const auto all = std::make_shared<std::pair<std::size_t, SettlementsSynced>>(hosts(), SettlementsSynced{});
-  for (std::size_t number = 0; number < hosts(); ++number)
-    ask_from<SettlementsSynced>(asker_for(of.session), host(number), request,
-                                [this, all, asked = of.number](const SettlementsSynced* synced) {
+void ServedStandIn::sync_hosts(const JobRef& job, const std::function<void(const SettlementsSynced&)>& then) {
+  const std::vector<std::size_t> loops = loops_of(*job);
+  if (loops.empty()) return then({});
+  const auto all = std::make_shared<std::pair<std::size_t, SettlementsSynced>>(loops.size(), SettlementsSynced{});
+  for (const std::size_t loop : loops)
+    ask_from<SettlementsSynced>(asker_for(job->session), services_.queues[loop], SyncSettlements{},
+                                [all, then](const SettlementsSynced* synced) {
                                   if (!synced || synced->error != QueueErrc::none)
                                     all->second.error = QueueErrc::unknown_outcome;
-                                  if (--all->first == 0) tell({0, asked, all->second});
+                                  if (--all->first == 0) then(all->second);
                                 });
 }
 
-void ServedStandIn::handle(const QueueRequest& of, EndSession&) {
-  if (const auto agent = agents_.extract(of.session)) end_agent(agent.mapped());
+void ServedStandIn::handle(const JobRef& job, SyncSettlements&) {
+  sync_hosts(job, [this, job](const SettlementsSynced& synced) { answer(*job, synced); });
 }
 
-// -- definitions ------------------------------------------------------------------------------------------------------
-
-void ServedStandIn::handle(const QueueRequest& of, DeclareQueue& request) {
-  if (!is_local_ || !request.home) return tell({0, of.number, RequestFailed{}});
-  request.exclusive_to = caf::actor_cast<QueueConsumer>(services_.loop.system().registry().get(request.home->actor));
-  relay<QueueDeclared>(of, server_, services_.local_queues, std::move(request));
+void ServedStandIn::handle(const JobRef& job, EndSession&) {
+  end_session(job->session);
 }
 
-void ServedStandIn::handle(const QueueRequest& of, DefineQueue& request) {
-  if (is_local_) return tell({0, of.number, RequestFailed{}});
-  request.remote = SessionAddress{node_, of.session};
-  relay<QueueDefined>(of, server_, services_.amqp_definitions, std::move(request));
+/// What the session has sent to a shard that is not ready comes first.
+void ServedStandIn::end_session(std::uint64_t session) {
+  const auto is_its = [session](const QueueRequest& each) { return each.session == session; };
+  for (const auto& [id, attachment] : attachments_)
+    if (attachment->stage == Attachment::Stage::resuming || std::ranges::any_of(attachment->waiting, is_its))
+      return attachment->ended_sessions.push_back(session);
+  if (const auto agent = agents_.extract(session)) end_agent(agent.mapped());
 }
 
-void ServedStandIn::handle(const QueueRequest& of, QueueGone& told) {
-  if (!is_local_) tell_from_outside(services_.amqp_definitions, std::move(told));
-  tell({0, of.number, Defined{}});
+void ServedStandIn::end_waiting_sessions(Attachment& attachment) {
+  for (const std::uint64_t session : std::exchange(attachment.ended_sessions, {})) end_session(session);
+}
+
+// -- the queues themselves --------------------------------------------------------------------------------------------
+
+void ServedStandIn::handle(const JobRef& job, DeclareQueue& request) {
+  if (job->attachments.empty() != request.home.has_value()) return answer(*job, RequestFailed{});
+  if (request.home)
+    request.exclusive_to = caf::actor_cast<QueueConsumer>(services_.loop.system().registry().get(request.home->actor));
+  relay<QueueDeclared>(job, server_, std::move(request));
+}
+
+void ServedStandIn::handle(const JobRef& job, DeleteQueuesNamed& request) {
+  for (const std::size_t loop : loops_of(*job)) tell_from_outside(services_.queues[loop], request);
+  sync_hosts(job, [this, job](const SettlementsSynced&) { answer(*job, Defined{}); });
+}
+
+void ServedStandIn::handle(const JobRef& job, ReservingPeek& request) {
+  request.peek.reservation = reservations_[request.peek.queue] = std::make_shared<char>();
+  relay<QueuePeeked>(job, server_, request.peek);
 }
 
 /// The requests that need nothing but a receiver.
 template <class Request>
-void ServedStandIn::handle(const QueueRequest& of, Request& request) {
+void ServedStandIn::handle(const JobRef& job, Request& request) {
   constexpr auto is_among = []<class... Kinds>(std::type_identity<Kinds>...) {
     return (std::is_same_v<Request, Kinds> || ...);
   };
   using std::type_identity;
   if constexpr (is_among(type_identity<GrantCredit>(), type_identity<ClaimMessages>())) {
-    if (!agents_.contains(of.session)) return;
-    request.session = agents_.at(of.session).id();
-    tell_from_outside(host_of(request.queue), request);
+    if (!agents_.contains(job->session)) return;
+    request.session = agents_.at(job->session).id();
+    tell_from_outside(host_of(*job), request);
   } else if constexpr (std::is_same_v<Request, PeekQueue>) {
-    relay<QueuePeeked>(of, server_, host_of(request.queue), request);
+    relay<QueuePeeked>(job, server_, request);
   } else if constexpr (std::is_same_v<Request, ChangeQueue>) {
-    relay<QueueChanged>(of, server_, host_of(request.queue), request);
+    relay<QueueChanged>(job, server_, request);
   } else if constexpr (is_among(type_identity<DeleteQueue>(), type_identity<PurgeQueue>(),
                                 type_identity<RemoveMessages>())) {
-    relay<QueueEmptied>(of, server_, host_of(request.queue), request);
-  } else if constexpr (is_among(type_identity<ResumeSession>(), type_identity<ResumeSettlements>(),
-                                type_identity<SessionsResumed>())) {
-    return;  // They come only at the beginning of a stream.
+    relay<QueueEmptied>(job, server_, request);
   } else if constexpr (std::is_same_v<Request, DescribeQueues>) {
-    is_local_ ? relay<QueuesDescribed>(of, server_, services_.local_queues, request)
-              : tell({0, of.number, RequestFailed{}});
-  } else if (is_local_) {
-    tell({0, of.number, RequestFailed{}});
-  } else if constexpr (is_among(type_identity<DropQueue>(), type_identity<EmptyQueue>())) {
-    relay<QueueDropped>(of, server_, services_.amqp_definitions, std::move(request));
-  } else {
-    relay<Defined>(of, server_, services_.amqp_definitions, std::move(request));
+    relay<QueuesDescribed>(job, server_, request);
+  } else if constexpr (std::is_same_v<Request, EndReservation>) {
+    reservations_.erase(request.queue);
+  } else if constexpr (std::is_same_v<Request, ReachShard>) {
+    answer(*job, Defined{});
+  } else if (job->number != 0) {
+    answer(*job, RequestFailed{});
   }
-}
-
-void ServedStandIn::serve(QueueRequest& request) {
-  std::visit([&](auto& body) { handle(request, body); }, request.body);
 }
 
 }  // namespace braid::amqp

@@ -1,6 +1,7 @@
 // Braid, Apache-2.0.
 //
-// A server's end of one stand-in's streams. It carries out the requests, and gives each consuming session an agent.
+// A server's end of one stand-in's streams. It carries out the requests for this node's local queues and for the shards
+// that the stand-in has attached, and gives each consuming session an agent.
 #pragma once
 
 #include <deque>
@@ -9,47 +10,92 @@
 
 #include "actors/log/calls/stream.hpp"
 #include "actors/vhosts/remote/frames.hpp"
+#include "actors/vhosts/remote/open_shard.hpp"
 #include "actors/vhosts/services.hpp"
 
 namespace braid::amqp {
 
 class ServedStandIn : public std::enable_shared_from_this<ServedStandIn> {
  public:
-  /// With `is_local` it serves this node's local queues. Otherwise it serves the replicated ones and the definitions.
-  ServedStandIn(PinnedBase& server, VhostServices& services, const calls::StreamEnds& ends, bool is_local);
+  ServedStandIn(PinnedBase& server, VhostServices& services, const calls::StreamEnds& ends);
 
   void take(QueueRequest request);
-  /// Until then it only takes over the sessions of a former leader, and other requests wait.
-  void begin_serving();
-  /// It is called with the number of the node's reports, when all sessions are taken over.
-  void when_resumed(std::function<void(std::uint32_t)> resumed) { resumed_ = std::move(resumed); }
+  /// Call it whenever a shard has changed.
+  void follow(const std::shared_ptr<OpenShard>& shard);
   /// Call it now and then.
-  void maintain();
+  void maintain(bool leads_queues);
+  void fall_silent() { events_.reset(); }
   /// The hosts take back what its sessions hold.
   void close();
 
-  /// Whether the stand-in has the answers to all requests that have been begun.
-  bool is_idle() const { return open_requests_.use_count() == 1 && (!events_ || events_->is_idle()); }
+  /// Whether the stand-in has all events of the shard, and the answers to all its requests that have been begun.
+  bool has_told_all(ShardId shard) const;
 
-  void tell(const QueueEvent& event);
+  /// For a session's agent.
+  void tell_session(std::uint64_t session, QueueId queue, QueueEvent::Body body);
 
  private:
   using Retention = std::shared_ptr<const void>;
+  /// The stand-in's use of a shard, in one of its epochs.
+  struct Attachment {
+    explicit Attachment(std::shared_ptr<OpenShard> its_shard) : shard(std::move(its_shard)) {}
+    ShardId id() const { return shard->epoch->shard; }
+
+    const std::shared_ptr<OpenShard> shard;
+    enum class Stage : std::uint8_t {
+      announced,  ///< What the stand-in sends is meant for an earlier epoch.
+      resuming,   ///< It takes over the sessions of a former leader, and other requests wait.
+      resumed,    ///< They go on waiting, for the other nodes.
+      ready,
+    } stage = Stage::announced;
+    /// After one event is withheld all others are, so that the stand-in never has a later one without it.
+    bool is_silent = false;
+    std::size_t open_requests = 0;
+    std::uint64_t last_event = 0;  ///< The number of its frame.
+
+    std::size_t resuming = 1;  ///< The open requests of the resumption, and one for SessionsResumed.
+    std::optional<std::uint32_t> stand_ins = {};
+    std::deque<QueueRequest> waiting = {};
+    bool is_going_on = false;
+    /// The messages of resent batches that queues have already.
+    std::map<BatchMark, std::map<QueueId, std::uint32_t>> stored = {};
+    Retention resent_retention = {};
+    std::vector<Retention> withheld = {};
+    std::vector<std::uint64_t> ended_sessions = {};  ///< Their agents end after the waiting requests.
+  };
+  using AttachmentRef = std::shared_ptr<Attachment>;
+  /// A request that is being carried out. It has no attachments if it is for local queues.
+  struct Job {
+    Job(const QueueRequest& request, std::vector<AttachmentRef> its_attachments);
+    ~Job();
+    Job(const Job&) = delete;
+    Job& operator=(const Job&) = delete;
+
+    const std::uint64_t session, number;
+    const std::vector<AttachmentRef> attachments;
+  };
+  using JobRef = std::shared_ptr<const Job>;
 
   // served_stand_in_resume.cpp
-  void resume(std::uint64_t session, ResumeSession& request);
-  void restore(PinnedBase& asker, const QueueConsumer& session, const std::vector<Settle::Range>& ranges);
-  void find_resent_batches();
-  void finish_one();
+  /// Returns false if the frame is no part of the resumption.
+  bool take_resumption(const AttachmentRef& attachment, QueueRequest& request);
+  void resume(const AttachmentRef& attachment, std::uint64_t session, ResumeSession& request);
+  void restore(const AttachmentRef& attachment, PinnedBase& asker, const QueueConsumer& session,
+               std::vector<Settle::Range> ranges);
+  void find_resent_batches(const AttachmentRef& attachment);
+  void finish_one(const AttachmentRef& attachment);
+  void serve_waiting(const AttachmentRef& attachment);
 
   // served_stand_in.cpp
-  void serve_waiting();
-  void serve(QueueRequest& request);
-  /// Returns the number of the host that is to be asked about a queue. That host need not know it.
-  std::size_t host_number_of(QueueId queue) const;
-  QueueHost host(std::size_t number) const { return is_local_ ? services_.local_queues : services_.queues[number]; }
-  QueueHost host_of(QueueId queue) const { return host(host_number_of(queue)); }
-  std::size_t hosts() const { return is_local_ ? 1 : services_.queues.size(); }
+  /// Sends the event for those of the shards that are still served.
+  void tell(std::span<const AttachmentRef> attachments, QueueEvent event);
+  void answer(const Job& job, QueueEvent::Body body) { tell(job.attachments, {0, job.number, std::move(body)}); }
+  void serve(QueueRequest& request, std::vector<AttachmentRef> attachments);
+  const QueueHost& host_of(ShardId shard) const { return services_.queues[services_.loop_of(shard)]; }
+  /// For a request of one shard, or of local queues.
+  const QueueHost& host_of(const Job& job) const;
+  /// The numbers of the loops that have the job's shards.
+  std::vector<std::size_t> loops_of(const Job& job) const;
   const QueueConsumer& agent_of(std::uint64_t session);
   /// The session's agent if it has one, so that answers and deliveries stay in order.
   PinnedBase& asker_for(std::uint64_t session) const;
@@ -59,52 +105,44 @@ class ServedStandIn : public std::enable_shared_from_this<ServedStandIn> {
     const auto self = shared_from_this();
     asker.enter([&] {
       ask(
-          asker.caf_actor(), receiver, std::move(request),
-          [self, then, open = open_requests_](const Reply& reply) { then(&reply); },
+          asker.caf_actor(), receiver, std::move(request), [self, then](const Reply& reply) { then(&reply); },
           [self, then](const caf::error&) { then(nullptr); });
     });
   }
-  template <class Reply, class Handle, class Request>
-  void relay(const QueueRequest& of, PinnedBase& asker, const Handle& receiver, Request request);
-  void answer_publish(std::uint64_t number, const Published& reply, Retention retention);
+  template <class Reply, class Request>
+  void relay(const JobRef& job, PinnedBase& asker, Request request);
+  void sync_hosts(const JobRef& job, const std::function<void(const SettlementsSynced&)>& then);
+  void end_session(std::uint64_t session);
+  void end_waiting_sessions(Attachment& attachment);
+  /// The logs keep a batch for as long as this lives.
+  static Retention retention_for(const Job& job);
+  void answer_publish(const Job& job, const Published& reply, Retention retention);
 
-  void handle(const QueueRequest& of, PublishToQueues& request);
-  void handle(const QueueRequest& of, DelayMessages& request);
-  void handle(const QueueRequest& of, StartConsuming& request);
-  void handle(const QueueRequest& of, StopConsuming& request);
-  void handle(const QueueRequest& of, GetMessage& request);
-  void handle(const QueueRequest& of, Settle& told);
-  void handle(const QueueRequest& of, SyncSettlements& request);
-  void handle(const QueueRequest& of, EndSession& told);
-  void handle(const QueueRequest& of, DeclareQueue& request);
-  void handle(const QueueRequest& of, PassReplies& request);
-  void handle(const QueueRequest& of, FindSubscribers& request);
-  void handle(const QueueRequest& of, DefineQueue& request);
-  void handle(const QueueRequest& of, QueueGone& told);
+  void handle(const JobRef& job, PublishToQueues& request);
+  void handle(const JobRef& job, DelayMessages& request);
+  void handle(const JobRef& job, StartConsuming& request);
+  void handle(const JobRef& job, StopConsuming& request);
+  void handle(const JobRef& job, GetMessage& request);
+  void handle(const JobRef& job, Settle& told);
+  void handle(const JobRef& job, SyncSettlements& request);
+  void handle(const JobRef& job, EndSession& told);
+  void handle(const JobRef& job, DeclareQueue& request);
+  void handle(const JobRef& job, DeleteQueuesNamed& request);
+  void handle(const JobRef& job, ReservingPeek& request);
+  void handle(const JobRef& job, PassReplies& request);
   template <class Request>
-  void handle(const QueueRequest& of, Request& request);
+  void handle(const JobRef& job, Request& request);
 
   PinnedBase& server_;
   VhostServices& services_;
-  const bool is_local_;
-  const NodeId node_;
+  const leases::Incarnation incarnation_;
   std::optional<calls::StreamSender> events_;
-  bool is_silent_ = false;
-  const std::shared_ptr<char> open_requests_ = std::make_shared<char>();  ///< Each of them holds a copy.
   ShortageChanged shortage_;
   std::map<std::uint64_t, QueueConsumer> agents_;  ///< By session.
-
-  bool is_serving_ = false, is_going_on_ = false;
-  std::deque<QueueRequest> waiting_;
-  std::size_t resuming_;  ///< Open requests for that, and one for SessionsResumed.
-  std::optional<std::uint32_t> reports_;
-  std::function<void(std::uint32_t)> resumed_;
-
-  /// The messages of resent batches that queues have already.
-  std::map<BatchMark, std::map<QueueId, std::uint32_t>> stored_;
-  Retention resent_retention_;
+  std::map<ShardId, AttachmentRef> attachments_;
   /// The logs keep a batch until the stand-in has its answer, which is the frame with this number.
   std::deque<std::pair<std::uint64_t, Retention>> retentions_;
+  std::map<QueueId, Retention> reservations_;
 };
 
 }  // namespace braid::amqp

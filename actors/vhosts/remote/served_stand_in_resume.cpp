@@ -1,46 +1,67 @@
 // Braid, Apache-2.0.
 //
-// A new leader takes over the sessions of a stand-in: their consumers, and the publishes that have had no answer.
+// A shard's new leader takes over the sessions of a stand-in: their consumers, and the publishes that have had no
+// answer.
 #include <set>
 
 #include "actors/vhosts/remote/served_stand_in.hpp"
+#include "model/portion.hpp"
 
 namespace braid::amqp {
 
-void ServedStandIn::resume(std::uint64_t session, ResumeSession& request) {
+bool ServedStandIn::take_resumption(const AttachmentRef& attachment, QueueRequest& request) {
+  if (attachment->stage == Attachment::Stage::announced) {
+    const auto* const attach = std::get_if<AttachShard>(&request.body);
+    if (attach && attach->opening == attachment->shard->opening) attachment->stage = Attachment::Stage::resuming;
+    return true;
+  }
+  if (attachment->stand_ins) return false;
+  if (auto* session = std::get_if<ResumeSession>(&request.body)) {
+    resume(attachment, request.session, *session);
+  } else if (auto* settled = std::get_if<ResumeSettlements>(&request.body)) {
+    restore(attachment, server_, {}, std::move(settled->ranges));
+  } else if (const auto* report = std::get_if<SessionsResumed>(&request.body)) {
+    attachment->stand_ins = report->stand_ins;
+    find_resent_batches(attachment);
+    finish_one(attachment);
+  } else {
+    return false;
+  }
+  return true;
+}
+
+void ServedStandIn::resume(const AttachmentRef& attachment, std::uint64_t session, ResumeSession& request) {
   const QueueConsumer agent = agent_of(session);
-  restore(asker_for(session), agent, request.held);
+  restore(attachment, asker_for(session), agent, std::move(request.held));
   for (StartConsuming& consumer : request.consumers) {
     consumer.session = agent;
-    ++resuming_;
-    ask_from<ConsumeStarted>(asker_for(session), host_of(consumer.queue), consumer,
-                             [this, session, cancelled = ConsumerCancelled{consumer.queue, consumer.consumer}](
-                                 const ConsumeStarted* started) {
-                               if (!started) return;  // This node is ending.
-                               if (started->error != QueueErrc::none) tell({session, 0, cancelled});
-                               finish_one();
-                             });
+    ++attachment->resuming;
+    ask_from<ConsumeStarted>(
+        asker_for(session), host_of(attachment->id()), consumer,
+        [this, attachment, session,
+         cancelled = ConsumerCancelled{consumer.queue, consumer.consumer}](const ConsumeStarted* started) {
+          if (!started) return;  // The host ends only with the node.
+          if (started->error != QueueErrc::none) tell({&attachment, 1}, {session, 0, cancelled});
+          finish_one(attachment);
+        });
   }
 }
 
-void ServedStandIn::restore(PinnedBase& asker, const QueueConsumer& session, const std::vector<Settle::Range>& ranges) {
-  std::vector<std::vector<Settle::Range>> by_host(hosts());
-  for (const Settle::Range& range : ranges) by_host[host_number_of(range.queue)].push_back(range);
-  for (std::size_t number = 0; number < by_host.size(); ++number) {
-    if (by_host[number].empty()) continue;
-    ++resuming_;
-    ask_from<DeliveriesRestored>(asker, host(number), RestoreDeliveries{session, std::move(by_host[number])},
-                                 [this](const DeliveriesRestored* restored) {
-                                   if (restored) finish_one();
-                                 });
-  }
+void ServedStandIn::restore(const AttachmentRef& attachment, PinnedBase& asker, const QueueConsumer& session,
+                            std::vector<Settle::Range> ranges) {
+  if (ranges.empty()) return;
+  ++attachment->resuming;
+  ask_from<DeliveriesRestored>(asker, host_of(attachment->id()), RestoreDeliveries{session, std::move(ranges)},
+                               [this, attachment](const DeliveriesRestored* restored) {
+                                 if (restored) finish_one(attachment);
+                               });
 }
 
-void ServedStandIn::find_resent_batches() {
+void ServedStandIn::find_resent_batches(const AttachmentRef& attachment) {
   FindBatches wanted;
   std::set<QueueId> queues;
   std::set<std::string> delays;
-  for (const QueueRequest& request : waiting_) {
+  for (const QueueRequest& request : attachment->waiting) {
     const auto* const publish = std::get_if<PublishToQueues>(&request.body);
     const auto* const delay = std::get_if<DelayMessages>(&request.body);
     const Bytes batch = publish ? publish->batch : delay ? delay->batch : Bytes();
@@ -55,21 +76,43 @@ void ServedStandIn::find_resent_batches() {
   std::ranges::sort(wanted.marks);
   wanted.queues.assign(queues.begin(), queues.end());
   wanted.names.assign(delays.begin(), delays.end());
-  wanted.retention = resent_retention_ = std::make_shared<char>();
-  for (std::size_t number = 0; number < hosts(); ++number) {
-    ++resuming_;
-    ask_from<BatchesFound>(server_, host(number), wanted, [this](const BatchesFound* found) {
-      if (!found) return;
-      for (const BatchesFound::Copy& copy : found->copies) stored_[copy.mark][copy.queue] = copy.messages;
-      finish_one();
-    });
-  }
+  wanted.retention = attachment->resent_retention = std::make_shared<char>();
+  ++attachment->resuming;
+  ask_from<BatchesFound>(server_, host_of(attachment->id()), wanted, [this, attachment](const BatchesFound* found) {
+    if (!found) return;
+    for (const BatchesFound::Copy& copy : found->copies) attachment->stored[copy.mark][copy.queue] = copy.messages;
+    finish_one(attachment);
+  });
 }
 
-void ServedStandIn::finish_one() {
-  if (--resuming_ > 0) return;
-  if (resumed_) std::exchange(resumed_, nullptr)(*reports_);
-  serve_waiting();
+void ServedStandIn::finish_one(const AttachmentRef& attachment) {
+  if (--attachment->resuming > 0) return;
+  attachment->stage = Attachment::Stage::resumed;
+  attachment->shard->reattachment.note_report(incarnation_, *attachment->stand_ins);
+  end_waiting_sessions(*attachment);
+  serve_waiting(attachment);
+}
+
+void ServedStandIn::serve_waiting(const AttachmentRef& attachment) {
+  constexpr std::size_t kServedAtOnce = 256;
+  const OpenShard& shard = *attachment->shard;
+  if (attachment->stage != Attachment::Stage::resumed || attachment->is_going_on || !events_) return;
+  if (!shard.is_ready || !shard.takes_requests || shard.epoch->is_over()) return;
+  auto& waiting = attachment->waiting;
+  for (std::size_t left = portion(kServedAtOnce); left > 0 && !waiting.empty(); --left, waiting.pop_front())
+    serve(waiting.front(), {attachment});
+  if (waiting.empty()) {
+    attachment->stage = Attachment::Stage::ready;
+    attachment->stored.clear();
+    attachment->resent_retention.reset();
+    end_waiting_sessions(*attachment);
+    return tell({&attachment, 1}, {0, 0, ShardReady{}});
+  }
+  attachment->is_going_on = true;
+  services_.loop.post(server_.guard([self = shared_from_this(), attachment] {
+    attachment->is_going_on = false;
+    self->serve_waiting(attachment);
+  }));
 }
 
 }  // namespace braid::amqp

@@ -4,8 +4,11 @@
 #include <set>
 
 #include "actors/core/connected_client.hpp"
+#include "actors/queues/host.hpp"
+#include "actors/vhosts/definitions/stored.hpp"
 #include "actors/vhosts/remote/consumer_records.hpp"
 #include "actors/vhosts/remote/request_link.hpp"
+#include "actors/vhosts/remote/shard_requests.hpp"
 #include "actors/vhosts/services.hpp"
 #include "cluster/member_link.hpp"
 #include "cluster/still_serves.hpp"
@@ -17,46 +20,74 @@ namespace {
 
 class StandIn final : public Pinned<QueueStandIn::base> {
  public:
-  StandIn(caf::actor_config& config, Loop& loop, VhostServices& services, ShardId shard, std::uint32_t reports)
-      : Pinned(config, loop), services_(services), shard_(shard), reports_(reports) {}
+  StandIn(caf::actor_config& config, Loop& loop, VhostServices& services, ShardId shard, std::uint32_t count)
+      : Pinned(config, loop),
+        services_(services),
+        stream_shard_(shard),
+        count_(count),
+        requests_(services.state_shards, std::bind_front(&StandIn::send_to_node, this)) {}
   const char* name() const override { return "queue-stand-in"; }
 
-  bool has_settled_all() const { return !leader_.ends() || (leader_.is_idle() && !consumers_.has_settled()); }
+  bool has_settled_all() const {
+    return std::ranges::all_of(consumers_,
+                               [this](const auto& each) {
+                                 return !requests_.leader_of(each.first).node || !each.second.records.has_settled();
+                               }) &&
+           std::ranges::all_of(nodes_, [this](const auto& each) {
+             return each.second.link.is_idle() || !requests_.leads_any(each.first);
+           });
+  }
 
   bool is_served() const {
-    return leader_.ends() && !services_.cluster_interest.is_cut_off() && !services_.abandons_sessions &&
+    return data_node_.ends() && !services_.cluster_interest.is_cut_off() && !services_.abandons_sessions &&
            (services_.shard_life.is_here() ||
             cluster::still_serves(*services_.lending.member()->status(), *services_.data_elsewhere));
   }
 
-  void lose_sessions() {
+  /// The requests of the store of definitions and of the admin API do not end with the connections.
+  void lose_sessions(bool fails_all) {
     for (const auto& [id, session] : sessions_)
       if (session.is_connection) send(caf::actor_cast<DrainTarget>(session.handle), DrainSession{});
-    leader_.fail_all({});
-    for (auto& [node, link] : homes_) link.fail_all({});
+    data_node_.fail_all({});
+    for (auto& [node, its] : nodes_) its.link.fail_all({});
+    requests_.fail_if([fails_all](const QueueRequest& each) {
+      return fails_all || each.session != 0 || std::holds_alternative<PublishToQueues>(each.body) ||
+             std::holds_alternative<DelayMessages>(each.body);
+    });
   }
 
  protected:
   behavior_type make_behavior() override {
-    calls::receive_streams(
-        *this, services_, calls::Kind::queue_events,
-        {[this](const calls::StreamEnds& ends) { return leader_.ends() == ends; },
-         [this](const calls::StreamEnds&, const cluster::CallBody& frame) { return take(leader_, frame); }});
-    calls::receive_streams(*this, services_, calls::Kind::local_queue_events,
+    calls::receive_streams(*this, services_, calls::Kind::definition_events,
+                           {[this](const calls::StreamEnds& ends) { return data_node_.ends() == ends; },
+                            [this](const calls::StreamEnds&, const cluster::CallBody& frame) {
+                              auto event = calls::decode<QueueEvent>(frame);
+                              return event && data_node_.take_answer(*event);
+                            }});
+    calls::receive_streams(*this, services_, calls::Kind::queue_events,
                            {[this](const calls::StreamEnds& ends) {
-                              return homes_.contains(ends.peer) && homes_.at(ends.peer).ends() == ends;
+                              return nodes_.contains(ends.peer) && nodes_.at(ends.peer).link.ends() == ends;
                             },
                             [this](const calls::StreamEnds& ends, const cluster::CallBody& frame) {
-                              return take(homes_.at(ends.peer), frame);
+                              auto event = calls::decode<QueueEvent>(frame);
+                              return event && take(ends.peer, *event);
                             }});
     services_.cluster_interest.watch(guard([this] { follow_cluster(); }));
     set_down_handler([this](const caf::down_msg& down) { end_session(down.source.id()); });
     follow_cluster();
     return {
-        [this](const DeclareQueue& it) { return forward<QueueDeclared>(it.home ? Home(it.home->node) : Home(), it); },
-        [this](const ChangeQueue& it) { return forward<QueueChanged>(home_of(it.queue), it); },
-        [this](const DeleteQueue& it) { return forward<QueueEmptied>(home_of(it.queue), it); },
-        [this](const PurgeQueue& it) { return forward<QueueEmptied>(home_of(it.queue), it); },
+        [this](const DeclareQueue& it) {
+          return decide<QueueDeclared>(it.home ? Place(it.home->node) : queue_shard(services_, it.name), it);
+        },
+        [this](const ChangeQueue& it) { return decide<QueueChanged>(place_of(it.queue), it); },
+        [this](DeleteQueue& it) {
+          it.at_once = !current_sender();
+          return decide<QueueEmptied>(place_of(it.queue), it);
+        },
+        [this](const PurgeQueue& it) { return decide<QueueEmptied>(place_of(it.queue), it); },
+        [this](const DeleteQueuesNamed& it) {
+          ask_shards<Defined>({0, 0, it, all_shards(), services_.start_epoch}, [](auto&&...) {});
+        },
         [this](const DescribeQueues& it) { return describe(it); },
         [this](PublishToQueues& it) { return publish(it); },
         [this](const StartConsuming& it) { return start_consuming(it); },
@@ -64,9 +95,9 @@ class StandIn final : public Pinned<QueueStandIn::base> {
         [this](const GrantCredit& it) { grant(it, it.messages); },
         [this](const GetMessage& it) { return get(it); },
         [this](const Settle& it) { settle(it); },
-        [this](const SyncSettlements& it) { return forward<SettlementsSynced>({}, it, find_sender()); },
-        [this](const PeekQueue& it) { return forward<QueuePeeked>(home_of(it.queue), it); },
-        [this](const RemoveMessages& it) { return forward<QueueEmptied>(home_of(it.queue), it); },
+        [this](const SyncSettlements&) { return sync(); },
+        [this](const PeekQueue& it) { return peek(it); },
+        [this](const RemoveMessages& it) { return forward<QueueEmptied>(place_of(it.queue), it); },
         [this](const ClaimMessages& it) { grant(it, it.runs.size()); },
         [this](const OpenVhost& it) { return open(it); },
         [this](const DefineExchange& it) { return forward<Defined>({}, it); },
@@ -78,10 +109,15 @@ class StandIn final : public Pinned<QueueStandIn::base> {
         [this](const DefinePolicy& it) { return forward<Defined>({}, it); },
         [this](const DropPolicy& it) { return forward<Defined>({}, it); },
         [this](const DefineQueue& it) { return define(it); },
-        [this](const DropQueue& it) { return forward<QueueDropped>({}, it); },
-        [this](const EmptyQueue& it) { return forward<QueueDropped>({}, it); },
-        [this](const QueueGone& it) { request<Defined>({}, it, 0, [](Defined*) {}); },
-        [this](const DelayMessages& it) { return forward<Published>({}, it); },
+        [this](const DropQueue& it) { return forward_by_name<QueueDropped>(it); },
+        [this](const EmptyQueue& it) { return forward_by_name<QueueDropped>(it); },
+        [this](const QueueGone& it) {
+          request<Defined>({}, {0, 0, it}, [](Defined*) {});
+        },
+        [this](DelayMessages& it) {
+          mark(it.batch);
+          return forward<Published>(queue_shard(services_, delay_queue_name(it)), it);
+        },
         [this](const FindSubscribers& it) { return forward<SubscribersFound>({}, it); },
         [this](const PassReplies& it) { return forward<RepliesPassed>(it.to.node, it); },
     };
@@ -89,15 +125,16 @@ class StandIn final : public Pinned<QueueStandIn::base> {
   void on_exit() override {
     sessions_.clear();
     openings_.clear();
-    leader_.close();
-    leader_.fail_all({});
-    for (auto& [node, link] : std::exchange(homes_, {})) link.fail_all({});
+    data_node_.close();
+    for (auto& [node, its] : nodes_) its.link.close();
+    lose_sessions(true);
+    nodes_.clear();
     Pinned::on_exit();
   }
 
  private:
-  /// The node of a local queue. It is empty for what the data node has.
-  using Home = std::optional<NodeId>;
+  /// Who answers a request: the data node, the node of a local queue, or the leader of a shard.
+  using Place = std::variant<std::monostate, NodeId, ShardId>;
   /// It gets null if the outcome is unknown.
   template <class Reply>
   using Then = std::function<void(Reply*)>;
@@ -105,29 +142,72 @@ class StandIn final : public Pinned<QueueStandIn::base> {
   struct Session {
     QueueConsumer handle;
     bool is_connection = false;
-    std::set<Home> homes = {};  ///< Where it has an agent.
+    std::set<NodeId> homes = {};      ///< Where it has used local queues.
+    std::set<ShardId> shards = {};    ///< Where it has consumed.
+    std::set<ShardId> unsynced = {};  ///< Where it has settled since its last SyncSettlements.
   };
   struct Opening {
     std::uint64_t session = 0;
     OpenVhost request;
     Then<Defined> then;
   };
+  struct Peer {
+    RequestLink link;
+    ShortageChanged shortage;
+  };
+  struct ShardConsumers {
+    ConsumerRecords records;
+    bool is_syncing = false;
+  };
+  struct Announcement {
+    ShardId shard;
+    calls::StreamEnds from;
+    ShardOpened opened;
+  };
 
-  static constexpr std::int64_t kSyncEveryMs = 100, kLookAtOpeningsMs = 10;
+  static constexpr std::int64_t kSyncEveryMs = 100, kLookAtOpeningsMs = 10, kLookAtReservationMs = 5;
   static constexpr std::size_t kResumedInFrame = 4096;
 
   // -- requests -------------------------------------------------------------------------------------------------------
 
-  static Home home_of(QueueId queue) { return is_local_queue(queue) ? Home(node_of(queue)) : Home(); }
+  static Place place_of(QueueId queue) { return is_local_queue(queue) ? Place(node_of(queue)) : shard_of(queue); }
 
-  /// A request with a `session` is dropped when that ends.
+  std::vector<ShardId> all_shards() const {
+    std::vector<ShardId> all;
+    for (ShardId shard{0}; requests_.has(shard); ++shard.value) all.push_back(shard);
+    return all;
+  }
+
+  std::uint64_t send_to_node(NodeId node, const QueueRequest& frame) {
+    RequestLink& link = nodes_.at(node).link;
+    link.send(frame);
+    return link.sent();
+  }
+
+  /// `take_part` gets each part of the answer, which is null if it has failed, with its shards.
   template <class Reply>
-  void request(Home home, QueueRequest::Body body, std::uint64_t session, Then<Reply> then) {
+  void ask_shards(QueueRequest request, std::function<void(Reply*, const std::vector<ShardId>&, bool)> take_part) {
+    request.number = ++last_request_;
+    requests_.request(std::move(request), [take_part = std::move(take_part)](QueueEvent& event, bool is_last) {
+      Reply* const reply = std::get_if<Reply>(&event.body);
+      take_part(reply, event.shards, is_last);
+      return reply || std::holds_alternative<RequestFailed>(event.body);
+    });
+  }
+
+  /// A request with a session is dropped when that ends.
+  template <class Reply>
+  void request(Place place, QueueRequest request, Then<Reply> then) {
     Reply if_gone{};
     if constexpr (std::is_same_v<Reply, Published>) {
-      if (const auto* publish = home ? std::get_if<PublishToQueues>(&body) : nullptr) if_gone.unknown = publish->queues;
+      if (const auto* publish = std::get_if<PublishToQueues>(&request.body)) if_gone.unknown = publish->queues;
     } else if constexpr (requires { if_gone.error; }) {
       if_gone.error = QueueErrc::unknown_queue;
+    }
+    if (const auto* shard = std::get_if<ShardId>(&place)) {
+      if (!requests_.has(*shard)) return then(&if_gone);
+      request.shards = {*shard};
+      return ask_shards<Reply>(std::move(request), [then = std::move(then)](Reply* reply, auto&&...) { then(reply); });
     }
     auto answer = [then = std::move(then), if_gone = std::move(if_gone)](QueueEvent::Body& answered) mutable {
       const auto* failed = std::get_if<RequestFailed>(&answered);
@@ -135,9 +215,12 @@ class StandIn final : public Pinned<QueueStandIn::base> {
       then(reply);
       return reply || failed;
     };
-    const auto [at, is_new] = home ? homes_.try_emplace(*home) : std::pair(homes_.end(), false);
-    (home ? at->second : leader_).request({session, ++last_request_, std::move(body)}, std::move(answer));
-    if (is_new) follow_home(at);
+    request.number = ++last_request_;
+    const auto* const home = std::get_if<NodeId>(&place);
+    if (!home) return data_node_.request(request, std::move(answer));
+    const auto [at, is_new] = nodes_.try_emplace(*home);
+    at->second.link.request(request, std::move(answer));
+    if (is_new) follow_node(at);
   }
 
   /// Returns the result for the handler, and what gives the answer. A promise that is dropped answers with an error.
@@ -150,19 +233,47 @@ class StandIn final : public Pinned<QueueStandIn::base> {
 
   /// `note` sees the reply before the sender does.
   template <class Reply>
-  caf::result<Reply> forward(Home home, QueueRequest::Body body, std::uint64_t session = 0,
+  caf::result<Reply> forward(Place place, QueueRequest::Body body, std::uint64_t session = 0,
                              std::function<void(Reply&)> note = {}) {
     auto [later, answer] = promise_answer<Reply>();
-    request<Reply>(home, std::move(body), session, [answer = std::move(answer), note = std::move(note)](Reply* reply) {
-      if (reply && note) note(*reply);
-      answer(reply);
-    });
+    request<Reply>(place, {session, 0, std::move(body)},
+                   [answer = std::move(answer), note = std::move(note)](Reply* reply) {
+                     if (reply && note) note(*reply);
+                     answer(reply);
+                   });
     return std::move(later);  // NOLINT(clang-analyzer-cplusplus.NewDeleteLeaks): the request owns the callback.
   }
 
-  void tell(Home home, std::uint64_t session, QueueRequest::Body body) {
-    if (!home) return leader_.tell(session, std::move(body));
-    if (const auto link = homes_.find(*home); link != homes_.end()) link->second.tell(session, std::move(body));
+  /// For what the store of definitions asks of a host.
+  template <class Reply>
+  caf::result<Reply> decide(Place place, QueueRequest::Body body) {
+    auto [later, answer] = promise_answer<Reply>();
+    request<Reply>(place, {0, 0, std::move(body), {}, services_.start_epoch}, std::move(answer));
+    return std::move(later);  // NOLINT(clang-analyzer-cplusplus.NewDeleteLeaks): the request owns the callback.
+  }
+
+  /// It reaches the queue by way of the data node, and must not overtake what was sent to the queue before.
+  template <class Reply, class Request>
+  caf::result<Reply> forward_by_name(const Request& named, std::uint64_t session = 0) {
+    const ShardId shard = queue_shard(services_, host_name(named.vhost, named.name));
+    const ShardRequests::Leader& leader = requests_.leader_of(shard);
+    const bool has_all = leader.is_ready ? nodes_.at(*leader.node).link.confirmed() >= leader.last_frame
+                                         : !requests_.has_open_requests(shard);
+    if (has_all || named.name.empty()) return forward<Reply>({}, named, session);
+    auto [later, answer] = promise_answer<Reply>();
+    request<Defined>(shard, {session, 0, ReachShard{}},
+                     [this, named, session, answer = answer](const Defined* reached) {
+                       reached ? request<Reply>({}, {session, 0, named}, answer) : answer(nullptr);
+                     });
+    return std::move(later);  // NOLINT(clang-analyzer-cplusplus.NewDeleteLeaks): the request owns the callback.
+  }
+
+  void tell(QueueId queue, std::uint64_t session, QueueRequest::Body body) {
+    if (!is_local_queue(queue)) {
+      if (requests_.has(shard_of(queue))) requests_.tell(shard_of(queue), session, std::move(body));
+    } else if (const auto home = nodes_.find(node_of(queue)); home != nodes_.end()) {
+      home->second.link.tell(session, std::move(body));
+    }
   }
 
   // -- sessions -------------------------------------------------------------------------------------------------------
@@ -173,20 +284,29 @@ class StandIn final : public Pinned<QueueStandIn::base> {
     return at->second;
   }
 
+  void add_consumer(const QueueConsumer& handle, QueueId queue) {
+    Session& session = add_session(handle);
+    is_local_queue(queue) ? void(session.homes.insert(node_of(queue))) : void(session.shards.insert(shard_of(queue)));
+  }
+
   std::uint64_t find_sender() {
     return current_sender() && sessions_.contains(current_sender()->id()) ? current_sender()->id() : 0;
   }
 
   void end_session(std::uint64_t id) {
-    const auto session = sessions_.extract(id);
-    if (!session) return;
+    const auto ended = sessions_.extract(id);
+    if (!ended) return;
+    const Session& session = ended.mapped();
     std::erase_if(openings_, [id](const Opening& each) { return each.session == id; });
-    consumers_.end_session(id);
-    leader_.forget_requests_of(id);
-    for (const Home& home : session.mapped().homes) {
-      if (const auto link = home ? homes_.find(*home) : homes_.end(); link != homes_.end())
-        link->second.forget_requests_of(id);
-      tell(home, id, EndSession{});
+    for (const ShardId shard : session.shards)
+      if (const auto its = consumers_.find(shard); its != consumers_.end()) its->second.records.end_session(id);
+    data_node_.forget_requests_of(id);
+    requests_.forget_requests_of(id);
+    // A node that no longer leads its shards may still have an agent for it.
+    for (auto& [node, its] : nodes_) {
+      if (session.shards.empty() && !session.homes.contains(node)) continue;
+      its.link.forget_requests_of(id);
+      its.link.tell(id, EndSession{});
     }
   }
 
@@ -210,16 +330,16 @@ class StandIn final : public Pinned<QueueStandIn::base> {
       return;
     }
     for (Opening& each : std::exchange(openings_, {}))
-      request<Defined>({}, std::move(each.request), each.session, std::move(each.then));
+      request<Defined>({}, {each.session, 0, std::move(each.request)}, std::move(each.then));
   }
 
   caf::result<QueueDefined> define(const DefineQueue& request) {
-    if (!request.session) return forward<QueueDefined>({}, request);
+    if (!request.session) return forward_by_name<QueueDefined>(request);
     add_session(request.session);
     // The server of this node's local queues finds it there. The entry goes with the actor.
     if (request.exclusive)
       system().registry().put(request.session.id(), caf::actor_cast<caf::strong_actor_ptr>(request.session));
-    return forward<QueueDefined>({}, request, request.session.id());
+    return forward_by_name<QueueDefined>(request, request.session.id());
   }
 
   // -- publishing -----------------------------------------------------------------------------------------------------
@@ -227,36 +347,71 @@ class StandIn final : public Pinned<QueueStandIn::base> {
   template <class Reply>
   struct Gathering {
     Then<Reply> then;
-    std::size_t missing = 0;
+    std::size_t missing = 1;
     Reply whole = {};
+    bool has_failed = false;
+
+    void finish_part() {
+      if (--missing == 0) then(has_failed ? nullptr : &whole);
+    }
   };
 
-  static std::map<Home, std::vector<QueueId>> by_home(const std::vector<QueueId>& queues) {
-    std::map<Home, std::vector<QueueId>> parts;
-    for (const QueueId queue : queues) parts[home_of(queue)].push_back(queue);
-    return parts;
+  void mark(Bytes& batch) {
+    if (mark_of(batch)) return;
+    batch = Bytes::copy(batch.view());  // Its sender may still be reading it.
+    services_.mark_batch(batch);
   }
 
   caf::result<Published> publish(PublishToQueues& whole) {
-    auto parts = by_home(std::exchange(whole.queues, {}));
-    if (parts.empty()) return Published{};
     auto [later, answer] = promise_answer<Published>();
-    const auto all = std::make_shared<Gathering<Published>>(Gathering<Published>{std::move(answer), parts.size()});
-    for (auto& [home, queues] : parts) {
-      whole.queues = std::move(queues);
-      request<Published>(home, whole, 0, [all](Published* part) {
-        merge(all->whole, part ? *part : Published{QueueErrc::unknown_outcome, {}, {}});
-        if (--all->missing == 0) all->then(&all->whole);
-      });
+    const auto all = std::make_shared<Gathering<Published>>(Gathering<Published>{std::move(answer)});
+    std::map<NodeId, std::vector<QueueId>> by_home;
+    std::vector<ShardId> shards;
+    std::erase_if(whole.queues, [&](QueueId queue) {
+      if (is_local_queue(queue)) return by_home[node_of(queue)].push_back(queue), true;
+      if (!requests_.has(shard_of(queue))) return all->whole.unknown.push_back(queue), true;
+      return shards.push_back(shard_of(queue)), false;
+    });
+    const auto take_part = [all](const Published* part, bool is_last) {
+      merge(all->whole, part ? *part : Published{QueueErrc::unknown_outcome, {}, {}});
+      if (is_last) all->finish_part();
+    };
+    for (auto& [home, queues] : by_home) {
+      PublishToQueues part = whole;
+      part.queues = std::move(queues);
+      ++all->missing;
+      request<Published>(home, {0, 0, std::move(part)}, [take_part](const Published* it) { take_part(it, true); });
     }
+    if (!shards.empty()) {
+      std::ranges::sort(shards);
+      shards.erase(std::unique(shards.begin(), shards.end()), shards.end());
+      mark(whole.batch);
+      ++all->missing;
+      ask_shards<Published>({0, 0, std::move(whole), std::move(shards)},
+                            [take_part](Published* part, const std::vector<ShardId>& of, bool is_last) {
+                              if (part) keep_only(*part, of);
+                              take_part(part, is_last);
+                            });
+    }
+    all->finish_part();
     return std::move(later);
   }
 
+  static void keep_only(Published& part, const std::vector<ShardId>& shards) {
+    const auto is_other = [&](QueueId queue) { return !std::ranges::binary_search(shards, shard_of(queue)); };
+    std::erase_if(part.unknown, is_other);
+    std::erase_if(part.refused, [&](const Published::Refusal& each) { return is_other(each.queue); });
+  }
+
+  /// Without any queue it describes all replicated ones. It fails unless every shard has answered.
   caf::result<QueuesDescribed> describe(const DescribeQueues& wanted) {
-    auto parts = by_home(wanted.queues);
-    if (parts.empty()) return QueuesDescribed{};
+    std::map<Place, DescribeQueues> parts;
+    for (const QueueId queue : wanted.queues) parts[place_of(queue)].queues.push_back(queue);
+    if (wanted.queues.empty())
+      for (const ShardId shard : all_shards()) parts[shard].shard = shard;
     auto [later, answer] = promise_answer<QueuesDescribed>();
     const auto in_order = [wanted, answer = std::move(answer)](QueuesDescribed* found) {
+      if (!found || wanted.queues.empty()) return answer(found);
       std::map<QueueId, const QueueDescription*> by_id;
       for (const QueueDescription& each : found->queues) by_id.emplace(each.queue, &each);
       QueuesDescribed reply;
@@ -270,15 +425,34 @@ class StandIn final : public Pinned<QueueStandIn::base> {
       answer(&reply);
     };
     const auto all = std::make_shared<Gathering<QueuesDescribed>>(Gathering<QueuesDescribed>{in_order, parts.size()});
-    for (auto& [home, queues] : parts)
-      request<QueuesDescribed>(home, DescribeQueues{std::move(queues)}, 0, [all](QueuesDescribed* part) {
-        if (part) std::ranges::move(part->queues, std::back_inserter(all->whole.queues));
-        if (--all->missing == 0) all->then(&all->whole);
-      });
+    for (auto& [place, part] : parts)
+      request<QueuesDescribed>(place, {0, 0, std::move(part)},
+                               [all, is_replicated = std::holds_alternative<ShardId>(place)](QueuesDescribed* found) {
+                                 if (found) std::ranges::move(found->queues, std::back_inserter(all->whole.queues));
+                                 all->has_failed |= !found && is_replicated;
+                                 all->finish_part();
+                               });
     return std::move(later);  // NOLINT(clang-analyzer-cplusplus.NewDeleteLeaks): the request owns the callback.
   }
 
+  caf::result<QueuePeeked> peek(const PeekQueue& wanted) {
+    if (wanted.reservation.expired()) return forward<QueuePeeked>(place_of(wanted.queue), wanted);
+    if (reservations_.insert_or_assign(wanted.queue, wanted.reservation).second) watch_reservation(wanted.queue);
+    return forward<QueuePeeked>(place_of(wanted.queue), ReservingPeek{wanted});
+  }
+
+  void watch_reservation(QueueId queue) {
+    loop().after(kLookAtReservationMs, guard([this, queue] {
+                   if (!reservations_.at(queue).expired()) return watch_reservation(queue);
+                   reservations_.erase(queue);
+                   tell(queue, 0, EndReservation{queue});
+                 }));
+  }
+
   // -- consuming ------------------------------------------------------------------------------------------------------
+
+  ConsumerRecords& records_of(QueueId queue) { return consumers_[shard_of(queue)].records; }
+  bool is_recorded(QueueId queue) const { return !is_local_queue(queue) && requests_.has(shard_of(queue)); }
 
   /// The leader would lose what is on its way here when it fails, so `no_ack` means: acknowledged by the stand-in.
   static StartConsuming with_acknowledgements(StartConsuming request) {
@@ -289,89 +463,153 @@ class StandIn final : public Pinned<QueueStandIn::base> {
   void acknowledge(std::uint64_t session, QueueId queue, std::uint64_t consumer, const std::vector<MessageRun>& runs) {
     Settle all{session, {}};
     for (const MessageRun& run : runs) all.ranges.push_back({queue, consumer, run.first, run.count, run.priority});
-    if (!runs.empty()) settle(all);
+    settle(all);
   }
 
   caf::result<ConsumeStarted> start_consuming(const StartConsuming& wanted) {
-    const Home home = home_of(wanted.queue);
     const std::uint64_t session = wanted.session.id();
-    add_session(wanted.session).homes.insert(home);
-    if (home) return forward<ConsumeStarted>(home, wanted, session);
-    return forward<ConsumeStarted>(home, with_acknowledgements(wanted), session,
+    add_consumer(wanted.session, wanted.queue);
+    if (!is_recorded(wanted.queue)) return forward<ConsumeStarted>(place_of(wanted.queue), wanted, session);
+    return forward<ConsumeStarted>(place_of(wanted.queue), with_acknowledgements(wanted), session,
                                    [this, session, wanted](ConsumeStarted& reply) {
                                      if (reply.error == QueueErrc::none)
-                                       consumers_.start(session, wanted, reply.active);
+                                       records_of(wanted.queue).start(session, wanted, reply.active);
                                    });
   }
 
   caf::result<ConsumeStopped> stop_consuming(const StopConsuming& it) {
-    return forward<ConsumeStopped>(home_of(it.queue), it, it.session, [this, it](ConsumeStopped&) {
-      consumers_.stop(it.session, it.queue, it.consumer, it.requeue);
+    return forward<ConsumeStopped>(place_of(it.queue), it, it.session, [this, it](ConsumeStopped&) {
+      if (is_recorded(it.queue)) records_of(it.queue).stop(it.session, it.queue, it.consumer, it.requeue);
     });
   }
 
   caf::result<MessageGot> get(GetMessage wanted) {
-    const Home home = home_of(wanted.queue);
     const std::uint64_t session = wanted.session.id();
-    add_session(wanted.session).homes.insert(home);
-    if (home) return forward<MessageGot>(home, wanted, session);
+    add_consumer(wanted.session, wanted.queue);
+    if (!is_recorded(wanted.queue)) return forward<MessageGot>(place_of(wanted.queue), wanted, session);
     const bool no_ack = std::exchange(wanted.no_ack, false);
     return forward<MessageGot>(
-        home, wanted, session,
+        place_of(wanted.queue), wanted, session,
         [this, session, queue = wanted.queue, consumer = wanted.consumer, no_ack](MessageGot& got) {
-          consumers_.hold(session, queue, consumer, got.runs);
+          records_of(queue).hold(session, queue, consumer, got.runs);
           if (no_ack) acknowledge(session, queue, consumer, got.runs);
         });
   }
 
   template <class Told>
   void grant(const Told& told, std::uint64_t messages) {
-    consumers_.add_credit(told.session, told.queue, told.consumer, messages);
-    tell(home_of(told.queue), told.session, told);
+    if (is_recorded(told.queue)) records_of(told.queue).add_credit(told.session, told.queue, told.consumer, messages);
+    tell(told.queue, told.session, told);
   }
 
-  /// The ranges of one message are all for the data node, or all for one other.
   void settle(const Settle& told) {
-    if (told.ranges.empty()) return;
-    consumers_.settle(told, last_request_);
-    tell(home_of(told.ranges.front().queue), told.session, told);
-    sync_later();
+    std::map<Place, Settle> parts;
+    for (const Settle::Range& range : told.ranges)
+      parts.try_emplace(place_of(range.queue), Settle{told.session, {}, told.amendment})
+          .first->second.ranges.push_back(range);
+    const auto session = sessions_.find(told.session);
+    for (auto& [place, part] : parts) {
+      const QueueId queue = part.ranges.front().queue;
+      if (is_recorded(queue)) {
+        records_of(queue).settle(part, last_request_);
+        if (session != sessions_.end()) session->second.unsynced.insert(shard_of(queue));
+        sync_later();
+      }
+      tell(queue, told.session, std::move(part));
+    }
+  }
+
+  /// A session waits only for the shards in which it has settled, and anybody else for all.
+  caf::result<SettlementsSynced> sync() {
+    const std::uint64_t session = find_sender();
+    std::vector<ShardId> shards = session == 0 ? all_shards() : std::vector<ShardId>();
+    if (session != 0) shards.assign(sessions_.at(session).unsynced.begin(), sessions_.at(session).unsynced.end());
+    if (shards.empty()) return SettlementsSynced{};
+    auto [later, answer] = promise_answer<SettlementsSynced>();
+    const auto all = std::make_shared<Gathering<SettlementsSynced>>(Gathering<SettlementsSynced>{std::move(answer)});
+    ask_shards<SettlementsSynced>(
+        {session, 0, SyncSettlements{}, std::move(shards)},
+        [this, all, session](const SettlementsSynced* part, const std::vector<ShardId>& of, bool is_last) {
+          if (!part || part->error != QueueErrc::none) all->whole.error = QueueErrc::unknown_outcome;
+          if (const auto its = sessions_.find(session); its != sessions_.end()) forget_if_synced(its->second, of);
+          if (is_last) all->finish_part();
+        });
+    return std::move(later);  // NOLINT(clang-analyzer-cplusplus.NewDeleteLeaks): the request owns the callback.
+  }
+
+  /// Another channel of the session may have settled there since.
+  void forget_if_synced(Session& session, const std::vector<ShardId>& shards) {
+    for (const ShardId shard : shards)
+      if (const auto its = consumers_.find(shard); its == consumers_.end() || !its->second.records.has_settled())
+        session.unsynced.erase(shard);
   }
 
   void sync_later() {
-    if (!consumers_.has_settled() || std::exchange(is_syncing_, true)) return;
-    sync_timer_ = after(kSyncEveryMs, [this] {
-      request<SettlementsSynced>({}, SyncSettlements{}, 0,
-                                 [this, stamp = last_request_ + 1](SettlementsSynced* synced) {
-                                   is_syncing_ = false;
-                                   if (!synced) return;
-                                   if (synced->error == QueueErrc::none) consumers_.forget_settled(stamp);
-                                   sync_later();
-                                 });
-    });
+    if (!sync_timer_.running()) sync_timer_ = after(kSyncEveryMs, [this] { sync_records(); });
   }
 
-  bool take(RequestLink& link, const cluster::CallBody& frame) {
-    auto event = calls::decode<QueueEvent>(frame);
-    if (!event) return false;
-    if (event->number != 0) return link.take_answer(*event);
-    if (const auto* shortage = std::get_if<ShortageChanged>(&event->body)) return note_shortage(*shortage), true;
-    const auto session = sessions_.find(event->session);
+  void sync_records() {
+    std::vector<ShardId> due;
+    for (auto& [shard, its] : consumers_)
+      if (its.records.has_settled() && !std::exchange(its.is_syncing, true)) due.push_back(shard);
+    if (due.empty()) return;
+    ask_shards<SettlementsSynced>(
+        {0, 0, SyncSettlements{}, std::move(due)},
+        [this, stamp = last_request_ + 1](const SettlementsSynced* synced, const std::vector<ShardId>& of, bool) {
+          for (const ShardId shard : of) {
+            ShardConsumers& its = consumers_[shard];
+            its.is_syncing = false;
+            if (synced && synced->error == QueueErrc::none) its.records.forget_settled(stamp);
+            if (synced && its.records.has_settled()) sync_later();
+          }
+        });
+  }
+
+  // -- events ---------------------------------------------------------------------------------------------------------
+
+  bool take(NodeId from, QueueEvent& event) {
+    if (!std::ranges::all_of(event.shards, [this](ShardId shard) { return requests_.has(shard); })) return false;
+    Peer& peer = nodes_.at(from);
+    if (event.number != 0)
+      return event.shards.empty() ? peer.link.take_answer(event) : requests_.take_answer(from, event);
+    if (const auto* shortage = std::get_if<ShortageChanged>(&event.body))
+      return peer.shortage = *shortage, note_shortages(), true;
+    if (event.shards.empty()) return hand_to_session(event);
+    const ShardId shard = event.shards.front();
+    if (const auto* opened = std::get_if<ShardOpened>(&event.body)) {
+      if (announcements_.empty()) loop().post(guard([this] { attach_shards(); }));
+      return announcements_.push_back({shard, *peer.link.ends(), *opened}), true;
+    }
+    if (requests_.leader_of(shard).node != from) return true;
+    if (std::holds_alternative<ShardReady>(event.body)) return requests_.note_ready(shard), true;
+    return hand_to_session(event);
+  }
+
+  bool hand_to_session(QueueEvent& event) {
+    const auto session = sessions_.find(event.session);
     if (session == sessions_.end()) return true;
-    if (const auto* cancelled = std::get_if<ConsumerCancelled>(&event->body)) {
-      consumers_.stop(session->first, cancelled->queue, cancelled->consumer, true);
+    if (const auto* cancelled = std::get_if<ConsumerCancelled>(&event.body)) {
+      if (is_recorded(cancelled->queue))
+        records_of(cancelled->queue).stop(session->first, cancelled->queue, cancelled->consumer, true);
       return send(session->second.handle, *cancelled), true;
     }
-    auto* const delivery = std::get_if<DeliverMessages>(&event->body);
+    auto* const delivery = std::get_if<DeliverMessages>(&event.body);
     if (!delivery) return false;
-    if (consumers_.note_delivery(session->first, *delivery))
+    if (is_recorded(delivery->queue) && records_of(delivery->queue).note_delivery(session->first, *delivery))
       acknowledge(session->first, delivery->queue, delivery->consumer, delivery->runs);
     return send(session->second.handle, std::move(*delivery)), true;
   }
 
-  void note_shortage(ShortageChanged shortage) {
-    services_.follower->is_memory_short = shortage.of_memory;
-    services_.follower->is_disk_short = shortage.of_disk;
+  /// Publishers wait while any node that leads queues is short. A session looks at the data node itself if it is there.
+  void note_shortages() {
+    ShortageChanged any;
+    for (const auto& [node, its] : nodes_) {
+      const bool is_seen = node.value == services_.settings.node_id && services_.shard_life.is_here();
+      if (its.shortage == ShortageChanged{} || is_seen || !requests_.leads_any(node)) continue;
+      any = {any.of_memory || its.shortage.of_memory, any.of_disk || its.shortage.of_disk};
+    }
+    services_.follower->is_memory_short = any.of_memory;
+    services_.follower->is_disk_short = any.of_disk;
   }
 
   // -- changes of the cluster -----------------------------------------------------------------------------------------
@@ -379,67 +617,96 @@ class StandIn final : public Pinned<QueueStandIn::base> {
   void follow_cluster() {
     const std::uint64_t own = services_.cluster_interest.own_incarnation();
     if (const std::uint64_t before = std::exchange(incarnation_, own); before != 0 && before != own) {
-      // The data node has given their messages to others.
-      lose_sessions();
-      homes_.clear();
-      consumers_ = {};
+      // The leaders have given their messages to others.
+      lose_sessions(false);
+      for (const auto& [node, its] : nodes_) requests_.detach_from(node);
+      nodes_.clear();
+      for (auto& [shard, its] : consumers_) its.records = {};
     }
-    for (auto at = homes_.begin(); at != homes_.end();) follow_home(at++);
-    const auto ends = calls::find_ends_to_data_node(services_, shard_);
-    if (ends == leader_.ends()) return;
-    leader_.close();
-    note_shortage({});
+    for (auto at = nodes_.begin(); at != nodes_.end();) follow_node(at++);
+    if (own != 0)
+      for (const leases::Incarnation each : services_.cluster_interest.membership()->all.unfenced())
+        if (const auto [at, is_new] = nodes_.try_emplace(each.node); is_new) follow_node(at);
+    note_shortages();
+    const auto ends = calls::find_ends_to_data_node(services_, stream_shard_);
+    if (ends == data_node_.ends()) return;
+    data_node_.close();
     if (!ends) return;
-    leader_.open(*this, services_, calls::Kind::queue_requests, *ends);
-    resume_sessions();
+    data_node_.open(*this, services_, calls::Kind::definition_requests, *ends);
+    data_node_.resend();
   }
 
-  void follow_home(std::map<NodeId, RequestLink>::iterator at) {
+  void follow_node(std::map<NodeId, Peer>::iterator at) {
     const auto& membership = services_.cluster_interest.membership();
     if (!membership || incarnation_ == 0) return;
     const leases::Incarnation peer = membership->all.current(at->first);
-    const calls::StreamEnds ends{peer.node, shard_, incarnation_, peer.number};
-    RequestLink& link = at->second;
-    if (!membership->all.find_unfenced(peer) || link.ends().value_or(ends) != ends)
-      return homes_.extract(at).mapped().fail_all({.is_node_gone = true});
+    const calls::StreamEnds ends{peer.node, stream_shard_, incarnation_, peer.number};
+    RequestLink& link = at->second.link;
+    if (!membership->all.find_unfenced(peer) || link.ends().value_or(ends) != ends) {
+      requests_.detach_from(at->first);
+      return nodes_.extract(at).mapped().link.fail_all({.is_node_gone = true});
+    }
     if (link.ends()) return;
-    link.open(*this, services_, calls::Kind::local_queue_requests, ends);
+    link.open(*this, services_, calls::Kind::queue_requests, ends);
+    link.tell(0, Greeting{});
     link.resend();
   }
 
-  void resume_sessions() {
+  /// The shards that a node has loaded together share one walk through the open requests.
+  void attach_shards() {
+    std::map<ShardId, Announcement> newest;
+    for (const Announcement& each : std::exchange(announcements_, {})) {
+      const auto from = nodes_.find(each.from.peer);
+      if (from == nodes_.end() || from->second.link.ends() != each.from) continue;
+      if (Announcement& known = newest.try_emplace(each.shard, each).first->second;
+          known.opened.epoch <= each.opened.epoch)
+        known = each;
+    }
+    std::set<ShardId> attached;
+    for (const auto& [shard, its] : newest) {
+      if (!requests_.attach(shard, its.from.peer, its.opened)) continue;
+      attached.insert(shard);
+      if (const auto consumers = consumers_.find(shard); consumers != consumers_.end())
+        resume_consumers(shard, consumers->second.records);
+    }
+    requests_.resend(attached);
+    for (const ShardId shard : attached) requests_.tell(shard, 0, SessionsResumed{count_});
+    note_shortages();
+  }
+
+  void resume_consumers(ShardId shard, ConsumerRecords& records) {
     const auto in_parts = [](const auto& all, const auto& each) {
       for (std::size_t i = 0; i < all.size(); i += portion(kResumedInFrame)) {
         const auto part = std::span(all).subspan(i, std::min(all.size() - i, portion(kResumedInFrame)));
         each(std::vector(part.begin(), part.end()));
       }
     };
-    in_parts(consumers_.settled(), [this](auto ranges) { leader_.tell(0, ResumeSettlements{std::move(ranges)}); });
-    for (auto& [id, its] : consumers_.resume()) {
+    in_parts(records.settled(), [&](auto ranges) { requests_.tell(shard, 0, ResumeSettlements{std::move(ranges)}); });
+    for (auto& [id, its] : records.resume()) {
       const std::uint64_t session = id;
       for (StartConsuming& consumer : its.consumers) consumer = with_acknowledgements(std::move(consumer));
-      in_parts(its.held, [&](auto held) { leader_.tell(session, ResumeSession{{}, std::move(held)}); });
-      in_parts(its.consumers, [&](auto consumers) { leader_.tell(session, ResumeSession{std::move(consumers)}); });
+      in_parts(its.held, [&](auto held) { requests_.tell(shard, session, ResumeSession{{}, std::move(held)}); });
+      in_parts(its.consumers, [&](auto some) { requests_.tell(shard, session, ResumeSession{std::move(some)}); });
       for (DeliverMessages& credit : its.returned_credit) send(sessions_.at(session).handle, std::move(credit));
     }
-    leader_.resend();
-    leader_.tell(0, SessionsResumed{reports_});
   }
 
   VhostServices& services_;
-  const ShardId shard_;
-  const std::uint32_t reports_;
+  const ShardId stream_shard_;
+  const std::uint32_t count_;
   std::uint64_t incarnation_ = 0;
-  RequestLink leader_;
-  std::map<NodeId, RequestLink> homes_;
+  RequestLink data_node_;
+  std::map<NodeId, Peer> nodes_;
+  ShardRequests requests_;
   std::uint64_t last_request_ = 0;
+  std::vector<Announcement> announcements_;
 
   std::map<std::uint64_t, Session> sessions_;
   std::vector<Opening> openings_;
   Timer openings_timer_;
-  ConsumerRecords consumers_;
-  bool is_syncing_ = false;
+  std::map<ShardId, ShardConsumers> consumers_;
   Timer sync_timer_;
+  std::map<QueueId, std::weak_ptr<const void>> reservations_;
 };
 
 StandIn& actor_of(const QueueStandIn& stand_in) {
@@ -448,14 +715,14 @@ StandIn& actor_of(const QueueStandIn& stand_in) {
 
 }  // namespace
 
-QueueStandIn spawn_queue_stand_in(VhostServices& services, ShardId shard, std::uint32_t reports) {
-  return spawn_on<StandIn>(services.loop, services, shard, reports);
+QueueStandIn spawn_queue_stand_in(VhostServices& services, ShardId shard, std::uint32_t count) {
+  return spawn_on<StandIn>(services.loop, services, shard, count);
 }
 
 bool abandon_sessions_unless_served(const QueueStandIn& stand_in) {
   StandIn& self = actor_of(stand_in);
   if (self.is_served()) return false;
-  self.enter([&self] { self.lose_sessions(); });
+  self.enter([&self] { self.lose_sessions(true); });
   return true;
 }
 

@@ -66,10 +66,11 @@ BRAID_FIELDS(QueueDeclared, &S::error, &S::queue, &S::created, &S::owner, &S::se
              &S::exclusive_to, &S::ready, &S::consumers);
 BRAID_FIELDS(ChangeQueue, &S::queue, &S::settings);
 BRAID_FIELDS(QueueChanged, &S::error);
-BRAID_FIELDS(DeleteQueue, &S::queue, &S::if_unused, &S::if_empty, &S::once_consumed);
+BRAID_FIELDS(DeleteQueue, &S::queue, &S::if_unused, &S::if_empty, &S::once_consumed, &S::at_once);
+BRAID_FIELDS(DeleteQueuesNamed, &S::prefix);
 BRAID_FIELDS(PurgeQueue, &S::queue);
 BRAID_FIELDS(QueueEmptied, &S::error, &S::messages);
-BRAID_FIELDS(DescribeQueues, &S::queues);
+BRAID_FIELDS(DescribeQueues, &S::queues, &S::shard);
 BRAID_FIELDS(QueueDescription, &S::queue, &S::name, &S::owner, &S::settings, &S::definition, &S::exclusive_to,
              &S::ready, &S::unacknowledged, &S::consumers, &S::bytes, &S::traffic);
 BRAID_FIELDS(QueuesDescribed, &S::queues);
@@ -134,13 +135,20 @@ BRAID_FIELDS(NodeReport, &S::queues, &S::exchanges, &S::bindings, &S::bound_exch
 // Frames.
 BRAID_FIELDS(ResumeSession, &S::consumers, &S::held);
 BRAID_FIELDS(ResumeSettlements, &S::ranges);
-BRAID_FIELDS(SessionsResumed, &S::reports);
+BRAID_FIELDS(SessionsResumed, &S::stand_ins);
+BRAID_FIELDS(Greeting, );
+BRAID_FIELDS(AttachShard, &S::opening);
+BRAID_FIELDS(ReachShard, );
+BRAID_FIELDS(ReservingPeek, &S::peek);
+BRAID_FIELDS(EndReservation, &S::queue);
+BRAID_FIELDS(ShardOpened, &S::epoch, &S::opening);
+BRAID_FIELDS(ShardReady, );
 BRAID_FIELDS(EndSession, );
 BRAID_FIELDS(amqp::RequestFailed, );
 BRAID_FIELDS(ShortageChanged, &S::of_memory, &S::of_disk);
-BRAID_CALL_FIELDS(QueueRequest, &S::session, &S::number, &S::body);
-BRAID_CALL_FIELDS(QueueEvent, &S::session, &S::number, &S::body);
-BRAID_CALL_FIELDS(FollowerFrame, &S::part, &S::reports, &S::applied);
+BRAID_CALL_FIELDS(QueueRequest, &S::session, &S::number, &S::body, &S::shards, &S::decided_in);
+BRAID_CALL_FIELDS(QueueEvent, &S::session, &S::number, &S::body, &S::shards);
+BRAID_CALL_FIELDS(FollowerFrame, &S::part, &S::is_last_part, &S::applied);
 BRAID_CALL_FIELDS(DefinitionUpdate, &S::changes, &S::batch);
 
 }  // namespace braid::calls

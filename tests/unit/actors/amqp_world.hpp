@@ -21,6 +21,7 @@
 #include "actors/queues/host.hpp"
 #include "actors/routing/router.hpp"
 #include "actors/topic_bridge/bridge.hpp"
+#include "actors/topic_bridge/carrier.hpp"
 #include "actors/vhosts/definitions/definitions.hpp"
 #include "actors/vhosts/message_record.hpp"
 #include "cluster/catalog_service.hpp"
@@ -351,6 +352,7 @@ class AmqpWorld {
       for (const QueueHost& host : queues) caf::anon_send_exit(host, caf::exit_reason::user_shutdown);
       world.run_for(50);
     }
+    for (auto* each : all) amqp::spawn_topic_carrier(*each);
     amqp::spawn_definitions({all.begin(), all.end()}, amqp::spawn_topic_bridge(*all.front()), std::move(*definitions));
     if (with_queues) REQUIRE(said(define<amqp::Defined>(amqp::OpenVhost{"/"}).refusal) == "ok");
   }

@@ -1,8 +1,9 @@
 // Braid, Apache-2.0.
 //
 // Groups over the wire, in every version, and over a restart of the node.
-#include "actors/groups/coordinator.hpp"
+#include "actors/groups/coordinator_of.hpp"
 #include "actors/node/node.hpp"
+#include "model/internal_topics.hpp"
 #include "persistence/testing/sim_disk.hpp"
 #include "runtime/simulation/sim_faults.hpp"
 #include "unit/actors/kafka_group_support.hpp"
@@ -232,12 +233,14 @@ TEST_CASE("the sessions of members do not run while a start keeps clients out") 
   const std::string member = alone(world.client(), "g");
   // A coordinator that has read its groups long before the sessions of MQTT are back.
   Services& services = world.node().services(0);
-  caf::anon_send_exit(services.coordinators.front(), caf::exit_reason::user_shutdown);
-  world.world().run_for(50);
   world.world().on(services.loop, [&] {
     services.shard_life.end_epoch();
     services.shard_life.begin_loading();
-    services.coordinators.front() = spawn_group_coordinator(services);
+    ShardLife& life = services.shard_lives.of(*find_coordinator_shard(services, kOffsetsTopic, "g"));
+    const Leadership leadership = *life.leadership();
+    life.end_epoch();
+    life.end_services();
+    life.begin_loading(leadership);
   });
   world.world().run_for(20'000);
   world.world().on(services.loop, [&] { services.shard_life.begin_serving(); });

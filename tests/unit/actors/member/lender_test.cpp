@@ -212,4 +212,38 @@ TEST_CASE("a shard that a pin has found at home is not lent before the pin ends"
   CHECK(std::min(promises, loans) > 5);
 }
 
+TEST_CASE("a state shard leaves the data node only for a preferred leader, and returns without one") {
+  constexpr ShardId kState{7};
+  Fitness fitness = all_of({1, 2, 3});
+  fitness.state_shards = 128;
+  const PinnedShards::Wanted wanted{.released = {kState}};
+  Loans loans = next_loans(lent_to_three(), wanted, fitness, LeaderEpoch{6});
+  CHECK(loans == lent_to_three());
+  fitness.preferred[kState] = NodeId{3};
+  loans = next_loans(loans, wanted, fitness, LeaderEpoch{7});
+  CHECK(loans.of(kState) == cluster::Loan{NodeId{3}, LeaderEpoch{7}});
+  fitness.preferred.clear();
+  CHECK(next_loans(loans, wanted, fitness, LeaderEpoch{8}).of(kState) == cluster::Loan{std::nullopt, LeaderEpoch{8}});
+}
+
+TEST_CASE("a state shard can be pinned at once until its offer is accepted") {
+  constexpr ShardId kState{7};
+  PinnedShards pins;
+  pins.set_state_shards(128);
+  pins.note_led(kState, LeaderEpoch{0});
+  REQUIRE(pins.release(kState, 0));
+  CHECK(pins.may_move(kState));
+  CHECK(pins.wanted({}).released.empty());
+  CHECK(pins.pin(kState, 10));
+  pins.accept_offer(kState);
+  CHECK_FALSE(pins.may_move(kState));
+
+  REQUIRE(pins.release(kState, 10));
+  pins.accept_offer(kState);
+  CHECK(pins.wanted({}).released == std::vector{kState});
+  CHECK_FALSE(pins.pin(kState, 20));
+  pins.confirm({});
+  CHECK(pins.pin(kState, 20));
+}
+
 }  // namespace braid::member

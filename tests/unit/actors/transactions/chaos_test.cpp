@@ -7,7 +7,7 @@
 #include <deque>
 
 #include "actors/node/node.hpp"
-#include "actors/transactions/coordinator.hpp"
+#include "actors/transactions/dispatcher.hpp"
 #include "persistence/testing/sim_disk.hpp"
 #include "runtime/simulation/sim_faults.hpp"
 #include "support/long.hpp"

@@ -55,7 +55,8 @@ std::map<std::string, Bytes> wire_samples() {
   bodies.push_back(
       Bundle{38, 39, true, 40, 41, true, false, {{42, origin, {body, body}, 43, StrandStep::End::closed}}});
   bodies.push_back(Parcel{44, {{ShardId{45}, 46, 0, LeaveWanted{}}, {ShardId{45}, 47, 46, LeaveGranted{at}}}});
-  const Call call{48, 49, 50, 51, LeaderEpoch{52}, LeaderEpoch{53}, range.partition, {body, {body, Bytes()}}};
+  const Call call{48,          49,   50, 51, LeaderEpoch{52}, LeaderEpoch{53}, range.partition, {body, {body, Bytes()}},
+                  ShardId{54}, false};
   const CallReply reply{54, 55, Errc::damaged, {body, {body, body}}};
   bodies.push_back(Parcel{44, {{ShardId{45}, 0, 0, call}, {ShardId{45}, 0, 0, reply}}});
   const auto shared = std::make_shared<raft::SharedBody>(raft::SharedBody{body, 56});

@@ -1,0 +1,165 @@
+// Braid, Apache-2.0.
+#include "actors/node/shard_runner.hpp"
+
+#include <algorithm>
+
+#include "actors/log/health/node_health.hpp"
+#include "cluster/shards/lane.hpp"
+
+namespace braid {
+namespace {
+
+/// Together they are shorter than the next leader waits before it calls an election (replica_tenure.cpp).
+constexpr std::int64_t kEndOwnWorkMs = 200, kAnswerRequestsMs = 200;
+constexpr std::int64_t kLookAtDrainMs = 1;
+
+}  // namespace
+
+void ShardRunner::open() {
+  const bool is_data_node = services_.shard_life.is_here();
+  services_.shard_life.set_leadership(
+      {.epoch = services_.loans->epoch_of(ShardId(0), services_.start_epoch), .is_lost_with = &has_lost_term_});
+  for (const ShardId shard : services_.shard_lives.shards()) {
+    ShardLife& life = services_.shard_lives.of(shard);
+    if (is_data_node && !services_.loans->of(shard).borrower)
+      life.set_leadership(leadership_of(shard));
+    else
+      life.end_epoch();
+  }
+  services_.cluster_interest.watch([this] { follow_incarnation(); });
+}
+
+Leadership ShardRunner::leadership_of(ShardId shard) const {
+  const bool is_assigned = services_.loans->of(shard).borrower.has_value();
+  const auto former = former_leaders_.find(shard);
+  return {shard, services_.loans->epoch_of(shard, services_.start_epoch), !is_assigned,
+          former == former_leaders_.end() ? NodeId{-1} : former->second, is_assigned ? nullptr : &has_lost_term_};
+}
+
+void ShardRunner::follow_assignments(const cluster::Loans& before) {
+  if (!services_.lane) return;
+  const NodeId data_node =
+      services_.data_elsewhere ? services_.data_elsewhere->node : NodeId{services_.settings.node_id};
+  if (before.generation != services_.loans->generation) held_.clear();
+  for (const ShardId shard : services_.shard_lives.shards()) {
+    const cluster::Loan old = before.of(shard);
+    if (old == services_.loans->of(shard)) continue;
+    former_leaders_[shard] = old.borrower.value_or(data_node);
+    const ShardLife& life = services_.shard_lives.of(shard);
+    const bool can_drain = shard.value < services_.state_shards && before.generation == services_.loans->generation &&
+                           life.has_loaded() && !life.leadership()->is_over();
+    if (can_drain && held_.try_emplace(shard, old).second)
+      services_.loop.post([this, shard, epoch = life.leadership()] {
+        if (!epoch->has_ended()) drain(shard);
+      });
+  }
+  tell_lane();
+}
+
+void ShardRunner::tell_lane() {
+  if (held_.empty()) return services_.lane->follow(services_.loans);
+  auto loans = std::make_shared<cluster::Loans>(*services_.loans);
+  loans->shards.resize(std::max(loans->shards.size(), std::size_t{services_.state_shards}));
+  for (const auto& [shard, assignment] : held_) loans->shards[shard.value] = assignment;
+  services_.lane->follow(std::move(loans));
+}
+
+void ShardRunner::drain(ShardId shard) {
+  ShardLife& life = services_.shard_lives.of(shard);
+  const ShardEpochRef epoch = life.leadership();
+  is_leaving_();
+  life.begin_draining();
+  await_drain({epoch}, services_.loop.now_ms() + kEndOwnWorkMs, [this, &life, epoch] {
+    if (epoch->has_ended()) return;
+    life.refuse_requests();
+    await_drain({epoch}, services_.loop.now_ms() + kAnswerRequestsMs, [this, epoch] {
+      if (!epoch->has_ended() && held_.erase(epoch->shard) != 0) tell_lane();
+    });
+  });
+}
+
+void ShardRunner::await_drain(const std::vector<ShardEpochRef>& epochs, std::int64_t until_ms,
+                              const std::function<void()>& then) {
+  std::vector<ShardEpochRef> busy;
+  for (const ShardEpochRef& epoch : epochs)
+    if (!epoch->is_over() && !services_.shard_lives.of(epoch->shard).is_drained()) busy.push_back(epoch);
+  if (busy.empty() || services_.loop.now_ms() >= until_ms) return then();
+  services_.loop.after(kLookAtDrainMs, [=, this] { await_drain(busy, until_ms, then); });
+}
+
+void ShardRunner::begin_draining(Scope scope, std::int64_t most_ms, const std::function<void()>& done) {
+  std::vector<ShardEpochRef> epochs;
+  for (const ShardId shard : services_.shard_lives.shards()) {
+    ShardLife& life = services_.shard_lives.of(shard);
+    if (!life.has_loaded() || (scope == Scope::of_data_node && !life.leadership()->is_of_data_node)) continue;
+    life.begin_draining();
+    epochs.push_back(life.leadership());
+  }
+  await_drain(epochs, services_.loop.now_ms() + most_ms, done);
+}
+
+void ShardRunner::refuse_requests(std::int64_t most_ms, const std::function<void()>& done) {
+  std::vector<ShardEpochRef> epochs;
+  for (const ShardId shard : services_.shard_lives.shards()) {
+    ShardLife& life = services_.shard_lives.of(shard);
+    if (!life.is_draining()) continue;
+    life.refuse_requests();
+    epochs.push_back(life.leadership());
+  }
+  await_drain(epochs, services_.loop.now_ms() + most_ms, done);
+}
+
+void ShardRunner::tenure_changed(ShardId shard) {
+  // Each life lies within one tenure.
+  if (ShardLife& life = services_.shard_lives.of(shard); life.is_here()) life.note_lost();
+  services_.loop.post([this, shard] { reconcile(shard); });
+}
+
+void ShardRunner::reconcile(ShardId shard) {
+  const ShardLife& life = services_.shard_lives.of(shard);
+  if (life.is_here() && life.leadership()->has_ended()) end(shard);
+  begin_if_served(shard);
+}
+
+void ShardRunner::begin_if_served(ShardId shard) {
+  ShardLife& life = services_.shard_lives.of(shard);
+  if (life.is_here() || !services_.has_partitions_of(shard) || !services_.serves(shard)) return;
+  if (services_.lane->replica_of(shard).assignment() == services_.loans->of(shard))
+    life.begin_loading(leadership_of(shard));
+}
+
+void ShardRunner::end(ShardId shard) {
+  ShardLife& life = services_.shard_lives.of(shard);
+  if (shard.value < services_.state_shards && !life.is_draining() && services_.shard_life.is_here()) is_leaving_();
+  life.end_epoch();
+  life.end_services();
+  former_leaders_.erase(shard);
+  if (held_.erase(shard) != 0) tell_lane();
+}
+
+void ShardRunner::begin_as_data_node(NodeId former) {
+  services_.shard_life.begin_loading(
+      {.epoch = services_.loans->epoch_of(ShardId(0), services_.start_epoch), .is_lost_with = &has_lost_term_});
+  for (const ShardId shard : services_.shard_lives.shards()) {
+    if (services_.loans->of(shard).borrower) continue;
+    former_leaders_[shard] = former;
+    begin_if_served(shard);
+  }
+}
+
+void ShardRunner::end_as_data_node() {
+  for (const ShardId shard : services_.shard_lives.shards()) {
+    const ShardLife& life = services_.shard_lives.of(shard);
+    if (life.is_here() && life.leadership()->is_of_data_node) end(shard);
+  }
+}
+
+/// The other nodes have forgotten the streams of a fenced node, and resume their consumers only in a new epoch.
+void ShardRunner::follow_incarnation() {
+  const std::uint64_t before = std::exchange(incarnation_, services_.cluster_interest.own_incarnation());
+  if (before == 0 || before == incarnation_ || !services_.lane || services_.health->is_stopping()) return;
+  for (const ShardId shard : services_.shard_lives.shards())
+    if (shard.value < services_.state_shards) services_.lane->end_tenure(shard, "this node was fenced");
+}
+
+}  // namespace braid
