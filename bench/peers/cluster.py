@@ -19,6 +19,7 @@ import brokers
 import clusters
 import failover
 import laps
+import many_queues
 import measure
 import round_trips
 import wills
@@ -374,9 +375,20 @@ def many_wills(options):
         row("of stored sessions" if has_session else "without sessions", *(f"{statistics.median(each):.1f}" for each in zip(*runs)))
 
 
+def queues_after_kill(options):
+    table("100,000 queues; their shards are", "killed", "s until all serve again")
+    for is_spread, kills_data_node in (False, True), (True, True), (True, False):
+        runs = []
+        for _ in range(options.runs):
+            with three(type("Moving", (BraidNode,), {"further": {"cluster.spread_after": "1s"}})) as braid:
+                runs.append(many_queues.after_kill(braid, 100_000, is_spread, kills_data_node))
+        row("spread" if is_spread else "on the data node", "the data node" if kills_data_node else "another node",
+            f"{statistics.median(runs):.1f} ({min(runs):.1f} to {max(runs):.1f})")
+
+
 PARTS = {"kafka": beside_kafka, "cache": page_cache, "freeing": freeing, "spread": spread, "apart": apart,
          "amqp": beside_rabbitmq, "fan": fan_out, "kills": kills, "wills": many_wills, "idle": idle, "away": catch_up,
-         "scrubbing": scrubbing, "wide": many_partitions, "rpc": amqp_round_trips}
+         "scrubbing": scrubbing, "wide": many_partitions, "rpc": amqp_round_trips, "queues": queues_after_kill}
 
 
 def main():

@@ -9,6 +9,8 @@
 #include "actors/admin/call/group_facts.hpp"
 #include "actors/admin/call/positions.hpp"
 #include "actors/admin/group_lag.hpp"
+#include "actors/groups/coordinator_of.hpp"
+#include "model/internal_topics.hpp"
 
 namespace braid {
 namespace {
@@ -160,7 +162,8 @@ void refuse_group(AdminCall& call, ErrorCode error) {
   call.fail(Errc::overloaded, fmt::format("its coordinator says: {}", to_string(error)));
 }
 
-Json group_json(const security::Rights& rights, const GroupFacts& facts, const GroupLags& lags) {
+Json group_json(const security::Rights& rights, const GroupFacts& facts, const GroupLags& lags,
+                std::optional<ShardId> shard) {
   GroupSum sum{facts.group, facts.members.size()};
   Json::Array members, offsets;
   std::map<OffsetKey, std::string> readers;
@@ -191,7 +194,9 @@ Json group_json(const security::Rights& rights, const GroupFacts& facts, const G
       object.back().second = reader->second;
     offsets.push_back(std::move(object));
   }
-  return Json::Object{{"group", sum.json(rights)}, {"members", std::move(members)}, {"offsets", std::move(offsets)}};
+  Json::Object whole{{"group", sum.json(rights)}, {"members", std::move(members)}, {"offsets", std::move(offsets)}};
+  if (shard) whole.emplace_back("shard", std::int64_t{shard->value});
+  return whole;
 }
 
 void show_group(AdminCall& call) {
@@ -201,8 +206,11 @@ void show_group(AdminCall& call) {
     if (found.group.state == GroupState::dead) return refuse_group(call, ErrorCode::group_id_not_found);
     const auto facts = call.share<GroupFacts>(std::move(found));
     measure(call, {facts->group}, true, [&call, facts](const std::shared_ptr<GroupLags>& lags) {
-      call.answer(
-          made_elsewhere([facts, lags, rights = call.caller.rights()] { return group_json(rights, *facts, *lags); }));
+      const auto shard = call.services.is_replicated()
+                             ? find_coordinator_shard(call.services, kOffsetsTopic, facts->group.group)
+                             : std::nullopt;
+      call.answer(made_elsewhere(
+          [facts, lags, shard, rights = call.caller.rights()] { return group_json(rights, *facts, *lags, shard); }));
     });
   });
 }

@@ -174,7 +174,7 @@ constexpr CallText kGroupsCalls[] = {
     {"GET /api/v1/groups", "A page of groups, with their lag", "{groups:[Group] ..Page}",
      "{..Paging topic?:text sort?:'name'|'lag'}"},
     {"GET /api/v1/groups/{group}", "A group, its members and its offsets",
-     "{group:Group members:[{id:text instance:text|null client_id:text host:text assigned:map([int])}] "
+     "{group:Group shard?:int members:[{id:text instance:text|null client_id:text host:text assigned:map([int])}] "
      "offsets:[{topic:text partition:int committed:int end:int lag:int lag_seconds:number member:text|null}]}"},
     {"POST /api/v1/groups/{group}/seek", "Moves the offsets of a group without members to a position",
      "{offsets:[{topic:text partition:int from:int|null to:int lag:int}] applied:bool}", "",
@@ -292,7 +292,7 @@ constexpr CallText kAccessCalls[] = {
 constexpr CallText kRabbitmqQueuesExchangesCalls[] = {
     {"GET /api/queues /api/queues/{vhost}", "Queues", "[Queue]|ListingPage", "{..Listing}"},
     {"GET /api/queues/{vhost}/{queue}", "A queue and its consumers",
-     "{..Queue consumer_details:[object] head_message_age_seconds?:int}", "{columns?:text}"},
+     "{..Queue consumer_details:[object] head_message_age_seconds?:int shard?:int}", "{columns?:text}"},
     {"PUT /api/queues/{vhost}/{queue}", "Declares a queue", "", "",
      "{durable?:bool auto_delete?:bool exclusive?:bool type?:text arguments?:any}", "201 204"},
     {"DELETE /api/queues/{vhost}/{queue}", "Deletes a queue", "", "{if-empty?:bool if-unused?:bool}"},

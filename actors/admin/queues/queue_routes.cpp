@@ -151,6 +151,8 @@ void show_queue(AdminCall& call) {
     const auto rows = call.share<QueueRows>(1, QueueRow{vhost, name, *place});
     describe_queues(call, rows, true, [&call, &row = rows->front()] {
       auto& queue = call.keep<Json::Object>(queue_json(row, node_name(call.services)));
+      if (call.services.is_replicated() && !is_local_queue(row.place.queue))
+        queue.emplace_back("shard", std::int64_t{shard_of(row.place.queue).value});
       if (row.ready == 0) return add_consumers(call, row, queue);
       find_head(call, row.place, {row.place.queue, row.place.max_priority, Offset(0), 1}, queue,
                 [&call, &row, &queue] { add_consumers(call, row, queue); });

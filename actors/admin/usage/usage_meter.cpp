@@ -112,7 +112,7 @@ class UsageMeter final : public AdminAgent {
           }
           return !vhosts.empty();
         },
-        [this] { services.shard_life.is_here() && services.shard_life.has_loaded() ? list_delays() : measure(); });
+        [this] { has_journals_ ? list_delays() : measure(); });
   }
 
   void list_delays() {

@@ -65,7 +65,7 @@ void queue_describe(Call& call) {
     print_members(call.out, queue,
                   {"QUEUE=name", "vhost", "type", "durable", "auto_delete", "exclusive", "arguments", "policy",
                    "READY=messages_ready", "READY BYTES=message_bytes_ready", "UNACKNOWLEDGED=messages_unacknowledged",
-                   "OLDEST (SECONDS)=head_message_age_seconds", "consumers"});
+                   "OLDEST (SECONDS)=head_message_age_seconds", "consumers", "shard"});
     print_section(call.out, queue.items("consumer_details"),
                   {"CONSUMER=consumer_tag", "PREFETCH=prefetch_count", "ack_required"});
   });

@@ -104,7 +104,13 @@ void group_list(Call& call) {
 void group_describe(Call& call) {
   const Json answer = call.ask("GET", path_below(api_groups, call));
   call.show(answer, [&] {
-    print_members(call.out, member_of(answer, "group"), {"GROUP=name", "kind", "state", "lag", "lag_seconds"});
+    Json group = member_of(answer, "group");
+    if (const auto* fields = group.get<Json::Object>(); fields && answer.find("shard")) {
+      Json::Object with_shard = *fields;
+      with_shard.emplace_back("shard", member_of(answer, "shard"));
+      group = std::move(with_shard);
+    }
+    print_members(call.out, group, {"GROUP=name", "kind", "state", "lag", "lag_seconds", "shard"});
     print_section(call.out, answer.items("members"), {"MEMBER=id", "client_id", "host", "assigned"});
     print_section(call.out, answer.items("offsets"),
                   {"topic", "partition", "committed", "end", "lag", "lag_seconds", "member"});

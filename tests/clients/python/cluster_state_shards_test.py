@@ -147,15 +147,16 @@ class StateShards(StateShardsCase):
         data_node, leader, other = nodes = self.spread_cluster()
         channel = self.channel(other)
         channel.queue_declare("jobs", durable=True)
-        self.place(nodes, lambda: leader)
+        shard = other.braid("queue", "describe", "jobs")["shard"]
+        eventually(lambda: other.tries("shard", "move", shard, leader.id).returncode == 0)
+        self.await_leaders(nodes, {shard: leader.id})
         data_node.kill()
-        pauses = []
-        while len(pauses) < 20 or not (leader.leads() or other.leads()):
-            began = time.monotonic()
-            channel.basic_publish("", "jobs", str(len(pauses)), PERSISTENT)
-            self.assertEqual(int(channel.basic_get("jobs", auto_ack=True)[2]), len(pauses))
-            pauses.append(time.monotonic() - began)
-        print(f"the longest pause was {max(pauses):.2f} s")
+        number = 0
+        while number < 20 or not (leader.leads() or other.leads()):
+            channel.basic_publish("", "jobs", str(number), PERSISTENT)
+            self.assertEqual(int(channel.basic_get("jobs", auto_ack=True)[2]), number)
+            number += 1
+        self.assertEqual(leaders(other)[shard], leader.id)
         channel.queue_declare("later", durable=True)
         self.assertEqual({each["name"] for each in other.braid("queue", "list")}, {"jobs", "later"})
 
@@ -173,7 +174,9 @@ class StateShards(StateShardsCase):
         writer.step()
         eventually(lambda: reader.step() or len(reader.values) == 2)
         eventually(lambda: [each["name"] for each in other.braid("group", "list")] == ["readers"])
-        eventually(lambda: reader.step() or other.braid("group", "describe", "readers")["lag"] <= 1)
+        eventually(lambda: reader.step() or other.braid("group", "describe", "readers")["group"]["lag"] in (0, 1))
+
+        self.assertEqual(leaders(other)[other.braid("group", "describe", "readers")["shard"]], leader.id)
 
         other.braid("cluster", "rebalance")
         eventually(lambda: coordinator(other, "readers") == data_node.id)

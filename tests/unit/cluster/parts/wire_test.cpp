@@ -55,8 +55,7 @@ std::map<std::string, Bytes> wire_samples() {
   bodies.push_back(
       Bundle{38, 39, true, 40, 41, true, false, {{42, origin, {body, body}, 43, StrandStep::End::closed}}});
   bodies.push_back(Parcel{44, {{ShardId{45}, 46, 0, LeaveWanted{}}, {ShardId{45}, 47, 46, LeaveGranted{at}}}});
-  const Call call{48,          49,   50, 51, LeaderEpoch{52}, LeaderEpoch{53}, range.partition, {body, {body, Bytes()}},
-                  ShardId{54}, false};
+  const Call call{48, 49, 50, 51, LeaderEpoch{52}, LeaderEpoch{53}, range.partition, {body, {body, Bytes()}}};
   const CallReply reply{54, 55, Errc::damaged, {body, {body, body}}};
   bodies.push_back(Parcel{44, {{ShardId{45}, 0, 0, call}, {ShardId{45}, 0, 0, reply}}});
   const auto shared = std::make_shared<raft::SharedBody>(raft::SharedBody{body, 56});
@@ -112,6 +111,16 @@ TEST_CASE("frames and records are read as they were written, by this version and
     const std::vector<std::uint8_t> stored(std::istreambuf_iterator<char>(file), {});
     CHECK(recoded(name, seal(stored)).view() == sealed.view());
   }
+}
+
+TEST_CASE("a call names the shard of its sender", "[nodes]") {
+  Call call{};
+  call.sender_shard = ShardId{54};
+  call.is_from_data_node = false;
+  const Frame frame = decode_frame(encode_frame({1, Parcel{2, {{ShardId{3}, 0, 0, call}}}})).value();
+  const Call& read = std::get<Call>(std::get<Parcel>(frame.body).messages.at(0).body);
+  CHECK(read.sender_shard == ShardId{54});
+  CHECK_FALSE(read.is_from_data_node);
 }
 
 TEST_CASE("a pulse says how many nodes its sender reaches", "[nodes]") {
