@@ -49,8 +49,14 @@ class CoordinatorTable {
     error = kafka::ErrorCode::none;
     return found->second.actor;
   }
-  /// The shards of this loop that have partitions of the topic, wherever they are led.
-  const std::vector<ShardId>& shards() const { return shards_; }
+  /// Asks one coordinator after the other, and joins the `items` of their replies. It is a handler's result.
+  template <class Owner, class Request, class Reply, class Items>
+  caf::result<Reply> list(Owner* owner, const Request& request, Items Reply::*items) {
+    const auto listing = std::make_shared<Listing<Reply>>(Listing<Reply>{Promise<Reply>(owner)});
+    auto later = listing->promise.later();
+    list_next(request, items, listing);
+    return later;
+  }
   template <class Visit>
   void each(Visit visit) const {
     for (const auto& [shard, its] : by_shard_) visit(its.actor);
@@ -61,6 +67,38 @@ class CoordinatorTable {
     Handle actor;
     ShardEpochRef epoch;
   };
+
+  template <class Reply>
+  struct Listing {
+    Promise<Reply> promise;
+    Reply all = {};
+    std::size_t next = 0;  ///< In `shards_`.
+
+    void fail(kafka::ErrorCode error) {
+      Reply failed;
+      failed.error = error;
+      promise.deliver(std::move(failed));
+    }
+  };
+
+  template <class Request, class Reply, class Items>
+  void list_next(const Request& request, Items Reply::*items, const std::shared_ptr<Listing<Reply>>& listing) {
+    while (listing->next < shards_.size()) {
+      kafka::ErrorCode error = kafka::ErrorCode::none;
+      const Handle here = find(shards_[listing->next++], error);
+      if (error == kafka::ErrorCode::not_coordinator) continue;
+      if (!here) return listing->fail(error);
+      return ask(
+          owner_.caf_actor(), here, request,
+          [this, request, items, listing](Reply& listed) {
+            if (listed.error != kafka::ErrorCode::none) return listing->fail(listed.error);
+            std::ranges::move(listed.*items, std::back_inserter(listing->all.*items));
+            list_next(request, items, listing);
+          },
+          [listing](const caf::error&) { listing->fail(kafka::ErrorCode::coordinator_not_available); });
+    }
+    listing->promise.deliver(std::move(listing->all));
+  }
 
   void find_topic() {
     const TopicRef topic = has_topic_ ? nullptr : services_.directory.find(topic_);
@@ -87,7 +125,7 @@ class CoordinatorTable {
   const std::string_view topic_;
   const Spawn spawn_;
   bool has_topic_ = false;
-  std::vector<ShardId> shards_;
+  std::vector<ShardId> shards_;  ///< Those of this loop with partitions of the topic, wherever they are led.
   std::map<ShardId, Coordinator> by_shard_;
 };
 

@@ -43,7 +43,9 @@ class GroupDispatcher final : public Pinned<GroupCoordinator::base> {
         [this](CommitOffsets& it) { return pass_on(it); },
         [this](FetchOffsets& it) { return pass_on(it); },
         [this](DescribeGroup& it) { return pass_on(it); },
-        [this](ListGroups& it) { return it.shard ? pass_on(it) : list_own(); },
+        [this](ListGroups& it) {
+          return it.shard ? pass_on(it) : coordinators_.list(this, ListGroups{}, &GroupsListed::groups);
+        },
         [this](DeleteGroup& it) { return pass_on(it); },
         [this](DeleteOffsets& it) { return pass_on(it); },
         [this](EndPendingOffsets& it) { return pass_on(it); },
@@ -102,39 +104,6 @@ class GroupDispatcher final : public Pinned<GroupCoordinator::base> {
       }
     }
     return refusal_of(request, error);
-  }
-
-  struct Listing {
-    Promise<GroupsListed> promise;
-    GroupsListed all = {};
-    std::size_t next = 0;  ///< Among the loop's shards.
-  };
-
-  caf::result<GroupsListed> list_own() {
-    const auto listing = std::make_shared<Listing>(Listing{Promise<GroupsListed>(this)});
-    auto later = listing->promise.later();
-    list_next(listing);
-    return later;
-  }
-
-  void list_next(const std::shared_ptr<Listing>& listing) {
-    while (listing->next < coordinators_.shards().size()) {
-      kafka::ErrorCode error = kafka::ErrorCode::none;
-      const GroupCoordinator here = coordinators_.find(coordinators_.shards()[listing->next++], error);
-      if (error == kafka::ErrorCode::not_coordinator) continue;
-      if (!here) return listing->promise.deliver({error, {}});
-      return ask(
-          this, here, ListGroups{},
-          [this, listing](GroupsListed& listed) {
-            if (listed.error != kafka::ErrorCode::none) return listing->promise.deliver(std::move(listed));
-            std::ranges::move(listed.groups, std::back_inserter(listing->all.groups));
-            list_next(listing);
-          },
-          [listing](const caf::error&) {
-            listing->promise.deliver({kafka::ErrorCode::coordinator_not_available, {}});
-          });
-    }
-    listing->promise.deliver(std::move(listing->all));
   }
 
   template <class Call>

@@ -239,7 +239,7 @@ bool Session::has_gap_lasted(const NumberedBatch& behind) {
   return now_ms - gap_->found_ms >= lasts_after_ms;
 }
 
-/// This node leads and coordinates only what it has borrowed. Who asks for another partition is told the
+/// This node leads and coordinates only in its assigned shards. Who asks for another partition is told the
 /// leader, if the data node is in reach. Else the connection is closed: that makes a client ask other nodes too, which
 /// may know more.
 bool Session::points_to_data(ApiKey key, std::int16_t version) {

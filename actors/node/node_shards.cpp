@@ -112,7 +112,7 @@ void Node::add_step_to_refuse_requests(Terminator& steps) {
 }
 
 void Node::drain_shards(std::function<void()> done) {
-  if (!services_.front()->shard_life.has_loaded()) return done();
+  if (!services_.front()->shard_life.is_here()) return done();
   drainer_ = std::make_unique<Terminator>(*loops_.front());
   const auto await_all_answers = everywhere([](Services& services, const std::function<void()>& finished) {
     await_answers(services, services.loop.now_ms() + kAwaitAnswersMs, finished);

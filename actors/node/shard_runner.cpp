@@ -27,6 +27,9 @@ void ShardRunner::open() {
       life.end_epoch();
   }
   services_.cluster_interest.watch([this] { follow_incarnation(); });
+  services_.shard_lives.watch([this](ShardId shard) {
+    if (draining_) services_.loop.post([this, shard] { join_drain(shard); });
+  });
 }
 
 Leadership ShardRunner::leadership_of(ShardId shard) const {
@@ -87,26 +90,30 @@ void ShardRunner::await_drain(const std::vector<ShardEpochRef>& epochs, std::int
   services_.loop.after(kLookAtDrainMs, [=, this] { await_drain(busy, until_ms, then); });
 }
 
-void ShardRunner::begin_draining(Scope scope, std::int64_t most_ms, const std::function<void()>& done) {
+bool ShardRunner::join_drain(ShardId shard) {
+  ShardLife& life = services_.shard_lives.of(shard);
+  if (!draining_ || !life.has_loaded()) return false;
+  if (draining_->scope == Scope::of_data_node && !life.leadership()->is_of_data_node) return false;
+  life.begin_draining();
+  if (draining_->refuses_requests) life.refuse_requests();
+  return true;
+}
+
+void ShardRunner::drain_all(std::int64_t most_ms, const std::function<void()>& done) {
   std::vector<ShardEpochRef> epochs;
-  for (const ShardId shard : services_.shard_lives.shards()) {
-    ShardLife& life = services_.shard_lives.of(shard);
-    if (!life.has_loaded() || (scope == Scope::of_data_node && !life.leadership()->is_of_data_node)) continue;
-    life.begin_draining();
-    epochs.push_back(life.leadership());
-  }
+  for (const ShardId shard : services_.shard_lives.shards())
+    if (join_drain(shard)) epochs.push_back(services_.shard_lives.of(shard).leadership());
   await_drain(epochs, services_.loop.now_ms() + most_ms, done);
 }
 
+void ShardRunner::begin_draining(Scope scope, std::int64_t most_ms, const std::function<void()>& done) {
+  if (!draining_ || scope == Scope::all) draining_ = {scope};
+  drain_all(most_ms, done);
+}
+
 void ShardRunner::refuse_requests(std::int64_t most_ms, const std::function<void()>& done) {
-  std::vector<ShardEpochRef> epochs;
-  for (const ShardId shard : services_.shard_lives.shards()) {
-    ShardLife& life = services_.shard_lives.of(shard);
-    if (!life.is_draining()) continue;
-    life.refuse_requests();
-    epochs.push_back(life.leadership());
-  }
-  await_drain(epochs, services_.loop.now_ms() + most_ms, done);
+  if (draining_) draining_->refuses_requests = true;
+  drain_all(most_ms, done);
 }
 
 void ShardRunner::tenure_changed(ShardId shard) {
@@ -148,6 +155,7 @@ void ShardRunner::begin_as_data_node(NodeId former) {
 }
 
 void ShardRunner::end_as_data_node() {
+  if (draining_ && draining_->scope == Scope::of_data_node) draining_.reset();
   for (const ShardId shard : services_.shard_lives.shards()) {
     const ShardLife& life = services_.shard_lives.of(shard);
     if (life.is_here() && life.leadership()->is_of_data_node) end(shard);

@@ -8,6 +8,7 @@
 #include <atomic>
 #include <functional>
 #include <map>
+#include <optional>
 
 #include "actors/log/services.hpp"
 #include "cluster/shards/loans.hpp"
@@ -37,11 +38,19 @@ class ShardRunner {
   void refuse_requests(std::int64_t most_ms, const std::function<void()>& done);
 
  private:
+  struct Draining {
+    Scope scope = Scope::all;
+    bool refuses_requests = false;
+  };
+
   Leadership leadership_of(ShardId shard) const;
   void reconcile(ShardId shard);
   void begin_if_served(ShardId shard);
   void end(ShardId shard);
   void drain(ShardId shard);
+  /// Returns whether the shard is part of `draining_`. One that is still loading joins when it has loaded.
+  bool join_drain(ShardId shard);
+  void drain_all(std::int64_t most_ms, const std::function<void()>& done);
   /// Calls `then` when none of these epochs has work left.
   void await_drain(const std::vector<ShardEpochRef>& epochs, std::int64_t until_ms, const std::function<void()>& then);
   void tell_lane();
@@ -52,6 +61,7 @@ class ShardRunner {
   const std::function<void()> is_leaving_;
   std::map<ShardId, NodeId> former_leaders_;
   std::map<ShardId, cluster::Loan> held_;  ///< The lane keeps these assignments while their shards drain.
+  std::optional<Draining> draining_;
   std::uint64_t incarnation_ = 0;
 };
 

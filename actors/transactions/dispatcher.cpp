@@ -41,7 +41,7 @@ class TransactionDispatcher final : public Pinned<TransactionCoordinator::base> 
         [this](AppendInTransaction& it) { return pass_on<AppendedInTransaction>(it); },
         [this](CommitInTransaction& it) { return pass_on<CommittedInTransaction>(it); },
         [this](DescribeTransaction& it) { return pass_on<TransactionDescribed>(it); },
-        [this](const ListTransactions&) { return list(); },
+        [this](const ListTransactions& it) { return coordinators_.list(this, it, &TransactionsListed::transactions); },
         [this](const WriteMarker& it) { return write_marker(it); },
     };
   }
@@ -67,37 +67,6 @@ class TransactionDispatcher final : public Pinned<TransactionCoordinator::base> 
     marker_writer_.write(std::make_shared<DueMarker>(DueMarker{request}),
                          [promise](Errc error) { promise->deliver({kafka::to_error_code(error)}); });
     return later;
-  }
-
-  struct Listing {
-    Promise<TransactionsListed> promise;
-    TransactionsListed all = {};
-    std::size_t next = 0;  ///< Among the loop's shards.
-  };
-
-  caf::result<TransactionsListed> list() {
-    const auto listing = std::make_shared<Listing>(Listing{Promise<TransactionsListed>(this)});
-    auto later = listing->promise.later();
-    list_next(listing);
-    return later;
-  }
-
-  void list_next(const std::shared_ptr<Listing>& listing) {
-    while (listing->next < coordinators_.shards().size()) {
-      kafka::ErrorCode error = kafka::ErrorCode::none;
-      const TransactionCoordinator here = coordinators_.find(coordinators_.shards()[listing->next++], error);
-      if (error == kafka::ErrorCode::not_coordinator) continue;
-      if (!here) return listing->promise.deliver({error});
-      return ask(
-          this, here, ListTransactions{},
-          [this, listing](TransactionsListed& listed) {
-            if (listed.error != kafka::ErrorCode::none) return listing->promise.deliver(std::move(listed));
-            std::ranges::move(listed.transactions, std::back_inserter(listing->all.transactions));
-            list_next(listing);
-          },
-          [listing](const caf::error&) { listing->promise.deliver({kafka::ErrorCode::coordinator_not_available}); });
-    }
-    listing->promise.deliver(std::move(listing->all));
   }
 
   LogServices& services_;

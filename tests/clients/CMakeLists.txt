@@ -160,7 +160,7 @@ foreach(part nodes_test.Forming nodes_test.GoingOn refusing_test settings_test a
     routing_test.Routing routing_test.ColdStart barrier_test sessions_test.SessionFailover sessions_test.SessionOutage
     sessions_test.SessionFeatures queues_test.QueueFailover queues_test.QueueFeatures transfers_test.Transfers
     state_shards_test.StateShards)
-  string(REGEX REPLACE "^[a-z]*_test\\.|_test" "" name ${part})
+  string(REGEX REPLACE "^[a-z_]*_test\\.|_test" "" name ${part})
   braid_python_suite("cluster ${name}" PACKAGES ${CMAKE_CURRENT_SOURCE_DIR}:${BRAID_CLIENTS_CACHE}/python/packages
     MODULES cluster_${part} ENVIRONMENT BRAID_CLIENTS_CACHE=${BRAID_CLIENTS_CACHE} BRAID_OPTIMIZED=$<CONFIG:Release>)
 endforeach()

@@ -11,6 +11,12 @@
 
 namespace braid::amqp {
 
+/// The leader would lose what is on its way to the stand-in when it fails, so `no_ack` means: acknowledged there.
+inline StartConsuming with_acknowledgements(StartConsuming request) {
+  if (std::exchange(request.no_ack, false) && !request.granted) request.prefetch = 0;
+  return request;
+}
+
 class ConsumerRecords {
  public:
   void start(std::uint64_t session, StartConsuming request, bool is_active);

@@ -7,6 +7,7 @@
 #include "actors/queues/host.hpp"
 #include "actors/vhosts/definitions/stored.hpp"
 #include "actors/vhosts/remote/consumer_records.hpp"
+#include "actors/vhosts/remote/partial_answers.hpp"
 #include "actors/vhosts/remote/request_link.hpp"
 #include "actors/vhosts/remote/shard_requests.hpp"
 #include "actors/vhosts/services.hpp"
@@ -344,18 +345,6 @@ class StandIn final : public Pinned<QueueStandIn::base> {
 
   // -- publishing -----------------------------------------------------------------------------------------------------
 
-  template <class Reply>
-  struct Gathering {
-    Then<Reply> then;
-    std::size_t missing = 1;
-    Reply whole = {};
-    bool has_failed = false;
-
-    void finish_part() {
-      if (--missing == 0) then(has_failed ? nullptr : &whole);
-    }
-  };
-
   void mark(Bytes& batch) {
     if (mark_of(batch)) return;
     batch = Bytes::copy(batch.view());  // Its sender may still be reading it.
@@ -397,12 +386,6 @@ class StandIn final : public Pinned<QueueStandIn::base> {
     return std::move(later);
   }
 
-  static void keep_only(Published& part, const std::vector<ShardId>& shards) {
-    const auto is_other = [&](QueueId queue) { return !std::ranges::binary_search(shards, shard_of(queue)); };
-    std::erase_if(part.unknown, is_other);
-    std::erase_if(part.refused, [&](const Published::Refusal& each) { return is_other(each.queue); });
-  }
-
   /// Without any queue it describes all replicated ones. It fails unless every shard has answered.
   caf::result<QueuesDescribed> describe(const DescribeQueues& wanted) {
     std::map<Place, DescribeQueues> parts;
@@ -411,18 +394,8 @@ class StandIn final : public Pinned<QueueStandIn::base> {
       for (const ShardId shard : all_shards()) parts[shard].shard = shard;
     auto [later, answer] = promise_answer<QueuesDescribed>();
     const auto in_order = [wanted, answer = std::move(answer)](QueuesDescribed* found) {
-      if (!found || wanted.queues.empty()) return answer(found);
-      std::map<QueueId, const QueueDescription*> by_id;
-      for (const QueueDescription& each : found->queues) by_id.emplace(each.queue, &each);
-      QueuesDescribed reply;
-      for (const QueueId queue : wanted.queues) {
-        const QueueDescription* const its = by_id[queue];
-        if (wanted.only_depths)
-          reply.depths.push_back(its ? its->ready + its->unacknowledged : 0);
-        else if (its)
-          reply.queues.push_back(*its);
-      }
-      answer(&reply);
+      if (found && !wanted.queues.empty()) *found = in_order_of(wanted, *found);
+      answer(found);
     };
     const auto all = std::make_shared<Gathering<QueuesDescribed>>(Gathering<QueuesDescribed>{in_order, parts.size()});
     for (auto& [place, part] : parts)
@@ -453,12 +426,6 @@ class StandIn final : public Pinned<QueueStandIn::base> {
 
   ConsumerRecords& records_of(QueueId queue) { return consumers_[shard_of(queue)].records; }
   bool is_recorded(QueueId queue) const { return !is_local_queue(queue) && requests_.has(shard_of(queue)); }
-
-  /// The leader would lose what is on its way here when it fails, so `no_ack` means: acknowledged by the stand-in.
-  static StartConsuming with_acknowledgements(StartConsuming request) {
-    if (std::exchange(request.no_ack, false) && !request.granted) request.prefetch = 0;
-    return request;
-  }
 
   void acknowledge(std::uint64_t session, QueueId queue, std::uint64_t consumer, const std::vector<MessageRun>& runs) {
     Settle all{session, {}};

@@ -61,7 +61,7 @@ clients: [{name: boss, protocol: amqp, publish: jobs, node: 1, every: 300ms}]
             events = self.events(f"{ORDERS}faults: {json.dumps(faults)}", f"--seed={seed}")
             before, after = ([each["leader"] for each in json.loads(event["value"])["shards"]] for event in events
                              if event.get("to") == "GET /api/v1/shards")
-            self.assertEqual((set(before[4:]), after), ({1, 2, 3}, [1] * 4 + [3] * 4), seed)
+            self.assertEqual((set(before[4:]), after[0], after[4:]), ({1, 2, 3}, 1, [3] * 4), seed)
 
     def test_a_broken_connection_is_noticed_and_made_again(self):
         """Most breaks are repaired before anything is logged, so this takes some seeds."""

@@ -18,7 +18,8 @@ CHAOS = ROOT / "tests/simulation/chaos.yaml"
 # And their shares of the seeds; the last seven come on top.
 MIXTURES = {CHAOS.with_stem(name): share for name, share in
             {"chaos": 0.25, "dense": 0.39, "spread": 0.15, "seldom": 0.1, "moving_leaders": 0.1, "crowd": 0.01, "fleet": 0.05, "torn": 0.05,
-             "leftovers": 0.05, "groups": 0.15, "apart": 0.1, "low_disks": 0.1, "interest": 0.1}.items()}
+             "leftovers": 0.05, "groups": 0.15, "apart": 0.1, "low_disks": 0.1, "interest": 0.1,
+             "moving_state": 0.1, "spread_state": 0.1}.items()}
 # These have tests of their own, with more seeds.
 IN_TURN, AT_PROMOTION = CHAOS.with_stem("cut_off_in_turn"), CHAOS.with_stem("cut_off_at_promotion")
 PAGE = (ROOT / "docs/reference/simulation.md").read_text()
