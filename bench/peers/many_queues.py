@@ -1,6 +1,7 @@
 # Braid, Apache-2.0.
 #
 # How long the queues of a killed node are without service, when the cluster has very many of them.
+import concurrent.futures
 import json
 import time
 import urllib.error
@@ -11,6 +12,7 @@ import clusters
 import measure
 
 STATE_SHARDS = 128
+DECLARERS = 64
 PROBES = 300  # Nearly every shard has one of them.
 
 
@@ -20,11 +22,14 @@ def open_channel(port: int) -> Any:
 
 
 def declare(port: int, count: int) -> None:
-    channel = open_channel(port)
-    for number in range(count):
-        # Only the inner channel of pika declares without waiting.
-        (channel._impl if number % 1000 != 999 else channel).queue_declare(f"queue-{number}", durable=True)
-    channel.connection.close()
+    def declare_from(first: int) -> None:
+        channel = open_channel(port)
+        for number in range(first, count, DECLARERS):
+            channel.queue_declare(f"queue-{number}", durable=True)
+        channel.connection.close()
+
+    with concurrent.futures.ThreadPoolExecutor(DECLARERS) as pool:
+        list(pool.map(declare_from, range(DECLARERS)))
 
 
 def spread(cluster: Any) -> None:
