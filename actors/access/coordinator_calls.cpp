@@ -2,7 +2,7 @@
 #include "actors/access/coordinator_calls.hpp"
 
 #include "actors/groups/coordinator_of.hpp"
-#include "actors/groups/offset_fields.hpp"
+#include "actors/groups/wire/offset_fields.hpp"
 #include "actors/log/calls/append_fields.hpp"
 #include "model/internal_topics.hpp"
 

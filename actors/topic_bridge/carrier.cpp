@@ -319,15 +319,10 @@ class Carrier : public Pinned<CarrierHandle::base> {
   void append_sifted(PartitionId partition, const Bytes& batch, const Bytes& flags, const TopicSchemas::Sifted& sifted,
                      const std::shared_ptr<Unit>& unit) {
     if (passing(sifted.error)) return unit->failed.insert(partition), one_finished(unit);
-    BatchBuilder kept;
-    auto walker = BatchWalker::open(batch, batch.size());
-    RecordView record;
-    for (const bool passes : sifted.passes)
-      if (walker->next(record) && passes) kept.add(walker->message(record));
+    const Bytes kept = select_records(batch, sifted.passes);
     if (kept.empty()) return one_finished(unit);
-    const Bytes its_flags =
-        Bytes::copy(flags.view().substr(0, static_cast<std::size_t>(kept.count())));  // all are alike
-    append(partition, kept.finish(), its_flags, unit);
+    const auto count = static_cast<std::size_t>(std::ranges::count(sifted.passes, true));
+    append(partition, kept, Bytes::copy(flags.view().substr(0, count)), unit);  // All flags are alike.
   }
 
   void append(PartitionId partition, const Bytes& batch, const Bytes& flags, const std::shared_ptr<Unit>& unit) {

@@ -2,6 +2,7 @@
 #include "actors/topic_bridge/records.hpp"
 
 #include <fmt/format.h>
+#include "model/batch_walker.hpp"
 
 #include <algorithm>
 
@@ -114,6 +115,15 @@ std::span<const HeaderView> BridgeEncoder::headers_in_queue(const braid::Publica
   if (publication.published.value / 1000 != arrived.value / 1000)
     headers_.push_back({written_at_header, keep(std::to_string(publication.published.value))});
   return headers_;
+}
+
+Bytes select_records(const Bytes& batch, const std::vector<bool>& selected) {
+  BatchBuilder kept;
+  auto walker = BatchWalker::open(batch, batch.size());
+  RecordView record;
+  for (const bool is_selected : selected)
+    if (walker->next(record) && is_selected) kept.add(walker->message(record));
+  return kept.empty() ? Bytes() : kept.finish();
 }
 
 }  // namespace braid::amqp

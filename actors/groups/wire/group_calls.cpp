@@ -3,7 +3,7 @@
 // The wire forms of ../group_calls.hpp. This file has a folder of its own, so that it is compiled alone (fields.hpp).
 #include "actors/groups/group_calls.hpp"
 
-#include "actors/groups/offset_fields.hpp"
+#include "actors/groups/wire/offset_fields.hpp"
 
 namespace braid::calls {
 

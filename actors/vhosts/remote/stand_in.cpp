@@ -383,7 +383,7 @@ class StandIn final : public Pinned<QueueStandIn::base> {
                             });
     }
     all->finish_part();
-    return std::move(later);
+    return std::move(later);  // NOLINT(clang-analyzer-cplusplus.NewDeleteLeaks): the request owns the callback.
   }
 
   /// Without any queue it describes all replicated ones. It fails unless every shard has answered.
