@@ -530,7 +530,7 @@ TEST_CASE("a request to move one shard's leader makes a preferred leader, or is 
   CHECK_THAT(refusal(three, lent), Catch::Contains("not in sync"));
   status.wishes.drained.insert(three);
   CHECK_THAT(refusal(three, lent), Catch::Contains("drained"));
-  CHECK(facts.wishes().orders.size() == 1);
+  CHECK(facts.wishes().orders.size() == 2);
 }
 
 }  // namespace braid::member
