@@ -42,10 +42,11 @@ void Access::connect(std::string_view client_id) {
 
 void Access::choose_way_to_state() {
   is_remote_ = services_.is_replicated();
+  if (is_remote_) stand_in_ = &services_.stand_ins.at(services_.loop_of(client_shard(services_, whole_id_)));
 }
 
 SubscriptionUpkeep Access::router_of_share(std::uint64_t share) const {
-  if (is_remote_) return services_.stand_in;
+  if (is_remote_) return *stand_in_;
   return services_.routers[routing::SharedGroups::loop_of(share, services_.loops)];
 }
 
@@ -111,8 +112,8 @@ bool Access::publish_later(DelayedName delayed, const Publish& message, Acknowle
   if (!allow_publish(delayed.name)) return false;
   if (check_disk()) return refuse_over_quota(acknowledger, receipt);
   if (!delays_)
-    delays_ = std::make_unique<CheckedDelays>(services_, is_remote_ ? DelayActor(services_.stand_in) : services_.delays,
-                                              tenant());
+    delays_ =
+        std::make_unique<CheckedDelays>(services_, is_remote_ ? DelayActor(*stand_in_) : services_.delays, tenant());
   acknowledger.expect(receipt);
   // Later there is nobody to tell.
   const TopicRef topic = services_.routes.topic_for(delayed.name, services_.directory);

@@ -113,11 +113,10 @@ class Access final : public ConnectionAccess {
   SubscriptionUpkeep router(std::size_t loop) const { return router_or_stand_in<SubscriptionUpkeep>(loop); }
   SubscriptionUpkeep router_of_share(std::uint64_t share) const;
   RetainedSearch retained() const {
-    return is_remote_ ? RetainedSearch(services_.stand_in) : RetainedSearch(services_.retained);
+    return is_remote_ ? RetainedSearch(*stand_in_) : RetainedSearch(services_.retained);
   }
   SessionQueue host_of(QueueId queue) const {
-    return is_remote_ ? SessionQueue(services_.stand_in)
-                      : SessionQueue(services_.queues[services_.loop_of(shard_of(queue))]);
+    return is_remote_ ? SessionQueue(*stand_in_) : SessionQueue(services_.queues[services_.loop_of(shard_of(queue))]);
   }
   template <class Self>
   void work_on(DeliveryQueue& queue, Self* self, std::function<void()> changed) {
@@ -145,17 +144,17 @@ class Access final : public ConnectionAccess {
   }
   template <class Handle>
   Handle registry_or_stand_in() const {
-    return is_remote_ ? Handle(services_.stand_in) : Handle(own_registry());
+    return is_remote_ ? Handle(*stand_in_) : Handle(own_registry());
   }
   template <class Handle>
   Handle router_or_stand_in(std::size_t loop) const {
-    return is_remote_ && loop != services_.loop.index().value ? Handle(services_.stand_in)
-                                                              : Handle(services_.routers[loop]);
+    return is_remote_ && loop != services_.loop.index().value ? Handle(*stand_in_) : Handle(services_.routers[loop]);
   }
 
   SessionServices& services_;
   std::string whole_id_;
   bool is_remote_ = false;
+  const SessionStandIn* stand_in_ = nullptr;  ///< It is set if the session is remote.
   std::unique_ptr<CheckedPublisher> publisher_;
   std::unique_ptr<CheckedDelays> delays_;
   std::unique_ptr<std::array<LastName, 2>> last_names_;

@@ -18,7 +18,7 @@ constexpr std::size_t kSurveyedAtOnce = 2000;
 /// The others of the broker's own topics are written by services of the data node.
 bool moves_with_its_shard(std::string_view name) {
   return name == kQueuesTopic || name == kSessionsTopic || name == kOffsetsTopic || name == kTransactionsTopic ||
-         name == kAuditTopic;
+         name == kAuditTopic || name == kRetainedTopic || name == kSchemasTopic;
 }
 
 }  // namespace
@@ -41,7 +41,7 @@ void Lending::tenure_changed(ShardId shard) {
 
 bool Lending::may_be_lent(const Topic& topic) const {
   return services_.settings.tier.stores.empty() && (!topic.internal || moves_with_its_shard(topic.name)) &&
-         needs_only_its_log(topic.settings) && topic.name != kSchemasTopic && demand_of_extensions() != Demand::all;
+         needs_only_its_log(topic.settings) && demand_of_extensions() != Demand::all;
 }
 
 bool Lending::is_bound(const Topic& topic) const {
@@ -70,7 +70,7 @@ bool Lending::may_move(ShardId shard) const {
 void Lending::topics_changed(const DirectoryChange& change) {
   if (!services_.is_replicated()) return;
   for (const TopicRef& topic : change.upserted) {
-    if (is_bound(*topic))
+    if (is_bound(*topic) && !is_spill_topic(*topic))
       for (const PartitionPlacement& partition : topic->partitions) pin(partition.shard);
     if (topic->name.starts_with(kExtensionTopics))
       for (ShardId shard{0}; shard.value < services_.state_shards; ++shard.value) pin(shard);
@@ -109,20 +109,23 @@ void Lending::survey(const std::shared_ptr<Survey>& so_far) {
     if (things >= portion(kSurveyedAtOnce)) return services_.loop.post([this, so_far] { survey(so_far); });
     if (!topics[it.place]) continue;
     const Topic& topic = *topics[it.place];
-    const bool binds = is_bound(topic);
+    const bool binds = is_bound(topic) && !is_spill_topic(topic);
     it.has_extension_state |= topic.name.starts_with(kExtensionTopics);
     for (; it.partition < topic.partitions.size(); ++it.partition) {
       if (++things > portion(kSurveyedAtOnce)) return services_.loop.post([this, so_far] { survey(so_far); });
       const PartitionPlacement& partition = topic.partitions[it.partition];
-      if (binds || has_more_than_records(partition)) it.is_needed[partition.shard.value] = true;
+      if (binds || has_more_than_records(topic, partition)) it.is_needed[partition.shard.value] = true;
     }
   }
   conclude(it);
 }
 
 /// Records that were in memory only.
-bool Lending::has_more_than_records(const PartitionPlacement& partition) const {
+bool Lending::has_more_than_records(const Topic& topic, const PartitionPlacement& partition) const {
   if (!services_.has(partition.shard) || services_.loans->of(partition.shard).borrower) return false;
+  // Only sessions that have connected while the node was alone have spilled messages.
+  const LogState log = services_.log_of(partition.shard).state(partition.id);
+  if (is_spill_topic(topic)) return log.log_start < log.end;
   return services_.log_of(partition.shard).knows(reservations_of(partition.id));
 }
 
@@ -134,10 +137,7 @@ void Lending::conclude(const Survey& done) {
   for (ShardId shard{0}; shard.value < done.is_needed.size(); ++shard.value) {
     if (!services_.has(shard)) continue;
     // The first shard makes its leader the data node. Instances of extensions use the coordinators of their own node.
-    const bool is_state_needed =
-        shard.value < services_.state_shards &&
-        (shard.value == 0 || done.has_extension_state ||
-         (has_bound_state && link_->pins().may_be_released(shard, services_.loop.now_ms()) && has_bound_state(shard)));
+    const bool is_state_needed = shard.value < services_.state_shards && (shard.value == 0 || done.has_extension_state);
     if (done.is_needed[shard.value] || is_state_needed)
       pin(shard);
     else if (may_release)

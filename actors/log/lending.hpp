@@ -5,7 +5,6 @@
 //
 // A borrower has no object stores and no instances of extensions' shards, and records in memory go with their leader.
 // So a topic that needs one of these is *bound* to the data node. All others are reached by calls (calls/).
-// A state shard is also pinned while it has MQTT sessions or wills.
 #pragma once
 
 #include <algorithm>
@@ -51,8 +50,6 @@ class Lending {
   /// read, the leaders stay where they are.
   enum class Demand : std::uint8_t { none, unknown, all };
   std::function<Demand()> demand_of_extensions = [] { return Demand::none; };
-  /// Whether a service of the data node has state in this shard of this loop.
-  std::function<bool(ShardId)> has_bound_state = nullptr;
   /// The node has got the shards, at each of its leader epochs.
   void begin();
   /// Of a shard of this loop, whose partitions have begun or ended here.
@@ -81,7 +78,7 @@ class Lending {
   void look_regularly();
   void look();
   void survey(const std::shared_ptr<Survey>& so_far);
-  bool has_more_than_records(const PartitionPlacement& partition) const;
+  bool has_more_than_records(const Topic& topic, const PartitionPlacement& partition) const;
   void conclude(const Survey& done);
   void topics_changed(const DirectoryChange& change);
   void tell_member();

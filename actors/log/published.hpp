@@ -10,6 +10,7 @@
 #include <memory>
 #include <vector>
 
+#include "actors/log/shard_set.hpp"
 #include "model/bytes.hpp"
 #include "model/errors.hpp"
 #include "model/ids.hpp"
@@ -78,7 +79,8 @@ struct PublishBatch {
   StoreReceipt stored = {};     ///< each router answers when the sessions that it keeps messages for have them
   OnceNames once = {};
   Audience audience = Audience::all;
-  NodeId origin{-1};  ///< The node of its publisher, unless that is this one.
+  NodeId origin{-1};                            ///< The node of its publisher, unless that is this one.
+  std::shared_ptr<const ShardSet> shards = {};  ///< In a cluster, the sessions are only those of these shards.
 };
 
 /// A batch with retained messages, which are kept, on its way to all routers that it concerns: both in one step, so

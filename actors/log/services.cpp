@@ -99,25 +99,22 @@ bool LogServices::is_wanted_elsewhere(std::string_view name) {
   if (!snapshot) return true;
   const interest::Interested found = snapshot->find(name);
   return found.must_wait || std::ranges::any_of(found.owners, [this](interest::Owner owner) {
-           return owner.kind == interest::Owner::Kind::node && owner != interest::Owner::of(NodeId{settings.node_id});
+           if (owner.kind == interest::Owner::Kind::node) return owner != interest::Owner::of(NodeId{settings.node_id});
+           return ShardId{owner.id} != common_shard() && !subscriber_shards->is_open(ShardId{owner.id});
          });
 }
 
 bool LogServices::may_be_wanted_on_data_node(std::string_view name) {
-  if (shard_life.has_loaded() || !routes_across_nodes()) return false;
+  if (!routes_across_nodes() || subscriber_shards->is_open(common_shard())) return false;
   const auto& snapshot = cluster_interest.leased_snapshot();
-  return !snapshot || std::ranges::any_of(snapshot->find(name).owners, [](interest::Owner owner) {
-    return owner.kind != interest::Owner::Kind::node;
-  });
+  return !snapshot || std::ranges::count(snapshot->find(name).owners, interest::Owner::of(common_shard())) != 0;
 }
 
 bool LogServices::is_wanted_elsewhere(const Topic& topic) {
   if (!routes_across_nodes() || topic.internal) return false;
   const auto& snapshot = cluster_interest.leased_snapshot();
   if (!snapshot) return true;
-  AppendBatch any;
-  if (serves_at_home() && shard_life.has_loaded()) any.routed_at = NodeId{settings.node_id};
-  const auto found = delivery::find_destinations(*snapshot, routes, topic, any);
+  const auto found = delivery::find_owners(*snapshot, routes, topic, {});
   return !found || !found->empty();
 }
 

@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "actors/core/services.hpp"
+#include "actors/log/delivery/subscriber_shards.hpp"
 #include "actors/log/health/health_watch.hpp"
 #include "actors/log/interest.hpp"
 #include "actors/log/interest/cluster_interest.hpp"
@@ -93,6 +94,7 @@ struct LogServices : LoopServices {
   ProducerId first_producer_of_era{0};  ///< lower ids are from before the last restore (model/eras.hpp) or heir
   std::int64_t era = 0;                 ///< grows with each of those, also where nobody takes producer ids
   std::shared_ptr<LastingSessions> lasting_sessions = std::make_shared<LastingSessions>();
+  std::shared_ptr<delivery::SubscriberShards> subscriber_shards = std::make_shared<delivery::SubscriberShards>();
   PublishNames publish_names;
   RecentNames recent_names{budget.cache_bytes(loops) / 8};  ///< It is used only in a cluster.
   ProducerIds producer_ids;
@@ -129,6 +131,8 @@ struct LogServices : LoopServices {
   /// The logs of a shard of this loop, and the journal that they are in.
   ShardLog& log_of(ShardId shard) const { return *shard_logs.at(shard.value); }
   Journal& journal_of(ShardId shard) const { return *shard_homes.at(shard.value).journal; }
+  /// It owns the shared subscriptions and the bindings of amq.topic. It has no log, and is where the data node is.
+  ShardId common_shard() const { return ShardId{state_shards}; }
   bool is_replicated() const;
   /// These three of a shard of this loop. Whether its partitions are on this node, as the data node's or as borrowed;
   /// a number that changes with that; and whether they may be written to.
@@ -162,11 +166,11 @@ struct LogServices : LoopServices {
   /// Whether what is published here has to go through `origin`, which finds the subscribers on all nodes.
   bool routes_across_nodes() const { return is_replicated(); }
 
-  /// Whether another node may have a clean session that subscribes to this name, or to any record of this topic.
+  /// Whether a session that this node's routers do not have may subscribe to this name.
   bool is_wanted_elsewhere(std::string_view name);
+  /// Whether anybody in the cluster may subscribe to a record of this topic.
   bool is_wanted_elsewhere(const Topic& topic);
-  /// Whether a persistent session or a shared subscription on the data node may want this name. It is false there,
-  /// once the sessions are loaded.
+  /// Whether a shared subscription or a bound queue may want this name. It is false where the routers have those.
   bool may_be_wanted_on_data_node(std::string_view name);
 };
 

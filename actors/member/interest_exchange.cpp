@@ -25,15 +25,15 @@ void InterestExchange::follow_incarnations() {
   link_->set_membership({leases_.own() == incarnation_ ? incarnation_ : std::nullopt, incarnations_});
 }
 
-void InterestExchange::look(bool is_data_node) {
+void InterestExchange::look() {
   follow_incarnation();
   take_changes();
   // The node has closed their connections by now, and a data node has given up the shards.
-  if (!own_.has_clean_sessions() && restored_loops_ == 0) has_lost_subscribers_ = false;
+  if (!own_.has_clean_sessions() && !has_opened(ShardId{0})) has_lost_subscribers_ = false;
   send_pieces();
   publish_table();
   show_lease();
-  confirm_subscriptions(is_data_node);
+  confirm_subscriptions();
 }
 
 void InterestExchange::follow_incarnation() {
@@ -46,35 +46,27 @@ void InterestExchange::follow_incarnation() {
   table_.reset();
   if (!incarnation_) return;
   const std::vector<leases::Incarnation> earlier = incarnations_.unfenced();
-  table_.emplace(interest::seed_of_cluster(member_.status.catalog.cluster_id),
-                 std::set(earlier.begin(), earlier.end()));
+  table_.emplace(interest::seed_of_cluster(member_.status.catalog.cluster_id), std::set(earlier.begin(), earlier.end()),
+                 link_->state_shards());
   table_->follow(incarnations_);
   table_->set_summaries(summaries_.stored());
 }
 
 void InterestExchange::take_changes() {
   for (interest::RoutingLink::Changes& changes : link_->take_changes()) {
-    if (changes.gives_up_shards) give_up_shards();
     // A subscription may have come and gone in one turn.
     for (const interest::OwnedFilter& filter : changes.added) {
       own_.add(filter);
       summaries_.note_added(filter);
     }
     for (const interest::OwnedFilter& filter : changes.removed) own_.remove(filter);
-    if (changes.restored.count != 0 && !changes.gives_up_shards && ++restored_loops_ == link_->loops()) {
-      own_.own_shards(changes.restored);
-      for (Waiting& early : waiting_) early.version = own_.version();
-    }
-    if (changes.in_force) waiting_.push_back({own_.version(), std::move(changes.in_force), changes.needs_shards});
+    for (const interest::ShardLoad& load : changes.loaded) own_.note_loaded(load);
+    for (const interest::ShardLoad& load : changes.opened) own_.open(load);
+    if (!changes.opened.empty()) summaries_.note_opened();
+    if (changes.given_up) own_.give_up(*changes.given_up);
+    if (!has_opened(ShardId{0})) in_force_version_ = 0;
+    if (changes.in_force) waiting_.push_back({own_.version(), std::move(changes.in_force)});
   }
-}
-
-/// Each loop says so. The last one is heard after all that the others have announced for the shards.
-void InterestExchange::give_up_shards() {
-  restored_loops_ = 0;
-  in_force_version_ = 0;
-  if (own_.shards().count != 0) own_.own_shards({});
-  for (Waiting& each : waiting_) each.needs_shards = false;
 }
 
 void InterestExchange::send_pieces() {
@@ -102,21 +94,22 @@ void InterestExchange::hear(NodeId from, const Note& note) {
 void InterestExchange::publish_table() {
   constexpr std::uint64_t kTableEntryBytes = 16, kOwnFilterBytes = 112;
   if (!table_ || !table_->has_changed()) return;
-  link_->publish(table_->publish(), kTableEntryBytes * table_->filter_count() + kOwnFilterBytes * own_.filter_count());
+  auto snapshot = table_->publish();
+  const bool have_leaders_changed = std::exchange(published_leaders_, snapshot->leaders()) != snapshot->leaders();
+  link_->publish(std::move(snapshot), kTableEntryBytes * table_->filter_count() + kOwnFilterBytes * own_.filter_count(),
+                 have_leaders_changed);
 }
 
-void InterestExchange::confirm_subscriptions(bool is_data_node) {
-  const bool owns_shards = own_.shards().count != 0;
+void InterestExchange::confirm_subscriptions() {
   if (!incarnation_ || has_lost_subscribers_) return;
   // The summaries come first: a node that the barrier does not wait for has then joined after their commit.
-  const std::uint64_t covered = !owns_shards ? own_.version() : is_data_node ? summaries_.look() : 0;
-  const auto is_covered = [&](const Waiting& it) { return (owns_shards || !it.needs_shards) && it.version <= covered; };
-  for (; !waiting_.empty() && is_covered(waiting_.front()); waiting_.pop_front())
+  const std::uint64_t covered = summaries_.look();
+  for (; !waiting_.empty() && waiting_.front().version <= covered; waiting_.pop_front())
     barrier_.wait(waiting_.front().version, std::move(waiting_.front().done));
   // A node that has just joined needs this one's interest even if nobody subscribes, so something always waits for it.
   if (covered > awaited_version_ || (!barrier_.newest_awaited() && barrier_.passed(incarnations_) < covered))
-    barrier_.wait(awaited_version_ = covered, [this, covered, owns_shards] {
-      if (owns_shards && own_.shards().count != 0) in_force_version_ = std::max(in_force_version_, covered);
+    barrier_.wait(awaited_version_ = covered, [this, covered, is_data_node = has_opened(ShardId{0})] {
+      if (is_data_node && has_opened(ShardId{0})) in_force_version_ = std::max(in_force_version_, covered);
     });
   barrier_.tick(incarnations_, member_.loop.now_ms());
 }

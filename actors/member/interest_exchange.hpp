@@ -28,7 +28,7 @@ class InterestExchange {
   const std::shared_ptr<interest::RoutingLink>& link() const { return link_; }
   void follow_facts(bool have_incarnations_changed);
   /// Call it after NodeLeases::look.
-  void look(bool is_data_node);
+  void look();
   void hear(NodeId from, const Note& note);
   void show_lease() { link_->set_lease(leases_.own() == incarnation_ ? leases_.lease_until_ms() : INT64_MIN); }
   std::vector<leases::NoProgress> complaints();
@@ -42,15 +42,14 @@ class InterestExchange {
   struct Waiting {
     std::uint64_t version = 0;
     std::function<void()> done;
-    bool needs_shards = false;
   };
 
   void follow_incarnations();
   void follow_incarnation();
   void take_changes();
-  void give_up_shards();
+  bool has_opened(ShardId shard) const { return own_.open_shards().contains(shard); }
   void send_pieces();
-  void confirm_subscriptions(bool is_data_node);
+  void confirm_subscriptions();
   void publish_table();
 
   const MemberParts& member_;
@@ -64,7 +63,7 @@ class InterestExchange {
   std::optional<interest::Table> table_;  ///< Each incarnation begins with an empty one.
   interest::OwnInterest own_;
   SummaryWriter summaries_{member_, own_};
-  std::size_t restored_loops_ = 0;
+  std::shared_ptr<const interest::ShardLeaders> published_leaders_;
   leases::Barrier barrier_;
   std::deque<Waiting> waiting_;  ///< They go to the barrier when the summaries cover them.
   std::uint64_t awaited_version_ = 0, in_force_version_ = 0;

@@ -22,9 +22,9 @@ BRAID_FIELDS(interest::ShapedHash, &S::shape, &S::hash);
 BRAID_FIELDS(interest::FilterKey, &S::exact, &S::prefix, &S::first_level);
 BRAID_FIELDS(interest::Owner, &S::kind, &S::id);
 BRAID_FIELDS(interest::OwnedFilter, &S::owner, &S::key);
-BRAID_FIELDS(interest::OwnedShards, &S::count, &S::epoch);
+BRAID_FIELDS(interest::ShardLoad, &S::shard, &S::epoch, &S::life);
 BRAID_FIELDS(interest::PieceId, &S::from, &S::to, &S::stream, &S::number);
-BRAID_FIELDS(interest::Piece, &S::id, &S::shards, &S::added, &S::removed, &S::is_complete);
+BRAID_FIELDS(interest::Piece, &S::id, &S::loaded, &S::opened, &S::added, &S::removed, &S::completed);
 BRAID_FIELDS(member::AppliedQuery, &S::index);
 BRAID_FIELDS(member::AppliedEverywhere, &S::index);
 

@@ -65,12 +65,12 @@ std::string write_incarnations(const IncarnationsFact& fact, std::string_view re
                               {"nodes", std::move(nodes)}});
 }
 
-std::optional<interest::StoredSummaries> read_summaries(std::string_view text) {
-  const auto json = parse_json(text);
-  if (!json) return std::nullopt;
-  interest::StoredSummaries stored{LeaderEpoch{static_cast<std::int32_t>(fact_number(json->find("epoch")))}};
-  for (const Json& row : json->items("shards")) {
-    interest::Summary& summary = stored.shards[ShardId{static_cast<std::uint32_t>(fact_number(row.find("shard")))}];
+interest::StoredSummaries read_summaries(std::string_view text) {
+  const Json json = parse_json(text).value_or({});
+  interest::StoredSummaries stored;
+  for (const Json& row : json.items("shards")) {
+    auto& [rank, summary] = stored[ShardId{static_cast<std::uint32_t>(fact_number(row.find("shard")))}];
+    rank = {LeaderEpoch{static_cast<std::int32_t>(fact_number(row.find("epoch")))}, fact_number(row.find("life"))};
     summary.is_all = row.find("all") != nullptr;
     for (const Json& level : row.items("levels")) summary.first_levels.insert(fact_number(&level));
   }
@@ -79,15 +79,16 @@ std::optional<interest::StoredSummaries> read_summaries(std::string_view text) {
 
 std::string write_summaries(const interest::StoredSummaries& summaries, std::string_view replaced) {
   Json::Array shards;
-  for (const auto& [shard, summary] : summaries.shards) {
+  for (const auto& [shard, stored] : summaries) {
     Json::Array levels;
-    for (const std::uint64_t level : summary.first_levels) levels.push_back(fact_json(level));
-    Json::Object row{{"shard", fact_json(shard.value)}, {"levels", std::move(levels)}};
-    if (summary.is_all) row.emplace_back("all", 1);
+    for (const std::uint64_t level : stored.summary.first_levels) levels.push_back(fact_json(level));
+    Json::Object row{
+        {"shard", fact_json(shard.value)}, {"epoch", stored.rank.first.value}, {"life", fact_json(stored.rank.second)}};
+    if (!levels.empty()) row.emplace_back("levels", std::move(levels));
+    if (stored.summary.is_all) row.emplace_back("all", 1);
     shards.emplace_back(std::move(row));
   }
-  return to_json(Json::Object{
-      {"changes", next_change(replaced)}, {"epoch", summaries.epoch.value}, {"shards", std::move(shards)}});
+  return to_json(Json::Object{{"changes", next_change(replaced)}, {"shards", std::move(shards)}});
 }
 
 }  // namespace braid::member

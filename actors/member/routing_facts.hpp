@@ -23,7 +23,7 @@ struct IncarnationsFact {
 IncarnationsFact read_incarnations(std::string_view text);
 std::string write_incarnations(const IncarnationsFact& fact, std::string_view replaced);
 
-std::optional<interest::StoredSummaries> read_summaries(std::string_view text);
+interest::StoredSummaries read_summaries(std::string_view text);
 std::string write_summaries(const interest::StoredSummaries& summaries, std::string_view replaced);
 
 }  // namespace braid::member

@@ -15,7 +15,7 @@ void RoutingPart::look(const Situation& now) {
   }
   if (!interest_ && now.link) interest_.emplace(member_, leases_, now.link);
   leases_.look({now.link != nullptr && !now.gives_up_lease, has_lost_subscribers(), now.is_stalled, now.data_node});
-  if (interest_) interest_->look(now.data_node == member_.node);
+  if (interest_) interest_->look();
   changes_.look();
   complain();
 }

@@ -8,13 +8,6 @@ namespace {
 
 constexpr std::int64_t kNarrowEveryMs = 10'000, kRepeatSummariesMs = 250;
 
-bool summaries_cover(const interest::Summaries& wide, const interest::Summaries& narrow) {
-  return std::ranges::all_of(narrow, [&](const auto& each) {
-    const auto found = wide.find(each.first);
-    return found != wide.end() && found->second.covers(each.second);
-  });
-}
-
 }  // namespace
 
 bool SummaryWriter::follow_facts() {
@@ -30,8 +23,8 @@ bool SummaryWriter::follow_facts() {
 
 void SummaryWriter::note_added(const interest::OwnedFilter& filter) {
   if (may_be_too_narrow_ || filter.owner.kind != interest::Owner::Kind::shard) return;
-  const auto found = stored_->shards.find(ShardId{filter.owner.id});
-  may_be_too_narrow_ = found == stored_->shards.end() || !found->second.covers(filter.key.first_level);
+  const auto found = stored_.find(ShardId{filter.owner.id});
+  may_be_too_narrow_ = found == stored_.end() || !found->second.summary.covers(filter.key.first_level);
 }
 
 std::uint64_t SummaryWriter::look() {
@@ -46,17 +39,26 @@ std::uint64_t SummaryWriter::look() {
 }
 
 void SummaryWriter::consider_proposal() {
-  const interest::StoredSummaries wanted{own_.shards().epoch, own_.summaries()};
-  if (stored_ && stored_->epoch > wanted.epoch) return;
-  // A new epoch is written in any case. That voids a proposal which an earlier process has left on its way.
-  may_be_too_narrow_ = !stored_ || stored_->epoch != wanted.epoch || !summaries_cover(stored_->shards, wanted.shards);
-  if (!may_be_too_narrow_) {
-    if (member_.loop.now_ms() < narrow_at_ms_) return;
-    narrow_at_ms_ = member_.loop.now_ms() + kNarrowEveryMs;
-    if (stored_->shards == wanted.shards) return;
+  const bool may_narrow = member_.loop.now_ms() >= narrow_at_ms_;
+  if (may_narrow) narrow_at_ms_ = member_.loop.now_ms() + kNarrowEveryMs;
+  may_be_too_narrow_ = false;
+  interest::StoredSummaries changed;
+  bool narrows = false;
+  for (const auto& [shard, load] : own_.open_shards()) {
+    const auto found = stored_.find(shard);
+    const interest::StoredSummary stored = found == stored_.end() ? interest::StoredSummary{{}, {true}} : found->second;
+    if (stored.rank > load.rank()) continue;
+    interest::StoredSummary wanted{load.rank(), own_.summary_of(shard)};
+    // A new rank is written in any case. That voids a proposal which an earlier leader has left on its way.
+    const bool is_needed = stored.rank != wanted.rank || !stored.summary.covers(wanted.summary);
+    if (!is_needed && (!may_narrow || stored == wanted)) continue;
+    may_be_too_narrow_ |= is_needed;
+    narrows |= !wanted.summary.covers(stored.summary);
+    changed[shard] = std::move(wanted);
   }
-  proposal_ = {write_summaries(wanted, text_), own_.version(),
-               !stored_ || !summaries_cover(wanted.shards, stored_->shards)};
+  if (changed.empty()) return;
+  changed.insert(stored_.begin(), stored_.end());
+  proposal_ = {write_summaries(changed, text_), own_.version(), narrows};
 }
 
 }  // namespace braid::member

@@ -18,11 +18,11 @@ class SummaryWriter {
 
   /// Returns whether the summaries have changed.
   bool follow_facts();
-  const std::optional<interest::StoredSummaries>& stored() const { return stored_; }
+  const interest::StoredSummaries& stored() const { return stored_; }
 
   void note_added(const interest::OwnedFilter& filter);
-  /// Only for the data node, once it owns the shards. Returns the newest version of the node's interest that the
-  /// catalog covers, and will go on covering.
+  void note_opened() { may_be_too_narrow_ = true; }
+  /// Returns the newest version of the node's interest that the catalog covers, and will go on covering.
   std::uint64_t look();
 
  private:
@@ -38,7 +38,7 @@ class SummaryWriter {
   const MemberParts& member_;
   const interest::OwnInterest& own_;
   std::string text_;
-  std::optional<interest::StoredSummaries> stored_;
+  interest::StoredSummaries stored_;
   /// It may be committed until the fact changes.
   std::optional<Proposal> proposal_;
   bool may_be_too_narrow_ = true;

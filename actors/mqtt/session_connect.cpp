@@ -116,7 +116,7 @@ void Session::handle(const Connect& connect) {
 
 void Session::claim_client() {
   access_.connect(client_id_);
-  if (listener_) access_.choose_way_to_state();
+  access_.choose_way_to_state();
   if (access_.has_name() || access_.needs_login()) said_user_ = std::string();
   if (!access_.tenant().empty()) kept_.join(access_.tenant());
   if (const auto refusal = check_client()) return refuse(refusal->reason, refusal->sentence);

@@ -1,6 +1,8 @@
 // Braid, Apache-2.0.
 #include "actors/mqtt_bridge/bridge.hpp"
 
+#include "actors/sessions/session_calls.hpp"
+
 #include "actors/mqtt_bridge/side.hpp"
 #include "actors/routing/broker_names.hpp"
 #include "actors/sessions/only_subscribes.hpp"
@@ -95,17 +97,15 @@ class Bridge : public Pinned<caf::event_based_actor> {
 
   void compare_filters() {
     const std::string client_id = local_client_id();
-    ask(
-        this, services_.clients[services_.loop_of(client_shard(services_, client_id))],
-        DescribeSessions{{client_id}, SIZE_MAX},
-        [this](const SessionsDescribed& described) {
-          std::set<std::string> filters;
-          for (const SessionFacts& session : described.sessions)
-            for (const auto& [filter, qos] : session.filters) filters.insert(filter);
-          changes_.emplace(out_, in_, std::move(filters));
-          connect_local(1);
-        },
-        [this](const caf::error&) { fail("the registry of clients is gone"); });
+    calls::call(this, services_, {client_shard(services_, client_id)}, DescribeSessions{{client_id}, SIZE_MAX}, {},
+                [this](const Result<SessionsDescribed, Errc>& described) {
+                  if (!described) return fail("its stored session cannot be read");
+                  std::set<std::string> filters;
+                  for (const SessionFacts& session : described->sessions)
+                    for (const auto& [filter, qos] : session.filters) filters.insert(filter);
+                  changes_.emplace(out_, in_, std::move(filters));
+                  connect_local(1);
+                });
   }
 
   std::string local_client_id() const { return std::string(kBridgeClientPrefix) + settings_.name; }

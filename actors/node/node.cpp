@@ -6,6 +6,7 @@
 
 #include "actors/access/hooked_forms.hpp"
 #include "actors/admin/call/amqp_clients.hpp"
+#include "actors/admin/call/stored_sessions.hpp"
 #include "actors/admin/node_admin.hpp"
 #include "actors/admin/routes.hpp"
 #include "actors/admin/upkeep/backups.hpp"
@@ -90,7 +91,7 @@ Outcome<std::string> Node::open(NodeCertificates certificates) {
   const auto telemetry = std::make_shared<ClientTelemetry>();
   const auto backups = std::make_shared<Backups>(settings_.storage.path, loops_);
   const auto lasting_sessions = std::make_shared<LastingSessions>();
-  routing_ = std::make_shared<interest::RoutingLink>(loops_.size());
+  routing_ = std::make_shared<interest::RoutingLink>();
   const auto follower = std::make_shared<amqp::FollowerState>();
   const auto connect_counts = std::make_shared<mqtt::ConnectCounts>();
   for (auto* loop : loops_) {
@@ -116,6 +117,7 @@ Outcome<std::string> Node::open(NodeCertificates certificates) {
     services_.back()->health = health;
     services_.back()->follower = follower;
     services_.back()->lasting_sessions = lasting_sessions;
+    services_.back()->subscriber_shards = services_.front()->subscriber_shards;
     mqtt_extensions_.push_back(std::make_unique<mqtt::Extensions>(*services_.back(), connect_counts, has_lost_term_));
     mqtt_extensions_.back()->follow_settings();
     fetch_sessions_.push_back(std::make_unique<kafka::FetchSessions>(
@@ -145,7 +147,7 @@ Outcome<std::string> Node::open(NodeCertificates certificates) {
 }
 
 void Node::give_up_store(std::function<void()> closed) {
-  for (const RouterActor& router : services_.front()->routers) tell_from_outside(router, AnnounceFirstLevels{});
+  for (const RouterActor& router : services_.front()->routers) tell_from_outside(router, AnnounceSubscriptions{});
   growing_.lock()->give_way(std::move(closed));
 }
 
@@ -284,6 +286,7 @@ void Node::spawn_actors() {
     spawn_hosts();
     spawn_routers();
     spawn_shard_hosts();
+    spawn_session_hosts();
     spawn_forwarders();
     spawn_schema_checks();
   }
@@ -305,6 +308,7 @@ void Node::spawn_actors() {
   for (Services* services : whole) {
     serve_client_lists(whole, *services);
     serve_amqp_clients(whole, *services);
+    if (has_journals()) serve_session_calls(whole, *services);
   }
   guard_against_failure("the usage meter", spawn_usage_meter(whole, gate_.limit(), has_journals()));
   gatehouse_.audit_writer = spawn_audit_writer(*all.front());
@@ -333,7 +337,7 @@ void Node::spawn_hosts() {
 void Node::spawn_routers() {
   std::vector<RouterActor> routers;
   for (auto& services : services_) {
-    if (growing_.expired()) services->cluster_interest.begin(interest::ClusterInterest::Mode::filters);
+    if (growing_.expired()) services->cluster_interest.begin();
     routers.push_back(spawn_router(services->loop, *services));
     guard_against_failure("the router", routers.back());
   }
@@ -350,12 +354,10 @@ void Node::spawn_forwarders() {
   for (Services* services : with_shards) {
     const ShardId shard = *calls::find_own_shard(*services);
     services->origin = routing::spawn_origin(*services, shard);
-    services->stand_in = mqtt::spawn_session_stand_in(*services, shard, stand_ins);
     services->queue_stand_in = amqp::spawn_queue_stand_in(*services, shard, stand_ins);
     guard_against_failure("the stand-in for queues", services->queue_stand_in);
 
     guard_against_failure("the origin of published messages", services->origin);
-    guard_against_failure("the stand-in for MQTT sessions", services->stand_in);
     guard_against_failure("the server of published messages", routing::spawn_publish_server(*services));
   }
   std::vector<VhostServices*> all;
@@ -363,7 +365,6 @@ void Node::spawn_forwarders() {
     Services& services = *services_[i];
     if (!services.origin) {
       services.origin = with_shards[i % with_shards.size()]->origin;
-      services.stand_in = with_shards[i % with_shards.size()]->stand_in;
       services.queue_stand_in = with_shards[i % with_shards.size()]->queue_stand_in;
     }
     services.local_queues = local_queues;

@@ -156,6 +156,7 @@ class Node {
   void spawn_forwarders();
   /// The actors that serve whichever shards this node leads.
   void spawn_shard_hosts();
+  void spawn_session_hosts();
   void spawn_schema_checks();
   void spawn_residents();
   /// The actor ends with the present leader epoch, and the node cannot do without it until then.

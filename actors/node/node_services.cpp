@@ -12,7 +12,7 @@
 #include "actors/member/tenure_mark.hpp"
 #include "actors/node/node.hpp"
 #include "actors/queues/host.hpp"
-#include "actors/routing/retained.hpp"
+#include "actors/routing/retained_front.hpp"
 #include "actors/sessions/delay_release.hpp"
 #include "actors/tier/archive.hpp"
 #include "actors/topic_bridge/bridge.hpp"
@@ -34,7 +34,8 @@ bool has_bridged_bindings(const amqp::VhostDirectory& directory) {
 void await_bindings(Services& services, bool has_any, const Lifetime& epoch) {
   const auto tell = [&services, epoch] {
     if (epoch.expired()) return;
-    for (const auto& registry : services.clients) tell_from_outside(registry, mqtt::SessionsRestored{});
+    for (const auto& registry : services.clients)
+      tell_from_outside(registry, mqtt::SessionsRestored{services.start_epoch});
   };
   if (!has_any || epoch.expired()) return tell();
   const auto agent = spawn_on<AdminAgent>(services.loop, std::vector<Services*>(), services);
@@ -84,20 +85,37 @@ void Node::spawn_shard_hosts() {
   }
 }
 
+void Node::spawn_session_hosts() {
+  std::vector<RetainedActor> fronts;
+  std::vector<mqtt::ClientRegistry> clients;
+  std::vector<mqtt::SessionStandIn> stand_ins;
+  for (auto& services : services_) {
+    guard_against_failure("the store of retained messages", fronts.emplace_back(spawn_retained_front(*services)));
+    services->share_link = mqtt::spawn_share_link(*services);
+    guard_against_failure("the link to shared subscriptions", services->share_link);
+    guard_against_failure("the registry of MQTT clients", clients.emplace_back(mqtt::spawn_client_registry(*services)));
+    guard_against_failure("the server of remote MQTT sessions", mqtt::spawn_session_server(*services));
+    guard_against_failure("the stand-in for MQTT sessions",
+                          stand_ins.emplace_back(mqtt::spawn_session_stand_in(*services)));
+  }
+  for (auto& services : services_) {
+    const auto shard = find_retained_shard(*services);
+    services->set_routing(services->routers, fronts[shard ? services->loop_of(*shard) : services->loop.index().value]);
+    services->retained_fronts = fronts;
+    services->clients = clients;
+    services->stand_ins = stand_ins;
+  }
+}
+
 void Node::spawn_residents() {
   const auto served_last = views_.front().facts.kafka();
-  const auto reattachment = served_last ? std::make_shared<calls::Reattachment>(served_last->node) : nullptr;
-  std::vector<mqtt::ClientRegistry> clients;
+  const auto unready_homes = std::make_shared<std::atomic<std::size_t>>(loops_.size());
+  std::vector<OfferTaker> homes;
   for (auto& services : services_) {
     services->lending.begin();
-    services->reattachment = reattachment;
+    add_shard_service("the home of shared subscriptions",
+                      homes.emplace_back(mqtt::spawn_share_home(*services, unready_homes)));
   }
-  for (std::size_t i = 0; i < loops_.size(); ++i) {
-    clients.push_back(mqtt::spawn_client_registry(*services_[i]));
-    add_shard_service("the registry of MQTT clients", clients.back());
-    add_shard_service("the server of remote MQTT sessions", mqtt::spawn_session_server(*services_[i]));
-  }
-  const auto retained = spawn_retained(*services_.front());
   const auto pool = spawn_partition_pool(*services_.front());
 
   std::vector<Services*> all;
@@ -113,12 +131,10 @@ void Node::spawn_residents() {
   const auto definitions = amqp::spawn_definitions({all.begin(), all.end()}, bridge, std::move(start_.contents.amqp),
                                                    {member::tenure_mark_in(start_.contents.whole)}, feed);
   add_shard_service("the store of AMQP definitions", definitions);
-  add_shard_service("the store of retained messages", retained);
   add_shard_service("the pool of partitions for queues", pool);
   for (auto& services : services_) {
     services->partition_pool = pool;
-    services->set_routing(services->routers, retained);
-    services->clients = clients;
+    services->share_homes = homes;
     add_shard_service("the server of AMQP definitions", amqp::spawn_definition_server(*services));
   }
   all.front()->loop.post([&first = *all.front(), has_bindings, epoch = all.front()->shard_life.epoch()] {

@@ -33,14 +33,12 @@ void await_answers(Services& services, std::int64_t until_ms, const std::functio
 
 /// The lists keep their sizes, because work that is under way may still look a handle up. Its request then fails.
 void forget_shard_services(Services& services) {
-  std::ranges::fill(services.clients, mqtt::ClientRegistry());
-  services.set_routing(services.routers, {});
+  std::ranges::fill(services.share_homes, OfferTaker());
   services.partition_pool = nullptr;
   services.amqp_definitions = nullptr;
   using enum calls::Kind;
-  for (const calls::Kind kind : {session_requests, definition_requests, definition_reports})
+  for (const calls::Kind kind : {share_requests, definition_requests, definition_reports})
     services.call_handlers[static_cast<std::size_t>(kind)] = nullptr;
-  services.reattachment.reset();
   services.cold.reset();
   services.archive.reset();
 }
@@ -56,6 +54,7 @@ void Node::open_shard_runners() {
   const std::uint32_t state_shards = in_each ? static_cast<std::uint32_t>(in_each->partitions.size())
                                              : member::state_shards_of(start_.contents.state.shards);
   start_.link->pins().set_state_shards(state_shards);
+  routing_->set_state_shards(state_shards);
   for (auto& services : services_) {
     services->state_shards = state_shards;
     runners_.emplace_back(*services, has_lost_term_, end_all_bound_sessions).open();

@@ -88,17 +88,19 @@ void await_group_members(Services& services, const std::atomic<bool>& has_lost_t
 
 /// A session that is ending makes one request after the other, so this goes on until the node has stopped.
 void abandon_unserved_connections(Services& services) {
-  if (!services.stand_in || !calls::find_own_shard(services)) return;
+  if (services.stand_ins.empty() || !calls::find_own_shard(services)) return;
   amqp::abandon_sessions_unless_served(services.queue_stand_in);
-  mqtt::abandon_connections_unless_served(services.stand_in);
+  mqtt::abandon_connections_unless_served(services.stand_ins[services.loop.index().value]);
   services.loop.after(kLookAtSessionsMs, [&services] { abandon_unserved_connections(services); });
 }
 
 /// The data node would publish the will of a client whose DISCONNECT it has not heard of, and deliver again what
 /// an AMQP client has acknowledged.
 void await_settled_connections(Services& services, std::int64_t until_ms, const std::function<void()>& then) {
-  const bool has_own = services.stand_in && calls::find_own_shard(services);
-  if (!has_own || (mqtt::has_settled_all(services.stand_in) && amqp::has_settled_all(services.queue_stand_in)) ||
+  const bool has_own = !services.stand_ins.empty() && calls::find_own_shard(services);
+  if (!has_own ||
+      (mqtt::has_settled_all(services.stand_ins[services.loop.index().value]) &&
+       amqp::has_settled_all(services.queue_stand_in)) ||
       services.loop.now_ms() >= until_ms)
     return then();
   services.loop.after(kLookAtLoansMs, [=, &services] { await_settled_connections(services, until_ms, then); });

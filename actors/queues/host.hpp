@@ -330,6 +330,9 @@ class QueueHostActor : public Pinned<QueueHost::base> {
   void forget_row(QueueId queue);
   /// Messages of a session's queue up to here are as durable as asked.
   Offset arrived_end(QueueId queue, Offset log_end) const;
+  /// Removes the queues of the shards whose epoch is over, and returns whether there were any.
+  static bool leave_out_moved(Arriving& arrived, const std::map<ShardId, ShardEpochRef>& epochs);
+  bool is_committed(const Arriving& arrived) const;
   /// Returns null unless the shard is attached and loaded.
   Shard* find_shard(ShardId id);
 

@@ -116,8 +116,8 @@ bool QueueHostActor::store_some(const std::shared_ptr<StoreJob>& job, const Stor
   for (; job->queue < job->queues.size(); ++job->queue) {
     const QueueId queue = job->queues[job->queue];
     Shard* const its = shard && shard->id == shard_of(queue) ? shard : find_shard(shard_of(queue));
-    if (!its) {
-      if (is_replicated()) job->reply.error = QueueErrc::shutting_down;  // The shard has moved.
+    if (!its || its->epoch->is_over()) {
+      job->reply.has_moved = is_replicated();
       continue;
     }
     if (!shard || its->journal != shard->journal || together.size() == portion(SharedAppendRequest::max_targets)) {
@@ -172,7 +172,7 @@ void QueueHostActor::append_for_sessions(const std::shared_ptr<StoreJob>& job, S
   }
   const auto ended = [this, job, is_replicated, noted, names = entry.names](Errc error,
                                                                             std::span<const QueueId> queues) {
-    for (queues = queues.first(noted); !queues.empty();) {
+    for (queues = queues.first(std::min(noted, queues.size())); !queues.empty();) {
       const auto some = take_noted_together(queues, is_replicated);
       const ShardId shard = shard_of(some.front());
       if (error == Errc::none)
@@ -186,30 +186,37 @@ void QueueHostActor::append_for_sessions(const std::shared_ptr<StoreJob>& job, S
     ended(refused, entry.queues);
     return job->finish_one(refused);
   }
+  std::map<ShardId, ShardEpochRef> epochs;
+  if (is_replicated)
+    for (const QueueId queue : entry.queues) epochs.try_emplace(shard_of(queue), shards_.at(shard_of(queue)).epoch);
   const auto arriving = arriving_.emplace(arriving_.end());
-  const Errc taken = append_copies(
-      *entry.journal,
-      {.shard = shard_of(entry.queues.front()),
-       .batch = entry.batch,
-       .targets = targets,
-       .last_offset_delta = static_cast<std::int32_t>(entry.count) - 1,
-       .max_timestamp = read_batch_header(entry.batch)->max_timestamp,
-       .arrived = services_.expiry_clock.now(),
-       .durability = durability},
-      fans_out(job->queues), entry.names.size(),
-      guard([this, job, arriving, ended, batch = entry.batch, count = entry.count, bytes = entry.bytes](Errc error) {
-        const Arriving arrived = std::move(*arriving);
-        arriving_.erase(arriving);
-        ended(error, arrived.queues);
-        for (std::size_t i = 0; i < arrived.queues.size() && error == Errc::none; ++i) {
-          Row* row = find(arrived.queues[i]);
-          if (!row || !row->active) continue;
-          row->active->queue.arrived(0, batch, arrived.offsets[i], count, bytes);
-          used(*row);
-          schedule_pump(*row);
-        }
-        job->finish_one(error);
-      }));
+  const Errc taken = append_copies(*entry.journal,
+                                   {.shard = shard_of(entry.queues.front()),
+                                    .batch = entry.batch,
+                                    .targets = targets,
+                                    .last_offset_delta = static_cast<std::int32_t>(entry.count) - 1,
+                                    .max_timestamp = read_batch_header(entry.batch)->max_timestamp,
+                                    .arrived = services_.expiry_clock.now(),
+                                    .durability = durability},
+                                   fans_out(job->queues), entry.names.size(),
+                                   guard([this, job, arriving, ended, epochs = std::move(epochs), batch = entry.batch,
+                                          count = entry.count, bytes = entry.bytes](Errc error) {
+                                     Arriving arrived = std::move(*arriving);
+                                     arriving_.erase(arriving);
+                                     if (leave_out_moved(arrived, epochs)) {
+                                       job->reply.has_moved = true;
+                                       if (is_committed(arrived)) error = Errc::none;
+                                     }
+                                     ended(error, arrived.queues);
+                                     for (std::size_t i = 0; i < arrived.queues.size() && error == Errc::none; ++i) {
+                                       Row* row = find(arrived.queues[i]);
+                                       if (!row || !row->active) continue;
+                                       row->active->queue.arrived(0, batch, arrived.offsets[i], count, bytes);
+                                       used(*row);
+                                       schedule_pump(*row);
+                                     }
+                                     job->finish_one(error);
+                                   }));
   if (taken != Errc::none) {
     arriving_.erase(arriving);
     ended(taken, entry.queues);
@@ -217,6 +224,27 @@ void QueueHostActor::append_for_sessions(const std::shared_ptr<StoreJob>& job, S
   }
   arriving->queues = std::move(entry.queues);
   for (const auto& target : targets) arriving->offsets.push_back(target.base_offset);
+}
+
+bool QueueHostActor::leave_out_moved(Arriving& arrived, const std::map<ShardId, ShardEpochRef>& epochs) {
+  if (std::ranges::none_of(epochs, [](const auto& each) { return each.second->is_over(); })) return false;
+  const Arriving all = std::exchange(arrived, {});
+  for (std::size_t i = 0; i < all.queues.size(); ++i) {
+    if (epochs.at(shard_of(all.queues[i]))->is_over()) continue;
+    arrived.queues.push_back(all.queues[i]);
+    arrived.offsets.push_back(all.offsets[i]);
+  }
+  return true;
+}
+
+bool QueueHostActor::is_committed(const Arriving& arrived) const {
+  for (std::size_t i = 0; i < arrived.queues.size(); ++i) {
+    const ShardLog& log = services_.log_of(shard_of(arrived.queues[i]));
+    const PartitionId partition = queue_partition(arrived.queues[i], 0);
+    // A session may have ended meanwhile.
+    if (log.knows(partition) && log.committed_end(partition) <= arrived.offsets[i]) return false;
+  }
+  return true;
 }
 
 Offset QueueHostActor::arrived_end(QueueId queue, Offset log_end) const {

@@ -223,6 +223,7 @@ struct StoredForSessions {
   QueueErrc error = QueueErrc::none;
   std::uint64_t refused = 0;  ///< messages that found a queue at its limit, all together
   StoredNames names = {};     ///< the first thousands of those that the partial notes of what is stored stand for
+  bool has_moved = false;     ///< Some queues lack the messages, because the leader epoch of their shard is over.
 };
 /// These are to be known for longer than partial notes.
 struct NoteStored {

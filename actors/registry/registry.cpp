@@ -157,6 +157,7 @@ class RegistryKeeper final : public Pinned<SchemaRegistry::base> {
             next_ = read.readable_from;
             return catch_up(then);
           }
+          if (read.error == Errc::none) end_ = read.high_watermark;
           if (read.error != Errc::none || read.batches.empty()) return then(read.error);
           const auto applied = std::make_shared<Applied>();
           loop().offload([tables = tables_, runs = read.batches, from = next_,
@@ -195,7 +196,7 @@ class RegistryKeeper final : public Pinned<SchemaRegistry::base> {
 
   void start_over(const TopicId& topic) {
     topic_ = topic;
-    next_ = Offset{0};
+    next_ = end_ = Offset{0};
     lost_records_ = 0;
     memory_->set(0);
     loop().offload([old = std::exchange(
@@ -239,6 +240,7 @@ class RegistryKeeper final : public Pinned<SchemaRegistry::base> {
   void start_writer() {
     if (writers_.empty()) return;
     is_checking_ = true;
+    writers_end_ = end_;
     work_on(writer_.emplace(writers_.pop()), [this, seen = topic_](const Worked& worked) {
       is_checking_ = false;
       if (worked.batch.empty()) return finish(writer_, {worked.reply});
@@ -276,12 +278,16 @@ class RegistryKeeper final : public Pinned<SchemaRegistry::base> {
     request.batch = worked.batch;
     request.trusted = request.internal = true;
     request.durability = Durability::sync;
+    // The topic's leader may be another node, which a former writer's last batch can still reach.
+    if (services_.is_replicated()) request.expected_offset = writers_end_;
     services_.partitions.request(
         this, topic->partitions.front().id, std::move(request), [this, reply = worked.reply](const Appended& appended) {
           ++*changes_;
-          finish(writer_, appended.error == Errc::none ? RegistryAnswered{reply}
-                                                       : failure("The topic _schemas cannot be written: " +
-                                                                 std::string(to_string(appended.error))));
+          if (appended.error == Errc::none) return finish(writer_, {reply});
+          finish(writer_,
+                 failure("The topic _schemas cannot be written: " + (appended.error == Errc::offset_out_of_range
+                                                                         ? appended.reason + "; try again"
+                                                                         : std::string(to_string(appended.error)))));
         });
   }
 
@@ -292,7 +298,8 @@ class RegistryKeeper final : public Pinned<SchemaRegistry::base> {
   std::shared_ptr<schemas::Tables> tables_ = std::make_shared<schemas::Tables>(services_.usage.get());
   TopicId topic_;  ///< that they are of; zero: there is none
   Offset next_{0};
-  std::int64_t lost_records_ = 0;  ///< passed over, and not yet counted as ids
+  Offset end_{0}, writers_end_{0};  ///< Of the topic, as it was read last, and when the writer was checked.
+  std::int64_t lost_records_ = 0;   ///< passed over, and not yet counted as ids
   Turns<Job> readers_, writers_;
   std::optional<Job> reader_, writer_;  ///< under way
   std::vector<Promise<RegistryAnswered>> refreshes_;

@@ -1,6 +1,11 @@
 // Braid, Apache-2.0.
 #include "actors/routing/delivery_record.hpp"
 
+#include <algorithm>
+
+#include "actors/log/publish_names.hpp"
+#include "model/portion.hpp"
+
 #include <array>
 
 #include "codecs/mqtt/types.hpp"
@@ -66,5 +71,35 @@ std::optional<Delivery> read_delivery(const Walker& walker, const RecordView& re
 
 template std::optional<Delivery> read_delivery(const BatchWalker&, const RecordView&);
 template std::optional<Delivery> read_delivery(const RunWalker&, const RecordView&);
+
+std::vector<StoreForSessions::Part> encode_for_sessions(const std::vector<Delivery>& deliveries,
+                                                        const std::vector<QueueId>& queues, Timestamp now) {
+  constexpr std::size_t kGoodBatchBytes = 1u << 20;
+  std::vector<StoreForSessions::Part> parts;
+  BatchBuilder builder;
+  std::vector<std::uint64_t> names;
+  const auto end_part = [&] {
+    if (!builder.empty()) parts.push_back({builder.finish(), queues, std::exchange(names, {})});
+  };
+  for (const Delivery& delivery : deliveries) {
+    if (builder.bytes() > portion(kGoodBatchBytes, 128)) end_part();
+    if (!add_delivery(builder, now, delivery)) {
+      end_part();
+      add_delivery(builder, now, delivery);
+    }
+    if (const std::uint64_t name = delivery.publication->name; name != 0 && delivery.qos == 2)
+      names.push_back(PublishNames::by(name, delivery.share));
+  }
+  end_part();
+  return parts;
+}
+
+std::vector<Delivery> take_unstored(std::vector<Delivery>& deliveries) {
+  const auto stored =
+      std::stable_partition(deliveries.begin(), deliveries.end(), [](const Delivery& each) { return each.qos == 0; });
+  std::vector<Delivery> live(std::make_move_iterator(deliveries.begin()), std::make_move_iterator(stored));
+  deliveries.erase(deliveries.begin(), stored);
+  return live;
+}
 
 }  // namespace braid::mqtt

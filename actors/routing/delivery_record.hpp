@@ -21,6 +21,11 @@ inline std::size_t queue_cost(const Delivery& delivery) {
 
 /// False when the batch is full.
 bool add_delivery(BatchBuilder& batch, Timestamp now, const Delivery& delivery);
+/// Returns the same messages for each of these queues.
+std::vector<StoreForSessions::Part> encode_for_sessions(const std::vector<Delivery>& deliveries,
+                                                        const std::vector<QueueId>& queues, Timestamp now);
+/// Removes those of QoS 0, and returns them.
+std::vector<Delivery> take_unstored(std::vector<Delivery>& deliveries);
 /// Nothing when the record is none that `add_delivery` wrote. The delivery shares the memory of the walker: a
 /// BatchWalker or a RunWalker.
 template <class Walker>

@@ -76,6 +76,7 @@ struct Subscribe {
   bool connected = true;
   std::uint32_t tenant = 0;  ///< it gets names of this number only (model/tenant.hpp); 0: all
   bool is_remote = false;    ///< The subscriber passes its messages on to another node, and is waited for.
+  bool is_resumed = false;   ///< It has been confirmed before, so the answer waits for no other node.
 };
 /// Those of many sessions at the start, when there may be a million and nobody wants to know what became of each.
 struct RestoreSubscriptions {
@@ -112,7 +113,8 @@ struct Rebound {};
 struct MemberBusy {
   std::uint64_t session = 0;
   bool busy = false;
-  NodeId node{-1};  ///< Where its client is connected, unless that is this node.
+  NodeId node{-1};                     ///< Where its client is connected, unless that is this node.
+  std::optional<bool> connected = {};  ///< It takes the place of Rebind for a member that is reached by calls.
 };
 /// Messages of a shared subscription for which `session` was chosen and which it did not acknowledge, for another one.
 struct Redispatch {
@@ -156,17 +158,18 @@ struct DeliverRetained {
   std::vector<Delivery> deliveries;
 };
 
-/// An earlier data node has given these QoS 2 messages to members of shared subscriptions (PublishNames::by).
+/// Members of shared subscriptions have got these QoS 2 messages (PublishNames::by). When the router answers, the
+/// node's member also has all filters that it has announced.
 struct NoteDelivered {
   std::vector<std::uint64_t> names;
 };
 struct DeliveredNoted {};
 
 /// The node has founded a cluster, whose other nodes have to know of the subscriptions that it has already.
-struct AnnounceFirstLevels {};
+struct AnnounceSubscriptions {};
 
-/// The shards have moved away. The router removes the subscriptions that belong to them, and those of sessions that
-/// have ended and left them to the shard services. Then it calls `done`.
+/// The node is the data node no more. The router removes the subscriptions of the common shard, and those of clean
+/// sessions that have ended and left them to the shard services. Then it calls `done`.
 struct DropShardSubscriptions {
   std::function<void()> done;
 };
@@ -177,7 +180,7 @@ using RouterActor = caf::typed_actor<
     caf::replies_to<Subscribe>::with<Subscribed>, caf::replies_to<Unsubscribe>::with<Unsubscribed>,
     caf::reacts_to<ForgetSession>, caf::replies_to<Rebind>::with<Rebound>, caf::reacts_to<MemberBusy>,
     caf::replies_to<Redispatch>::with<Redispatched>, caf::replies_to<RestoreSubscriptions>::with<Subscribed>,
-    caf::reacts_to<AnnounceFirstLevels>, caf::reacts_to<DropShardSubscriptions>, caf::reacts_to<DeliverRetained>,
+    caf::reacts_to<AnnounceSubscriptions>, caf::reacts_to<DropShardSubscriptions>, caf::reacts_to<DeliverRetained>,
     caf::replies_to<NoteDelivered>::with<DeliveredNoted>>;
 
 /// Returns the retained message as a new subscription gets it.
@@ -217,6 +220,7 @@ struct FindRetained {
   std::uint32_t limit = 100;
   std::uint64_t as_of = UINT64_MAX;  ///< without what was retained behind this mark
   RetainedTaker taker = {};
+  std::vector<Bytes> names = {};  ///< Unless it is empty, these topic names take the place of the filter.
 };
 struct RetainedFound {
   Bytes position;  ///< to go on from
@@ -259,7 +263,7 @@ BRAID_MESSAGE(braid::SubscribersFound)
 BRAID_MESSAGE(braid::ListSubscribers)
 BRAID_MESSAGE(braid::SubscribersListed)
 BRAID_MESSAGE(braid::RestoreSubscriptions)
-BRAID_MESSAGE(braid::AnnounceFirstLevels)
+BRAID_MESSAGE(braid::AnnounceSubscriptions)
 BRAID_MESSAGE(braid::DropShardSubscriptions)
 BRAID_MESSAGE(braid::DeliverRetained)
 BRAID_MESSAGE(braid::NoteDelivered)

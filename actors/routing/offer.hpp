@@ -1,8 +1,8 @@
 // Braid, Apache-2.0.
 //
 // Deliveries that somebody waits for, and lets go of only with the answer. Two kinds of subscriber get them in place of
-// Deliver: the queues that are bound to amq.topic, which store them; and a member of a shared subscription that has no
-// stored session, when a stored one gives messages on or its client is connected to another node.
+// Deliver: the queues that are bound to amq.topic, which store them; and members of shared subscriptions. On a single
+// node that is only a member without a stored session, when a stored one gives messages on.
 #pragma once
 
 #include "actors/routing/interface.hpp"
@@ -16,10 +16,13 @@ inline constexpr std::uint64_t kBoundQueuesClient = 1ull << 62;
 struct OfferDeliveries {
   std::vector<Delivery> deliveries;
   bool can_wait = false;  ///< A stored session still has them, so a member without room refuses them.
+  std::uint64_t session = 0;
+  std::uint64_t number = 0;  ///< Between nodes, it grows with each offer, and stays when that is sent again.
 };
 /// With an error some may have been taken all the same. `overloaded`: a member had no room.
 struct DeliveriesTaken {
   Errc error = Errc::none;
+  std::uint64_t refused = 0;  ///< As in StoredForSessions.
 };
 using OfferTaker = Interface<Answers<OfferDeliveries, DeliveriesTaken>>;
 

@@ -94,7 +94,7 @@ RetainedKeeper::behavior_type RetainedKeeper::make_behavior() {
       guard([this] {
         if (gate_.is_open() && (log_->snapshot_makes_room() || log_->has_outgrown(index_.bytes()))) snapshot();
       }),
-      services_.shard_life.epoch());
+      services_.shard_lives.of(epoch_->shard).epoch());
   return {
       [this](const Retain& request) { return gate_.when_open(this, request, &RetainedKeeper::retain); },
       [this](const MarkRetained& request) -> caf::result<RetainedMarked> {
@@ -107,9 +107,16 @@ RetainedKeeper::behavior_type RetainedKeeper::make_behavior() {
   };
 }
 
+void RetainedKeeper::on_exit() {
+  services_.metrics.mqtt_retained = services_.metrics.mqtt_retained_bytes = 0;
+  // The node may go on without the shard, and its users' accounts with it.
+  if (has_owners_) index_.walk(0, [](const Kept& kept) { return charge(kept.owner, *kept.message, -1), true; });
+  Pinned::on_exit();
+}
+
 void RetainedKeeper::recover() {
   const auto topic = services_.directory.find(kRetainedTopic);
-  log_ = std::make_unique<StateLog>(services_.partitions, topic->partitions.at(0).id, StateLog::Limits{});
+  log_ = std::make_unique<StateLog>(services_.own_partitions, topic->partitions.at(0).id, StateLog::Limits{}, epoch_);
   log_->recover(
       this, [this](const Bytes& name, const std::optional<Bytes>& value) { replay(name, value); },
       [this, place = topic->partitions.at(0)](const DamagedRange& range) {
@@ -122,7 +129,7 @@ void RetainedKeeper::recover() {
           retry_ = after(1000, [this] { recover(); });
           return;
         }
-        services_.health->has_read("retained messages");
+        has_read_();
         count();
         gate_.open(this);
       });
@@ -369,24 +376,33 @@ void RetainedKeeper::find(const FindRetained& request, Promise<RetainedFound> pr
   const bool may_miss_new = services_.is_replicated();
   const auto now = services_.expiry_clock.now();
   const auto exclusive = mqtt::split_shared(request.filter.view());
-  const auto page = index_.collect(exclusive ? exclusive->filter : request.filter.view(), request.position.view(),
-                                   {.values = request.limit}, [&](const Kept& kept) {
-                                     if (has_expired(*kept.message, now))
-                                       expired.push_back(kept.message);
-                                     else if (kept.sequence <= request.as_of)
-                                       found.messages.push_back(kept.message);
-                                     else if (may_miss_new || kept.first_sequence <= request.as_of)
-                                       replaced.push_back(kept.message);
-                                   });
+  if (!request.names.empty()) find_names(request, found);
+  const auto page = !request.names.empty()
+                        ? routing::RetainedIndex<Kept>::Page{}
+                        : index_.collect(exclusive ? exclusive->filter : request.filter.view(), request.position.view(),
+                                         {.values = request.limit}, [&](const Kept& kept) {
+                                           if (has_expired(*kept.message, now))
+                                             expired.push_back(kept.message);
+                                           else if (kept.sequence <= request.as_of)
+                                             found.messages.push_back(kept.message);
+                                           else if (may_miss_new || kept.first_sequence <= request.as_of)
+                                             replaced.push_back(kept.message);
+                                         });
   found.more = page.more;
   found.position = Bytes::copy(page.position);
   expire(expired);
   const auto held = std::make_shared<Promise<RetainedFound>>(std::move(promise));
   when_committed([this, request, held, found = std::move(found), replaced = std::move(replaced)](bool is_stored) {
+    if (epoch_->is_over()) return;
     if (!is_stored) return find(request, std::move(*held));
     hand_over_replaced(request.filter.view(), request.taker, replaced);
     held->deliver(found);
   });
+}
+
+void RetainedKeeper::find_names(const FindRetained& request, RetainedFound& found) const {
+  for (const Bytes& name : request.names)
+    if (const Kept* kept = index_.find(name.view())) found.messages.push_back(kept->message);
 }
 
 void RetainedKeeper::when_committed(std::function<void(bool)> then) {
@@ -468,10 +484,6 @@ bool RetainedKeeper::add_live(routing::RetainedIndex<Kept>::Place& at, StateSlic
     return true;
   });
   return at != index_.last;
-}
-
-RetainedActor spawn_retained(RoutingServices& services) {
-  return spawn_on<RetainedKeeper>(services.loop, services);
 }
 
 }  // namespace braid

@@ -12,7 +12,8 @@
 //
 // A message that replaces one from before the mark comes live, and once more with RETAIN 1 (DeliverRetained).
 //
-// In a cluster it only stores, and the origin routes after the commit (origin/README.md).
+// In a cluster it only stores, and the origin routes after the commit (origin/README.md). It lives for one leader epoch
+// of its shard (retained_front.hpp).
 //
 // A read may be full of small retained messages: so many are kept in a turn, the rest of the batch in the next ones,
 // and what comes behind it waits.
@@ -37,21 +38,19 @@ namespace braid {
 
 class RetainedKeeper : public Pinned<RetainedActor::base> {
  public:
-  RetainedKeeper(caf::actor_config& config, Loop& loop, RoutingServices& services)
+  RetainedKeeper(caf::actor_config& config, Loop& loop, RoutingServices& services, ShardEpochRef epoch,
+                 std::function<void()> has_read)
       : Pinned(config, loop),
         services_(services),
+        epoch_(std::move(epoch)),
+        has_read_(std::move(has_read)),
         index_(loop.random()),
-        memory_(services.budget, MemoryOf::retained_messages) {
-    services_.health->reads("retained messages");
-  }
+        memory_(services.budget, MemoryOf::retained_messages) {}
   const char* name() const override { return "retained"; }
 
  protected:
   behavior_type make_behavior() override;
-  void on_exit() override {
-    services_.metrics.mqtt_retained = services_.metrics.mqtt_retained_bytes = 0;
-    Pinned::on_exit();
-  }
+  void on_exit() override;
 
  private:
   using Message = std::shared_ptr<const Publication>;
@@ -106,6 +105,7 @@ class RetainedKeeper : public Pinned<RetainedActor::base> {
   void sweep(routing::RetainedIndex<Kept>::Place at);
   void mark(const MarkRetained& request, Promise<RetainedMarked> promise);
   void find(const FindRetained& request, Promise<RetainedFound> promise);
+  void find_names(const FindRetained& request, RetainedFound& found) const;
   void queue(const QueueRetained& request, Promise<RetainedQueued> promise);
   void hand_over_replaced(std::string_view filter, const RetainedTaker& taker, const std::vector<Message>& messages);
   /// Calls `then` when the log has answered all that it was given so far, with whether it has stored all of that.
@@ -122,11 +122,12 @@ class RetainedKeeper : public Pinned<RetainedActor::base> {
   void count();
 
   RoutingServices& services_;
+  const ShardEpochRef epoch_;
+  const std::function<void()> has_read_;
   routing::RetainedIndex<Kept> index_;
   DefinedMemory memory_;
   Unsettled unsettled_;
-  /// A connection keeps its marks when another node gets the retained messages, so they begin above all earlier ones.
-  std::uint64_t last_sequence_ = static_cast<std::uint64_t>(services_.start_epoch.value) << 32;
+  std::uint64_t last_sequence_ = 0;
   struct AwaitedCommit {
     std::uint64_t puts = 0, failed_before = 0;
     std::function<void(bool)> then;
@@ -140,7 +141,5 @@ class RetainedKeeper : public Pinned<RetainedActor::base> {
   bool has_owners_ = false;  ///< some message has had one
   Timer retry_, sweep_;
 };
-
-RetainedActor spawn_retained(RoutingServices& services);
 
 }  // namespace braid

@@ -38,6 +38,7 @@ Router::behavior_type Router::make_behavior() {
         if (slot == nobody) return;
         subscribers_[slot].busy = told.busy;
         subscribers_[slot].node = told.node;
+        if (told.connected) subscribers_[slot].connected = *told.connected;
       },
       [this](const Redispatch& request) {
         const auto promise = std::make_shared<Promise<Redispatched>>(this);
@@ -49,9 +50,10 @@ Router::behavior_type Router::make_behavior() {
       [this](const RestoreSubscriptions& request) { return restore(request); },
       [this](const NoteDelivered& told) {
         for (const std::uint64_t name : told.names) services_.recent_names.add(name);
+        services_.cluster_interest.flush();
         return DeliveredNoted{};
       },
-      [this](const AnnounceFirstLevels&) { announce_first_levels(); },
+      [this](const AnnounceSubscriptions&) { announce_subscriptions(); },
       [this](const DropShardSubscriptions& request) { drop_shard_subscriptions(request.done); },
       [this](const DeliverRetained& message) { deliver_retained(message); },
   };

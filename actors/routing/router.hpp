@@ -62,8 +62,7 @@ class Router : public Pinned<RouterActor::base> {
     bool connected = true;
     bool busy = false;
     bool is_remote = false;
-    bool is_announced = false;  ///< The other nodes are told of its filters.
-    NodeId node{-1};            ///< As in MemberBusy.
+    NodeId node{-1};  ///< As in MemberBusy.
     std::uint32_t tenant = 0;
     std::uint32_t usual = 0;        ///< deliveries of the last batch
     std::vector<Delivery> pending;  ///< of the batch that is being walked
@@ -104,8 +103,10 @@ class Router : public Pinned<RouterActor::base> {
     bool can_wait = false;  ///< given on out of a stored session: a full queue is an error, and drops nothing
     std::size_t left = 1;   ///< parts, and the routing itself
     Errc error = Errc::none;
-    OnceNames once = {};      ///< those that are in `being_stored_` for it
-    std::uint64_t round = 0;  ///< of `watch_storing`, in which they came there
+    OnceNames once = {};                          ///< those that are in `being_stored_` for it
+    std::uint64_t round = 0;                      ///< of `watch_storing`, in which they came there
+    std::shared_ptr<const ShardSet> shards = {};  ///< As in its batch.
+    bool has_moved = false;                       ///< As in StoredForSessions.
     std::vector<std::shared_ptr<Storing>> resent = {};
   };
   using StoringRef = std::shared_ptr<Storing>;
@@ -129,6 +130,7 @@ class Router : public Pinned<RouterActor::base> {
     std::uint64_t inflated_bytes = 0;   ///< on another thread
     std::uint64_t name = 0;             ///< of a message that may come only once
     std::optional<bool> is_first_copy;  ///< Of such a message, for clean sessions. It is found out when one wants it.
+    ShardSet being_stored;              ///< An earlier copy of such a message is on its way into these shards.
     std::shared_ptr<const Publication> publication;
     StoringRef storing;
   };
@@ -180,6 +182,7 @@ class Router : public Pinned<RouterActor::base> {
   struct Storage {
     std::size_t left = 1;  ///< answers, and the end of the flush
     Errc error = Errc::none;
+    bool has_moved = false;
     std::uint64_t grown_bytes = 0;
     std::vector<StoringRef> waiting = {};
     StoredNames whole = {}, parts = {};  ///< what is stored without an error, and with one
@@ -189,7 +192,7 @@ class Router : public Pinned<RouterActor::base> {
   /// Whether somebody waits for what this one, which is no such session, gets (offer.hpp).
   bool is_awaited(const Subscriber& subscriber) const;
   /// Its answer is a part of the same outcome.
-  void offer(Subscriber& subscriber);
+  void offer(const OfferTaker& taker, std::uint64_t session, std::vector<Delivery> deliveries);
   /// `all`: nothing of what was matched is left.
   void store_gathered(bool all);
   void count_refused(std::uint64_t messages, bool tells);
@@ -209,6 +212,8 @@ class Router : public Pinned<RouterActor::base> {
   void end_being_stored(const Storing& storing);
   /// True if it has come again meanwhile: it is not to be routed, and has the outcome of the first time.
   bool joins_original(const Routing& routing);
+  /// The same in a cluster, for one record: it is routed only for the shards that the earlier copies are not for.
+  void join_earlier_copies(Routing& routing);
   void watch_storing();
 
   // router_subscriptions.cpp
@@ -224,12 +229,13 @@ class Router : public Pinned<RouterActor::base> {
     std::vector<std::uint64_t> sessions = {};  ///< the actors that want them
     std::deque<std::function<void(std::uint64_t as_of)>> changes;
   };
+  enum class Await : std::uint8_t { nothing, nodes, common_shard };
   caf::result<Subscribed> subscribe(const Subscribe& request);
   caf::result<Subscribed> restore(const RestoreSubscriptions& request);
   void announce(const Subscribe& request, InterestChanged& news);
   /// Adds to the newest changes, which come into force when all loops have the news.
   caf::result<Subscribed> put_when_known(std::shared_ptr<Changes> lot, const InterestChanged& news,
-                                         std::function<Subscribed(std::uint64_t)> change, bool awaits_nodes);
+                                         std::function<Subscribed(std::uint64_t)> change, Await awaited);
   Subscribed put(const Subscribe& request, std::uint64_t as_of);
   /// Runs `change(request)` when all that came before it is in force.
   template <class Reply, class Request, class Change>
@@ -248,12 +254,12 @@ class Router : public Pinned<RouterActor::base> {
   routing::SubscriptionIndex::Unsubscribed remove(std::string_view filter, std::uint32_t slot);
   Rebound rebind(const Rebind& request);
   void drop_shard_subscriptions(const std::function<void()>& done);
-  /// Whether the answer has to wait until the other nodes know of the subscriptions.
-  bool awaits_nodes(const Subscribe& request) const;
+  /// What the answer has to wait for, so that the other nodes know of the subscriptions.
+  Await awaited_for(const Subscribe& request) const;
+  void when_announced(Await awaited, const std::function<void()>& then);
   /// The filter is whole, also if it is shared.
   void announce_to_nodes(const Subscriber& subscriber, std::string_view filter, bool is_added);
-  void announce_to_nodes(const InterestChanged& news);
-  void announce_first_levels();
+  void announce_subscriptions();
   void tell_interest(const InterestChanged& news, const std::function<void()>& noted);
   /// Nobody, when the session has no subscriptions here.
   std::uint32_t slot_of(std::uint64_t session) const { return slots_.find(high_half(session), low_half(session)); }
@@ -282,8 +288,8 @@ class Router : public Pinned<RouterActor::base> {
   std::vector<std::uint64_t> named_;  ///< by shard: the record that was named there last
   /// The newest of those that are stored, in two generations: a publish comes again when another part of it has failed.
   std::unordered_set<std::uint64_t> stored_names_, older_stored_names_;
-  std::unordered_map<std::uint64_t, Storing*> being_stored_;  ///< by the names of its messages, for no place
-  std::map<std::uint64_t, std::size_t> storing_by_round_;     ///< how many batches have them
+  std::unordered_multimap<std::uint64_t, Storing*> being_stored_;  ///< by the names of its messages, for no place
+  std::map<std::uint64_t, std::size_t> storing_by_round_;          ///< how many batches have them
   std::uint64_t storing_round_ = 0;
   Timer storing_watch_;
   std::uint64_t record_number_ = 0;

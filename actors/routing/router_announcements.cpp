@@ -1,59 +1,60 @@
 // Braid, Apache-2.0.
 //
 // What a router tells the other nodes of its subscriptions (actors/log/interest/), and which of them go with the
-// shards.
+// common shard.
+#include "actors/log/interest/common_shard.hpp"
 #include "actors/routing/offer.hpp"
 #include "actors/routing/router.hpp"
 
 namespace braid {
-namespace {
 
-using AnnouncingMode = interest::ClusterInterest::Mode;
-
-/// The bindings of amq.topic and the shared subscriptions of clean sessions move with the shards.
-constexpr ShardId kShardOfBindings{0};
-
-}  // namespace
-
-bool Router::awaits_nodes(const Subscribe& request) const {
-  if (services_.cluster_interest.mode() == AnnouncingMode::off) return false;
+Router::Await Router::awaited_for(const Subscribe& request) const {
+  if (!services_.cluster_interest.has_begun() || request.is_resumed) return Await::nothing;
   // What a data node restores was confirmed before, and its clients wait for it.
-  if (request.client == kBoundQueuesClient || request.is_remote) return services_.shard_life.has_loaded();
-  return is_lasting(request.session) || !services_.cluster_interest.is_cut_off();
+  if (request.client == kBoundQueuesClient)
+    return services_.shard_life.has_loaded() ? Await::common_shard : Await::nothing;
+  const bool is_promised = is_lasting(request.session) || request.is_remote || !services_.cluster_interest.is_cut_off();
+  return is_promised ? Await::nodes : Await::nothing;
+}
+
+void Router::when_announced(Await awaited, const std::function<void()>& then) {
+  if (awaited == Await::nodes) return services_.cluster_interest.when_in_force(guard(then));
+  interest::when_common_filters_apply(services_, guard(then));
 }
 
 void Router::announce_to_nodes(const Subscriber& subscriber, std::string_view filter, bool is_added) {
-  if (!subscriber.is_announced) return;
+  if (!services_.cluster_interest.has_begun()) return;
   using interest::Owner;
   const auto shared = mqtt::split_shared(filter);
-  const Owner owner = is_lasting(subscriber.session) ? Owner::of(shard_of(queue_of_session(subscriber.session)))
-                      : shared || subscriber.client == kBoundQueuesClient
-                          ? Owner::of(kShardOfBindings)
-                          : Owner::of(NodeId{services_.settings.node_id});
+  const Owner owner = shared || subscriber.client == kBoundQueuesClient ? Owner::of(services_.common_shard())
+                      : is_lasting(subscriber.session) ? Owner::of(shard_of(queue_of_session(subscriber.session)))
+                                                       : Owner::of(NodeId{services_.settings.node_id});
   services_.cluster_interest.announce(owner, shared ? shared->filter : filter, is_added);
 }
 
-void Router::announce_to_nodes(const InterestChanged& news) {
-  interest::ClusterInterest& cluster = services_.cluster_interest;
-  if (cluster.mode() != AnnouncingMode::first_levels) return;
-  for (const auto owner :
-       {interest::Owner::of(kShardOfBindings), interest::Owner::of(NodeId{services_.settings.node_id})}) {
-    if (news.wildcard_first) cluster.announce(owner, "#", news.interested);
-    for (const Bytes& level : news.first_levels) cluster.announce(owner, level.str() + "/#", news.interested);
-  }
+void Router::announce_subscriptions() {
+  services_.cluster_interest.begin();
+  const auto announce = [this](std::string_view filter, std::span<const routing::Posting> postings) {
+    for (const routing::Posting& posting : postings)
+      if ((posting.subscriber() & routing::SharedGroups::group_bit) == 0)
+        announce_to_nodes(subscribers_[posting.subscriber()], filter, true);
+  };
+  index_.each_filter(announce);
+  groups_.each(announce);
 }
 
 void Router::drop_shard_subscriptions(const std::function<void()>& dropped) {
-  const auto goes = [this](const routing::Posting& posting) {
+  const auto goes = [this](const routing::Posting& posting, bool is_shared) {
     if ((posting.subscriber() & routing::SharedGroups::group_bit) != 0) return false;
     const Subscriber& it = subscribers_[posting.subscriber()];
-    return is_lasting(it.session) || it.is_remote || it.client == kBoundQueuesClient || !it.connected || !it.actor ||
+    if (is_lasting(it.session)) return is_shared;  // The registry removes the others, when their shard moves.
+    return it.is_remote || it.client == kBoundQueuesClient || !it.connected || !it.actor ||
            caf::actor_cast<caf::abstract_actor*>(it.actor)->getf(caf::abstract_actor::is_cleaned_up_flag);
   };
   const auto drop = [this, goes, dropped] {
     const auto drop_filter = [&](std::string_view filter, std::span<const routing::Posting> postings) {
       for (const routing::Posting& posting : postings)
-        if (goes(posting))
+        if (goes(posting, mqtt::is_shared(filter)))
           change_later([this, session = subscribers_[posting.subscriber()].session,
                         text = std::string(filter)] { unsubscribe(session, {Bytes::copy(text)}); },
                        false, true);
@@ -64,13 +65,6 @@ void Router::drop_shard_subscriptions(const std::function<void()>& dropped) {
   };
   // The removals wait behind this change, so the index stays as it is while it is walked.
   change_later(drop, true, true);
-}
-
-void Router::announce_first_levels() {
-  services_.cluster_interest.begin(AnnouncingMode::first_levels);
-  InterestChanged all{loop().index(), true, index_.has_wildcard_first()};
-  index_.each_first_level([&](std::string_view level) { all.first_levels.push_back(Bytes::copy(level)); });
-  announce_to_nodes(all);
 }
 
 }  // namespace braid

@@ -154,7 +154,10 @@ bool Router::next_record(Routing& routing) {
     if (!named && !batch.topic) continue;
     routing.name = batch.once.of(i);
     routing.is_first_copy.reset();
-    if (batch.once.again && batch.audience != Audience::connections && being_stored_.contains(routing.name)) continue;
+    if (batch.once.again && batch.audience != Audience::connections) {
+      if (!batch.shards && being_stored_.contains(routing.name)) continue;
+      join_earlier_copies(routing);
+    }
     routing.flags = i < batch.publish_flags.size() ? batch.publish_flags[i] : kForeignFlags;
     const bool within_tenant =
         named ? routing.flags & PublishFlags::key_within_tenant
@@ -194,7 +197,7 @@ bool Router::match(Routing& routing) {
 [[gnu::flatten]] void Router::deliver(Routing& routing, std::span<const routing::Posting> postings) {
   auto& publication = routing.publication;
   const std::uint64_t publisher = routing.batch->publisher;
-  const bool is_selective = routing.batch->audience != Audience::all || routing.name != 0;
+  const bool is_selective = routing.batch->audience != Audience::all || routing.batch->shards || routing.name != 0;
   for (const auto& posting : postings) {
     if (is_selective && !is_addressed(routing, posting)) continue;
     const bool shared = posting.subscriber() & routing::SharedGroups::group_bit;
@@ -436,7 +439,7 @@ bool Router::flush() {
     if (is_lasting(subscriber.session))
       gather(subscriber);
     else if (is_awaited(subscriber))
-      offer(subscriber);
+      offer(caf::actor_cast<OfferTaker>(subscriber.actor), subscriber.session, std::move(subscriber.pending));
     else
       send(subscriber.actor, Deliver{subscriber.session, std::move(subscriber.pending)});
     subscriber.pending.clear();

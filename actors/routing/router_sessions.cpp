@@ -19,7 +19,6 @@ namespace braid {
 namespace {
 /// Sessions with the same subscriptions mostly lie side by side.
 constexpr std::size_t kLookedAt = 8;
-constexpr std::size_t kGoodBatchBytes = 1u << 20;
 constexpr std::size_t kNamesOfGeneration = 4096, kMostPartNames = 16384;
 
 bool is_event(const Delivery& delivery) {
@@ -31,43 +30,26 @@ bool is_same(const Delivery& one, const Delivery& other) {
          one.share == other.share && one.subscription_identifiers == other.subscription_identifiers;
 }
 
-std::vector<StoreForSessions::Part> encode(const std::vector<Delivery>& deliveries, const std::vector<QueueId>& queues,
-                                           Timestamp now) {
-  std::vector<StoreForSessions::Part> parts;
-  BatchBuilder builder;
-  std::vector<std::uint64_t> names;
-  const auto end_part = [&] {
-    if (!builder.empty()) parts.push_back({builder.finish(), queues, std::exchange(names, {})});
-  };
-  for (const Delivery& delivery : deliveries) {
-    if (builder.bytes() > portion(kGoodBatchBytes, 128)) end_part();
-    if (!mqtt::add_delivery(builder, now, delivery)) {
-      end_part();
-      mqtt::add_delivery(builder, now, delivery);
-    }
-    if (const std::uint64_t name = delivery.publication->name; name != 0 && delivery.qos == 2)
-      names.push_back(PublishNames::by(name, delivery.share));
-  }
-  end_part();
-  return parts;
-}
 }  // namespace
 
 void Router::gather(Subscriber& subscriber) {
   // Nothing is left for the next time: there may be a million of them.
   auto pending = std::exchange(subscriber.pending, {});
-  if (!services_.settings.mqtt_protocol.queue_qos0) {
-    const auto stored = std::stable_partition(pending.begin(), pending.end(),
-                                              [](const Delivery& delivery) { return delivery.qos == 0; });
-    if (stored != pending.begin()) {
-      std::vector<Delivery> live(std::make_move_iterator(pending.begin()), std::make_move_iterator(stored));
-      pending.erase(pending.begin(), stored);
-      if (subscriber.connected && subscriber.actor)
-        send(subscriber.actor, Deliver{subscriber.session, std::move(live)});
-    }
-  }
-  if (pending.empty()) return;
   const QueueId queue = queue_of_session(subscriber.session);
+  if (groups_.size() != 0 && services_.is_replicated()) {
+    const auto shared =
+        std::stable_partition(pending.begin(), pending.end(), [](const Delivery& each) { return each.share == 0; });
+    if (shared != pending.end())
+      offer(services_.share_homes.at(services_.loop_of(shard_of(queue))), subscriber.session,
+            {std::make_move_iterator(shared), std::make_move_iterator(pending.end())});
+    pending.erase(shared, pending.end());
+  }
+  if (!services_.retained_watches.empty()) [[unlikely]]
+    services_.note_for_retained_watches(subscriber.session, pending);
+  if (!services_.settings.mqtt_protocol.queue_qos0)
+    if (auto live = mqtt::take_unstored(pending); !live.empty() && subscriber.actor)
+      send(subscriber.actor, Deliver{subscriber.session, std::move(live)});
+  if (pending.empty()) return;
   const std::size_t loop = services_.loop_of(shard_of(queue));
   const auto from = gathered_.size() > kLookedAt ? gathered_.end() - kLookedAt : gathered_.begin();
   const auto same = std::find_if(from, gathered_.end(), [&](const Gathered& one) {
@@ -84,18 +66,22 @@ bool Router::is_awaited(const Subscriber& subscriber) const {
          (subscriber.client == kBoundQueuesClient || subscriber.is_remote || storing_.back()->can_wait);
 }
 
-void Router::offer(Subscriber& subscriber) {
+void Router::offer(const OfferTaker& taker, std::uint64_t session, std::vector<Delivery> deliveries) {
   if (!storage_) storage_ = std::make_shared<Storage>();
   ++storage_->left;
-  const auto finish = [this, storage = storage_](Errc error) {
-    if (error != Errc::none) storage->error = error;
+  const bool tells = services_.settings.mqtt_protocol.message_events && !std::ranges::all_of(deliveries, is_event);
+  const auto finish = [this, storage = storage_, tells,
+                       epoch = services_.shard_life.leadership()](const DeliveriesTaken& reply) {
+    // Every taker belongs to the common shard, whose next leader gets the batch again.
+    if (reply.error != Errc::none && epoch->is_over())
+      storage->has_moved = true;
+    else if (reply.error != Errc::none)
+      storage->error = reply.error;
+    count_refused(reply.refused, tells);
     finish_one(*storage);
   };
-  ask(
-      this, caf::actor_cast<OfferTaker>(subscriber.actor),
-      OfferDeliveries{std::move(subscriber.pending), storing_.back()->can_wait},
-      [finish](const DeliveriesTaken& reply) { finish(reply.error); },
-      [finish](const caf::error&) { finish(Errc::unknown_outcome); });
+  ask(this, taker, OfferDeliveries{std::move(deliveries), !storing_.empty() && storing_.back()->can_wait, session},
+      finish, [finish](const caf::error&) { finish({Errc::unknown_outcome}); });
 }
 
 void Router::store_gathered(bool all) {
@@ -109,7 +95,8 @@ void Router::store_gathered(bool all) {
   std::map<std::size_t, StoreForSessions> requests;  // by loop
   const Timestamp now = loop().wall_clock();
   for (const Gathered& one : gathered_)
-    for (auto& part : encode(one.deliveries, one.queues, now)) requests[one.loop].parts.push_back(std::move(part));
+    for (auto& part : mqtt::encode_for_sessions(one.deliveries, one.queues, now))
+      requests[one.loop].parts.push_back(std::move(part));
   // An event about an event that was dropped would be dropped in its turn, for ever.
   const bool tells = services_.settings.mqtt_protocol.message_events &&
                      !std::ranges::all_of(
@@ -131,6 +118,7 @@ void Router::store_gathered(bool all) {
           else if (reply.refused != 0)
             storage->waiting.front()->error = Errc::overloaded;
           if (reply.error != QueueErrc::none) storage->error = Errc::storage_failed;
+          storage->has_moved |= reply.has_moved;
           if (storage->parts.size() < kMostPartNames)
             storage->parts.insert(storage->parts.end(), reply.names.begin(), reply.names.end());
           finish_one(*storage);
@@ -167,8 +155,11 @@ void Router::finish_one(Storage& storage) {
   if (--storage.left != 0) return;
   unstored_bytes_ -= storage.grown_bytes;
   inflate_if_room();
-  remember(storage.error == Errc::none ? storage.whole : storage.parts);
-  for (const auto& storing : storage.waiting) finish_one(storing, storage.error);
+  remember(storage.error == Errc::none && !storage.has_moved ? storage.whole : storage.parts);
+  for (const auto& storing : storage.waiting) {
+    storing->has_moved |= storage.has_moved;
+    finish_one(storing, storage.error);
+  }
 }
 
 void Router::remember(const StoredNames& names) {
@@ -189,7 +180,7 @@ void Router::finish_one(const StoringRef& storing, Errc error) {
   if (--storing->left != 0) return;
   end_being_stored(*storing);
   if (storing->receipt.waiter) send(storing->receipt.waiter, MessagesStored{storing->receipt.token, storing->error});
-  storing->given_on.deliver({storing->error == Errc::none});
+  storing->given_on.deliver({storing->error == Errc::none && !storing->has_moved});
 }
 
 bool Router::was_stored(std::uint64_t name) const {

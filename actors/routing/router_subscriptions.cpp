@@ -100,13 +100,13 @@ void Router::announce(const Subscribe& request, InterestChanged& news) {
 caf::result<Subscribed> Router::subscribe(const Subscribe& request) {
   InterestChanged news{loop().index(), true};
   announce(request, news);
-  const bool waits = awaits_nodes(request);
-  if (changes_at_once() && news.empty() && !request.wants_retained && !waits) return put(request, 0);
+  const Await awaited = awaited_for(request);
+  if (changes_at_once() && news.empty() && !request.wants_retained && awaited == Await::nothing) return put(request, 0);
   const auto lot = newest_changes();
   lot->wants_retained = lot->wants_retained || request.wants_retained;
   if (request.subscriber) lot->sessions.push_back(request.subscriber.id());
   return put_when_known(
-      lot, news, [this, request](std::uint64_t as_of) { return put(request, as_of); }, waits);
+      lot, news, [this, request](std::uint64_t as_of) { return put(request, as_of); }, awaited);
 }
 
 caf::result<Subscribed> Router::restore(const RestoreSubscriptions& request) {
@@ -118,16 +118,16 @@ caf::result<Subscribed> Router::restore(const RestoreSubscriptions& request) {
         for (const Subscribe& each : *request.requests) put(each, 0);
         return Subscribed{};
       },
-      false);
+      Await::nothing);
 }
 
 caf::result<Subscribed> Router::put_when_known(std::shared_ptr<Changes> lot, const InterestChanged& news,
-                                               std::function<Subscribed(std::uint64_t)> change, bool awaits_nodes) {
+                                               std::function<Subscribed(std::uint64_t)> change, Await awaited) {
   const auto promise = std::make_shared<Promise<Subscribed>>(this);
   const auto later = promise->later();
-  lot->changes.push_back([this, promise, change = std::move(change), awaits_nodes](std::uint64_t as_of) {
-    if (!awaits_nodes) return promise->deliver(change(as_of));
-    services_.cluster_interest.when_in_force(guard([promise, reply = change(as_of)] { promise->deliver(reply); }));
+  lot->changes.push_back([this, promise, change = std::move(change), awaited](std::uint64_t as_of) {
+    if (awaited == Await::nothing) return promise->deliver(change(as_of));
+    when_announced(awaited, [promise, reply = change(as_of)] { promise->deliver(reply); });
   });
   if (!news.empty()) lot->awaited += services_.routers.size();
   tell_interest(news, [this, lot] {
@@ -234,7 +234,6 @@ Rebound Router::rebind(const Rebind& request) {
 
 void Router::tell_interest(const InterestChanged& news, const std::function<void()>& noted) {
   if (news.empty()) return;
-  announce_to_nodes(news);
   for (const auto& router : services_.routers)
     ask(
         this, router, news, [noted](const InterestNoted&) { noted(); }, [noted](const caf::error&) { noted(); });
@@ -243,7 +242,11 @@ void Router::tell_interest(const InterestChanged& news, const std::function<void
 // -- subscribers ------------------------------------------------------------------------------------------------------
 
 std::uint32_t Router::slot_for(const Subscribe& request) {
-  if (const auto known = slot_of(request.session); known != nobody) return known;
+  if (const auto known = slot_of(request.session); known != nobody) {
+    // In a cluster the shared subscriptions of a persistent session come without its actor.
+    if (request.subscriber && is_lasting(request.session)) subscribers_[known].actor = request.subscriber;
+    return known;
+  }
   const std::uint32_t slot = subscribers_.take();
   subscribers_[slot].session = request.session;
   subscribers_[slot].client = request.client;
@@ -251,7 +254,6 @@ std::uint32_t Router::slot_for(const Subscribe& request) {
   subscribers_[slot].actor = request.subscriber;
   subscribers_[slot].connected = request.connected;
   subscribers_[slot].is_remote = request.is_remote && !is_lasting(request.session);
-  subscribers_[slot].is_announced = services_.cluster_interest.mode() == interest::ClusterInterest::Mode::filters;
   slots_.insert(high_half(request.session), low_half(request.session), slot);
   return slot;
 }

@@ -5,17 +5,18 @@
 //   clients.cpp           claims of client identifiers, how connections leave them, wills
 //   clients_lasting.cpp   sessions that outlive their connection: what changes in them, and when they are due
 //   clients_ending.cpp    their end
-//   clients_restore.cpp   all that in the log: the start, and snapshots
-//   clients_shards.cpp    which shards are loaded
+//   clients_restore.cpp   all that in the log: loading, and snapshots
+//   clients_shards.cpp    how a shard comes and goes
+//   clients_start.cpp     when the node lets clients in
 //   clients_owners.cpp    whose they are, and what they count as
-//   clients_remote.cpp    connections of other nodes that an earlier data node has granted
+//   clients_remote.cpp    connections that an earlier leader has granted
 //   clients_facts.cpp     what an operator sees of them
 #pragma once
 
 #include <cstdint>
-#include <deque>
 #include <map>
 #include <memory>
+#include <set>
 #include <string>
 #include <unordered_map>
 #include <utility>
@@ -30,6 +31,7 @@
 #include "actors/sessions/session_state.hpp"
 #include "actors/sessions/session_usage.hpp"
 #include "runtime/pinned.hpp"
+#include "runtime/start_gate.hpp"
 
 namespace braid::mqtt {
 
@@ -43,6 +45,8 @@ class Registry : public Pinned<ClientRegistry::base> {
   void on_exit() override;
 
  private:
+  static constexpr std::int64_t kTickMs = 1000;
+
   struct Claim {
     ClaimClient request;
     Promise<ClientClaimed> granted;
@@ -87,7 +91,7 @@ class Registry : public Pinned<ClientRegistry::base> {
     std::int64_t away_since_ms = 0, away_since_us = 0;
     std::shared_ptr<const WillMessage> will;
   };
-  /// In a cluster the log has the will of a connection without a lasting session too, for the next data node. Its
+  /// In a cluster the log has the will of a connection without a lasting session too, for the next leader. Its
   /// record is that of a session which is long over, so a start needs to know nothing of it, nor an older version.
   struct LoneWill {
     std::uint64_t number = 0;
@@ -145,23 +149,61 @@ class Registry : public Pinned<ClientRegistry::base> {
     std::vector<std::function<void(bool)>> waiting;
     std::uint64_t bytes = 0;  ///< of `storing_`
   };
+  struct PlaceOfEntry {
+    std::uint32_t& operator()(Entry* entry) const { return entry->second.session->due_place; }
+  };
+  /// It lives for one epoch. A callback that refers to it, or to one of its entries, needs `in_epoch`.
   struct Shard {
     ShardId id;
     PartitionId partition;
-    ShardEpochRef epoch;  ///< It is null unless the shard is loaded, or being loaded.
-    bool is_loaded = false;
-    bool holds_up_start = false;
-    std::vector<std::string> claimers;  ///< These wait until the shard is pinned and loaded.
+    ShardEpochRef epoch;
+    Timestamp serving_since{0};
+    bool holds_up_start = false;  ///< The node lets no client in before this is open.
+
+    // These become true in their order.
+    bool is_loaded = false;      ///< Its log is read.
+    bool is_subscribed = false;  ///< The routers have the subscriptions of its sessions.
+    bool is_opening = false;     ///< Only in a cluster: the reachable nodes have attached their connections.
+    StartGate opened;            ///< It takes messages.
+    /// Every node has attached its connections, or is fenced. Until then no claim is granted, and nothing is due.
+    bool knows_all_connections = false;
+    bool are_old_wills_out = false;
+
+    bool has_link = false;  ///< Its shared subscriptions go through the link, as always in a cluster.
+    std::shared_ptr<delivery::SubscriberShard> intake;  ///< It is null until the shard is open in a cluster.
+    std::vector<std::string> claimers;                  ///< These wait for one of the flags above.
+
     std::unique_ptr<StateLog> log;
     Gathered gathered;
+    std::uint64_t storing_bytes = 0;  ///< Its part of `storing_`.
     std::uint64_t next_number = 1;
     Clients clients;
-    std::unordered_map<std::uint64_t, Loading> loading;  ///< by number
+    DueQueue<Entry*, PlaceOfEntry> due;  ///< sessions that end, and wills that come
     /// What a snapshot says of sessions that are over, until others have their wills and what waited. By number.
     std::map<std::uint64_t, std::vector<StateChange>> draining;
+    std::map<std::uint64_t, LastingRef> ended;                 ///< Those that the routers may still have. By number.
+    std::vector<std::pair<Entry*, LastingRef>> unstored_ends;  ///< to be tried again
+    std::size_t opening = 0, wills_under_way = 0;
+
+    // While it loads:
+    std::unordered_map<std::uint64_t, Loading> loading;  ///< by number
+    std::vector<std::uint64_t> names;                    ///< As in LinkShard.
+    std::vector<Entry*> restoring;                       ///< The routers do not have their subscriptions yet.
+    FilterSet::Walk restored_so_far = {};                ///< of the last of them
     std::uint64_t strange_records = 0;
     bool damaged = false;
     Timer retry;
+  };
+  using ShardRef = std::shared_ptr<Shard>;
+  /// The start of a single node, or of the data node's epoch.
+  struct Start {
+    LeaderEpoch epoch{-1};
+    bool is_reading = false;  ///< The node is not ready.
+    bool has_begun = false;
+    std::size_t unread_names = 0;  ///< Shards of topics.
+    std::vector<std::uint64_t> names = {};
+    bool has_told_restored = false, has_told_wills_out = false;
+    std::size_t registries_restored = 0, registries_with_wills_out = 0;
   };
 
   // clients.cpp
@@ -189,7 +231,13 @@ class Registry : public Pinned<ClientRegistry::base> {
   void bury(std::shared_ptr<SessionState> state);
   void dispose(std::uint64_t session);
   void redispatch(std::uint64_t session, const Delivery& delivery);
+  /// A number from 0 to `loops`, which stands for the link.
+  std::size_t router_of(const Shard& shard, std::string_view filter) const;
+  SubscriptionRouter router(std::size_t number) const;
+  SubscriptionRouter router_of_share(std::uint64_t session, std::uint64_t share) const;
   ClientsNamed name_clients(const NameClients& request) const;
+  /// Returns null unless the shard is loaded.
+  Shard* find_shard(ShardId id) const;
   Shard* shard_of_client(std::string_view client_id);
   Entry* find(std::string_view client_id);
   /// The client's session, if that is the one.
@@ -222,8 +270,12 @@ class Registry : public Pinned<ClientRegistry::base> {
   bool begin_time(Entry& entry);
   void schedule(Entry& entry);
   void unschedule(Entry& entry);
-  void arm();
+  /// Whether the shard may publish wills and end sessions.
+  bool may_fire(const Shard& shard) const;
+  void arm(const Shard& shard);
   void fire();
+  /// Returns false if nothing is due.
+  bool fire_one(Shard& shard, std::int64_t now_us);
   /// Of a client that is away, if its delay has passed.
   void publish_due_will(Entry& entry);
 
@@ -251,24 +303,40 @@ class Registry : public Pinned<ClientRegistry::base> {
   void end_for_memory(Entry& entry);
 
   // clients_shards.cpp
-  /// Loads those that the data node leads as such. The others have no sessions.
-  void adopt_shards();
-  bool begin_loading(Shard& shard);
-  void end_loading(Shard& shard);
-  void look_at_shards_later();
   void follow_shard(ShardId id);
-  /// Returns whether sessions and wills may be stored in the shard. Otherwise it is on its way here.
-  bool pin(Shard& shard);
-  void await_shard(Shard& shard, Entry& entry);
-  void look_at_awaited_shards();
-  static bool has_stored_state(const Shard& shard);
-  /// The result calls `work` unless the shard's present epoch is over by then.
+  void attach_shard(ShardId id);
+  void detach_shard(ShardId id);
+  /// Takes some more sessions of a detached shard out of the router.
+  void take_apart(const ShardRef& shard);
+  void forget_own_filters(const Lasting& session);
+  void link_shard(Shard& shard);
+  /// The node may have founded a cluster.
+  void follow_cluster();
+  /// Its sessions are subscribed. Opens it, and later begins to grant claims, as the nodes attach their connections.
+  void await_nodes(Shard& shard);
+  void open_shard(Shard& shard, const interest::ShardLoad& load);
+  void know_all_connections(Shard& shard);
+  void release_claimers(Shard& shard);
+  /// `work` runs when all subscribers are there who may be given what a session of this shard leaves.
+  void when_serving(Shard& shard, const std::function<void()>& work);
+  /// The result calls `work` unless the shard's epoch has ended by then.
   template <class Work>
   static auto in_epoch(const Shard& shard, Work work) {
     return [epoch = shard.epoch, work = std::move(work)](const auto&... arguments) {
-      if (!epoch->is_over()) work(arguments...);
+      if (!epoch->has_ended()) work(arguments...);
     };
   }
+
+  // clients_start.cpp
+  void follow_start();
+  void look_at_start();
+  void restored(const SessionsRestored& told);
+  void let_clients_come();
+  void note_old_wills(Shard& shard);
+  void tell_if_wills_are_out();
+  /// Of a leader that has failed. A device may be back under another identifier, and its will must not come behind
+  /// what it says then.
+  bool awaits_old_wills(const Shard& shard) const;
 
   // clients_owners.cpp
   /// The key of the user who has the session, else the connection, else the waiting claim. Empty if there is none.
@@ -284,17 +352,15 @@ class Registry : public Pinned<ClientRegistry::base> {
   // clients_remote.cpp
   static std::uint64_t holder_id(const ClaimClient& request) { return request.holder ? request.holder->id : 0; }
   void attach(const AttachClient& request, Promise<ClientClaimed> promise);
-  bool may_attach(const Entry& entry, const AttachClient& request) const;
+  static bool may_attach(const Shard& shard, const Entry& entry, const AttachClient& request);
   void attach_clean_session(Entry& entry, const ClaimClient& claim);
   void settle(const SettleClient& request, Promise<ClientSettled> promise);
-  /// Opens the loop to clients, and later begins to grant claims, as far as the other nodes have attached theirs.
-  void await_nodes();
 
   // clients_facts.cpp
   struct Walk;
   void walk(const WalkSessions& request, Promise<SessionsWalked> promise);
   void walk_on(const std::shared_ptr<Walk>& walk);
-  SessionsDescribed describe_sessions(const DescribeSessions& request);
+  caf::result<SessionsDescribed> describe_sessions(const DescribeSessions& request);
 
   // clients_restore.cpp
   /// Writes the session's record, if it would say something new; else false, and `stored` is not called.
@@ -304,12 +370,12 @@ class Registry : public Pinned<ClientRegistry::base> {
   /// Whoever waits for a session's own record goes through its filters next, so a large one is the last of its batch.
   void put_record(const Lasting& session, StateChange record, std::function<void(bool)> stored);
   void append_gathered(Shard& shard);
+  void count_storing(Shard& shard, std::int64_t more_bytes);
   Shard& shard_of_session(const Lasting& session) {
     return *shards_.at(shard_of(queue_of_session(session.number)).value);
   }
   StoredSession record_of(const Entry& entry) const;
   static StateChange record_of(const std::string& client_id, const LoneWill& lone);
-  void begin_restoring();
   void load(Shard& shard);
   void apply(Shard& shard, const Bytes& key, const std::optional<Bytes>& value);
   void loaded(Shard& shard);
@@ -317,20 +383,11 @@ class Registry : public Pinned<ClientRegistry::base> {
   void adopt(Shard& shard, Loading loading);
   /// Makes the cursors of the subscriptions whose retained messages have not all been sent.
   static void find_retained_to_come(Lasting& session);
-  void let_clients_come();
   /// Of QoS 2 messages.
-  void load_names(ShardId shard, std::function<void()> then);
-  void read_one();
-  /// Puts the subscriptions of some more sessions in force.
-  void subscribe_some();
-  void subscribed_one();
-  void restored(const SessionsRestored& told);
-  void tell_if_wills_are_out();
-  /// Of a data node that has failed. A device may be back under another identifier, and its will must not come behind
-  /// what it says then.
-  bool awaits_old_wills() const {
-    return services_.is_replicated() && registries_with_wills_out_ < services_.clients.size();
-  }
+  void load_names(ShardId shard, const std::function<void(const std::vector<std::uint64_t>&)>& then);
+  /// Gives the routers the subscriptions of some more sessions.
+  void subscribe_some(Shard& shard);
+  static braid::Subscribe subscription_of(const Entry& entry);
   void tick();
   void look_after_logs(bool disk_is_low);
   struct SnapshotPlace {
@@ -350,40 +407,27 @@ class Registry : public Pinned<ClientRegistry::base> {
       services_.budget};  ///< what sessions have given back to shared subscriptions, until the next try
   struct WillUnderWay {
     Entry* entry = nullptr;  ///< null while it is being published
+    ShardEpochRef epoch = {};
     int parts = 0;
     bool has_failed = false;
   };
   Acknowledger will_receipts_;
   std::unordered_map<Acknowledger::Receipt, WillUnderWay> wills_;
-  std::vector<std::unique_ptr<Shard>> shards_;                ///< by number; null where another loop has it
-  std::size_t opening_ = 0;                                   ///< sessions on their way into the log
-  Fifo<std::string> waiting_;                                 ///< client identifiers whose sessions come behind those
-  std::vector<std::pair<Entry*, LastingRef>> unstored_ends_;  ///< to be tried again
+  std::vector<ShardRef> shards_;  ///< by number; null unless it is attached
+  std::set<ShardId> leaving_;     ///< The router still has sessions of their last epochs, so they cannot be attached.
+  std::size_t opening_ = 0;       ///< sessions on their way into the log
+  Fifo<std::string> waiting_;     ///< client identifiers whose sessions come behind those
   std::unordered_map<std::uint64_t, std::shared_ptr<DeliveryQueue>> buried_;  ///< queues of sessions that are over
-  struct PlaceOfEntry {
-    std::uint32_t& operator()(Entry* entry) const { return entry->second.session->due_place; }
-  };
-  DueQueue<Entry*, PlaceOfEntry> due_;  ///< sessions that end, and wills that come
+  std::size_t fired_shard_ = 0;                                               ///< Where `fire` goes on.
   std::int64_t armed_us_ = INT64_MAX;
   std::int64_t next_portion_us_ = INT64_MIN;  ///< when more was due than `fire` takes: not before then
-  Timer timer_, tick_, shard_timer_;
+  Timer timer_, tick_, start_timer_;
   std::size_t measured_shard_ = 0, measured_bucket_ = 0;  ///< Where `measure_disk` goes on.
 
-  // At the start:
-  std::size_t reading_ = 0;               ///< shards
-  std::deque<Entry*> restoring_;          ///< whose subscriptions are not in force yet
-  FilterSet::Walk restored_so_far_ = {};  ///< of the last of them
-  std::size_t missing_ = 0;               ///< answers
-  std::vector<std::uint64_t> names_;
-  std::size_t registries_restored_ = 0, registries_with_wills_out_ = 0;
-  std::uint64_t away_at_start_ = 0;  ///< sessions, of all loops
+  Start start_;
+  std::uint64_t away_at_start_ = 0;  ///< Sessions of all loops that were loaded lately, and may come back.
   std::int64_t started_at_ms_ = 0;
-  bool are_wills_out_ = false;
-  /// Every node has attached its connections, or is fenced. Until then no claim is granted, and nothing is due.
-  bool knows_all_connections_ = false;
-  Timer await_timer_;
   std::uint64_t last_token_ = 0;
-  const Timestamp serving_since_ = loop().wall_clock();
 };
 
 }  // namespace braid::mqtt

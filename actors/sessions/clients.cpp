@@ -11,6 +11,7 @@
 #include "actors/sessions/client_registry.hpp"
 #include "model/portion.hpp"
 #include "runtime/log.hpp"
+#include "runtime/rounds.hpp"
 
 namespace braid::mqtt {
 
@@ -34,14 +35,15 @@ Registry::Registry(caf::actor_config& config, Loop& loop, SessionServices& servi
       publisher_(services, 0),
       publishing_(services.budget),
       storing_(services.budget) {
-  services_.health->reads("MQTT sessions");
+  shards_.resize(services_.shard_homes.size());
+  start_.is_reading = services_.shard_life.is_here();
+  if (start_.is_reading) services_.health->reads("MQTT sessions");
 }
 
 void Registry::on_exit() {
   services_.lasting_sessions->all -= std::exchange(services_.metrics.mqtt_sessions, 0);
   services_.lasting_sessions->away -= std::exchange(services_.metrics.mqtt_away, 0);
-  services_.are_sessions_restored = false;
-  services_.lending.has_bound_state = nullptr;
+  shards_.clear();
   Pinned::on_exit();
 }
 
@@ -60,7 +62,13 @@ ClientsNamed Registry::name_clients(const NameClients& request) const {
 }
 
 Registry::behavior_type Registry::make_behavior() {
-  begin_restoring();
+  tick_ = after(until_next_round(loop(), kTickMs), [this] { tick(); });
+  services_.when_disk_is_low.add(guard([this] { look_after_logs(true); }));
+  services_.shard_life.watch(guard([this] { follow_start(); }));
+  services_.shard_lives.watch(guard([this](ShardId id) { follow_shard(id); }));
+  services_.cluster_interest.watch(guard([this] { follow_cluster(); }));
+  follow_start();
+  for (const ShardId id : services_.shard_lives.shards()) follow_shard(id);
   const auto answer_later = [this]<class Request, class Reply>(const Request& request,
                                                                void (Registry::*work)(const Request&, Promise<Reply>)) {
     Promise<Reply> promise(this);
@@ -80,6 +88,7 @@ Registry::behavior_type Registry::make_behavior() {
       [=](const NoteIds& request) { return answer_later(request, &Registry::note); },
       [this](const PublishWill& request) {
         Entry* entry = find(request.client_id);
+        if (!shard_of_client(request.client_id)) return;  // The next leader publishes it.
         if (entry && entry->second.session && entry->second.session->will != request.will) entry = nullptr;
         publish(request.will, request.client_id, entry);
       },
@@ -97,9 +106,29 @@ Registry::behavior_type Registry::make_behavior() {
   };
 }
 
+Registry::Shard* Registry::find_shard(ShardId id) const {
+  Shard* const shard = id.value < shards_.size() ? shards_[id.value].get() : nullptr;
+  return shard && shard->is_loaded ? shard : nullptr;
+}
+
 Registry::Shard* Registry::shard_of_client(std::string_view client_id) {
-  const ShardId shard = client_shard(services_, client_id);
-  return shard.value < shards_.size() ? shards_[shard.value].get() : nullptr;
+  return find_shard(client_shard(services_, client_id));
+}
+
+std::size_t Registry::router_of(const Shard& shard, std::string_view filter) const {
+  if (!is_shared(filter)) return loop().index().value;
+  return shard.has_link ? services_.loops : routing::share_loop(filter, services_.loops);
+}
+
+SubscriptionRouter Registry::router(std::size_t number) const {
+  return number == services_.loops ? SubscriptionRouter(services_.share_link)
+                                   : SubscriptionRouter(services_.routers[number]);
+}
+
+SubscriptionRouter Registry::router_of_share(std::uint64_t session, std::uint64_t share) const {
+  const Shard* const shard = is_lasting(session) ? find_shard(shard_of_member(session)) : nullptr;
+  const bool is_linked = is_clean_member(session) || (shard && shard->has_link);
+  return router(is_linked ? services_.loops : routing::SharedGroups::loop_of(share, services_.loops));
 }
 
 Registry::Entry* Registry::find(std::string_view client_id) {
@@ -115,7 +144,9 @@ Registry::Entry* Registry::find(std::string_view client_id, std::uint64_t sessio
 }
 
 void Registry::claim(const ClaimClient& request, Promise<ClientClaimed> promise) {
-  Entry& entry = *shard_of_client(request.client_id)->clients.try_emplace(request.client_id).first;
+  Shard* const shard = shard_of_client(request.client_id);
+  if (!shard) return;  // It has moved. The promise answers with an error.
+  Entry& entry = *shard->clients.try_emplace(request.client_id).first;
   Client& client = entry.second;
   if (!client.presence) client.presence = std::make_unique<Presence>();
   Presence& presence = *client.presence;
@@ -141,11 +172,13 @@ void Registry::go_on(Entry& entry) {
   Client& client = entry.second;
   if (client.is_opening() || client.is_connected()) return;
   if (client.presence) client.presence->charge.reset();
-  const auto join_line = [&] {
-    // Once, however often its client comes again.
-    if (!std::exchange(client.presence->is_in_line, true)) waiting_.push_back(entry.first);
+  // An entry may be at work while its shard is still being read.
+  Shard& shard = *shards_[client_shard(services_, entry.first).value];
+  // Once, however often its client comes again.
+  const auto join = [&](auto& line) {
+    if (!std::exchange(client.presence->is_in_line, true)) line.push_back(entry.first);
   };
-  if (client.waits() && !knows_all_connections_ && services_.reattachment) return join_line();
+  if (client.waits() && !shard.knows_all_connections) return join(shard.claimers);
   // Behind a start a client may be back before the timer has come.
   if (client.waits() && client.session) {
     begin_time(entry);
@@ -156,17 +189,15 @@ void Registry::go_on(Entry& entry) {
   if (!client.waits()) {
     if (client.is_ending()) return;
     client.presence.reset();
-    if (!client.session) shard_of_client(entry.first)->clients.erase(std::string(entry.first));
+    if (!client.session) shard.clients.erase(std::string(entry.first));
     return;
   }
   const ClaimClient& request = client.presence->next->request;
   const bool is_lasting = client.session || request.expiry_s != 0;
   // A node alone does without: nobody would be there to publish it.
   const bool stores_will = request.will && services_.is_replicated();
-  if (((is_lasting || stores_will) && opening_ >= portion(kMostOpening)) || (stores_will && awaits_old_wills()))
-    return join_line();
-  if (Shard& shard = *shard_of_client(entry.first); (is_lasting || stores_will) && !pin(shard))
-    return await_shard(shard, entry);
+  if (stores_will && awaits_old_wills(shard)) return join(shard.claimers);
+  if ((is_lasting || stores_will) && opening_ >= portion(kMostOpening)) return join(waiting_);
   if (!admit(client)) return go_on(entry);
   if (client.session && (request.clean_start || client.session->is_over(loop().now_us()))) end(entry);
   if (client.has_will_under_way()) return;  // of the session that has just ended
@@ -181,6 +212,7 @@ void Registry::go_on(Entry& entry) {
 void Registry::open_with_lone_will(Entry& entry, Claim claim) {
   Presence& presence = *entry.second.presence;
   ++opening_;
+  ++shard_of_client(entry.first)->opening;
   presence.opening = std::make_unique<Opening>(Opening{std::move(claim)});
   store_lone_will(entry, presence.opening->claim.request, [this, &entry](bool stored) {
     entry.second.presence->opening->failed = !stored;
@@ -201,7 +233,6 @@ void Registry::drop_lone_will(Presence& presence) {
 }
 
 void Registry::let_in() {
-  if (awaits_old_wills()) return;
   for (std::size_t i = 0; opening_ < portion(kMostOpening) && !waiting_.empty(); ++i) {
     // Those that end a session take no place.
     if (i == portion(kMostOpening)) return loop().post(guard([this] { let_in(); }));
@@ -213,6 +244,7 @@ void Registry::let_in() {
 }
 
 void Registry::opened(Entry& entry) {
+  --shard_of_client(entry.first)->opening;
   if (--opening_ < portion(kMostOpening) && !waiting_.empty()) loop().post(guard([this] { let_in(); }));
   Client& client = entry.second;
   const std::unique_ptr<Opening> opening = std::move(client.presence->opening);
@@ -235,7 +267,8 @@ void Registry::grant(Entry& entry, Claim claim) {
   presence.owner = claim.request.owner;
   presence.holder = claim.request.holder;
   ClientClaimed reply;
-  reply.token = presence.token = {services_.start_epoch, ++last_token_};
+  const Shard& shard = *shard_of_client(entry.first);
+  reply.token = presence.token = {shard.epoch->epoch, ++last_token_};
   reply.granted = true;
   reply.other_user = std::move(claim.other_user);
   reply.took_over = claim.takes_over;
@@ -252,7 +285,7 @@ void Registry::grant(Entry& entry, Claim claim) {
       if (is_shared(filter)) lasting->shared_filters.emplace_back(Bytes::copy(filter), read_note(note).options);
       return true;
     });
-    lasting->serving_since = serving_since_;
+    lasting->serving_since = shard.serving_since;
     lasting->unreleased = std::make_shared<UnreleasedIds>();
     session.unreleased.each(
         [&](PacketId id, const UnreleasedIds::Publish& publish) { lasting->unreleased->insert(id, publish); });
@@ -294,6 +327,8 @@ void Registry::release(const ReleaseClient& told) {
 // -- what ends with a connection --------------------------------------------------------------------------------------
 
 void Registry::publish(const std::shared_ptr<const WillMessage>& held, std::string_view client_id, Entry* kept_in) {
+  Shard& shard = *shards_[client_shard(services_, client_id).value];
+  if (shard.epoch->is_over()) return;  // The next leader publishes it.
   const WillMessage& will = *held;
   Publish publish;
   publish.payload = will.payload.view();
@@ -319,9 +354,11 @@ void Registry::publish(const std::shared_ptr<const WillMessage>& held, std::stri
   if (!kept_in) return;
   if (--wills_[receipt].parts == 0) return void(wills_.erase(receipt));
   wills_[receipt].entry = kept_in;
+  wills_[receipt].epoch = shard.epoch;
+  ++shard.wills_under_way;
   if (!kept_in->second.presence) kept_in->second.presence = std::make_unique<Presence>();
   kept_in->second.presence->will_under_way = held;
-  storing_.set(storing_.bytes() + will.bytes());
+  count_storing(shard, static_cast<std::int64_t>(will.bytes()));
 }
 
 void Registry::will_stored(const std::vector<Acknowledger::Receipt>& receipts, ReasonCode reason) {
@@ -331,14 +368,16 @@ void Registry::will_stored(const std::vector<Acknowledger::Receipt>& receipts, R
     will.has_failed |= reason == ReasonCode::unspecified_error;
     if (--will.parts != 0) continue;
     const WillUnderWay over = wills_.extract(receipt).mapped();
-    end_will(*over.entry, !over.has_failed);
+    if (!over.epoch->has_ended()) end_will(*over.entry, !over.has_failed);
   }
 }
 
 void Registry::end_will(Entry& entry, bool is_stored) {
   const bool comes_again = !is_stored && entry.second.keeps_will_under_way();
   const auto will = std::exchange(entry.second.presence->will_under_way, nullptr);
-  storing_.set(storing_.bytes() - will->bytes());
+  Shard& shard = *shards_[client_shard(services_, entry.first).value];
+  --shard.wills_under_way;
+  count_storing(shard, -static_cast<std::int64_t>(will->bytes()));
   entry.second.presence->will_has_failed = comes_again && entry.second.session && entry.second.is_connected();
   if (Lasting* session = entry.second.session.get(); session && session->is_away) {
     if (comes_again) {
@@ -376,8 +415,7 @@ void Registry::bury(std::shared_ptr<SessionState> state) {
 void Registry::redispatch(std::uint64_t session, const Delivery& delivery) {
   if (delivery.share == 0 || delivery.qos != 1) return;
   ask(
-      this, services_.routers[routing::SharedGroups::loop_of(delivery.share, services_.loops)],
-      Redispatch{delivery.share, session, false, {delivery}},
+      this, router_of_share(session, delivery.share), Redispatch{delivery.share, session, false, {delivery}},
       [this, session, delivery](const Redispatched& reply) {
         if (reply.taken) return;
         // The member that was chosen could not store it, and nothing else has it.

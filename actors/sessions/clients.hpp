@@ -11,9 +11,10 @@
 //   (actors/queues/host_sessions.cpp). The actor of a connection asks here for every change, and answers its client
 //   when it is as durable as `mqtt.session_durability` says.
 // - A session that ends with its connection is its actor's affair. Only messages of shared subscriptions that it leaves
-//   behind come here, to be given to others. In a cluster its will is in the log as well, for the next data node.
+//   behind come here, to be given to others. In a cluster its will is in the log as well, for the next leader.
 //
-// A connection on another node reaches the registry through remote/, and attaches to the next data node's again.
+// A registry lives as long as its node, and has a shard for as long as the node leads that. In a cluster a connection
+// reaches it through remote/, and attaches again at each new leader.
 //
 // Registries also publish the wills, since a session that has ended cannot wait for an answer: the one that has the
 // client, so that its next connection comes behind; on a node without a majority that of the connection's loop.
@@ -53,7 +54,7 @@ struct TakenOver {
 };
 using TakeoverTarget = caf::typed_actor<caf::reacts_to<TakenOver>, caf::reacts_to<Deliver>>;
 
-/// Orders the grants of one client identifier, also across changes of the data node.
+/// Orders the grants of one client identifier, also across changes of the leader.
 struct FencingToken {
   LeaderEpoch epoch{0};
   std::uint64_t number = 0;
@@ -99,11 +100,11 @@ struct ClientClaimed {
   std::string other_user = {};  ///< The key of the user who has or had it, unless that is the claimer.
   bool took_over = false;       ///< Another connection was ended for it.
   std::string excess = {};      ///< It is refused for the limit that this sentence names.
-  bool is_unanswered = false;   ///< It is refused, because no data node has answered in time.
+  bool is_unanswered = false;   ///< It is refused, because no leader has answered in time.
   FencingToken token = {};
 };
 
-/// A connection that an earlier data node has granted goes on. If that is refused, the connection ends.
+/// A connection that an earlier leader has granted goes on. If that is refused, the connection ends.
 struct AttachClient {
   ClaimClient claim;
   FencingToken token;
@@ -118,7 +119,7 @@ struct ReleaseClient {
   std::shared_ptr<const Departure> departure;  ///< from a lasting one
 };
 
-/// How a connection of another node has ended. That node repeats it to each new data node until it is answered, since
+/// How a connection of another node has ended. That node repeats it to each new leader until it is answered, since
 /// the log may still have the connection and its will. It is answered when all earlier changes of the session are
 /// stored.
 struct SettleClient {
@@ -143,7 +144,7 @@ struct ChangeSubscriptions {
   std::vector<Line> lines;
   SubscriberActor subscriber = {};
   bool is_unasked = false;  ///< the client has not said these: what it has with a higher QoS stays as it is
-  bool is_resent = false;   ///< An earlier data node may have carried it out.
+  bool is_resent = false;   ///< An earlier leader may have carried it out.
 };
 struct SubscriptionsChanged {
   bool stored = true;
@@ -179,8 +180,9 @@ struct PublishWill {
   std::shared_ptr<const WillMessage> will;
   std::string client_id;  ///< whole, with its tenant
 };
-/// Among registries, when they start: the sessions of one of them are in force again.
+/// Among registries, when the node starts or becomes the data node: one of them has subscribed its sessions again.
 struct SessionsRestored {
+  LeaderEpoch epoch{0};              ///< The node's `start_epoch`.
   std::vector<std::uint64_t> names;  ///< PublishNames of its shards
   bool wills_are_out = false;        ///< its second message: it has published the wills that were due
 };
@@ -195,12 +197,14 @@ struct ClientsNamed {
   std::size_t next_shard = 0;  ///< 0: that was all
 };
 
-/// For operators: `visit` is called for each session with an expiry, on the registry's loop, for some of them a turn.
+/// For operators: `visit` is called for each persistent session of the shard, on its loop, for some of them a turn.
 /// While many come it may miss one, or meet it twice.
 struct WalkSessions {
+  ShardId shard;
   std::function<void(const std::string& client_id, bool connected)> visit;
 };
 struct SessionsWalked {};
+/// This and WalkSessions fail if a shard is not loaded here.
 struct DescribeSessions {
   std::vector<std::string> client_ids;
   std::size_t most_filters = 0;

@@ -5,7 +5,6 @@
 #include <memory>
 #include <utility>
 
-#include "actors/routing/shared_groups.hpp"
 #include "actors/sessions/client_registry.hpp"
 #include "actors/sessions/subscription_requests.hpp"
 #include "model/portion.hpp"
@@ -31,6 +30,7 @@ StateChange end_record(const std::string& client_id, std::uint64_t session, bool
 void Registry::end(Entry& entry) {
   unschedule(entry);
   const std::shared_ptr<Lasting> session = std::move(entry.second.session);
+  shard_of_session(*session).ended[session->number] = session;
   if (entry.second.presence) entry.second.presence->before.reset();
   if (session->is_away) count_away(-1);
   --services_.lasting_sessions->all;
@@ -53,7 +53,7 @@ void Registry::note_end(Entry& entry, const LastingRef& session) {
   keep_until_drained(entry.first, *session);
   if (services_.settings.mqtt_protocol.session_durability == Durability::memory) {
     put(shard_of_session(*session), {end_record(entry.first, session->number, session->was_member())}, [](bool) {});
-    return services_.shard_life.when_loaded(guard([this, session] { forget(session); }));
+    return when_serving(shard_of_session(*session), [this, session] { forget(session); });
   }
   if (!entry.second.presence) entry.second.presence = std::make_unique<Presence>();
   ++entry.second.presence->ending;
@@ -66,17 +66,18 @@ void Registry::store_end(Entry& entry, const LastingRef& session) {
     Client& client = entry.second;
     if (stored) {
       // A start may find one replaced before those are subscribed again who are to get what waits for it.
-      services_.shard_life.when_loaded(guard([this, session] { forget(session); }));
+      when_serving(shard_of_session(*session), [this, session] { forget(session); });
       --client.presence->ending;
       return go_on(entry);
     }
-    unstored_ends_.emplace_back(&entry, session);
+    shard_of_session(*session).unstored_ends.emplace_back(&entry, session);
     if (client.waits() && !client.is_connected() && !client.is_opening()) refuse(*client.presence->next);
   });
 }
 
 struct Registry::Draining {
   LastingRef session;
+  ShardEpochRef epoch;
   std::size_t under_way = 0;                     ///< to routers
   std::size_t window = portion(kDrainedAtOnce);  ///< for those; it begins anew behind a refusal
   std::vector<Settle::Range> refused = {};
@@ -85,35 +86,37 @@ struct Registry::Draining {
 
 void Registry::forget(const LastingRef& session, FilterSet::Walk walk) {
   // Answers come behind all that the routers have sent to the queue.
-  SubscriptionRequests<braid::Unsubscribe> requests(services_.loops);
+  Shard& shard = shard_of_session(*session);
+  SubscriptionRequests<braid::Unsubscribe> requests(services_.loops + 1);
   std::size_t left = portion(kForgottenAtOnce);
   const bool is_last = session->filters.walk(walk, [&](std::string_view filter, const char*) {
     if (left-- == 0) return false;
-    const std::size_t router = is_shared(filter) ? routing::share_loop(filter, services_.loops) : loop().index().value;
-    requests.add(0, router).filters.push_back(Bytes::copy(filter));
+    requests.add(0, router_of(shard, filter)).filters.push_back(Bytes::copy(filter));
     return true;
   });
   if (is_last && session->has_left_share)  // it may only just have
-    for (std::size_t router = 0; router < services_.loops; ++router) requests.add(0, router);
+    for (std::size_t i = 0; i < services_.loops; ++i) requests.add(0, shard.has_link ? services_.loops : i);
   const auto missing = std::make_shared<std::size_t>(1);
-  const auto one_done = [this, session, walk, is_last, missing] {
+  const auto one_done = in_epoch(shard, [this, &shard, session, walk, is_last, missing] {
     if (--*missing != 0) return;
     if (!is_last) return forget(session, walk);
-    if (session->was_member()) return drain(std::make_shared<Draining>(Draining{session}));
+    shard.ended.erase(session->number);
+    if (session->was_member()) return drain(std::make_shared<Draining>(Draining{session, shard.epoch}));
     // Its record has gone with `end_record`.
     send(services_.queues[loop().index().value], DropSessionQueue{queue_of_session(session->number)});
-  };
+  });
   for (auto& part : requests.parts()) {
     ++*missing;
     part.request.session = session->number;
     ask(
-        this, services_.routers[part.receiver], std::move(part.request),
-        [one_done](const Unsubscribed&) { one_done(); }, [one_done](caf::error) { one_done(); });
+        this, router(part.receiver), std::move(part.request), [one_done](const Unsubscribed&) { one_done(); },
+        [one_done](caf::error) { one_done(); });
   }
   one_done();
 }
 
 void Registry::drain(const std::shared_ptr<Draining>& draining) {
+  if (draining->epoch->is_over()) return;
   const Lasting& session = *draining->session;
   if (!draining->refused.empty()) return drain_later(draining);
   if (draining->empty && draining->under_way == 0) return drop(session.number);
@@ -155,6 +158,7 @@ void Registry::give_on(const std::shared_ptr<Draining>& draining, const MessageR
   if (!delivery || delivery->share == 0 || delivery->qos != 1) return;
   ++draining->under_way;
   const auto answered = [this, draining, offset = run.first](const Redispatched& reply) {
+    if (draining->epoch->is_over()) return;
     const Settle::Range range{queue_of_session(draining->session->number),
                               0,
                               offset,
@@ -171,7 +175,7 @@ void Registry::give_on(const std::shared_ptr<Draining>& draining, const MessageR
     drain(draining);
   };
   const std::uint64_t share = delivery->share;
-  ask(this, services_.routers[routing::SharedGroups::loop_of(share, services_.loops)],
+  ask(this, router_of_share(draining->session->number, share),
       Redispatch{share, draining->session->number, false, {std::move(*delivery)}}, answered, [](caf::error) {});
 }
 
@@ -196,9 +200,9 @@ void Registry::drop(std::uint64_t session) {
   const QueueId queue = queue_of_session(session);
   Shard& shard = *shards_.at(shard_of(queue).value);
   shard.draining.erase(session);
-  put(shard, {{encode_session_key({'S', session}), std::nullopt}}, [this, session, queue](bool stored) {
+  put(shard, {{encode_session_key({'S', session}), std::nullopt}}, [this, &shard, session, queue](bool stored) {
     if (stored) return send(services_.queues[loop().index().value], DropSessionQueue{queue});
-    loop().after(kDropAgainMs, guard([this, session] { drop(session); }));
+    loop().after(kDropAgainMs, guard(in_epoch(shard, [this, session] { drop(session); })));
   });
 }
 
@@ -225,12 +229,13 @@ void Registry::count_kept(Entry& entry) {
   std::uint64_t bytes = session_bytes(entry);
   if (const Presence* presence = entry.second.presence.get(); presence && presence->before && presence->before->will)
     bytes += presence->before->will->memory_bytes();
-  session.kept.set(this, bytes, [this, &entry, number = session.number] {
-    // No session ends while the start is putting them in force, and its will would pass others by.
-    services_.shard_life.when_loaded(guard([this, client_id = entry.first, number] {
-      if (Entry* known = find(client_id, number)) end_for_memory(*known);
-    }));
-  });
+  Shard& shard = shard_of_session(session);
+  session.kept.set(this, bytes, in_epoch(shard, [this, &shard, &entry, number = session.number] {
+                     // No session ends while its shard is loading, and its will would pass others by.
+                     when_serving(shard, [this, client_id = entry.first, number] {
+                       if (Entry* known = find(client_id, number)) end_for_memory(*known);
+                     });
+                   }));
 }
 
 void Registry::end_for_memory(Entry& entry) {

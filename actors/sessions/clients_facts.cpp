@@ -9,30 +9,31 @@ namespace braid::mqtt {
 struct Registry::Walk {
   WalkSessions request;
   Promise<SessionsWalked> promise;
-  std::size_t shard = 0, bucket = 0;
+  ShardEpochRef epoch;
+  std::size_t bucket = 0;
 };
 
 void Registry::walk(const WalkSessions& request, Promise<SessionsWalked> promise) {
-  walk_on(std::make_shared<Walk>(Walk{request, std::move(promise)}));
+  if (const Shard* const shard = find_shard(request.shard))
+    walk_on(std::make_shared<Walk>(Walk{request, std::move(promise), shard->epoch}));
 }
 
 void Registry::walk_on(const std::shared_ptr<Walk>& walk) {
   constexpr std::size_t buckets_per_turn = 2000;
-  for (std::size_t left = buckets_per_turn; walk->shard < shards_.size(); ++walk->shard, walk->bucket = 0) {
-    if (!shards_[walk->shard]) continue;
-    const Clients& clients = shards_[walk->shard]->clients;
-    for (; walk->bucket < clients.bucket_count(); ++walk->bucket) {
-      if (left-- == 0) return loop().post(guard([this, walk] { walk_on(walk); }));
-      for (auto at = clients.begin(walk->bucket); at != clients.end(walk->bucket); ++at)
-        if (at->second.session) walk->request.visit(at->first, at->second.is_connected());
-    }
+  if (walk->epoch->is_over()) return;
+  const Clients& clients = shards_[walk->request.shard.value]->clients;
+  for (std::size_t left = buckets_per_turn; walk->bucket < clients.bucket_count(); ++walk->bucket) {
+    if (left-- == 0) return loop().post(guard([this, walk] { walk_on(walk); }));
+    for (auto at = clients.begin(walk->bucket); at != clients.end(walk->bucket); ++at)
+      if (at->second.session) walk->request.visit(at->first, at->second.is_connected());
   }
   walk->promise.deliver({});
 }
 
-SessionsDescribed Registry::describe_sessions(const DescribeSessions& request) {
+caf::result<SessionsDescribed> Registry::describe_sessions(const DescribeSessions& request) {
   SessionsDescribed described;
   for (const std::string& client_id : request.client_ids) {
+    if (!shard_of_client(client_id)) return caf::make_error(caf::sec::request_receiver_down);
     const Entry* entry = find(client_id);
     if (!entry || !entry->second.session) continue;
     const Lasting& session = *entry->second.session;

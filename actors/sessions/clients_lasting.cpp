@@ -54,12 +54,13 @@ void Registry::open(Entry& entry, Claim claim) {
   if (claim.request.user || !session.usage) set_owner(entry, claim.request.user);
   const SubscriberActor subscriber(claim.request.owner);
   ++opening_;
+  ++shard_of_session(session).opening;
   presence.opening = std::make_unique<Opening>(Opening{std::move(claim)});
-  const auto one_done = [this, &entry](bool fine) {
+  const auto one_done = in_epoch(shard_of_session(session), [this, &entry](bool fine) {
     Opening& opening = *entry.second.presence->opening;
     opening.failed = opening.failed || !fine;
     if (--opening.missing == 0) opened(entry);
-  };
+  });
   // By the will alone: a device has to get in with its usual one, whatever it has subscribed to since.
   if (session.will && !may_keep(entry, session.will->memory_bytes()))
     return loop().post(guard([one_done] { one_done(false); }));
@@ -163,12 +164,18 @@ void Registry::rebind(const Lasting& session, const SubscriberActor& subscriber,
   const auto one_done = [all, rebound] {
     if (--*all == 0) rebound();
   };
-  routers_of(session.filters, loop().index().value, services_.loops).each([&](std::size_t i) {
+  const auto ask_router = [&](std::size_t i) {
     ++*all;
     ask(
-        this, services_.routers[i], Rebind{session.number, subscriber, static_cast<bool>(subscriber)},
+        this, router(i), Rebind{session.number, subscriber, static_cast<bool>(subscriber)},
         [one_done](const Rebound&) { one_done(); }, [one_done](caf::error) { one_done(); });
-  });
+  };
+  if (!shard_of_session(session).has_link) {
+    routers_of(session.filters, loop().index().value, services_.loops).each(ask_router);
+  } else if (!session.filters.empty()) {
+    ask_router(loop().index().value);
+    ask_router(services_.loops);
+  }
   one_done();
 }
 
@@ -192,13 +199,11 @@ void Registry::change(const ChangeSubscriptions& request, Promise<SubscriptionsC
   }
   Lasting& session = *entry->second.session;
   const auto limit = services_.settings.mqtt_protocol.max_subscriptions;
-  const auto router_of = [&](const Bytes& filter) {
-    return is_shared(filter.view()) ? routing::share_loop(filter.view(), services_.loops) : loop().index().value;
-  };
+  Shard& shard = shard_of_session(session);
   std::vector<StateChange> changes;
   std::map<std::size_t, Exclusive> exclusives_by_line;
-  SubscriptionRequests<braid::Subscribe> added(services_.loops);
-  SubscriptionRequests<braid::Unsubscribe> removed(services_.loops);
+  SubscriptionRequests<braid::Subscribe> added(services_.loops + 1);
+  SubscriptionRequests<braid::Unsubscribe> removed(services_.loops + 1);
   work->reply.lines.resize(request.lines.size());
   for (std::size_t i = 0; i < request.lines.size(); ++i) {
     const auto& [filter, options, wants_retained, if_new] = request.lines[i];
@@ -210,7 +215,7 @@ void Registry::change(const ChangeSubscriptions& request, Promise<SubscriptionsC
       if (!line.existed) continue;
       session.filters.erase(filter.view());
       session.has_left_share |= is_shared(filter.view());
-      removed.add(i, router_of(filter)).filters.push_back(filter);
+      removed.add(i, router_of(shard, filter.view())).filters.push_back(filter);
       continue;
     }
     if (!line.existed) {
@@ -229,13 +234,14 @@ void Registry::change(const ChangeSubscriptions& request, Promise<SubscriptionsC
     if (request.is_resent && are_still_to_come) line.existed = false;
     write_note({options, are_still_to_come || (wants_retained && !(if_new && line.existed))}, note);
     StateChange change{key, Bytes::copy({note, subscription_note_bytes})};
-    auto& part = added.add(i, router_of(filter));
+    auto& part = added.add(i, router_of(shard, filter.view()));
     if (is_exclusive(filter.view()))
       exclusives_by_line.emplace(i, Exclusive{part.filters.size(), std::move(change), filter});
     else
       changes.push_back(std::move(change));
     part.filters.emplace_back(filter, options);
-    part.wants_retained = part.wants_retained || wants_retained;
+    // In a cluster the store is read after the SUBACK, without a mark.
+    part.wants_retained |= wants_retained && !shard.has_link;
   }
   const auto one_stored = [work](bool stored) {
     work->reply.stored = work->reply.stored && stored;
@@ -259,9 +265,10 @@ void Registry::change(const ChangeSubscriptions& request, Promise<SubscriptionsC
     for (const std::size_t line : part.lines)
       if (exclusives_by_line.contains(line)) exclusives.push_back(exclusives_by_line.at(line));
     ask(
-        this, services_.routers[part.receiver], std::move(part.request),
-        [=, this, client_id = request.client_id, number = session.number,
+        this, router(part.receiver), std::move(part.request),
+        [=, this, client_id = request.client_id, number = session.number, epoch = shard.epoch,
          lines = std::move(part.lines)](const Subscribed& reply) {
+          if (epoch->has_ended()) return;
           for (const std::size_t line : lines) work->reply.lines[line].as_of = reply.as_of;
           for (const std::size_t place : reply.refused) work->reply.lines[lines[place]].refused = true;
           settle_exclusives(find(client_id, number), exclusives, reply, one_stored);
@@ -272,11 +279,14 @@ void Registry::change(const ChangeSubscriptions& request, Promise<SubscriptionsC
     ++work->missing;
     part.request.session = session.number;
     ask(
-        this, services_.routers[part.receiver], std::move(part.request),
-        [work](const Unsubscribed&) { work->finish_one(); }, failed);
+        this, router(part.receiver), std::move(part.request), [work](const Unsubscribed&) { work->finish_one(); },
+        failed);
   }
   count_kept(*entry);
-  work->finish_one();
+  if (!shard.has_link || shard.intake) return work->finish_one();
+  // The other nodes hear of the shard's subscriptions only when it opens.
+  shard.opened.when_open(
+      guard([this, work] { services_.cluster_interest.when_in_force(guard([work] { work->finish_one(); })); }));
 }
 
 void Registry::settle_exclusives(Entry* entry, const std::vector<Exclusive>& exclusives, const Subscribed& reply,
@@ -371,24 +381,24 @@ void Registry::schedule(Entry& entry) {
   // Nothing is due before clients may come, and then a time that has yet to begin is.
   // So is a lone will: in the order in which they were read, those of one shard share their batches.
   const bool is_due = !session.has_time_begun() || session.expiry_s == 0;
-  due_.insert(&entry, is_due ? loop().now_us() : session.away_since_us + wait_s * second_us);
-  arm();
+  Shard& shard = shard_of_session(session);
+  shard.due.insert(&entry, is_due ? loop().now_us() : session.away_since_us + wait_s * second_us);
+  arm(shard);
 }
 
 void Registry::unschedule(Entry& entry) {
-  if (entry.second.session->due_place != not_due) due_.erase(&entry);
+  if (entry.second.session->due_place != not_due) shard_of_session(*entry.second.session).due.erase(&entry);
 }
 
-void Registry::arm() {
-  tell_if_wills_are_out();
-  const std::int64_t next_us =
-      due_.empty() || !knows_all_connections_ ? INT64_MAX : std::max(due_.next_us(), next_portion_us_);
-  if (next_us == armed_us_) return;
+bool Registry::may_fire(const Shard& shard) const {
+  return shard.knows_all_connections && !shard.due.empty() && !services_.shard_lives.of(shard.id).is_draining();
+}
+
+/// The timer may come too early, when what was due has been unscheduled.
+void Registry::arm(const Shard& shard) {
+  const std::int64_t next_us = may_fire(shard) ? std::max(shard.due.next_us(), next_portion_us_) : INT64_MAX;
+  if (next_us >= armed_us_) return;
   armed_us_ = next_us;
-  if (next_us == INT64_MAX) {
-    timer_.cancel();
-    return;
-  }
   const std::int64_t wait_ms = (next_us - loop().now_us() + 999) / 1000;
   timer_ = after(std::max<std::int64_t>(wait_ms, 0), [this] { fire(); });
 }
@@ -397,25 +407,34 @@ void Registry::fire() {
   constexpr std::size_t most = 50;  // many may have been due while the broker was down
   constexpr std::uint64_t bytes_per_us = 32, longest_pause_us = 50'000;
   const std::int64_t now_us = loop().now_us();
-  for (std::size_t i = 0; i < portion(most) && !due_.empty() && due_.next_us() <= now_us; ++i) {
-    Entry& entry = *due_.next();
-    if (begin_time(entry)) continue;
-    publish_due_will(entry);
-    if (!entry.second.session->is_over(now_us)) continue;
-    if (entry.second.keeps_will_under_way()) {
-      unschedule(entry);  // `end_will` comes back to it
-      continue;
-    }
-    ++services_.metrics.mqtt_sessions_expired;
-    end(entry);
-    go_on(entry);
+  std::size_t left = portion(most);
+  for (std::size_t looked_at = 0; looked_at < shards_.size() && left > 0; ++looked_at) {
+    Shard* const shard = shards_[fired_shard_ = (fired_shard_ + 1) % shards_.size()].get();
+    while (shard && left > 0 && fire_one(*shard, now_us)) --left;
   }
   // The more is on its way, the longer the rest waits, so that little piles up.
   // Nothing here waits for an answer, so a log that stands still holds up no other's wills.
   const std::uint64_t pause_us = std::min((storing_.bytes() + publishing_.bytes()) / bytes_per_us, longest_pause_us);
-  if (!due_.empty() && due_.next_us() <= now_us) next_portion_us_ = now_us + static_cast<std::int64_t>(pause_us);
+  if (left == 0) next_portion_us_ = now_us + static_cast<std::int64_t>(pause_us);
   armed_us_ = INT64_MAX;
-  arm();
+  for (const ShardRef& shard : shards_) {
+    if (!shard) continue;
+    arm(*shard);
+    note_old_wills(*shard);
+  }
+}
+
+bool Registry::fire_one(Shard& shard, std::int64_t now_us) {
+  if (!may_fire(shard) || shard.due.next_us() > now_us) return false;
+  Entry& entry = *shard.due.next();
+  if (begin_time(entry)) return true;
+  publish_due_will(entry);
+  if (!entry.second.session->is_over(now_us)) return true;
+  if (entry.second.keeps_will_under_way()) return unschedule(entry), true;  // `end_will` comes back to it
+  ++services_.metrics.mqtt_sessions_expired;
+  end(entry);
+  go_on(entry);
+  return true;
 }
 
 void Registry::publish_due_will(Entry& entry) {

@@ -1,41 +1,29 @@
 // Braid, Apache-2.0.
 //
-// Connections of other nodes that an earlier data node has granted. The log has their sessions and wills as those of
+// Connections that an earlier leader of their shard has granted. The log has their sessions and wills as those of
 // clients that are offline. Each node says which of them go on, and which have ended, before any of that counts.
-#include "actors/log/calls/reattachment.hpp"
 #include "actors/sessions/client_registry.hpp"
 
 namespace braid::mqtt {
 
-void Registry::await_nodes() {
-  constexpr std::int64_t kLookAgainMs = 5;
-  using Progress = calls::Reattachment::Progress;
-  const Progress progress = services_.reattachment ? services_.reattachment->look(services_) : Progress::all;
-  if (progress != Progress::none && services_.shard_life.phase() == ShardLife::Phase::loading) let_clients_come();
-  if (progress != Progress::all) {
-    await_timer_ = after(kLookAgainMs, [this] { await_nodes(); });
-    return;
-  }
-  knows_all_connections_ = true;
-  arm();
-}
-
-bool Registry::may_attach(const Entry& entry, const AttachClient& request) const {
+bool Registry::may_attach(const Shard& shard, const Entry& entry, const AttachClient& request) {
   const Client& client = entry.second;
   if (client.is_opening() || client.has_will_under_way()) return false;
   if (client.is_connected()) return !client.session && request.session == 0 && client.presence->token < request.token;
   if (!client.session) return request.session == 0;
   // Nobody has waited for this node, so the session has gone on without the connection.
-  if (knows_all_connections_) return false;
+  if (shard.knows_all_connections) return false;
   return request.session == 0 || request.session == client.session->number;
 }
 
 void Registry::attach(const AttachClient& request, Promise<ClientClaimed> promise) {
   const ClaimClient& claim = request.claim;
-  Entry& entry = *shard_of_client(claim.client_id)->clients.try_emplace(claim.client_id).first;
+  Shard* const shard = shard_of_client(claim.client_id);
+  if (!shard) return;  // It has moved. The promise answers with an error.
+  Entry& entry = *shard->clients.try_emplace(claim.client_id).first;
   Client& client = entry.second;
   if (!client.presence) client.presence = std::make_unique<Presence>();
-  if (!may_attach(entry, request)) {
+  if (!may_attach(*shard, entry, request)) {
     promise.deliver({});
     return go_on(entry);
   }
@@ -96,7 +84,9 @@ void Registry::attach_clean_session(Entry& entry, const ClaimClient& claim) {
 }
 
 void Registry::settle(const SettleClient& request, Promise<ClientSettled> promise) {
-  for (const Delivery& delivery : request.unacknowledged) redispatch(0, delivery);
+  if (!shard_of_client(request.client_id)) return;  // It has moved. The promise answers with an error.
+  Shard& shard = *shard_of_client(request.client_id);
+  for (const Delivery& delivery : request.unacknowledged) redispatch(clean_member(shard.id, request.holder), delivery);
   Entry* const entry = find(request.client_id);
   Lasting* const session = entry ? entry->second.session.get() : nullptr;
   if (session && session->is_away && session->holder == request.holder) {
@@ -112,8 +102,6 @@ void Registry::settle(const SettleClient& request, Promise<ClientSettled> promis
     store(*entry, [](bool) {});
     schedule(*entry);
   }
-  Shard& shard = *shard_of_client(request.client_id);
-  if (!shard.is_loaded) return promise.deliver({});
   // The deletion of a session that never exists gives the answer something to wait for.
   if (shard.gathered.changes.empty()) put(shard, {{encode_session_key({'S', 0}), std::nullopt}}, [](bool) {});
   shard.gathered.waiting.emplace_back(

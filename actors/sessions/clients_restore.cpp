@@ -1,15 +1,11 @@
 // Braid, Apache-2.0.
 //
-// Sessions in the log of their shard, and the start from it: each registry reads the sessions of its shards, puts their
-// subscriptions in force, tells the queue host which queues there are, and then the other registries. When all have,
-// the loops let clients in: whatever is published from then on finds the sessions.
+// Sessions in the log of their shard, and how the shard is loaded from it: the registry reads the sessions, tells the
+// queue host which queues there are, and gives the routers the subscriptions.
 #include <algorithm>
 
 #include "actors/log/health/health_watch.hpp"
-#include "actors/log/health/node_health.hpp"
-#include "actors/routing/shared_groups.hpp"
 #include "actors/sessions/client_registry.hpp"
-#include "cluster/shards/loans.hpp"
 #include "model/portion.hpp"
 #include "model/tenant.hpp"
 #include "model/usage/ledger.hpp"
@@ -20,7 +16,7 @@
 namespace braid::mqtt {
 
 namespace {
-constexpr std::int64_t kTickMs = 1000, kRetryMs = 1000;
+constexpr std::int64_t kRetryMs = 1000;
 /// Subscriptions that are put in force at once.
 constexpr std::size_t kAtOnce = 500;
 /// Sessions that are taken out of what was read in one turn.
@@ -41,7 +37,6 @@ constexpr int kMeasuringTurns = 20;
 // -- writing ----------------------------------------------------------------------------------------------------------
 
 void Registry::put(Shard& shard, std::vector<StateChange> changes, std::function<void(bool)> stored) {
-  if (!shard.log) return loop().post(guard([stored = std::move(stored)] { stored(false); }));
   const bool waits = services_.settings.mqtt_protocol.session_durability != Durability::memory;
   // The connection may be gone, or answered, long before. The log has each as a change and in a batch.
   std::uint64_t bytes = kBytesOfPut;
@@ -50,9 +45,9 @@ void Registry::put(Shard& shard, std::vector<StateChange> changes, std::function
   if (gathered.bytes + bytes > kGatheredBytes) append_gathered(shard);
   if (gathered.bytes == 0) {
     bytes += kBytesOfBatch;
-    loop().at_turn_end(guard([this, &shard] { append_gathered(shard); }));
+    loop().at_turn_end(guard(in_epoch(shard, [this, &shard] { append_gathered(shard); })));
   }
-  storing_.set(storing_.bytes() + bytes);
+  count_storing(shard, static_cast<std::int64_t>(bytes));
   gathered.bytes += bytes;
   gathered.changes.insert(gathered.changes.end(), std::move_iterator(changes.begin()),
                           std::move_iterator(changes.end()));
@@ -70,10 +65,16 @@ void Registry::append_gathered(Shard& shard) {
   Gathered gathered = std::exchange(shard.gathered, {});
   if (gathered.bytes == 0) return;
   shard.log->put(this, std::move(gathered.changes), loop().wall_clock(),
-                 [this, bytes = gathered.bytes, waiting = std::move(gathered.waiting)](Errc error) {
-                   storing_.set(storing_.bytes() - bytes);
+                 [this, &shard, bytes = gathered.bytes, waiting = std::move(gathered.waiting)](Errc error) {
+                   count_storing(shard, -static_cast<std::int64_t>(bytes));
+                   if (shard.epoch->has_ended()) return;
                    for (const auto& stored : waiting) stored(error == Errc::none);
                  });
+}
+
+void Registry::count_storing(Shard& shard, std::int64_t more_bytes) {
+  shard.storing_bytes += static_cast<std::uint64_t>(more_bytes);
+  storing_.set(storing_.bytes() + static_cast<std::uint64_t>(more_bytes));
 }
 
 StoredSession Registry::record_of(const Entry& entry) const {
@@ -113,11 +114,10 @@ bool Registry::store(Entry& entry, std::function<void(bool)> stored) {
 }
 
 void Registry::look_after_logs(bool disk_is_low) {
-  if (!services_.shard_life.has_loaded()) return;
   std::size_t begun = 0;
   for (auto& shard : shards_) {
     if (begun == kSnapshotsPerTick) return;
-    if (!shard || !shard->is_loaded ||
+    if (!shard || !shard->knows_all_connections || shard->epoch->is_over() ||
         !(shard->log->snapshot_due() || (disk_is_low && shard->log->snapshot_makes_room())))
       continue;
     ++begun;
@@ -173,28 +173,16 @@ bool Registry::add_live(const Entry& entry, SnapshotPlace& place, StateSlice& sl
   return complete;
 }
 
-// -- the start --------------------------------------------------------------------------------------------------------
-
-void Registry::begin_restoring() {
-  tick_ = after(until_next_round(loop(), kTickMs), [this] { tick(); });
-  services_.when_disk_is_low.add(guard([this] { look_after_logs(true); }), services_.shard_life.epoch());
-  // Others wait for this one as well.
-  ++reading_;
-  adopt_shards();
-  for (ShardId of_topics{services_.state_shards}; of_topics.value < services_.shard_homes.size(); ++of_topics.value) {
-    // The leader of an assigned shard reads its names.
-    if (!services_.has(of_topics) || services_.loans->of(of_topics).borrower) continue;
-    ++reading_;
-    load_names(of_topics, [this] { read_one(); });
-  }
-  read_one();
-}
+// -- loading ----------------------------------------------------------------------------------------------------------
 
 void Registry::tick() {
   tick_ = after(until_next_round(loop(), kTickMs), [this] { tick(); });
-  for (const auto& [entry, session] : std::exchange(unstored_ends_, {})) store_end(*entry, session);
+  for (const ShardRef& shard : shards_)
+    if (shard)
+      for (const auto& [entry, session] : std::exchange(shard->unstored_ends, {})) store_end(*entry, session);
+  follow_cluster();
   look_after_logs(false);
-  if (services_.usage->limits_disk() && services_.shard_life.has_loaded()) measure_disk(kMeasuringTurns);
+  if (services_.usage->limits_disk()) measure_disk(kMeasuringTurns);
   services_.publish_names.trim(services_.expiry_clock.now());
 }
 
@@ -273,9 +261,15 @@ void Registry::loaded(Shard& shard) {
   }
   if (!shard.loading.empty()) shard.clients.reserve(shard.loading.size());
   // Before any queue is dropped: it may be the last to show that a message was stored.
-  const auto adopt = in_epoch(shard, [this, &shard] { adopt_some(shard); });
-  load_names(shard.id,
-             in_epoch(shard, [this, id = shard.id, adopt] { services_.shard_lives.of(id).when_loaded(guard(adopt)); }));
+  load_names(
+      shard.id, in_epoch(shard, [this, &shard](const std::vector<std::uint64_t>& names) {
+        if (shard.holds_up_start) start_.names.insert(start_.names.end(), names.begin(), names.end());
+        if (services_.is_replicated() && !names.empty()) {
+          services_.publish_names.know(names, services_.expiry_clock.now());
+          shard.names = names;
+        }
+        services_.shard_lives.of(shard.id).when_loaded(guard(in_epoch(shard, [this, &shard] { adopt_some(shard); })));
+      }));
 }
 
 void Registry::adopt_some(Shard& shard) {
@@ -295,21 +289,17 @@ void Registry::adopt_some(Shard& shard) {
         if (!last) return adopt_some(shard);
         shard.next_number = std::max(shard.next_number, reply.next_number);
         shard.is_loaded = true;
-        end_loading(shard);
+        if (services_.is_replicated()) link_shard(shard);
+        subscribe_some(shard);
       },
       [this, epoch = shard.epoch](caf::error reason) {
         if (!epoch->is_over()) quit(std::move(reason));
       });
 }
 
-void Registry::load_names(ShardId shard, std::function<void()> then) {
+void Registry::load_names(ShardId shard, const std::function<void(const std::vector<std::uint64_t>&)>& then) {
   const auto later = guard([this](const std::function<void()>& again) { loop().after(kRetryMs, guard(again)); });
-  services_.publish_names.load(services_.log_of(shard), services_.expiry_clock.now(), later,
-                               guard([this, then = std::move(then)](const std::vector<std::uint64_t>& names) {
-                                 if (!services_.are_sessions_restored)
-                                   names_.insert(names_.end(), names.begin(), names.end());
-                                 then();
-                               }));
+  services_.publish_names.load(services_.log_of(shard), services_.expiry_clock.now(), later, guard(then));
 }
 
 void Registry::adopt(Shard& shard, Loading loading) {
@@ -318,7 +308,7 @@ void Registry::adopt(Shard& shard, Loading loading) {
   if (at->second.session) {
     // Its client began anew, and the broker ended before the old session was forgotten.
     if (at->second.session->number > loading.session->number) return note_end(*at, std::move(loading.session));
-    std::erase(restoring_, &*at);
+    std::erase(shard.restoring, &*at);
     unschedule(*at);
     count_away(-1);
     at->second.session->kept.set(this, 0, [] {});
@@ -347,7 +337,7 @@ void Registry::adopt(Shard& shard, Loading loading) {
   schedule(*at);
   // Until its end is stored it would take its turn in shared subscriptions, and an exclusive one from its next holder.
   if (!session.filters.empty() && (session.holder != 0 || !session.is_over(loop().now_us())))
-    restoring_.push_back(&*at);
+    shard.restoring.push_back(&*at);
 }
 
 void Registry::find_retained_to_come(Lasting& session) {
@@ -363,79 +353,48 @@ void Registry::find_retained_to_come(Lasting& session) {
   });
 }
 
-void Registry::read_one() {
-  if (--reading_ == 0) subscribe_some();
+braid::Subscribe Registry::subscription_of(const Entry& entry) {
+  const Client& client = entry.second;
+  braid::Subscribe request{client.session->number, client_number(entry.first),          false, {}, {},
+                           client.is_connected(),  tenant_number_of_client(entry.first)};
+  if (client.is_connected()) request.subscriber = SubscriberActor(client.presence->owner);
+  return request;
 }
 
-void Registry::subscribe_some() {
-  std::vector<std::vector<braid::Subscribe>> by_router(services_.loops);
-  for (std::size_t room = portion(kAtOnce); room != 0 && !restoring_.empty();) {
-    const std::string& client_id = restoring_.back()->first;
-    const Lasting& session = *restoring_.back()->second.session;
-    const bool whole = session.filters.walk(restored_so_far_, [&](std::string_view filter, const char* note) {
+void Registry::subscribe_some(Shard& shard) {
+  if (shard.restoring.empty()) {
+    shard.restoring.shrink_to_fit();
+    shard.is_subscribed = true;
+    return await_nodes(shard);
+  }
+  std::vector<std::vector<braid::Subscribe>> by_router(services_.loops + 1);
+  for (std::size_t room = portion(kAtOnce); room != 0 && !shard.restoring.empty();) {
+    const Entry& entry = *shard.restoring.back();
+    const Lasting& session = *entry.second.session;
+    const bool whole = session.filters.walk(shard.restored_so_far, [&](std::string_view filter, const char* note) {
       if (room == 0) return false;
       --room;
-      auto& requests =
-          by_router[is_shared(filter) ? routing::share_loop(filter, services_.loops) : loop().index().value];
-      if (requests.empty() || requests.back().session != session.number)
-        requests.push_back(
-            {session.number, client_number(client_id), false, {}, {}, false, tenant_number_of_client(client_id)});
+      auto& requests = by_router[router_of(shard, filter)];
+      if (requests.empty() || requests.back().session != session.number) requests.push_back(subscription_of(entry));
       requests.back().filters.emplace_back(Bytes::copy(filter), read_note(note).options);
       return true;
     });
     if (!whole) break;
-    restoring_.pop_back();
-    restored_so_far_ = {};
+    shard.restoring.pop_back();
+    shard.restored_so_far = {};
   }
-  missing_ = 1;
-  for (std::size_t router = 0; router < by_router.size(); ++router) {
-    if (by_router[router].empty()) continue;
-    ++missing_;
+  const auto missing = std::make_shared<std::size_t>(1);
+  const auto one_done = [this, missing, go_on = guard(in_epoch(shard, [this, &shard] { subscribe_some(shard); }))] {
+    if (--*missing == 0) loop().post(go_on);
+  };
+  for (std::size_t i = 0; i < by_router.size(); ++i) {
+    if (by_router[i].empty()) continue;
+    ++*missing;
     ask(
-        this, services_.routers[router],
-        RestoreSubscriptions{std::make_shared<std::vector<braid::Subscribe>>(std::move(by_router[router]))},
-        [this](const Subscribed&) { subscribed_one(); }, [this](caf::error reason) { quit(std::move(reason)); });
+        this, router(i), RestoreSubscriptions{std::make_shared<std::vector<braid::Subscribe>>(std::move(by_router[i]))},
+        [one_done](const Subscribed&) { one_done(); }, [this](caf::error reason) { quit(std::move(reason)); });
   }
-  subscribed_one();
-}
-
-void Registry::subscribed_one() {
-  if (--missing_ != 0) return;
-  if (!restoring_.empty()) return loop().post(guard([this] { subscribe_some(); }));
-  restoring_.shrink_to_fit();
-  if (services_.are_sessions_restored) return;
-  const SessionsRestored restored{std::exchange(names_, {})};
-  for (const auto& registry : services_.clients) send(registry, restored);
-}
-
-void Registry::restored(const SessionsRestored& told) {
-  if (told.wills_are_out) {
-    ++registries_with_wills_out_;
-    return let_in();
-  }
-  services_.publish_names.know(told.names, services_.expiry_clock.now());
-  if (++registries_restored_ <= services_.clients.size()) return;  // and the node, for AMQP's bindings
-  away_at_start_ = services_.lasting_sessions->away;
-  started_at_ms_ = loop().now_ms();
-  services_.are_sessions_restored = true;
-  await_nodes();
-}
-
-void Registry::let_clients_come() {
-  services_.health->has_read("MQTT sessions");
-  if (loop().index().value == 0 && services_.budget.has_inherited_too_much())
-    log::warning(
-        "mqtt",
-        "stored sessions take {} bytes, over half of limits.memory_budget_bytes: all stay, and none may grow large",
-        services_.budget.inherited_bytes());
-  services_.shard_life.begin_serving();
-}
-
-void Registry::tell_if_wills_are_out() {
-  if (are_wills_out_ || !knows_all_connections_) return;
-  if (!due_.empty() && due_.next_us() <= loop().now_us()) return;
-  are_wills_out_ = true;
-  for (const auto& registry : services_.clients) send(registry, SessionsRestored{{}, true});
+  one_done();
 }
 
 }  // namespace braid::mqtt

@@ -1,103 +1,193 @@
 // Braid, Apache-2.0.
 //
-// Sessions and wills pin their shard at the data node (actors/log/lending.hpp). So a shard that another node leads has
-// none, and the registry loads it only when a client is to store one there.
+// A shard is attached to the registry for one leader epoch (actors/core/shard_life.hpp). In a cluster it passes these
+// steps after its sessions are subscribed:
+//
+//   loaded   The other nodes are told of it, and their stand-ins attach the connections.
+//   open     The reachable nodes have done so. Its interest is announced, and it takes messages.
+//   whole    Every node has done so, or is fenced. It grants claims, publishes wills and ends sessions.
 #include <algorithm>
 
 #include "actors/sessions/client_registry.hpp"
-#include "cluster/shards/loans.hpp"
 #include "model/internal_topics.hpp"
-#include "runtime/log.hpp"
+#include "model/portion.hpp"
 
 namespace braid::mqtt {
 
-void Registry::adopt_shards() {
-  const auto topic = services_.directory.find(kSessionsTopic);
-  shards_.resize(topic ? topic->partitions.size() : 0);
-  for (std::size_t i = 0; i < shards_.size(); ++i) {
-    const auto& placement = topic->partitions[i];
-    if (!services_.has(placement.shard)) continue;
-    auto& shard = shards_.at(placement.shard.value);
-    shard = std::make_unique<Shard>();
-    shard->id = placement.shard;
-    shard->partition = placement.id;
-    shard->holds_up_start = true;
-    ++reading_;
-  }
-  look_at_awaited_shards();
-  services_.shard_lives.watch(guard([this](ShardId id) { follow_shard(id); }), services_.shard_life.epoch());
-  services_.lending.has_bound_state = [this](ShardId id) {
-    return id.value < shards_.size() && shards_[id.value] && has_stored_state(*shards_[id.value]);
-  };
-}
-
-bool Registry::begin_loading(Shard& shard) {
-  const ShardLife& life = services_.shard_lives.of(shard.id);
-  if (!life.is_here() || !life.leadership()->is_of_data_node || life.leadership()->has_ended()) return false;
-  shard.epoch = life.leadership();
-  load(shard);
-  return true;
-}
-
-void Registry::end_loading(Shard& shard) {
-  if (std::exchange(shard.holds_up_start, false)) return read_one();
-  if (!restoring_.empty() && missing_ == 0) subscribe_some();
-}
-
 void Registry::follow_shard(ShardId id) {
-  Shard* const shard = id.value < shards_.size() ? shards_[id.value].get() : nullptr;
-  if (!shard || !shard->epoch || !shard->epoch->has_ended()) return;
-  if (shard->is_loaded && has_stored_state(*shard)) {
-    log::error("mqtt", "shard {} has moved although it has sessions", id.value);
-    return quit(caf::make_error(caf::exit_reason::unhandled_exception));
+  const ShardLife& life = services_.shard_lives.of(id);
+  if (shards_[id.value] && shards_[id.value]->epoch->has_ended()) detach_shard(id);
+  if (const Shard* const shard = shards_[id.value].get()) {
+    if (shard->intake && !life.takes_requests()) shard->intake->intake = delivery::SubscriberShard::Intake::none;
+  } else if (life.is_here() && !life.leadership()->has_ended() && !leaving_.contains(id)) {
+    attach_shard(id);
   }
-  shard->epoch = nullptr;
+}
+
+void Registry::attach_shard(ShardId id) {
+  const TopicRef topic = services_.directory.find(kSessionsTopic);
+  const auto is_its = [id](const PartitionPlacement& each) { return each.shard == id; };
+  if (!topic || std::ranges::none_of(topic->partitions, is_its)) return;
+  follow_start();
+  ShardLife& life = services_.shard_lives.of(id);
+  Shard& shard = *(shards_[id.value] = std::make_shared<Shard>());
+  shard.id = id;
+  shard.partition = std::ranges::find_if(topic->partitions, is_its)->id;
+  shard.epoch = life.leadership();
+  shard.serving_since = loop().wall_clock();
+  shard.holds_up_start = shard.epoch->is_of_data_node && start_.is_reading;
+  life.wait_in_drain_for(
+      [&shard, &life] {
+        if (life.takes_requests()) return shard.wills_under_way == 0;
+        return shard.gathered.bytes == 0 && shard.log->is_idle() && (!shard.intake || shard.intake->admissions == 0);
+      },
+      life.epoch());
+  load(shard);
+}
+
+void Registry::detach_shard(ShardId id) {
+  const ShardRef shard = std::move(shards_[id.value]);
+  services_.cluster_interest.give_up(id);
+  services_.session_shards.erase(id);
   shard->retry = {};
-  shard->loading.clear();
   shard->log.reset();
-  shard->is_loaded = false;
-  look_at_shards_later();
+  shard->gathered = {};
+  shard->opened.clear();
+  storing_.set(storing_.bytes() - shard->storing_bytes);
+  opening_ -= shard->opening;
+  if (shard->opening != 0) loop().post(guard([this] { let_in(); }));
+  tell_if_wills_are_out();
+  leaving_.insert(id);
+  take_apart(shard);
 }
 
-bool Registry::pin(Shard& shard) {
-  if (!services_.lending.pin(shard.id)) return false;
-  if (!shard.epoch) begin_loading(shard);
-  return shard.is_loaded && !shard.epoch->has_ended();
-}
-
-void Registry::await_shard(Shard& shard, Entry& entry) {
-  if (!std::exchange(entry.second.presence->is_in_line, true)) shard.claimers.push_back(entry.first);
-  look_at_shards_later();
-}
-
-void Registry::look_at_shards_later() {
-  if (!shard_timer_.running()) shard_timer_ = after(Lending::kAskAgainMs, [this] { look_at_awaited_shards(); });
-}
-
-void Registry::look_at_awaited_shards() {
-  bool has_claimers = false;
-  for (const auto& shard : shards_) {
-    if (shard && shard->holds_up_start && !shard->epoch && !begin_loading(*shard))
-      services_.loans->of(shard->id).borrower ? end_loading(*shard) : look_at_shards_later();
-    if (!shard || shard->claimers.empty()) continue;
-    if (!pin(*shard)) {
-      look_at_shards_later();
-      continue;
-    }
-    for (std::string& client_id : std::exchange(shard->claimers, {})) waiting_.push_back(std::move(client_id));
-    has_claimers = true;
+void Registry::take_apart(const ShardRef& shard) {
+  constexpr std::size_t kAtOnce = 500;
+  for (const auto& [number, session] : std::exchange(shard->ended, {})) forget_own_filters(*session);
+  for (std::size_t spent = 0; spent < portion(kAtOnce) && !shard->clients.empty(); ++spent) {
+    const auto entry = shard->clients.extract(shard->clients.begin());
+    const Lasting* const session = entry.mapped().session.get();
+    if (!session) continue;
+    spent += session->filters.size();
+    forget_own_filters(*session);
+    if (session->is_away) count_away(-1);
+    --services_.lasting_sessions->all;
+    --services_.metrics.mqtt_sessions;
   }
-  if (has_claimers) let_in();
+  // The router answers after all earlier changes.
+  ask(
+      this, services_.routers[loop().index().value], braid::Unsubscribe{},
+      [this, shard](const Unsubscribed&) {
+        if (!shard->clients.empty()) return take_apart(shard);
+        leaving_.erase(shard->id);
+        follow_shard(shard->id);
+      },
+      [](const caf::error&) {});  // The router ends only with the node.
 }
 
-bool Registry::has_stored_state(const Shard& shard) {
-  if (!shard.epoch) return false;
-  if (!shard.is_loaded || !shard.draining.empty() || shard.gathered.bytes != 0 || !shard.log->is_idle()) return true;
-  return std::ranges::any_of(shard.clients, [](const Entry& entry) {
-    const Client& client = entry.second;
-    return client.session || client.has_lone_will() || client.is_opening() || client.is_ending() ||
-           client.has_will_under_way();
+/// The shared ones stay with the common shard, until the next leader has reported its members.
+void Registry::forget_own_filters(const Lasting& session) {
+  constexpr std::size_t kFiltersOfRequest = 500;
+  ForgetSession request{session.number, {}};
+  const auto send_request = [&] {
+    if (!request.filters.empty())
+      send(services_.routers[loop().index().value], std::exchange(request, {session.number, {}}));
+  };
+  session.filters.all_of([&](std::string_view filter) {
+    if (!is_shared(filter)) request.filters.push_back(Bytes::copy(filter));
+    if (request.filters.size() == kFiltersOfRequest) send_request();
+    return true;
   });
+  send_request();
+}
+
+void Registry::link_shard(Shard& shard) {
+  shard.has_link = true;
+  send(services_.share_link, LinkShard{shard.epoch, std::exchange(shard.names, {})});
+}
+
+void Registry::follow_cluster() {
+  if (!services_.cluster_interest.has_begun() || !services_.is_replicated()) return;
+  for (const ShardRef& shard : shards_) {
+    if (!shard || !shard->is_subscribed || shard->has_link) continue;
+    link_shard(*shard);
+    const auto members = std::make_shared<std::vector<braid::Subscribe>>();
+    for (const Entry& entry : shard->clients) {
+      if (!entry.second.session || !has_shared_filters(entry.second.session->filters)) continue;
+      braid::Subscribe& member = members->emplace_back(subscription_of(entry));
+      FilterSet::Walk all;
+      entry.second.session->filters.walk(all, [&](std::string_view filter, const char* note) {
+        if (is_shared(filter)) member.filters.emplace_back(Bytes::copy(filter), read_note(note).options);
+        return true;
+      });
+    }
+    ask(
+        this, services_.share_link, RestoreSubscriptions{members}, [](const Subscribed&) {}, [](const caf::error&) {});
+    await_nodes(*shard);
+  }
+}
+
+void Registry::await_nodes(Shard& shard) {
+  constexpr std::int64_t kLookAgainMs = 2;
+  using Progress = calls::Reattachment::Progress;
+  if (!shard.has_link) {
+    shard.opened.open(loop());
+    return look_at_start();
+  }
+  shard.retry = after(kLookAgainMs, [this, &shard] { await_nodes(shard); });
+  interest::ClusterInterest& cluster = services_.cluster_interest;
+  if (shard.epoch->is_over() || cluster.own_incarnation() == 0) return;
+  std::shared_ptr<SessionShard>& loaded = services_.session_shards[shard.id];
+  if (!loaded) {
+    loaded = std::make_shared<SessionShard>(shard.epoch, cluster.draw_life());
+    last_token_ = std::max(last_token_, cluster.own_incarnation() << 40);
+    cluster.note_loaded({shard.id, shard.epoch->epoch, loaded->life});
+  }
+  // A node that has grown has had no leader before it.
+  const Progress progress = shard.knows_all_connections ? Progress::all : loaded->reattachment.look(services_);
+  if (progress != Progress::none && !std::exchange(shard.is_opening, true)) {
+    const auto announced = in_epoch(shard, [this, &shard, life = loaded->life] {
+      open_shard(shard, {shard.id, shard.epoch->epoch, life});
+    });
+    ask(
+        this, services_.share_link, ReportMembers{shard.id, loaded->life},
+        [announced](const MembersAnnounced&) { announced(); }, [](const caf::error&) {});
+  }
+  if (progress != Progress::all || !shard.intake) return;
+  shard.retry = {};
+  know_all_connections(shard);
+}
+
+void Registry::open_shard(Shard& shard, const interest::ShardLoad& load) {
+  shard.intake = services_.subscriber_shards->open({load.shard, load.life}, shard.epoch);
+  follow_shard(shard.id);
+  services_.cluster_interest.open_shard(load);
+  shard.opened.open(loop());
+  // These clients were connected to nodes that have failed, or are away for good.
+  if (!shard.knows_all_connections) {
+    away_at_start_ = services_.lasting_sessions->away;
+    started_at_ms_ = loop().now_ms();
+  }
+  await_nodes(shard);
+  look_at_start();
+}
+
+void Registry::know_all_connections(Shard& shard) {
+  shard.knows_all_connections = true;
+  arm(shard);
+  release_claimers(shard);
+  note_old_wills(shard);
+}
+
+void Registry::release_claimers(Shard& shard) {
+  if (shard.claimers.empty()) return;
+  for (std::string& client_id : std::exchange(shard.claimers, {})) waiting_.push_back(std::move(client_id));
+  loop().post(guard([this] { let_in(); }));
+}
+
+void Registry::when_serving(Shard& shard, const std::function<void()>& work) {
+  if (services_.is_replicated()) return shard.opened.when_open(guard(in_epoch(shard, work)));
+  services_.shard_life.when_loaded(guard(in_epoch(shard, work)));
 }
 
 }  // namespace braid::mqtt

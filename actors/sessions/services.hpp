@@ -3,26 +3,35 @@
 // What keeps MQTT's sessions, and all that it stands on.
 #pragma once
 
+#include <map>
+
+#include "actors/log/calls/reattachment.hpp"
 #include "actors/routing/services.hpp"
 #include "actors/sessions/clients.hpp"
 #include "actors/sessions/remote/stand_in.hpp"
+#include "actors/sessions/shares/share_link.hpp"
 
 namespace braid {
 
-namespace calls {
-class Reattachment;
-}
+/// A shard whose sessions the registry has read and subscribed, so that connections may attach.
+struct SessionShard {
+  SessionShard(ShardEpochRef its_epoch, std::uint64_t its_life)
+      : epoch(std::move(its_epoch)), life(its_life), reattachment(epoch->former_leader) {}
+
+  const ShardEpochRef epoch;
+  const std::uint64_t life;  ///< As in interest::ShardLoad.
+  calls::Reattachment reattachment;
+};
 
 struct SessionServices : virtual RoutingServices {
   // Spelt out: GCC 12 copies the arguments of a constructor that is inherited from a virtual base.
   SessionServices(Loop& at, std::size_t count, const Settings& given, const RouteTable& table, MemoryBudget& memory)
       : RoutingServices(at, count, given, table, memory) {}
 
-  std::vector<mqtt::ClientRegistry> clients;  ///< by loop
-  mqtt::SessionStandIn stand_in;              ///< Of this loop, or of another if this one has no shard.
-  std::shared_ptr<calls::Reattachment>
-      reattachment;                    ///< Of all loops. It is null unless an earlier data node has served.
-  bool are_sessions_restored = false;  ///< From then on the connections of other nodes may attach.
+  std::vector<mqtt::ClientRegistry> clients;    ///< by loop
+  std::vector<mqtt::SessionStandIn> stand_ins;  ///< By loop. Each serves the clients of its loop's shards.
+  mqtt::ShareLink share_link;
+  std::map<ShardId, std::shared_ptr<SessionShard>> session_shards;  ///< Of this loop, and only in a cluster.
 };
 
 }  // namespace braid

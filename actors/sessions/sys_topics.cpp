@@ -3,8 +3,10 @@
 
 #include <map>
 #include "actors/log/calls/fields.hpp"
+#include "actors/log/interest/table.hpp"
 #include "actors/metrics/gather.hpp"
 #include "actors/metrics/table.hpp"
+#include "actors/routing/retained_front.hpp"
 #include "actors/sessions/publisher.hpp"
 #include "actors/sessions/sys_values.hpp"
 #include "runtime/pinned.hpp"
@@ -84,6 +86,10 @@ class SysTopics : public Pinned<SysTopicsActor::base> {
 
   void publish(LoopMetrics& totals) {
     add_reports(totals);
+    // The retained store has these in memory only, so its next leader needs all of them.
+    const auto& leaders = all_.front()->cluster_interest.leaders();
+    if (const auto shard = find_retained_shard(*all_.front()); shard && leaders)
+      if (const auto& store = leaders->opened.at(shard->value); std::exchange(store_, store) != store) values_.forget();
     Acknowledger nobody;
     for (const auto& [topic, text] : values_.update(totals, loop().now_ms())) {
       Publish publish;
@@ -98,6 +104,7 @@ class SysTopics : public Pinned<SysTopicsActor::base> {
   const std::vector<RoutingServices*> all_;
   Publisher publisher_;
   SysValues values_;
+  std::optional<interest::Destination> store_;
   /// The last counters of each other node, and when they came.
   std::map<NodeId, std::pair<std::int64_t, std::vector<std::uint64_t>>> reports_;
   bool waiting_ = false;  ///< for the loops' answers

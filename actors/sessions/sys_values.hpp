@@ -25,6 +25,9 @@ class SysValues {
   /// The values that differ from the last time. `now_ms` is of a monotonic clock.
   std::vector<Value> update(const LoopMetrics& totals, std::int64_t now_ms);
 
+  /// The next update returns every value.
+  void forget() { said_.clear(); }
+
  private:
   /// Averages over one, five and fifteen minutes, as a rate per minute.
   struct Load {

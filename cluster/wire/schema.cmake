@@ -13,8 +13,8 @@ function(braid_use_cluster_schema target)
   file(READ ${schema} forms)
   foreach(name log/calls/append_fields.hpp log/calls/partition_calls.cpp log/delivery/route_calls.cpp
                log/calls/stream.cpp queues/delay_fields.hpp queues/queue_fields.hpp vhosts/wire/frames.cpp
-               routing/origin/owner_fields.hpp
-               routing/origin/publish_frames.cpp sessions/remote/frames.cpp sessions/sys_topics.cpp
+               routing/origin/owner_fields.hpp routing/wire/delivery_fields.hpp
+               routing/origin/publish_frames.cpp sessions/wire/session_frames.cpp sessions/sys_topics.cpp
                access/coordinator_calls.cpp extensions/applied_generations.cpp admin/wire/client_list_fields.cpp
                member/notes.cpp)
     set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/actors/${name})

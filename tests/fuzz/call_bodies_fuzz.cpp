@@ -10,7 +10,10 @@
 #include "actors/groups/group_calls.hpp"
 #include "actors/log/calls/partition_calls.hpp"
 #include "actors/log/delivery/route_calls.hpp"
+#include "actors/routing/retained_front.hpp"
 #include "actors/sessions/remote/frames.hpp"
+#include "actors/sessions/session_calls.hpp"
+#include "actors/sessions/shares/share_frames.hpp"
 #include "actors/sessions/sys_topics.hpp"
 #include "actors/vhosts/remote/frames.hpp"
 
@@ -30,7 +33,7 @@ void round_trip(const cluster::CallBody& body) {
 
 template <class... Requests>
 void round_trips(const cluster::CallBody& body) {
-  constexpr std::size_t kinds_of_streams = 10;
+  constexpr std::size_t kinds_of_streams = 12;
   static_assert(sizeof...(Requests) + kinds_of_streams == kKinds);
   (round_trip<Requests>(body), ...);
   (round_trip<ReplyTo<Requests>>(body), ...);
@@ -46,12 +49,15 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   round_trips<AppendBatch, ReadBatches, AwaitRecords, FindOffset, FindEpochEnd, DeleteRecords, DescribeLog,
               DescribeProducers, MeasureCommitted, ForwardAppend, ForwardShareRecords, EndShareConnection,
               CommitInTransaction, GroupCall, PendingOffsetsCall, RouteBatches, PublishCommitted, ReportCounters,
-              ListClients, FindApplied, ListAmqpClients, CountAmqpClients>(body);
+              ListClients, FindApplied, ListAmqpClients, CountAmqpClients, FindRetained, mqtt::DescribeSessions,
+              mqtt::ListSessions, mqtt::RemoveSession>(body);
   round_trip<PushFrames>(body);
   round_trip<PublishParts>(body);
   round_trip<PartAnswered>(body);
   round_trip<mqtt::SessionRequest>(body);
   round_trip<mqtt::SessionEvent>(body);
+  round_trip<mqtt::ShareRequest>(body);
+  round_trip<mqtt::ShareEvent>(body);
   round_trip<amqp::QueueRequest>(body);
   round_trip<amqp::QueueEvent>(body);
   round_trip<amqp::FollowerFrame>(body);

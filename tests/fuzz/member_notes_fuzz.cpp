@@ -17,7 +17,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   const auto again = member::decode_note(written);
   if (!again || member::encode_note(*again).fields != written.fields) std::abort();
   if (const auto* piece = std::get_if<interest::Piece>(&*note)) {
-    interest::Table table(1, {});
+    interest::Table table(1, {}, 8);
     if (!table.apply(NodeId{1}, *piece)) return 0;
     const auto snapshot = table.publish();
     for (const interest::Owner owner : snapshot->find("a/b/c").owners)

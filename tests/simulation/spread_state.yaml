@@ -20,6 +20,12 @@ clients:
   - - {name: pump, protocol: mqtt, publish: plant/pump, qos: 1, every: 50ms, node: 1}
     - {name: valve, protocol: mqtt, publish: gone/valve, will: true, count: 1, node: 2}
     - {name: panel, protocol: mqtt, subscribe: '#', qos: 2, node: 3}
+    - {name: fan, protocol: mqtt, publish: hall/fan, qos: 2, every: 40ms, burst: 2, node: 2}
+    - {name: door, protocol: mqtt, publish: hall/door, qos: 1, retain: true, every: 200ms, node: 3}
+    - {name: tag, protocol: mqtt, publish: gone/tag, will: true, clean: true, count: 1, node: 1}
+    - {name: one, protocol: mqtt, subscribe: '$share/crew/hall/fan', qos: 2, node: 1}
+    - {name: two, protocol: mqtt, subscribe: '$share/crew/hall/fan', qos: 2, node: 3}
+    - {name: guest, protocol: mqtt, subscribe: hall/door, retain: true, node: 2}
   - - {name: boss, protocol: amqp, publish: jobs, version: ['0-9-1', '1.0'], every: 20ms, burst: 3, node: 1}
     - {name: worker, protocol: amqp, subscribe: jobs, node: 2}
     - {name: mate, protocol: amqp, subscribe: jobs, version: '1.0', node: 1}

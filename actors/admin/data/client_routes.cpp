@@ -3,41 +3,13 @@
 // Who is connected, and the sessions of MQTT that outlive their connections.
 #include "actors/admin/call/client_lists.hpp"
 #include "actors/admin/call/clients.hpp"
+#include "actors/admin/call/stored_sessions.hpp"
 #include "actors/sessions/session_state.hpp"
 #include "config/units.hpp"
 #include "model/tenant.hpp"
 
 namespace braid {
 namespace {
-
-/// By whole client identifier; `logged` is what waits.
-using SessionMap = std::map<std::string, mqtt::SessionFacts>;
-
-void describe_sessions(AdminCall& call, const std::vector<std::string>& ids, std::size_t most_filters,
-                       std::function<void(std::shared_ptr<SessionMap>)> then) {
-  const auto found = std::make_shared<SessionMap>();
-  if (ids.empty()) return then(found);
-  const auto correct = [found](const std::vector<mqtt::SessionFacts>& sessions, const QueuesDescribed& rows) {
-    std::map<QueueId, std::uint64_t> waiting;
-    for (const QueueDescription& row : rows.queues) waiting[row.queue] = row.ready + row.unacknowledged;
-    for (const mqtt::SessionFacts& each : sessions)
-      ((*found)[each.client_id] = each).logged = waiting.try_emplace(each.queue, each.logged).first->second;
-  };
-  const auto ask_loop = [=, &call](std::size_t loop, const AdminAgent::Then& next) {
-    const mqtt::DescribeSessions request{ids, most_filters};
-    call.inquire<mqtt::SessionsDescribed>(
-        call.services.clients[loop], request, [=, &call](const mqtt::SessionsDescribed& its) {
-          DescribeQueues queues;
-          for (const mqtt::SessionFacts& each : its.sessions) queues.queues.push_back(each.queue);
-          if (queues.queues.empty()) return next();
-          call.inquire<QueuesDescribed>(call.services.queues[loop], queues, [=](const QueuesDescribed& rows) {
-            correct(its.sessions, rows);
-            next();
-          });
-        });
-  };
-  call.one_by_one(call.services.clients.size(), ask_loop, [found, then] { then(found); });
-}
 
 // -- clients ----------------------------------------------------------------------------------------------------------
 
@@ -143,11 +115,6 @@ void reach_client(AdminCall& call) {
 
 // -- sessions ---------------------------------------------------------------------------------------------------------
 
-std::string_view said_client_id(std::string_view whole) {
-  const std::string_view tenant = tenant_of_client(whole);
-  return whole.substr(tenant.empty() ? 0 : tenant.size() + 1);
-}
-
 Json::Object session_json(const std::string& prefix, const mqtt::SessionFacts& session) {
   Json::Object object{
       {"client_id", said_client_id(session.client_id)}, {"tenant", tenant_of_client(session.client_id)},
@@ -161,31 +128,25 @@ Json::Object session_json(const std::string& prefix, const mqtt::SessionFacts& s
   object.emplace_back("expiry_seconds",
                       session.expiry_s == mqtt::never_expires ? Json() : count_json(session.expiry_s));
   object.emplace_back("away_since", session.away_since_ms == 0 ? Json() : Json(session.away_since_ms));
+  object.emplace_back("shard", std::int64_t{shard_of(session.queue).value});
   return object;
 }
 
 void page_sessions(AdminCall& call) {
   const auto wish = call.page_wish();
   if (!wish) return;
-  const auto pager = call.share<Pager<bool>>(*wish);
-  const mqtt::WalkSessions walk{[pager, all = !call.given.has("connected"), wanted = call.given.flag("connected")](
-                                    const std::string& id, bool connected) {
-    if ((all || connected == wanted) && pager->wish.matches(said_client_id(id))) pager->offer(id, [] { return true; });
-  }};
-  const auto walk_loop = [&call, walk](std::size_t loop, const AdminAgent::Then& next) {
-    call.inquire<mqtt::SessionsWalked>(call.services.clients[loop], walk,
-                                       [next](const mqtt::SessionsWalked&) { next(); });
-  };
-  call.one_by_one(call.services.clients.size(), walk_loop, [&call, pager] {
-    std::vector<std::string> ids;
-    for (const auto& [id, nothing] : pager->things) ids.push_back(id);
-    describe_sessions(call, ids, 0, [&call, pager](const std::shared_ptr<SessionMap>& sessions) {
-      call.answer_page("sessions", pager->total, pager->next(), [sessions, prefix = client_id_prefix(call.services)] {
-        Json::Array list;
-        for (const auto& [id, session] : *sessions) list.push_back(session_json(prefix, session));
-        return list;
-      });
-    });
+  mqtt::ListSessions request{wish->after, wish->limit, wish->search, wish->prefix};
+  if (call.given.has("connected")) request.connected = call.given.flag("connected");
+  list_sessions(call, request, [&call](const mqtt::SessionsListed& listed) {
+    const auto next = listed.has_more ? std::optional(listed.client_ids.back()) : std::nullopt;
+    describe_sessions(call, listed.client_ids, 0,
+                      [&call, next, total = listed.total](const std::shared_ptr<SessionMap>& sessions) {
+                        call.answer_page("sessions", total, next, [sessions, prefix = client_id_prefix(call.services)] {
+                          Json::Array list;
+                          for (const auto& [id, session] : *sessions) list.push_back(session_json(prefix, session));
+                          return list;
+                        });
+                      });
   });
 }
 
@@ -211,20 +172,14 @@ void show_session(AdminCall& call) {
   });
 }
 
-/// As a client would that connects with Clean Start and goes again: that is answered when the end is in the log.
-void remove_session(AdminCall& call) {
+void delete_session(AdminCall& call) {
   with_session(call, [&call](const mqtt::SessionFacts& session) {
-    const mqtt::ClientRegistry registry = call.services.clients[call.services.loop_of(shard_of(session.queue))];
-    call.at_end([&call, registry, id = session.client_id] {
-      tell_from_outside(registry, mqtt::ReleaseClient{id, call.id(), {}, {}});
+    remove_session(call, session.client_id, [&call](const mqtt::SessionRemoved& removed) {
+      if (removed.has_failed) return call.fail(Errc::storage_failed, "the end of the session cannot be stored");
+      if (removed.is_in_use)
+        return call.fail(409, "session_in_use", "its client has connected again meanwhile", "try again");
+      call.answer(Json::Object{{"deleted", call.names[0]}});
     });
-    call.inquire<mqtt::ClientClaimed>(
-        registry, mqtt::ClaimClient{session.client_id, call.id()}, [&call](const mqtt::ClientClaimed& claimed) {
-          if (claimed.failed) return call.fail(Errc::storage_failed, "the end of the session cannot be stored");
-          if (!claimed.granted)
-            return call.fail(409, "session_in_use", "its client has connected again meanwhile", "try again");
-          call.answer(Json::Object{{"deleted", call.names[0]}});
-        });
   });
 }
 
@@ -237,7 +192,7 @@ constexpr AdminRoute kClientRoutes[] = {
     {"DELETE", "/api/v1/nodes/self/clients/*", kAdminister, task_of_any_node<reach_client<false, true>>},
     {"GET", "/api/v1/sessions", kLookAtCluster, task<with_all_sessions<page_sessions>>},
     {"GET", "/api/v1/sessions/*", kLookAtCluster, task<with_all_sessions<show_session>>},
-    {"DELETE", "/api/v1/sessions/*", kAdminister, task<remove_session>},
+    {"DELETE", "/api/v1/sessions/*", kAdminister, task<with_all_sessions<delete_session>>},
 };
 
 }  // namespace

@@ -61,7 +61,7 @@ constexpr NamedShape kNamedShapes[] = {
      "A connection of this node"},
     {"Session",
      "{client_id:text tenant:text connected:bool client:text|null expiry_seconds:int|null away_since:int|null "
-     "subscriptions:int waiting:int will:bool}",
+     "subscriptions:int waiting:int will:bool shard:int}",
      "A persistent MQTT session. An expiry of null means never. waiting: unacknowledged messages"},
     {"Queue",
      "{name:text vhost:text type:'classic'|'quorum'|'stream' durable:bool auto_delete:bool exclusive:bool "

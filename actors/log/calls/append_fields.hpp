@@ -10,9 +10,10 @@ namespace braid::calls {
 template <>
 inline constexpr std::optional<Durability> last_value<Durability> = Durability::sync;
 
+BRAID_FIELDS(delivery::AddressedShard, &S::shard, &S::life);
 BRAID_FIELDS(OnceNames, &S::names, &S::again);
 BRAID_FIELDS(AppendBatch, &S::batch, &S::trusted, &S::internal, &S::begins_at_zero, &S::durability, &S::publish_flags,
-             &S::publisher, &S::once, &S::routed_at, &S::is_routed_by_sender);
+             &S::publisher, &S::once, &S::routed_at, &S::is_routed_by_sender, &S::expected_offset);
 BRAID_FIELDS(RecordFault, &S::index, &S::reason);
 BRAID_FIELDS(Appended, &S::error, &S::base_offset, &S::log_append_time, &S::log_start, &S::reason, &S::faults);
 

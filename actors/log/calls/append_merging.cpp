@@ -19,8 +19,8 @@ AppendBatch with_producer(AppendBatch append, const BatchProducer& producer) {
 }  // namespace
 
 bool can_merge(const AppendBatch& append, const BatchHeader& header) {
-  return append.trusted && !append.internal && !append.durability && !append.once.again && header.attributes == 0 &&
-         header.record_count == header.last_offset_delta + 1;
+  return append.trusted && !append.internal && !append.durability && !append.once.again && !append.expected_offset &&
+         header.attributes == 0 && header.record_count == header.last_offset_delta + 1;
 }
 
 AppendBatch merge_appends(std::span<const AppendBatch* const> parts, const BatchProducer& producer) {

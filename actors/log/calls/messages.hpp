@@ -46,12 +46,19 @@ enum class Kind : std::uint8_t {
   count_amqp_clients = 29,
   group_request = 30,
   pending_offsets = 31,
+  share_requests = 32,
+  share_events = 33,
+  find_retained = 34,
+  describe_sessions = 35,
+  list_sessions = 36,
+  remove_session = 37,
 };
-inline constexpr std::size_t kKinds = 32;
+inline constexpr std::size_t kKinds = 38;
 
 /// Calls of these kinds go to the node that their target names, and not to a leader.
 inline bool is_for_node(Kind kind) {
-  return kind == Kind::route_batches || (kind >= Kind::publish_parts && kind <= Kind::count_amqp_clients);
+  return kind == Kind::route_batches || (kind >= Kind::publish_parts && kind <= Kind::count_amqp_clients) ||
+         kind == Kind::share_requests || kind == Kind::share_events;
 }
 
 struct Target {

@@ -88,9 +88,7 @@ caf::result<Appended> RemotePartition::append(const AppendBatch& request) {
   lines_[producer].waiting.push_back({request, *header, std::move(promise), bytes, turn_began_us});
   Waiting& waiting = lines_[producer].waiting.back();
   const bool is_of_connection = request.is_routed_by_sender && request.source;
-  waiting.is_of_data_node =
-      services_.is_replicated() && services_.shard_life.is_here() && !is_of_connection && !request.sender;
-  if (waiting.is_of_data_node)
+  if (services_.is_replicated() && services_.shard_life.is_here() && !is_of_connection && !request.sender)
     waiting.request.sender = services_.shard_life.leadership();
   else if (services_.is_replicated() && request.is_routed_by_sender)
     // Once this node is fenced, others publish the client's will and accept its next connection.
@@ -120,7 +118,7 @@ void RemotePartition::advance(ProducerId producer) {
 
 void RemotePartition::call_append(ProducerId producer, Line& line, AppendBatch request, Patience patience) {
   request.sender = line.waiting.front().request.sender;
-  line.routes_here = !services_.is_replicated() || line.waiting.front().is_of_data_node;
+  line.routes_here = !services_.is_replicated();
   request.routed_at = line.routes_here ? std::optional(NodeId{services_.settings.node_id}) : std::nullopt;
   call_partition(this, services_, partition_, request, patience,
                  [this, producer](const Appended& appended) { finish_call(producer, appended); });
@@ -216,7 +214,7 @@ void RemotePartition::route_and_answer(const TopicRef& topic, Waiting waiting, c
 
 void RemotePartition::routed(std::uint64_t token, Errc error) {
   auto [append, appended] = std::move(routing_.extract(token).mapped());
-  if (error != Errc::none || (append.is_of_data_node && append.request.sender->is_over())) {
+  if (error != Errc::none) {
     appended.error = Errc::unknown_outcome;
     appended.reason = delivery::kNotStoredForAll;
   }

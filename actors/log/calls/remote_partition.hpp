@@ -35,7 +35,6 @@ class RemotePartition final : public Pinned<PartitionActor::base> {
     std::size_t counted_bytes = 0;
     std::int64_t arrived_us = 0;
     std::optional<std::uint64_t> incarnation = {};  ///< If it is set, the append is given up when that one ends.
-    bool is_of_data_node = false;                   ///< It is from a service of the data node, which has the sessions.
   };
   /// The appends of one producer, or all those without one, in their order.
   struct Line {

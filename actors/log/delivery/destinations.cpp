@@ -9,22 +9,20 @@ namespace {
 /// A batch with more records, or a compressed one, goes by its topic's first levels alone.
 constexpr std::int32_t kMostMatchedRecords = 2000;
 
-class DestinationSet {
+class FoundOwners {
  public:
-  DestinationSet(const interest::Snapshot& snapshot, std::optional<NodeId> except)
+  FoundOwners(const interest::Snapshot& snapshot, std::optional<NodeId> except)
       : snapshot_(snapshot), except_(except) {}
 
   void add(const interest::Interested& interested) {
     must_wait |= interested.must_wait;
     for (const interest::Owner owner : interested.owners) {
-      const interest::Destination destination = snapshot_.destination_of(owner);
-      if (destination.node == except_) continue;
-      const auto known = std::ranges::find(all, destination.node, &interest::Destination::node);
-      known == all.end() ? all.push_back(destination) : void(known->epoch = std::max(known->epoch, destination.epoch));
+      if (except_ && snapshot_.destination_of(owner).node == except_) continue;
+      if (const auto at = std::ranges::lower_bound(all, owner); at == all.end() || *at != owner) all.insert(at, owner);
     }
   }
 
-  std::vector<interest::Destination> all;
+  std::vector<interest::Owner> all;
   bool must_wait = false;
 
  private:
@@ -32,8 +30,8 @@ class DestinationSet {
   const std::optional<NodeId> except_;
 };
 
-void add_first_levels(DestinationSet& to, const interest::Snapshot& snapshot, const RouteTable& routes,
-                      const Topic& topic, bool has_names) {
+void add_first_levels(FoundOwners& to, const interest::Snapshot& snapshot, const RouteTable& routes, const Topic& topic,
+                      bool has_names) {
   if (routes.empty()) return to.add(snapshot.find_first_level(topic.name));
   std::vector<std::string_view> levels;
   bool wildcard = false;
@@ -44,11 +42,10 @@ void add_first_levels(DestinationSet& to, const interest::Snapshot& snapshot, co
 
 }  // namespace
 
-std::optional<std::vector<interest::Destination>> find_destinations(const interest::Snapshot& snapshot,
-                                                                    const RouteTable& routes, const Topic& topic,
-                                                                    const AppendBatch& stored) {
+std::optional<std::vector<interest::Owner>> find_owners(const interest::Snapshot& snapshot, const RouteTable& routes,
+                                                        const Topic& topic, const AppendBatch& stored) {
   const bool has_names = !stored.publish_flags.empty();
-  DestinationSet possible(snapshot, stored.routed_at);
+  FoundOwners possible(snapshot, stored.routed_at);
   add_first_levels(possible, snapshot, routes, topic, has_names);
   if (possible.must_wait) return std::nullopt;
   if (possible.all.empty()) return std::move(possible.all);
@@ -57,14 +54,14 @@ std::optional<std::vector<interest::Destination>> find_destinations(const intere
     return std::move(possible.all);
 
   // A router takes one of three names for a record (actors/routing/router_delivery.cpp). This tries all of them.
-  DestinationSet matched(snapshot, stored.routed_at);
+  FoundOwners matched(snapshot, stored.routed_at);
   matched.add(snapshot.find(topic.name));
   const bool may_have_tenant = topic.name.find('.') != std::string::npos;
   const auto records = batch_records(stored.batch, *header, stored.batch.size());
   if (!records) return std::move(possible.all);
   BatchWalker walker(*header, *records);
   std::optional<std::string_view> last_key;
-  for (RecordView record; !std::ranges::is_permutation(matched.all, possible.all) && walker.next(record);) {
+  for (RecordView record; matched.all != possible.all && walker.next(record);) {
     if (!record.key || std::exchange(last_key, record.key) == record.key) continue;
     if (has_names || routes.belongs(*record.key, topic)) matched.add(snapshot.find(*record.key));
     if (may_have_tenant) matched.add(snapshot.find(whole_name_of_key(*record.key, topic).view()));

@@ -1,6 +1,6 @@
 // Braid, Apache-2.0.
 //
-// Finds the nodes that have subscribers for a batch of a topic.
+// Finds the owners that have subscribers for a batch of a topic.
 #pragma once
 
 #include <optional>
@@ -12,10 +12,9 @@
 
 namespace braid::delivery {
 
-/// Returns each node once, except for `stored.routed_at`. It may return a node too many, but never one too few.
+/// They ascend, and leave out those at `stored.routed_at`. There may be an owner too many, but never one too few.
 /// Returns nothing if the batch has to wait for a missing table.
-std::optional<std::vector<interest::Destination>> find_destinations(const interest::Snapshot& snapshot,
-                                                                    const RouteTable& routes, const Topic& topic,
-                                                                    const AppendBatch& stored);
+std::optional<std::vector<interest::Owner>> find_owners(const interest::Snapshot& snapshot, const RouteTable& routes,
+                                                        const Topic& topic, const AppendBatch& stored);
 
 }  // namespace braid::delivery

@@ -10,6 +10,7 @@ bool LocalRouting::route(std::uint64_t token, const TopicRef& topic, const Appen
   PublishBatch message{topic, stored.batch, stored.publish_flags, stored.publisher, stored.source, options.arrived_us,
                        {},    stored.once};
   message.audience = options.audience;
+  message.shards = std::move(options.shards);
   const std::uint64_t id = message.stored.token = draw_token();
   if (options.awaits_routers || services_.waits_for_sessions())
     message.stored.waiter = caf::actor_cast<Waiter>(owner_.caf_actor()->ctrl());

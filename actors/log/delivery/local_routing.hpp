@@ -23,6 +23,7 @@ class LocalRouting {
     std::int64_t arrived_us = 0;  ///< As in PublishBatch.
     bool awaits_routers = false;  ///< The routers answer even if no session stores anything.
     Audience audience = Audience::all;
+    std::shared_ptr<const ShardSet> shards = {};
   };
 
   LocalRouting(PinnedBase& owner, LogServices& services, Finished finished)

@@ -26,7 +26,7 @@ RemoteRouting::RemoteRouting(PinnedBase& owner, LogServices& services, const Top
 
 bool RemoteRouting::is_unwanted(LogServices& services, const Topic& topic, const AppendBatch& stored) {
   const auto& snapshot = services.cluster_interest.leased_snapshot();
-  const auto wanted = snapshot ? find_destinations(*snapshot, services.routes, topic, stored) : std::nullopt;
+  const auto wanted = snapshot ? find_owners(*snapshot, services.routes, topic, stored) : std::nullopt;
   return wanted && wanted->empty();
 }
 
@@ -56,18 +56,19 @@ void RemoteRouting::begin_round() {
        snapshot && in_round_ < std::min(batches_.size(), portion(kRoundBatches)) && bytes < portion(kRoundBytes, 1024);
        ++in_round_) {
     Batch& batch = batches_[in_round_];
-    const auto wanted = find_destinations(*snapshot, services_.routes, *topic_, batch.stored);
+    const auto wanted = find_owners(*snapshot, services_.routes, *topic_, batch.stored);
     if (!wanted) break;
     bytes += batch.stored.batch.size();
     batch.missing = 0;
-    for (const interest::Destination to : *wanted) {
-      if (std::ranges::count(batch.done, to) > 0) continue;
+    for (const interest::Owner owner : *wanted) {
+      if (batch.done.contains(owner)) continue;
       ++batch.missing;
-      // One call for each node keeps the order. It names an epoch if any of its batches is for a shard.
-      auto sent = std::ranges::find(calls_, to.node, [](const Sent& each) { return each.to.node; });
-      if (sent == calls_.end()) sent = calls_.insert(sent, {to});
-      sent->to.epoch = std::max(sent->to.epoch, to.epoch);
-      sent->places.push_back(in_round_);
+      // One call for each node keeps the order.
+      const interest::Destination to = snapshot->destination_of(owner);
+      auto sent = std::ranges::find(calls_, to.node, &Sent::to);
+      if (sent == calls_.end()) sent = calls_.insert(sent, {to.node});
+      sent->destinations.emplace(owner, to);
+      sent->owners[in_round_].push_back(owner);
     }
   }
   if (calls_.empty()) return end_round();
@@ -76,16 +77,20 @@ void RemoteRouting::begin_round() {
 
 void RemoteRouting::send(std::size_t call) {
   const Sent& sent = calls_[call];
-  calls::RouteBatches request{sent.to.epoch, {}};
+  calls::RouteBatches request;
+  for (const auto& [owner, to] : sent.destinations)
+    if (owner.kind == interest::Owner::Kind::shard) request.shards.push_back({ShardId{owner.id}, to.life});
   std::size_t bytes = 0;
-  for (const std::size_t place : sent.places) {
+  for (const auto& [place, owners] : sent.owners) {
     const AppendBatch& stored = batches_[place].stored;
     request.parts.push_back(
         {batches_[place].offset, stored.batch, stored.publish_flags, stored.publisher, stored.once});
+    for (const interest::Owner owner : owners)
+      if (owner.kind == interest::Owner::Kind::shard) request.parts.back().shards.emplace_back(owner.id);
     bytes += stored.batch.size();
   }
   const calls::Patience once{kShortestCallMs + static_cast<std::int64_t>(bytes / kSlowLinkBytesPerMs), 0};
-  calls::call(&owner_, services_, {partition_.shard, partition_.id, sent.to.node}, request, once,
+  calls::call(&owner_, services_, {partition_.shard, partition_.id, sent.to}, request, once,
               [this, call, round = round_](const Result<calls::BatchesRouted, Errc>& answer) {
                 if (round == round_) take_answer(calls_[call], answer);
               });
@@ -93,14 +98,22 @@ void RemoteRouting::send(std::size_t call) {
 
 void RemoteRouting::take_answer(Sent& sent, const Result<calls::BatchesRouted, Errc>& answer) {
   sent.is_answered = true;
-  if (!answer) services_.cluster_interest.note_unanswered(sent.to.node, batches_.front().since_ms);
-  if (answer && answer->errors.size() == sent.places.size())
-    for (std::size_t i = 0; i < sent.places.size(); ++i) {
-      Batch& batch = batches_[sent.places[i]];
-      --batch.missing;
-      batch.done.insert(batch.done.end(), {sent.to, {sent.to.node}});
-      if (answer->errors[i] != Errc::none) batch.error = answer->errors[i];
+  if (!answer) services_.cluster_interest.note_unanswered(sent.to, batches_.front().since_ms);
+  if (answer && answer->errors.size() == sent.owners.size()) {
+    auto error = answer->errors.begin();
+    for (const auto& [place, owners] : sent.owners) {
+      Batch& batch = batches_[place];
+      for (const interest::Owner owner : owners) {
+        if (owner.kind == interest::Owner::Kind::shard &&
+            !std::ranges::binary_search(answer->served, ShardId{owner.id}))
+          continue;
+        --batch.missing;
+        batch.done.insert(owner);
+      }
+      if (*error != Errc::none) batch.error = *error;
+      ++error;
     }
+  }
   if (std::ranges::all_of(calls_, &Sent::is_answered)) end_round();
 }
 
@@ -127,7 +140,10 @@ void RemoteRouting::watch() {
   if (batches_.empty()) return;
   watch_ = owner_.after(kWatchRoundMs, [this] { watch(); });
   const auto& snapshot = services_.cluster_interest.leased_snapshot();
-  const auto is_in_vain = [&](const Sent& each) { return !each.is_answered && !snapshot->leads_to(each.to); };
+  const auto is_in_vain = [&](const Sent& each) {
+    const auto has_left = [&](const auto& it) { return !snapshot->leads_to(it.first, it.second); };
+    return !each.is_answered && std::ranges::any_of(each.destinations, has_left);
+  };
   const bool gives_up = is_late() && !callbacks_.leads();
   if (in_round_ != 0 && (gives_up || (snapshot && std::ranges::any_of(calls_, is_in_vain)))) end_round();
   while (gives_up && !batches_.empty()) finish_front(Errc::unknown_outcome);

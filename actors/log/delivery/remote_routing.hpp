@@ -7,6 +7,7 @@
 #include <deque>
 #include <functional>
 #include <map>
+#include <set>
 #include <vector>
 
 #include "actors/log/delivery/route_calls.hpp"
@@ -46,13 +47,14 @@ class RemoteRouting {
     AppendBatch stored;
     Offset offset;
     std::int64_t since_ms = 0;
-    std::vector<interest::Destination> done = {};
-    std::size_t missing = 0;  ///< Destinations of the open round that do not have it yet.
+    std::set<interest::Owner> done = {};
+    std::size_t missing = 0;  ///< Owners of the open round that do not have it yet.
     Errc error = Errc::none;
   };
   struct Sent {
-    interest::Destination to;
-    std::vector<std::size_t> places = {};  ///< In `batches_`.
+    NodeId to;
+    std::map<interest::Owner, interest::Destination> destinations = {};
+    std::map<std::size_t, std::vector<interest::Owner>> owners = {};  ///< By the batch's place in `batches_`.
     bool is_answered = false;
   };
 

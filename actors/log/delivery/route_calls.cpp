@@ -5,8 +5,8 @@
 
 namespace braid::calls {
 
-BRAID_FIELDS(RouteBatches::Part, &S::offset, &S::batch, &S::publish_flags, &S::publisher, &S::once);
-BRAID_CALL_FIELDS(RouteBatches, &S::epoch, &S::parts);
-BRAID_CALL_FIELDS(BatchesRouted, &S::errors);
+BRAID_FIELDS(RouteBatches::Part, &S::offset, &S::batch, &S::publish_flags, &S::publisher, &S::once, &S::shards);
+BRAID_CALL_FIELDS(RouteBatches, &S::shards, &S::parts);
+BRAID_CALL_FIELDS(BatchesRouted, &S::errors, &S::served);
 
 }  // namespace braid::calls

@@ -15,14 +15,16 @@ struct RouteBatches {
     Bytes batch, publish_flags;
     std::uint64_t publisher = 0;
     OnceNames once;
+    std::vector<ShardId> shards = {};  ///< It is for the node's connections, and for the sessions of these.
   };
 
-  LeaderEpoch epoch{0};  ///< As in interest::Destination.
+  std::vector<delivery::AddressedShard> shards;  ///< Those of all parts.
   std::vector<Part> parts;
 };
 
 struct BatchesRouted {
-  std::vector<Errc> errors;  ///< One for each part.
+  std::vector<Errc> errors;          ///< One for each part.
+  std::vector<ShardId> served = {};  ///< They ascend. The other shards have moved, or are about to.
 };
 
 template <>

@@ -4,6 +4,7 @@
 #include "actors/log/delivery/local_routing.hpp"
 #include "actors/log/delivery/offset_ranges.hpp"
 #include "actors/log/delivery/route_calls.hpp"
+#include "actors/log/delivery/routed_shards.hpp"
 #include "actors/log/health/node_health.hpp"
 #include "model/record_batch.hpp"
 
@@ -19,57 +20,51 @@ class RouteServer final : public Pinned<LocalRouting::Waiter::base> {
  protected:
   behavior_type make_behavior() override {
     calls::serve<calls::RouteBatches>(this, services_, std::bind_front(&RouteServer::take_call, this));
-    services_.shard_life.wait_in_drain_for([this] { return open_for_sessions_ == 0; }, lifetime_);
     return {[this](const MessagesStored& message) { routing_.stored(message); }};
   }
 
   void on_exit() override {
     memory_.set(0);
-    lifetime_.reset();
     Pinned::on_exit();
   }
 
  private:
   /// Kafka's producers give a batch up after two minutes.
   static constexpr std::int64_t kRememberMs = 150'000;
-  static constexpr std::uint64_t kRangeBytes = 64, kHistoryBytes = 256;
+  static constexpr std::uint64_t kRangeBytes = 80, kHistoryBytes = 1024;
 
   struct OpenCall {
     calls::Responder<calls::RouteBatches> responder;
-    LeaderEpoch epoch;
+    AdmissionRef admission;
     calls::BatchesRouted reply;
     std::size_t missing = 1;
-    bool is_early = false;  ///< One of its batches is still being routed, but not to this epoch's sessions.
+    bool is_early = false;  ///< One of its batches is still being routed, but not to all of its shards.
   };
   struct OpenBatch {
     PartitionId partition;
     Offset first, end;
     std::uint64_t bytes = 0;
-    Audience audience = Audience::all;
-    LeaderEpoch epoch{0};
+    bool is_for_connections = false;
+    std::shared_ptr<const ShardSet> shards;
+    AdmissionRef admission;
     /// A leader sends it again if the answer takes long. Each entry is a call, and the batch's place in that.
     std::vector<std::pair<std::shared_ptr<OpenCall>, std::size_t>> calls = {};
   };
   struct History {
-    OffsetRanges to_connections = {}, to_sessions = {};
+    OffsetRanges to_connections = {};
+    RoutedShards to_sessions = {};
     std::map<Offset, std::uint64_t> open = {};  ///< The tokens of the batches that the routers have now.
     bool was_used = true;
 
     std::size_t ranges() const { return to_connections.size() + to_sessions.size(); }
   };
 
-  bool serves(LeaderEpoch epoch) const {
-    return epoch.value == 0 || (services_.serves_in(epoch) && services_.shard_life.has_loaded());
-  }
-
   void take_call(const calls::Caller& caller, calls::RouteBatches& request,
                  const calls::Responder<calls::RouteBatches>& responder) {
     const auto place = services_.directory.find_partition(caller.partition);
-    // A node that has lost its shards, or is still loading them, must not say that nobody subscribes.
-    const bool is_too_late = request.epoch.value != 0 && services_.shard_life.is_draining();
-    if (!place || !serves(request.epoch) || is_too_late) return responder.refuse(Errc::not_leader);
-    const auto call =
-        std::make_shared<OpenCall>(OpenCall{responder, request.epoch, {std::vector<Errc>(request.parts.size())}});
+    if (!place) return responder.refuse(Errc::not_leader);
+    const auto call = std::make_shared<OpenCall>(OpenCall{
+        responder, services_.subscriber_shards->admit(request.shards), {std::vector<Errc>(request.parts.size())}});
     for (std::size_t i = 0; i < request.parts.size() && !call->is_early; ++i)
       take_batch(place->topic, caller.partition, request.parts[i], call, i);
     finish_part(*call);
@@ -82,21 +77,26 @@ class RouteServer final : public Pinned<LocalRouting::Waiter::base> {
       return void(call->reply.errors[place] = Errc::corrupt_batch);
     History& history = history_of(partition);
     const bool to_connections = !history.to_connections.contains(part.offset);
-    const bool to_sessions = call->epoch.value != 0 && !history.to_sessions.contains(part.offset);
-    if (!to_connections && !to_sessions) return;
+    const ShardSet done = history.to_sessions.at(part.offset);
+    std::erase_if(part.shards,
+                  [&](ShardId it) { return done.contains(it) || !call->admission->shards().contains(it); });
+    if (!to_connections && part.shards.empty()) return;
     if (const auto open = history.open.find(part.offset); open != history.open.end()) {
-      const OpenBatch& earlier = open_.at(open->second);
-      call->is_early = to_sessions && (earlier.audience == Audience::connections || earlier.epoch != call->epoch);
-      return wait_for(open_.at(open->second), call, place);
+      OpenBatch& earlier = open_.at(open->second);
+      call->is_early = !std::ranges::all_of(part.shards, [&](ShardId it) {
+        return earlier.shards->contains(it) && earlier.admission->shares(*call->admission, it);
+      });
+      return wait_for(earlier, call, place);
     }
-    const Audience audience = !to_sessions     ? Audience::connections
-                              : to_connections ? Audience::all
-                                               : Audience::sessions;
+    const Audience audience = part.shards.empty() ? Audience::connections
+                              : to_connections    ? Audience::all
+                                                  : Audience::sessions;
+    const auto shards = std::make_shared<ShardSet>();
+    for (const ShardId shard : part.shards) shards->insert(shard);
     const std::uint64_t token = routing_.draw_token();
+    const Offset end(part.offset.value + header->last_offset_delta + 1);
     OpenBatch& batch =
-        open_[token] = {partition,         part.offset, Offset(part.offset.value + header->last_offset_delta + 1),
-                        part.batch.size(), audience,    call->epoch};
-    open_for_sessions_ += audience != Audience::connections;
+        open_[token] = {partition, part.offset, end, part.batch.size(), to_connections, shards, call->admission};
     memory_.set(memory_.bytes() + batch.bytes);
     if (part.offset.value >= 0) history.open[part.offset] = token;
     wait_for(batch, call, place);
@@ -106,7 +106,7 @@ class RouteServer final : public Pinned<LocalRouting::Waiter::base> {
     stored.publisher = part.publisher;
     // Another copy of a QoS 2 message may have come first, whichever of the two is the retry.
     stored.once = {part.once.names, !part.once.names.empty()};
-    if (!routing_.route(token, topic, stored, {.awaits_routers = true, .audience = audience}))
+    if (!routing_.route(token, topic, stored, {.awaits_routers = true, .audience = audience, .shards = shards}))
       routed(token, Errc::none);
   }
 
@@ -121,12 +121,13 @@ class RouteServer final : public Pinned<LocalRouting::Waiter::base> {
     const OpenBatch batch = std::move(open_.extract(token).mapped());
     History& history = history_of(batch.partition);
     history.open.erase(batch.first);
-    open_for_sessions_ -= batch.audience != Audience::connections;
     const std::size_t ranges = history.ranges();
-    if (batch.first.value >= 0 && batch.audience != Audience::sessions)
-      history.to_connections.add(batch.first, batch.end);
-    if (batch.first.value >= 0 && batch.audience != Audience::connections && error == Errc::none && serves(batch.epoch))
-      history.to_sessions.add(batch.first, batch.end);
+    if (batch.first.value >= 0 && batch.is_for_connections) history.to_connections.add(batch.first, batch.end);
+    ShardSet served;
+    if (batch.first.value >= 0 && error == Errc::none)
+      for (const ShardId shard : batch.admission->served())
+        if (batch.shards->contains(shard)) served.insert(shard);
+    if (!served.empty()) history.to_sessions.add(batch.first, batch.end, served);
     memory_.set(memory_.bytes() - batch.bytes + kRangeBytes * history.ranges() - kRangeBytes * ranges);
     for (const auto& [call, place] : batch.calls) {
       call->reply.errors[place] = error;
@@ -138,8 +139,9 @@ class RouteServer final : public Pinned<LocalRouting::Waiter::base> {
     if (--call.missing != 0) return;
     // The next node that serves the shards gets the batches, so the producers need not send them again.
     const bool has_failed = std::ranges::any_of(call.reply.errors, [](Errc each) { return each != Errc::none; });
-    if (call.is_early || !serves(call.epoch) || (has_failed && services_.health->is_stopping()))
+    if (call.is_early || (has_failed && services_.health->is_stopping()))
       return call.responder.refuse(Errc::not_leader);
+    call.reply.served = call.admission->served();
     call.responder.reply(call.reply);
   }
 
@@ -166,8 +168,6 @@ class RouteServer final : public Pinned<LocalRouting::Waiter::base> {
   std::map<PartitionId, History> histories_;
   BudgetShare memory_;
   Timer sweep_;
-  std::size_t open_for_sessions_ = 0;
-  std::shared_ptr<const void> lifetime_ = std::make_shared<char>();
 };
 
 }  // namespace

@@ -1,6 +1,7 @@
 // Braid, Apache-2.0.
 #include "actors/log/interest/cluster_interest.hpp"
 
+#include "actors/log/interest/table.hpp"
 #include "actors/log/services.hpp"
 #include "cluster/member_link.hpp"
 #include "model/portion.hpp"
@@ -13,24 +14,29 @@ void ClusterInterest::open(std::shared_ptr<RoutingLink> link) {
   services_.loop.post([this] { opened_at_ms_ = services_.loop.now_ms(); });
 }
 
-void ClusterInterest::begin(Mode mode) {
-  mode_ = mode;
+void ClusterInterest::begin() {
+  has_begun_ = true;
   opened_at_ms_ = services_.loop.now_ms();
   seed_ = seed_of_cluster(services_.cluster_id);
-  services_.shard_life.watch([this] { follow_shards(); });
-  if (services_.shard_life.has_loaded()) follow_shards();
+  // The routers of all loops have filters of the common shard.
+  services_.shard_life.watch([this] {
+    if (!services_.shard_life.is_here()) give_up(services_.common_shard());
+  });
 }
 
-void ClusterInterest::follow_shards() {
-  const ShardLife& life = services_.shard_life;
-  if (life.has_loaded() && !std::exchange(has_announced_shards_, true)) {
-    changes_.restored = {static_cast<std::uint32_t>(services_.shard_homes.size()), services_.start_epoch};
-    flush_soon();
-  } else if (!life.is_here()) {
-    has_announced_shards_ = false;
-    changes_.gives_up_shards = true;
-    flush();  // The member has to know of this before any router withdraws a filter of these shards.
-  }
+void ClusterInterest::note_loaded(const ShardLoad& load) {
+  changes_.loaded.push_back(load);
+  flush_soon();
+}
+
+void ClusterInterest::open_shard(const ShardLoad& load) {
+  changes_.opened.push_back(load);
+  flush_soon();
+}
+
+void ClusterInterest::give_up(ShardId shard) {
+  changes_.given_up = shard;
+  flush();
 }
 
 void ClusterInterest::announce(Owner owner, std::string_view filter, bool is_added) {
@@ -57,7 +63,6 @@ void ClusterInterest::flush() {
       if ((due_ += count) == count) run_due();
     });
     changes.in_force = [back] { back({}); };
-    changes.needs_shards = services_.shard_life.is_here();
   }
   if (link_->hand_in(std::move(changes))) member.visit([](cluster::MemberRequests& it) { it.look_at_routing(); });
 }
@@ -78,6 +83,12 @@ const std::shared_ptr<const Snapshot>& ClusterInterest::leased_snapshot() {
   if (!link_ || !link_->has_lease(services_.loop.now_ms())) return none;
   refresh();
   return snapshot_;
+}
+
+const std::shared_ptr<const ShardLeaders>& ClusterInterest::leaders() {
+  static const std::shared_ptr<const ShardLeaders> none;
+  if (link_) refresh();
+  return snapshot_ ? snapshot_->leaders() : none;
 }
 
 const std::shared_ptr<const Membership>& ClusterInterest::membership() {

@@ -17,25 +17,28 @@ struct LogServices;
 
 namespace braid::interest {
 
+struct ShardLeaders;
+
 class ClusterInterest {
  public:
-  enum class Mode : std::uint8_t {
-    off,      ///< The node is alone.
-    filters,  ///< Each subscription is announced.
-    /// The node has founded a cluster while it had subscriptions. Its routers cannot list their filters, so until its
-    /// next start they announce first levels, for the first shard and for the node.
-    first_levels,
-  };
-
   explicit ClusterInterest(LogServices& services) : services_(services) {}
   ClusterInterest(const ClusterInterest&) = delete;
   ClusterInterest& operator=(const ClusterInterest&) = delete;
 
   /// Before the loop turns.
   void open(std::shared_ptr<RoutingLink> link);
-  /// The interest of the shards is announced whenever this node has loaded them, and until they move away.
-  void begin(Mode mode);
-  Mode mode() const { return mode_; }
+  /// The node is part of a cluster from now on. Nothing is announced before.
+  void begin();
+  bool has_begun() const { return has_begun_; }
+
+  /// Returns a new ShardLoad::life. The node must have an incarnation.
+  std::uint64_t draw_life() { return own_incarnation() << 32 | ++last_life_; }
+  /// These three are as in OwnInterest. A shard is given up before any of its filters is withdrawn for that reason.
+  void note_loaded(const ShardLoad& load);
+  void open_shard(const ShardLoad& load);
+  void give_up(ShardId shard);
+  /// Hands the changes to the member now, and not at the end of the turn.
+  void flush();
 
   /// The filter is valid, and has no prefix of a shared subscription.
   void announce(Owner owner, std::string_view filter, bool is_added);
@@ -44,6 +47,8 @@ class ClusterInterest {
 
   /// Returns null unless the node holds a lease.
   const std::shared_ptr<const Snapshot>& leased_snapshot();
+  /// It needs no lease. It is null until the node has a table.
+  const std::shared_ptr<const ShardLeaders>& leaders();
   std::uint64_t memory_bytes() const { return link_ ? link_->memory_bytes() : 0; }
 
   /// It is null until the node's member has begun. It is never older than a snapshot that was read before.
@@ -59,7 +64,7 @@ class ClusterInterest {
     if (link_) link_->note_unanswered(node, since_ms);
   }
 
-  /// `changed` runs on this loop after the membership or the data node has changed, and sometimes without a reason.
+  /// `changed` runs on this loop after the membership or a leader has changed, and sometimes without a reason.
   void watch(std::function<void()> changed, std::optional<Lifetime> lifetime = std::nullopt) {
     watchers_.add(std::move(changed), std::move(lifetime));
   }
@@ -68,15 +73,14 @@ class ClusterInterest {
  private:
   static constexpr std::int64_t kCutOffAfterMs = 1000;
 
-  void follow_shards();
   void refresh();
   void flush_soon();
-  void flush();
   void run_due();
 
   LogServices& services_;
   std::shared_ptr<RoutingLink> link_;
-  Mode mode_ = Mode::off;
+  bool has_begun_ = false;
+  std::uint32_t last_life_ = 0;
   std::uint64_t seed_ = 0;
   RoutingLink::Changes changes_;
   /// They stay on this loop, because they hold promises. The first `due_` are applied, and the last `unsent_` are new.
@@ -87,7 +91,6 @@ class ClusterInterest {
   std::shared_ptr<const Membership> membership_;
   std::uint64_t snapshot_version_ = 0;
   std::int64_t opened_at_ms_ = 0;
-  bool has_announced_shards_ = false;
   Listeners<> watchers_;
 };
 

@@ -27,17 +27,54 @@ void OwnInterest::remove(const OwnedFilter& filter) {
 }
 
 void OwnInterest::note_change(const OwnedFilter& filter, bool is_added) {
-  if (!is_announced(filter)) return;
+  if (filter.owner.kind == Owner::Kind::shard && !open_.contains(ShardId{filter.owner.id})) return;
   for (auto& [to, stream] : streams_) {
-    if (!stream.has_sent_all && (!stream.sent_up_to || *stream.sent_up_to < filter)) continue;
+    const auto unfinished = stream.unfinished.find(filter.owner);
+    if (unfinished != stream.unfinished.end() && unfinished->second < filter.key) continue;
     // Additions and removals of one filter alternate, so two that are not sent cancel each other.
     if (const auto [at, is_new] = stream.unsent.try_emplace(filter, is_added); !is_new) stream.unsent.erase(at);
   }
 }
 
-void OwnInterest::own_shards(OwnedShards shards) {
-  shards_ = shards;
-  restart_streams();
+void OwnInterest::note_loaded(const ShardLoad& load) {
+  loaded_[load.shard] = load;
+  ++version_;
+  for (auto& [to, stream] : streams_) stream.unsent_loads.insert(load.shard);
+}
+
+void OwnInterest::open(const ShardLoad& load) {
+  open_[load.shard] = load;
+  ++version_;
+  for (auto& [to, stream] : streams_) {
+    forget_unsent(stream, load.shard);
+    stream.unsent_openings.insert(load.shard);
+    stream.unfinished[Owner::of(load.shard)].reset();
+  }
+}
+
+void OwnInterest::give_up(ShardId shard) {
+  loaded_.erase(shard);
+  open_.erase(shard);
+  for (auto& [to, stream] : streams_) {
+    forget_unsent(stream, shard);
+    stream.unsent_loads.erase(shard);
+    stream.unsent_openings.erase(shard);
+    stream.unfinished.erase(Owner::of(shard));
+  }
+}
+
+void OwnInterest::forget_unsent(Stream& stream, ShardId shard) {
+  auto at = stream.unsent.lower_bound({Owner::of(shard), {}});
+  while (at != stream.unsent.end() && at->first.owner == Owner::of(shard)) at = stream.unsent.erase(at);
+}
+
+void OwnInterest::begin(Stream& stream, NodeId own) {
+  stream.unfinished[Owner::of(own)];
+  for (const auto& [shard, load] : loaded_) stream.unsent_loads.insert(shard);
+  for (const auto& [shard, load] : open_) {
+    stream.unsent_openings.insert(shard);
+    stream.unfinished[Owner::of(shard)];
+  }
 }
 
 void OwnInterest::restart_streams() {
@@ -45,32 +82,32 @@ void OwnInterest::restart_streams() {
   ++version_;
 }
 
-Summaries OwnInterest::summaries() const {
-  Summaries all;
-  for (const auto& [shard, levels] : first_levels_) {
-    if (levels.size() > Summary::kMostFirstLevels)
-      all[shard].is_all = true;
-    else
-      for (const auto& [level, filters] : levels) all[shard].first_levels.insert(level);
-  }
-  return all;
+Summary OwnInterest::summary_of(ShardId shard) const {
+  Summary summary;
+  const auto levels = first_levels_.find(shard);
+  if (levels == first_levels_.end()) return summary;
+  summary.is_all = levels->second.size() > Summary::kMostFirstLevels;
+  if (!summary.is_all)
+    for (const auto& [level, filters] : levels->second) summary.first_levels.insert(level);
+  return summary;
 }
 
 Piece OwnInterest::make_piece(Stream& stream) {
-  Piece piece{stream.next, shards_};
+  Piece piece{stream.next};
+  for (const ShardId shard : std::exchange(stream.unsent_loads, {})) piece.loaded.push_back(loaded_.at(shard));
+  for (const ShardId shard : std::exchange(stream.unsent_openings, {})) piece.opened.push_back(open_.at(shard));
   for (const auto& [filter, is_added] : std::exchange(stream.unsent, {}))
     (is_added ? piece.added : piece.removed).push_back(filter);
-  if (!stream.has_sent_all) {
-    // The filters of shards come first, and are skipped until the node owns them.
-    auto at = stream.sent_up_to    ? filters_.upper_bound(*stream.sent_up_to)
-              : shards_.count != 0 ? filters_.begin()
-                                   : filters_.lower_bound({{Owner::Kind::node, 0}, {}});
-    for (std::size_t left = portion(kFiltersOfPiece); left > 0 && at != filters_.end(); --left, ++at)
-      stream.sent_up_to = piece.added.emplace_back(at->first);
-    stream.has_sent_all = at == filters_.end();
+  std::size_t left = portion(kFiltersOfPiece);
+  for (auto each = stream.unfinished.begin(); each != stream.unfinished.end();) {
+    auto& [owner, sent_up_to] = *each;
+    auto at = sent_up_to ? filters_.upper_bound({owner, *sent_up_to}) : filters_.lower_bound({owner, {}});
+    const auto has_more = [&, &its = owner] { return at != filters_.end() && at->first.owner == its; };
+    for (; left > 0 && has_more(); --left, ++at) sent_up_to = piece.added.emplace_back(at->first).key;
+    if (!has_more()) piece.completed.push_back(owner);
+    each = has_more() ? std::next(each) : stream.unfinished.erase(each);
   }
-  piece.is_complete = stream.has_sent_all;
-  stream.sent_version = piece.is_complete ? version_ : 0;
+  stream.sent_version = stream.unfinished.empty() ? version_ : 0;
   return piece;
 }
 
@@ -82,7 +119,10 @@ std::vector<std::pair<NodeId, Piece>> OwnInterest::take_due(leases::Incarnation 
   for (const leases::Incarnation to : all) {
     const auto [at, is_new] = streams_.try_emplace(to);
     Stream& stream = at->second;
-    if (is_new) stream.next = {own.number, to.number, ++last_stream_};
+    if (is_new) {
+      stream.next = {own.number, to.number, ++last_stream_};
+      begin(stream, own.node);
+    }
     if (stream.unconfirmed ? now_ms < stream.resend_at_ms : stream.sent_version == version_ && stream.unsent.empty())
       continue;
     stream.resends = stream.unconfirmed ? stream.resends + 1 : 0;

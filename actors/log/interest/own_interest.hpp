@@ -6,6 +6,7 @@
 
 #include <map>
 #include <optional>
+#include <set>
 #include <vector>
 
 #include "actors/log/interest/piece.hpp"
@@ -22,19 +23,22 @@ class OwnInterest {
   /// These count subscriptions. Only the first and the last one of a filter change anything.
   void add(const OwnedFilter& filter);
   void remove(const OwnedFilter& filter);
-  /// All subscriptions of these shards' sessions have been added. Until then no other node is told of any.
-  void own_shards(OwnedShards shards);
+  void note_loaded(const ShardLoad& load);
+  /// All subscriptions of this shard's sessions have been added. Until then no other node is told of any.
+  void open(const ShardLoad& load);
+  /// The other nodes keep the shard's interest until its next leader replaces it.
+  void give_up(ShardId shard);
   /// The node has a new incarnation, so all streams restart.
   void restart_streams();
 
   /// It grows with every change that others have to know of before a subscription is confirmed.
   std::uint64_t version() const { return version_; }
-  OwnedShards shards() const { return shards_; }
+  const std::map<ShardId, ShardLoad>& open_shards() const { return open_; }
   bool has_clean_sessions() const {
     return !filters_.empty() && filters_.rbegin()->first.owner.kind == Owner::Kind::node;
   }
   std::size_t filter_count() const { return filters_.size(); }
-  Summaries summaries() const;
+  Summary summary_of(ShardId shard) const;
 
   /// Returns the pieces that are due: new ones, and those that have not been confirmed in time.
   std::vector<std::pair<NodeId, Piece>> take_due(leases::Incarnation own, const std::vector<leases::Incarnation>& all,
@@ -45,9 +49,9 @@ class OwnInterest {
  private:
   struct Stream {
     PieceId next;
-    /// The last filter of the whole interest that was sent. Those behind it will be sent as they are then.
-    std::optional<OwnedFilter> sent_up_to = {};
-    bool has_sent_all = false;
+    std::set<ShardId> unsent_loads = {}, unsent_openings = {};
+    /// The owners whose whole interest has not been sent yet, each with the last filter that was.
+    std::map<Owner, std::optional<FilterKey>> unfinished = {};
     std::map<OwnedFilter, bool> unsent = {};  ///< True adds the filter, and false removes it.
     std::optional<Piece> unconfirmed = {};
     std::uint64_t sent_version = 0;
@@ -55,15 +59,14 @@ class OwnInterest {
     unsigned resends = 0;
   };
 
-  bool is_announced(const OwnedFilter& filter) const {
-    return filter.owner.kind == Owner::Kind::node || shards_.count != 0;
-  }
+  void begin(Stream& stream, NodeId own);
+  static void forget_unsent(Stream& stream, ShardId shard);
   void note_change(const OwnedFilter& filter, bool is_added);
   Piece make_piece(Stream& stream);
 
   std::map<OwnedFilter, std::uint32_t> filters_;
   std::map<ShardId, std::map<std::uint64_t, std::uint32_t>> first_levels_;
-  OwnedShards shards_;
+  std::map<ShardId, ShardLoad> loaded_, open_;
   std::uint64_t version_ = 1, last_stream_ = 0;
   std::map<leases::Incarnation, Stream> streams_;
 };

@@ -5,6 +5,7 @@
 #pragma once
 
 #include <cstdint>
+#include <utility>
 #include <vector>
 
 #include "actors/log/interest/filter_key.hpp"
@@ -30,11 +31,14 @@ struct OwnedFilter {
   friend auto operator<=>(const OwnedFilter&, const OwnedFilter&) = default;  // NOLINT(modernize-use-nullptr)
 };
 
-/// The shards whose persistent sessions a node serves: all below `count`, in this leader epoch.
-struct OwnedShards {
-  std::uint32_t count = 0;
+/// A node has loaded a shard. It may do that more than once in a leader epoch.
+struct ShardLoad {
+  ShardId shard;
   LeaderEpoch epoch{0};
-  friend bool operator==(const OwnedShards&, const OwnedShards&) = default;
+  std::uint64_t life = 0;  ///< It grows with each load on that node.
+
+  std::pair<LeaderEpoch, std::uint64_t> rank() const { return {epoch, life}; }
+  friend bool operator==(const ShardLoad&, const ShardLoad&) = default;
 };
 
 /// It names a piece, and confirms it when it is sent back.
@@ -47,9 +51,10 @@ struct PieceId {
 
 struct Piece {
   PieceId id;
-  OwnedShards shards = {};
+  std::vector<ShardLoad> loaded = {};  ///< Connections may attach to these shards.
+  std::vector<ShardLoad> opened = {};  ///< These take messages. Their interest begins again with this piece.
   std::vector<OwnedFilter> added = {}, removed = {};
-  bool is_complete = false;  ///< With this piece the receiver has the whole interest.
+  std::vector<Owner> completed = {};  ///< With this piece the receiver has their whole interest.
 };
 
 }  // namespace braid::interest

@@ -30,17 +30,16 @@ class RoutingLink {
   /// What the router of one loop has changed in one turn.
   struct Changes {
     std::vector<OwnedFilter> added = {}, removed = {};
-    /// It is set once for each loop and epoch, when that has restored the subscriptions of these shards' sessions.
-    OwnedShards restored = {};
-    /// The shards have moved away. Other nodes keep their interest until the next leader replaces it.
-    bool gives_up_shards = false;
+    /// These follow the filters, in this order. See the functions of OwnInterest.
+    std::vector<ShardLoad> loaded = {}, opened = {};
+    std::optional<ShardId> given_up = {};
     /// If set, the member calls it when these changes and all earlier ones are applied on every unfenced node.
     std::function<void()> in_force = {};
-    bool needs_shards = false;  ///< Some of these changes may belong to shards.
   };
 
-  explicit RoutingLink(std::size_t loops) : loops_(loops) {}
-  std::size_t loops() const { return loops_; }
+  /// Before the member gets the link.
+  void set_state_shards(std::uint32_t count) { state_shards_ = count; }
+  std::uint32_t state_shards() const { return state_shards_; }
 
   /// Returns true if the member has to be woken.
   [[nodiscard]] bool hand_in(Changes changes) {
@@ -53,11 +52,12 @@ class RoutingLink {
     return std::exchange(changes_, {});
   }
 
-  void publish(std::shared_ptr<const Snapshot> snapshot, std::uint64_t memory_bytes) {
+  void publish(std::shared_ptr<const Snapshot> snapshot, std::uint64_t memory_bytes, bool have_leaders_changed) {
     const std::lock_guard lock(mutex_);
     snapshot_.swap(snapshot);
     memory_bytes_ = memory_bytes;
     ++version_;
+    if (have_leaders_changed && membership_changed_) membership_changed_();
   }
   /// It changes with the snapshot, so a loop takes the lock only then.
   std::uint64_t version() const { return version_; }
@@ -88,7 +88,7 @@ class RoutingLink {
     const std::lock_guard lock(mutex_);
     return membership_;
   }
-  /// `changed` runs on the member's thread, and must not call the link.
+  /// `changed` also runs when a shard has a new leader. It runs on the member's thread, and must not call the link.
   void on_membership(std::function<void()> changed) {
     const std::lock_guard lock(mutex_);
     membership_changed_ = std::move(changed);
@@ -106,7 +106,7 @@ class RoutingLink {
   }
 
  private:
-  const std::size_t loops_;
+  std::uint32_t state_shards_ = 0;
   mutable std::mutex mutex_;
   std::vector<Changes> changes_;
   std::shared_ptr<const Snapshot> snapshot_;

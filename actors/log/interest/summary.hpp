@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <map>
 #include <set>
+#include <utility>
 
 #include "model/ids.hpp"
 
@@ -29,13 +30,15 @@ struct Summary {
   friend bool operator==(const Summary&, const Summary&) = default;
 };
 
-/// A shard without interest is left out.
-using Summaries = std::map<ShardId, Summary>;
-
-/// As the catalog has them.
-struct StoredSummaries {
-  LeaderEpoch epoch{0};  ///< Of the node that has written them. Tables of earlier epochs are out of date.
-  Summaries shards = {};
+/// As the catalog has it.
+struct StoredSummary {
+  /// The ShardLoad::rank of its writer. Tables of lower ranks are out of date.
+  std::pair<LeaderEpoch, std::uint64_t> rank = {};
+  Summary summary = {};
+  friend bool operator==(const StoredSummary&, const StoredSummary&) = default;
 };
+
+/// A shard that is left out may be interested in everything.
+using StoredSummaries = std::map<ShardId, StoredSummary>;
 
 }  // namespace braid::interest

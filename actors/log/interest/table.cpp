@@ -7,16 +7,6 @@
 #include "codecs/mqtt/topic.hpp"
 
 namespace braid::interest {
-namespace {
-
-bool is_sound_piece(const Piece& piece) {
-  const auto is_sound = [](const OwnedFilter& each) {
-    return each.key.exact.shape.levels <= kMostLevels && each.key.prefix.shape.is_prefix();
-  };
-  return piece.shards.count <= kMostShards && std::ranges::all_of(piece.added, is_sound);
-}
-
-}  // namespace
 
 Interested Snapshot::find(std::string_view name) const {
   std::vector<OwnerSlot> slots;
@@ -43,8 +33,18 @@ Interested Snapshot::find_any() const {
   return found;
 }
 
-bool Snapshot::leads_to(Destination destination) const {
-  return std::ranges::any_of(destinations_, [&](const auto& each) { return each.second == destination; });
+Interested Snapshot::find_members() const {
+  Interested found = find(kMembersFilter);
+  std::erase_if(found.owners, [this](Owner owner) {
+    return owner.kind != Owner::Kind::shard || owner.id + 1 == leaders_->opened.size();
+  });
+  found.must_wait = may_miss_members_;
+  return found;
+}
+
+bool Snapshot::leads_to(Owner owner, const Destination& destination) const {
+  const auto found = destinations_.find(owner);
+  return found != destinations_.end() && found->second == destination;
 }
 
 Interested Snapshot::conclude(const std::vector<OwnerSlot>& slots, std::string_view first_level) const {
@@ -58,53 +58,71 @@ Interested Snapshot::conclude(const std::vector<OwnerSlot>& slots, std::string_v
   return found;
 }
 
+Table::Table(std::uint64_t seed, std::set<leases::Incarnation> earlier, std::uint32_t state_shards)
+    : seed_(seed), awaited_(std::move(earlier)) {
+  const std::vector<std::optional<Destination>> unknown(state_shards + 1);
+  leaders_ = std::make_shared<const ShardLeaders>(ShardLeaders{unknown, unknown});
+}
+
+bool Table::is_sound(const Piece& piece) const {
+  const auto is_filter = [](const OwnedFilter& each) {
+    return each.key.exact.shape.levels <= kMostLevels && each.key.prefix.shape.is_prefix();
+  };
+  const auto is_shard = [this](const ShardLoad& each) { return each.shard.value < leaders_->opened.size(); };
+  return std::ranges::all_of(piece.added, is_filter) && std::ranges::all_of(piece.loaded, is_shard) &&
+         std::ranges::all_of(piece.opened, is_shard);
+}
+
 Table::Known& Table::known(Owner owner) {
   assert(owners_.size() < UINT16_MAX);
   return owners_.try_emplace(owner, Known{static_cast<OwnerSlot>(owners_.size())}).first->second;
 }
 
-Table::Known* Table::find_announced(Owner owner, NodeId from, OwnedShards shards) {
+Table::Known* Table::find_announced(Owner owner, NodeId from) {
   const auto found = owners_.find(owner);
-  const Destination sender{from, owner.kind == Owner::Kind::shard ? shards.epoch : LeaderEpoch{0}};
-  return found != owners_.end() && found->second.destination == sender ? &found->second : nullptr;
+  const bool is_its = found != owners_.end() && found->second.destination && found->second.destination->node == from;
+  return is_its ? &found->second : nullptr;
 }
 
 bool Table::apply(NodeId from, const Piece& piece) {
   const PieceId& id = piece.id;
-  if (incarnations_.is_over({from, id.from}) || !is_sound_piece(piece)) return false;
+  if (incarnations_.is_over({from, id.from}) || !is_sound(piece)) return false;
   Stream& stream = streams_[from];
+  std::vector<Known*> replaced;
   if (id.number == 0 && std::pair(id.from, id.stream) > std::pair(stream.incarnation, stream.stream)) {
     stream = {id.from, id.stream};
     awaited_.erase({from, id.from});
-    begin(from, piece.shards);
+    replaced.emplace_back(&known(Owner::of(from)))->destination = {from};
   }
   if (id.from != stream.incarnation || id.stream != stream.stream || id.number > stream.next_number) return false;
   if (id.number < stream.next_number) return true;
   ++stream.next_number;
   has_changed_ = true;
+  if (!piece.loaded.empty() || !piece.opened.empty()) take_shards(from, piece, replaced);
+  if (!replaced.empty()) clear(replaced);
   for (const OwnedFilter& each : piece.removed)
-    if (Known* owner = find_announced(each.owner, from, piece.shards)) remove(*owner, each.key);
+    if (Known* owner = find_announced(each.owner, from)) remove(*owner, each.key);
   for (const OwnedFilter& each : piece.added)
-    if (Known* owner = find_announced(each.owner, from, piece.shards)) add(*owner, each.key);
-  if (piece.is_complete && !std::exchange(stream.is_complete, true)) complete(from, piece.shards);
+    if (Known* owner = find_announced(each.owner, from)) add(*owner, each.key);
+  for (const Owner each : piece.completed)
+    if (Known* owner = find_announced(each, from)) owner->is_complete = true;
   return true;
 }
 
-void Table::begin(NodeId from, OwnedShards shards) {
-  std::vector<Known*> replaced{&known(Owner::of(from))};
-  replaced.back()->destination = {from};
-  if (summaries_ && shards.epoch < summaries_->epoch) shards.count = 0;
-  for (ShardId shard{0}; shard.value < shards.count; ++shard.value) {
-    Known& owner = known(Owner::of(shard));
-    if (owner.destination && owner.destination->epoch > shards.epoch) continue;
-    owner.destination = {from, shards.epoch};
-    replaced.push_back(&owner);
+void Table::take_shards(NodeId from, const Piece& piece, std::vector<Known*>& replaced) {
+  ShardLeaders leaders = *leaders_;
+  for (const ShardLoad& load : piece.loaded)
+    if (auto& leader = leaders.loaded[load.shard.value]; !leader || leader->rank() <= load.rank())
+      leader = {from, load.epoch, load.life};
+  for (const ShardLoad& load : piece.opened) {
+    auto& leader = leaders.opened[load.shard.value];
+    const auto summary = summaries_.find(load.shard);
+    if (leader ? leader->rank() > load.rank() : summary != summaries_.end() && summary->second.rank > load.rank())
+      continue;
+    leader = {from, load.epoch, load.life};
+    replaced.emplace_back(&known(Owner::of(load.shard)))->destination = leader;
   }
-  clear(replaced);
-}
-
-void Table::complete(NodeId from, OwnedShards shards) {
-  for (auto& [owner, its] : owners_) its.is_complete |= find_announced(owner, from, shards) != nullptr;
+  leaders_ = std::make_shared<const ShardLeaders>(std::move(leaders));
 }
 
 void Table::add(Known& owner, const FilterKey& key) {
@@ -157,7 +175,7 @@ void Table::follow(const leases::Incarnations& incarnations) {
   });
 }
 
-void Table::set_summaries(std::optional<StoredSummaries> summaries) {
+void Table::set_summaries(StoredSummaries summaries) {
   summaries_ = std::move(summaries);
   has_changed_ = true;
 }
@@ -175,10 +193,16 @@ std::shared_ptr<const Snapshot> Table::publish() {
     snapshot->destinations_.emplace_hint(snapshot->destinations_.end(), owner, *its.destination);
     if (!its.is_complete) snapshot->incomplete_.push_back(owner);
   }
-  snapshot->missing_.is_all = !awaited_.empty() || (!summaries_ && !owners_.contains(Owner::of(ShardId{0})));
-  if (summaries_)
-    for (const auto& [shard, summary] : summaries_->shards)
-      if (!owners_.contains(Owner::of(shard))) snapshot->missing_.add(summary);
+  snapshot->leaders_ = leaders_;
+  snapshot->missing_.is_all = !awaited_.empty();
+  for (ShardId shard{0}; shard.value < leaders_->opened.size(); ++shard.value) {
+    if (leaders_->opened[shard.value]) continue;
+    const auto stored = summaries_.find(shard);
+    const Summary summary = stored == summaries_.end() ? Summary{true} : stored->second.summary;
+    snapshot->missing_.add(summary);
+    snapshot->may_miss_members_ |=
+        shard.value + 1 < leaders_->opened.size() && summary.covers(hash_first_level(kMembersFilter, seed_));
+  }
   return snapshot;
 }
 

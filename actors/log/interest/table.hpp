@@ -20,9 +20,20 @@ namespace braid::interest {
 /// Where an owner's messages go: to the node that has announced its interest.
 struct Destination {
   NodeId node;
-  LeaderEpoch epoch{0};  ///< For a shard, the epoch in which the node has to serve it. Otherwise it is 0.
+  LeaderEpoch epoch{0};  ///< For a shard, these two are as in ShardLoad. Otherwise they are 0.
+  std::uint64_t life = 0;
+
+  std::pair<LeaderEpoch, std::uint64_t> rank() const { return {epoch, life}; }
   friend bool operator==(const Destination&, const Destination&) = default;
 };
+
+/// Who has each shard, as the nodes themselves have announced it last.
+struct ShardLeaders {
+  std::vector<std::optional<Destination>> loaded, opened;  ///< By shard, as in Piece.
+};
+
+/// A shard announces this filter while it has members of shared subscriptions. No topic name matches it.
+inline constexpr std::string_view kMembersFilter = "$share";
 
 struct Interested {
   std::vector<Owner> owners;  ///< They ascend, without repetitions.
@@ -36,9 +47,13 @@ class Snapshot {
   Interested find_first_level(std::string_view level) const;
   /// Who may want any name at all.
   Interested find_any() const;
+  /// Which shards may have members of shared subscriptions.
+  Interested find_members() const;
   Destination destination_of(Owner owner) const { return destinations_.at(owner); }
-  /// Whether an owner that has any interest is still there.
-  bool leads_to(Destination destination) const;
+  /// Whether the owner still has any interest, and is still there.
+  bool leads_to(Owner owner, const Destination& destination) const;
+  /// It is the same object for as long as no leader changes.
+  const std::shared_ptr<const ShardLeaders>& leaders() const { return leaders_; }
 
   std::size_t shape_count() const { return shapes_.size(); }
   std::size_t memory_bytes() const { return entries_.memory_bytes(); }
@@ -55,6 +70,8 @@ class Snapshot {
   std::map<Owner, Destination> destinations_;  ///< Of the owners that have any interest.
   std::vector<Owner> incomplete_;              ///< Their tables are arriving, so they get everything.
   Summary missing_;                            ///< Of all owners whose tables have not begun to arrive.
+  bool may_miss_members_ = false;
+  std::shared_ptr<const ShardLeaders> leaders_;
 };
 
 class Table {
@@ -62,14 +79,14 @@ class Table {
   static constexpr std::size_t kMostShapes = 32;
 
   /// `earlier` have joined before this node, so they may have confirmed subscriptions without waiting for it.
-  Table(std::uint64_t seed, std::set<leases::Incarnation> earlier) : seed_(seed), awaited_(std::move(earlier)) {}
+  /// The owners that are shards are the state shards, and the common shard after them (README.md).
+  Table(std::uint64_t seed, std::set<leases::Incarnation> earlier, std::uint32_t state_shards);
 
   /// Returns whether the piece is applied, now or before, and is to be confirmed.
   [[nodiscard]] bool apply(NodeId from, const Piece& piece);
   /// Drops the interest of the incarnations that are over. The shards that they have served keep theirs.
   void follow(const leases::Incarnations& incarnations);
-  /// As the catalog has them. Without any, every shard whose table is missing may be interested in everything.
-  void set_summaries(std::optional<StoredSummaries> summaries);
+  void set_summaries(StoredSummaries summaries);
 
   bool has_changed() const { return has_changed_; }
   std::size_t filter_count() const { return filter_count_; }
@@ -84,14 +101,13 @@ class Table {
   };
   struct Stream {
     std::uint64_t incarnation = 0, stream = 0, next_number = 0;
-    bool is_complete = false;
   };
 
   Known& known(Owner owner);
-  /// Returns null if another node has announced this owner in a later epoch.
-  Known* find_announced(Owner owner, NodeId from, OwnedShards shards);
-  void begin(NodeId from, OwnedShards shards);
-  void complete(NodeId from, OwnedShards shards);
+  bool is_sound(const Piece& piece) const;
+  /// Returns null if another node has announced this owner since.
+  Known* find_announced(Owner owner, NodeId from);
+  void take_shards(NodeId from, const Piece& piece, std::vector<Known*>& replaced);
   void add(Known& owner, const FilterKey& key);
   void remove(Known& owner, const FilterKey& key);
   void clear(const std::vector<Known*>& owners);
@@ -105,7 +121,8 @@ class Table {
   std::map<NodeId, Stream> streams_;
   leases::Incarnations incarnations_;
   std::set<leases::Incarnation> awaited_;
-  std::optional<StoredSummaries> summaries_;
+  StoredSummaries summaries_;
+  std::shared_ptr<const ShardLeaders> leaders_;
   bool has_changed_ = true;
 };
 

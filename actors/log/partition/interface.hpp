@@ -54,6 +54,8 @@ struct AppendBatch {
   bool is_routed_by_sender = false;
   /// The epoch of the shard whose service sends it. The batch is not stored when that is over.
   ShardEpochRef sender = {};
+  /// If it is set, the batch is stored only at this offset. Otherwise the answer is `offset_out_of_range`.
+  std::optional<Offset> expected_offset = {};
 };
 /// A record that its batch was refused for, by its place in the batch.
 struct RecordFault {

@@ -147,6 +147,8 @@ bool Partition::answer_unless_new(const AppendBatch& request, const BatchHeader&
       return refuse(promise, error, why), true;
     }
   }
+  if (request.expected_offset && request.expected_offset != log_.state(placement_.id).end)
+    return refuse(promise, Errc::offset_out_of_range, "another writer has come first"), true;
   if (is_routing_late() && !request.internal) {
     put_off(header);
     return refuse(promise, Errc::overloaded, "the subscribers of earlier batches cannot be reached"), true;

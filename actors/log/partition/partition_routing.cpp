@@ -18,14 +18,11 @@ void Partition::route(const AppendBatch& stored, std::int64_t arrived_us, Promis
 std::size_t Partition::begin_routing(std::uint64_t token, const AppendBatch& stored, Offset offset,
                                      delivery::LocalRouting::Options options) {
   if (stored.is_routed_by_sender) return 0;
-  // The routers of a node that has lost the shards, or is still loading them, would answer without their sessions.
-  const bool lacks_sessions = is_lent_ || (services_.is_replicated() && !services_.shard_life.has_loaded());
-  if (lacks_sessions || has_lost_lead()) return begin_remote_routing(token, stored, offset);
-  const std::size_t local = !stored.routed_at && begin_local_routing(token, stored, options);
-  if (!services_.is_replicated()) return local;
-  AppendBatch for_others = stored;
-  for_others.routed_at = NodeId{services_.settings.node_id};
-  return local + begin_remote_routing(token, for_others, offset);
+  // In a cluster only the table of interest says which node's routers have a shard's sessions. A batch with a receipt
+  // for retained messages was published while the node was alone.
+  if ((services_.is_replicated() && !stored.retained.waiter) || has_lost_lead())
+    return begin_remote_routing(token, stored, offset);
+  return !stored.routed_at && begin_local_routing(token, stored, options);
 }
 
 bool Partition::begin_local_routing(std::uint64_t token, const AppendBatch& stored,

@@ -10,7 +10,14 @@ StoreReceipt NodeRouters::await(std::size_t answers, Done done) {
   return {last_token_, caf::actor_cast<Waiter>(owner_.caf_actor()->ctrl())};
 }
 
-bool NodeRouters::route(PublishBatch published, const Done& done) {
+bool NodeRouters::route(PublishBatch published, bool is_for_connections, const delivery::AdmissionRef& shards,
+                        const Done& done) {
+  const bool is_for_sessions = shards && !shards->empty();
+  if (!is_for_connections && !is_for_sessions) return done(Errc::none), false;
+  published.audience = !is_for_sessions     ? Audience::connections
+                       : is_for_connections ? Audience::all
+                                            : Audience::sessions;
+  if (is_for_sessions) published.shards = {shards, &shards->shards()};
   const LoopSet possible = services_.interest.any();
   LoopSet loops;
   if (!possible.empty())
@@ -27,9 +34,11 @@ bool NodeRouters::route(PublishBatch published, const Done& done) {
   return !loops.empty();
 }
 
-void NodeRouters::store_retained(PublishBatch published, usage::OwnerRef owner, Done done) {
+void NodeRouters::store_retained(PublishBatch published, usage::OwnerRef owner, delivery::AdmissionRef shard,
+                                 Done done) {
+  if (shard->empty()) return done(Errc::none);
   StoreReceipt receipt = await(1, std::move(done));
-  open_.at(receipt.token).is_for_retained_store = true;
+  open_.at(receipt.token).retained_shard = std::move(shard);
   receipt.owner = std::move(owner);
   ask(
       owner_.caf_actor(), services_.retained, Retain{std::move(published), receipt, true}, [](const Retained&) {},
@@ -38,10 +47,10 @@ void NodeRouters::store_retained(PublishBatch published, usage::OwnerRef owner, 
       });
 }
 
-void NodeRouters::fail_retained_stores() {
+void NodeRouters::fail_moved_stores() {
   std::vector<std::uint64_t> tokens;
   for (const auto& [token, open] : open_)
-    if (open.is_for_retained_store) tokens.push_back(token);
+    if (open.retained_shard && open.retained_shard->served().empty()) tokens.push_back(token);
   for (const std::uint64_t token : tokens) stored({token, Errc::unknown_outcome});
 }
 

@@ -37,11 +37,11 @@ class NodeRouters {
   NodeRouters(PinnedBase& owner, RoutingServices& services) : owner_(owner), services_(services) {}
 
   /// Returns whether any router may want the batch. `done` follows in either case, perhaps at once.
-  bool route(PublishBatch published, const Done& done);
-  void store_retained(PublishBatch published, usage::OwnerRef owner, Done done);
+  bool route(PublishBatch published, bool is_for_connections, const delivery::AdmissionRef& shards, const Done& done);
+  void store_retained(PublishBatch published, usage::OwnerRef owner, delivery::AdmissionRef shard, Done done);
   void stored(const MessagesStored& message);
-  /// The retained store has ended, and will send no more receipts.
-  void fail_retained_stores();
+  /// A retained store whose shard has moved sends no more receipts.
+  void fail_moved_stores();
   void clear() { open_.clear(); }
 
  private:
@@ -49,7 +49,7 @@ class NodeRouters {
     std::size_t missing = 0;
     Done done;
     Errc error = Errc::none;
-    bool is_for_retained_store = false;
+    delivery::AdmissionRef retained_shard = {};
   };
   StoreReceipt await(std::size_t answers, Done done);
 

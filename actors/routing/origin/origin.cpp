@@ -11,10 +11,13 @@
 #include <map>
 #include <unordered_map>
 
+#include "actors/log/health/node_health.hpp"
 #include "actors/log/interest/table.hpp"
 #include "actors/routing/offer.hpp"
 #include "actors/routing/origin/node_routers.hpp"
 #include "actors/routing/origin/publish_frames.hpp"
+#include "actors/routing/origin/shard_targets.hpp"
+#include "actors/routing/retained_front.hpp"
 
 namespace braid::routing {
 
@@ -33,11 +36,10 @@ class Origin final : public Pinned<PublishOrigin::extend<Takes<MessagesStored>>:
         {[this](const calls::StreamEnds& ends) { return calls::is_between_live_incarnations(services_, ends); },
          [this](const calls::StreamEnds&, const cluster::CallBody& frame) {
            const auto answer = calls::decode<calls::PartAnswered>(frame);
-           if (answer) finish_part(answer->part, answer->error);
+           if (answer) take_answer(*answer);
            return answer.has_value();
          }});
     services_.cluster_interest.watch(guard([this] { follow_cluster(); }));
-    services_.shard_life.wait_in_drain_for([this] { return open_local_parts_ == 0; }, lifetime_);
     follow_cluster();
     return {[this](const Retain& request) { return publish(request); },
             [this](const MessagesStored& message) { routers_.stored(message); }};
@@ -45,14 +47,13 @@ class Origin final : public Pinned<PublishOrigin::extend<Takes<MessagesStored>>:
   void on_exit() override {
     forget_all();
     routers_.clear();
-    lifetime_.reset();
     Pinned::on_exit();
   }
 
  private:
   static constexpr std::int64_t kLookAgainMs = 10, kLookForLateMs = 250;
-  /// A batch of QoS 0 waits so long for a data node, and so long for any answer.
-  static constexpr std::int64_t kAwaitDataNodeMs = 2000, kDropAfterMs = 10'000;
+  /// A batch of QoS 0 waits so long for a shard's leader, and so long for any answer.
+  static constexpr std::int64_t kAwaitLeaderMs = 2000, kDropAfterMs = 10'000;
   static constexpr std::size_t kAddressedAtOnce = 500;
 
   struct Batch {
@@ -62,7 +63,7 @@ class Origin final : public Pinned<PublishOrigin::extend<Takes<MessagesStored>>:
     std::uint64_t flow = 0;
     std::int64_t since_ms = 0;
     bool may_be_dropped = false;
-    bool has_reached_sessions = false;
+    bool has_reached_own_connections = false;
     std::size_t missing = 1;  ///< Its parts, and its addressing.
     PublishRouted outcome = {};
   };
@@ -72,25 +73,14 @@ class Origin final : public Pinned<PublishOrigin::extend<Takes<MessagesStored>>:
     enum class For : std::uint8_t { connections, sessions, retained_store };
     BatchRef batch;
     For purpose = For::connections;
-    NodeId node{-1};                ///< It is -1 until the part is sent for the first time.
-    std::uint64_t incarnation = 0;  ///< Of that node, for the connections.
+    leases::Incarnation node = {};     ///< For the connections.
+    std::vector<ShardId> shards = {};  ///< For the other two: those that have not answered. They ascend.
+    bool was_sent = false;
   };
-
-  /// Who serves the shards. The incarnation is 0 if that is this node.
-  struct DataNode {
-    NodeId node;
-    std::uint64_t incarnation = 0;
-    LeaderEpoch epoch{0};
-    friend bool operator==(const DataNode&, const DataNode&) = default;
-  };
+  /// What one step sends to each node, which may be this one.
+  using Frames = std::map<leases::Incarnation, calls::PublishParts>;
 
   NodeId own_node() const { return NodeId{services_.settings.node_id}; }
-  bool is_data_node() const { return data_node_ && data_node_->node == own_node(); }
-  /// While the shards drain, only their own services may add to them. What clients publish waits for the next leader.
-  bool goes_to_own_shards(const Batch& batch) const {
-    const std::uint64_t publisher = batch.published.publisher;
-    return is_data_node() && (!services_.shard_life.is_draining() || publisher == 0 || publisher == kBoundQueuesClient);
-  }
 
   caf::result<PublishRouted> publish(const Retain& request) {
     const PublishBatch& published = request.published;
@@ -107,8 +97,16 @@ class Origin final : public Pinned<PublishOrigin::extend<Takes<MessagesStored>>:
     const bool may_overtake = batch->may_be_dropped && services_.cluster_interest.is_cut_off();
     if (!batch->retained.waiter && (may_overtake || !storing_.contains(batch->flow))) return route(batch), later;
     storing_[batch->flow].push_back(batch);
-    if (batch->retained.waiter) send_to_data_node(add_part(batch, Part::For::retained_store));
+    if (batch->retained.waiter) store_retained(batch);
     return later;
+  }
+
+  void store_retained(const BatchRef& batch) {
+    const auto shard = find_retained_shard(services_);
+    if (!shard) return take_commit(*batch, Errc::unknown_outcome);
+    Frames frames;
+    add_to(frames, add_part(batch, Part::For::retained_store, {*shard}), nullptr);
+    send_frames(batch, frames);
   }
 
   void take_commit(Batch& batch, Errc error) {
@@ -122,18 +120,9 @@ class Origin final : public Pinned<PublishOrigin::extend<Takes<MessagesStored>>:
   }
 
   void route(const BatchRef& batch) {
-    const bool is_next = !addressing_.contains(batch->flow);
-    // One pass serves both audiences. The data node's own table needs no lease, because the commit confirms it.
-    batch->has_reached_sessions = is_next && goes_to_own_shards(*batch);
-    PublishBatch local = batch->published;
-    local.audience = batch->has_reached_sessions ? Audience::all : Audience::connections;
-    NodeRouters::Done routed = [batch](Errc error) { finish(*batch, error); };
-    if (batch->has_reached_sessions && !batch->may_be_dropped)
-      routed = await_own_shards(add_part(batch, Part::For::sessions));
-    else
-      ++batch->missing;
-    batch->outcome.is_wanted = routers_.route(std::move(local), routed);
-    if (is_next && address(batch)) return;
+    if (!addressing_.contains(batch->flow) && address(batch)) return;
+    Frames none;
+    send_to_own_connections(batch, none);
     addressing_[batch->flow].push_back(batch);
     if (!address_timer_.running()) address_timer_ = after(kLookAgainMs, [this] { address_waiting(); });
   }
@@ -155,10 +144,9 @@ class Origin final : public Pinned<PublishOrigin::extend<Takes<MessagesStored>>:
     if (!must_wait)
       each_topic_name(batch->published, [&](std::string_view name) {
         const interest::Interested found = snapshot->find(name);
-        for (interest::Owner owner : found.owners) {
-          if (owner.kind == interest::Owner::Kind::shard) owner.id = 0;  // One node serves all of them.
-          if (std::ranges::count(owners, owner) == 0) owners.push_back(owner);
-        }
+        for (const interest::Owner owner : found.owners)
+          if (const auto at = std::ranges::lower_bound(owners, owner); at == owners.end() || *at != owner)
+            owners.insert(at, owner);
         return !(must_wait = found.must_wait);
       });
     const bool gives_up =
@@ -171,87 +159,105 @@ class Origin final : public Pinned<PublishOrigin::extend<Takes<MessagesStored>>:
   }
 
   void send_parts(const BatchRef& batch, const std::vector<interest::Owner>& owners) {
-    const bool skips_sessions = batch->has_reached_sessions || (batch->may_be_dropped && lacks_data_node());
-    std::uint64_t for_sessions = 0;
-    if (!skips_sessions && std::ranges::count(owners, interest::Owner::of(ShardId{0})) > 0)
-      for_sessions = add_part(batch, Part::For::sessions);
+    Frames frames;
+    std::vector<ShardId> shards;
     for (const interest::Owner owner : owners) {
-      const NodeId node{static_cast<std::int32_t>(owner.id)};
-      if (owner.kind != interest::Owner::Kind::node || node == own_node()) continue;
-      const leases::Incarnations& all = services_.cluster_interest.membership()->all;
-      const leases::Incarnation to = all.current(node);
-      if (!all.find_unfenced(to)) continue;
-      calls::PublishParts frame = frame_of(*batch);
-      frame.for_connections = add_part(batch, Part::For::connections);
-      Part& part = parts_.at(frame.for_connections);
-      part.node = node;
-      part.incarnation = to.number;
-      // The batch crosses to the data node once for both audiences.
-      if (for_sessions != 0 && data_node_ && data_node_->node == node && data_node_->incarnation == to.number) {
-        parts_.at(frame.for_sessions = std::exchange(for_sessions, 0)).node = node;
-        frame.epoch = data_node_->epoch;
+      if (owner.kind == interest::Owner::Kind::shard) {
+        if (!batch->may_be_dropped || !lacks_leader(ShardId{owner.id})) shards.emplace_back(owner.id);
+        continue;
       }
-      stream_to(to).send(calls::encode(frame));
+      const leases::Incarnations& all = services_.cluster_interest.membership()->all;
+      const leases::Incarnation to = all.current(NodeId{static_cast<std::int32_t>(owner.id)});
+      if (to.node == own_node() || !all.find_unfenced(to)) continue;
+      parts_.at(frames[to].for_connections = add_part(batch, Part::For::connections, {})).node = to;
     }
-    if (for_sessions != 0) send_to_data_node(for_sessions);
+    if (!shards.empty()) add_to(frames, add_part(batch, Part::For::sessions, std::move(shards)), nullptr);
+    send_to_own_connections(batch, frames);
+    send_frames(batch, frames);
   }
 
-  std::uint64_t add_part(const BatchRef& batch, Part::For purpose) {
+  std::uint64_t add_part(const BatchRef& batch, Part::For purpose, std::vector<ShardId> shards) {
     if (purpose != Part::For::retained_store) {
       ++batch->missing;
       batch->outcome.is_wanted = true;
     }
-    parts_.emplace_hint(parts_.end(), ++last_part_, Part{batch, purpose});
+    parts_.emplace_hint(parts_.end(), ++last_part_, Part{batch, purpose, {}, std::move(shards)});
     if (batch->may_be_dropped && !late_timer_.running()) late_timer_ = after(kLookForLateMs, [this] { drop_late(); });
     return last_part_;
   }
 
-  static calls::PublishParts frame_of(const Batch& batch) {
-    const PublishBatch& it = batch.published;
-    calls::PublishParts frame{
-        .batch = it.batch, .publish_flags = it.publish_flags, .publisher = it.publisher, .once = it.once};
-    if (it.topic) std::tie(frame.topic_name, frame.topic) = std::pair(it.topic->name, it.topic->id);
-    return frame;
-  }
-
-  /// Returns what takes the answer. If the shards move first, the part stays open and goes to their next leader.
-  NodeRouters::Done await_own_shards(std::uint64_t number) {
-    parts_.at(number).node = own_node();
-    ++open_local_parts_;
-    return [this, number, epoch = data_node_->epoch](Errc error) {
-      --open_local_parts_;
-      if (services_.serves_in(epoch)) finish_part(number, error);
-    };
-  }
-
-  /// Without a data node the part waits for the next one.
-  void send_to_data_node(std::uint64_t number) {
-    if (!data_node_) return;
+  /// Adds the part's shards, or `only` some of them. One without a leader waits for the next.
+  void add_to(Frames& frames, std::uint64_t number, const ShardSet* only) {
     Part& part = parts_.at(number);
-    const BatchRef batch = part.batch;
-    if (is_data_node() && !goes_to_own_shards(*batch)) return;
-    const bool is_for_store = part.purpose == Part::For::retained_store;
-    OnceNames once = batch->published.once;
-    once.again |= std::exchange(part.node, data_node_->node).value >= 0;
-    if (is_data_node()) {
-      PublishBatch local = batch->published;
-      local.once = std::move(once);
-      local.audience = Audience::sessions;
-      const auto answered = await_own_shards(number);
-      return is_for_store ? routers_.store_retained(std::move(local), batch->retained.owner, answered)
-                          : void(routers_.route(std::move(local), answered));
+    bool is_sent = false;
+    for (const ShardId shard : part.shards) {
+      const auto target = !only || only->contains(shard) ? targets_.of(shard) : std::nullopt;
+      if (!target) continue;
+      calls::PublishParts& frame = frames[target->node];
+      (part.purpose == Part::For::sessions ? frame.for_sessions : frame.for_retained_store) = number;
+      frame.shards.push_back({shard, target->life});
+      frame.once.again = part.was_sent;
+      is_sent = true;
     }
-    calls::PublishParts frame = frame_of(*batch);
-    (is_for_store ? frame.for_retained_store : frame.for_sessions) = number;
-    frame.epoch = data_node_->epoch;
-    frame.once = std::move(once);
-    if (is_for_store) frame.owner = calls::OwnerNames::of(batch->retained.owner);
-    stream_to({data_node_->node, data_node_->incarnation}).send(calls::encode(frame));
+    part.was_sent |= is_sent;
+  }
+
+  /// One pass serves them and this node's shards, so it takes the frame for those out.
+  void send_to_own_connections(const BatchRef& batch, Frames& frames) {
+    if (std::exchange(batch->has_reached_own_connections, true)) return;
+    const auto own = frames.extract({own_node(), own_incarnation_});
+    carry_out(batch, true, own ? own.mapped() : calls::PublishParts());
+  }
+
+  void send_frames(const BatchRef& batch, Frames& frames) {
+    const PublishBatch& it = batch->published;
+    for (auto& [to, frame] : frames) {
+      if (to.node == own_node()) {
+        carry_out(batch, false, frame);
+        continue;
+      }
+      frame.batch = it.batch;
+      frame.publish_flags = it.publish_flags;
+      frame.publisher = it.publisher;
+      frame.once = {it.once.names, it.once.again || frame.once.again};
+      if (it.topic) std::tie(frame.topic_name, frame.topic) = std::pair(it.topic->name, it.topic->id);
+      if (frame.for_retained_store != 0) frame.owner = calls::OwnerNames::of(batch->retained.owner);
+      stream_to(to).send(calls::encode(frame));
+    }
+  }
+
+  void carry_out(const BatchRef& batch, bool is_for_connections, const calls::PublishParts& frame) {
+    PublishBatch local = batch->published;
+    local.once.again |= frame.once.again;
+    // While the data node drains, only its own services may add to it. What clients publish waits for the next one.
+    const bool is_of_own_service = local.publisher == 0 || local.publisher == kBoundQueuesClient;
+    const std::uint64_t part = frame.for_retained_store != 0 ? frame.for_retained_store : frame.for_sessions;
+    const auto admission = part != 0 ? services_.subscriber_shards->admit(frame.shards, is_of_own_service) : nullptr;
+    batch->missing += is_for_connections;
+    const auto answered = [this, batch, is_for_connections, part, admission](Errc error) {
+      if (admission && (error == Errc::none || !services_.health->is_stopping()))
+        take_answer({part, error, admission->served()});
+      if (is_for_connections) finish(*batch, admission ? Errc::none : error);
+    };
+    if (frame.for_retained_store != 0)
+      routers_.store_retained(std::move(local), batch->retained.owner, admission, answered);
+    else
+      batch->outcome.is_wanted |= routers_.route(std::move(local), is_for_connections, admission, answered);
   }
 
   calls::StreamSender& stream_to(leases::Incarnation to) {
     const calls::StreamEnds ends{to.node, shard_, own_incarnation_, to.number};
     return streams_.try_emplace(ends, *this, services_, calls::Kind::publish_parts, ends).first->second;
+  }
+
+  void take_answer(const calls::PartAnswered& answer) {
+    const auto found = parts_.find(answer.part);
+    if (found == parts_.end()) return;
+    Part& part = found->second;
+    const auto is_served = [&](ShardId shard) { return std::ranges::binary_search(answer.served, shard); };
+    const bool has_served = std::erase_if(part.shards, is_served) != 0;
+    if (part.shards.empty()) return finish_part(answer.part, answer.error);
+    if (has_served && answer.error != Errc::none) part.batch->outcome.error = answer.error;
   }
 
   void finish_part(std::uint64_t number, Errc error) {
@@ -272,7 +278,9 @@ class Origin final : public Pinned<PublishOrigin::extend<Takes<MessagesStored>>:
     batch.promise.deliver({Errc::unknown_outcome});
   }
 
-  bool lacks_data_node() const { return !data_node_ && loop().now_ms() - data_node_changed_ms_ >= kAwaitDataNodeMs; }
+  bool lacks_leader(ShardId shard) const {
+    return targets_.has_had_none_since(shard, loop().now_ms() - kAwaitLeaderMs);
+  }
 
   void drop_late() {
     const bool is_cut_off = services_.cluster_interest.is_cut_off();
@@ -281,7 +289,8 @@ class Origin final : public Pinned<PublishOrigin::extend<Takes<MessagesStored>>:
       const auto& [number, part] = *at++;
       if (!part.batch->may_be_dropped) continue;
       const bool is_late = is_cut_off || loop().now_ms() - part.batch->since_ms >= kDropAfterMs ||
-                           (part.purpose == Part::For::sessions && lacks_data_node());
+                           (part.purpose == Part::For::sessions &&
+                            std::ranges::all_of(part.shards, [this](ShardId each) { return lacks_leader(each); }));
       is_any_left |= !is_late;
       if (is_late) finish_part(number, Errc::none);
     }
@@ -291,7 +300,8 @@ class Origin final : public Pinned<PublishOrigin::extend<Takes<MessagesStored>>:
   // -- changes of the cluster -----------------------------------------------------------------------------------------
 
   void follow_cluster_if_changed() {
-    if (membership_ != services_.cluster_interest.membership()) follow_cluster();
+    interest::ClusterInterest& cluster = services_.cluster_interest;
+    if (membership_ != cluster.membership() || leaders_ != cluster.leaders()) follow_cluster();
   }
 
   void follow_cluster() {
@@ -301,26 +311,24 @@ class Origin final : public Pinned<PublishOrigin::extend<Takes<MessagesStored>>:
     was_fenced_ = own == 0 && (was_fenced_ || has_ended);
     own_incarnation_ = own;
     if (has_ended) fail_all();
-    if (!services_.shard_life.is_here()) routers_.fail_retained_stores();
     forget_fenced_nodes();
-    const std::optional<DataNode> serving = find_data_node();
-    if (std::exchange(data_node_, serving) == serving) return;
-    data_node_changed_ms_ = loop().now_ms();
+    leaders_ = services_.cluster_interest.leaders();
+    const ShardSet changed = targets_.follow(leaders_.get(), membership_.get(), loop().now_ms());
+    if (!changed.empty()) send_again(changed);
+    routers_.fail_moved_stores();
+  }
+
+  void send_again(const ShardSet& shards) {
     std::vector<std::uint64_t> unanswered;
     for (const auto& [number, part] : parts_)
       if (part.purpose != Part::For::connections) unanswered.push_back(number);
-    for (const std::uint64_t number : unanswered) send_to_data_node(number);
-  }
-
-  std::optional<DataNode> find_data_node() const {
-    if (services_.shard_life.is_here())
-      return services_.shard_life.has_loaded() ? std::optional(DataNode{own_node(), 0, services_.start_epoch})
-                                               : std::nullopt;
-    const auto& served = services_.data_elsewhere;
-    if (own_incarnation_ == 0 || !served || served->node == own_node()) return std::nullopt;
-    const leases::Incarnation current = membership_->all.current(served->node);
-    if (!membership_->all.find_unfenced(current)) return std::nullopt;
-    return DataNode{current.node, current.number, served->epoch};
+    for (const std::uint64_t number : unanswered) {
+      const auto part = parts_.find(number);
+      if (part == parts_.end()) continue;
+      Frames frames;
+      add_to(frames, number, &shards);
+      send_frames(BatchRef(part->second.batch), frames);
+    }
   }
 
   /// The clean sessions of a fenced incarnation are over, so nothing is owed to them.
@@ -334,7 +342,7 @@ class Origin final : public Pinned<PublishOrigin::extend<Takes<MessagesStored>>:
       stream = streams_.erase(stream);
       for (auto at = parts_.begin(); at != parts_.end();) {
         const auto& [number, part] = *at++;
-        if (part.purpose == Part::For::connections && part.incarnation == ends.peer_life && part.node == ends.peer)
+        if (part.purpose == Part::For::connections && part.node == leases::Incarnation{ends.peer, ends.peer_life})
           finish_part(number, Errc::none);
       }
     }
@@ -362,15 +370,13 @@ class Origin final : public Pinned<PublishOrigin::extend<Takes<MessagesStored>>:
   std::unordered_map<std::uint64_t, std::deque<BatchRef>> storing_, addressing_;
   std::map<std::uint64_t, Part> parts_;  ///< The unanswered ones, in the order in which they have to arrive.
   std::uint64_t last_part_ = 0;
-  std::size_t open_local_parts_ = 0;
-  std::shared_ptr<const void> lifetime_ = std::make_shared<char>();
   std::map<calls::StreamEnds, calls::StreamSender> streams_;
 
   std::shared_ptr<const interest::Membership> membership_;
   std::uint64_t own_incarnation_ = 0;
   bool was_fenced_ = false;  ///< The node has had an incarnation, and has none now.
-  std::optional<DataNode> data_node_;
-  std::int64_t data_node_changed_ms_ = 0;
+  std::shared_ptr<const interest::ShardLeaders> leaders_;
+  ShardTargets targets_;
   Timer address_timer_, late_timer_;
 };
 

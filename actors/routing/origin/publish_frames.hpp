@@ -24,9 +24,8 @@ struct OwnerNames {
 /// One batch, and what the receiver has to do with it. Each part has a number that its answer names, or else is 0.
 struct PublishParts {
   std::uint64_t for_connections = 0, for_sessions = 0, for_retained_store = 0;
-  /// The receiver answers the last two only if it serves the shards in this epoch.
-  LeaderEpoch epoch{0};
-  std::string topic_name = {};  ///< It is empty for live traffic.
+  std::vector<delivery::AddressedShard> shards = {};  ///< The last two are for these.
+  std::string topic_name = {};                        ///< It is empty for live traffic.
   TopicId topic = {};
   Bytes batch = {}, publish_flags = {};
   std::uint64_t publisher = 0;
@@ -37,6 +36,7 @@ struct PublishParts {
 struct PartAnswered {
   std::uint64_t part = 0;
   Errc error = Errc::none;
+  std::vector<ShardId> served = {};  ///< They ascend. The part's other shards have moved, or are about to.
 };
 
 /// Whether both ends of a stream between incarnations are alive, as far as this node knows.

@@ -26,16 +26,14 @@ class PublishServer final : public Pinned<NodeRouters::Waiter::base> {
         {std::bind_front(&PublishServer::accepts, this), std::bind_front(&PublishServer::take, this)});
     services_.cluster_interest.watch(guard([this] {
       std::erase_if(answers_, [this](const auto& each) { return !is_alive(each.first); });
-      if (!services_.shard_life.is_here()) routers_.fail_retained_stores();
+      routers_.fail_moved_stores();
     }));
-    services_.shard_life.wait_in_drain_for([this] { return open_shard_parts_ == 0; }, lifetime_);
     return {[this](const MessagesStored& message) { routers_.stored(message); }};
   }
   void on_exit() override {
     answers_.clear();
     routers_.clear();
     memory_.set(0);
-    lifetime_.reset();
     Pinned::on_exit();
   }
 
@@ -52,17 +50,12 @@ class PublishServer final : public Pinned<NodeRouters::Waiter::base> {
   bool accepts(const calls::StreamEnds& ends) const {
     return is_alive(ends) && memory_.bytes() < services_.budget.cache_bytes(services_.loops);
   }
-  /// Otherwise that epoch is over, and the origin sends the part to the next data node.
-  bool takes_parts_for(LeaderEpoch epoch) const {
-    return services_.serves_in(epoch) && !services_.shard_life.is_draining();
-  }
-  bool can_store() const { return services_.shard_life.has_loaded() && !services_.disk_space->low(); }
+  bool can_store() const { return !services_.disk_space->low(); }
   static std::uint64_t bytes_of(const calls::PublishParts& parts) { return parts.batch.size() + kOpenPartBytes; }
 
   bool take(const calls::StreamEnds& from, const cluster::CallBody& frame) {
     auto parts = calls::decode<calls::PublishParts>(frame);
     if (!parts) return false;
-    if (!takes_parts_for(parts->epoch)) parts->for_sessions = parts->for_retained_store = 0;
     if ((parts->for_sessions != 0 || parts->for_retained_store != 0) && (!held_.empty() || !can_store())) {
       memory_.set(memory_.bytes() + bytes_of(*parts));
       held_.push_back({from, *parts});
@@ -76,7 +69,7 @@ class PublishServer final : public Pinned<NodeRouters::Waiter::base> {
   void release_held() {
     for (std::size_t left = portion(std::size_t{256}); left > 0 && !held_.empty(); --left, held_.pop_front()) {
       const auto& [from, parts] = held_.front();
-      const bool is_wanted = is_alive(from) && takes_parts_for(parts.epoch);
+      const bool is_wanted = is_alive(from) && !services_.subscriber_shards->admit(parts.shards)->empty();
       if (is_wanted && !can_store()) break;
       memory_.set(memory_.bytes() - bytes_of(parts));
       if (is_wanted) carry_out(from, parts);
@@ -90,23 +83,21 @@ class PublishServer final : public Pinned<NodeRouters::Waiter::base> {
     PublishBatch published{find_topic(parts), parts.batch, parts.publish_flags, parts.publisher};
     published.once = parts.once;
     published.origin = from.peer;
-    published.audience = for_shards == 0              ? Audience::connections
-                         : parts.for_connections == 0 ? Audience::sessions
-                                                      : Audience::all;
+    const delivery::AdmissionRef admission =
+        for_shards != 0 ? services_.subscriber_shards->admit(parts.shards) : nullptr;
     memory_.set(memory_.bytes() + bytes_of(parts));
-    open_shard_parts_ += for_shards != 0;
-    const auto answered = [this, from, for_shards, for_connections = parts.for_connections, epoch = parts.epoch,
+    const auto answered = [this, from, for_shards, for_connections = parts.for_connections, admission,
                            bytes = bytes_of(parts)](Errc error) {
       memory_.set(memory_.bytes() - bytes);
-      open_shard_parts_ -= for_shards != 0;
       answer(from, {for_connections});
-      if (services_.serves_in(epoch) && (error == Errc::none || !services_.health->is_stopping()))
-        answer(from, {for_shards, error});
+      // The origin sends the part to the next leaders of the shards that the answer leaves out.
+      if (admission && (error == Errc::none || !services_.health->is_stopping()))
+        answer(from, {for_shards, error, admission->served()});
     };
     if (parts.for_retained_store != 0)
-      routers_.store_retained(std::move(published), parts.owner.find_in(*services_.usage), answered);
+      routers_.store_retained(std::move(published), parts.owner.find_in(*services_.usage), admission, answered);
     else
-      routers_.route(std::move(published), answered);
+      routers_.route(std::move(published), parts.for_connections != 0, admission, answered);
   }
 
   /// This node's catalog may be behind or ahead of the origin's. Routers need only the name and the id.
@@ -128,12 +119,10 @@ class PublishServer final : public Pinned<NodeRouters::Waiter::base> {
   RoutingServices& services_;
   NodeRouters routers_{*this, services_};
   std::map<calls::StreamEnds, calls::StreamSender> answers_;
-  /// Parts for the shards, which wait until these are read, or until the disk has space.
+  /// Parts for the shards, which wait until the disk has space.
   std::deque<Held> held_;
   BudgetShare memory_;
   Timer held_timer_;
-  std::size_t open_shard_parts_ = 0;
-  std::shared_ptr<const void> lifetime_ = std::make_shared<char>();
 };
 
 }  // namespace

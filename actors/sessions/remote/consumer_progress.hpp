@@ -1,7 +1,7 @@
 // Braid, Apache-2.0.
 //
 // Both halves of resuming a queue's consumer in mid-connection. The stand-in records what passes between the session
-// and its queue. The next data node's queue may know less, and is brought to the same point without the session.
+// and its queue. The next leader's queue may know less, and is brought to the same point without the session.
 #pragma once
 
 #include <algorithm>

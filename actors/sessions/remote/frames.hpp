@@ -1,7 +1,7 @@
 // Braid, Apache-2.0.
 //
-// What travels between a stand-in and the data node. Most frames are the local messages without their actor handles.
-// The streams run between the stand-in's incarnation and the data node's leader epoch.
+// What travels between a stand-in and a shard's leader. Most frames are the local messages without their actor handles.
+// Each stream runs between the stand-in's incarnation and one life of a shard.
 #pragma once
 
 #include <variant>
@@ -33,7 +33,7 @@ struct ConsumerPosition {
   std::uint32_t credit = 0;
 };
 
-/// A connection that an earlier data node has granted. Its unanswered requests follow.
+/// A connection that an earlier leader has granted. Its unanswered requests follow.
 struct ResumeConnection {
   RemoteClaim claim;
   FencingToken token;
@@ -49,9 +49,8 @@ struct EndConnection {
   SettleClient settlement;
 };
 
-/// The stand-in has resumed or settled all connections that it had at the beginning of this stream.
+/// The stand-in has resumed or settled all connections of the shard that it had at the beginning of this stream.
 struct ConnectionsResumed {
-  std::uint32_t stand_ins = 1;
   /// The newest QoS 2 messages that its clean sessions have got by shared subscriptions (PublishNames::by).
   std::vector<std::uint64_t> shared_names = {};
 };

@@ -1,13 +1,17 @@
 // Braid, Apache-2.0.
 //
-// What a stand-in keeps of one connection: all that the next data node has to be told of it.
+// What a stand-in keeps of one connection: all that the next leader of its shard has to be told of it.
 #pragma once
 
+#include <deque>
 #include <functional>
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
+
+#include "actors/log/interest/table.hpp"
 
 #include "actors/sessions/remote/consumer_progress.hpp"
 #include "actors/sessions/remote/frames.hpp"
@@ -25,15 +29,17 @@ struct RemoteConnection {
     bool is_granted = false;
   };
 
+  ShardId shard{0};
   TakeoverTarget session = {};  ///< It is null when the connection has ended, and only `settlement` is left to do.
   RemoteClaim claim = {};
   std::optional<FencingToken> token = {};  ///< It is unset until the claim is granted.
   std::uint64_t lasting = 0;               ///< The number of its session, if that outlives it.
-  /// The stand-in's stream in which the data node has heard of it last, or 0. Until then nothing else is sent.
+  /// The stand-in's stream in which the leader has heard of it last, or 0. Until then nothing else is sent.
   std::uint64_t known_in_stream = 0;
   bool has_had_will = false, publishes_will = false;
   bool is_busy = false;
   bool takes_deliveries = true;
+  std::uint64_t last_offer = 0;  ///< The newest OfferDeliveries::number that the session has got for certain.
   std::map<std::uint64_t, OpenRequest> requests = {};
   std::map<std::string, SharedFilter, std::less<>> shared_filters = {};  ///< Of a clean session.
   std::unique_ptr<ConsumerRecord> consumer = {};
@@ -47,7 +53,7 @@ struct RemoteConnection {
     return resume;
   }
 
-  /// The end of a connection whose claim has had no answer, and which an earlier data node may have stored.
+  /// The end of a connection whose claim has had no answer, and which an earlier leader may have stored.
   SettleClient withdrawal() const {
     const auto departure = std::make_shared<Departure>();
     departure->accepted = false;
@@ -56,6 +62,15 @@ struct RemoteConnection {
 
   /// Whether the log may have something of it that its end has to change.
   bool may_be_stored() const { return !token || lasting != 0 || has_had_will; }
+};
+
+/// What a stand-in keeps of one shard.
+struct RemoteShard {
+  interest::Destination leader = {};  ///< It never goes back.
+  std::unique_ptr<calls::StreamSender> stream = {};
+  std::uint64_t stream_number = 0;
+  std::set<std::uint64_t> connections = {};
+  std::deque<std::uint64_t> shared_names = {};  ///< As in ConnectionsResumed.
 };
 
 }  // namespace braid::mqtt

@@ -1,13 +1,14 @@
 // Braid, Apache-2.0.
 #include "actors/sessions/remote/session_agent.hpp"
 
+#include <list>
 #include <map>
 #include <set>
 
-#include "actors/routing/shared_groups.hpp"
+#include "actors/routing/delivery_record.hpp"
+
 #include "actors/sessions/remote/consumer_progress.hpp"
 #include "actors/sessions/services.hpp"
-#include "actors/sessions/subscription_requests.hpp"
 #include "model/tenant.hpp"
 #include "runtime/pinned.hpp"
 
@@ -43,7 +44,7 @@ class Agent final : public Pinned<AgentHandle::base> {
             [this](const ConsumerCancelled& cancelled) { tell(0, cancelled); }};
   }
   void on_exit() override {
-    if (is_counted_) --services_.lasting_sessions->all;
+    while (!watches_.empty()) end_watch(watches_.begin());
     offers_.clear();
     claim_.owner = nullptr;  // It refers to this actor, which would never be freed.
     link_.reset();
@@ -58,12 +59,12 @@ class Agent final : public Pinned<AgentHandle::base> {
     Promise<DeliveriesTaken> promise;
   };
 
-  const ClientRegistry& registry() const {
-    return services_.clients[services_.loop_of(client_shard(services_, claim_.client_id))];
-  }
+  const ClientRegistry& registry() const { return services_.clients[loop().index().value]; }
   QueueId queue() const { return queue_of_session(lasting_); }
-  const QueueHost& queue_host() const { return services_.queues[services_.loop_of(shard_of(queue()))]; }
-  std::uint64_t session() const { return lasting_ != 0 ? lasting_ : id(); }
+  const QueueHost& queue_host() const { return services_.queues[loop().index().value]; }
+  std::uint64_t member() const {
+    return lasting_ != 0 ? lasting_ : clean_member(link_->epoch().shard, claim_.holder->id);
+  }
 
   void tell(std::uint64_t number, SessionEvent::Body body) { link_->tell({connection_, number, std::move(body)}); }
 
@@ -150,7 +151,7 @@ class Agent final : public Pinned<AgentHandle::base> {
       has_identifier_ = is_granted;
       if (!is_granted) return finish_resuming(false, std::nullopt);
       lasting_ = held->session;
-      join_groups(held->shared_filters,
+      join_groups(held->shared_filters, true,
                   [this, held](const Subscribed& reply) { finish_resuming(reply.refused.empty(), held->position); });
     };
     ask(
@@ -207,71 +208,34 @@ class Agent final : public Pinned<AgentHandle::base> {
 
   // -- shared subscriptions -------------------------------------------------------------------------------------------
 
-  void join_groups(const std::vector<std::pair<Bytes, SubscribeOptions>>& filters,
+  // The link answers with an error only when the shard has moved, which ends this actor too.
+  void join_groups(const std::vector<std::pair<Bytes, SubscribeOptions>>& filters, bool is_resumed,
                    const std::function<void(const Subscribed&)>& then) {
-    SubscriptionRequests<braid::Subscribe> requests(services_.loops);
-    for (std::size_t i = 0; i < filters.size(); ++i) {
-      requests.add(i, routing::share_loop(filters[i].first.view(), services_.loops)).filters.push_back(filters[i]);
-      shared_filters_.insert(filters[i].first.str());
-    }
-    // Publishers ask the routers for an answer only while there is a stored session, so this counts as one.
-    if (!filters.empty() && !std::exchange(is_counted_, true)) ++services_.lasting_sessions->all;
-    const auto all =
-        std::make_shared<std::pair<Subscribed, std::size_t>>(Subscribed{std::vector<bool>(filters.size())}, 1);
-    const auto finish_one = [this, all, then] {
-      if (--all->second != 0) return;
-      std::ranges::sort(all->first.refused);
-      if (!all->first.existed.empty()) tell_standing();
-      then(all->first);
-    };
-    for (auto& [router, lines, request] : requests.parts()) {
-      ++all->second;
-      request.session = id();
-      request.client = client_number(claim_.client_id);
-      request.tenant = tenant_number_of_client(claim_.client_id);
-      request.subscriber = SubscriberActor(AgentHandle(this));
-      request.is_remote = true;
-      const auto take = [all, finish_one, places = lines](const Subscribed& reply) {
-        for (std::size_t i = 0; i < reply.existed.size(); ++i) all->first.existed[places[i]] = reply.existed[i];
-        for (const std::size_t i : reply.refused) all->first.refused.push_back(places[i]);
-        finish_one();
-      };
-      ask(this, services_.routers[router], std::move(request), take, [finish_one](const caf::error&) { finish_one(); });
-    }
-    finish_one();
+    if (filters.empty()) return then({});
+    for (const auto& [filter, options] : filters) shared_filters_.insert(filter.str());
+    const braid::Subscribe request{.session = member(),
+                                   .client = client_number(claim_.client_id),
+                                   .subscriber = SubscriberActor(AgentHandle(this)),
+                                   .filters = filters,
+                                   .tenant = tenant_number_of_client(claim_.client_id),
+                                   .is_resumed = is_resumed};
+    ask(
+        this, services_.share_link, request, [then](const Subscribed& reply) { then(reply); },
+        [](const caf::error&) {});
+    tell_standing();
   }
 
   void leave_groups(const std::vector<Bytes>& filters, const std::function<void(const Unsubscribed&)>& then) {
-    SubscriptionRequests<braid::Unsubscribe> requests(services_.loops);
-    for (std::size_t i = 0; i < filters.size(); ++i) {
-      requests.add(i, routing::share_loop(filters[i].view(), services_.loops)).filters.push_back(filters[i]);
-      shared_filters_.erase(filters[i].str());
-    }
-    const auto all =
-        std::make_shared<std::pair<Unsubscribed, std::size_t>>(Unsubscribed{std::vector<bool>(filters.size())}, 1);
-    const auto finish_one = [all, then] {
-      if (--all->second == 0) then(all->first);
-    };
-    for (auto& [router, lines, request] : requests.parts()) {
-      ++all->second;
-      request.session = id();
-      const auto take = [all, finish_one, places = lines](const Unsubscribed& reply) {
-        for (std::size_t i = 0; i < reply.existed.size(); ++i) all->first.existed[places[i]] = reply.existed[i];
-        finish_one();
-      };
-      ask(this, services_.routers[router], std::move(request), take, [finish_one](const caf::error&) { finish_one(); });
-    }
-    finish_one();
+    if (filters.empty()) return then({});
+    for (const Bytes& filter : filters) shared_filters_.erase(filter.str());
+    ask(
+        this, services_.share_link, braid::Unsubscribe{member(), filters},
+        [then](const Unsubscribed& reply) { then(reply); }, [](const caf::error&) {});
   }
 
-  void tell_standing() {
-    const NodeId node = link_->node().value == services_.settings.node_id ? NodeId{-1} : link_->node();
-    for (const RouterActor& router : services_.routers) send(router, MemberBusy{session(), is_busy_, node});
-  }
+  void tell_standing() { send(services_.share_link, MemberBusy{member(), is_busy_, link_->node()}); }
 
   void deliver(Deliver message) {
-    const bool is_promised = std::ranges::any_of(message.deliveries, [](const Delivery& it) { return it.qos != 0; });
-    if (is_promised) return pass_offer({std::move(message.deliveries)}, {});
     if (link_->is_congested())
       services_.metrics.mqtt_dropped += message.deliveries.size();
     else if (phase_ == Phase::connected || phase_ == Phase::resuming)
@@ -286,21 +250,65 @@ class Agent final : public Pinned<AgentHandle::base> {
   }
 
   /// The connection has ended without these, so other members get them.
-  void give_back(Offer& offer) {
-    if (!offer.offered.can_wait) send(registry(), Deliver{id(), std::move(offer.offered.deliveries)});
-    offer.promise.deliver({offer.offered.can_wait ? Errc::shutting_down : Errc::none});
+  static void give_back(Offer& offer) { offer.promise.deliver({Errc::shutting_down}); }
+
+  // -- retained messages ----------------------------------------------------------------------------------------------
+
+  using Watches = std::list<OvertakingRetained>;
+
+  void end_watch(Watches::iterator watch) {
+    const auto [first, end] = services_.retained_watches.equal_range(lasting_);
+    services_.retained_watches.erase(
+        std::find_if(first, end, [&](const auto& each) { return each.second == &*watch; }));
+    watches_.erase(watch);
+  }
+
+  /// An older value must not enter the queue after a newer one. So the names are looked up once more: what the store
+  /// takes after that is routed later too, and is either seen by the watch or queued after these.
+  void handle_for_session(std::uint64_t number, QueueRetained& request) {
+    FindRetained again;
+    for (const Delivery& each : request.deliveries) again.names.push_back(each.publication->topic);
+    if (again.names.empty()) return tell(number, RetainedQueued{});
+    const auto watch = watches_.emplace(watches_.end());
+    services_.retained_watches.emplace(lasting_, &*watch);
+    const auto take = [this, number, watch, wanted = std::move(request.deliveries)](RetainedFound& found) {
+      watch->correct(found.messages);
+      end_watch(watch);
+      queue_retained(number, wanted, found.messages);
+    };
+    ask(this, services_.retained, std::move(again), take, [this, number, watch](const caf::error&) {
+      end_watch(watch);
+      tell(number, RequestFailed{});
+    });
+  }
+
+  void queue_retained(std::uint64_t number, const std::vector<Delivery>& wanted,
+                      const std::vector<OvertakingRetained::Message>& current) {
+    std::vector<Delivery> deliveries;
+    for (const Delivery& each : wanted) {
+      // Both have the same order.
+      if (deliveries.size() == current.size() || current[deliveries.size()]->topic != each.publication->topic) continue;
+      Delivery& queued = deliveries.emplace_back(each);
+      queued.publication = current[deliveries.size() - 1];
+      queued.qos = std::min(each.qos, queued.publication->qos);
+    }
+    const std::uint64_t left_out = wanted.size() - deliveries.size();
+    if (deliveries.empty()) return tell(number, RetainedQueued{{}, left_out});
+    StoreForSessions store{encode_for_sessions(deliveries, {queue()}, loop().wall_clock()),
+                           std::max(services_.settings.mqtt_protocol.session_durability, Durability::os)};
+    ask(
+        this, queue_host(), std::move(store),
+        [this, number, left_out](const StoredForSessions& stored) {
+          tell(number, RetainedQueued{stored, left_out});
+        },
+        [this, number](const caf::error&) { tell(number, RequestFailed{}); });
   }
 
   // -- the session's requests -----------------------------------------------------------------------------------------
 
   void handle(std::uint64_t number, const braid::Subscribe& request) {
     if (!has_identifier_) return;
-    // While the shards are loading, the routers take it for a resumed subscription, and do not wait for other nodes.
-    join_groups(request.filters,
-                [this, number, is_early = !services_.shard_life.has_loaded()](const Subscribed& reply) {
-                  if (!is_early) return tell(number, reply);
-                  services_.cluster_interest.when_in_force(guard([this, number, reply] { tell(number, reply); }));
-                });
+    join_groups(request.filters, false, [this, number](const Subscribed& reply) { tell(number, reply); });
   }
   void handle(std::uint64_t number, const braid::Unsubscribe& request) {
     leave_groups(request.filters,
@@ -314,7 +322,6 @@ class Agent final : public Pinned<AgentHandle::base> {
     if (auto offer = offers_.extract(number)) offer.mapped().promise.deliver(taken);
   }
   void handle(std::uint64_t number, FindRetained& request) {
-    request.taker.session = lasting_;
     relay<RetainedFound>(number, services_.retained, std::move(request));
   }
   void handle(std::uint64_t number, DelayMessages& request) {
@@ -343,13 +350,7 @@ class Agent final : public Pinned<AgentHandle::base> {
   }
   void handle_for_session(std::uint64_t number, Redispatch& request) {
     request.session = lasting_;
-    const RouterActor& router = services_.routers[routing::SharedGroups::loop_of(request.share, services_.loops)];
-    relay<Redispatched>(number, router, std::move(request));
-  }
-  void handle_for_session(std::uint64_t number, QueueRetained& request) {
-    request.queue = queue();
-    request.taker.session = lasting_;
-    relay<RetainedQueued>(number, services_.retained, std::move(request));
+    relay<Redispatched>(number, services_.share_link, std::move(request));
   }
   void handle_for_session(std::uint64_t number, const StartConsuming& request) {
     start_consuming(request.window_bytes, [this, number](const ConsumeStarted& started) { tell(number, started); });
@@ -424,16 +425,19 @@ class Agent final : public Pinned<AgentHandle::base> {
   std::unique_ptr<ConsumerCatchUp> catch_up_;
 
   std::set<std::string> shared_filters_;  ///< Of a clean session.
-  bool is_busy_ = false, is_counted_ = false;
+  bool is_busy_ = false;
   std::map<std::uint64_t, Offer> offers_;  ///< The stand-in has not confirmed these.
   std::uint64_t last_offer_ = 0;
+
+  Watches watches_;
 };
 
 }  // namespace
 
 SessionAgent spawn_session_agent(SessionServices& services, std::shared_ptr<StandInLink> link,
                                  std::uint64_t connection) {
-  return services.shard_life.add_service(spawn_on<Agent>(services.loop, services, std::move(link), connection));
+  ShardLife& life = services.shard_lives.of(link->epoch().shard);
+  return life.add_service(spawn_on<Agent>(services.loop, services, std::move(link), connection));
 }
 
 }  // namespace braid::mqtt

@@ -1,6 +1,6 @@
 // Braid, Apache-2.0.
 //
-// The data node's actor for one connection of another node. To the registry, the routers and the queue host it is the
+// The actor for one connection at the leader of its shard. To the registry, the routers and the queue host it is the
 // session, so these need not know where a client is connected.
 #pragma once
 
@@ -18,6 +18,7 @@ class StandInLink {
  public:
   virtual ~StandInLink() = default;
   virtual NodeId node() const = 0;
+  virtual const ShardEpoch& epoch() const = 0;
   /// Does nothing when the node is fenced, or when this one has ceased to serve.
   virtual void tell(const SessionEvent& event) = 0;
   /// Whether so much waits for the stand-in that messages of QoS 0 are dropped.

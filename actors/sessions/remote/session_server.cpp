@@ -1,9 +1,8 @@
 // Braid, Apache-2.0.
 //
-// The data node's end of the stand-ins' streams. It gives each connection an agent, and ends those of a fenced node.
+// The leader's end of the stand-ins' streams. It gives each connection an agent, and ends those of a fenced node.
 #include <map>
 
-#include "actors/log/calls/reattachment.hpp"
 #include "actors/log/health/node_health.hpp"
 #include "actors/log/partition/interface.hpp"
 #include "actors/sessions/remote/session_agent.hpp"
@@ -14,7 +13,7 @@ namespace braid::mqtt {
 
 namespace {
 
-/// A data node that stops, or has lost its term, fails requests that its successor will carry out.
+/// A leader that stops, or hands its shard over, fails requests that its successor will carry out.
 bool reports_failure(const SessionEvent::Body& body) {
   const auto is_failure = [](const auto& it) {
     if constexpr (requires { it.error; })
@@ -34,32 +33,30 @@ bool reports_failure(const SessionEvent::Body& body) {
 
 class ServedStandIn final : public StandInLink {
  public:
-  ServedStandIn(PinnedBase& server, SessionServices& services, const calls::StreamEnds& ends)
-      : services_(services), incarnation_{ends.peer, ends.peer_life} {
+  ServedStandIn(PinnedBase& server, SessionServices& services, const calls::StreamEnds& ends,
+                std::shared_ptr<SessionShard> shard)
+      : services_(services), shard_(std::move(shard)), incarnation_{ends.peer, ends.peer_life} {
     events_.emplace(server, services, calls::Kind::session_events, ends);
   }
 
   NodeId node() const override { return incarnation_.node; }
+  const ShardEpoch& epoch() const override { return *shard_->epoch; }
   void tell(const SessionEvent& event) override {
     // After one event is withheld all others are, so that the stand-in never has a later one without it.
-    is_silent_ |=
-        !services_.serves_at_home() ||
-        ((services_.health->is_stopping() || services_.shard_life.is_draining()) && reports_failure(event.body));
+    const bool is_leaving =
+        services_.health->is_stopping() || !services_.shard_lives.of(epoch().shard).takes_requests();
+    is_silent_ |= epoch().is_over() || (is_leaving && reports_failure(event.body));
     if (events_ && !is_silent_) events_->send(calls::encode(event));
   }
   bool is_congested() const override {
     return events_ && events_->unconfirmed_bytes() > services_.budget.cache_bytes(services_.loops);
   }
   void finish_resuming() override {
-    if (--resuming_ == 0 && services_.reattachment) services_.reattachment->note_report(incarnation_, stand_ins_);
+    if (--resuming_ == 0) shard_->reattachment.note_report(incarnation_, 1);
   }
   void forget(std::uint64_t connection) override { agents.erase(connection); }
 
   void begin_resuming() { ++resuming_; }
-  void take_report(std::uint32_t stand_ins) {
-    stand_ins_ = stand_ins;
-    finish_resuming();
-  }
   bool has_told_all() const { return !events_ || events_->is_idle(); }
   void close() { events_.reset(); }
 
@@ -67,11 +64,11 @@ class ServedStandIn final : public StandInLink {
 
  private:
   SessionServices& services_;
+  const std::shared_ptr<SessionShard> shard_;
   const leases::Incarnation incarnation_;
   std::optional<calls::StreamSender> events_;
   bool is_silent_ = false;
   std::size_t resuming_ = 1;  ///< Connections, and the report.
-  std::uint32_t stand_ins_ = 1;
 };
 
 class SessionServer final : public Pinned<WakeTarget::base> {
@@ -85,12 +82,8 @@ class SessionServer final : public Pinned<WakeTarget::base> {
     calls::receive_streams(
         *this, services_, calls::Kind::session_requests,
         {std::bind_front(&SessionServer::accepts, this), std::bind_front(&SessionServer::take, this)});
-    services_.cluster_interest.watch(guard([this] { end_fenced(); }), services_.shard_life.epoch());
-    services_.shard_life.wait_in_drain_for(
-        [this] {
-          return std::ranges::all_of(stand_ins_, [](const auto& each) { return each.second->has_told_all(); });
-        },
-        services_.shard_life.epoch());
+    services_.cluster_interest.watch(guard([this] { end_fenced(); }));
+    services_.shard_lives.watch(guard([this](ShardId shard) { follow(shard); }));
     return {[](const Wake&) {}};
   }
   void on_exit() override {
@@ -110,17 +103,41 @@ class SessionServer final : public Pinned<WakeTarget::base> {
     return membership && membership->all.is_over({ends.peer, ends.peer_life});
   }
   bool accepts(const calls::StreamEnds& ends) const {
-    return services_.are_sessions_restored && services_.serves_at_home() && !services_.shard_life.is_draining() &&
-           services_.cluster_interest.membership() &&
-           ends.own_life == static_cast<std::uint64_t>(services_.start_epoch.value) && !is_over(ends);
+    const auto shard = services_.session_shards.find(ends.shard);
+    return shard != services_.session_shards.end() && shard->second->life == ends.own_life &&
+           !shard->second->epoch->is_over() && services_.shard_lives.of(ends.shard).takes_requests() && !is_over(ends);
+  }
+
+  void follow(ShardId shard) {
+    ShardLife& life = services_.shard_lives.of(shard);
+    if (life.is_draining() && !life.takes_requests())
+      life.wait_in_drain_for(
+          [this, shard] {
+            return std::ranges::all_of(stand_ins_, [shard](const auto& each) {
+              return each.first.shard != shard || each.second->has_told_all();
+            });
+          },
+          life.epoch());
+    if (life.is_here()) return;
+    std::erase_if(stand_ins_, [](const auto& each) {
+      if (!each.second->epoch().has_ended()) return false;
+      each.second->close();
+      each.second->agents.clear();
+      return true;
+    });
   }
 
   bool take(const calls::StreamEnds& from, const cluster::CallBody& frame) {
     auto request = calls::decode<SessionRequest>(frame);
     if (!request) return false;
     ServedRef& served = stand_ins_[from];
-    if (!served) served = std::make_shared<ServedStandIn>(*this, services_, from);
-    if (const auto* report = std::get_if<ConnectionsResumed>(&request->body)) return take_report(served, *report), true;
+    if (!served)
+      served = std::make_shared<ServedStandIn>(*this, services_, from, services_.session_shards.at(from.shard));
+    if (auto* report = std::get_if<ConnectionsResumed>(&request->body)) {
+      if (!report->shared_names.empty())
+        send(services_.share_link, NoteSharedNames{from.shard, std::move(report->shared_names)});
+      return served->finish_resuming(), true;
+    }
     if (std::holds_alternative<SettleClient>(request->body)) return settle(served, std::move(*request)), true;
     const bool resumes = std::holds_alternative<ResumeConnection>(request->body);
     const bool ends = std::holds_alternative<EndConnection>(request->body);
@@ -145,20 +162,7 @@ class SessionServer final : public Pinned<WakeTarget::base> {
       if (number != 0) served->tell({connection, number, it});
       served->finish_resuming();
     };
-    ask(this, services_.clients[services_.loop_of(client_shard(services_, settlement.client_id))], settlement, settled,
-        [](const caf::error&) {});
-  }
-
-  void take_report(const ServedRef& served, const ConnectionsResumed& report) {
-    if (report.shared_names.empty()) return served->take_report(report.stand_ins);
-    const auto missing = std::make_shared<std::size_t>(services_.routers.size());
-    for (const RouterActor& router : services_.routers)
-      ask(
-          this, router, NoteDelivered{report.shared_names},
-          [served, missing, stand_ins = report.stand_ins](const DeliveredNoted&) {
-            if (--*missing == 0) served->take_report(stand_ins);
-          },
-          [](const caf::error&) {});
+    ask(this, services_.clients[loop().index().value], settlement, settled, [](const caf::error&) {});
   }
 
   void end_fenced() {
@@ -166,7 +170,7 @@ class SessionServer final : public Pinned<WakeTarget::base> {
       if (!is_over(each.first)) return false;
       each.second->close();
       // A successor reads these connections from the log, and publishes their wills itself.
-      if (services_.serves_at_home()) lose_agents(each.second);
+      if (!each.second->epoch().is_over()) lose_agents(each.second);
       return true;
     });
   }

@@ -16,30 +16,28 @@ namespace {
 
 class StandIn final : public Pinned<SessionStandIn::base> {
  public:
-  StandIn(caf::actor_config& config, Loop& loop, SessionServices& services, ShardId shard, std::uint32_t count)
-      : Pinned(config, loop), services_(services), shard_(shard), count_(count) {}
+  StandIn(caf::actor_config& config, Loop& loop, SessionServices& services)
+      : Pinned(config, loop), services_(services) {}
   const char* name() const override { return "session-stand-in"; }
 
-  bool has_settled_all() const { return !stream_ || (stream_->is_idle() && unsettled_ == 0); }
-
-  bool is_served() const {
-    return stream_ && !services_.cluster_interest.is_cut_off() && !services_.abandons_sessions &&
-           (services_.shard_life.is_here() ||
-            cluster::still_serves(*services_.lending.member()->status(), *services_.data_elsewhere));
+  bool has_settled_all() const {
+    return unsettled_ == 0 && std::ranges::all_of(shards_, [this](const auto& each) {
+             return !each.second.stream || each.second.stream->is_idle() || !is_served(each.first);
+           });
   }
 
-  /// Their wills are published when the incarnation is fenced, and other nodes then accept their clients.
-  void lose_connections() {
-    for (const auto& [id, connection] : connections_)
-      if (connection.session) send(connection.session, TakenOver{.is_lost = true});
-    connections_.clear();
-    unsettled_ = 0;
+  void lose_unserved_connections() {
+    for (auto& [id, shard] : shards_)
+      if (!shard.connections.empty() && !is_served(id)) lose_connections(shard);
   }
 
  protected:
   behavior_type make_behavior() override {
     calls::receive_streams(*this, services_, calls::Kind::session_events,
-                           {[this](const calls::StreamEnds& ends) { return stream_ && stream_->ends() == ends; },
+                           {[this](const calls::StreamEnds& ends) {
+                              const RemoteShard& shard = shards_[ends.shard];
+                              return shard.stream && shard.stream->ends() == ends;
+                            },
                             [this](const calls::StreamEnds&, const cluster::CallBody& frame) {
                               auto event = calls::decode<SessionEvent>(frame);
                               return event && take(*event);
@@ -87,18 +85,43 @@ class StandIn final : public Pinned<SessionStandIn::base> {
   }
   void on_exit() override {
     connections_.clear();
-    stream_.reset();
+    shards_.clear();
     Pinned::on_exit();
   }
 
  private:
-  /// A claim waits so long for a data node: less on a node without a lease, whose client is better off at another.
-  static constexpr std::int64_t kAwaitDataNodeMs = 10'000, kAwaitWithoutLeaseMs = 3000, kLookAtClaimsMs = 250;
-  static constexpr std::size_t kResumedAtOnce = 200, kMostSharedNames = 8192;
+  /// A claim waits so long for a leader: less on a node without a lease, whose client is better off at another.
+  static constexpr std::int64_t kAwaitLeaderMs = 10'000, kAwaitWithoutLeaseMs = 3000, kLookAtClaimsMs = 250;
+  static constexpr std::size_t kResumedAtOnce = 200, kMostSharedNames = 1024;
   /// The answer to a settlement has this number, which no request has.
   static constexpr std::uint64_t kSettlementNumber = UINT64_MAX;
 
   using Connections = std::map<std::uint64_t, RemoteConnection>;
+
+  bool is_served(ShardId id) const {
+    const auto shard = shards_.find(id);
+    if (shard == shards_.end() || !shard->second.stream || services_.cluster_interest.is_cut_off() ||
+        services_.abandons_sessions)
+      return false;
+    const NodeId leader = shard->second.leader.node;
+    if (leader.value == services_.settings.node_id) return services_.shard_lives.of(id).is_here();
+    const auto status = services_.lending.member()->status();
+    if (services_.loans->of(id).borrower) return status->replica.peers.contains(leader);
+    return services_.shard_life.is_here() || cluster::still_serves(*status, *services_.data_elsewhere);
+  }
+
+  /// Their wills are published when the incarnation is fenced, and other nodes then accept their clients.
+  void lose_connections(RemoteShard& shard) {
+    for (const std::uint64_t id : std::exchange(shard.connections, {})) {
+      const auto lost = connections_.extract(id);
+      lost.mapped().session ? send(lost.mapped().session, TakenOver{.is_lost = true}) : void(--unsettled_);
+    }
+  }
+
+  void erase(Connections::iterator at) {
+    shards_.at(at->second.shard).connections.erase(at->first);
+    connections_.erase(at);
+  }
 
   // -- from sessions --------------------------------------------------------------------------------------------------
 
@@ -112,13 +135,15 @@ class StandIn final : public Pinned<SessionStandIn::base> {
     if (const auto found = find_sender(); found != connections_.end()) work(found->second);
   }
 
-  bool is_known(const RemoteConnection& connection) const {
-    return stream_ && connection.known_in_stream == stream_number_;
+  /// Returns null unless the shard's present leader has heard of the connection.
+  calls::StreamSender* stream_of(const RemoteConnection& connection) const {
+    const RemoteShard& shard = shards_.at(connection.shard);
+    return connection.known_in_stream == shard.stream_number ? shard.stream.get() : nullptr;
   }
 
   void pass_on(SessionRequest::Body body) {
-    if (const auto found = find_sender(); found != connections_.end() && is_known(found->second))
-      stream_->send(calls::encode(SessionRequest{found->first, 0, std::move(body)}));
+    if (const auto found = find_sender(); found != connections_.end() && stream_of(found->second))
+      stream_of(found->second)->send(calls::encode(SessionRequest{found->first, 0, std::move(body)}));
   }
 
   template <class Told>
@@ -143,7 +168,7 @@ class StandIn final : public Pinned<SessionStandIn::base> {
     };
     const cluster::CallBody frame = calls::encode(SessionRequest{found->first, ++last_request_, std::move(body)});
     connection.requests.emplace(last_request_, RemoteConnection::OpenRequest{frame, answer});
-    if (is_known(connection)) stream_->send(frame);
+    if (calls::StreamSender* stream = stream_of(connection)) stream->send(frame);
     return later;
   }
 
@@ -152,7 +177,9 @@ class StandIn final : public Pinned<SessionStandIn::base> {
     RemoteConnection& connection = at->second;
     if (is_new) {
       connection.session = request.owner;
-      connection.known_in_stream = stream_ ? stream_number_ : 0;
+      RemoteShard& shard = shards_[connection.shard = client_shard(services_, request.client_id)];
+      shard.connections.insert(request.connection);
+      connection.known_in_stream = shard.stream ? shard.stream_number : 0;
       connection.claim = {
           request.client_id,
           request.clean_start,
@@ -218,33 +245,34 @@ class StandIn final : public Pinned<SessionStandIn::base> {
   void withdraw(Connections::iterator at, ClientClaimed refusal) {
     SessionEvent::Body answer = std::move(refusal);
     for (const auto& [number, request] : at->second.requests) request.answer(answer);
-    at->second.known_in_stream == 0 ? void(connections_.erase(at)) : end(at, at->second.withdrawal());
+    at->second.known_in_stream == 0 ? erase(at) : end(at, at->second.withdrawal());
   }
 
   void end(Connections::iterator at, SettleClient settlement) {
     RemoteConnection& connection = at->second;
     const bool is_kept = connection.may_be_stored() || !settlement.unacknowledged.empty();
-    if (is_known(connection))
-      stream_->send(
+    if (calls::StreamSender* stream = stream_of(connection))
+      stream->send(
           calls::encode(SessionRequest{at->first, is_kept ? kSettlementNumber : 0, EndConnection{settlement}}));
-    if (!is_kept) return void(connections_.erase(at));
-    connection = {.known_in_stream = connection.known_in_stream,
+    if (!is_kept) return erase(at);
+    connection = {.shard = connection.shard,
+                  .known_in_stream = connection.known_in_stream,
                   .settlement = std::make_unique<SettleClient>(std::move(settlement))};
     ++unsettled_;
   }
 
   void look_at_claims() {
-    const std::int64_t longest_ms = services_.cluster_interest.is_cut_off() ? kAwaitWithoutLeaseMs : kAwaitDataNodeMs;
-    for (; !claims_.empty(); claims_.pop_front()) {
-      const auto found = connections_.find(claims_.front().second);
-      if (found == connections_.end() || !found->second.session || found->second.token) continue;
-      if (is_served() || loop().now_ms() - claims_.front().first < longest_ms) break;
-      withdraw(found, {.lasting = nullptr, .is_unanswered = true});
-    }
+    const std::int64_t longest_ms = services_.cluster_interest.is_cut_off() ? kAwaitWithoutLeaseMs : kAwaitLeaderMs;
+    std::erase_if(claims_, [&](const auto& claim) {
+      const auto found = connections_.find(claim.second);
+      if (found == connections_.end() || !found->second.session || found->second.token) return true;
+      if (loop().now_ms() - claim.first < longest_ms || is_served(found->second.shard)) return false;
+      return withdraw(found, {.lasting = nullptr, .is_unanswered = true}), true;
+    });
     if (!claims_.empty()) claims_timer_ = after(kLookAtClaimsMs, [this] { look_at_claims(); });
   }
 
-  // -- from the data node ---------------------------------------------------------------------------------------------
+  // -- from the leaders -----------------------------------------------------------------------------------------------
 
   bool take(SessionEvent& event) {
     const auto found = connections_.find(event.connection);
@@ -252,7 +280,7 @@ class StandIn final : public Pinned<SessionStandIn::base> {
     RemoteConnection& connection = found->second;
     if (!connection.session) {
       if (!std::holds_alternative<ClientSettled>(event.body)) return true;
-      connections_.erase(found);
+      erase(found);
       return --unsettled_, true;
     }
     if (auto* offer = std::get_if<OfferDeliveries>(&event.body)) return take_offer(*found, event.number, *offer), true;
@@ -260,7 +288,7 @@ class StandIn final : public Pinned<SessionStandIn::base> {
     const auto request = connection.requests.extract(event.number);
     const bool is_sound = !request || request.mapped().answer(event.body);
     // The claim is refused, and the agent has ended.
-    if (request && !connection.token) connections_.erase(found);
+    if (request && !connection.token) erase(found);
     return is_sound;
   }
 
@@ -279,20 +307,24 @@ class StandIn final : public Pinned<SessionStandIn::base> {
   }
 
   void take_offer(Connections::value_type& entry, std::uint64_t number, OfferDeliveries& offer) {
-    if (!entry.second.takes_deliveries) return;
+    RemoteConnection& connection = entry.second;
+    RemoteShard& shard = shards_.at(connection.shard);
+    const auto answer = [&shard, id = entry.first, number, stream = shard.stream_number](const DeliveriesTaken& taken) {
+      if (stream == shard.stream_number) shard.stream->send(calls::encode(SessionRequest{id, number, taken}));
+    };
+    // The shard's next leader passes an offer on again whose answer the former one has not got.
+    if (!offer.can_wait && offer.number <= connection.last_offer) return answer({});
+    if (!connection.takes_deliveries) return;
     for (const Delivery& each : offer.deliveries) {
       if (each.publication->name == 0) continue;
-      if (shared_names_.size() == kMostSharedNames) shared_names_.pop_front();
-      shared_names_.push_back(PublishNames::by(each.publication->name, each.share));
+      if (shard.shared_names.size() == kMostSharedNames) shard.shared_names.pop_front();
+      shard.shared_names.push_back(PublishNames::by(each.publication->name, each.share));
     }
-    const auto answer = [this, connection = entry.first, number,
-                         stream = stream_number_](const DeliveriesTaken& taken) {
-      if (stream_ && stream == stream_number_) stream_->send(calls::encode(SessionRequest{connection, number, taken}));
-    };
     if (offer.can_wait)
-      return ask(this, caf::actor_cast<OfferTaker>(entry.second.session), std::move(offer), answer,
+      return ask(this, caf::actor_cast<OfferTaker>(connection.session), std::move(offer), answer,
                  [answer](const caf::error&) { answer({Errc::shutting_down}); });
-    send(entry.second.session, Deliver{0, std::move(offer.deliveries)});
+    connection.last_offer = offer.number;
+    send(connection.session, Deliver{0, std::move(offer.deliveries)});
     answer({});
   }
 
@@ -300,64 +332,80 @@ class StandIn final : public Pinned<SessionStandIn::base> {
 
   void follow_cluster() {
     const std::uint64_t own = services_.cluster_interest.own_incarnation();
-    if (const std::uint64_t before = std::exchange(incarnation_, own); before != 0 && before != own) lose_connections();
-    const auto ends = calls::find_ends_to_data_node(services_, shard_);
-    if (ends == (stream_ ? std::optional(stream_->ends()) : std::nullopt)) return;
-    ++stream_number_;
-    stream_.reset();
-    if (!ends) return;
-    stream_.emplace(*this, services_, calls::Kind::session_requests, *ends);
-    resume_from(0, stream_number_);
+    if (const std::uint64_t before = std::exchange(incarnation_, own); before != 0 && before != own)
+      for (auto& [id, shard] : shards_) {
+        lose_connections(shard);
+        shard = {.stream_number = shard.stream_number + 1};
+      }
+    const auto leaders = services_.cluster_interest.leaders();
+    if (own == 0 || !leaders) return;
+    for (const ShardId id : services_.shard_lives.shards())
+      if (id.value < services_.state_shards && leaders->loaded[id.value]) follow_leader(id, *leaders->loaded[id.value]);
   }
 
-  void resume_from(std::uint64_t first, std::uint64_t stream) {
-    if (stream != stream_number_) return;
-    std::size_t left = portion(kResumedAtOnce);
-    for (auto at = connections_.lower_bound(first); at != connections_.end(); ++at) {
-      if (left-- == 0) return loop().post(guard([this, next = at->first, stream] { resume_from(next, stream); }));
-      if (!is_known(at->second)) resume(at->first, at->second);
+  void follow_leader(ShardId id, const interest::Destination& leader) {
+    RemoteShard& shard = shards_[id];
+    if (leader.rank() <= shard.leader.rank()) return;
+    shard.leader = leader;
+    shard.stream = std::make_unique<calls::StreamSender>(*this, services_, calls::Kind::session_requests,
+                                                         calls::StreamEnds{leader.node, id, incarnation_, leader.life});
+    unresumed_.push_back({id, ++shard.stream_number});
+    if (unresumed_.size() == 1) loop().post(guard([this] { resume_some(); }));
+  }
+
+  void resume_some() {
+    for (std::size_t left = portion(kResumedAtOnce); !unresumed_.empty(); unresumed_.pop_front()) {
+      Unresumed& next = unresumed_.front();
+      RemoteShard& shard = shards_.at(next.shard);
+      if (shard.stream_number != next.stream_number) continue;
+      for (auto at = shard.connections.lower_bound(next.first); at != shard.connections.end(); ++at) {
+        next.first = *at;
+        if (left-- == 0) return loop().post(guard([this] { resume_some(); }));
+        if (RemoteConnection& connection = connections_.at(*at); !stream_of(connection)) resume(shard, *at, connection);
+      }
+      const ConnectionsResumed report{{shard.shared_names.begin(), shard.shared_names.end()}};
+      shard.stream->send(calls::encode(SessionRequest{0, 0, report}));
     }
-    stream_->send(
-        calls::encode(SessionRequest{0, 0, ConnectionsResumed{count_, {shared_names_.begin(), shared_names_.end()}}}));
   }
 
-  void resume(std::uint64_t id, RemoteConnection& connection) {
-    const bool was_known = std::exchange(connection.known_in_stream, stream_number_) != 0;
+  static void resume(RemoteShard& shard, std::uint64_t id, RemoteConnection& connection) {
+    calls::StreamSender& stream = *shard.stream;
+    const bool was_known = std::exchange(connection.known_in_stream, shard.stream_number) != 0;
     if (!connection.session)
-      stream_->send(calls::encode(SessionRequest{id, kSettlementNumber, *connection.settlement}));
+      stream.send(calls::encode(SessionRequest{id, kSettlementNumber, *connection.settlement}));
     else if (connection.token)
-      stream_->send(calls::encode(SessionRequest{id, 0, connection.resumption()}));
+      stream.send(calls::encode(SessionRequest{id, 0, connection.resumption()}));
     else if (was_known)
-      stream_->send(calls::encode(SessionRequest{id, 0, connection.withdrawal()}));
-    for (const auto& [number, request] : connection.requests) stream_->send(request.frame);
+      stream.send(calls::encode(SessionRequest{id, 0, connection.withdrawal()}));
+    for (const auto& [number, request] : connection.requests) stream.send(request.frame);
   }
+
+  struct Unresumed {
+    ShardId shard;
+    std::uint64_t stream_number = 0;
+    std::uint64_t first = 0;  ///< The connection to go on with.
+  };
 
   SessionServices& services_;
-  const ShardId shard_;
-  const std::uint32_t count_;
+  std::map<ShardId, RemoteShard> shards_;
+  std::deque<Unresumed> unresumed_;
   Connections connections_;  ///< By the id of the session's actor.
   std::size_t unsettled_ = 0;
   std::uint64_t last_request_ = 0;
   std::deque<std::pair<std::int64_t, std::uint64_t>> claims_;  ///< When the newest connections came, and their ids.
   Timer claims_timer_;
-  std::deque<std::uint64_t> shared_names_;  ///< As in ConnectionsResumed.
-
   std::uint64_t incarnation_ = 0;
-  std::optional<calls::StreamSender> stream_;
-  std::uint64_t stream_number_ = 0;
 };
 
 }  // namespace
 
-SessionStandIn spawn_session_stand_in(SessionServices& services, ShardId shard, std::uint32_t count) {
-  return spawn_on<StandIn>(services.loop, services, shard, count);
+SessionStandIn spawn_session_stand_in(SessionServices& services) {
+  return spawn_on<StandIn>(services.loop, services);
 }
 
-bool abandon_connections_unless_served(const SessionStandIn& stand_in) {
+void abandon_connections_unless_served(const SessionStandIn& stand_in) {
   auto* const self = static_cast<StandIn*>(caf::actor_cast<caf::abstract_actor*>(stand_in));
-  if (self->is_served()) return false;
-  self->enter([self] { self->lose_connections(); });
-  return true;
+  self->enter([self] { self->lose_unserved_connections(); });
 }
 
 bool has_settled_all(const SessionStandIn& stand_in) {

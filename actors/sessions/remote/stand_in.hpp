@@ -1,8 +1,8 @@
 // Braid, Apache-2.0.
 //
-// What an MQTT session talks to when its state is on the data node and it has not connected there directly. The
+// What an MQTT session talks to in a cluster, where its state is with the leader of its client identifier's shard. The
 // stand-in has the interfaces of the registry, of the routers with shared subscriptions, of the retained store and of
-// the session's queue. Its sessions see no change of the data node. README.md has the rules.
+// the session's queue. Its sessions see no change of a leader. README.md has the rules.
 #pragma once
 
 #include "actors/queues/delays.hpp"
@@ -21,15 +21,15 @@ using SessionStandIn =
               Answers<StartConsuming, ConsumeStarted>, Answers<StopConsuming, ConsumeStopped>, Takes<Settle>,
               Takes<GrantCredit>, Answers<SyncSettlements, SettlementsSynced>, Answers<DelayMessages, Published>>;
 
-/// `shard` belongs to the loop of `services`. The node has `count` stand-ins.
-SessionStandIn spawn_session_stand_in(SessionServices& services, ShardId shard, std::uint32_t count);
-/// On the stand-in's loop: whether the data node has stored the end of every connection that has ended.
+/// It serves the sessions whose shards belong to the loop of `services`.
+SessionStandIn spawn_session_stand_in(SessionServices& services);
+/// On the stand-in's loop: whether the leaders have stored the end of every connection that has ended.
 bool has_settled_all(const SessionStandIn& stand_in);
-/// For a node that stops: if no data node serves it, its sessions end without waiting for one, and this returns true.
-/// It is called on the stand-in's loop.
-bool abandon_connections_unless_served(const SessionStandIn& stand_in);
+/// For a node that stops: the sessions whose shards no leader serves end without waiting for one. It is called on the
+/// stand-in's loop.
+void abandon_connections_unless_served(const SessionStandIn& stand_in);
 
-/// The data node's end, for the stand-ins that have chosen a shard of this loop.
+/// The leader's end, for the shards of this loop.
 caf::actor spawn_session_server(SessionServices& services);
 
 }  // namespace braid::mqtt

@@ -1,6 +1,7 @@
 // Braid, Apache-2.0.
 //
 // Bindings, and the MQTT filters that those of amq.topic stand for.
+#include "actors/log/interest/common_shard.hpp"
 #include "actors/vhosts/definitions/definitions.hpp"
 #include "actors/vhosts/definitions/sizes.hpp"
 #include "actors/vhosts/topic_names.hpp"
@@ -86,14 +87,14 @@ void DefinitionsKeeper::bind(const DefineBinding& request, Promise<Defined> prom
   const bool durable = is_durable(topology);
   const DefinitionEdit edit = durable ? amqp::store(binding) : DefinitionEdit{};
   if (durable && topology.bindings() > before) next_.edits.push_back(edit);
-  if (!bridged_filter(binding) || services_.cluster_interest.mode() == interest::ClusterInterest::Mode::off)
+  if (!bridged_filter(binding) || !services_.cluster_interest.has_begun())
     return answer_later(std::move(promise), Defined{}, edit.key);
   // The router does not wait for the other nodes while the shards are loading, nor for a filter that it has restored.
   // Those nodes may still route by the former leader's filters.
   const auto answer = [this, held = std::make_shared<Promise<Defined>>(std::move(promise)), key = edit.key] {
     answer_later(std::move(*held), Defined{}, key);
   };
-  when_everywhere([this, answer](bool) { services_.cluster_interest.when_in_force(guard(answer)); });
+  when_everywhere([this, answer](bool) { interest::when_common_filters_apply(services_, guard(answer)); });
 }
 
 void DefinitionsKeeper::unbind(const DropBinding& request, Promise<Defined> promise) {

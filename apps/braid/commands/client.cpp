@@ -67,7 +67,7 @@ void session_describe(Call& call) {
   const Json session = call.ask("GET", path_of_session(call));
   call.show(session, [&] {
     print_members(call.out, session,
-                  {"client_id", "tenant", "connected", "client", "expiry_seconds", "waiting", "will"});
+                  {"client_id", "tenant", "connected", "client", "expiry_seconds", "waiting", "will", "shard"});
     print_section(call.out, session.items("filters"), {"filter", "qos"});
   });
 }

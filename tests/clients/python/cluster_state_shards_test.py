@@ -18,9 +18,9 @@ from kafka_requests import ask
 from tls_case import PATIENCE_S
 
 
-def request(node, method, path, body=None):
+def request(node, method, path, body=None, root="api/v1/"):
     """Returns the status and the answer."""
-    asked = urllib.request.Request(f"http://{HOST}:{node.ports['http']}/api/v1/{path}",
+    asked = urllib.request.Request(f"http://{HOST}:{node.ports['http']}/{root}{path}",
                                    body and json.dumps(body).encode(), {"Content-Type": "application/json"},
                                    method=method)
     try:
@@ -52,13 +52,11 @@ class StateShardsCase(QueuesCase):
         return sorted(nodes, key=lambda node: not node.leads())
 
     def place(self, nodes, choose, shards=range(1, 128)):
-        """Gives each shard that may move to the node that `choose` returns. The result has their leaders."""
+        """Gives each shard to the node that `choose` returns. The result has their leaders."""
         wanted = {shard: choose() for shard in shards}
-        eventually(lambda: any(ask_to_lead(wanted[shard], shard) for shard in shards[-5:]))
         with concurrent.futures.ThreadPoolExecutor(8) as pool:
-            accepted = list(pool.map(lambda shard: ask_to_lead(wanted[shard], shard), shards))
-        placed = {shard: wanted[shard].id for shard, is_accepted in zip(shards, accepted, strict=True) if is_accepted}
-        self.assertGreater(len(placed), len(shards) * 3 // 4)
+            list(pool.map(lambda shard: eventually(lambda: ask_to_lead(wanted[shard], shard), f"shard {shard}"), shards))
+        placed = {shard: node.id for shard, node in wanted.items()}
         self.await_leaders(nodes, placed)
         return placed
 
@@ -212,15 +210,18 @@ class StateShards(StateShardsCase):
         for topic in ("plant", "stream"):
             self.assertEqual(nodes[0].braid("topic", "describe", topic)["partitions"][0]["end"], 2)
 
-    def test_an_mqtt_session_brings_its_shard_to_the_data_node(self):
+    def test_the_schema_registry_writes_at_any_leader(self):
+        def register(node, number):
+            schema = {"schema": json.dumps({"type": "fixed", "name": f"f{number}", "size": 1})}
+            status, answer = request(node, "POST", f"subjects/s{number}/versions", schema, root="")
+            return status == 200 and answer["id"]
+
         data_node, leader, other = nodes = self.spread_cluster()
-        placed = self.place(nodes, lambda: leader)
-        device = self.device(other, "lasting", True)
-        device.subscribe("news", 1)
-        shard, = (shard for shard in placed if leaders(other)[shard] == data_node.id)
-        status, answer = request(leader, "PUT", f"shards/{shard}/leader", {"node": leader.id})
-        self.assertEqual(status, 400)
-        self.assertIn("has to stay with the data node", json.dumps(answer))
+        ids = [register(other, 0)]
+        for node in (leader, other, leader):
+            self.place(nodes, lambda node=node: node)
+            self.assertEqual(data_node.braid("topic", "describe", "_schemas")["partitions"][0]["leader"], node.id)
+            ids.append(register(other, len(ids)))
         data_node.kill()
-        self.device(leader).publish("news", "kept")
-        self.assertEqual(device.awaits(1), ["kept"])
+        ids.append(eventually(lambda: register(other, 4)))
+        self.assertEqual(ids, [1, 2, 3, 4, 5])

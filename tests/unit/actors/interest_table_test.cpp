@@ -13,6 +13,7 @@ namespace braid::interest {
 namespace {
 
 constexpr std::uint64_t kInterestSeed = 7;
+constexpr std::uint32_t kStateShards = 128;
 constexpr NodeId kAnnouncer{3};
 constexpr Owner kShardOwner{Owner::Kind::shard, 3}, kNodeOwner{Owner::Kind::node, 3};
 constexpr leases::Incarnation kListener{NodeId{1}, 1};
@@ -26,12 +27,20 @@ OwnedFilter owned(Owner owner, std::string_view filter) {
 /// A node that owns interest, and another node's table.
 struct AnnouncedInterest {
   OwnInterest own;
-  Table table{kInterestSeed, {}};
+  Table table{kInterestSeed, {}, kStateShards};
   leases::Incarnation life{kAnnouncer, 1};
   std::int64_t now_ms = 0;
   std::uint64_t confirmed = 0;
 
-  AnnouncedInterest() { own.own_shards({128, LeaderEpoch{4}}); }
+  AnnouncedInterest() {
+    for (ShardId shard{0}; shard.value <= kStateShards; ++shard.value) own.open({shard, LeaderEpoch{4}, 1});
+  }
+
+  StoredSummaries summaries() const {
+    StoredSummaries all;
+    for (const auto& [shard, load] : own.open_shards()) all[shard] = {load.rank(), own.summary_of(shard)};
+    return all;
+  }
 
   /// Returns whether a piece was due.
   bool send(bool arrives = true, bool is_confirmed = true) {
@@ -88,6 +97,10 @@ TEST_CASE_METHOD(AnnouncedInterest, "the table of interest misses no owner, and 
     }
     if (const auto [added, is_new] = its.insert(topic(true)); is_new) own.add(owned(owner, *added));
     if (random() % 500 == 0) own.restart_streams();
+    if (random() % 20 == 0 && owner != kNodeOwner) {
+      own.give_up(ShardId{owner.id});
+      own.open({ShardId{owner.id}, LeaderEpoch{4}, static_cast<std::uint64_t>(round)});
+    }
     // Pieces and confirmations get lost.
     if (random() % 3 == 0) send(random() % 4 != 0, random() % 4 != 0);
     if (round % 300 != 0) continue;
@@ -143,10 +156,10 @@ TEST_CASE_METHOD(AnnouncedInterest, "all subscriptions that come while a piece i
 }
 
 TEST_CASE("pieces of interest apply in order, and a shard belongs to the node with the latest epoch") {
-  Table table(kInterestSeed, {});
-  constexpr OwnedShards kEarly{4, LeaderEpoch{4}}, kLate{4, LeaderEpoch{5}};
-  const Piece first{{1, 1, 1, 0}, kEarly, {owned(kShardOwner, "a")}};
-  const Piece second{{1, 1, 1, 1}, kEarly, {owned(kShardOwner, "b")}, {}, true};
+  Table table(kInterestSeed, {}, kStateShards);
+  constexpr ShardLoad kEarly{ShardId{kShardOwner.id}, LeaderEpoch{4}, 9}, kLate{kEarly.shard, LeaderEpoch{5}, 1};
+  const Piece first{{1, 1, 1, 0}, {}, {kEarly}, {owned(kShardOwner, "a")}, {}, {kNodeOwner}};
+  const Piece second{{1, 1, 1, 1}, {}, {}, {owned(kShardOwner, "b")}, {}, {kShardOwner}};
   CHECK_FALSE(table.apply(kAnnouncer, second));
   CHECK(table.apply(kAnnouncer, first));
   // Until its table is complete, an owner gets everything.
@@ -155,11 +168,52 @@ TEST_CASE("pieces of interest apply in order, and a shard belongs to the node wi
   CHECK(table.filter_count() == 2);
   CHECK(table.publish()->find("z").owners.empty());
 
-  CHECK(table.apply(NodeId{2}, {{1, 1, 1, 0}, kLate, {owned(kShardOwner, "c")}, {}, true}));
-  CHECK(table.apply(kAnnouncer, {{1, 1, 2, 0}, kEarly, {owned(kShardOwner, "a")}, {}, true}));
+  CHECK(table.apply(
+      NodeId{2}, {{1, 1, 1, 0}, {kLate}, {kLate}, {owned(kShardOwner, "c")}, {}, {kShardOwner, Owner::of(NodeId{2})}}));
+  CHECK(table.apply(kAnnouncer,
+                    {{1, 1, 2, 0}, {kEarly}, {kEarly}, {owned(kShardOwner, "a")}, {}, {kShardOwner, kNodeOwner}}));
   const auto snapshot = table.publish();
   CHECK((snapshot->find("a").owners.empty() && snapshot->find("c").owners == Owners{kShardOwner}));
-  CHECK(snapshot->destination_of(kShardOwner) == Destination{NodeId{2}, kLate.epoch});
+  CHECK(snapshot->destination_of(kShardOwner) == Destination{NodeId{2}, kLate.epoch, kLate.life});
+  CHECK(snapshot->leaders()->loaded[kLate.shard.value] == snapshot->destination_of(kShardOwner));
+  CHECK_FALSE(table.apply(NodeId{2}, {{1, 1, 1, 1}, {{ShardId{kStateShards + 1}}}}));
+}
+
+TEST_CASE_METHOD(AnnouncedInterest, "a shard that opens sends only its own interest") {
+  const Owner other = Owner::of(ShardId{4});
+  for (int device = 0; device < 10'000; ++device) own.add(owned(other, std::to_string(device)));
+  own.add(owned(kShardOwner, "old"));
+  send_all();
+  // What a node withdraws after it has given the shard up stays with the others.
+  own.give_up(ShardId{kShardOwner.id});
+  own.remove(owned(kShardOwner, "old"));
+  own.add(owned(kShardOwner, "new"));
+  send_all();
+  CHECK((find("old").owners == Owners{kShardOwner} && find("new").owners.empty()));
+  own.open({ShardId{kShardOwner.id}, LeaderEpoch{4}, 2});
+  CHECK(send_all() == 1);
+  CHECK((find("old").owners.empty() && find("new").owners == Owners{kShardOwner} && find("7").owners == Owners{other}));
+}
+
+TEST_CASE_METHOD(AnnouncedInterest, "the table says which shards may have members of shared subscriptions") {
+  own.add(owned(Owner::of(ShardId{7}), "#"));
+  table.set_summaries(summaries());
+  CHECK_FALSE(table.publish()->find_members().must_wait);
+  own.add(owned(kShardOwner, kMembersFilter));
+  table.set_summaries(summaries());
+  CHECK(table.publish()->find_members().must_wait);
+  send_all();
+  const Interested found = table.publish()->find_members();
+  CHECK((!found.must_wait && found.owners == Owners{kShardOwner}));
+}
+
+TEST_CASE_METHOD(AnnouncedInterest, "a node that has no table of a shard refuses one that is older than the summary") {
+  own.add(owned(kShardOwner, "old"));
+  StoredSummaries stored = summaries();
+  stored[ShardId{kShardOwner.id}] = {{LeaderEpoch{5}, 1}, {false, {owned(kShardOwner, "new").key.first_level}}};
+  table.set_summaries(stored);
+  send_all();
+  CHECK((find("new").must_wait && find("old").owners.empty()));
 }
 
 TEST_CASE_METHOD(AnnouncedInterest, "a fenced node's interest ends for good, and that of its shards stays") {
@@ -169,7 +223,7 @@ TEST_CASE_METHOD(AnnouncedInterest, "a fenced node's interest ends for good, and
   lives.apply(leases::Join{{kAnnouncer, 0}}, {});
   lives.apply(leases::Leave{life}, {});
   table.follow(lives);
-  CHECK_FALSE(table.apply(kAnnouncer, {{1, 1, 9, 0}, {}, {owned(kNodeOwner, "#")}, {}, true}));
+  CHECK_FALSE(table.apply(kAnnouncer, {{1, 1, 9, 0}, {}, {}, {owned(kNodeOwner, "#")}, {}, {kNodeOwner}}));
   CHECK(find("a").owners == Owners{kShardOwner});
   ++life.number;
   own.restart_streams();
@@ -181,7 +235,7 @@ TEST_CASE_METHOD(AnnouncedInterest, "a fenced node's interest ends for good, and
 TEST_CASE_METHOD(AnnouncedInterest, "a missing table of interest holds up only the names that match its summary") {
   CHECK(find("orders").must_wait);
   const auto waits = [&](std::string_view name) {
-    table.set_summaries(StoredSummaries{LeaderEpoch{4}, own.summaries()});
+    table.set_summaries(summaries());
     return find(name).must_wait;
   };
   CHECK_FALSE(waits("plant/1"));
@@ -198,11 +252,11 @@ TEST_CASE_METHOD(AnnouncedInterest, "a missing table of interest holds up only t
 
 TEST_CASE("a node that joins waits for the tables of those before it, until they arrive or are fenced") {
   constexpr leases::Incarnation kEarlier{kAnnouncer, 1};
-  Table table(kInterestSeed, {kEarlier});
-  table.set_summaries(StoredSummaries{});
+  Table table(kInterestSeed, {kEarlier}, 0);
+  table.set_summaries({{ShardId{0}, {}}});
   CHECK(table.publish()->find("a").must_wait);
   if (GENERATE(true, false))
-    REQUIRE(table.apply(kAnnouncer, {{1, 1, 1, 0}, {}, {}, {}, true}));
+    REQUIRE(table.apply(kAnnouncer, {{1, 1, 1, 0}, {}, {}, {}, {}, {kNodeOwner}}));
   else
     table.follow(leases::Incarnations({{kAnnouncer, {.number = 1, .is_fenced = true}}}));
   CHECK_FALSE(table.publish()->find("a").must_wait);

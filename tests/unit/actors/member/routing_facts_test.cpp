@@ -21,22 +21,22 @@ TEST_CASE("incarnations are read as they were written, and no text comes twice",
   CHECK(read_incarnations("").incarnations.lives().empty());
 }
 
-TEST_CASE("summaries are read as they were written, and none differs from an empty one", "[member]") {
-  const interest::StoredSummaries stored{LeaderEpoch{4},
-                                         {{ShardId{1}, {true}}, {ShardId{9}, {false, {1, UINT64_MAX}}}}};
-  const interest::StoredSummaries read = read_summaries(write_summaries(stored, "")).value();
-  CHECK((read.epoch == stored.epoch && read.shards == stored.shards));
-  CHECK(read_summaries(write_summaries({}, "")));
-  CHECK_FALSE(read_summaries(""));
+TEST_CASE("summaries are read as they were written", "[member]") {
+  const interest::StoredSummaries stored{{ShardId{1}, {{LeaderEpoch{4}, 1ull << 40}, {true}}},
+                                         {ShardId{2}, {{LeaderEpoch{5}, 1}, {}}},
+                                         {ShardId{9}, {{LeaderEpoch{6}, 2}, {false, {1, UINT64_MAX}}}}};
+  CHECK(read_summaries(write_summaries(stored, "")) == stored);
+  CHECK(read_summaries("").empty());
 }
 
 TEST_CASE("a piece of interest travels as bulk, and a note that is cut short is refused", "[member]") {
   const interest::OwnedFilter filter{interest::Owner::of(ShardId{2}), interest::key_of_filter("a/+/c/#", 1)};
-  const interest::Piece piece{{1, 2, 3, 4}, {5, LeaderEpoch{6}}, {filter}, {filter, filter}, true};
+  const interest::Piece piece{{1, 2, 3, 4},  {}, {{ShardId{5}, LeaderEpoch{6}, 7}}, {filter}, {filter, filter},
+                              {filter.owner}};
   cluster::MemberNote note = encode_note(piece);
   CHECK(note.is_bulk);
   const auto read = std::get<interest::Piece>(decode_note(note).value());
-  CHECK((read.id == piece.id && read.shards == piece.shards && read.is_complete));
+  CHECK((read.id == piece.id && read.opened == piece.opened && read.completed == piece.completed));
   CHECK((read.added == piece.added && read.removed == piece.removed));
   note.fields = note.fields.slice(0, note.fields.size() - 1);
   CHECK_FALSE(decode_note(note));

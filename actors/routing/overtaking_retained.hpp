@@ -1,6 +1,6 @@
 // Braid, Apache-2.0.
 //
-// In a cluster the answer of the retained store and live messages come to a clean session by different ways. A newer
+// In a cluster the answer of the retained store and live messages come to a session by different ways. A newer
 // value of a topic may overtake the older one that the store has returned, which must not be the client's last word.
 #pragma once
 
