@@ -158,7 +158,9 @@ class Registry : public Pinned<ClientRegistry::base> {
     PartitionId partition;
     ShardEpochRef epoch;
     Timestamp serving_since{0};
-    bool holds_up_start = false;  ///< The node lets no client in before this is open.
+    std::int64_t opened_at_ms = 0;
+    std::uint64_t loaded_sessions = 0;  ///< Unless they are part of `away_at_start_`.
+    bool holds_up_start = false;        ///< The node lets no client in before this is open.
 
     // These become true in their order.
     bool is_loaded = false;      ///< Its log is read.
@@ -249,7 +251,7 @@ class Registry : public Pinned<ClientRegistry::base> {
   void undo(Entry& entry);
   /// Says how many sessions of the whole node are without their client now.
   std::uint64_t count_away(int more);
-  std::uint64_t most_away() const;
+  bool are_too_many_away(std::uint64_t away) const;
   void go_away(Entry& entry);
   void rebind(const Lasting& session, const SubscriberActor& subscriber, const std::function<void()>& rebound);
   void change(const ChangeSubscriptions& request, Promise<SubscriptionsChanged> promise);
@@ -425,7 +427,7 @@ class Registry : public Pinned<ClientRegistry::base> {
   std::size_t measured_shard_ = 0, measured_bucket_ = 0;  ///< Where `measure_disk` goes on.
 
   Start start_;
-  std::uint64_t away_at_start_ = 0;  ///< Sessions of all loops that were loaded lately, and may come back.
+  std::uint64_t away_at_start_ = 0;  ///< sessions, of all loops
   std::int64_t started_at_ms_ = 0;
   std::uint64_t last_token_ = 0;
 };

@@ -132,10 +132,15 @@ std::uint64_t Registry::count_away(int more) {
 }
 
 /// Behind a start everybody is away. Those who are slow to come back must not cost others their sessions.
-std::uint64_t Registry::most_away() const {
-  constexpr std::int64_t awaited_for_ms = 5 * 60'000;
-  const std::uint64_t awaited = loop().now_ms() < started_at_ms_ + awaited_for_ms ? away_at_start_ : 0;
-  return services_.settings.mqtt_protocol.max_offline_sessions + awaited;
+bool Registry::are_too_many_away(std::uint64_t away) const {
+  const std::int64_t awaited_since_ms = loop().now_ms() - 5 * 60'000;
+  std::uint64_t most = services_.settings.mqtt_protocol.max_offline_sessions;
+  if (started_at_ms_ > awaited_since_ms) most += away_at_start_;
+  if (away <= most) return false;
+  // The other loops have loaded about as many as this one.
+  for (const ShardRef& shard : shards_)
+    if (shard && shard->opened_at_ms > awaited_since_ms) most += shard->loaded_sessions * services_.loops;
+  return away > most;
 }
 
 void Registry::go_away(Entry& entry) {
@@ -147,7 +152,7 @@ void Registry::go_away(Entry& entry) {
   // Behind a stop all clients are away, and are about to come back: they keep what a crash would have left them.
   const bool stays =
       entry.second.waits() || entry.first.starts_with(kBridgeClientPrefix) || services_.health->is_stopping();
-  if (count_away(1) > most_away() && !stays) {
+  if (are_too_many_away(count_away(1)) && !stays) {
     BRAID_LOG_LIMITED(warning, "mqtt", {{"client", entry.first}},
                       "a session ends with its connection: mqtt.max_offline_sessions is reached");
     ++services_.metrics.mqtt_sessions_ended;

@@ -163,11 +163,8 @@ void Registry::open_shard(Shard& shard, const interest::ShardLoad& load) {
   follow_shard(shard.id);
   services_.cluster_interest.open_shard(load);
   shard.opened.open(loop());
-  // These clients were connected to nodes that have failed, or are away for good.
-  if (!shard.knows_all_connections) {
-    away_at_start_ = services_.lasting_sessions->away;
-    started_at_ms_ = loop().now_ms();
-  }
+  if (!shard.knows_all_connections && !shard.holds_up_start) shard.loaded_sessions = shard.clients.size();
+  shard.opened_at_ms = loop().now_ms();
   await_nodes(shard);
   look_at_start();
 }

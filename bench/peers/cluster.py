@@ -16,7 +16,9 @@ import time
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent))
 import brokers
+import bystanders
 import clusters
+
 import failover
 import laps
 import many_queues
@@ -386,9 +388,20 @@ def queues_after_kill(options):
             f"{statistics.median(runs):.1f} ({min(runs):.1f} to {max(runs):.1f})")
 
 
+def bystanders_after_kill(options):
+    table("killed; the longest pause in ms of", "a clean MQTT session", "a persistent one", "a queue")
+    for kills_data_node in True, False:
+        runs = []
+        for _ in range(options.runs):
+            with three(type("Moving", (BraidNode,), {"further": {"cluster.spread_after": "1s"}})) as braid:
+                runs.append(bystanders.after_kill(braid, kills_data_node))
+        row("the data node" if kills_data_node else "another node", *(f"{1000 * max(each):.0f}" for each in zip(*runs)))
+
+
 PARTS = {"kafka": beside_kafka, "cache": page_cache, "freeing": freeing, "spread": spread, "apart": apart,
          "amqp": beside_rabbitmq, "fan": fan_out, "kills": kills, "wills": many_wills, "idle": idle, "away": catch_up,
-         "scrubbing": scrubbing, "wide": many_partitions, "rpc": amqp_round_trips, "queues": queues_after_kill}
+         "scrubbing": scrubbing, "wide": many_partitions, "rpc": amqp_round_trips, "queues": queues_after_kill,
+         "bystanders": bystanders_after_kill}
 
 
 def main():

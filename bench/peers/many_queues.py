@@ -6,6 +6,7 @@ import json
 import time
 import urllib.error
 import urllib.request
+from collections.abc import Callable
 from typing import Any
 
 import clusters
@@ -32,12 +33,12 @@ def declare(port: int, count: int) -> None:
         list(pool.map(declare_from, range(DECLARERS)))
 
 
-def spread(cluster: Any) -> None:
-    """Gives each node a third of the state shards that may move."""
+def spread(cluster: Any, leader_of: Callable[[int], int] = lambda shard: shard % 3 + 1) -> None:
+    """Moves the state shards. By default each node gets a third of them."""
     url = f"http://127.0.0.1:{cluster.ports[0]}/api/v1/shards"
 
     def move(shard: int) -> bool:
-        request = urllib.request.Request(f"{url}/{shard}/leader", json.dumps({"node": shard % 3 + 1}).encode(),
+        request = urllib.request.Request(f"{url}/{shard}/leader", json.dumps({"node": leader_of(shard)}).encode(),
                                          {"Content-Type": "application/json"}, method="PUT")
         try:
             urllib.request.urlopen(request).close()
@@ -49,7 +50,7 @@ def spread(cluster: Any) -> None:
         with urllib.request.urlopen(url) as answer:
             return all(each["preferred_leader"] in (None, each["leader"]) for each in json.load(answer)["shards"])
 
-    clusters.wait_until(lambda: sum(map(move, range(STATE_SHARDS))) > STATE_SHARDS - 8, "the shards may move")
+    clusters.wait_until(lambda: sum(map(move, range(STATE_SHARDS))) >= STATE_SHARDS - 1, "the shards may move")
     clusters.wait_until(have_moved, "the shards have moved")
 
 

@@ -67,8 +67,7 @@ void move_shard_leader(AdminCall& call) {
   const NodeId node{static_cast<std::int32_t>(call.given.number("node", 0))};
   if (call.services.member->status() && is_state_shard(call.services, shard) && !call.services.lending.may_move(shard))
     return call.invalid(
-        fmt::format("shard {} has to stay with the data node. That keeps shard 0, and the state shards with MQTT "
-                    "sessions, wills, retained or spilled messages, or schemas. It keeps all state shards while "
+        fmt::format("shard {} has to stay with the data node. That keeps shard 0. It keeps all state shards while "
                     "extensions have state, and whenever it keeps all other shards",
                     shard.value),
         "`braid partition transfer` moves the data node, with all its shards");
