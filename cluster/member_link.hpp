@@ -12,6 +12,7 @@
 #include "cluster/catalog_backend.hpp"
 #include "cluster/facts.hpp"
 #include "cluster/replica/options.hpp"
+#include "cluster/shard_move.hpp"
 #include "cluster/shards/order.hpp"
 #include "cluster/shards/pinned_shards.hpp"
 #include "runtime/loop.hpp"
@@ -116,6 +117,8 @@ struct MemberStatus {
   std::set<NodeId> stalled{};              ///< actors/member/stalls.hpp
   std::vector<std::string> differences{};  ///< actors/member/setup.hpp
   std::set<NodeId> keepers_in_the_end{};   ///< actors/member/appointment.hpp
+  /// What the balancer has yet to do, and what it would do without the operators' requests.
+  MovePlan moves = make_move_plan(), moves_after_rebalance = make_move_plan();
 
   std::optional<NodeId> data_node() const { return data ? data->replica.node : replica.founder; }
   bool is_in_reach(NodeId node) const { return replica.is_in_reach(node); }

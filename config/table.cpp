@@ -133,9 +133,10 @@ void add_cluster(std::vector<Setting>& t) {
                "How long a node that cannot reach a quorum keeps its clients' connections. Then it closes "
                "them, so that the clients try another node."),
       "never", 0));
-  t.push_back(boolean("cluster.spread_leaders", BRAID_FIELD(cluster.spreads_leaders),
-                      "Spreads the leaders of partitions across all nodes with the role journal "
-                      "([cluster.md](cluster.md#who-leads-a-partition)). If off, the data node leads all partitions."));
+  t.push_back(
+      boolean("cluster.spread_leaders", BRAID_FIELD(cluster.spreads_leaders),
+              "Spreads the leaders of partitions, queues, sessions and groups across all nodes with the role journal "
+              "([cluster.md](cluster.md#who-leads-a-partition)). If off, the data node leads them all."));
   t.push_back(duration("cluster.spread_after", BRAID_FIELD(cluster.spread_after_ms), second, day,
                        "How long the data node stays the leader of a partition after a backup, a connector or a rule "
                        "has needed that."));

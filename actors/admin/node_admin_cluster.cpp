@@ -145,6 +145,12 @@ Json NodeAdmin::describe_cluster() {
   Json::Array wished, differences;
   if (status) differences.assign(status->differences.begin(), status->differences.end());
   for (const NodeId node : status ? status->wishes.replicas : std::vector<NodeId>()) wished.emplace_back(node.value);
+  std::int64_t leaders_to_move = 0, replica_sets_to_move = 0;
+  const cluster::MovePlan moves = status ? status->moves : cluster::make_move_plan();
+  for (const cluster::ShardMove& move : *moves) {
+    leaders_to_move += move.leader != move.next_leader;
+    replica_sets_to_move += move.replicas != move.next_replicas;
+  }
   return Json::Object{{"cluster_id", status ? status->replica.catalog.cluster_id : services_.cluster_id},
                       {"state", !status                    ? "alone"
                                 : !status->awaited.empty() ? "waiting"
@@ -160,6 +166,8 @@ Json NodeAdmin::describe_cluster() {
                       {"version", std::int32_t{status ? status->replica.roster.version() : traits.version}},
                       {"to_upgrade", status ? nodes_to_upgrade(status->replica.roster) : Json::Array()},
                       {"wished", std::move(wished)},
+                      {"leaders_to_move", leaders_to_move},
+                      {"replica_sets_to_move", replica_sets_to_move},
                       {"problems", problems},
                       {"own_problems", std::move(own_problems)},
                       {"differences", std::move(differences)}};

@@ -63,10 +63,6 @@ bool Lending::pin_all() {
   return are_at_home;
 }
 
-bool Lending::may_move(ShardId shard) const {
-  return link_ && link_->pins().may_move(shard);
-}
-
 void Lending::topics_changed(const DirectoryChange& change) {
   if (!services_.is_replicated()) return;
   for (const TopicRef& topic : change.upserted) {

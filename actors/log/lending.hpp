@@ -64,8 +64,6 @@ class Lending {
   /// could wait for them. Otherwise the shards are on their way.
   bool pin(ShardId shard);
   bool pin_all();
-  /// On the data node: whether nothing keeps the shard there.
-  bool may_move(ShardId shard) const;
 
  private:
   /// A look at all topics, in parts.

@@ -20,6 +20,10 @@
 
 namespace braid {
 
+namespace delivery {
+class Admission;
+}
+
 /// A byte per record of a published batch.
 struct PublishFlags {
   static constexpr std::uint8_t qos_mask = 0x03;
@@ -81,6 +85,7 @@ struct PublishBatch {
   Audience audience = Audience::all;
   NodeId origin{-1};                            ///< The node of its publisher, unless that is this one.
   std::shared_ptr<const ShardSet> shards = {};  ///< In a cluster, the sessions are only those of these shards.
+  std::shared_ptr<const delivery::Admission> admission = {};  ///< It is set with `shards`, and has all of them.
 };
 
 /// A batch with retained messages, which are kept, on its way to all routers that it concerns: both in one step, so

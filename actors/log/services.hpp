@@ -76,7 +76,7 @@ struct LogServices : LoopServices {
   std::vector<Journal*> journals;
   std::vector<ShardHome> shard_homes;                 ///< of all shards; without the journals of other loops
   std::vector<std::unique_ptr<ShardLog>> shard_logs;  ///< by shard; null where another loop has it
-  /// So many, from the first, have queues, sessions and the broker's own topics. They move only on request.
+  /// So many, from the first, have queues, sessions and the broker's own topics.
   std::uint32_t state_shards = 0;
   cluster::Lane* lane = nullptr;           ///< their replicas; null where there are none
   bool has_replicating_neighbour = false;  ///< For a loop without a lane: the lane of another loop is replicated.

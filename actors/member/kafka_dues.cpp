@@ -11,7 +11,7 @@ namespace braid::member {
 namespace {
 
 constexpr std::int64_t kDistrustDiskMs = 30'000;
-/// Longer than a proposal can be on its way.
+constexpr std::int64_t kBetweenBatchesMs = 250, kBetweenPlansMs = 100;
 
 void log_sets(const cluster::Loans& before, const cluster::Loans& loans) {
   std::size_t recalled = 0, founded = 0;
@@ -38,6 +38,8 @@ void KafkaDues::follow_facts() {
   known_.served = member_.facts.kafka();
   const auto before = std::exchange(known_.loans, std::make_shared<const cluster::Loans>(member_.facts.loans()));
   log_sets(*before, *known_.loans);
+  if (*before != *known_.loans) loans_changed_ms_ = member_.loop.now_ms();
+  are_plans_stale_ = true;
   known_.has_loans = !known_.loans->borrowers().empty();
   known_.borrowers = member_.facts.borrowers();
   known_.of_loans = followers_of_loans(*known_.loans, known_.borrowers);
@@ -66,6 +68,38 @@ void KafkaDues::look() {
     lender_ = {};
     set_watch_ = {};
   }
+  if (!member_.noted || member_.loop.now_ms() < plan_at_ms_ || !std::exchange(are_plans_stale_, false)) return;
+  const cluster::Wishes wishes = member_.situation().wishes;
+  moves_ = plan(wishes);
+  const bool has_requests = !wishes.orders.empty() || !wishes.replicas.empty();
+  moves_after_rebalance_ = has_requests ? plan({.drained = wishes.drained}) : moves_;
+  // With replica sets a plan has many steps.
+  plan_at_ms_ = member_.loop.now_ms() + kBetweenPlansMs * (known_.loans->apart.empty() ? 1 : 10);
+}
+
+cluster::MovePlan KafkaDues::plan(const cluster::Wishes& wishes) const {
+  constexpr std::int64_t kLongAfterMs = 1'000'000'000;
+  Situation now = member_.situation();
+  now.wishes = wishes;
+  Fitness fitness{.is_settled = true, .state_shards = member_.options.link->pins().state_shards()};
+  fitness.voters = keepers_in_the_end(now);
+  if (fitness.voters.empty() || fitness.state_shards == 0) return cluster::make_move_plan();
+  if (fitness.voters.size() < 3) fitness.voters = now.noted.copies;  // The second of two has no vote.
+  const std::set<NodeId> willing = find_willing();
+  for (const NodeId node : fitness.voters)
+    if (willing.contains(node) && is_welcome_to_lead(now, node)) fitness.may_get.insert(node);
+  fitness.may_keep = fitness.may_get;
+  for (const auto& [shard, order] : wishes.orders) fitness.preferred[shard] = order.front();
+  SetWatch::Seen seen{now, *known_.loans, known_.borrowers, willing, willing, true};
+  if (member_.options.link->status()->keeps_apart()) seen.apart_after_ms = 0;
+  SetWatch watch;
+  watch.judge(seen, 0);
+  fitness.sets = watch.judge(seen, kLongAfterMs);
+  fitness.sets.stalled.clear();
+  fitness.sets.keepers = fitness.voters;
+  std::erase_if(fitness.sets.ripe, [&](ShardId shard) { return shard.value < fitness.state_shards; });
+  return cluster::make_move_plan(
+      plan_moves(*known_.loans, std::move(fitness), now.noted, static_cast<std::uint32_t>(member_.state.shards)));
 }
 
 void KafkaDues::complete(cluster::MemberStatus& status) const {
@@ -74,6 +108,8 @@ void KafkaDues::complete(cluster::MemberStatus& status) const {
   status.state_shards = member_.options.link->pins().state_shards();
   status.brokers = known_.brokers;
   status.loans = known_.loans;
+  status.moves = moves_;
+  status.moves_after_rebalance = moves_after_rebalance_;
   status.with_copies = known_.with_copies;
   status.spreads_replicas = member_.in_force.cluster.spreads_replicas && takes_part_in_loans(member_.in_force);
   if (status.data) {
@@ -157,20 +193,15 @@ Bytes KafkaDues::owed_loans() {
   cluster::PinnedShards& pins = member_.options.link->pins();
   fitness.state_shards = pins.state_shards();
   std::erase_if(fitness.sets.ripe, [&](ShardId shard) { return shard.value < fitness.state_shards; });
-  for (const auto& [shard, node] : fitness.preferred) pins.accept_offer(shard);
+  fitness.may_even_out = now_ms - loans_changed_ms_ >= kBetweenBatchesMs;
   cluster::PinnedShards::Wanted wanted = pins.wanted(loans);
-  std::erase_if(wanted.released, [&](ShardId shard) {
-    const auto wish = fitness.preferred.find(shard);
-    return shard.value < fitness.state_shards &&
-           (wish == fitness.preferred.end() || !fitness.may_get.contains(wish->second));
-  });
   hold_back_recalls(wanted, loans, known_.borrowers, fitness, own_node());
   const auto is_at_home = [&](ShardId shard) { return !loans.of(shard).borrower; };
   const bool may_lend = fitness.is_settled && std::ranges::any_of(wanted.released, is_at_home);
   const bool lends_now = may_lend && member_.is_interest_in_force();
   if (!lends_now) std::erase_if(wanted.released, is_at_home);
 
-  cluster::Loans next = next_loans(loans, wanted, fitness, epoch_of_index(member_.state.applied_index + 1));
+  cluster::Loans next = balance(loans, wanted, fitness, epoch_of_index(member_.state.applied_index + 1));
   // Any other change of the loans voids the one that is on its way.
   if (wanted.awaits_confirmation && is_lending()) next.changes = loans.changes + 1;
   if (lends_now) lent_at_ = {loans.generation, loans.changes};

@@ -4,7 +4,7 @@
 // word as a borrower. Each is a command that is worked out from the facts as they are; or empty.
 #pragma once
 
-#include "actors/member/lender.hpp"
+#include "actors/member/balancer.hpp"
 #include "actors/member/member.hpp"
 #include "actors/member/set_watch.hpp"
 #include "cluster/leases/incarnations.hpp"
@@ -65,6 +65,8 @@ class KafkaDues {
   bool is_noted_for_data() const { return member_.noted && member_.noted->replica == member_.status.replica; }
   bool serves() const { return endpoints_ && endpoints_->epoch.value != 0; }
   Bytes owed_loans();
+  /// It takes every node that is willing for fit, and waits for nothing.
+  cluster::MovePlan plan(const cluster::Wishes& wishes) const;
   std::set<NodeId> find_willing() const;
   /// Whether a change of the loans that lends a shard may still be committed.
   bool is_lending() const { return lent_at_ == std::pair(known_.loans->generation, known_.loans->changes); }
@@ -80,6 +82,10 @@ class KafkaDues {
   SetWatch set_watch_;
   /// The generation and the changes of the loans to which that was proposed last.
   std::optional<std::pair<std::uint64_t, std::uint64_t>> lent_at_;
+  std::int64_t loans_changed_ms_ = INT64_MIN / 2;
+  cluster::MovePlan moves_ = cluster::make_move_plan(), moves_after_rebalance_ = moves_;
+  bool are_plans_stale_ = false;
+  std::int64_t plan_at_ms_ = INT64_MIN;
   bool is_stopping_ = false;
   std::int64_t disk_trusted_from_ms_ = INT64_MIN;
 };

@@ -6,79 +6,12 @@
 namespace braid::member {
 namespace {
 
-using cluster::Loan;
 using cluster::Loans;
 
 constexpr std::int64_t kBehindForMs = 1000, kSettledAfterMs = 3000;
 constexpr std::int64_t kShortestPauseMs = 30'000, kLongestPauseMs = 600'000;
 
-std::optional<NodeId> preferred_for(std::size_t shard, const Fitness& fitness) {
-  const auto wish = fitness.preferred.find(ShardId(static_cast<std::uint32_t>(shard)));
-  if (wish == fitness.preferred.end() || !fitness.may_get.contains(wish->second)) return std::nullopt;
-  return wish->second;
-}
-
-/// Neighbours have the partitions of one topic, and go to different nodes. They take turns on the loops too, so the
-/// order turns now and then: else a node could get the shards of one loop only.
-std::optional<NodeId> borrower_for(std::size_t shard, const Fitness& fitness) {
-  const std::set<NodeId>& nodes = fitness.may_get;
-  if (const auto preferred = preferred_for(shard, fitness); preferred || nodes.empty()) return preferred;
-  return *std::next(nodes.begin(), static_cast<std::ptrdiff_t>((shard + shard / 40) % nodes.size()));
-}
-
-bool is_lopsided(Loans loans, const std::set<NodeId>& nodes, std::uint32_t state_shards) {
-  std::fill_n(loans.shards.begin(), std::min<std::size_t>(state_shards, loans.shards.size()), Loan{});
-  std::size_t least = SIZE_MAX, most = 0;
-  for (const NodeId node : nodes) {
-    least = std::min(least, loans.count_of(node));
-    most = std::max(most, loans.count_of(node));
-  }
-  return 3 * least < 2 * most;
-}
-
-void move(Loans& loans, std::size_t shard, std::optional<NodeId> to, LeaderEpoch epoch) {
-  if (shard >= loans.shards.size()) loans.shards.resize(shard + 1);
-  if (loans.shards[shard].borrower != to) loans.shards[shard] = {to, epoch};
-}
-
-Loans with_pins(Loans loans, const cluster::PinnedShards::Wanted& wanted, bool keeps_apart, LeaderEpoch epoch) {
-  for (const ShardId shard : wanted.recalled)
-    loans.set_of(shard) ? void(loans.apart.at(shard).is_recalled = true)
-                        : move(loans, shard.value, std::nullopt, epoch);
-  for (const ShardId shard : wanted.released) {
-    const auto apart = loans.apart.find(shard);
-    if (apart == loans.apart.end() || !std::exchange(apart->second.is_recalled, false)) continue;
-    if (keeps_apart && !apart->second.found.voters.empty()) apart->second.wanted = apart->second.found.voters;
-  }
-  return loans;
-}
-
 }  // namespace
-
-Loans next_loans(const Loans& loans, const cluster::PinnedShards::Wanted& wanted, const Fitness& fitness,
-                 LeaderEpoch epoch) {
-  Loans next = with_pins(loans, wanted, fitness.sets.keeps_apart, epoch);
-  next = with_next_sets(std::move(next), fitness.sets, epoch);
-  const auto is_just_back = [&](NodeId node) { return fitness.just_back.contains(node); };
-  const bool balances = fitness.is_settled && std::ranges::none_of(fitness.may_get, is_just_back) &&
-                        is_lopsided(next, fitness.may_get, fitness.state_shards);
-  for (std::size_t shard = 0; shard < next.shards.size(); ++shard) {
-    const auto borrower = next.shards[shard].borrower;
-    if (!borrower || next.set_of(ShardId(static_cast<std::uint32_t>(shard)))) continue;
-    const bool may_move = fitness.is_settled && fitness.may_get.contains(*borrower);
-    const bool is_state = shard < fitness.state_shards;
-    if (is_state && may_move && !fitness.preferred.contains(ShardId(static_cast<std::uint32_t>(shard))))
-      move(next, shard, std::nullopt, epoch);
-    else if (!fitness.may_keep.contains(*borrower) ||
-             (may_move && ((balances && !is_state) || preferred_for(shard, fitness))))
-      move(next, shard, borrower_for(shard, fitness), epoch);
-  }
-  for (const ShardId shard : wanted.released)
-    if (!loans.of(shard).borrower && (shard.value >= fitness.state_shards || preferred_for(shard.value, fitness)))
-      move(next, shard.value, borrower_for(shard.value, fitness), epoch);
-  if (next != loans) next.changes = loans.changes + 1;
-  return next;
-}
 
 void hold_back_recalls(cluster::PinnedShards::Wanted& wanted, const Loans& loans,
                        const std::vector<cluster::Borrower>& borrowers, const Fitness& fitness, NodeId data_node) {
@@ -175,6 +108,7 @@ Fitness Lender::judge(const Situation& now, const std::set<NodeId>& willing, con
     }
   }
   keeping_ = fitness.may_keep;
+  fitness.voters = keepers;
   for (const auto& [shard, order] : now.wishes.orders) fitness.preferred[shard] = order.front();
   if (std::exchange(fit_, fitness.may_get) != fitness.may_get) fit_since_ms_ = now_ms;
   // A new cluster does not wait: its first clients find the leaders that stay.

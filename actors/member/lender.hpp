@@ -1,7 +1,7 @@
 // Braid, Apache-2.0.
 //
-// To whom the data node lends shards (cluster/shards/loans.hpp). As with the appointment, no rule here is about keeping
-// what was acknowledged: that is each shard's Raft's affair, whoever borrows it.
+// Who is fit to lead shards, as an input of the balancer (balancer.hpp). As with the appointment, no rule here is about
+// keeping what was acknowledged: that is each shard's Raft's affair, whoever borrows it.
 #pragma once
 
 #include <map>
@@ -21,13 +21,11 @@ struct Fitness {
   std::set<NodeId> reached{};             ///< of all nodes, those that follow the catalog too
   SetOutlook sets{};
   std::set<NodeId> just_back{};  ///< clients may not dial them yet, so they get nothing for balance alone
-  /// So many shards, from the first, leave the data node only for a preferred leader.
   std::uint32_t state_shards = 0;
+  std::set<NodeId> voters{};  ///< The usual leaders are chosen among these, whether they are fit or not.
+  bool may_even_out = true;   ///< The last batch of moves has had its time.
 };
 
-/// What the loans are to be next; or the same. `epoch` is greater than any that was given out.
-cluster::Loans next_loans(const cluster::Loans& loans, const cluster::PinnedShards::Wanted& wanted,
-                          const Fitness& fitness, LeaderEpoch epoch);
 /// Takes out the recalls of shards that the data node has to catch up with first: they would serve nobody meanwhile.
 void hold_back_recalls(cluster::PinnedShards::Wanted& wanted, const cluster::Loans& loans,
                        const std::vector<cluster::Borrower>& borrowers, const Fitness& fitness, NodeId data_node);

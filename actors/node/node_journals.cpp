@@ -7,6 +7,7 @@
 #include "actors/log/reserved_offsets.hpp"
 #include "actors/log/shard_places.hpp"
 #include "actors/log/spill/partition_pool.hpp"
+#include "actors/node/bound_connections.hpp"
 #include "actors/node/node.hpp"
 #include "cluster/shards/lane.hpp"
 #include "model/crc32c.hpp"
@@ -173,7 +174,11 @@ void Node::open_lanes() {
     options.send = [this](NodeId to, cluster::Parcel parcel) { start_.link->send(to, std::move(parcel)); };
     options.report = [this, &own = *services, waits = false, has_grown = false](cluster::LaneStatus status) mutable {
       if (own.is_replicated() && !std::exchange(has_grown, true))
-        for (const auto& each : services_) each->loop.post([&its = *each] { its.has_replicating_neighbour = true; });
+        for (const auto& each : services_)
+          each->loop.post([&its = *each] {
+            its.has_replicating_neighbour = true;
+            pin_for_bound_connections(its);
+          });
       if (std::exchange(waits, status.needs_low_disk) != status.needs_low_disk) own.disk_space->count_low(waits);
       const bool has_ended = !status.ending.empty();
       if (has_ended && !has_lane_ended_.exchange(true)) await_new_start(own);

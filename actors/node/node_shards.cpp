@@ -2,10 +2,10 @@
 //
 // How a node of a cluster gets the shards and gives them up again, without a restart. Its MQTT and AMQP sessions reach
 // the shards through stand-ins, so they see no more of that than those on other nodes.
-#include "actors/core/connected_client.hpp"
 #include "actors/extensions/node_extensions.hpp"
 #include "actors/log/health/node_health.hpp"
 #include "actors/member/first_commands.hpp"
+#include "actors/node/bound_connections.hpp"
 #include "actors/node/node.hpp"
 #include "actors/node/read_lease.hpp"
 #include "actors/tier/archive.hpp"
@@ -21,10 +21,6 @@ constexpr std::int64_t kLookForRestartMs = 100;
 constexpr std::int64_t kAwaitAnswersMs = 500, kLookAtAnswersMs = 2, kFinishAppendsMs = 1000, kFinishOwnWorkMs = 2000;
 
 /// These have connected while the node was alone, or speak the protocol of an extension.
-void end_bound_sessions(Services& services) {
-  for (const auto& [id, entry] : services.sessions.all())
-    if (entry.client && entry.client->is_bound_to_shards()) tell_from_outside(entry.session, DrainSession{});
-}
 
 void await_answers(Services& services, std::int64_t until_ms, const std::function<void()>& then) {
   if (services.shard_life.is_drained() || services.loop.now_ms() >= until_ms) return then();
@@ -46,8 +42,8 @@ void forget_shard_services(Services& services) {
 }  // namespace
 
 void Node::open_shard_runners() {
-  const auto end_all_bound_sessions = [this] {
-    for (const auto& each : services_) each->loop.post([&its = *each] { end_bound_sessions(its); });
+  const auto end_all_bound = [this] {
+    for (const auto& each : services_) each->loop.post([&its = *each] { end_bound_connections(its); });
   };
   // The first data node of a cluster creates the topic.
   const TopicRef in_each = services_.front()->directory.find(kQueuesTopic);
@@ -57,7 +53,8 @@ void Node::open_shard_runners() {
   routing_->set_state_shards(state_shards);
   for (auto& services : services_) {
     services->state_shards = state_shards;
-    runners_.emplace_back(*services, has_lost_term_, end_all_bound_sessions).open();
+    runners_.emplace_back(*services, has_lost_term_, end_all_bound).open();
+    services->loop.post([&its = *services] { watch_bound_connections(its); });
   }
 }
 
@@ -121,7 +118,7 @@ void Node::drain_shards(std::function<void()> done) {
   drainer_->add("take no more requests", kFinishAppendsMs,
                 everywhere([](Services& services, const std::function<void()>& finished) {
                   services.shard_life.begin_draining();
-                  end_bound_sessions(services);
+                  end_bound_connections(services);
                   finished();
                 }));
   drainer_->add("answer requests", 2 * kAwaitAnswersMs, await_all_answers);
@@ -152,7 +149,7 @@ void Node::step_down(const RunOn& run_on, const WaitFor& wait_for) {
     services.shard_life.end_services();
     runners_[services.loop.index().value].end_as_data_node();
     forget_shard_services(services);
-    end_bound_sessions(services);
+    end_bound_connections(services);
     if (extensions_) extensions_->give_up_shards(services.loop.index().value);
     if (services.lane) services.lane->stop_serving();
   });

@@ -32,6 +32,7 @@ struct SessionsEnding {
   std::atomic<std::size_t> loops_with_sessions;
   std::atomic<std::int64_t> moved_at_ms;
   bool hurries = false;
+  bool has_own_commits = false;  ///< Otherwise what its replicas commit is written by other nodes.
 };
 
 void await_standstill(Services& services, std::size_t sessions_before, const std::shared_ptr<SessionsEnding>& ending,
@@ -39,8 +40,8 @@ void await_standstill(Services& services, std::size_t sessions_before, const std
   const std::size_t sessions = services.sessions.all().size();
   const std::int64_t now_ms = services.loop.now_ms();
   // Without a lease the sessions answer nothing, whatever is committed.
-  const bool commits = ending->hurries && services.lane && services.lane->serves() && services.lane->tail_bytes > 0 &&
-                       services.cluster_interest.leased_snapshot();
+  const bool commits = ending->has_own_commits && services.lane && services.lane->serves() &&
+                       services.lane->tail_bytes > 0 && services.cluster_interest.leased_snapshot();
   if (sessions < sessions_before || commits) ending->moved_at_ms = now_ms;
   const std::int64_t longest_ms = ending->hurries ? kStandstillMs : kStandstillOfFollowerMs;
   if (ending->loops_with_sessions == 0 || now_ms - ending->moved_at_ms >= longest_ms) return then();
@@ -151,6 +152,7 @@ void Node::stop(std::function<void(bool)> done) {
   ending->loops_with_sessions = loops_.size();
   // Until it has started anew the cluster lacks it. And a request that the read lease holds back would never come.
   ending->hurries = hands_over || has_lost_term_;
+  ending->has_own_commits = hands_over && !has_lost_term_;
   terminator_->add("finish sessions", kDrainSessionsMs,
                    everywhere([ending](Services& services, std::function<void()> finished) {
                      services.loop.after(kLastCallMs, [&services] { make_last_call(services); });

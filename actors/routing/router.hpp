@@ -105,8 +105,9 @@ class Router : public Pinned<RouterActor::base> {
     Errc error = Errc::none;
     OnceNames once = {};                          ///< those that are in `being_stored_` for it
     std::uint64_t round = 0;                      ///< of `watch_storing`, in which they came there
-    std::shared_ptr<const ShardSet> shards = {};  ///< As in its batch.
-    bool has_moved = false;                       ///< As in StoredForSessions.
+    std::shared_ptr<const ShardSet> shards = {};  ///< These two are as in its batch.
+    delivery::AdmissionRef admission = {};
+    bool has_moved = false;  ///< As in StoredForSessions.
     std::vector<std::shared_ptr<Storing>> resent = {};
   };
   using StoringRef = std::shared_ptr<Storing>;

@@ -38,7 +38,8 @@ std::uint32_t common_tenant(std::span<const Delivery> deliveries) {
 
 void Router::publish(const PublishBatch& batch) {
   Routing routing(batch);
-  if (batch.stored.waiter) routing.storing = std::make_shared<Storing>(Storing{.receipt = batch.stored});
+  if (batch.stored.waiter)
+    routing.storing = std::make_shared<Storing>(Storing{.receipt = batch.stored, .admission = batch.admission});
   if (!queue_.empty() || !route(routing)) return keep_for_later(std::move(routing));
   finish_one(routing.storing);
 }
@@ -102,6 +103,7 @@ bool Router::route(Routing& routing) {
     if (!match(routing)) return false;
     if (is_flush_due_ && !flush()) return false;
   }
+  if (routing.batch->admission) routing.batch->admission->note_moved();
   if (!flush()) return false;
   note_being_stored(routing);
   if (routing.batch->arrived_us != 0) services_.metrics.delivery.add_us(turn_began_us - routing.batch->arrived_us);

@@ -178,6 +178,7 @@ void Router::finish_one(const StoringRef& storing, Errc error) {
   if (!storing) return;
   if (error != Errc::none) storing->error = error;
   if (--storing->left != 0) return;
+  if (storing->admission && (storing->has_moved || storing->error != Errc::none)) storing->admission->note_moved();
   end_being_stored(*storing);
   if (storing->receipt.waiter) send(storing->receipt.waiter, MessagesStored{storing->receipt.token, storing->error});
   storing->given_on.deliver({storing->error == Errc::none && !storing->has_moved});

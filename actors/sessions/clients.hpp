@@ -129,7 +129,9 @@ struct SettleClient {
   std::shared_ptr<const Departure> departure = {};
   std::vector<Delivery> unacknowledged = {};  ///< Of the shared subscriptions of a clean session, for other members.
 };
-struct ClientSettled {};
+struct ClientSettled {
+  bool stored = true;
+};
 
 /// SUBSCRIBE and UNSUBSCRIBE of a lasting session. Answered when they are in force and stored.
 struct ChangeSubscriptions {

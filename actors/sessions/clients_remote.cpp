@@ -105,7 +105,7 @@ void Registry::settle(const SettleClient& request, Promise<ClientSettled> promis
   // The deletion of a session that never exists gives the answer something to wait for.
   if (shard.gathered.changes.empty()) put(shard, {{encode_session_key({'S', 0}), std::nullopt}}, [](bool) {});
   shard.gathered.waiting.emplace_back(
-      [held = std::make_shared<Promise<ClientSettled>>(std::move(promise))](bool) { held->deliver({}); });
+      [held = std::make_shared<Promise<ClientSettled>>(std::move(promise))](bool stored) { held->deliver({stored}); });
 }
 
 }  // namespace braid::mqtt

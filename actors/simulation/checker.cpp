@@ -5,6 +5,7 @@
 
 #include <algorithm>
 
+#include "cluster/leases/incarnations.hpp"
 #include "codecs/mqtt/topic.hpp"
 
 namespace braid::simulation {
@@ -82,6 +83,7 @@ void Checker::see(const Event& event) {
   using enum Event::Kind;
   if (event.kind == leads) {
     sent_before_calm_ = SIZE_MAX;
+    former_lease_ends_ms_ = event.ms + leases::kLeaseMs;
     // The run looks for a new data node only now and then, so that may have acknowledged some already.
     constexpr std::int64_t kNoticedWithinMs = 100;
     for (auto& [_, message] : messages_)
@@ -97,6 +99,8 @@ void Checker::see(const Event& event) {
     if (const auto violation = undisturbed_.see(event, client && client->will)) violate(kUndisturbed, *violation);
   if (!client) return;
   if (event.kind == sent) see_sent(event, *client);
+  if (event.kind == sent && client->protocol != Protocol::amqp && event.ms < former_lease_ends_ms_)
+    messages_.at(event.value).may_be_routed_again = true;
   if (event.kind == acknowledged) see_acknowledged(event);
   if (event.kind == aborted) messages_.at(event.value).is_aborted = true;
   if (event.kind == rewound && client->publishes) sent_before_calm_ = messages_.size();

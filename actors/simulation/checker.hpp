@@ -105,6 +105,7 @@ class Checker {
   std::map<Key, std::vector<const Message*>> tombstones_;
   std::map<std::string, Reader> readers_;
   std::map<std::pair<const ClientPlan*, std::int32_t>, std::int64_t> last_offsets_;  ///< by writer and partition
+  std::int64_t former_lease_ends_ms_ = -1;   ///< Until then the former data node may go on routing.
   std::size_t sent_before_calm_ = SIZE_MAX;  ///< messages; those behind them have had one data node, and no fault
   UndisturbedCheck undisturbed_;
   static constexpr std::int64_t kLearnOfLeaderMs = 500;

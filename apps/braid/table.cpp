@@ -416,7 +416,7 @@ std::vector<Command> CommandRows::make() const {
        "braid cluster status -o json", asking},
       {"cluster rebalance", "", cluster_rebalance,
        "Undo `braid partition move` and `braid shard move`, so that the cluster places replicas and leaders itself",
-       "braid cluster rebalance", asking},
+       "braid cluster rebalance --dry-run", with(asking, {{"--dry-run", "Show the moves, and change nothing"}})},
       {"cluster join-token", "", cluster_join_token,
        "Print a join token for new nodes; a standalone node becomes a cluster\n"
        "Start each new node with the token as cluster.join_token.",

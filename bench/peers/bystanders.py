@@ -46,7 +46,7 @@ def after_kill(cluster: Any, kills_data_node: bool) -> list[float]:
     data_node = cluster.leader_when_whole()
     leader, third = (port for port in cluster.ports if port != data_node)
     doomed, own = (data_node, third) if kills_data_node else (third, data_node)
-    many_queues.spread(cluster, lambda _: cluster.ports.index(leader) + 1)
+    many_queues.gather(cluster, cluster.ports.index(leader) + 1)
     mqtt, amqp = (cluster.ports_of(protocol)[cluster.ports.index(own)] for protocol in ("mqtt", "amqp"))
     round_trips = [mqtt_round_trip(mqtt, False), mqtt_round_trip(mqtt, True), amqp_round_trip(amqp)]
     with concurrent.futures.ThreadPoolExecutor(len(round_trips)) as pool:

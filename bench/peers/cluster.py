@@ -382,8 +382,9 @@ def queues_after_kill(options):
     for is_spread, kills_data_node in (False, True), (True, True), (True, False):
         runs = []
         for _ in range(options.runs):
-            with three(type("Moving", (BraidNode,), {"further": {"cluster.spread_after": "1s"}})) as braid:
-                runs.append(many_queues.after_kill(braid, 100_000, is_spread, kills_data_node))
+            further = {"cluster.spread_leaders": str(is_spread).lower()}
+            with three(type("Leading", (BraidNode,), {"further": further})) as braid:
+                runs.append(many_queues.after_kill(braid, 100_000, kills_data_node))
         row("spread" if is_spread else "on the data node", "the data node" if kills_data_node else "another node",
             f"{statistics.median(runs):.1f} ({min(runs):.1f} to {max(runs):.1f})")
 

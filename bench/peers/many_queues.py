@@ -6,7 +6,6 @@ import json
 import time
 import urllib.error
 import urllib.request
-from collections.abc import Callable
 from typing import Any
 
 import clusters
@@ -33,12 +32,12 @@ def declare(port: int, count: int) -> None:
         list(pool.map(declare_from, range(DECLARERS)))
 
 
-def spread(cluster: Any, leader_of: Callable[[int], int] = lambda shard: shard % 3 + 1) -> None:
-    """Moves the state shards. By default each node gets a third of them."""
+def gather(cluster: Any, leader: int) -> None:
+    """Gives that node all state shards but the first, which stays with the data node."""
     url = f"http://127.0.0.1:{cluster.ports[0]}/api/v1/shards"
 
     def move(shard: int) -> bool:
-        request = urllib.request.Request(f"{url}/{shard}/leader", json.dumps({"node": leader_of(shard)}).encode(),
+        request = urllib.request.Request(f"{url}/{shard}/leader", json.dumps({"node": leader}).encode(),
                                          {"Content-Type": "application/json"}, method="PUT")
         try:
             urllib.request.urlopen(request).close()
@@ -50,16 +49,14 @@ def spread(cluster: Any, leader_of: Callable[[int], int] = lambda shard: shard %
         with urllib.request.urlopen(url) as answer:
             return all(each["preferred_leader"] in (None, each["leader"]) for each in json.load(answer)["shards"])
 
-    clusters.wait_until(lambda: sum(map(move, range(STATE_SHARDS))) >= STATE_SHARDS - 1, "the shards may move")
+    clusters.wait_until(lambda: all(map(move, range(1, STATE_SHARDS))), "the shards may move")
     clusters.wait_until(have_moved, "the shards have moved")
 
 
-def after_kill(cluster: Any, count: int, is_spread: bool, kills_data_node: bool) -> float:
+def after_kill(cluster: Any, count: int, kills_data_node: bool) -> float:
     """Returns the seconds until each of the probed queues has confirmed a message and given it back."""
     ports = dict(zip(cluster.ports, cluster.ports_of("amqp"), strict=True))
     declare(ports[cluster.ports[0]], count)
-    if is_spread:
-        spread(cluster)
     data_node = cluster.leader_when_whole()
     doomed, survivor = sorted(ports, key=lambda port: (port == data_node) != kills_data_node)[:2]
     channel = open_channel(ports[survivor])

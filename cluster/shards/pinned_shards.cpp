@@ -16,31 +16,17 @@ bool PinnedShards::pin(ShardId shard, std::int64_t until_ms) {
 bool PinnedShards::release(ShardId shard, std::int64_t now_ms) {
   const std::lock_guard lock(mutex_);
   Pin& pin = pins_[shard];
-  if (pin.state >= Pin::State::offered || now_ms < pin.until_ms) return false;
-  pin.state = shard.value < state_shards_ ? Pin::State::offered : Pin::State::released;
-  if (pin.state == Pin::State::released) pin.confirmed.reset();
+  if (pin.state == Pin::State::released || now_ms < pin.until_ms) return false;
+  pin.state = Pin::State::released;
+  pin.was_released = true;
+  pin.confirmed.reset();
   return true;
-}
-
-void PinnedShards::accept_offer(ShardId shard) {
-  const std::lock_guard lock(mutex_);
-  const auto found = pins_.find(shard);
-  if (found == pins_.end() || found->second.state != Pin::State::offered) return;
-  found->second.state = Pin::State::released;
-  found->second.was_released = true;
-  found->second.confirmed.reset();
-}
-
-bool PinnedShards::may_move(ShardId shard) const {
-  const std::lock_guard lock(mutex_);
-  const auto found = pins_.find(shard);
-  return found != pins_.end() && found->second.state >= Pin::State::offered;
 }
 
 bool PinnedShards::may_be_released(ShardId shard, std::int64_t now_ms) const {
   const std::lock_guard lock(mutex_);
   const auto found = pins_.find(shard);
-  return found == pins_.end() || (found->second.state < Pin::State::offered && now_ms >= found->second.until_ms);
+  return found == pins_.end() || (found->second.state != Pin::State::released && now_ms >= found->second.until_ms);
 }
 
 void PinnedShards::note_led(ShardId shard, std::optional<LeaderEpoch> epoch) {

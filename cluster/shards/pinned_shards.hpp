@@ -1,8 +1,7 @@
 // Braid, Apache-2.0.
 //
 // The one input by which a feature keeps the leaders of shards on the data node (loans.hpp). The node's loops pin and
-// release shards, and its member lends only those that are released. A state shard is not released but offered: it
-// leaves only when an operator has named a leader for it. Any thread may call.
+// release shards, and its member lends only those that are released. Any thread may call.
 #pragma once
 
 #include <atomic>
@@ -24,12 +23,9 @@ class PinnedShards {
 
   /// Pins the shard at least until that time. Returns true if the data node leads it, and will go on leading it.
   bool pin(ShardId shard, std::int64_t until_ms);
-  /// Offers a state shard. It does nothing before the time of the last pin, and returns whether it has changed
-  /// anything.
+  /// It does nothing before the time of the last pin, and returns whether it has changed anything.
   bool release(ShardId shard, std::int64_t now_ms);
   bool may_be_released(ShardId shard, std::int64_t now_ms) const;
-  /// Whether it is released or offered.
-  bool may_move(ShardId shard) const;
   /// The shard's loop leads it at home by the assignment of this epoch, or does not.
   void note_led(ShardId shard, std::optional<LeaderEpoch> epoch);
 
@@ -38,8 +34,6 @@ class PinnedShards {
 
   /// The member calls this when no change of these loans is on its way into the catalog.
   void confirm(const Loans& loans);
-  /// Releases a state shard if it is offered.
-  void accept_offer(ShardId shard);
   /// What the next change of the loans is to do.
   struct Wanted {
     std::vector<ShardId> recalled{};  ///< These are pinned and lent.
@@ -51,7 +45,7 @@ class PinnedShards {
  private:
   struct Pin {
     /// A shard of which nothing is known yet stays where it is.
-    enum class State : std::uint8_t { unknown, pinned, offered, released } state = State::unknown;
+    enum class State : std::uint8_t { unknown, pinned, released } state = State::unknown;
     bool was_released = false;
     std::int64_t until_ms = INT64_MIN;
     std::optional<LeaderEpoch> led = {}, confirmed = {};

@@ -49,6 +49,9 @@ void add_counts(calls::AmqpCounts& sum, const calls::AmqpCounts& more) {
   sum.redelivered += more.redelivered;
   sum.acknowledged += more.acknowledged;
   sum.unroutable += more.unroutable;
+  sum.mqtt_sessions += more.mqtt_sessions;
+  sum.mqtt_subscriptions += more.mqtt_subscriptions;
+  sum.mqtt_retained += more.mqtt_retained;
 }
 
 void count_own_amqp_clients(AdminAgent& agent, const std::function<void(const calls::AmqpCounts&)>& done) {
@@ -57,7 +60,8 @@ void count_own_amqp_clients(AdminAgent& agent, const std::function<void(const ca
       [sum](Services& there) {
         const LoopMetrics& it = there.metrics;
         add_counts(*sum, {it.amqp_connections, it.amqp_channels, it.amqp_consumers, it.amqp_published,
-                          it.amqp_delivered, it.amqp_redelivered, it.amqp_acknowledged, it.amqp_unroutable});
+                          it.amqp_delivered, it.amqp_redelivered, it.amqp_acknowledged, it.amqp_unroutable,
+                          it.mqtt_sessions, it.mqtt_subscriptions, it.mqtt_retained});
         return false;
       },
       [sum, done] { done(*sum); });

@@ -29,6 +29,8 @@ struct CountAmqpClients {};
 struct AmqpCounts {
   std::uint64_t connections = 0, channels = 0, consumers = 0;
   std::uint64_t published = 0, delivered = 0, redelivered = 0, acknowledged = 0, unroutable = 0;
+  /// The overview needs the sums of these too.
+  std::uint64_t mqtt_sessions = 0, mqtt_subscriptions = 0, mqtt_retained = 0;
 };
 template <>
 struct CallOf<CountAmqpClients> : CallTraits<Kind::count_amqp_clients, AmqpCounts> {};

@@ -1,6 +1,7 @@
 // Braid, Apache-2.0.
 //
 // The node at a glance, and the description of all calls.
+#include "actors/admin/call/amqp_clients.hpp"
 #include "actors/admin/call/call.hpp"
 #include "actors/admin/node_admin.hpp"
 #include "actors/admin/openapi/document.hpp"
@@ -29,8 +30,8 @@ Json protocol_json(const ListenerSettings& listener, std::uint64_t connections, 
   return object;
 }
 
-void show_overview(AdminCall& call) {
-  call.node.gather_figures(call.guard([&call](const NodeFigures& node) {
+void answer_overview(AdminCall& call, const calls::AmqpCounts& sums) {
+  call.node.gather_figures(call.guard([&call, sums](const NodeFigures& node) {
     const Settings& settings = call.services.settings;
     const LoopMetrics all = node.counted();
     const std::int64_t now_ms = call.loop().wall_clock().value;
@@ -57,9 +58,9 @@ void show_overview(AdminCall& call) {
                                 {"queues", node.queues},
                                 {"exchanges", node.exchanges},
                                 {"vhosts", node.vhosts},
-                                {"sessions", all.mqtt_sessions},
-                                {"subscriptions", all.mqtt_subscriptions},
-                                {"retained", all.mqtt_retained}})},
+                                {"sessions", sums.mqtt_sessions},
+                                {"subscriptions", sums.mqtt_subscriptions},
+                                {"retained", sums.mqtt_retained}})},
         {"protocols",
          Json::Object{{"mqtt", protocol_json(settings.mqtt, all.mqtt_connections, all.mqtt_published,
                                              all.mqtt_delivered, all.mqtt_bytes_received, all.mqtt_bytes_sent)},
@@ -68,6 +69,10 @@ void show_overview(AdminCall& call) {
                       {"amqp", protocol_json(settings.amqp, all.amqp_connections, all.amqp_published,
                                              all.amqp_delivered, all.amqp_bytes_received, all.amqp_bytes_sent)}}}});
   }));
+}
+
+void show_overview(AdminCall& call) {
+  count_amqp_clients(call, [&call](const calls::AmqpCounts& sums) { answer_overview(call, sums); });
 }
 
 void show_openapi(AdminApi&, const AdminRequest&, AdminAnswer reply) {

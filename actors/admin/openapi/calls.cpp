@@ -236,7 +236,8 @@ constexpr CallText kQueuesCalls[] = {
 constexpr CallText kClusterCalls[] = {
     {"GET /api/v1/cluster", "The cluster's status",
      "{cluster_id:text state:text version:int to_upgrade:[int] wished:[int] asked:int leader:int|null term:int|null "
-     "has_majority:bool nodes:[Node] problems:[text] own_problems:[text] differences:[text]}"},
+     "leaders_to_move:int replica_sets_to_move:int has_majority:bool nodes:[Node] problems:[text] own_problems:[text] "
+     "differences:[text]}"},
     {"GET /api/v1/nodes", "The cluster's nodes", "{nodes:[Node]}"},
     {"GET /api/v1/nodes/{node}", "A node, by its ID or as self", "Node"},
     {"DELETE /api/v1/nodes/{node}", "Removes a node from the cluster", "{removed:int}", "{force?:bool}"},
@@ -247,9 +248,11 @@ constexpr CallText kClusterCalls[] = {
     {"DELETE /api/v1/cluster/replicas", "Restores automatic placement", "{wished:[int]}"},
     {"PUT /api/v1/cluster/leader", "Makes an in-sync node the data node", "{appointed:int}", "",
      "{node:int(0..2147483647)}"},
+    {"GET /api/v1/cluster/moves", "The moves that the balancer has yet to make, or would make after a rebalance",
+     "{moves:[{shard:int leader:int next_leader:int replicas:[int] next_replicas:[int]}]}", "{rebalance?:bool}"},
     {"GET /api/v1/shards", "Each shard with its leader, replicas and in-sync replicas",
      "{shards:[{shard:int kind:'state'|'topic' leader:int replicas:[int] in_sync:[int] preferred_leader:int|null}]}"},
-    {"PUT /api/v1/shards/{shard}/leader", "Starts moving the leader of a topic shard to an in-sync replica",
+    {"PUT /api/v1/shards/{shard}/leader", "Starts moving the leader of a shard to an in-sync replica",
      "{shard:int preferred_leader:int}", "", "{node:int(0..2147483647)}"},
     {"POST /api/v1/cluster/join-tokens", "Creates a join token for new nodes", "{token:text address:text}", "",
      "{valid_for:text host?:text}"},

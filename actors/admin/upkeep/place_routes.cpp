@@ -1,7 +1,6 @@
 // Braid, Apache-2.0.
 //
 // The routes that show where the shards are, and that move their replicas and leaders.
-#include <fmt/core.h>
 
 #include "actors/admin/call/call.hpp"
 #include "config/units.hpp"
@@ -28,13 +27,17 @@ void place_replicas(AdminCall& call) {
   direct_cluster(call, std::move(direction), Json::Object{{"wished", Json::Array(given.begin(), given.end())}});
 }
 
-void appoint_leader(AdminCall& call) {
-  const NodeId node{static_cast<std::int32_t>(call.given.number("node", 0))};
+void make_data_node(AdminCall& call, NodeId node, Json answer) {
   // The shards would come back at once, with a second break for every client.
   if (const auto status = call.services.member->status();
       status && !status->wishes.replicas.empty() && std::ranges::count(status->wishes.replicas, node) == 0)
     return call.invalid("the partitions were moved to other nodes", "`braid cluster rebalance` undoes the move");
-  direct_cluster(call, {cluster::Direction::Kind::lead, {node}}, Json::Object{{"appointed", node.value}});
+  direct_cluster(call, {cluster::Direction::Kind::lead, {node}}, std::move(answer));
+}
+
+void appoint_leader(AdminCall& call) {
+  const NodeId node{static_cast<std::int32_t>(call.given.number("node", 0))};
+  make_data_node(call, node, Json::Object{{"appointed", node.value}});
 }
 
 /// State shards hold queues, sessions and the broker's own topics. The others hold only clients' topics.
@@ -65,20 +68,35 @@ void move_shard_leader(AdminCall& call) {
     return call.fail(404, "unknown_shard", "there is no shard " + call.names.front(), "GET /api/v1/shards lists them");
   const ShardId shard{static_cast<std::uint32_t>(*number)};
   const NodeId node{static_cast<std::int32_t>(call.given.number("node", 0))};
-  if (call.services.member->status() && is_state_shard(call.services, shard) && !call.services.lending.may_move(shard))
-    return call.invalid(
-        fmt::format("shard {} has to stay with the data node. That keeps shard 0. It keeps all state shards while "
-                    "extensions have state, and whenever it keeps all other shards",
-                    shard.value),
-        "`braid partition transfer` moves the data node, with all its shards");
+  Json answer = Json::Object{{"shard", *number}, {"preferred_leader", node.value}};
+  if (shard.value == 0) return make_data_node(call, node, std::move(answer));
   direct_cluster(call, {.kind = cluster::Direction::Kind::lead_shard, .nodes = {node}, .shard = shard},
-                 Json::Object{{"shard", *number}, {"preferred_leader", node.value}});
+                 std::move(answer));
+}
+
+Json::Array node_ids(const std::set<NodeId>& nodes) {
+  Json::Array ids;
+  for (const NodeId node : nodes) ids.emplace_back(node.value);
+  return ids;
+}
+
+void list_moves(AdminCall& call) {
+  Json::Array moves;
+  if (const auto status = call.services.member->status())
+    for (const cluster::ShardMove& move :
+         call.given.flag("rebalance") ? *status->moves_after_rebalance : *status->moves)
+      moves.push_back(Json::Object{{"shard", std::int64_t{move.shard.value}},
+                                   {"leader", move.leader.value},
+                                   {"next_leader", move.next_leader.value},
+                                   {"replicas", node_ids(move.replicas)},
+                                   {"next_replicas", node_ids(move.next_replicas)}});
+  call.answer(Json::Object{{"moves", std::move(moves)}});
 }
 
 constexpr AdminRoute kPlaceRoutes[] = {
     {"GET", "/api/v1/shards", kLookAtCluster, task_of_any_node<list_shards>},
-    at_data_node(
-        {"PUT", "/api/v1/shards/*/leader", kAdminister, upkeep_task<move_shard_leader>, AdminRoute::Body::needed}),
+    {"PUT", "/api/v1/shards/*/leader", kAdminister, task_of_any_node<move_shard_leader>, AdminRoute::Body::needed},
+    {"GET", "/api/v1/cluster/moves", kLookAtCluster, task_of_any_node<list_moves>},
     {"PUT", "/api/v1/cluster/replicas", kAdminister, task_of_any_node<place_replicas<true>>, AdminRoute::Body::needed},
     {"DELETE", "/api/v1/cluster/replicas", kAdminister, task_of_any_node<place_replicas<false>>},
     {"PUT", "/api/v1/cluster/leader", kAdminister, task_of_any_node<appoint_leader>, AdminRoute::Body::needed},

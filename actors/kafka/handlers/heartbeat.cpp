@@ -11,8 +11,13 @@ namespace {
 
 void respond(Session& session, const Call& call, const GroupError& result) {
   HeartbeatResponse response;
-  // Clients do not expect that error here. Sessions begin anew when the log is read, so the member may go on.
-  response.error_code = result.error == ErrorCode::coordinator_load_in_progress ? ErrorCode::none : result.error;
+  response.error_code = result.error;
+  // Clients do not expect that error here. Sessions begin anew when the log is read, so the member may go on. A node
+  // without a quorum will not finish loading, though.
+  if (result.error == ErrorCode::coordinator_load_in_progress) {
+    const auto status = session.access().member_status();
+    response.error_code = status && status->lacks_majority ? ErrorCode::not_coordinator : ErrorCode::none;
+  }
   session.respond(call, response);
 }
 

@@ -6,11 +6,13 @@ namespace braid::delivery {
 bool LocalRouting::route(std::uint64_t token, const TopicRef& topic, const AppendBatch& stored, Options options) {
   const bool through_keeper = stored.retained.waiter || at_keeper_ != 0;
   const LoopSet loops = through_keeper ? LoopSet() : services_.interested_loops(*topic, !stored.publish_flags.empty());
+  if (options.admission) options.admission->note_moved();
   if (!through_keeper && loops.empty()) return false;
   PublishBatch message{topic, stored.batch, stored.publish_flags, stored.publisher, stored.source, options.arrived_us,
                        {},    stored.once};
   message.audience = options.audience;
   message.shards = std::move(options.shards);
+  message.admission = std::move(options.admission);
   const std::uint64_t id = message.stored.token = draw_token();
   if (options.awaits_routers || services_.waits_for_sessions())
     message.stored.waiter = caf::actor_cast<Waiter>(owner_.caf_actor()->ctrl());

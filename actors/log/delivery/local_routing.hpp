@@ -24,6 +24,7 @@ class LocalRouting {
     bool awaits_routers = false;  ///< The routers answer even if no session stores anything.
     Audience audience = Audience::all;
     std::shared_ptr<const ShardSet> shards = {};
+    AdmissionRef admission = {};
   };
 
   LocalRouting(PinnedBase& owner, LogServices& services, Finished finished)

@@ -2,6 +2,7 @@
 #include "actors/log/delivery/remote_routing.hpp"
 
 #include "actors/log/delivery/destinations.hpp"
+#include "actors/log/delivery/may_answer.hpp"
 #include "actors/log/health/node_health.hpp"
 #include "model/portion.hpp"
 
@@ -142,7 +143,8 @@ void RemoteRouting::watch() {
   const auto& snapshot = services_.cluster_interest.leased_snapshot();
   const auto is_in_vain = [&](const Sent& each) {
     const auto has_left = [&](const auto& it) { return !snapshot->leads_to(it.first, it.second); };
-    return !each.is_answered && std::ranges::any_of(each.destinations, has_left);
+    // A node that lives says whether a shard has got the batches before it moved.
+    return !each.is_answered && std::ranges::any_of(each.destinations, has_left) && !may_answer(services_, each.to);
   };
   const bool gives_up = is_late() && !callbacks_.leads();
   if (in_round_ != 0 && (gives_up || (snapshot && std::ranges::any_of(calls_, is_in_vain)))) end_round();

@@ -106,7 +106,8 @@ class RouteServer final : public Pinned<LocalRouting::Waiter::base> {
     stored.publisher = part.publisher;
     // Another copy of a QoS 2 message may have come first, whichever of the two is the retry.
     stored.once = {part.once.names, !part.once.names.empty()};
-    if (!routing_.route(token, topic, stored, {.awaits_routers = true, .audience = audience, .shards = shards}))
+    if (!routing_.route(token, topic, stored,
+                        {.awaits_routers = true, .audience = audience, .shards = shards, .admission = call->admission}))
       routed(token, Errc::none);
   }
 
@@ -130,6 +131,7 @@ class RouteServer final : public Pinned<LocalRouting::Waiter::base> {
     if (!served.empty()) history.to_sessions.add(batch.first, batch.end, served);
     memory_.set(memory_.bytes() - batch.bytes + kRangeBytes * history.ranges() - kRangeBytes * ranges);
     for (const auto& [call, place] : batch.calls) {
+      if (batch.admission->has_moved()) call->admission->note_moved();
       call->reply.errors[place] = error;
       finish_part(*call);
     }

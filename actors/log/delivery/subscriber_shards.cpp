@@ -12,10 +12,28 @@ bool Admission::shares(const Admission& other, ShardId shard) const {
   return own != shards_.end() && std::ranges::count(other.shards_, *own) != 0;
 }
 
+void Admission::note_moved() const {
+  for (const auto& each : shards_) {
+    if (!each->epoch->is_over()) continue;
+    const std::lock_guard lock(mutex_);
+    moved_.insert(each->address.shard);
+  }
+}
+
+bool Admission::has_moved() const {
+  const std::lock_guard lock(mutex_);
+  return !moved_.empty();
+}
+
+bool Admission::is_over() const {
+  return std::ranges::all_of(shards_, [](const auto& each) { return each->epoch->is_over(); });
+}
+
 std::vector<ShardId> Admission::served() const {
+  const std::lock_guard lock(mutex_);
   std::vector<ShardId> served;
   for (const auto& each : shards_)
-    if (!each->epoch->is_over()) served.push_back(each->address.shard);
+    if (!moved_.contains(each->address.shard)) served.push_back(each->address.shard);
   std::ranges::sort(served);
   return served;
 }

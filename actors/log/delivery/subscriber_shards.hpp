@@ -1,7 +1,7 @@
 // Braid, Apache-2.0.
 //
 // The shards whose subscribers this node's routers have now. A batch is admitted to some of them, and counts as routed
-// for those whose leader epoch is not over when the routers have answered. All loops of a node share one of these.
+// for all that have not moved away before they had it. All loops of a node share one of these.
 #pragma once
 
 #include <atomic>
@@ -45,7 +45,13 @@ class Admission {
   const ShardSet& shards() const { return set_; }
   /// Whether both have this shard in the same life.
   bool shares(const Admission& other, ShardId shard) const;
-  /// Those whose leader epoch is not over, in ascending order.
+  /// The shards whose epoch is over by now may lack the batch. Any thread calls it after it has looked for subscribers,
+  /// and after a failure. A shard that moves later has the batch, even if the answer waits for others.
+  void note_moved() const;
+  bool has_moved() const;
+  /// Whether the epoch of every shard is over.
+  bool is_over() const;
+  /// Those that have not been noted as moved, in ascending order.
   std::vector<ShardId> served() const;
 
  private:
@@ -53,6 +59,8 @@ class Admission {
 
   std::vector<std::shared_ptr<SubscriberShard>> shards_;
   ShardSet set_;
+  mutable std::mutex mutex_;
+  mutable ShardSet moved_;
 };
 using AdmissionRef = std::shared_ptr<const Admission>;
 

@@ -17,7 +17,10 @@ bool NodeRouters::route(PublishBatch published, bool is_for_connections, const d
   published.audience = !is_for_sessions     ? Audience::connections
                        : is_for_connections ? Audience::all
                                             : Audience::sessions;
-  if (is_for_sessions) published.shards = {shards, &shards->shards()};
+  if (is_for_sessions) {
+    published.shards = {shards, &shards->shards()};
+    published.admission = shards;
+  }
   const LoopSet possible = services_.interest.any();
   LoopSet loops;
   if (!possible.empty())
@@ -25,6 +28,7 @@ bool NodeRouters::route(PublishBatch published, bool is_for_connections, const d
       loops |= services_.interest.loops(mqtt::first_level(name));
       return loops != possible;
     });
+  if (is_for_sessions) shards->note_moved();
   // The routers answer when the sessions have stored the batch, for which this setting does not wait.
   const bool waits = !loops.empty() && (published.audience == Audience::connections ||
                                         services_.settings.mqtt_protocol.session_durability != Durability::memory);
@@ -50,7 +54,7 @@ void NodeRouters::store_retained(PublishBatch published, usage::OwnerRef owner, 
 void NodeRouters::fail_moved_stores() {
   std::vector<std::uint64_t> tokens;
   for (const auto& [token, open] : open_)
-    if (open.retained_shard && open.retained_shard->served().empty()) tokens.push_back(token);
+    if (open.retained_shard && open.retained_shard->is_over()) tokens.push_back(token);
   for (const std::uint64_t token : tokens) stored({token, Errc::unknown_outcome});
 }
 
@@ -60,6 +64,7 @@ void NodeRouters::stored(const MessagesStored& message) {
   if (message.error != Errc::none) found->second.error = message.error;
   if (--found->second.missing != 0) return;
   const Open finished = std::move(open_.extract(found).mapped());
+  if (finished.retained_shard && finished.error != Errc::none) finished.retained_shard->note_moved();
   finished.done(finished.error);
 }
 

@@ -9,8 +9,10 @@
 
 #include <deque>
 #include <map>
+#include <set>
 #include <unordered_map>
 
+#include "actors/log/delivery/may_answer.hpp"
 #include "actors/log/health/node_health.hpp"
 #include "actors/log/interest/table.hpp"
 #include "actors/routing/offer.hpp"
@@ -34,9 +36,9 @@ class Origin final : public Pinned<PublishOrigin::extend<Takes<MessagesStored>>:
     calls::receive_streams(
         *this, services_, calls::Kind::publish_answers,
         {[this](const calls::StreamEnds& ends) { return calls::is_between_live_incarnations(services_, ends); },
-         [this](const calls::StreamEnds&, const cluster::CallBody& frame) {
+         [this](const calls::StreamEnds& from, const cluster::CallBody& frame) {
            const auto answer = calls::decode<calls::PartAnswered>(frame);
-           if (answer) take_answer(*answer);
+           if (answer) take_answer(from.peer, *answer);
            return answer.has_value();
          }});
     services_.cluster_interest.watch(guard([this] { follow_cluster(); }));
@@ -51,7 +53,7 @@ class Origin final : public Pinned<PublishOrigin::extend<Takes<MessagesStored>>:
   }
 
  private:
-  static constexpr std::int64_t kLookAgainMs = 10, kLookForLateMs = 250;
+  static constexpr std::int64_t kLookAgainMs = 10, kLookForLateMs = 250, kLookAtMovesMs = 50;
   /// A batch of QoS 0 waits so long for a shard's leader, and so long for any answer.
   static constexpr std::int64_t kAwaitLeaderMs = 2000, kDropAfterMs = 10'000;
   static constexpr std::size_t kAddressedAtOnce = 500;
@@ -69,13 +71,19 @@ class Origin final : public Pinned<PublishOrigin::extend<Takes<MessagesStored>>:
   };
   using BatchRef = std::shared_ptr<Batch>;
 
+  /// A shard that does not have a part yet.
+  struct Owed {
+    ShardId shard;
+    std::optional<ShardTargets::Target> sent_to = {};
+    bool is_refused = false;  ///< That target has answered, and does not have it.
+  };
+
   struct Part {
     enum class For : std::uint8_t { connections, sessions, retained_store };
     BatchRef batch;
     For purpose = For::connections;
-    leases::Incarnation node = {};     ///< For the connections.
-    std::vector<ShardId> shards = {};  ///< For the other two: those that have not answered. They ascend.
-    bool was_sent = false;
+    leases::Incarnation node = {};  ///< For the connections.
+    std::vector<Owed> shards = {};  ///< For the other two. They ascend.
   };
   /// What one step sends to each node, which may be this one.
   using Frames = std::map<leases::Incarnation, calls::PublishParts>;
@@ -105,7 +113,7 @@ class Origin final : public Pinned<PublishOrigin::extend<Takes<MessagesStored>>:
     const auto shard = find_retained_shard(services_);
     if (!shard) return take_commit(*batch, Errc::unknown_outcome);
     Frames frames;
-    add_to(frames, add_part(batch, Part::For::retained_store, {*shard}), nullptr);
+    add_to(frames, add_part(batch, Part::For::retained_store, {{*shard}}));
     send_frames(batch, frames);
   }
 
@@ -160,10 +168,10 @@ class Origin final : public Pinned<PublishOrigin::extend<Takes<MessagesStored>>:
 
   void send_parts(const BatchRef& batch, const std::vector<interest::Owner>& owners) {
     Frames frames;
-    std::vector<ShardId> shards;
+    std::vector<Owed> shards;
     for (const interest::Owner owner : owners) {
       if (owner.kind == interest::Owner::Kind::shard) {
-        if (!batch->may_be_dropped || !lacks_leader(ShardId{owner.id})) shards.emplace_back(owner.id);
+        if (!batch->may_be_dropped || !lacks_leader(ShardId{owner.id})) shards.push_back({ShardId{owner.id}});
         continue;
       }
       const leases::Incarnations& all = services_.cluster_interest.membership()->all;
@@ -171,12 +179,12 @@ class Origin final : public Pinned<PublishOrigin::extend<Takes<MessagesStored>>:
       if (to.node == own_node() || !all.find_unfenced(to)) continue;
       parts_.at(frames[to].for_connections = add_part(batch, Part::For::connections, {})).node = to;
     }
-    if (!shards.empty()) add_to(frames, add_part(batch, Part::For::sessions, std::move(shards)), nullptr);
+    if (!shards.empty()) add_to(frames, add_part(batch, Part::For::sessions, std::move(shards)));
     send_to_own_connections(batch, frames);
     send_frames(batch, frames);
   }
 
-  std::uint64_t add_part(const BatchRef& batch, Part::For purpose, std::vector<ShardId> shards) {
+  std::uint64_t add_part(const BatchRef& batch, Part::For purpose, std::vector<Owed> shards) {
     if (purpose != Part::For::retained_store) {
       ++batch->missing;
       batch->outcome.is_wanted = true;
@@ -186,20 +194,20 @@ class Origin final : public Pinned<PublishOrigin::extend<Takes<MessagesStored>>:
     return last_part_;
   }
 
-  /// Adds the part's shards, or `only` some of them. One without a leader waits for the next.
-  void add_to(Frames& frames, std::uint64_t number, const ShardSet* only) {
-    Part& part = parts_.at(number);
-    bool is_sent = false;
-    for (const ShardId shard : part.shards) {
-      const auto target = !only || only->contains(shard) ? targets_.of(shard) : std::nullopt;
-      if (!target) continue;
-      calls::PublishParts& frame = frames[target->node];
-      (part.purpose == Part::For::sessions ? frame.for_sessions : frame.for_retained_store) = number;
-      frame.shards.push_back({shard, target->life});
-      frame.once.again = part.was_sent;
-      is_sent = true;
-    }
-    part.was_sent |= is_sent;
+  /// For a new part. A shard without a leader waits for the next.
+  void add_to(Frames& frames, std::uint64_t number) {
+    for (Owed& owed : parts_.at(number).shards)
+      moving_.contains(owed.shard) ? follow_moves_soon() : add_to(frames, number, owed);
+  }
+
+  void add_to(Frames& frames, std::uint64_t number, Owed& owed) {
+    const auto target = targets_.of(owed.shard);
+    if (!target) return;
+    calls::PublishParts& frame = frames[target->node];
+    (parts_.at(number).purpose == Part::For::sessions ? frame.for_sessions : frame.for_retained_store) = number;
+    frame.shards.push_back({owed.shard, target->life});
+    frame.once.again |= owed.sent_to.has_value();
+    owed = {owed.shard, target};
   }
 
   /// One pass serves them and this node's shards, so it takes the frame for those out.
@@ -234,9 +242,9 @@ class Origin final : public Pinned<PublishOrigin::extend<Takes<MessagesStored>>:
     const std::uint64_t part = frame.for_retained_store != 0 ? frame.for_retained_store : frame.for_sessions;
     const auto admission = part != 0 ? services_.subscriber_shards->admit(frame.shards, is_of_own_service) : nullptr;
     batch->missing += is_for_connections;
-    const auto answered = [this, batch, is_for_connections, part, admission](Errc error) {
+    const auto answered = [this, batch, is_for_connections, part, admission, shards = frame.shards](Errc error) {
       if (admission && (error == Errc::none || !services_.health->is_stopping()))
-        take_answer({part, error, admission->served()});
+        take_answer(own_node(), {part, error, admission->served(), shards});
       if (is_for_connections) finish(*batch, admission ? Errc::none : error);
     };
     if (frame.for_retained_store != 0)
@@ -250,12 +258,18 @@ class Origin final : public Pinned<PublishOrigin::extend<Takes<MessagesStored>>:
     return streams_.try_emplace(ends, *this, services_, calls::Kind::publish_parts, ends).first->second;
   }
 
-  void take_answer(const calls::PartAnswered& answer) {
+  void take_answer(NodeId from, const calls::PartAnswered& answer) {
     const auto found = parts_.find(answer.part);
     if (found == parts_.end()) return;
     Part& part = found->second;
-    const auto is_served = [&](ShardId shard) { return std::ranges::binary_search(answer.served, shard); };
+    if (!moving_.empty()) follow_moves_soon();
+    const auto is_served = [&](const Owed& each) { return std::ranges::binary_search(answer.served, each.shard); };
     const bool has_served = std::erase_if(part.shards, is_served) != 0;
+    if (answer.served.size() != answer.shards.size())
+      for (Owed& each : part.shards)
+        each.is_refused |=
+            each.sent_to && each.sent_to->node.node == from &&
+            std::ranges::count(answer.shards, delivery::AddressedShard{each.shard, each.sent_to->life}) != 0;
     if (part.shards.empty()) return finish_part(answer.part, answer.error);
     if (has_served && answer.error != Errc::none) part.batch->outcome.error = answer.error;
   }
@@ -288,9 +302,10 @@ class Origin final : public Pinned<PublishOrigin::extend<Takes<MessagesStored>>:
     for (auto at = parts_.begin(); at != parts_.end();) {
       const auto& [number, part] = *at++;
       if (!part.batch->may_be_dropped) continue;
-      const bool is_late = is_cut_off || loop().now_ms() - part.batch->since_ms >= kDropAfterMs ||
-                           (part.purpose == Part::For::sessions &&
-                            std::ranges::all_of(part.shards, [this](ShardId each) { return lacks_leader(each); }));
+      const bool is_late =
+          is_cut_off || loop().now_ms() - part.batch->since_ms >= kDropAfterMs ||
+          (part.purpose == Part::For::sessions &&
+           std::ranges::all_of(part.shards, [this](const Owed& each) { return lacks_leader(each.shard); }));
       is_any_left |= !is_late;
       if (is_late) finish_part(number, Errc::none);
     }
@@ -314,21 +329,45 @@ class Origin final : public Pinned<PublishOrigin::extend<Takes<MessagesStored>>:
     forget_fenced_nodes();
     leaders_ = services_.cluster_interest.leaders();
     const ShardSet changed = targets_.follow(leaders_.get(), membership_.get(), loop().now_ms());
-    if (!changed.empty()) send_again(changed);
+    moving_.insert(changed);
+    if (!moving_.empty()) follow_moves_soon();
     routers_.fail_moved_stores();
   }
 
-  void send_again(const ShardSet& shards) {
-    std::vector<std::uint64_t> unanswered;
-    for (const auto& [number, part] : parts_)
-      if (part.purpose != Part::For::connections) unanswered.push_back(number);
-    for (const std::uint64_t number : unanswered) {
-      const auto part = parts_.find(number);
-      if (part == parts_.end()) continue;
+  void follow_moves_soon() {
+    if (!std::exchange(follows_moves_soon_, true)) loop().post(guard([this] { follow_moves(); }));
+  }
+
+  /// Sends the shards that have moved what they lack. While the former leader lives, it says first whether it has
+  /// stored a part, and the later parts of that publisher wait for this.
+  void follow_moves() {
+    follows_moves_soon_ = false;
+    const ShardSet moved = std::exchange(moving_, {});
+    std::set<std::pair<std::uint64_t, ShardId>> held;  // By publisher.
+    std::vector<std::pair<BatchRef, Frames>> due;
+    for (auto& [number, part] : parts_) {
       Frames frames;
-      add_to(frames, number, &shards);
-      send_frames(BatchRef(part->second.batch), frames);
+      for (Owed& owed : part.shards) {
+        if (!moved.contains(owed.shard) || owed.sent_to == targets_.of(owed.shard)) continue;
+        if (!held.contains({part.batch->flow, owed.shard}) && !is_awaited(owed)) {
+          add_to(frames, number, owed);
+          continue;
+        }
+        held.emplace(part.batch->flow, owed.shard);
+        moving_.insert(owed.shard);
+      }
+      if (!frames.empty()) due.emplace_back(part.batch, std::move(frames));
     }
+    // An answer may come at once, and let a new batch follow. That must not overtake these.
+    const ShardSet still_moving = std::exchange(moving_, moved);
+    for (auto& [batch, frames] : due) send_frames(batch, frames);
+    if (!follows_moves_soon_) moving_ = still_moving;
+    if (!moving_.empty()) moves_timer_ = after(kLookAtMovesMs, [this] { follow_moves_soon(); });
+  }
+
+  bool is_awaited(const Owed& owed) {
+    return owed.sent_to && !owed.is_refused && !membership_->all.is_over(owed.sent_to->node) &&
+           delivery::may_answer(services_, owed.sent_to->node.node);
   }
 
   /// The clean sessions of a fenced incarnation are over, so nothing is owed to them.
@@ -377,7 +416,9 @@ class Origin final : public Pinned<PublishOrigin::extend<Takes<MessagesStored>>:
   bool was_fenced_ = false;  ///< The node has had an incarnation, and has none now.
   std::shared_ptr<const interest::ShardLeaders> leaders_;
   ShardTargets targets_;
-  Timer address_timer_, late_timer_;
+  ShardSet moving_;  ///< Their new leaders lack earlier parts, so `follow_moves` sends the new ones too.
+  bool follows_moves_soon_ = false;
+  Timer address_timer_, late_timer_, moves_timer_;
 };
 
 }  // namespace

@@ -36,7 +36,9 @@ struct PublishParts {
 struct PartAnswered {
   std::uint64_t part = 0;
   Errc error = Errc::none;
-  std::vector<ShardId> served = {};  ///< They ascend. The part's other shards have moved, or are about to.
+  std::vector<ShardId> served = {};  ///< They ascend.
+  /// All that the frame was for. Those that are not served have moved, or are about to.
+  std::vector<delivery::AddressedShard> shards = {};
 };
 
 /// Whether both ends of a stream between incarnations are alive, as far as this node knows.

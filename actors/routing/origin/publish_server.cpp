@@ -72,7 +72,7 @@ class PublishServer final : public Pinned<NodeRouters::Waiter::base> {
       const bool is_wanted = is_alive(from) && !services_.subscriber_shards->admit(parts.shards)->empty();
       if (is_wanted && !can_store()) break;
       memory_.set(memory_.bytes() - bytes_of(parts));
-      if (is_wanted) carry_out(from, parts);
+      if (is_alive(from)) carry_out(from, parts);
     }
     if (!held_.empty()) held_timer_ = after(can_store() ? 0 : kLookAtHeldMs, [this] { release_held(); });
   }
@@ -87,12 +87,12 @@ class PublishServer final : public Pinned<NodeRouters::Waiter::base> {
         for_shards != 0 ? services_.subscriber_shards->admit(parts.shards) : nullptr;
     memory_.set(memory_.bytes() + bytes_of(parts));
     const auto answered = [this, from, for_shards, for_connections = parts.for_connections, admission,
-                           bytes = bytes_of(parts)](Errc error) {
+                           shards = parts.shards, bytes = bytes_of(parts)](Errc error) {
       memory_.set(memory_.bytes() - bytes);
       answer(from, {for_connections});
       // The origin sends the part to the next leaders of the shards that the answer leaves out.
       if (admission && (error == Errc::none || !services_.health->is_stopping()))
-        answer(from, {for_shards, error, admission->served()});
+        answer(from, {for_shards, error, admission->served(), shards});
     };
     if (parts.for_retained_store != 0)
       routers_.store_retained(std::move(published), parts.owner.find_in(*services_.usage), admission, answered);

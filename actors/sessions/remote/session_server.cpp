@@ -27,8 +27,8 @@ bool reports_failure(const SessionEvent::Body& body) {
     else
       return false;
   };
-  return std::holds_alternative<RequestFailed>(body) || std::holds_alternative<ClientSettled>(body) ||
-         std::holds_alternative<ConsumerCancelled>(body) || std::visit(is_failure, body);
+  return std::holds_alternative<RequestFailed>(body) || std::holds_alternative<ConsumerCancelled>(body) ||
+         std::visit(is_failure, body);
 }
 
 class ServedStandIn final : public StandInLink {

@@ -92,6 +92,9 @@ void cluster_status(Call& call) {
          text_of(member_of(answer, "version")) +
              (answer.items("to_upgrade").empty() ? "" : "; still to upgrade: " + text_of(answer, "to_upgrade"))});
     if (!answer.items("wished").empty()) rows.push_back({"moved to", text_of(answer, "wished")});
+    if (number_of(answer, "leaders_to_move") + number_of(answer, "replica_sets_to_move") > 0)
+      rows.push_back({"still to move", text_of(answer, "leaders_to_move") + " leaders, " +
+                                           text_of(answer, "replica_sets_to_move") + " replica sets"});
     for (const Json& problem : answer.items("problems")) rows.push_back({"problem", text_of(problem)});
     for (const Json& problem : answer.items("own_problems"))
       rows.push_back({"problem of node " + text_of(answer, "asked"), text_of(problem)});
@@ -170,6 +173,11 @@ void node_remove(Call& call) {
 }
 
 void cluster_rebalance(Call& call) {
+  if (call.has("dry-run")) {
+    const Json plan = call.ask("GET", "/api/v1/cluster/moves?rebalance=true");
+    if (plan.items("moves").empty()) return call.say(plan, "nothing would move");
+    return call.show_list(plan, plan.items("moves"), {"shard", "leader", "next_leader", "replicas", "next_replicas"});
+  }
   call.say(call.ask("DELETE", "/api/v1/cluster/replicas"), "the cluster now places replicas and leaders itself");
 }
 
@@ -235,7 +243,8 @@ void shard_move(Call& call) {
     return rows[static_cast<std::size_t>(*shard)];
   };
   const auto has_moved = [&](const Json& list) {
-    if (member_of(row_in(list), "preferred_leader") != Json(id))
+    // Shard 0 has no preferred leader: it goes with the data node.
+    if (*shard != 0 && member_of(row_in(list), "preferred_leader") != Json(id))
       fail("the move was cancelled or replaced, or a replica of the shard was drained or removed");
     return number_of(row_in(list), "leader") == id;
   };

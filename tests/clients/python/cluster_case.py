@@ -208,7 +208,7 @@ class ClusterCase(unittest.TestCase):
     def spread(self, *nodes):
         def has_its_share(node):
             with contextlib.suppress(OSError, http.client.HTTPException):  # it may be starting anew
-                return node.figure_of_shards("led") >= 42
+                return node.figure_of_shards("led") >= 84
 
         eventually(lambda: all(map(has_its_share, nodes)), "leaders are spread", pause_s=0.03)
 

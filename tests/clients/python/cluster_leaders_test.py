@@ -139,7 +139,6 @@ class Leaders(SpreadCase):
         topic = self.created(nodes, "sensors", "--config", "durability=memory")
         self.is_spread(topic, data_node)
         used = other.braid("topic", "describe", topic)["partitions"][0]["shard"]
-        self.assertIn("has to stay with the data node", self.refusal(other, 0, other.id))
         self.assertIn("the data node keeps the shards of memory", self.refusal(other, used, other.id))
         self.assertIn("there is no shard 256", self.refusal(other, 256, other.id))
         self.assertIn("no node 9", self.refusal(other, 255, 9))

@@ -18,6 +18,7 @@ from kafka_requests import ask
 from tls_case import PATIENCE_S
 
 NOT_COORDINATOR = 16
+ALL_ON_ONE_NODE = "cluster.spread_leaders=false"
 
 
 class GroupReader(Worker):
@@ -54,7 +55,7 @@ class Transfers(QueuesCase):
             self.assertNotIn("starts again from its journals", node.text())
 
     def test_fifty_transfers_end_no_connection(self):
-        nodes = self.formed("kafka.group_initial_rebalance_delay=0ms")
+        nodes = self.formed("kafka.group_initial_rebalance_delay=0ms", ALL_ON_ONE_NODE)
         nodes[0].braid("topic", "create", "ledger", "--partitions", "3")
         nodes[0].braid("topic", "create", "stored")
         watcher = self.device(nodes[0])
@@ -135,7 +136,7 @@ class Transfers(QueuesCase):
             channel.basic_ack(method.delivery_tag)
 
     def test_a_former_leader_keeps_nothing_of_the_shards(self):
-        nodes = self.formed("mqtt.sys_interval=off")
+        nodes = self.formed("mqtt.sys_interval=off", ALL_ON_ONE_NODE)
         channel = self.channel(nodes[0])
         for number in range(1000):
             channel.queue_declare(f"queue-{number}-{'x' * 200}", durable=True)

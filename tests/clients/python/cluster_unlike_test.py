@@ -47,17 +47,14 @@ class Unlike(ShardsCase):
         time.sleep(1)
         _, successor = self.killed(nodes)
 
-        def retained():
-            """The end marker has the retain flag, because any other message may overtake the retained ones while the
-            successor still reads them from its log. It is empty, so it is not stored."""
-            reader = self.paho(successor)
-            reader.subscribe("state/+")
-            reader.publish("state/end", "", retain=True)
-            return reader.until("")
-
-        self.assertEqual(retained(), ["on"])
+        reader = self.paho(successor)
+        reader.subscribe("state/+")
+        self.assertEqual(reader.next(), ("state/lamp", "on"))
         successor.braid("settings", "set", "mqtt.retained_expiry", "1s")
-        self.assertEqual(retained(), [])
+        reader = self.paho(successor)
+        reader.subscribe("state/+")
+        reader.publish("state/lamp", "", retain=True)  # It cannot overtake the retained message of its own topic.
+        self.assertEqual(reader.until(""), [])
 
     def test_what_cannot_be_shared_is_compared(self):
         probe = pathlib.Path(os.environ["BRAID_BINARY"]).parent / "examples" / "probe.so"

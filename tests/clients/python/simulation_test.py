@@ -19,7 +19,8 @@ CHAOS = ROOT / "tests/simulation/chaos.yaml"
 MIXTURES = {CHAOS.with_stem(name): share for name, share in
             {"chaos": 0.25, "dense": 0.39, "spread": 0.15, "seldom": 0.1, "moving_leaders": 0.1, "crowd": 0.01, "fleet": 0.05, "torn": 0.05,
              "leftovers": 0.05, "groups": 0.15, "apart": 0.1, "low_disks": 0.1, "interest": 0.1,
-             "moving_state": 0.1, "spread_state": 0.1}.items()}
+             "spread_state": 0.1}.items()}
+UNDISTURBED = [CHAOS.with_stem(name) for name in ("sessions_stay", "queues_stay", "transfers", "moving_state")]
 # These have tests of their own, with more seeds.
 IN_TURN, AT_PROMOTION = CHAOS.with_stem("cut_off_in_turn"), CHAOS.with_stem("cut_off_at_promotion")
 PAGE = (ROOT / "docs/reference/simulation.md").read_text()
@@ -90,8 +91,15 @@ class Simulation(unittest.TestCase):
                 if shows:
                     self.assertGreater(sum(verdict[shows] > 0 for verdict in verdicts), seeds / 2)
 
+    def test_clients_of_healthy_nodes_stay_undisturbed(self):
+        seeds = SEEDS // len(UNDISTURBED) if os.environ.get("BRAID_LONG") else min(SEEDS // 3 + 1, 12)
+        for scenario in UNDISTURBED:
+            with self.subTest(scenario.name):
+                *verdicts, total = self.events(scenario, f"--seeds=1..{seeds}")
+                self.assertEqual((len(verdicts), total["failed"]), (seeds, []))
+
     def test_faults_that_were_found_stay_mended(self):
-        for scenario in set(CHAOS.parent.glob("*.yaml")) - {*MIXTURES, IN_TURN, AT_PROMOTION}:
+        for scenario in set(CHAOS.parent.glob("*.yaml")) - {*MIXTURES, *UNDISTURBED, IN_TURN, AT_PROMOTION}:
             with self.subTest(scenario.name):
                 self.simulate(scenario, f"--seeds=1..{min(SEEDS // 3 + 1, 12)}")
 
@@ -219,7 +227,8 @@ faults:
         self.assertEqual(verdict["faults"], dict.fromkeys(kinds, 1))
 
     def test_a_data_node_that_is_cut_off_gives_no_session_to_who_may_have_been_with_the_next(self):
-        events = self.events(CLIENTS + "  - {name: phone, protocol: mqtt, subscribe: 'plant/#', node: 1, away: 200ms}\n"
+        events = self.events(CLIENTS.replace("8s", "12s") +
+                             "  - {name: phone, protocol: mqtt, subscribe: 'plant/#', node: 1, away: 200ms}\n"
                              "faults: [{at: 3s, do: isolate, node: 1, for: 4s}]")
         self.assertEqual(next(event["node"] for event in events if event["event"] == "leads"), 1)
         connected = [event["ms"] for event in events if (event.get("client"), event["event"]) == ("phone", "connected")]

@@ -92,7 +92,7 @@ TEST_CASE("a node remembers for which shards it has routed an offset") {
   CHECK((routed.at(Offset{-1}).empty() && routed.at(Offset{20}).empty()));
 }
 
-TEST_CASE("a batch is admitted to the shards that are open in its life, and counts for those that stay") {
+TEST_CASE("a batch is admitted to the shards that are open in its life, and counts for those that have had it") {
   SubscriberShards shards;
   const auto staying = std::make_shared<ShardEpoch>(Leadership{}), moving = std::make_shared<ShardEpoch>(Leadership{});
   const std::vector<AddressedShard> wanted{{ShardId{1}, 5}, {ShardId{2}, 5}, {ShardId{3}, 5}, {ShardId{9}, 5}};
@@ -101,7 +101,10 @@ TEST_CASE("a batch is admitted to the shards that are open in its life, and coun
   shards.open({ShardId{3}, 6}, staying);
   AdmissionRef admission = shards.admit(wanted);
   CHECK(admission->shards() == set_of({1, 2}));
+  admission->note_moved();
   moving->end();
+  CHECK(admission->served() == std::vector{ShardId{1}, ShardId{2}});
+  admission->note_moved();
   CHECK(admission->served() == std::vector{ShardId{1}});
   first->intake = SubscriberShard::Intake::of_own_services;
   CHECK((shards.admit(wanted)->empty() && shards.admit(wanted, true)->shards() == set_of({1})));

@@ -518,8 +518,7 @@ TEST_CASE("a request to move one shard's leader makes a preferred leader, or is 
   CHECK(refusal(three, lent).empty());
   CHECK(facts.wishes().orders.at(lent) == std::vector{three, one, two});
   CHECK_THAT(refusal(three, ShardId{0}), Catch::Contains("the data node keeps the shards of memory"));
-  status.state_shards = 1;
-  CHECK(refusal(three, ShardId{0}).empty());
+
   CHECK_THAT(refusal(NodeId{4}, lent), Catch::Contains("has no replica"));
   CHECK_THAT(refusal(NodeId{9}, lent), Catch::Contains("no node 9"));
   status.data->moving = nodes_of({4});
@@ -530,7 +529,7 @@ TEST_CASE("a request to move one shard's leader makes a preferred leader, or is 
   CHECK_THAT(refusal(three, lent), Catch::Contains("not in sync"));
   status.wishes.drained.insert(three);
   CHECK_THAT(refusal(three, lent), Catch::Contains("drained"));
-  CHECK(facts.wishes().orders.size() == 2);
+  CHECK(facts.wishes().orders.size() == 1);
 }
 
 }  // namespace braid::member

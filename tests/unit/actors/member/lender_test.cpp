@@ -1,7 +1,7 @@
 // Braid, Apache-2.0.
 //
 // Who borrows which shard, and that none is lent while a resident counts on it.
-#include "actors/member/lender.hpp"
+#include "actors/member/balancer.hpp"
 
 #include <catch2/catch.hpp>
 
@@ -14,7 +14,7 @@ using cluster::Loans;
 using cluster::PinnedShards;
 
 Fitness all_of(std::initializer_list<std::int32_t> ids, bool is_settled = true) {
-  Fitness fitness{.is_settled = is_settled};
+  Fitness fitness{.is_settled = is_settled, .voters = {NodeId{1}, NodeId{2}, NodeId{3}}};
   for (const std::int32_t id : ids) fitness.may_keep.emplace(id);
   fitness.may_get = fitness.may_keep;
   return fitness;
@@ -24,7 +24,7 @@ Fitness all_of(std::initializer_list<std::int32_t> ids, bool is_settled = true) 
 Loans lent_to_three() {
   PinnedShards::Wanted asked;
   for (std::uint32_t shard = 128; shard < 256; ++shard) asked.released.emplace_back(shard);
-  return next_loans({}, asked, all_of({1, 2, 3}), LeaderEpoch{5});
+  return balance({}, asked, all_of({1, 2, 3}), LeaderEpoch{5});
 }
 
 /// The data node's view of three that are in reach.
@@ -46,7 +46,7 @@ struct ThreeKeepers {
   /// Whether the far node borrows after that long.
   bool borrows_after(std::int64_t ms) {
     for (const std::int64_t end_ms = now_ms + ms; now_ms < end_ms; now_ms += 100)
-      loans = next_loans(loans, {}, lender.judge({catalog, noted, lanes}, all, loans, now_ms), LeaderEpoch{6});
+      loans = balance(loans, {}, lender.judge({catalog, noted, lanes}, all, loans, now_ms), LeaderEpoch{6});
     return loans.count_of(kFar) > 0;
   }
   void falls_behind_for_a_while(cluster::Followers& where) {
@@ -107,26 +107,28 @@ TEST_CASE("each node borrows a third of the shards, of all loops", "[member]") {
       CHECK(used.size() == loops);
     }
   }
-  CHECK(next_loans(loans, {}, all_of({1, 2, 3}), LeaderEpoch{6}) == loans);
+  CHECK(balance(loans, {}, all_of({1, 2, 3}), LeaderEpoch{6}) == loans);
 }
 
 TEST_CASE("only the shards of a node that is gone move, and they return when things have settled", "[member]") {
   const Loans before = lent_to_three();
-  const Loans without = next_loans(before, {}, all_of({1, 3}, false), LeaderEpoch{6});
+  const Loans without = balance(before, {}, all_of({1, 3}, false), LeaderEpoch{6});
   for (ShardId shard{128}; shard.value < 256; ++shard.value)
     CHECK((without.of(shard) == before.of(shard)) == (before.of(shard).borrower != NodeId{2}));
   CHECK(without.borrowers() == all_of({1, 3}).may_get);
-  CHECK(next_loans(without, {}, all_of({1, 3}), LeaderEpoch{7}) == without);
-  CHECK(next_loans(without, {}, all_of({1, 2, 3}, false), LeaderEpoch{7}) == without);
-  CHECK(next_loans(without, {}, all_of({1, 2, 3}), LeaderEpoch{7}).count_of(NodeId{2}) == before.count_of(NodeId{2}));
-  CHECK(next_loans(without, {}, {}, LeaderEpoch{7}).borrowers().empty());
+  CHECK(balance(without, {}, all_of({1, 3}), LeaderEpoch{7}) == without);
+  CHECK(balance(without, {}, all_of({1, 2, 3}, false), LeaderEpoch{7}) == without);
+  const Loans first_batch = balance(without, {}, all_of({1, 2, 3}), LeaderEpoch{7});
+  CHECK(first_batch.count_of(NodeId{2}) == kLeadersOfBatch);
+  CHECK(balance(first_batch, {}, all_of({1, 2, 3}), LeaderEpoch{8}).count_of(NodeId{2}) == before.count_of(NodeId{2}));
+  CHECK(balance(without, {}, {}, LeaderEpoch{7}).borrowers().empty());
 }
 
 TEST_CASE("a node that is behind keeps what it has, and gets nothing", "[member]") {
   const Loans before = lent_to_three();
   Fitness fitness = all_of({1, 3});
   fitness.may_get.erase(NodeId{3});
-  const Loans after = next_loans(before, {}, fitness, LeaderEpoch{6});
+  const Loans after = balance(before, {}, fitness, LeaderEpoch{6});
   CHECK(after.count_of(NodeId{3}) == before.count_of(NodeId{3}));
   CHECK(after.count_of(NodeId{1}) == 128 - before.count_of(NodeId{3}));
 }
@@ -139,7 +141,7 @@ TEST_CASE("a shard comes home when the data node has caught up with it, or its b
   const auto comes_home = [&](std::set<NodeId> in_sync, const Fitness& fitness) {
     PinnedShards::Wanted asked{.recalled = {shard}};
     hold_back_recalls(asked, loans, {{kBorrower, true, cluster::Followers{.in_sync = in_sync}}}, fitness, kDataNode);
-    const Loans next = next_loans(loans, asked, fitness, LeaderEpoch{6});
+    const Loans next = balance(loans, asked, fitness, LeaderEpoch{6});
     return !next.of(shard).borrower;
   };
   CHECK(comes_home({kDataNode, kBorrower}, all_of({1, 2, 3})));
@@ -188,7 +190,7 @@ TEST_CASE("a shard that a pin has found at home is not lent before the pin ends"
         break;
       case 2:
         if (proposed.empty() && at_member == in_catalog) pins.confirm(at_member);
-        if (const Loans next = next_loans(at_member, pins.wanted(at_member), all_of({2}), LeaderEpoch{now_ms});
+        if (const Loans next = balance(at_member, pins.wanted(at_member), all_of({2}), LeaderEpoch{now_ms});
             next != at_member)
           proposed.push_back(next);
         break;
@@ -212,34 +214,13 @@ TEST_CASE("a shard that a pin has found at home is not lent before the pin ends"
   CHECK(std::min(promises, loans) > 5);
 }
 
-TEST_CASE("a state shard leaves the data node only for a preferred leader, and returns without one") {
-  constexpr ShardId kState{7};
-  Fitness fitness = all_of({1, 2, 3});
-  fitness.state_shards = 128;
-  const PinnedShards::Wanted wanted{.released = {kState}};
-  Loans loans = next_loans(lent_to_three(), wanted, fitness, LeaderEpoch{6});
-  CHECK(loans == lent_to_three());
-  fitness.preferred[kState] = NodeId{3};
-  loans = next_loans(loans, wanted, fitness, LeaderEpoch{7});
-  CHECK(loans.of(kState) == cluster::Loan{NodeId{3}, LeaderEpoch{7}});
-  fitness.preferred.clear();
-  CHECK(next_loans(loans, wanted, fitness, LeaderEpoch{8}).of(kState) == cluster::Loan{std::nullopt, LeaderEpoch{8}});
-}
-
-TEST_CASE("a state shard can be pinned at once until its offer is accepted") {
+TEST_CASE("a state shard can be pinned at once until it has been released") {
   constexpr ShardId kState{7};
   PinnedShards pins;
   pins.set_state_shards(128);
   pins.note_led(kState, LeaderEpoch{0});
-  REQUIRE(pins.release(kState, 0));
-  CHECK(pins.may_move(kState));
-  CHECK(pins.wanted({}).released.empty());
   CHECK(pins.pin(kState, 10));
-  pins.accept_offer(kState);
-  CHECK_FALSE(pins.may_move(kState));
-
   REQUIRE(pins.release(kState, 10));
-  pins.accept_offer(kState);
   CHECK(pins.wanted({}).released == std::vector{kState});
   CHECK_FALSE(pins.pin(kState, 20));
   pins.confirm({});

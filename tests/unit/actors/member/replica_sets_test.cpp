@@ -3,7 +3,7 @@
 // Who keeps and borrows the shards that are apart, with leaders that do at once what they are told.
 #include <catch2/catch.hpp>
 
-#include "actors/member/lender.hpp"
+#include "actors/member/balancer.hpp"
 
 namespace braid::member {
 namespace {
@@ -31,7 +31,7 @@ struct ShardsApart {
 
   /// Whether anything has changed.
   bool step(const cluster::PinnedShards::Wanted& asked = {}) {
-    const cluster::Loans before = std::exchange(loans, next_loans(loans, asked, fitness, LeaderEpoch{2}));
+    const cluster::Loans before = std::exchange(loans, balance(loans, asked, fitness, LeaderEpoch{2}));
     now.ripe.clear();
     now.reports.clear();
     return before != loans;
