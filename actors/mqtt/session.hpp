@@ -276,7 +276,8 @@ class Session : public ConnectionActor<SessionActor::base>, public ConnectedClie
   void handle(const Pubcomp& pubcomp);
   void pump();
   bool may_send() const;
-  void advance_retained();
+  /// Returns whether it has begun a look-up. `answered` then runs before anything that it finds is sent.
+  bool advance_retained(const std::function<void()>& answered = {});
   void take_retained(RetainedFound found);
   RetainedTaker taker_of(const RetainedCursor& cursor) const;
 
@@ -292,6 +293,7 @@ class Session : public ConnectionActor<SessionActor::base>, public ConnectedClie
   /// Says whose it is.
   void sign(braid::Subscribe& request);
   void subscribed(Subscribing& work);
+  void send_suback(Subscribing& work);
   void unsubscribed(Subscribing& work);
   /// Lines as a SUBSCRIBE has them, which get no SUBACK.
   void subscribe_unasked(std::string_view lines);

@@ -237,24 +237,28 @@ void Session::handle(const Pubcomp& pubcomp) {
   pump();
 }
 
-void Session::advance_retained() {
+bool Session::advance_retained(const std::function<void()>& answered) {
   // The next lot is asked for only when the last has gone, so that what the client does not take stays in the keeper.
   if (asking_retained_ || state_.retained.empty() || (state_.queue && !state_.queue->empty()) ||
       (lasting_ && lasting_->retained_waiting != 0) || !may_send() || delivery_waits_ || only_subscribes_)
-    return;
+    return false;
   asking_retained_ = true;
   const auto& cursor = state_.retained.front();
   if (!lasting_ && cursor.as_of == UINT64_MAX) overtaking_ = std::make_unique<OvertakingRetained>();
   ask(
       this, access_.retained(),
       FindRetained{cursor.filter, cursor.position, portion(kRetainedAtOnce), cursor.as_of, taker_of(cursor)},
-      [this](const RetainedFound& found) { take_retained(found); },
+      [this, answered](const RetainedFound& found) {
+        if (answered) answered();
+        take_retained(found);
+      },
       [this](caf::error) {
         asking_retained_ = false;
         overtaking_.reset();
         state_.retained.clear();
         put_back_pressure();
       });
+  return true;
 }
 
 RetainedTaker Session::taker_of(const RetainedCursor& cursor) const {

@@ -25,6 +25,8 @@ namespace {
 
 constexpr std::size_t kLinesPerTurn = 500;
 constexpr std::size_t kMostFiltersInEvent = 100;
+/// In a cluster a SUBACK waits so long for the retained store, which may have no leader.
+constexpr std::int64_t kAwaitRetainedMs = 500;
 /// Packets that wait for a router or the disk: SUBSCRIBE and UNSUBSCRIBE, and a lasting session's PUBREL. More are not
 /// read: each is an open request, and one read could make many thousand.
 constexpr std::size_t kMostChanging = 500, kMostReleasing = 4000;
@@ -173,7 +175,7 @@ void Session::subscribe(const std::shared_ptr<Subscribing>& work, const Bytes& k
     }
     auto& to_router = requests.add({number, retain_handling}, router_of(filter.view()));
     to_router.filters.emplace_back(filter, options);
-    // A remote session reads the retained store without a mark, after its SUBACK.
+    // A remote session reads the retained store without a mark, once every node knows the subscription.
     to_router.wants_retained |= retain_handling != RetainHandling::do_not_send && !access_.is_remote();
   };
   const bool all = take_lines<SubscriptionRequest>(
@@ -270,10 +272,23 @@ void Session::change_lasting(const StoredSubscriptions& registry, ChangeSubscrip
 
 void Session::subscribed(Subscribing& work) {
   if (--work.missing != 0 || phase_ != Phase::connected) return;
-  --subscribing_;
   forget_retained(work.anew);
-
+  const bool is_looked_up_first = state_.retained.empty() && !work.retained.empty();
   for (auto& cursor : work.retained) state_.retained.push_back(std::move(cursor));
+  if (!is_looked_up_first || !access_.is_remote() || subscribing_ != 1 || work.packet_id == PacketId(0))
+    return send_suback(work);
+  // The look-up has no mark. If the SUBACK went first, a publish that follows it could be found too, and come twice.
+  const auto waiting = std::make_shared<std::optional<Subscribing>>(std::move(work));
+  const auto answer = [this, waiting] {
+    if (auto due = std::exchange(*waiting, std::nullopt); due && phase_ == Phase::connected) send_suback(*due);
+  };
+  if (!advance_retained(answer)) return answer();
+  loop().after(kAwaitRetainedMs, guard(answer));
+}
+
+void Session::send_suback(Subscribing& work) {
+  --subscribing_;
+
   if (packet_bytes(3 + work.reasons.size()) > client_max_packet_bytes_)
     return end(ReasonCode::packet_too_large, "the Maximum Packet Size is too small for the SUBACK [MQTT-3.1.2-24]");
   Suback suback;

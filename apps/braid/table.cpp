@@ -416,7 +416,7 @@ std::vector<Command> CommandRows::make() const {
        "braid cluster status -o json", asking},
       {"cluster rebalance", "", cluster_rebalance,
        "Undo `braid partition move` and `braid shard move`, so that the cluster places replicas and leaders itself",
-       "braid cluster rebalance --dry-run", with(asking, {{"--dry-run", "Show the moves, and change nothing"}})},
+       "braid cluster rebalance", with(asking, {{"--dry-run", "Show the moves, and change nothing"}})},
       {"cluster join-token", "", cluster_join_token,
        "Print a join token for new nodes; a standalone node becomes a cluster\n"
        "Start each new node with the token as cluster.join_token.",
@@ -439,7 +439,7 @@ std::vector<Command> CommandRows::make() const {
       {"shard list", "", shard_list, "List each shard with its leader, replicas and in-sync replicas",
        "braid shard list", listing},
       {"shard move", "SHARD ID", shard_move,
-       "Make an in-sync replica the leader of a topic shard, and wait until it is\n"
+       "Make an in-sync replica the leader of a shard, and wait until it is\n"
        "The node stays the shard's preferred leader until `braid cluster rebalance`.",
        "braid shard move 130 2", waiting},
       {"node list", "", node_list, "List the nodes", "braid node list", listing},

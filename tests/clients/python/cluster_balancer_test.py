@@ -63,7 +63,8 @@ class Balancer(StateShardsCase):
             channel = self.channel(two)
             consumers = [Acknowledging(channel, name) for name in names]
             counter, writer = Counter(one, "all"), self.device(one)
-            with self.pumping(channel.connection), self.counting(writer, f"count/{stopping.id}", 1, pause_s=0.02) as sent:
+            topic = f"count/{stopping.id}"
+            with self.pumping(channel.connection), self.counting(writer, topic, 1, pause_s=0.02) as sent:
                 time.sleep(0.5)
                 self.assertEqual(stopping.stop(), 0)
                 self.assertNotIn(stopping.id, leaders(one)[1:])

@@ -1,5 +1,5 @@
 # Braid, Apache-2.0.
-"""MQTT sessions, wills and retained messages move with their state shards, and shared subscriptions span the leaders."""
+"""MQTT sessions, wills and retained messages move with their state shards, and shared subscriptions span leaders."""
 import random
 import time
 
@@ -43,7 +43,8 @@ class SessionShards(StateShardsCase):
             for _ in range(1500 if IS_LONG else 25):
                 ask_to_lead(random.choice(nodes), random.randrange(256))
                 time.sleep(0.2)
-        wanted = {"live/count": len(live), "stored/count": len(stored), "kept/count": len(kept), "plain/count": len(plain)}
+        wanted = {"live/count": len(live), "stored/count": len(stored), "kept/count": len(kept),
+                  "plain/count": len(plain)}
         for reader in readers:
             reader.awaits(sum(wanted.values()))
             for topic, count in wanted.items():

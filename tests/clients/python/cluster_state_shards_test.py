@@ -56,7 +56,7 @@ class StateShardsCase(QueuesCase):
         """Gives each shard to the node that `choose` returns. The result has their leaders."""
         wanted = {shard: choose() for shard in shards}
         with concurrent.futures.ThreadPoolExecutor(8) as pool:
-            list(pool.map(lambda shard: eventually(lambda: ask_to_lead(wanted[shard], shard), f"shard {shard}"), shards))
+            list(pool.map(lambda shard: eventually(lambda: ask_to_lead(wanted[shard], shard), str(shard)), shards))
         placed = {shard: node.id for shard, node in wanted.items()}
         self.await_leaders(nodes, placed)
         return placed

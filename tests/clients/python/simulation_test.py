@@ -291,6 +291,7 @@ clients:
     def test_no_shard_waits_to_be_handed_to_a_dead_node(self):
         """Those that are left elect leaders by themselves, before the catalog has named a successor."""
         faults = "faults: [{at: 3s, do: kill, node: 1, for: 12s}, {at: 3s, do: isolate, node: 2, for: 3s}]"
+        faults += "\nsettings: {cluster.spread_leaders: false}"  # An assigned shard also waits for its leader's fence.
         for seed in range(1, 13):
             events = self.events(BUSY + faults, f"--seed={seed}")
             appointed_ms = [event["ms"] for event in events if event["event"] == "leads"][1]
@@ -416,8 +417,8 @@ faults: [{at: 3s, every: 200ms, do: transfer}, {at: 3s, every: 2s, do: stop, for
             again = {each["to"].rpartition("/")[2] for each in answers if each["to"].startswith("PUT") and each["status"] < 300}
             lists = {each["to"]: json.loads(each["value"]) for each in answers if each["to"].startswith("GET")}
             topics, queues = lists["GET /api/v1/topics"]["topics"], {each["name"] for each in lists["GET /api/queues"]}
-            # A deletion that the node reads only when it wakes up is carried out by its successor, as a whole.
-            again -= {each["to"].rpartition("/")[2] for each in answers if each["to"].startswith("DELETE") and each["status"] < 300} - queues
+            # A deletion that the node finishes only when it wakes up is carried out as a whole. With 503, it may be.
+            again -= {each["to"].rpartition("/")[2] for each in answers if each["to"].startswith("DELETE") and each["status"] in (204, 503)} - queues
             self.assertEqual(again - {each["name"] for each in topics}, set(), seed)
             declared += len(again)
         self.assertGreaterEqual(declared, 6 * len(streams))
