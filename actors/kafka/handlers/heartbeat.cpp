@@ -16,7 +16,9 @@ void respond(Session& session, const Call& call, const GroupError& result) {
   // without a quorum will not finish loading, though.
   if (result.error == ErrorCode::coordinator_load_in_progress) {
     const auto status = session.access().member_status();
-    response.error_code = status && status->lacks_majority ? ErrorCode::not_coordinator : ErrorCode::none;
+    const bool is_cut_off =
+        status && status->brokers.size() > 1 && (status->lacks_majority || !status->reaches_majority());
+    response.error_code = is_cut_off ? ErrorCode::not_coordinator : ErrorCode::none;
   }
   session.respond(call, response);
 }

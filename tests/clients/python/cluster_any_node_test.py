@@ -229,7 +229,7 @@ class AnyNode(ShardsCase):
         self.assertEqual(receive(reader, 20 * len(message)), message * 20)
 
     def test_who_comes_during_a_change_of_leader_waits_for_the_next(self):
-        one, *others = self.formed()
+        one, *others = self.formed("cluster.spread_leaders=false")  # So every client needs the node that is killed.
         heir = lambda node: Mqtt(node.ports["mqtt"], client_id="heir", version=paho.MQTTv311, lasting=True)
         Mqtt(one.ports["mqtt"], client_id="polite", will="gone/politely").close()
         eventually(lambda: one.figure('connections{protocol="mqtt"}') == 0)

@@ -24,7 +24,7 @@ class Balancer(StateShardsCase):
         for node in nodes:
             self.assertEqual({coordinator(node, f"group-{number}") for number in range(40)}, {1, 2, 3})
 
-        def test_the_overview_counts_the_sessions_of_all_leaders(self):
+    def test_the_overview_counts_the_sessions_of_all_leaders(self):
         nodes = self.formed()
         self.await_even(nodes)
         for number in range(12):

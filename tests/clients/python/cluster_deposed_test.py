@@ -20,7 +20,7 @@ import pika
 from amqp10_wire import Wire, composite, frame, opening
 from broker import HOST, eventually
 from cluster_clients import AMQP_ENDS, PERSISTENT, ShardsCase, amqp_channel
-from kafka_requests import ask, batch, found
+from kafka_requests import ask, batch, found, key_coordinated_by
 from tls_case import PATIENCE_S, packet, receive
 
 CHECKED = ("--partitions", "1", "--config", "confluent.value.schema.validation=true")
@@ -117,12 +117,13 @@ class Deposed(ShardsCase):
         self.assertEqual(self.asked_asleep(one, questions), dict.fromkeys(questions))
 
     def test_as_a_follower_it_sends_who_asks_for_offsets_as_kafkajs_does_to_the_coordinator(self):
-        _, follower, _ = self.formed()
+        one, follower, _ = self.formed()
         follower.braid("topic", "create", "log")
+        eventually(lambda: one.status()["leaders_to_move"] == 0)
         connection = self.enterContext(socket.create_connection((HOST, follower.ports["kafka"]), PATIENCE_S))
-        not_coordinator = 16
+        not_coordinator, group = 16, key_coordinated_by(connection, one)
         for version in range(1, 5):
-            answer = ask(connection, "OffsetFetch", version, group_id="g", name="log", partition_indexes=[0])
+            answer = ask(connection, "OffsetFetch", version, group_id=group, name="log", partition_indexes=[0])
             self.assertIn(not_coordinator, found(answer, "error_code"))
 
     def test_it_tells_a_consumer_of_kafka_no_offset_of_before(self):

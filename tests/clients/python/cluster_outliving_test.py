@@ -13,7 +13,7 @@ from kafka.record.default_records import DefaultRecordBatchBuilder
 
 from broker import HOST, eventually
 from cluster_clients import PERSISTENT, ShardsCase, amqp_channel, drained, kafka_settings
-from kafka_requests import ask, batch, found
+from kafka_requests import ask, batch, found, key_coordinated_by
 from secured import Mqtt
 from tls_case import PATIENCE_S
 
@@ -97,17 +97,20 @@ class Outliving(ShardsCase):
                                  (NOT_LEADER, [leader.id], [leader.ports["kafka"]]))
             for request, version in [("ListOffsets", 7), ("OffsetForLeaderEpoch", 4), ("DeleteRecords", 2)]:
                 self.assertEqual(found(ask(connection, request, version, **topic), "error_code"), [NOT_LEADER])
-            connection = self.kafka(next(node for node in living if not node.leads()))
+            coordinator, other, *_ = sorted(living, key=lambda node: not node.leads())
+            eventually(lambda: coordinator.status()["leaders_to_move"] == 0)
+            connection = self.kafka(other)
+            group, producer = (key_coordinated_by(connection, coordinator, each) for each in (False, True))
             for request, version in [("JoinGroup", 7), ("SyncGroup", 3), ("Heartbeat", 4), ("LeaveGroup", 2), ("OffsetCommit", 8)]:
-                self.assertIn(NOT_COORDINATOR, found(ask(connection, request, version, group_id="g", **topic), "error_code"), request)
+                self.assertIn(NOT_COORDINATOR, found(ask(connection, request, version, group_id=group, **topic), "error_code"), request)
             # aiokafka's producer takes no other hint: where a connection ends it asks the same node again, for ever.
-            transaction = dict(transactional_id="t", v3_and_below_transactional_id="t", group_id="g", **topic)
+            transaction = dict(transactional_id=producer, v3_and_below_transactional_id=producer, group_id=group, **topic)
             for request in ("AddOffsetsToTxn", "TxnOffsetCommit", "EndTxn"):
                 self.assertEqual(found(ask(connection, request, 3, **transaction), "error_code"), [NOT_COORDINATOR], request)
             told_of_partitions = ask(connection, "AddPartitionsToTxn", 3, partitions=[0], **transaction)
             self.assertEqual(found(told_of_partitions, "partition_error_code"), [NOT_COORDINATOR])
             # Without a word of the members: kafkajs cannot catch both errors.
-            self.assertEqual(found(ask(connection, "LeaveGroup", 3, group_id="g"), "error_code"), [NOT_COORDINATOR])
+            self.assertEqual(found(ask(connection, "LeaveGroup", 3, group_id=group), "error_code"), [NOT_COORDINATOR])
             return found(told, "leader_epoch")
 
         name = next(name for name in map("told{}".format, range(6)) if nodes[0].braid("topic", "create", name) and leader_of(name) is nodes[0])

@@ -250,7 +250,11 @@ class StrandedCoordinator(ClusterCase):
         self.assertFalse(hasattr(ask(beating, "Metadata", 9, topics=[]), "brokers"))
 
     def test_so_is_one_that_waits_for_its_assignment(self):
-        one, *others = self.formed()
+        nodes = self.formed()
+        eventually(lambda: nodes[0].status()["leaders_to_move"] == 0)
+        found = ask(self.connect(nodes[0]), "FindCoordinator", 2, key="g", key_type=0).node_id
+        one, *others = sorted(nodes, key=lambda node: node.id != found)
+
         member = self.connect(one, "Heartbeat")
         join = lambda: ask(member, "JoinGroup", 2, group_id="g", session_timeout_ms=300_000, rebalance_timeout_ms=300_000,
                            protocol_type="any", name="any")

@@ -47,6 +47,12 @@ def ask(connection, request, version, **values):
     return exchange(connection, request, version, filled(MESSAGES[request + "Request"], version, values))
 
 
+def key_coordinated_by(connection, node, is_transaction=False):
+    """A name of a group or a transaction whose coordinator is that node."""
+    return next(key for key in (f"key-{number}" for number in range(1000))
+                if ask(connection, "FindCoordinator", 2, key=key, key_type=int(is_transaction)).node_id == node.id)
+
+
 def set_default(node, name, value):
     """For the topics of the whole cluster, which librdkafka cannot name. Yields the error's code."""
     with socket.create_connection((HOST, node.ports["kafka"]), PATIENCE_S) as connection:
