@@ -81,7 +81,7 @@ class Failover(ShardsCase):
 
     def test_a_leader_that_stops_tells_members_to_look_for_another_coordinator(self):
         """kafkajs would keep to the dead one. Each is refused once: librdkafka would give a commit up."""
-        leader, not_coordinator = self.serving(*self.formed()), 16
+        leader, not_coordinator = self.serving(*self.formed("cluster.spread_leaders=false")), 16
         leader.braid("topic", "create", "orders")
         connections = [self.enterContext(socket.create_connection((HOST, leader.ports["kafka"]), PATIENCE_S)) for _ in range(2)]
         requests = [("OffsetCommit", 5, dict(group_id="committed", generation_id_or_member_epoch=-1, name="orders")),
@@ -363,7 +363,7 @@ class Failover(ShardsCase):
 
     def test_a_coordinator_that_may_be_deposed_refuses_no_transaction(self):
         """Its producer may have written to the successor, and commits where it still has a connection."""
-        one, *others = self.formed()
+        one, *others = self.formed("cluster.spread_leaders=false")
         with socket.create_connection((HOST, one.ports["kafka"]), PATIENCE_S) as connection:
             ask(connection, "FindCoordinator", 1, key="bank", key_type=1)
             init = lambda: ask(connection, "InitProducerId", 1, transactional_id="bank", transaction_timeout_ms=60_000)
