@@ -25,7 +25,7 @@ class Balancer(StateShardsCase):
             self.assertEqual({coordinator(node, f"group-{number}") for number in range(40)}, {1, 2, 3})
 
     def test_the_overview_counts_the_sessions_of_all_leaders(self):
-        nodes = self.formed()
+        nodes = self.formed("mqtt.sys_interval=off")
         self.await_even(nodes)
         for number in range(12):
             device = self.device(nodes[1], f"device-{number}", True)
