@@ -299,7 +299,7 @@ class RegistryKeeper final : public Pinned<SchemaRegistry::base> {
   TopicId topic_;  ///< that they are of; zero: there is none
   Offset next_{0};
   Offset end_{0}, writers_end_{0};  ///< Of the topic, as it was read last, and when the writer was checked.
-  std::int64_t lost_records_ = 0;   ///< passed over, and not yet counted as ids
+  std::int64_t lost_records_ = 0;   ///< skipped, and not yet counted as ids
   Turns<Job> readers_, writers_;
   std::optional<Job> reader_, writer_;  ///< under way
   std::vector<Promise<RegistryAnswered>> refreshes_;

@@ -12,7 +12,7 @@ namespace {
 void respond(Session& session, const Call& call, const GroupError& result) {
   HeartbeatResponse response;
   response.error_code = result.error;
-  // Clients do not expect that error here. Sessions begin anew when the log is read, so the member may go on. A node
+  // Clients do not expect that error here. Sessions restart when the log is read, so the member may continue. A node
   // without a quorum will not finish loading, though.
   if (result.error == ErrorCode::coordinator_load_in_progress) {
     const auto status = session.access().member_status();
