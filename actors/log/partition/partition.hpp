@@ -109,8 +109,9 @@ class Partition : public Pinned<PartitionActor::base> {
                     const Appended& answer);
   /// Returns how often `routed` will be called for this token.
   std::size_t begin_routing(std::uint64_t token, const AppendBatch& stored, Offset offset,
-                            delivery::LocalRouting::Options options);
-  bool begin_local_routing(std::uint64_t token, const AppendBatch& stored, delivery::LocalRouting::Options options);
+                            const delivery::LocalRouting::Options& options);
+  bool begin_local_routing(std::uint64_t token, const AppendBatch& stored,
+                           const delivery::LocalRouting::Options& options);
   bool begin_remote_routing(std::uint64_t token, const AppendBatch& stored, Offset offset);
   void routed(std::uint64_t token, Errc error);
   void answer_late(std::uint64_t token);

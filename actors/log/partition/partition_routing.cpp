@@ -16,7 +16,7 @@ void Partition::route(const AppendBatch& stored, std::int64_t arrived_us, Promis
 }
 
 std::size_t Partition::begin_routing(std::uint64_t token, const AppendBatch& stored, Offset offset,
-                                     delivery::LocalRouting::Options options) {
+                                     const delivery::LocalRouting::Options& options) {
   if (stored.is_routed_by_sender) return 0;
   // In a cluster only the table of interest says which node's routers have a shard's sessions. A batch with a receipt
   // for retained messages was published while the node was alone.
@@ -26,7 +26,7 @@ std::size_t Partition::begin_routing(std::uint64_t token, const AppendBatch& sto
 }
 
 bool Partition::begin_local_routing(std::uint64_t token, const AppendBatch& stored,
-                                    delivery::LocalRouting::Options options) {
+                                    const delivery::LocalRouting::Options& options) {
   if (!stored.retained.waiter || stored.once.names.empty()) return local_routing_.route(token, topic_, stored, options);
   AppendBatch watched = stored;
   watched.retained = {local_routing_.draw_token(), this};
