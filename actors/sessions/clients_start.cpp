@@ -73,8 +73,9 @@ void Registry::let_clients_come() {
         services_.budget.inherited_bytes());
   services_.shard_life.begin_serving();
   follow_start();
+  // In a cluster a shard may still be loading now, and has to hear from all nodes first.
   for (const ShardRef& shard : shards_)
-    if (shard && !shard->has_link) know_all_connections(*shard);
+    if (shard && !services_.is_replicated()) know_all_connections(*shard);
   tell_if_wills_are_out();
 }
 
