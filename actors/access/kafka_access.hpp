@@ -107,7 +107,6 @@ class Access final : public ConnectionAccess {
 
   /// No data node is known to serve now. The next one may be this, or one that has answered already.
   bool misses_coordinator() const;
-  bool is_any_state_shard_assigned() const { return services_.is_any_state_shard_assigned(); }
   struct Coordinator {
     NodeId node;
     bool is_available = true;

@@ -4,6 +4,7 @@
 #include "actors/groups/coordinator.hpp"
 #include "actors/groups/coordinator_table.hpp"
 #include "actors/groups/group_calls.hpp"
+#include "actors/groups/streams/topology.hpp"
 #include "model/internal_topics.hpp"
 
 namespace braid {
@@ -22,6 +23,31 @@ ReplyOfGroup<Request> refusal_of(const Request& request, kafka::ErrorCode error)
     reply.error = error;
   if constexpr (std::is_same_v<Request, JoinGroup>) reply.member = request.member;
   return reply;
+}
+
+/// Members share their subscriptions in memory but not in a call, and the other node compiles each pattern again.
+bool is_small_enough_to_forward(const ConsumersDescribed& group) {
+  constexpr std::size_t kMostParts = 5000, kPartsOfPattern = 100, kBytesOfPart = 64;
+  std::size_t parts =
+      (group.topics ? group.topics->size() : 0) + (group.topology ? group.topology->encoded.size() / kBytesOfPart : 0);
+  for (const DescribedConsumer& member : group.members) {
+    const ConsumerSubscription& wanted = *member.subscription;
+    parts += 1 + wanted.names->size() + wanted.about.size() / kBytesOfPart + (wanted.pattern ? kPartsOfPattern : 0);
+  }
+  return parts <= kMostParts;
+}
+
+void prepare_for_call(ConsumersDescribed& group, bool is_brief) {
+  if (!is_brief) {
+    if (!is_small_enough_to_forward(group)) group = {kafka::ErrorCode::not_coordinator};
+    return;
+  }
+  group.topics = nullptr;
+  group.topology = nullptr;
+  for (DescribedConsumer& member : group.members) {
+    member.subscription = nullptr;
+    member.target = nullptr;
+  }
 }
 
 class GroupDispatcher final : public Pinned<GroupCoordinator::base> {
@@ -80,7 +106,6 @@ class GroupDispatcher final : public Pinned<GroupCoordinator::base> {
   template <class Request>
   static bool is_of_administrator(const Request& request) {
     if constexpr (std::is_same_v<Request, CommitOffsets>) return request.generation < 0 && request.producer.value < 0;
-    if constexpr (std::is_same_v<Request, DescribeConsumers>) return request.is_brief;
     return true;
   }
 
@@ -119,9 +144,14 @@ class GroupDispatcher final : public Pinned<GroupCoordinator::base> {
     kafka::ErrorCode error = kafka::ErrorCode::none;
     const GroupCoordinator here = coordinators_.find(shard, error);
     if (!here) return responder.refuse(Errc::not_leader);
+    bool is_brief = false;
+    if constexpr (std::is_same_v<Request, DescribeConsumers>) is_brief = request.is_brief;
     ask(
         this, here, std::move(request),
-        [responder](ReplyOfGroup<Request>& reply) { responder.reply({std::move(reply)}); },
+        [=](ReplyOfGroup<Request>& reply) {
+          if constexpr (std::is_same_v<Request, DescribeConsumers>) prepare_for_call(reply, is_brief);
+          responder.reply({std::move(reply)});
+        },
         [responder](const caf::error&) { responder.refuse(Errc::unknown_outcome); });
   }
 

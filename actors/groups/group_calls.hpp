@@ -12,7 +12,8 @@ namespace braid::calls {
 
 /// For administrators. It is sent once.
 struct GroupCall {
-  std::variant<ListGroups, DescribeGroup, DescribeConsumers, FetchOffsets, CheckFetcher, CommitOffsets, DeleteGroup>
+  std::variant<ListGroups, DescribeGroup, DescribeConsumers, FetchOffsets, CheckFetcher, CommitOffsets, DeleteGroup,
+               DeleteOffsets, DeleteShareOffsets>
       request;
 };
 /// From a transaction's coordinator. These do not overtake each other, and are refused from one that was replaced.
@@ -20,7 +21,9 @@ struct PendingOffsetsCall {
   std::variant<CommitOffsets, EndPendingOffsets> request;
 };
 struct GroupReply {
-  std::variant<GroupError, GroupsListed, GroupDescription, ConsumersDescribed, OffsetsFetched, OffsetsCommitted> reply;
+  std::variant<GroupError, GroupsListed, GroupDescription, ConsumersDescribed, OffsetsFetched, OffsetsCommitted,
+               OffsetsDeleted>
+      reply;
 };
 
 template <>

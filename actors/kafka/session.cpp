@@ -266,7 +266,7 @@ bool Session::points_to_data(ApiKey key, std::int16_t version) {
   // The shards have left the node that has served last, and the next leader is about to be known.
   const bool is_moving =
       status->follows_majority() && (data.node.value == services_.settings.node_id || data.node != status->data_node());
-  if (is_about_coordinated_state(key) && access_.is_any_state_shard_assigned()) return true;
+  if (is_about_coordinated_state(key)) return true;
   if (there && (needs_only_catalog(key) || is_for_coordinator(key, software_name()) ||
                 (needs_leader && (status->leads_in_reach(data.node) || is_moving))))
     return true;

@@ -37,11 +37,6 @@ bool LogServices::is_leader_of(ShardId shard) const {
   return loans->of(shard).borrower ? has_borrowed(shard) : !data_elsewhere;
 }
 
-bool LogServices::is_any_state_shard_assigned() const {
-  const auto state = std::span(loans->shards).first(std::min<std::size_t>(state_shards, loans->shards.size()));
-  return std::ranges::any_of(state, [](const cluster::Loan& each) { return each.borrower.has_value(); });
-}
-
 void LogServices::open_shards(std::vector<Journal*> own_journals, std::vector<ShardHome> homes) {
   journals = std::move(own_journals);
   shard_homes = std::move(homes);

@@ -149,7 +149,6 @@ struct LogServices : LoopServices {
   /// By the catalog. The data node counts only when it has loaded its shards.
   NodeId leader_of(ShardId shard) const;
   bool is_leader_of(ShardId shard) const;
-  bool is_any_state_shard_assigned() const;
   /// For logs of that journal, whatever their shards. Where they are replicated each shard commits it by itself.
   Errc append_shared(Journal& journal, const SharedAppendRequest& request, std::function<void(Errc)> done) const;
 

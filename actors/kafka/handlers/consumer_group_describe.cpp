@@ -88,7 +88,7 @@ void describe_members(Session& session, const Call& call, Request request, Group
   };
   for (std::size_t i = 0; i < work->groups.size(); ++i) {
     ++work->left;
-    session.ask_coordinator(session.access().open_group(Verb::describe, work->request.group_ids[i].view()),
+    session.ask_coordinator(session.access().open_group_on_any_node(Verb::describe, work->request.group_ids[i].view()),
                             DescribeConsumers{{}, kind}, ConsumersDescribed{},
                             [work, i, one_done](ConsumersDescribed group) {
                               for (const DescribedConsumer& member : group.members)

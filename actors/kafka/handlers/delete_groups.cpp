@@ -33,8 +33,8 @@ void delete_groups(Session& session, const Call& call, DeleteGroupsRequest reque
     const Text& group = request.groups_names[i];
     work->response.results[i].group_id = group;
     ++work->left;
-    session.ask_coordinator(session.access().open_group(Verb::remove, group.view()), DeleteGroup{}, GroupError{},
-                            [work, i](const GroupError& result) {
+    session.ask_coordinator(session.access().open_group_on_any_node(Verb::remove, group.view()), DeleteGroup{},
+                            GroupError{}, [work, i](const GroupError& result) {
                               work->response.results[i].error_code = result.error;
                               work->one_done();
                             });

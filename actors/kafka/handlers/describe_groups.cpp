@@ -73,8 +73,8 @@ void describe_groups(Session& session, const Call& call, DescribeGroupsRequest r
   const auto work = std::make_shared<DescribeGroupsWork>(session, call, std::move(request));
   for (std::size_t i = 0; i < work->names.size(); ++i) {
     ++work->left;
-    session.ask_coordinator(session.access().open_group(Verb::describe, work->names[i].view()), DescribeGroup{},
-                            GroupDescription{}, [work, i](GroupDescription group) {
+    session.ask_coordinator(session.access().open_group_on_any_node(Verb::describe, work->names[i].view()),
+                            DescribeGroup{}, GroupDescription{}, [work, i](GroupDescription group) {
                               work->groups[i] = std::move(group);
                               one_done(work);
                             });

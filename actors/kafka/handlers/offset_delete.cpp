@@ -59,11 +59,11 @@ void offset_delete(Session& session, const Call& call, OffsetDeleteRequest reque
         work->places.push_back({t, p, at->second});
       },
       [&session, call, work, group = request.group_id] {
-        session.ask_coordinator(session.access().open_group(Verb::remove, group.view()), std::move(work->remove),
-                                OffsetsDeleted{}, [&session, call, work](const OffsetsDeleted& deleted) {
-                                  respond_with(session, call, work->named,
-                                               [work, deleted] { return work->answer(deleted); });
-                                });
+        session.ask_coordinator(
+            session.access().open_group_on_any_node(Verb::remove, group.view()), std::move(work->remove),
+            OffsetsDeleted{}, [&session, call, work](const OffsetsDeleted& deleted) {
+              respond_with(session, call, work->named, [work, deleted] { return work->answer(deleted); });
+            });
       });
 }
 

@@ -33,7 +33,7 @@ class DescribeSharesWork : public std::enable_shared_from_this<DescribeSharesWor
       return describe(std::move(refused));
     }
     session_.ask_coordinator(
-        session_.access().open_group(Verb::describe, asked.group_id.view()),
+        session_.access().open_group_on_any_node(Verb::describe, asked.group_id.view()),
         FetchOffsets{.group = {}, .all = true, .keys = {}, .of_share_group = true}, OffsetsFetched{},
         [self = shared_from_this()](OffsetsFetched fetched) { self->describe(std::move(fetched)); });
   }
@@ -121,7 +121,7 @@ void describe_share_group_offsets(Session& session, const Call& call, DescribeSh
 
 void alter_share_group_offsets(Session& session, const Call& call, AlterShareGroupOffsetsRequest request) {
   using Response = AlterShareGroupOffsetsResponse;
-  const OpenGroup group = session.access().open_group(Verb::read, request.group_id.view());
+  const OpenGroup group = session.access().open_group_on_any_node(Verb::read, request.group_id.view());
   if (!group.coordinator) return refuse<Response>(session, call, group.error);
   if (request.group_id.empty()) return refuse<Response>(session, call, ErrorCode::invalid_group_id);
   std::size_t named = 0;
@@ -159,7 +159,7 @@ void alter_share_group_offsets(Session& session, const Call& call, AlterShareGro
 }
 
 void delete_share_group_offsets(Session& session, const Call& call, DeleteShareGroupOffsetsRequest request) {
-  const OpenGroup group = session.access().open_group(Verb::remove, request.group_id.view());
+  const OpenGroup group = session.access().open_group_on_any_node(Verb::remove, request.group_id.view());
   if (!group.coordinator) return refuse<DeleteShareGroupOffsetsResponse>(session, call, group.error);
   DeleteShareGroupOffsetsResponse response;
   DeleteShareOffsets remove;

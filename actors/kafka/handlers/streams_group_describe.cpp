@@ -103,7 +103,7 @@ void describe_next_streams(Session& session, const std::shared_ptr<DescribeStrea
   if (work->found.size() == work->request.group_ids.size())
     return respond_with(session, work->call, SIZE_MAX, [work] { return work->response(); });
   session.ask_coordinator(
-      session.access().open_group(Verb::describe, work->request.group_ids[work->found.size()].view()),
+      session.access().open_group_on_any_node(Verb::describe, work->request.group_ids[work->found.size()].view()),
       DescribeConsumers{{}, GroupKind::streams}, ConsumersDescribed{}, [&session, work](ConsumersDescribed group) {
         work->things += group.members.size() + (group.topology ? group.topology->topics->size() : 0);
         if (work->things > kMostDescribedOfStreams) group = {ErrorCode::invalid_request};
