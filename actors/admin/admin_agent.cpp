@@ -1,6 +1,7 @@
 // Braid, Apache-2.0.
 #include "actors/admin/admin_agent.hpp"
 
+#include "actors/admin/stalled_shards.hpp"
 #include "actors/core/work_elsewhere.hpp"
 #include "actors/log/cold_logs.hpp"
 #include "actors/log/partition/look_at.hpp"
@@ -117,6 +118,11 @@ void AdminAgent::measure_apart(const cluster::Loans& loans, std::vector<LogFigur
   for (std::size_t i = part * kPerStep; i < std::min(logs.size(), (part + 1) * kPerStep); ++i)
     if (loans.set_of(logs[i].shard) || (logs[i].asks_leader && services.is_led_elsewhere(logs[i].shard)))
       by_shard[logs[i].shard].push_back(&logs[i]);
+  const StalledShards stalled(*this);
+  for (const auto& [shard, of_shard] : by_shard)
+    if (stalled.skip(shard))
+      for (LogFigures* log : of_shard) *log = {.shard = shard, .partition = log->partition, .is_known = false};
+  std::erase_if(by_shard, [](const auto& each) { return !each.second.front()->is_known; });
   if (by_shard.empty()) return then();
   const auto left = std::make_shared<std::size_t>(by_shard.size());
   for (const auto& [shard, of_shard] : by_shard) {
@@ -124,8 +130,9 @@ void AdminAgent::measure_apart(const cluster::Loans& loans, std::vector<LogFigur
     for (const LogFigures* log : of_shard) request.partitions.push_back(log->partition);
     const bool has_replica = !loans.set_of(shard);
     calls::call(this, services, {shard}, request, looking_patience(has_replica),
-                [=, asked = of_shard](const auto& reply) {
+                [=, this, asked = of_shard](const auto& reply) {
                   const bool is_known = reply && reply->logs.size() == asked.size();
+                  if (!is_known && !has_replica) note_unanswered(services.leader_of(asked.front()->shard));
                   for (std::size_t i = 0; i < asked.size() && (is_known || !has_replica); ++i) {
                     const auto [start, end, bytes] = is_known ? reply->logs[i] : calls::CommittedMeasured::Log{};
                     *asked[i] = {asked[i]->shard, asked[i]->partition, start, end, bytes, is_known};

@@ -38,6 +38,9 @@ class AdminAgent : public Pinned<AdminActor::base> {
   /// `work` runs on another thread, and must own what it touches.
   void elsewhere(Then work, Then then);
 
+  /// The result lacks this node's part. Only an agent that serves a single request keeps that.
+  virtual void note_unanswered(NodeId) {}
+
   struct LogFigures {
     ShardId shard;
     PartitionId partition;

@@ -12,6 +12,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <variant>
 #include <vector>
@@ -60,6 +61,7 @@ struct TopicPage {
   std::vector<TopicInfo> topics;
   std::uint64_t total = 0;
   std::optional<std::string> next;
+  std::set<NodeId> unanswered = {};  ///< Some topics have no figures because of these nodes.
 };
 
 struct PartitionInfo {

@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include "actors/admin/stalled_shards.hpp"
 #include "actors/groups/coordinator_of.hpp"
 #include "model/internal_topics.hpp"
 #include "model/record_batch.hpp"
@@ -120,7 +121,9 @@ class LagSurvey : public std::enable_shared_from_this<LagSurvey> {
 
 void list_groups(AdminAgent* self, AdminReply<GroupList> reply) {
   const auto all = std::make_shared<GroupList>();
-  const auto add = [self, all, reply](GroupsListed& listed, const AdminAgent::Then& next) {
+  const auto add = [self, all, reply](ShardId shard, GroupsListed& listed, const AdminAgent::Then& next) {
+    if (listed.error == kafka::ErrorCode::coordinator_not_available && self->services.is_led_elsewhere(shard))
+      self->note_unanswered(self->services.leader_of(shard));
     if (listed.error != kafka::ErrorCode::none) return reply(groups_not_there());
     const auto more = std::make_shared<std::vector<ListedGroup>>(std::move(listed.groups));
     self->elsewhere([all, more] { std::ranges::move(std::exchange(*more, {}), std::back_inserter(*all)); }, next);
@@ -129,12 +132,13 @@ void list_groups(AdminAgent* self, AdminReply<GroupList> reply) {
   if (const TopicRef offsets = self->services.directory.find(kOffsetsTopic))
     for (const PartitionPlacement& partition : offsets->partitions)
       if (std::ranges::count(shards, partition.shard) == 0) shards.push_back(partition.shard);
+  std::erase_if(shards, [stalled = StalledShards(*self)](ShardId shard) { return stalled.skip(shard); });
   self->one_by_one(
       shards.size(),
       [self, add, reply, shards](std::size_t i, const AdminAgent::Then& next) {
         ask(
             self, self->services.coordinators.at(self->services.loop_of(shards[i])), ListGroups{shards[i]},
-            [add, next](GroupsListed& listed) { add(listed, next); },
+            [add, shard = shards[i], next](GroupsListed& listed) { add(shard, listed, next); },
             [reply](const caf::error&) { reply(groups_not_there()); });
       },
       [all, reply] { reply(std::move(*all)); });

@@ -95,6 +95,10 @@ std::vector<Bytes> http_response(const AdminResponse& response, const HttpFramin
   if (!response.location.empty()) head += fmt::format("Location: {}\r\n", response.location);
   if (!response.tag.empty()) head += fmt::format("ETag: {}\r\n", response.tag);
   if (framing.node) head += fmt::format("Braid-Node: {}\r\n", *framing.node);
+  std::string unanswered;
+  for (const NodeId node : response.unanswered)
+    unanswered += fmt::format("{}{}", unanswered.empty() ? "" : ", ", node.value);
+  if (!unanswered.empty()) head += fmt::format("Braid-Unanswered-Nodes: {}\r\n", unanswered);
   // A proxy is not to gather the pieces.
   if (response.outlet) head += framing.is_1_0 ? "" : "Transfer-Encoding: chunked\r\nX-Accel-Buffering: no\r\n";
   if (response.status != 204 && !response.outlet) head += fmt::format("Content-Length: {}\r\n", body.size());

@@ -152,6 +152,21 @@ bool is_rabbitmq_path(std::string_view path) {
   return path.starts_with("/api/") && !path.starts_with("/api/v1/") && path != "/api/openapi.json";
 }
 
+AdminResponse with_unanswered(AdminResponse response, std::string_view path, std::set<NodeId> nodes) {
+  response.unanswered = std::move(nodes);
+  if (response.unanswered.empty() || response.outlet || !path.starts_with("/api/v1/")) return response;
+  response.make_body = [make = std::move(response.make_body)](AdminResponse& made) {
+    if (make) make(made);
+    if (!made.body.get<Json::Object>()) return;
+    Json::Array ids;
+    for (const NodeId node : made.unanswered) ids.emplace_back(node.value);
+    Json::Object body = *made.body.get<Json::Object>();
+    body.emplace_back("unanswered_nodes", std::move(ids));
+    made.body = std::move(body);
+  };
+  return response;
+}
+
 std::vector<const AdminRoute*> all_routes() {
   std::vector<const AdminRoute*> all;
   for (const RouteTableOf& table : kRouteTables)

@@ -9,6 +9,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <span>
 #include <string>
 #include <string_view>
@@ -45,6 +46,7 @@ struct AdminResponse {
   std::string location = {};                   ///< of what was made
   std::shared_ptr<AdminOutlet> outlet = {};    ///< the body follows, of `text_type`
   std::string tag = {};                        ///< its ETag (conditional.hpp)
+  std::set<NodeId> unanswered = {};            ///< The result lacks the parts of these nodes.
 };
 
 using AdminAnswer = std::function<void(AdminResponse)>;
@@ -202,6 +204,9 @@ std::string escaped(std::string_view text);
 inline Json count_json(std::uint64_t count) {
   return static_cast<std::int64_t>(count);
 }
+
+/// Names these nodes in a header, and in the member `unanswered_nodes` if the path is one of Braid's own.
+AdminResponse with_unanswered(AdminResponse response, std::string_view path, std::set<NodeId> nodes);
 
 int status_of(Errc code);
 /// A problem of RFC 9457. Without a hint it gets the one that its code always has, if there is one.

@@ -2,6 +2,7 @@
 #include "actors/admin/topic_page.hpp"
 
 #include "actors/admin/routes.hpp"
+#include "actors/admin/stalled_shards.hpp"
 #include "actors/log/client_topics.hpp"
 #include "model/tenant.hpp"
 
@@ -41,7 +42,7 @@ void page_topics(AdminAgent* self, const security::Rights& rights, const PageWis
       for (const PartitionPlacement& each : topic->partitions) work->logs.push_back({each.shard, each.id});
     }
   };
-  const auto add_up = [work, reply, with_figures](const std::vector<AdminAgent::LogFigures>& logs) {
+  const auto add_up = [self, work, reply, with_figures](const std::vector<AdminAgent::LogFigures>& logs) {
     auto log = logs.begin();
     for (TopicInfo& topic : work->page.topics) {
       if (!with_figures) break;
@@ -54,6 +55,11 @@ void page_topics(AdminAgent* self, const security::Rights& rights, const PageWis
         topic.figures->bytes += log->bytes;
       }
     }
+    const StalledShards stalled(*self);
+    for (const AdminAgent::LogFigures& each : logs)
+      if (!each.is_known)
+        std::ranges::copy(stalled.find_silent(each.shard),
+                          std::inserter(work->page.unanswered, work->page.unanswered.end()));
     reply(std::move(work->page));
   };
   walk_topics(

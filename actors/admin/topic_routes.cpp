@@ -115,14 +115,16 @@ void list_topics(AdminApi& api, const AdminRequest& request, AdminAnswer reply) 
   const bool with_stats = query->flag("stats") || query->flag("figures");
   api.list_topics(request.rights, wish, with_stats, [reply](Result<TopicPage, AdminError> found) {
     if (!found) return reply(error_response(found.error()));
-    reply(made_elsewhere([page = std::move(*found)] {
+    std::set<NodeId> unanswered = std::move(found->unanswered);
+    AdminResponse response = made_elsewhere([page = std::move(*found)] {
       Json::Array list;
       for (const TopicInfo& topic : page.topics) list.push_back(to_json_object(topic));
       Json::Object body{{"topics", Json()}, {"total", count_json(page.total)}};
       body.front().second = std::move(list);
       if (page.next) body.emplace_back("next", *page.next);
       return body;
-    }));
+    });
+    reply(with_unanswered(std::move(response), "/api/v1/topics", std::move(unanswered)));
   });
 }
 

@@ -5,8 +5,7 @@
 #include <cassert>
 
 #include "actors/access/hooked_forms.hpp"
-#include "actors/admin/call/amqp_clients.hpp"
-#include "actors/admin/call/stored_sessions.hpp"
+#include "actors/admin/cluster_calls.hpp"
 #include "actors/admin/node_admin.hpp"
 #include "actors/admin/routes.hpp"
 #include "actors/admin/upkeep/backups.hpp"
@@ -305,11 +304,8 @@ void Node::spawn_actors() {
   for (auto& services : services_) whole.push_back(services.get());
   if (has_journals() && settings_.mqtt_protocol.sys_interval_ms != 0)
     mqtt::spawn_sys_topics({whole.begin(), whole.end()});
-  for (Services* services : whole) {
-    serve_client_lists(whole, *services);
-    serve_amqp_clients(whole, *services);
-    if (has_journals()) serve_session_calls(whole, *services);
-  }
+  if (has_journals())
+    for (std::size_t i = 0; i < whole.size(); ++i) serve_admin_calls(whole, *whole[i], *admins_[i]);
   guard_against_failure("the usage meter", spawn_usage_meter(whole, gate_.limit(), has_journals()));
   gatehouse_.audit_writer = spawn_audit_writer(*all.front());
   gatehouse_.keeper = spawn_account_keeper(*all.front(), *doors_.front());

@@ -89,7 +89,11 @@ const Place& Call::place() {
 }
 
 AdminClient& Call::admin() {
-  return admin_ ? *admin_ : admin_.emplace(place());
+  if (!admin_)
+    admin_.emplace(place()).on_unanswered = [this](const std::string& nodes) {
+      err << "warning: the result may be incomplete, because these nodes did not answer: " << nodes << std::endl;
+    };
+  return *admin_;
 }
 
 Json Call::ask(const std::string& method, const std::string& path, const Json& body) {

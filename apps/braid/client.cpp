@@ -7,6 +7,7 @@
 
 #include <chrono>
 #include <thread>
+#include <utility>
 
 #include <csignal>
 
@@ -115,7 +116,12 @@ AdminClient::Answer AdminClient::exchange(const std::string& method, const std::
              " did not answer; the request may or may not have been carried out",
          exit_code::unhealthy);
   if (!result) fail_without_answer(static_cast<int>(result.error()));
+  if (result->status < 300) note_unanswered(result->get_header_value("Braid-Unanswered-Nodes"));
   return {result->status, std::move(result->body), result->get_header_value("ETag")};
+}
+
+void AdminClient::note_unanswered(const std::string& nodes) {
+  if (!nodes.empty() && std::exchange(unanswered_, nodes) != nodes && on_unanswered) on_unanswered(nodes);
 }
 
 AdminClient::Answer AdminClient::send(const std::string& method, const std::string& path, const Json& body,
@@ -165,7 +171,11 @@ void AdminClient::follow(const std::string& path,
   request.method = "GET";
   request.path = path;
   request.set_header("Accept", "text/event-stream");
-  request.response_handler = [&](const httplib::Response& head) { return answer.status = head.status, true; };
+  request.response_handler = [&](const httplib::Response& head) {
+    answer.status = head.status;
+    if (head.status == 200) note_unanswered(head.get_header_value("Braid-Unanswered-Nodes"));
+    return true;
+  };
   request.content_receiver = [&](const char* data, std::size_t size, std::uint64_t, std::uint64_t) {
     std::string& text = answer.body.append(data, size);
     std::size_t from = 0;

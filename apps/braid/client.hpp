@@ -55,10 +55,14 @@ class AdminClient {
   /// Server-sent events, for as long as `take` says true.
   void follow(const std::string& path, const std::function<bool(std::string_view event, const Json& data)>& take);
 
+  /// It is called when an answer lacks the parts of some nodes, with their ids.
+  std::function<void(const std::string&)> on_unanswered;
+
  private:
+  void note_unanswered(const std::string& nodes);
   [[noreturn]] void fail_without_answer(int library_error) const;
 
-  std::string address_;
+  std::string address_, unanswered_;
   bool is_encrypted_;
   std::unique_ptr<httplib::ClientImpl> http_;
 };

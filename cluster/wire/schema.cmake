@@ -16,7 +16,7 @@ function(braid_use_cluster_schema target)
                routing/origin/owner_fields.hpp routing/wire/delivery_fields.hpp
                routing/origin/publish_frames.cpp sessions/wire/session_frames.cpp sessions/sys_topics.cpp
                access/coordinator_calls.cpp extensions/applied_generations.cpp admin/wire/client_list_fields.cpp
-               member/notes.cpp)
+               admin/wire/node_fields.cpp groups/wire/group_calls.cpp groups/wire/offset_fields.hpp member/notes.cpp)
     set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/actors/${name})
     file(READ ${CMAKE_SOURCE_DIR}/actors/${name} source)
     string(REGEX MATCHALL "BRAID_(CALL_)?FIELDS\\([^)]*\\)" lists "${source}")

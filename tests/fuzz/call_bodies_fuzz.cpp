@@ -6,6 +6,10 @@
 
 #include "actors/access/coordinator_calls.hpp"
 #include "actors/admin/call/amqp_clients.hpp"
+#include "actors/admin/call/node_totals.hpp"
+#include "actors/admin/upkeep/step_watch.hpp"
+#include "actors/admin/upkeep/subscribers.hpp"
+#include "actors/admin/usage/cluster_usage.hpp"
 #include "actors/extensions/applied_generations.hpp"
 #include "actors/groups/group_calls.hpp"
 #include "actors/log/calls/partition_calls.hpp"
@@ -49,8 +53,8 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   round_trips<AppendBatch, ReadBatches, AwaitRecords, FindOffset, FindEpochEnd, DeleteRecords, DescribeLog,
               DescribeProducers, MeasureCommitted, ForwardAppend, ForwardShareRecords, EndShareConnection,
               CommitInTransaction, GroupCall, PendingOffsetsCall, RouteBatches, PublishCommitted, ReportCounters,
-              ListClients, FindApplied, ListAmqpClients, CountAmqpClients, FindRetained, mqtt::DescribeSessions,
-              mqtt::ListSessions, mqtt::RemoveSession>(body);
+              ListClients, FindApplied, ListAmqpClients, MeasureNode, MatchSubscribers, IdentifyClients, FetchSteps,
+              ReadUsage, FindRetained, mqtt::DescribeSessions, mqtt::ListSessions, mqtt::RemoveSession>(body);
   round_trip<PushFrames>(body);
   round_trip<PublishParts>(body);
   round_trip<PartAnswered>(body);

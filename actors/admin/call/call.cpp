@@ -5,6 +5,7 @@
 
 #include "actors/access/access.hpp"
 #include "actors/admin/call/hooked.hpp"
+#include "actors/admin/stalled_shards.hpp"
 
 namespace braid {
 
@@ -84,6 +85,12 @@ bool AdminCall::allow(Verb verb, const Resource& resource) {
   return false;
 }
 
+bool AdminCall::can_reach(ShardId shard) {
+  const auto problem = StalledShards(*this).explain(shard);
+  if (problem) fail(503, "unavailable", *problem, "start these nodes, and try again");
+  return !problem;
+}
+
 bool AdminCall::has_room_to_publish() {
   if (const auto excess = caller.check_disk()) {
     fail(429, "over_quota", excess->text(), "delete messages, or raise the limit with `braid quota set`");
@@ -116,7 +123,7 @@ void AdminCall::pay(ConnectionAccess& by, bool for_publishing, std::size_t bytes
 
 void AdminCall::answer(AdminResponse response) {
   if (reply_) {
-    std::exchange(reply_, nullptr)(std::move(response));
+    std::exchange(reply_, nullptr)(with_unanswered(std::move(response), path, unanswered));
   } else if (may_send_events_) {
     send_piece(event_of("problem", response.body));
     end_pieces();
@@ -164,7 +171,9 @@ void AdminCall::open_outlet(std::string_view type) {
   outlet_->drained = guard([this] {
     if (when_drained_) std::exchange(when_drained_, nullptr)();
   });
-  if (reply_) std::exchange(reply_, nullptr)({.body = {}, .allow = {}, .text_type = type, .outlet = outlet_});
+  if (reply_)
+    std::exchange(reply_,
+                  nullptr)({.body = {}, .allow = {}, .text_type = type, .outlet = outlet_, .unanswered = unanswered});
   if (!outlet_->write) quit();
 }
 

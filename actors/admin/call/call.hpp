@@ -33,6 +33,11 @@ class AdminCall final : public AdminAgent {
     quit();
   }
 
+  void note_unanswered(NodeId silent) override { unanswered.insert(silent); }
+  /// Returns false, and answers, if the shard has no quorum.
+  bool can_reach(ShardId shard);
+
+  std::set<NodeId> unanswered;  ///< The response names them.
   NodeAdmin& node;
   Caller caller;
   const std::string_view path;           ///< of its route

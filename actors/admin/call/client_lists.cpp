@@ -57,23 +57,13 @@ void serve_client_lists(const std::vector<Services*>& all, Services& services) {
   serve_with_agent<calls::ListClients>(all, services, list_own_clients);
 }
 
-std::vector<NodeId> find_live_nodes(Services& services) {
-  std::vector<NodeId> nodes{NodeId{services.settings.node_id}};
-  if (const auto& membership = services.cluster_interest.membership())
-    for (const leases::Incarnation each : membership->all.unfenced())
-      if (each.node != nodes.front()) nodes.push_back(each.node);
-  return nodes;
-}
-
 void list_clients(AdminAgent& agent, const std::vector<NodeId>& nodes, const calls::ListClients& request,
-                  std::function<void(calls::ClientsListed&, const std::vector<NodeId>&)> done) {
-  constexpr calls::Patience kOnce{3000, 0};
+                  std::function<void(calls::ClientsListed&)> done) {
   struct Merging {
     calls::ClientsListed all;
-    std::vector<NodeId> silent;
     std::size_t missing = 0;
   };
-  const auto merging = std::make_shared<Merging>(Merging{{}, {}, nodes.size()});
+  const auto merging = std::make_shared<Merging>(Merging{{}, nodes.size()});
   const TakeListed take = [merging, limit = request.page.limit, done = std::move(done)](calls::ClientsListed& listed) {
     calls::ClientsListed& all = merging->all;
     const auto known = std::ssize(all.clients);
@@ -82,18 +72,19 @@ void list_clients(AdminAgent& agent, const std::vector<NodeId>& nodes, const cal
     all.total += listed.total;
     all.has_more |= listed.has_more || all.clients.size() > limit;
     all.clients.resize(std::min(all.clients.size(), limit));
-    if (--merging->missing == 0) done(all, merging->silent);
+    if (--merging->missing == 0) done(all);
   };
   for (const NodeId node : nodes) {
     if (node.value == agent.services.settings.node_id) {
       list_own_clients(agent, request, take);
       continue;
     }
-    calls::call(&agent, agent.services, {ShardId{0}, std::nullopt, node}, request, kOnce, [=](auto answer) {
-      if (!answer) merging->silent.push_back(node);
-      calls::ClientsListed listed = answer ? *std::move(answer) : calls::ClientsListed();
-      take(listed);
-    });
+    calls::call(&agent, agent.services, {ShardId{0}, std::nullopt, node}, request, kAskNodeOnce,
+                [=, &agent](auto answer) {
+                  if (!answer) agent.note_unanswered(node);
+                  calls::ClientsListed listed = answer ? *std::move(answer) : calls::ClientsListed();
+                  take(listed);
+                });
   }
 }
 

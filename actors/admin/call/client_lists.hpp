@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "actors/admin/admin_agent.hpp"
+#include "actors/admin/call/all_nodes.hpp"
 #include "actors/admin/pager.hpp"
 #include "actors/core/connected_client.hpp"
 #include "actors/log/calls/call.hpp"
@@ -43,33 +43,11 @@ struct CallOf<ListClients> : CallTraits<Kind::list_clients, ClientsListed> {};
 
 namespace braid {
 
-/// Answers each call of this kind in an agent of its own, with `work(agent, request, take_reply)`.
-template <class Request, class Work>
-void serve_with_agent(const std::vector<Services*>& all, Services& services, Work work) {
-  services.call_handlers[static_cast<std::size_t>(calls::CallOf<Request>::kind)] =
-      [all, &services, work](const calls::Caller&, const cluster::CallBody& body, const calls::Respond& respond) {
-        const auto request = calls::decode<Request>(body);
-        if (!request) return false;
-        const auto handle = spawn_on<AdminAgent>(services.loop, all, services);
-        auto& agent = *static_cast<AdminAgent*>(caf::actor_cast<caf::abstract_actor*>(handle));
-        agent.enter([&] {
-          work(agent, *request, [&agent, respond](const calls::ReplyTo<Request>& reply) {
-            respond(Errc::none, calls::encode(reply));
-            agent.quit();
-          });
-        });
-        return true;
-      };
-}
-
 /// Answers the other nodes' calls that come to the loop of `services`.
 void serve_client_lists(const std::vector<Services*>& all, Services& services);
 
-/// Returns this node, and all others that are not fenced.
-std::vector<NodeId> find_live_nodes(Services& services);
-
-/// `done` gets one page of the clients of all these nodes, and the nodes that have not answered.
+/// `done` gets one page of the clients of those of these nodes that answer.
 void list_clients(AdminAgent& agent, const std::vector<NodeId>& nodes, const calls::ListClients& request,
-                  std::function<void(calls::ClientsListed&, const std::vector<NodeId>&)> done);
+                  std::function<void(calls::ClientsListed&)> done);
 
 }  // namespace braid

@@ -3,6 +3,7 @@
 
 #include "actors/groups/coordinator_of.hpp"
 #include "codecs/kafka/messages/consumer_protocol.hpp"
+#include "model/internal_topics.hpp"
 #include "model/tenant.hpp"
 
 namespace braid {
@@ -52,6 +53,7 @@ void try_kind(AdminCall& call, const GroupCoordinator& coordinator, const std::s
 void describe_group(AdminCall& call, const std::string& name, GroupThen then) {
   const auto coordinator = coordinator_of(call.services, call.services.coordinators, name);
   if (!coordinator) return call.fail(Errc::overloaded, "groups are still being loaded");
+  if (!call.can_reach(*find_coordinator_shard(call.services, kOffsetsTopic, name))) return;
   call.inquire<GroupDescription>(*coordinator, DescribeGroup{name}, [=, &call](const GroupDescription& found) {
     if (!is_answered(call, found.error)) return;
     if (found.state == GroupState::dead) return try_kind(call, *coordinator, name, GroupKind::consumer, then);

@@ -1,7 +1,10 @@
 // Braid, Apache-2.0.
 #include "actors/admin/call/stored_sessions.hpp"
 
+#include <fmt/format.h>
+
 #include "actors/admin/call/client_lists.hpp"
+#include "actors/admin/stalled_shards.hpp"
 #include "model/tenant.hpp"
 
 namespace braid {
@@ -96,8 +99,10 @@ void call_leader(AdminCall& call, ShardId shard, const Request& request,
                                        : calls::Patience{calls::Patience::kForever, calls::Patience::kForever};
   calls::call(&call, call.services, {shard}, request, patience, [&call, shard, then = std::move(then)](auto answer) {
     if (answer) return then(*answer);
-    call.fail(503, "unavailable", "the leader of shard " + std::to_string(shard.value) + " does not answer",
-              "try again");
+    const NodeId leader = call.services.leader_of(shard);
+    call.note_unanswered(leader);
+    call.fail(503, "unavailable",
+              fmt::format("node {}, which leads shard {}, does not answer", leader.value, shard.value), "try again");
   });
 }
 
@@ -117,9 +122,10 @@ std::string_view said_client_id(std::string_view whole) {
 void describe_sessions(AdminCall& call, const std::vector<std::string>& ids, std::size_t most_filters,
                        const std::function<void(const std::shared_ptr<SessionMap>&)>& then) {
   const auto found = std::make_shared<SessionMap>();
-  if (ids.empty()) return then(found);
   std::map<ShardId, std::vector<std::string>> by_shard;
   for (const std::string& id : ids) by_shard[mqtt::client_shard(call.services, id)].push_back(id);
+  std::erase_if(by_shard, [stalled = StalledShards(call)](const auto& each) { return stalled.skip(each.first); });
+  if (by_shard.empty()) return then(found);
   const auto missing = std::make_shared<std::size_t>(by_shard.size());
   for (const auto& [shard, its] : by_shard)
     call_leader(call, shard, mqtt::DescribeSessions{its, most_filters}, [=](const mqtt::SessionsDescribed& described) {
@@ -131,8 +137,11 @@ void describe_sessions(AdminCall& call, const std::vector<std::string>& ids, std
 void list_sessions(AdminCall& call, const mqtt::ListSessions& request,
                    const std::function<void(const mqtt::SessionsListed&)>& then) {
   const auto all = std::make_shared<mqtt::SessionsListed>();
-  const auto list_shard = [&call, request, all](std::size_t shard, const AdminAgent::Then& next) {
-    call_leader(call, ShardId{static_cast<std::uint32_t>(shard)}, request, [=](mqtt::SessionsListed& its) {
+  const auto list_shard = [&call, request, all, stalled = StalledShards(call)](std::size_t number,
+                                                                               const AdminAgent::Then& next) {
+    const ShardId shard{static_cast<std::uint32_t>(number)};
+    if (stalled.skip(shard)) return next();
+    call_leader(call, shard, request, [=](mqtt::SessionsListed& its) {
       std::vector<std::string>& ids = all->client_ids;
       const auto known = std::ssize(ids);
       std::ranges::move(its.client_ids, std::back_inserter(ids));

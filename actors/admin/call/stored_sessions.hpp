@@ -19,7 +19,7 @@ std::string_view said_client_id(std::string_view whole);
 /// By whole client identifier.
 using SessionMap = std::map<std::string, mqtt::SessionFacts>;
 
-// Each of these fails the call if a shard's leader does not answer.
+// Each of these fails the call if a shard's leader does not answer. The first two leave out shards without a quorum.
 
 /// Unknown sessions are left out.
 void describe_sessions(AdminCall& call, const std::vector<std::string>& ids, std::size_t most_filters,

@@ -63,15 +63,11 @@ void page_clients(AdminCall& call) {
   if (!wish) return;
   const calls::ListClients request{*wish, call.given.text("protocol"), call.given.flag("slow"),
                                    call.given.text("sort") == "unsent"};
-  const auto nodes =
-      is_of_cluster ? find_live_nodes(call.services) : std::vector{NodeId{call.services.settings.node_id}};
-  list_clients(call, nodes, request, [&call, request](calls::ClientsListed& found, const std::vector<NodeId>& silent) {
+  const auto nodes = is_of_cluster ? find_nodes_to_ask(call) : std::vector{NodeId{call.services.settings.node_id}};
+  list_clients(call, nodes, request, [&call, request](calls::ClientsListed& found) {
     const auto listed = call.share<calls::ClientsListed>(std::move(found));
     std::vector<std::string> ids;
     for (const calls::ListedClient& each : listed->clients) add_session_id(each.facts, ids);
-    Json::Array silent_ids;
-    for (const NodeId node : silent) silent_ids.emplace_back(node.value);
-    const auto more = silent.empty() ? Json::Object() : Json::Object{{"unanswered_nodes", silent_ids}};
     const auto next =
         listed->has_more && !request.slow_first ? std::optional(listed->clients.back().key) : std::nullopt;
     describe_sessions(call, ids, 0, [=, &call](const std::shared_ptr<SessionMap>& sessions) {
@@ -80,7 +76,7 @@ void page_clients(AdminCall& call) {
         for (const calls::ListedClient& each : listed->clients) list.push_back(client_json(each, *sessions, false));
         return list;
       };
-      call.answer_page("clients", listed->total, next, make, more);
+      call.answer_page("clients", listed->total, next, make);
     });
   });
 }
@@ -91,26 +87,25 @@ void reach_client(AdminCall& call) {
   NodeId node{call.services.settings.node_id};
   for (const NodeId each : find_live_nodes(call.services))
     if (is_of_cluster && id.starts_with(std::to_string(each.value) + '-')) node = each;
-  list_clients(
-      call, {node}, {.id = id, .kicks = kicks}, [&call, &id, node](calls::ClientsListed& found, const auto& silent) {
-        if (!silent.empty())
-          return call.fail(503, "unavailable",
-                           "node " + std::to_string(node.value) + ", which has the connection, does not answer",
-                           "try again");
-        if (found.clients.empty())
-          return call.fail(
-              404, "unknown_client",
-              std::string(is_of_cluster ? "no connection" : "no connection of this node") + " has the id " + id,
-              "it is the 'id' of GET /api/v1/clients?search=CLIENT_ID");
-        if (kicks) return call.answer(Json::Object{{"kicked", id}});
-        const auto client = std::make_shared<calls::ListedClient>(std::move(found.clients.front()));
-        std::vector<std::string> ids;
-        add_session_id(client->facts, ids);
-        describe_sessions(
-            call, ids, ClientFacts::kMostDetails, [&call, client](const std::shared_ptr<SessionMap>& sessions) {
-              call.answer(made_elsewhere([client, sessions] { return client_json(*client, *sessions, true); }));
-            });
-      });
+  list_clients(call, {node}, {.id = id, .kicks = kicks}, [&call, &id, node](calls::ClientsListed& found) {
+    if (!call.unanswered.empty())
+      return call.fail(503, "unavailable",
+                       "node " + std::to_string(node.value) + ", which has the connection, does not answer",
+                       "try again");
+    if (found.clients.empty())
+      return call.fail(
+          404, "unknown_client",
+          std::string(is_of_cluster ? "no connection" : "no connection of this node") + " has the id " + id,
+          "it is the 'id' of GET /api/v1/clients?search=CLIENT_ID");
+    if (kicks) return call.answer(Json::Object{{"kicked", id}});
+    const auto client = std::make_shared<calls::ListedClient>(std::move(found.clients.front()));
+    std::vector<std::string> ids;
+    add_session_id(client->facts, ids);
+    describe_sessions(
+        call, ids, ClientFacts::kMostDetails, [&call, client](const std::shared_ptr<SessionMap>& sessions) {
+          call.answer(made_elsewhere([client, sessions] { return client_json(*client, *sessions, true); }));
+        });
+  });
 }
 
 // -- sessions ---------------------------------------------------------------------------------------------------------
@@ -151,12 +146,12 @@ void page_sessions(AdminCall& call) {
 }
 
 void with_session(AdminCall& call, std::function<void(const mqtt::SessionFacts&)> then) {
-  describe_sessions(call, {whole_client_id(call.given.text("tenant"), call.names[0])}, ClientFacts::kMostDetails,
-                    [&call, then](const std::shared_ptr<SessionMap>& found) {
-                      if (found->empty())
-                        return call.fail(404, "unknown_session", "there is no session '" + call.names[0] + "'");
-                      then(found->begin()->second);
-                    });
+  const std::string id = whole_client_id(call.given.text("tenant"), call.names[0]);
+  if (!call.can_reach(mqtt::client_shard(call.services, id))) return;
+  describe_sessions(call, {id}, ClientFacts::kMostDetails, [&call, then](const std::shared_ptr<SessionMap>& found) {
+    if (found->empty()) return call.fail(404, "unknown_session", "there is no session '" + call.names[0] + "'");
+    then(found->begin()->second);
+  });
 }
 
 void show_session(AdminCall& call) {

@@ -4,6 +4,7 @@
 #include <fmt/format.h>
 
 #include "actors/admin/call/group_facts.hpp"
+#include "actors/admin/call/node_totals.hpp"
 #include "actors/admin/group_lag.hpp"
 #include "actors/admin/metrics_detail.hpp"
 #include "actors/admin/node_admin.hpp"
@@ -273,6 +274,11 @@ void gather_groups(AdminCall& call, const std::shared_ptr<Gathered>& gathered, c
   });
 }
 
+std::shared_ptr<QueueRows> without_those_down(const AdminCall& call, std::shared_ptr<QueueRows> rows) {
+  if (!call.unanswered.empty()) std::erase_if(*rows, [](const QueueRow& row) { return row.is_down; });
+  return rows;
+}
+
 void add_families(std::string& page, std::span<const Family> families) {
   page += "\n| name | labels | meaning |\n|---|---|---|\n";
   for (const Family& family : families)
@@ -291,8 +297,8 @@ void figures_of_queues(AdminCall& call) {
   const auto pour = [&call, gathered] { pour_families(call, kOurQueues, gathered); };
   const std::string name = call.given.text("queue");
   if (name == "*")
-    return gather_queues(call, vhost_named(call), true, [gathered, pour](std::shared_ptr<QueueRows> rows) {
-      gathered->queues = std::move(rows);
+    return gather_queues(call, vhost_named(call), true, [=, &call](std::shared_ptr<QueueRows> rows) {
+      gathered->queues = without_those_down(call, std::move(rows));
       pour();
     });
   find_vhosts(call, vhost_named(call).value_or("/"), [=, &call](const std::vector<VhostRef>& vhosts) {
@@ -309,7 +315,6 @@ void compatible_figures(AdminCall& call) {
     const Services& services = call.services;
     const auto it = call.share<Gathered>();
     it->node = node;
-    it->counted = node.counted();
     it->identity = metric_label("rabbitmq_node", node_name(services)) + ',' +
                    metric_label("rabbitmq_cluster", services.cluster_id);
     it->node_id = NodeId{services.settings.node_id};
@@ -325,9 +330,12 @@ void compatible_figures(AdminCall& call) {
     if (call.given.text("as") == "kafka_exporter")
       return gather_partitions(
           call, it, [&call, it] { gather_groups(call, it, [&call, it] { pour_families(call, kKafkaExporter, it); }); });
-    gather_queues(call, std::nullopt, false, [&call, it](std::shared_ptr<QueueRows> rows) {
-      it->queues = std::move(rows);
-      pour_families(call, kRabbitmq, it);
+    measure_all_nodes(call, [&call, it](const ClusterTotals& totals) {
+      it->counted = totals.counted;
+      gather_queues(call, std::nullopt, false, [&call, it](std::shared_ptr<QueueRows> rows) {
+        it->queues = without_those_down(call, std::move(rows));
+        pour_families(call, kRabbitmq, it);
+      });
     });
   }));
 }
@@ -341,8 +349,9 @@ std::string figures_reference() {
   page +=
       "\n"
       "## Compatible metric names\n\n"
-      "These names let existing dashboards and alerts work. In a cluster, the data node serves these metrics and the\n"
-      "details above.\n\n"
+      "These names let existing dashboards and alerts work. They cover the whole cluster, like the details of\n"
+      "groups and queues above. Only the data node serves them, so that a scraper of all nodes counts nothing "
+      "twice.\n\n"
       "`GET /metrics/compat?as=kafka_exporter`:\n";
   add_families(page, kKafkaExporter);
   page += "\n`GET /metrics/compat?as=rabbitmq`, with the per-queue names of RabbitMQ's Prometheus plugin:\n";

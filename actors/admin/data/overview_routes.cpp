@@ -1,8 +1,8 @@
 // Braid, Apache-2.0.
 //
 // The node at a glance, and the description of all calls.
-#include "actors/admin/call/amqp_clients.hpp"
 #include "actors/admin/call/call.hpp"
+#include "actors/admin/call/node_totals.hpp"
 #include "actors/admin/node_admin.hpp"
 #include "actors/admin/openapi/document.hpp"
 #include "actors/metrics/gather.hpp"
@@ -30,10 +30,9 @@ Json protocol_json(const ListenerSettings& listener, std::uint64_t connections, 
   return object;
 }
 
-void answer_overview(AdminCall& call, const calls::AmqpCounts& sums) {
-  call.node.gather_figures(call.guard([&call, sums](const NodeFigures& node) {
+void answer_overview(AdminCall& call, const LoopMetrics& all) {
+  call.node.gather_figures(call.guard([&call, all](const NodeFigures& node) {
     const Settings& settings = call.services.settings;
-    const LoopMetrics all = node.counted();
     const std::int64_t now_ms = call.loop().wall_clock().value;
     Json::Array problems;
     call.node.probe(Probe::healthy, [&](const HealthReport& report) {
@@ -58,9 +57,9 @@ void answer_overview(AdminCall& call, const calls::AmqpCounts& sums) {
                                 {"queues", node.queues},
                                 {"exchanges", node.exchanges},
                                 {"vhosts", node.vhosts},
-                                {"sessions", sums.mqtt_sessions},
-                                {"subscriptions", sums.mqtt_subscriptions},
-                                {"retained", sums.mqtt_retained}})},
+                                {"sessions", all.mqtt_sessions},
+                                {"subscriptions", all.mqtt_subscriptions},
+                                {"retained", all.mqtt_retained}})},
         {"protocols",
          Json::Object{{"mqtt", protocol_json(settings.mqtt, all.mqtt_connections, all.mqtt_published,
                                              all.mqtt_delivered, all.mqtt_bytes_received, all.mqtt_bytes_sent)},
@@ -72,7 +71,7 @@ void answer_overview(AdminCall& call, const calls::AmqpCounts& sums) {
 }
 
 void show_overview(AdminCall& call) {
-  count_amqp_clients(call, [&call](const calls::AmqpCounts& sums) { answer_overview(call, sums); });
+  measure_all_nodes(call, [&call](const ClusterTotals& totals) { answer_overview(call, totals.counted); });
 }
 
 void show_openapi(AdminApi&, const AdminRequest&, AdminAnswer reply) {

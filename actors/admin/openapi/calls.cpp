@@ -24,7 +24,9 @@ constexpr NamedShape kNamedShapes[] = {
      "peer?:text}",
      "One step of a message or batch through the broker"},
     {"Paging", "{limit?:int(1..1000) after?:text search?:text prefix?:text}", "The parameters of a list"},
-    {"Page", "{total:int next?:text}", "The number of matches, and the cursor of the next page if there is one"},
+    {"Partial", "{unanswered_nodes?:[int]}", "The nodes that did not answer, and whose parts are missing"},
+    {"Page", "{total:int next?:text ..Partial}",
+     "The number of matches, and the cursor of the next page if there is one"},
     {"Picking", "{where?:text contains?:text name?:text header?:text max_value_bytes?:int(0..16777216)}",
      "The parameters that filter messages"},
     {"Listing",
@@ -65,13 +67,14 @@ constexpr NamedShape kNamedShapes[] = {
      "A persistent MQTT session. An expiry of null means never. waiting: unacknowledged messages"},
     {"Queue",
      "{name:text vhost:text type:'classic'|'quorum'|'stream' durable:bool auto_delete:bool exclusive:bool "
-     "arguments:object effective_policy_definition:object node:text state:text messages:int messages_ready:int "
-     "messages_unacknowledged:int message_bytes_ready:int consumers:int arrived:int message_bytes:int policy?:text "
-     "operator_policy?:text message_stats:{publish:int publish_details:{rate:number} deliver_get:int "
+     "arguments:object effective_policy_definition:object node:text state:text messages?:int messages_ready?:int "
+     "messages_unacknowledged?:int message_bytes_ready?:int consumers?:int arrived?:int message_bytes?:int "
+     "policy?:text operator_policy?:text message_stats?:{publish:int publish_details:{rate:number} deliver_get:int "
      "deliver_get_details:{rate:number} redeliver:int redeliver_details:{rate:number} ack:int "
      "ack_details:{rate:number}} "
      "dead_letter_exchange?:text topic?:text}",
-     "A queue. arrived: the total number of messages ever received. A stream's messages are those of its topic"},
+     "A queue. arrived: the total number of messages ever received. A stream's messages are those of its topic. "
+     "A queue in the state down has no counts"},
     {"Exchange",
      "{name:text vhost:text type:text durable:bool auto_delete:bool internal:bool arguments:object bindings:int}",
      "An exchange. In paths, the default exchange is amq.default"},
@@ -126,11 +129,11 @@ constexpr std::string_view kTaggedPaths[] = {
     "/api/vhosts/*",    "/api/policies/*/*", "/api/operator-policies/*/*"};
 
 constexpr CallText kNodeCalls[] = {
-    {"GET /api/v1/overview", "An overview of the node",
+    {"GET /api/v1/overview", "The totals of the cluster, and the health, memory and disk of the node that answers",
      "{version:text cluster_id:text node:int time:int uptime_seconds:int healthy:bool problems:[text] "
      "memory:{used_bytes:int budget_bytes:int} disk:{stored_bytes:int free_bytes:int|null} counts:{topics:int "
      "queues:int exchanges:int vhosts:int sessions:int subscriptions:int retained:int} protocols:{mqtt:Traffic "
-     "kafka:Traffic amqp:Traffic}}"},
+     "kafka:Traffic amqp:Traffic} ..Partial}"},
     {"GET /livez", "Liveness: whether the event loops are running", "Health", "{verbose?:text}", "", "200 503"},
     {"GET /readyz", "Readiness: whether the node accepts clients", "Health", "{verbose?:text in_sync?:text}", "",
      "200 503"},
@@ -175,7 +178,8 @@ constexpr CallText kGroupsCalls[] = {
      "{..Paging topic?:text sort?:'name'|'lag'}"},
     {"GET /api/v1/groups/{group}", "A group, its members and its offsets",
      "{group:Group shard?:int members:[{id:text instance:text|null client_id:text host:text assigned:map([int])}] "
-     "offsets:[{topic:text partition:int committed:int end:int lag:int lag_seconds:number member:text|null}]}"},
+     "offsets:[{topic:text partition:int committed:int end:int lag:int lag_seconds:number member:text|null}] "
+     "..Partial}"},
     {"POST /api/v1/groups/{group}/seek", "Moves the offsets of a group without members to a position",
      "{offsets:[{topic:text partition:int from:int|null to:int lag:int}] applied:bool}", "",
      "{to:text topic?:text partitions?:[int(0..)] dry_run?:bool}"},
@@ -199,7 +203,7 @@ constexpr CallText kMqttCalls[] = {
      "{tenant?:text}"},
 };
 
-constexpr const char* kClientPage = "{clients:[Client] ..Page unanswered_nodes?:[int]}";
+constexpr const char* kClientPage = "{clients:[Client] ..Page}";
 constexpr const char* kClientQuery = "{..Paging protocol?:'mqtt'|'kafka'|'amqp' sort?:'id'|'unsent' slow?:bool}";
 constexpr const char* kClientDetails = "{..Client reads:[text] sends?:[{link:text address:text credit:int}]}";
 constexpr CallText kClientsCalls[] = {
@@ -269,8 +273,8 @@ constexpr CallText kAccessCalls[] = {
     {"POST /api/v1/session/password",
      "Changes the password of the current user, who must authenticate with the present one", "{user:text}", "",
      "{password:text}"},
-    {"GET /api/v1/usage/tenants", "What each tenant uses", "{tenants:[Usage]}"},
-    {"GET /api/v1/usage/users", "A page of what users use", "{users:[Usage] next?:text}",
+    {"GET /api/v1/usage/tenants", "What each tenant uses", "{tenants:[Usage] ..Partial}"},
+    {"GET /api/v1/usage/users", "A page of what users use", "{users:[Usage] next?:text ..Partial}",
      "{limit?:int(1..1000) after?:text tenant?:text}"},
     {"POST /api/v1/users/{user}/disconnect", "Closes a user's connections on all nodes", "{disconnected:text}"},
     {"GET /api/v1/users", "A page of users", "{users:[User] ..Page}", "{..Paging}"},
@@ -331,8 +335,7 @@ constexpr CallText kRabbitmqQueuesExchangesCalls[] = {
 constexpr CallText kRabbitmqBrokerCalls[] = {
     {"GET /api/overview", "AMQP totals", "object", "{columns?:text}"},
     {"GET /api/cluster-name", "The cluster's id", "{name:text}"},
-    {"GET /api/nodes", "The nodes; the statistics are those of the queried node", "[object]|ListingPage",
-     "{..Listing}"},
+    {"GET /api/nodes", "The nodes, with the statistics of those that answer", "[object]|ListingPage", "{..Listing}"},
     {"GET /api/nodes/{node}", "A node", "object", "{columns?:text}"},
     {"GET /api/parameters", "Always empty: there are none", "[object]"},
     {"GET /api/feature-flags", "RabbitMQ's feature flags whose features Braid has", "[object]"},
@@ -356,7 +359,8 @@ constexpr CallText kRabbitmqBrokerCalls[] = {
     {"PUT /api/user-limits/{user}/{limit}", "Sets max-connections or max-channels", "", "", "{value:int}"},
     {"DELETE /api/user-limits/{user}/{limit}", "Removes a limit of a user"},
     {"GET /api/health/checks/alarms /api/health/checks/local-alarms",
-     "Whether this node has enough memory and free disk space", "{status:text reason?:text}", "", "", "200 503"},
+     "Whether all nodes, or the queried node, have enough memory and free disk space", "{status:text reason?:text}", "",
+     "", "200 503"},
     {"GET /api/health/checks/virtual-hosts /api/healthchecks/node /api/aliveness-test/{vhost}",
      "Whether this node serves its virtual hosts", "{status:text reason?:text}", "", "", "200 503"},
     {"GET /api/connections /api/vhosts/{vhost}/connections", "AMQP connections", "[object]|ListingPage", "{..Listing}"},
@@ -454,7 +458,7 @@ constexpr CallText kUpkeepCalls[] = {
      "{interface:int extensions:[{name:text state:text runs:[text] from:text about:text why:text "
      "settings:[{setting:text value:text says:text}]}]}"},
     {"GET /api/v1/trace", "Explains how a message to an MQTT topic or an exchange would be routed",
-     "{steps:[{kind:text name:text gets:bool why:text}] complete:bool}",
+     "{steps:[{kind:text name:text gets:bool why:text}] complete:bool ..Partial}",
      "{name?:text exchange?:text routing_key?:text vhost?:text}"},
     {"GET /api/v1/trace/steps", "A live trace of messages through the broker", "events",
      "{name?:text client_id?:text}"},

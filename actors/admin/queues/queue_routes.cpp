@@ -5,6 +5,7 @@
 #include "actors/admin/queues/connections.hpp"
 #include "actors/admin/queues/listing.hpp"
 #include "actors/admin/queues/queue_rows.hpp"
+#include "actors/admin/stalled_shards.hpp"
 
 namespace braid {
 namespace {
@@ -40,6 +41,10 @@ class DeepestQueues {
         call_, vhosts_,
         [this](const std::string& vhost, std::string_view name, const amqp::QueuePlace& place) {
           if (!pager_->wish.matches(name)) return;
+          if (!is_local_queue(place.queue) && stalled_.skip(shard_of(place.queue))) {
+            std::string key = falling_key(0);
+            return offer_queue(*pager_, key, vhost, name, place);
+          }
           unasked_[place.loop].push_back({&vhost, std::string(name), place});
           if (unasked_[place.loop].size() == AdminAgent::kPerStep) ask_host(place.loop);
         },
@@ -80,6 +85,7 @@ class DeepestQueues {
   }
 
   AdminCall& call_;
+  const StalledShards stalled_{call_};
   const std::shared_ptr<Pager<QueueRow>> pager_;
   std::vector<std::vector<Found>> unasked_;  ///< by loop
   std::vector<VhostRef> vhosts_;             ///< which have the names that are pointed to

@@ -2,6 +2,7 @@
 #include "actors/admin/queues/queue_rows.hpp"
 
 #include "actors/admin/amqp_table.hpp"
+#include "actors/admin/stalled_shards.hpp"
 #include "actors/vhosts/definitions/policy.hpp"
 
 namespace braid {
@@ -40,7 +41,12 @@ void describe_some(AdminCall& call, const std::shared_ptr<QueueRows>& rows, std:
     if (--*missing == 0) done();
   };
   std::vector<std::vector<QueueRow*>> by_loop(call.services.queue_hosts());
-  for (std::size_t i = first; i < behind; ++i) by_loop[(*rows)[i].place.loop].push_back(&(*rows)[i]);
+  const StalledShards stalled(call);
+  for (std::size_t i = first; i < behind; ++i) {
+    QueueRow& row = (*rows)[i];
+    row.is_down = !is_local_queue(row.place.queue) && stalled.skip(shard_of(row.place.queue));
+    if (!row.is_down) by_loop[row.place.loop].push_back(&row);
+  }
   for (std::size_t loop = 0; loop < by_loop.size(); ++loop) {
     DescribeQueues request;
     for (const QueueRow* row : by_loop[loop]) request.queues.push_back(row->place.queue);
@@ -219,15 +225,16 @@ Json::Object queue_json(const QueueRow& row, const std::string& node) {
                       {"arguments", to_json_object(definition.table())},
                       {"effective_policy_definition", policy_rules_json(rules)},
                       {"node", node},
-                      {"state", "running"},
-                      {"messages", count_json(ready + unacknowledged)},
-                      {"messages_ready", count_json(ready)},
-                      {"messages_unacknowledged", count_json(unacknowledged)},
-                      {"message_bytes", count_json(ready_bytes + unacknowledged * row.average_bytes)},
-                      {"message_bytes_ready", count_json(ready_bytes)},
-                      {"consumers", count_json(row.consumers)},
-                      {"arrived", count_json(row.arrived)},
-                      {"message_stats", message_stats_json(traffic)}};
+                      {"state", row.is_down ? "down" : "running"}};
+  if (!row.is_down)
+    object.insert(object.end(), {{"messages", count_json(ready + unacknowledged)},
+                                 {"messages_ready", count_json(ready)},
+                                 {"messages_unacknowledged", count_json(unacknowledged)},
+                                 {"message_bytes", count_json(ready_bytes + unacknowledged * row.average_bytes)},
+                                 {"message_bytes_ready", count_json(ready_bytes)},
+                                 {"consumers", count_json(row.consumers)},
+                                 {"arrived", count_json(row.arrived)},
+                                 {"message_stats", message_stats_json(traffic)}});
   if (!rules.policy.empty()) object.emplace_back("policy", rules.policy);
   if (!rules.operator_policy.empty()) object.emplace_back("operator_policy", rules.operator_policy);
   if (const auto target = amqp::dead_letter_target(definition, rules))

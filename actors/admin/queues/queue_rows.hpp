@@ -19,6 +19,7 @@ struct QueueRow {
   QueueTraffic::Figures traffic = {};
   /// Of a stream's topic. They are filled in with `arrived`.
   std::uint64_t records = 0, record_bytes = 0;
+  bool is_down = false;  ///< Its shard has no quorum, so only its name and its place are known.
 };
 using QueueRows = std::deque<QueueRow>;
 

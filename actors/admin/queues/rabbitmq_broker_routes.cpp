@@ -2,9 +2,8 @@
 //
 // What RabbitMQ's management API says of the broker itself: overview, nodes, feature flags, and AMQP's connections with
 // their channels and consumers. What Braid does not know is left out, not said to be 0.
-#include <unistd.h>
-
 #include "actors/admin/call/amqp_clients.hpp"
+#include "actors/admin/call/node_totals.hpp"
 #include "actors/admin/node_admin.hpp"
 #include "actors/admin/queues/connections.hpp"
 #include "actors/admin/queues/listing.hpp"
@@ -30,20 +29,21 @@ Json::Object queue_totals(const QueueRows& queues) {
 }
 
 /// Rates are sums over the queues. So are the counters, unless the caller may see those of all nodes.
-Json::Object overall_stats(const QueueRows& queues, const calls::AmqpCounts* nodes) {
+Json::Object overall_stats(const QueueRows& queues, const LoopMetrics* nodes) {
   QueueTraffic::Figures sum{};
   for (const QueueRow& row : queues)
     for (std::size_t i = 0; i < (row.place.type == amqp::QueueType::stream ? 1 : sum.size()); ++i)
       sum[i] = {sum[i].count + row.traffic[i].count, sum[i].per_second + row.traffic[i].per_second};
   if (!nodes) return message_stats_json(sum);
-  const std::array counts{nodes->published, nodes->delivered, nodes->redelivered, nodes->acknowledged};
+  const std::array counts{nodes->amqp_published, nodes->amqp_delivered, nodes->amqp_redelivered,
+                          nodes->amqp_acknowledged};
   for (std::size_t i = 0; i < sum.size(); ++i) sum[i].count = counts[i];
   Json::Object stats = message_stats_json(sum);
-  stats.emplace_back("drop_unroutable", count_json(nodes->unroutable));
+  stats.emplace_back("drop_unroutable", count_json(nodes->amqp_unroutable));
   return stats;
 }
 
-void show_overview(AdminCall& call, const calls::AmqpCounts& all) {
+void show_overview(AdminCall& call, const LoopMetrics& all) {
   gather_queues(call, std::nullopt, false, [&call, all](const std::shared_ptr<QueueRows>& queues) {
     call.node.gather_figures(call.guard([&call, queues, all](const NodeFigures& node) {
       const ListenerSettings& listener = call.services.settings.amqp;
@@ -64,9 +64,9 @@ void show_overview(AdminCall& call, const calls::AmqpCounts& all) {
           {"node", node_name(call.services)},
           {"rates_mode", "basic"},
           {"listeners", std::move(listeners)},
-          {"object_totals", Json::Object{{"connections", count_json(all.connections)},
-                                         {"channels", count_json(all.channels)},
-                                         {"consumers", count_json(all.consumers)},
+          {"object_totals", Json::Object{{"connections", count_json(all.amqp_connections)},
+                                         {"channels", count_json(all.amqp_channels)},
+                                         {"consumers", count_json(all.amqp_consumers)},
                                          {"queues", count_json(node.queues)},
                                          {"exchanges", count_json(node.exchanges + node.vhosts * predeclared)}}}});
       const bool sees_all = call.caller.may(Verb::describe, kCluster);
@@ -84,13 +84,25 @@ void show_overview(AdminCall& call, const calls::AmqpCounts& all) {
 }
 
 void rabbitmq_overview(AdminCall& call) {
-  count_amqp_clients(call, [&call](const calls::AmqpCounts& all) { show_overview(call, all); });
+  measure_all_nodes(call, [&call](const ClusterTotals& totals) { show_overview(call, totals.counted); });
 }
 
-/// Of the others a node knows only whether they are there.
+Json::Object statistics_of(const calls::NodeMeasured& node) {
+  return {{"mem_used", count_json(node.memory_used_bytes)},
+          {"mem_limit", count_json(node.memory_budget_bytes)},
+          {"mem_alarm", node.is_memory_short},
+          {"disk_free", count_json(node.disk_free_bytes)},
+          {"disk_free_limit", count_json(node.disk_limit_bytes)},
+          {"disk_free_alarm", node.is_disk_low},
+          {"os_pid", std::to_string(node.process_id)},
+          {"fd_total", node.most_open_files},
+          {"sockets_used", count_json(node.counted.connections)},
+          {"processors", count_json(node.loops)},
+          {"uptime", node.uptime_ms}};
+}
+
 void rabbitmq_nodes(AdminCall& call) {
-  call.node.gather_figures(call.guard([&call](const NodeFigures& figures) {
-    const Services& services = call.services;
+  measure_all_nodes(call, [&call](const ClusterTotals& totals) {
     const Json cluster = call.node.describe_cluster();
     const auto nodes = std::make_shared<Json::Array>();
     for (const Json& each : cluster.items("nodes")) {
@@ -105,19 +117,8 @@ void rabbitmq_nodes(AdminCall& call) {
                         {"run_queue", 0},
                         {"proc_total", 0},
                         {"partitions", Json::Array()}};
-      if (name == node_name(services))
-        node.insert(node.end(),
-                    {{"mem_used", count_json(figures.memory_used_bytes)},
-                     {"mem_limit", count_json(figures.memory_budget_bytes)},
-                     {"mem_alarm", services.budget.exceeded()},
-                     {"disk_free", count_json(figures.disk_free_bytes)},
-                     {"disk_free_limit", count_json(services.disk_space->limit_bytes())},
-                     {"disk_free_alarm", services.disk_space->low()},
-                     {"os_pid", std::to_string(::getpid())},
-                     {"fd_total", std::int64_t{::sysconf(_SC_OPEN_MAX)}},
-                     {"sockets_used", count_json(figures.counted().connections)},
-                     {"processors", count_json(services.loops)},
-                     {"uptime", call.loop().wall_clock().value - static_cast<std::int64_t>(figures.started_s) * 1000}});
+      for (const auto& [id, measured] : totals.nodes)
+        if (name == node_name(id)) std::ranges::move(statistics_of(measured), std::back_inserter(node));
       if (!call.names.empty() && call.names[0] == name) return answer_columns(call, std::move(node));
       nodes->push_back(std::move(node));
     }
@@ -128,7 +129,7 @@ void rabbitmq_nodes(AdminCall& call) {
                                 "", *(*nodes)[i].find("name")->get<std::string>());
                           },
                           [nodes](std::size_t i) { return (*nodes)[i]; }});
-  }));
+  });
 }
 
 void cluster_name(AdminApi& api, const AdminRequest&, AdminAnswer reply) {
@@ -247,8 +248,8 @@ void close_connection(AdminCall& call) {
     if (found->rows[0].name != call.names[0]) return call.fail(404, "not_found", {});
     const AmqpClient& client = found->clients[0];
     list_clients(call, {client.node}, {.id = client.id_in_cluster, .kicks = true},
-                 [&call](calls::ClientsListed&, const std::vector<NodeId>& silent) {
-                   if (silent.empty()) return call.answer(Json(), 204);
+                 [&call, node = client.node](calls::ClientsListed&) {
+                   if (!call.unanswered.contains(node)) return call.answer(Json(), 204);
                    call.fail(503, "unavailable", "the node that has the connection does not answer", "try again");
                  });
   });

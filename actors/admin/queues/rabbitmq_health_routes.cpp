@@ -3,6 +3,7 @@
 // The health checks of RabbitMQ's management API.
 #include <map>
 
+#include "actors/admin/call/node_totals.hpp"
 #include "actors/admin/node_admin.hpp"
 #include "actors/admin/queues/vhosts.hpp"
 #include "actors/metrics/gather.hpp"
@@ -16,10 +17,21 @@ void answer_check(AdminCall& call, const std::string& problem) {
   call.answer(Json::Object{{"status", "failed"}, {"reason", problem}}, 503);
 }
 
+std::string alarm_of(bool is_disk_low, bool is_memory_short) {
+  return is_disk_low ? "low on disk" : is_memory_short ? "low on memory" : "";
+}
+
+void check_local_alarms(AdminCall& call) {
+  answer_check(call, alarm_of(call.services.disk_space->low(), call.services.budget.exceeded()));
+}
+
 void check_alarms(AdminCall& call) {
-  answer_check(call, call.services.disk_space->low()   ? "low on disk"
-                     : call.services.budget.exceeded() ? "low on memory"
-                                                       : "");
+  measure_all_nodes(call, [&call](const ClusterTotals& totals) {
+    for (const auto& [id, node] : totals.nodes)
+      if (const std::string alarm = alarm_of(node.is_disk_low, node.is_memory_short); !alarm.empty())
+        return answer_check(call, totals.nodes.size() == 1 ? alarm : node_name(id) + " is " + alarm);
+    answer_check(call, "");
+  });
 }
 
 void check_ready(AdminCall& call) {
@@ -132,6 +144,7 @@ void check_in_service(AdminCall& call) {
 
 /// These describe the node that is asked, which need not be the data node.
 constexpr AdminRoute kNodeCheckRoutes[] = {
+    {"GET", "/api/health/checks/local-alarms", kLogIn, task_of_any_node<check_local_alarms>},
     {"GET", "/api/health/checks/port-listener/*", kLogIn, task_of_any_node<check_port>},
     {"GET", "/api/health/checks/protocol-listener/*", kLogIn, task_of_any_node<check_protocol>},
     {"GET", "/api/health/checks/certificate-expiration/*/*", kLogIn, task_of_any_node<check_certificates>},
@@ -142,7 +155,6 @@ constexpr AdminRoute kNodeCheckRoutes[] = {
 
 constexpr AdminRoute kDataCheckRoutes[] = {
     {"GET", "/api/health/checks/alarms", kLogIn, task_of_any_node<check_alarms>},
-    {"GET", "/api/health/checks/local-alarms", kLogIn, task_of_any_node<check_alarms>},
     {"GET", "/api/health/checks/virtual-hosts", kLogIn, task<check_ready>},
     {"GET", "/api/healthchecks/node", kLogIn, task<check_ready>},
     {"GET", "/api/aliveness-test/*", kLogIn, task<check_ready>},

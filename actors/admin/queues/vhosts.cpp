@@ -77,7 +77,9 @@ void refuse(AdminCall& call, const amqp::TopologyError& error) {
 }
 
 std::optional<amqp::QueuePlace> find_queue(AdminCall& call, const amqp::VhostView& vhost, const std::string& name) {
-  if (const amqp::QueuePlace* place = vhost.find_queue(name); place && is_for_clients(*place)) return *place;
+  if (const amqp::QueuePlace* place = vhost.find_queue(name); place && is_for_clients(*place))
+    return is_local_queue(place->queue) || call.can_reach(shard_of(place->queue)) ? std::optional(*place)
+                                                                                  : std::nullopt;
   call.fail(404, "unknown_queue", vhost.no_queue(name).text);
   return std::nullopt;
 }

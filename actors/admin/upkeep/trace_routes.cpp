@@ -3,10 +3,9 @@
 // Where a message would go. Those who would route it are asked, with their own tables, and nothing is sent.
 #include <fmt/format.h>
 
-#include <set>
-
 #include "actors/admin/call/call.hpp"
 #include "actors/admin/node_admin.hpp"
+#include "actors/admin/upkeep/subscribers.hpp"
 #include "actors/hooks/hooks.hpp"
 #include "actors/routing/broker_names.hpp"
 #include "actors/vhosts/bridge_interface.hpp"
@@ -115,31 +114,12 @@ class MessageTrace {
   }
 
   void ask_routers() {
-    const auto ask_one = [this](std::size_t loop, const AdminAgent::Then& next) {
-      call_.inquire<SubscribersListed>(call_.services.routers[loop], ListSubscribers{Bytes::copy(name_), kMostOfAKind},
-                                       [this, next](SubscribersListed& listed) {
-                                         matches_.insert(matches_.end(), listed.matches.begin(), listed.matches.end());
-                                         is_complete_ = is_complete_ && !listed.more;
-                                         next();
-                                       });
-    };
-    call_.one_by_one(call_.services.routers.size(), ask_one, [this] {
-      std::set<std::uint64_t> numbers;
-      for (const auto& match : matches_)
-        if (match.shared.empty() && match.client != amqp::bridge_client()) numbers.insert(match.client);
-      numbers_.assign(numbers.begin(), numbers.end());
-      name_clients(0, 0);
+    find_subscribers(call_, {name_, kMostOfAKind}, [this](const Subscribers& found) {
+      matches_ = found.listed.matches;
+      client_ids_ = found.client_ids;
+      is_complete_ = is_complete_ && !found.listed.more && call_.unanswered.empty();
+      finish();
     });
-  }
-
-  /// Routers know clients by numbers only.
-  void name_clients(std::size_t loop, std::size_t shard) {
-    if (loop == call_.services.clients.size() || client_ids_.size() == numbers_.size()) return finish();
-    call_.inquire<mqtt::ClientsNamed>(
-        call_.services.clients[loop], mqtt::NameClients{numbers_, shard}, [this, loop](mqtt::ClientsNamed& named) {
-          for (const std::string& id : named.client_ids) client_ids_[client_number(id)] = id;
-          call_.later([this, loop, next = named.next_shard] { name_clients(next == 0 ? loop + 1 : loop, next); });
-        });
   }
 
   void name_subscription(const SubscribersListed::Match& match) {
@@ -219,7 +199,6 @@ class MessageTrace {
   std::map<std::string, std::string> for_rules_;
   bool is_from_amqp_ = false, is_complete_ = true;
   std::vector<SubscribersListed::Match> matches_;
-  std::vector<std::uint64_t> numbers_;
   std::map<std::uint64_t, std::string> client_ids_;
   Json::Array steps_;
 };

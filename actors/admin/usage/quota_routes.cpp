@@ -2,6 +2,7 @@
 #include "actors/admin/usage/quota_routes.hpp"
 
 #include "actors/admin/queues/vhosts.hpp"
+#include "actors/admin/usage/cluster_usage.hpp"
 #include "actors/admin/usage/rabbitmq_limits.hpp"
 #include "actors/metrics/prometheus_text.hpp"
 #include "model/usage/ledger.hpp"
@@ -11,27 +12,27 @@ namespace {
 
 // -- usage ------------------------------------------------------------------------------------------------------------
 
-Json usage_object(usage::Account& account, std::string_view tenant) {
+Json::Object usage_object(const calls::AccountUsage& account, std::string_view tenant) {
   Json::Object used, limits;
   for (const usage::ResourceInfo& each : usage::kResources) {
-    const std::int64_t limit = account.limit(each.resource);
-    used.emplace_back(each.name(), account.used(each.resource));
-    if (limit != usage::kUnlimited) limits.emplace_back(each.name(), limit);
+    const std::size_t i = usage::index_of(each.resource);
+    used.emplace_back(each.name(), account.used[i]);
+    if (account.limits[i] != usage::kUnlimited) limits.emplace_back(each.name(), account.limits[i]);
   }
-  Json::Object object{{"tenant", tenant},
-                      {"used", std::move(used)},
-                      {"limits", std::move(limits)},
-                      {"refusals", count_json(account.refusals())}};
-  if (account.is_user()) object.emplace(object.begin(), "user", account.name());
-  return object;
+  return {{"tenant", tenant},
+          {"used", std::move(used)},
+          {"limits", std::move(limits)},
+          {"refusals", count_json(account.refusals)}};
 }
 
 void usage_of_tenants(AdminCall& call) {
-  const std::string_view own = call.caller.tenant();
-  Json::Array found;
-  for (const usage::AccountRef& account : call.services.usage->tenants())
-    if (own.empty() || account->name() == own) found.push_back(usage_object(*account, account->name()));
-  call.answer(Json::Object{{"tenants", std::move(found)}});
+  read_cluster_usage(call, {}, [&call](const calls::UsageRead& read) {
+    const std::string_view own = call.caller.tenant();
+    Json::Array found;
+    for (const auto& [name, account] : read.accounts)
+      if (own.empty() || name == own) found.emplace_back(usage_object(account, name));
+    call.answer(Json::Object{{"tenants", std::move(found)}});
+  });
 }
 
 /// Keys are "TENANT/USER", so the users of one tenant are adjacent.
@@ -41,16 +42,20 @@ void usage_of_users(AdminCall& call) {
       call.caller.tenant().empty() ? call.given.text("tenant") : std::string(call.caller.tenant());
   const std::string prefix = is_of_one ? tenant + '/' : "";
   const auto limit = static_cast<std::size_t>(call.given.number("limit", 100));
-  auto users = call.services.usage->users(std::max(call.given.text("after"), prefix), limit + 1);
-  std::erase_if(users, [&](const usage::Owner& each) { return !each.key.starts_with(prefix); });
-  const bool has_more = users.size() > limit;
-  if (has_more) users.pop_back();
-  Json::Array found;
-  for (const usage::Owner& each : users)
-    found.push_back(usage_object(*each.user, each.key.substr(0, each.key.find('/'))));
-  Json::Object page{{"users", std::move(found)}};
-  if (has_more) page.emplace_back("next", users.back().key);
-  call.answer(std::move(page));
+  const calls::ReadUsage request{true, std::max(call.given.text("after"), prefix), limit + 1};
+  read_cluster_usage(call, request, [&call, prefix, limit](const calls::UsageRead& read) {
+    Json::Array found;
+    auto at = read.accounts.begin();
+    const auto has_more = [&] { return at != read.accounts.end() && at->first.starts_with(prefix); };
+    for (; has_more() && found.size() < limit; ++at) {
+      Json::Object user = usage_object(at->second, at->first.substr(0, at->first.find('/')));
+      user.emplace(user.begin(), "user", at->second.name);
+      found.emplace_back(std::move(user));
+    }
+    Json::Object page{{"users", std::move(found)}};
+    if (has_more()) page.emplace_back("next", std::prev(at)->first);
+    call.answer(std::move(page));
+  });
 }
 
 struct TenantMetric {

@@ -24,9 +24,5 @@ BRAID_CALL_FIELDS(ClientsListed, &S::clients, &S::total, &S::has_more);
 BRAID_FIELDS(ClientCursor, &S::loop, &S::actor);
 BRAID_CALL_FIELDS(ListAmqpClients, &S::from, &S::with_details);
 BRAID_CALL_FIELDS(AmqpClientsListed, &S::clients, &S::next);
-BRAID_CALL_FIELDS(CountAmqpClients, );
-BRAID_CALL_FIELDS(AmqpCounts, &S::connections, &S::channels, &S::consumers, &S::published, &S::delivered,
-                  &S::redelivered, &S::acknowledged, &S::unroutable, &S::mqtt_sessions, &S::mqtt_subscriptions,
-                  &S::mqtt_retained);
 
 }  // namespace braid::calls

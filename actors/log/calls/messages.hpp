@@ -43,7 +43,7 @@ enum class Kind : std::uint8_t {
   definition_reports = 26,
   definition_updates = 27,
   list_amqp_clients = 28,
-  count_amqp_clients = 29,
+  measure_node = 29,
   group_request = 30,
   pending_offsets = 31,
   share_requests = 32,
@@ -52,13 +52,18 @@ enum class Kind : std::uint8_t {
   describe_sessions = 35,
   list_sessions = 36,
   remove_session = 37,
+  match_subscribers = 38,
+  identify_clients = 39,
+  fetch_steps = 40,
+  read_usage = 41,
 };
-inline constexpr std::size_t kKinds = 38;
+inline constexpr std::size_t kKinds = 42;
 
 /// Calls of these kinds go to the node that their target names, and not to a leader.
 inline bool is_for_node(Kind kind) {
-  return kind == Kind::route_batches || (kind >= Kind::publish_parts && kind <= Kind::count_amqp_clients) ||
-         kind == Kind::share_requests || kind == Kind::share_events;
+  return kind == Kind::route_batches || (kind >= Kind::publish_parts && kind <= Kind::measure_node) ||
+         kind == Kind::share_requests || kind == Kind::share_events ||
+         (kind >= Kind::match_subscribers && kind <= Kind::read_usage);
 }
 
 struct Target {

@@ -98,6 +98,8 @@ void trace_start(Call& call) {
         if (event == "ready") call.err << "waiting for messages" << std::endl;
         if (event == "dropped")
           call.err << counted(number_of(data, "messages"), "step") << " skipped: too many at once\n";
+        if (event == "unanswered")
+          for (const Json& node : data.items("nodes")) call.err << "node " << to_json(node) << " does not answer\n";
         if (!event.empty()) return true;
         if (call.form() == OutputForm::json)
           call.out << to_json(data) << '\n';
