@@ -83,8 +83,9 @@ def unread_settings(texts):
     readers = "\n".join(text for path, text in texts
                         if path.parts[0] in ROOMS[2:] or str(path) in ("config/check.cpp", "config/resource_config.cpp"))
     topic_settings = (ROOT / "config/topic_settings.cpp").read_text(encoding="utf-8")
-    return [field for field in fields
-            if not re.search(rf"(?:\.|->){field}\b", readers) and f"defaults.{field}" not in topic_settings]
+    retired = re.findall(r"(\w+) = [^;]+; +///< It is retired\.", header.read_text(encoding="utf-8"))
+    return [field for field in fields if field not in retired
+            and not re.search(rf"(?:\.|->){field}\b", readers) and f"defaults.{field}" not in topic_settings]
 
 
 def check():

@@ -106,7 +106,6 @@ struct MemberStatus {
   std::map<NodeId, std::int64_t> reached_at_ms{};
   std::shared_ptr<const Loans> loans = std::make_shared<const Loans>();
   std::size_t shards = 0;
-  std::uint32_t state_shards = 0;
   /// The node has to start anew, and its disk hangs or it is no member. What it knows grows old, so it keeps no client.
   bool cannot_start = false;
   std::set<NodeId> with_copies{};  ///< of any shard, as they have said themselves

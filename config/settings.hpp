@@ -327,9 +327,9 @@ struct MemberSettings {
   std::uint64_t copy_bytes_per_second = 100ull << 20;
   bool spreads_leaders = true;
   std::int64_t spread_after_ms = 300'000;
-  bool spreads_replicas = false;
-  std::int64_t spread_replicas_after_ms = 3'600'000;
-  std::int64_t close_connections_after_ms = 10'000;  ///< 0: never
+  bool spreads_replicas = true;
+  std::int64_t spread_replicas_after_ms = 3'600'000;  ///< It is retired.
+  std::int64_t close_connections_after_ms = 10'000;   ///< 0: never
 
   bool seeks_cluster() const { return !seeds.empty() || !service.empty() || !join_token.empty(); }
 };

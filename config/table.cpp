@@ -140,13 +140,12 @@ void add_cluster(std::vector<Setting>& t) {
   t.push_back(duration("cluster.spread_after", BRAID_FIELD(cluster.spread_after_ms), second, day,
                        "How long the data node stays the leader of a partition after a backup, a connector or a rule "
                        "has needed that."));
-  t.push_back(boolean(
-      "cluster.spread_replicas", BRAID_FIELD(cluster.spreads_replicas),
-      "Also spreads the replicas of partitions across all nodes. A backup is then refused, and a connector or a rule "
-      "waits for a snapshot transfer: see [cluster.md](cluster.md#sharing-out-what-is-stored)."));
+  t.push_back(boolean("cluster.spread_replicas", BRAID_FIELD(cluster.spreads_replicas),
+                      "Spreads the replicas of shards across all nodes with the role journal "
+                      "([cluster.md](cluster.md#sharing-out-what-is-stored)). If off, the same `cluster.replicas` "
+                      "nodes store everything."));
   t.push_back(duration("cluster.spread_replicas_after", BRAID_FIELD(cluster.spread_replicas_after_ms), 0, 30 * day,
-                       "With `cluster.spread_replicas`: how long the data node must not have needed a partition before "
-                       "its replicas move."));
+                       "Retired: it has no effect."));
 }
 
 void add_storage(std::vector<Setting>& t) {

@@ -45,9 +45,7 @@ Outcome<std::string> check_set(ShardId shard, const std::vector<NodeId>& nodes, 
                                const cluster::MemberStatus& status) {
   if (!can_be_replicas(nodes, status)) return Unexpected{rule_of_replicas(status)};
   const cluster::ReplicaSet* set = status.loans->set_of(shard);
-  const bool is_state = shard.value < status.state_shards;
-  if ((is_state || !status.loans->of(shard).borrower || (set && set->is_recalled)) &&
-      !cluster::is_order_of(copies, nodes))
+  if ((!status.loans->of(shard).borrower || (set && set->is_recalled)) && !cluster::is_order_of(copies, nodes))
     return Unexpected{kNeededAtHome};
   return ok;
 }

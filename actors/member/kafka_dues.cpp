@@ -90,14 +90,19 @@ cluster::MovePlan KafkaDues::plan(const cluster::Wishes& wishes) const {
     if (willing.contains(node) && is_welcome_to_lead(now, node)) fitness.may_get.insert(node);
   fitness.may_keep = fitness.may_get;
   for (const auto& [shard, order] : wishes.orders) fitness.preferred[shard] = order.front();
-  SetWatch::Seen seen{now, *known_.loans, known_.borrowers, willing, willing, true};
-  if (member_.options.link->status()->keeps_apart()) seen.apart_after_ms = 0;
+  const SetWatch::Seen seen{now,
+                            *known_.loans,
+                            known_.borrowers,
+                            willing,
+                            willing,
+                            true,
+                            member_.options.link->status()->keeps_apart(),
+                            fitness.state_shards};
   SetWatch watch;
   watch.judge(seen, 0);
   fitness.sets = watch.judge(seen, kLongAfterMs);
   fitness.sets.stalled.clear();
   fitness.sets.keepers = fitness.voters;
-  std::erase_if(fitness.sets.ripe, [&](ShardId shard) { return shard.value < fitness.state_shards; });
   return cluster::make_move_plan(
       plan_moves(*known_.loans, std::move(fitness), now.noted, static_cast<std::uint32_t>(member_.state.shards)));
 }
@@ -105,7 +110,6 @@ cluster::MovePlan KafkaDues::plan(const cluster::Wishes& wishes) const {
 void KafkaDues::complete(cluster::MemberStatus& status) const {
   status.replicas = member_.in_force.cluster.replicas;
   status.shards = member_.state.shards;
-  status.state_shards = member_.options.link->pins().state_shards();
   status.brokers = known_.brokers;
   status.loans = known_.loans;
   status.moves = moves_;
@@ -185,14 +189,11 @@ Bytes KafkaDues::owed_loans() {
   const Situation now = member_.situation();
   Fitness fitness = lender_.judge(now, willing, loans, now_ms,
                                   std::min(Lender::kClientsDialWithinMs, member_.in_force.cluster.spread_after_ms));
-  SetWatch::Seen seen{now, loans, known_.borrowers, fitness.reached, willing, fitness.is_settled};
-  if (member_.options.link->status()->keeps_apart())
-    seen.apart_after_ms = member_.in_force.cluster.spread_replicas_after_ms;
-  fitness.sets = set_watch_.judge(seen, now_ms);
-
   cluster::PinnedShards& pins = member_.options.link->pins();
   fitness.state_shards = pins.state_shards();
-  std::erase_if(fitness.sets.ripe, [&](ShardId shard) { return shard.value < fitness.state_shards; });
+  fitness.sets = set_watch_.judge({now, loans, known_.borrowers, fitness.reached, willing, fitness.is_settled,
+                                   member_.options.link->status()->keeps_apart(), fitness.state_shards},
+                                  now_ms);
   fitness.may_even_out = now_ms - loans_changed_ms_ >= kBetweenBatchesMs;
   cluster::PinnedShards::Wanted wanted = pins.wanted(loans);
   hold_back_recalls(wanted, loans, known_.borrowers, fitness, own_node());

@@ -20,11 +20,14 @@ class SetPlanner {
   SetPlanner(cluster::Loans& loans, const SetOutlook& now, LeaderEpoch epoch)
       : loans_(loans), now_(now), epoch_(epoch) {}
 
-  void plan() {
+  /// It plans either the state shards or the topic shards.
+  void plan(bool of_state) {
+    const auto is_of_kind = [&](ShardId shard) { return (shard.value < now_.state_shards) == of_state; };
     for (const ShardId shard : now_.ripe)
-      if (loans_.of(shard).borrower) set_apart(shard);
+      if (is_of_kind(shard) && loans_.of(shard).borrower) set_apart(shard);
     std::vector<ShardId> line;
     for (auto& [shard, set] : loans_.apart) {
+      if (!is_of_kind(shard)) continue;
       if (now_.reports.contains(shard)) set.found = now_.reports.at(shard).found;
       line.push_back(shard);
       for (const NodeId node : set.wanted) ++kept_[node];
@@ -227,7 +230,7 @@ class SetPlanner {
 }  // namespace
 
 cluster::Loans with_next_sets(cluster::Loans loans, const SetOutlook& now, LeaderEpoch epoch) {
-  SetPlanner(loans, now, epoch).plan();
+  for (const bool of_state : {true, false}) SetPlanner(loans, now, epoch).plan(of_state);
   return loans;
 }
 

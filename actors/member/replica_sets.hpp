@@ -35,6 +35,7 @@ struct SetOutlook {
   cluster::SetReports reports{};                    ///< by the present loans
   std::map<ShardId, std::vector<NodeId>> orders{};  ///< as operators have wished
   std::uint64_t chance = 0;
+  std::uint32_t state_shards = 0;  ///< The first so many shards are evened separately from the others.
 };
 
 /// `epoch` is greater than any that was given out. `Loans::changes` is left as it is.

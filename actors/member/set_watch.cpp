@@ -13,12 +13,13 @@ constexpr std::int64_t kSteadyAfterMs = 3000, kAwaitedForMs = 20'000;
 SetOutlook SetWatch::judge(const Seen& seen, std::int64_t now_ms) {
   const Situation& now = seen.situation;
   SetOutlook outlook{.replicas = now.replicas,
-                     .keeps_apart = seen.apart_after_ms.has_value(),
+                     .keeps_apart = seen.keeps_apart,
                      .data_node = now.noted.replica.node,
                      .keepers = choose_keepers(now),
                      .keepers_in_sync = now.noted.in_sync,
                      .orders = now.wishes.orders,
-                     .chance = now.chance};
+                     .chance = now.chance,
+                     .state_shards = seen.state_shards};
   if (outlook.keepers.size() < 3)  // the second of two may have no vote
     std::erase_if(outlook.keepers, [&](NodeId node) { return !now.noted.copies.contains(node); });
   for (const cluster::Borrower& each : seen.borrowers)
@@ -33,7 +34,7 @@ SetOutlook SetWatch::judge(const Seen& seen, std::int64_t now_ms) {
 }
 
 void SetWatch::judge_shards(const Seen& seen, SetOutlook& outlook, std::int64_t now_ms) {
-  shards_.resize(seen.loans.shards.size(), {now_ms, now_ms});
+  shards_.resize(seen.loans.shards.size(), {now_ms});
   for (ShardId shard{0}; shard.value < shards_.size(); ++shard.value) {
     ShardTimes& times = shards_[shard.value];
     const cluster::Loan loan = seen.loans.of(shard);
@@ -42,15 +43,12 @@ void SetWatch::judge_shards(const Seen& seen, SetOutlook& outlook, std::int64_t 
     const bool has_majority =
         report != outlook.reports.end() && 2 * report->second.found.in_sync.size() > report->second.found.voters.size();
     if (std::exchange(times.loan, loan.epoch) != loan.epoch || has_majority || !is_apart) times.well_at_ms = now_ms;
-    if (!loan.borrower) {
-      times.at_home_at_ms = now_ms;
-    } else if (now_ms - times.well_at_ms >= kStalledAfterMs) {
+    if (!loan.borrower) continue;
+    if (now_ms - times.well_at_ms >= kStalledAfterMs) {
       outlook.stalled.insert(shard);
       distrusted_until_ms_[*loan.borrower] = now_ms + kStallCountsForMs;
-    } else if (!is_apart && seen.apart_after_ms && seen.are_keepers_settled) {
-      const auto order = outlook.orders.find(shard);
-      const bool is_wished = order != outlook.orders.end() && !cluster::is_order_of(outlook.keepers, order->second);
-      if (is_wished || now_ms - times.at_home_at_ms >= *seen.apart_after_ms) outlook.ripe.insert(shard);
+    } else if (!is_apart && seen.keeps_apart && seen.are_keepers_settled) {
+      outlook.ripe.insert(shard);
     }
   }
 }

@@ -17,7 +17,8 @@ class SetWatch {
     const std::set<NodeId>& reached;  ///< and they follow the catalog
     const std::set<NodeId>& willing;
     bool are_keepers_settled = false;
-    std::optional<std::int64_t> apart_after_ms{};  ///< of being lent; nothing: no shard is to be apart
+    bool keeps_apart = false;
+    std::uint32_t state_shards = 0;
   };
   SetOutlook judge(const Seen& seen, std::int64_t now_ms);
 
@@ -29,7 +30,6 @@ class SetWatch {
     std::int64_t fit_at_ms, unfit_at_ms;
   };
   struct ShardTimes {
-    std::int64_t at_home_at_ms;
     std::int64_t well_at_ms;  ///< when its borrower last had a majority, or got this loan
     LeaderEpoch loan{0};
   };

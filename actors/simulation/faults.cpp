@@ -3,6 +3,7 @@
 
 #include <fmt/format.h>
 
+#include "actors/member/first_commands.hpp"
 #include "cluster/assignment.hpp"
 #include "persistence/testing/sim_disk.hpp"
 #include "runtime/simulation/sim_faults.hpp"
@@ -384,8 +385,9 @@ Faults::Undo Faults::move_leader(Machine& machine) {
 /// The cluster refuses this for a shard that has to stay with the data node.
 Faults::Undo Faults::move_state(Machine& machine) {
   const auto status = machine.status();
-  if (!status || status->state_shards < 2) return nullptr;
-  operator_.request(0, fmt::format("PUT /api/v1/shards/{}/leader", 1 + stage_.below(status->state_shards - 1)),
+  const std::uint32_t state_shards = member::state_shards_of(status ? static_cast<std::uint32_t>(status->shards) : 0);
+  if (state_shards < 2) return nullptr;
+  operator_.request(0, fmt::format("PUT /api/v1/shards/{}/leader", 1 + stage_.below(state_shards - 1)),
                     fmt::format(R"({{"node": {}}})", machine.id));
   return nullptr;
 }

@@ -210,9 +210,10 @@ def apart(options):
         kept = lambda: sorted(node["keeps"] for node in json.loads(tell(braid, "node", "list", "-o", "json"))["nodes"])
         written = lambda: [int(pathlib.Path(f"/proc/{pid}/io").read_text().split("write_bytes:")[1].split()[0]) for pid in braid.pids()]
         for is_apart in (True, False) * (options.runs + 1):
-            tell(braid, "settings", "set", f"cluster.spread_replicas={str(is_apart).lower()}", "cluster.spread_replicas_after=0s")
-            wanted = [64] * 3 + [192] * 3 if is_apart else [0] * 3 + [256] * 3
-            clusters.wait_until(lambda: kept() == wanted and sum(led >= 16 for led in shards_led(braid)) == (6 if is_apart else 3),
+            tell(braid, "settings", "set", f"cluster.spread_replicas={str(is_apart).lower()}")
+            wanted = [128] * 6 if is_apart else [0] * 3 + [256] * 3
+            is_placed = lambda: all(abs(its - due) <= 2 * is_apart for its, due in zip(kept(), wanted))
+            clusters.wait_until(lambda: is_placed() and sum(led >= 16 for led in shards_led(braid)) == (6 if is_apart else 3),
                                 "replicas and leaders have moved")
             before = written()
             window, shares = window_and_shares(braid, options, partitions=30, payload=1024, window=20000)

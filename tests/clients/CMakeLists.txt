@@ -159,7 +159,8 @@ foreach(part nodes_test.Forming nodes_test.GoingOn refusing_test settings_test a
     calls_test.Features calls_test.Storm changes_test names_test damage_test listeners_test floods_test crowds_test refusals_test
     routing_test.Routing routing_test.ColdStart barrier_test sessions_test.SessionFailover sessions_test.SessionOutage
     sessions_test.SessionFeatures queues_test.QueueFailover queues_test.QueueFeatures transfers_test.Transfers
-    state_shards_test.StateShards session_shards_test.SessionShards balancer_test.Balancer)
+    state_shards_test.StateShards session_shards_test.SessionShards balancer_test.Balancer
+    admin_test.Totals admin_test.Stalled equal_nodes_test.EqualNodes equal_nodes_test.Pins)
   string(REGEX REPLACE "^[a-z_]*_test\\.|_test" "" name ${part})
   braid_python_suite("cluster ${name}" PACKAGES ${CMAKE_CURRENT_SOURCE_DIR}:${BRAID_CLIENTS_CACHE}/python/packages
     MODULES cluster_${part} ENVIRONMENT BRAID_CLIENTS_CACHE=${BRAID_CLIENTS_CACHE} BRAID_OPTIMIZED=$<CONFIG:Release>)

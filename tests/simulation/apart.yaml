@@ -14,7 +14,6 @@ settings:
   cluster.spread_after: 1s
   cluster.spread_replicas: true
 vary:
-  cluster.spread_replicas_after: [0s, 0s, 4s]
   node.loops: [1, 1, 2]
   node.rack: [a, a, 'a,b,c', 'a,a,a,b,c,b,c']
   storage.checkpoint_interval: [2s, 1m]

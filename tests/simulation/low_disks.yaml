@@ -10,7 +10,6 @@ settings:
   storage.file_bytes: 1MiB
   topic_defaults.max_message_bytes: 512KiB
   storage.retention_check_interval: 200ms
-  cluster.spread_replicas_after: 0s
 vary:
   node.loops: [1, 2]
   cluster.spread_replicas: [false, true]

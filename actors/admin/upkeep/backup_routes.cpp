@@ -2,8 +2,9 @@
 //
 // A backup from the broker's side (backups.hpp): it is begun, its blocks are fetched, and it is ended.
 #include "actors/admin/call/call.hpp"
+#include "actors/admin/call/node_totals.hpp"
 #include "actors/admin/upkeep/backups.hpp"
-#include "cluster/shards/loans.hpp"
+#include "cluster/member_link.hpp"
 #include "config/units.hpp"
 #include "config/version.hpp"
 #include "runtime/log.hpp"
@@ -32,14 +33,12 @@ bool leads_all_shards(Services& services) {
 }
 
 void hold_files(AdminCall& call, std::int64_t until_ms) {
-  if (!call.services.loans->apart.empty())
-    return call.fail(
-        409, "kept_apart", "replicas are spread over the nodes, so no node has all the data for a backup",
-        "if the voters have capacity for all data, set cluster.spread_replicas to false and wait until they have it");
   if (!leads_all_shards(call.services)) {
     if (!call.services.shard_life.is_here() || call.loop().now_ms() >= until_ms)
       return call.fail(503, "unavailable", "this node does not lead all shards, so its backup would be partial",
-                       "try again when `braid cluster status` shows no problem");
+                       call.services.loans->apart.empty()
+                           ? "try again when `braid cluster status` shows no problem"
+                           : "replicas are being copied to the shard voters; try again in a minute");
     return void(call.loop().after(Lending::kAskAgainMs, call.guard([&call, until_ms] { hold_files(call, until_ms); })));
   }
   using Held = Result<std::shared_ptr<const HeldFiles>, std::string>;
@@ -74,9 +73,28 @@ void hold_files(AdminCall& call, std::int64_t until_ms) {
                       });
 }
 
+/// Whether each shard voter could take all the cluster's data, and keep as much room again.
+bool has_room_for_all(const ClusterTotals& totals, const cluster::MemberStatus& status) {
+  std::uint64_t all_bytes = 0;
+  for (const auto& [id, node] : totals.nodes) all_bytes += node.stored_bytes;
+  const std::uint64_t needed_bytes = 2 * all_bytes / std::max<std::size_t>(status.replicas, 1);
+  return std::ranges::all_of(totals.nodes, [&](const auto& each) {
+    const calls::NodeMeasured& node = each.second;
+    return !status.data->copies.contains(each.first) || node.disk_limit_bytes == 0 ||
+           node.disk_free_bytes >= node.disk_limit_bytes + needed_bytes;
+  });
+}
+
 void begin_backup(AdminCall& call) {
   constexpr std::int64_t kGatherLeadersMs = 30'000;
-  hold_files(call, call.loop().now_ms() + kGatherLeadersMs);
+  const std::int64_t until_ms = call.loop().now_ms() + kGatherLeadersMs;
+  if (call.services.loans->apart.empty()) return hold_files(call, until_ms);
+  measure_all_nodes(call, [&call, until_ms](const ClusterTotals& totals) {
+    if (has_room_for_all(totals, *call.services.member->status())) return hold_files(call, until_ms);
+    call.fail(409, "kept_apart",
+              "replicas are spread over the nodes, and the shard voters lack the room to gather all data for a backup",
+              "each shard voter needs free space for twice the cluster's data");
+  });
 }
 
 std::shared_ptr<const HeldFiles> find_backup(AdminCall& call) {

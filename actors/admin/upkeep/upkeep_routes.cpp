@@ -1,9 +1,12 @@
 // Braid, Apache-2.0.
 //
 // About this node and its process: its ports, its log, its settings, and what is wrong with its machine.
+#include <fmt/format.h>
+
 #include "actors/admin/call/call.hpp"
 #include "actors/admin/node_admin.hpp"
 #include "actors/admin/upkeep/doctor.hpp"
+#include "cluster/member_link.hpp"
 #include "config/log_components.hpp"
 #include "config/shared_settings.hpp"
 #include "runtime/log_control.hpp"
@@ -61,6 +64,16 @@ void show_node_settings(AdminCall& call) {
   call.answer(Json::Object{{"settings", std::move(all)}});
 }
 
+std::optional<Finding> examine_placement(const Services& services) {
+  const auto status = services.member->status();
+  if (!status || services.settings.cluster.spreads_replicas) return std::nullopt;
+  const std::size_t nodes = status->possible_keepers().size();
+  if (nodes <= status->replicas) return std::nullopt;
+  return Finding{"replicas", Finding::Verdict::warning,
+                 fmt::format("only {} of {} nodes store and lead shards: set cluster.spread_replicas to true",
+                             status->replicas, nodes)};
+}
+
 void examine_node(AdminCall& call) {
   const auto findings = std::make_shared<Json::Array>();
   Settings in_force = call.services.settings;
@@ -70,6 +83,7 @@ void examine_node(AdminCall& call) {
         for (const Finding& finding : examine_machine(settings, now.value)) findings->push_back(finding.as_json());
       },
       [&call, findings] {
+        if (const auto finding = examine_placement(call.services)) findings->push_back(finding->as_json());
         call.answer(Json::Object{{"time", call.loop().wall_clock().value}, {"findings", *findings}});
       });
 }

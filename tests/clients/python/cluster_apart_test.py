@@ -15,7 +15,7 @@ from cluster_spread_test import INVALID_ASSIGNMENT, PARTITIONS, SpreadCase
 from secured import Mqtt
 from tls_case import PATIENCE_S
 
-APART = ("cluster.spread_replicas=true", "cluster.spread_replicas_after=0s")
+APART = ("cluster.spread_replicas=true",)
 SMALL_FILES = ("storage.retention_check_interval=200ms", "storage.checkpoint_interval=1s", "storage.file_bytes=2MiB",
                "topic_defaults.max_message_bytes=1MiB")
 
@@ -27,12 +27,13 @@ class ApartCase(SpreadCase):
         return nodes
 
     def is_shared_out(self, *nodes):
-        """Of the 128 shards of topics; the keepers have the other 128 besides."""
+        """Shard 0 stays with the first three nodes."""
         def is_even():
             status = nodes[0].status()
-            kept = {each["id"]: (each["keeps"] - 1) % 128 + 1 for each in status["nodes"] if each["keeps"]} if status else {}
+            kept = {each["id"]: each["keeps"] for each in status["nodes"] if each["keeps"]} if status else {}
             return (set(kept) == {node.id for node in nodes} and status["state"] == "healthy"
-                    and sum(kept.values()) == 3 * 128 and max(kept.values()) - min(kept.values()) <= 1)
+                    and sum(kept.values()) == 3 * 256 and max(kept.values()) - min(kept.values()) <= 3
+                    and status["replica_sets_to_move"] == 0)
 
         eventually(is_even, nodes[0].status, timeout_s=2 * PATIENCE_S, pause_s=0.1)
 
@@ -84,8 +85,6 @@ class Sharing(ApartCase):
         one.braid("node", "drain", six.id, "-y")
         self.assertEqual(six.figure_of_shards("followed") + six.figure_of_shards("led"), 0)
         copy = self.enterContext(tempfile.TemporaryDirectory()) + "/copy"
-        self.assertIn("replicas are spread", one.tries("backup", copy).stderr)
-        one.braid("settings", "set", "cluster.spread_replicas", "false")
         eventually(lambda: one.tries("backup", copy).returncode == 0, one.status, pause_s=0.3)
         self.only_with_what_it_has(one, (*keepers, four, five, six))
         self.assertEqual(len(self.records(one, "bulky")), 4 * 128)

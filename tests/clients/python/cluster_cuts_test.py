@@ -145,11 +145,11 @@ class Cuts(CutsCase):
 @unittest.skipUnless(LONG, "five nodes")
 class CutsApart(Cuts):
     """The same with five nodes, which share out what only Kafka's clients use."""
-    SETTINGS = (*Cuts.SETTINGS, "cluster.spread_replicas=true", "cluster.spread_replicas_after=0s", "node.loops=1")
+    SETTINGS = (*Cuts.SETTINGS, "node.loops=1")
 
     def formed(self, *settings):
         nodes = (*super().formed(*settings), *(self.joined(number, *settings, "node.roles=broker,journal") for number in (4, 5)))
-        eventually(lambda: min(each["keeps"] for each in nodes[0].status()["nodes"]) >= 76, nodes[0].status, pause_s=0.2)
+        eventually(lambda: min(each["keeps"] for each in nodes[0].status()["nodes"]) >= 151, nodes[0].status, pause_s=0.2)
         return self.whole(*nodes)
 
 

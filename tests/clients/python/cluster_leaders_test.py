@@ -120,8 +120,7 @@ class Leaders(SpreadCase):
         passes_through_every_partition(b"new")
 
     def test_the_leader_of_a_shard_with_its_own_replica_set_moves_within_that_set(self):
-        settings = ("cluster.spread_replicas=true", "cluster.spread_replicas_after=0s")
-        nodes = [*self.formed(*settings), self.joined(4, *settings)]
+        nodes = [*self.formed(), self.joined(4)]
 
         def on_the_new_node():
             rows = nodes[0].tells("shard", "list")["shards"]
@@ -170,7 +169,7 @@ class Leaders(SpreadCase):
         self.check_knows_nothing(two)
 
     def test_the_same_holds_when_only_the_shards_have_lost_their_majority(self):
-        replicas = self.formed()
+        replicas = self.formed("cluster.spread_replicas=false")
         others = [self.joined(4), self.joined(5)]
         self.whole(*replicas, *others, voters=5)
         for node in replicas[1:]:

@@ -358,7 +358,7 @@ class GoingOn(ShardsCase):
 
     def five_that_vote(self):
         """The first three keep the shards."""
-        nodes = (*self.formed(), *self.start(self.node(4, self.seed_list), self.node(5, self.seed_list)))
+        nodes = (*self.formed("cluster.spread_replicas=false"), *self.start(self.node(4, self.seed_list), self.node(5, self.seed_list)))
 
         def all_vote(status):
             return (status and status["state"] == "healthy"

@@ -22,6 +22,9 @@ SERVER_SHUTTING_DOWN = 0x8B
 
 
 class Places(ShardsCase):
+    def node(self, number, *settings):
+        return super().node(number, "cluster.spread_replicas=false", *settings)
+
     def shards(self, asked):
         return {each["id"]: each["shards"] for each in asked.tells("node", "list")["nodes"]
                 if each["shards"] != "none"}

@@ -44,7 +44,8 @@ CONNECT_WITH_DELAYED_WILL = packet(0x10, sized(b"MQTT") + b"\5\4\0\0" + sized(b"
 class Stranded(ClusterCase):
     HAS_TLS = True
     SETTINGS = ("security.authentication=required", f"security.admin_password={PASSWORD}", "security.allow_anonymous=true",
-                "mqtt.queue_qos0=true", "mqtt.max_packet_bytes=64KiB", "cluster.close_connections_after=never")
+                "mqtt.queue_qos0=true", "mqtt.max_packet_bytes=64KiB", "cluster.close_connections_after=never",
+                "cluster.spread_replicas=false")
 
     def test_on_the_data_node(self):
         one, *others = self.secured()

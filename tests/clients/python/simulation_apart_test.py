@@ -14,7 +14,7 @@ class Apart(unittest.TestCase):
         """With a producer for each shard that is lent."""
         topics = [f"topic{number}" for number in range(6)]
         scenario = {"nodes": 5, "shards": 12, "duration": "22s", "disk_delay": ["3ms", "30ms"], "delay": ["2ms", "20ms"],
-                    "settings": {"cluster.spread_replicas": True, "cluster.spread_replicas_after": "0s"},
+                    "settings": {"cluster.spread_replicas": True},
                     "topics": dict.fromkeys(topics, 1), "faults": [{"at": "10s", **fault}],
                     "clients": [{"name": name, "protocol": "kafka", "publish": name, "every": "200ms"} for name in topics]}
         done = subprocess.run([BINARY, "simulate", f"--seed={seed}", "/dev/stdin"], input=json.dumps(scenario), capture_output=True, text=True)

@@ -16,9 +16,10 @@ struct ShardsApart {
   std::size_t copies = 0;
 
   /// A letter for the rack of each node.
-  explicit ShardsApart(std::string_view racks) {
+  explicit ShardsApart(std::string_view racks, std::uint32_t state_shards = 0) {
     now = {
         .keeps_apart = true, .data_node = NodeId{1}, .keepers = fitness.may_keep, .keepers_in_sync = fitness.may_keep};
+    now.state_shards = state_shards;
     for (const char rack : racks) join(rack);
     for (ShardId shard{0}; shard.value < kShards; ++shard.value) now.ripe.insert(shard);
     settle();
@@ -76,6 +77,26 @@ TEST_CASE("each node that joins gets its share of replicas and loans, and little
     it.settle();
     it.is_even(it.now.nodes.size());
     CHECK(it.copies <= it.kept_by(NodeId{id}) * 11 / 10);
+  }
+}
+
+TEST_CASE("state shards and topic shards are evened separately", "[member]") {
+  const auto nodes = GENERATE(range(4, 10));
+  const auto state_shards = GENERATE(32u, 64u);
+  const ShardsApart it(std::string(static_cast<std::size_t>(nodes), 'a'), state_shards);
+  for (const bool of_state : {true, false}) {
+    std::map<NodeId, int> kept, led;
+    for (const auto& [shard, set] : it.loans.apart) {
+      if ((shard.value < state_shards) != of_state) continue;
+      for (const NodeId node : set.wanted) ++kept[node];
+      ++led[*it.loans.of(shard).borrower];
+    }
+    const auto shards = static_cast<int>(of_state ? state_shards : ShardsApart::kShards - state_shards);
+    for (const auto& [id, node] : it.now.nodes) {
+      CAPTURE(nodes, state_shards, of_state, id.value);
+      CHECK(std::abs(kept[id] - 3 * shards / nodes) <= 1);
+      CHECK(std::abs(led[id] - shards / nodes) <= 2);
+    }
   }
 }
 
