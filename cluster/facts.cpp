@@ -51,6 +51,17 @@ Json::Object with_followers(Json::Object fact, const Followers& followers) {
 ShardId shard_in(const Json& row) {
   return ShardId{number_in<std::uint32_t>(row, "shard")};
 }
+std::set<ShardId> shards_in(const Json& object, std::string_view name) {
+  std::set<ShardId> shards;
+  for (const Json& each : object.items(name))
+    if (const auto* number = each.get<std::int64_t>()) shards.emplace(static_cast<std::uint32_t>(*number));
+  return shards;
+}
+Json::Array list_of(const std::set<ShardId>& shards) {
+  Json::Array all;
+  for (const ShardId shard : shards) all.emplace_back(std::int64_t{shard.value});
+  return all;
+}
 /// A list with `row_of(value)` for each shard, if there is any.
 void add_by_shard(Json::Object& fact, const char* name, const auto& values, const auto& row_of) {
   Json::Array rows;
@@ -93,10 +104,11 @@ DefinitionEdit known_fact(const FactTexts& texts, const std::string& key) {
   return known;
 }
 
-/// If it is as it is known, and so is the fact that it rests on.
-Bytes replace_fact(const FactTexts& texts, const char* key, const Json::Object& value, const char* rests_on = nullptr) {
+/// If it is as it is known, and so are the facts that it rests on.
+Bytes replace_fact(const FactTexts& texts, const char* key, const Json::Object& value,
+                   std::initializer_list<const char*> rests_on = {}) {
   std::vector known{known_fact(texts, key)};
-  if (rests_on) known.push_back(known_fact(texts, rests_on));
+  for (const char* other : rests_on) known.push_back(known_fact(texts, other));
   return encode(AlterDefinitions{{{DefinitionKind::cluster, Bytes::copy(key), Bytes::copy(to_json(value))}}, known});
 }
 
@@ -271,7 +283,20 @@ Bytes Facts::note(const Loans& it) const {
   add_by_shard(fact, "generations", it.generations, [](std::uint64_t generation) {
     return Json::Object{{"generation", static_cast<std::int64_t>(generation)}};
   });
-  return replace_fact(texts_, loans_key, fact, data_node_key);
+  return replace_fact(texts_, loans_key, fact, {data_node_key, kPinsFact});
+}
+
+Pins Facts::pins() const {
+  const auto it = read_fact(texts_, kPinsFact);
+  if (!it) return {};
+  return {shards_in(*it, "pinned"), shards_in(*it, "released"), number_in<std::uint64_t>(*it, "version")};
+}
+Bytes Facts::note(const Pins& it) const {
+  return replace_fact(texts_, kPinsFact,
+                      {{"pinned", list_of(it.pinned)},
+                       {"released", list_of(it.released)},
+                       {"version", static_cast<std::int64_t>(it.version)}},
+                      {data_node_key});
 }
 
 std::vector<Borrower> Facts::borrowers() const {
@@ -280,6 +305,7 @@ std::vector<Borrower> Facts::borrowers() const {
     all.push_back({NodeId{number_in<std::int32_t>(it, "node")}, number_in<bool>(it, "willing")});
     all.back().has_copies = number_in<bool>(it, "has copies");
     all.back().lacks_copies = number_in<bool>(it, "lacks copies");
+    all.back().in_memory = shards_in(it, "in memory");
     if (it.find("room")) all.back().room = std::min(number_in<DiskRoom>(it, "room"), DiskRoom::ample);
     for (const Json& row : it.items("setup")) all.back().setup[row.text("of")] = number_in<std::uint32_t>(row, "is");
     if (it.find("voters")) all.back().followers = followers_in(it);
@@ -310,6 +336,7 @@ Bytes Facts::note(const std::vector<Borrower>& borrowers) const {
     if (!setup.empty()) fact.emplace_back("setup", std::move(setup));
     if (it.lacks_copies) fact.emplace_back("lacks copies", 1);
     if (it.has_copies) fact.emplace_back("has copies", 1);
+    if (!it.in_memory.empty()) fact.emplace_back("in memory", list_of(it.in_memory));
     all.push_back(std::move(fact));
   }
   return replace_rows(texts_, borrowers_key, all);

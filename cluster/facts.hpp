@@ -9,6 +9,7 @@
 #include "cluster/kafka_endpoints.hpp"
 #include "cluster/raft/types.hpp"
 #include "cluster/shards/loans.hpp"
+#include "cluster/shards/pinned_shards.hpp"
 #include "persistence/catalog/results.hpp"
 
 namespace braid::cluster {
@@ -78,6 +79,7 @@ class Facts {
   Wishes wishes() const;
   /// Of the present generation.
   Loans loans() const;
+  Pins pins() const;
   std::vector<Borrower> borrowers() const;
   std::optional<NodeAuthority> authority() const;
   std::vector<Invitation> invitations() const;
@@ -87,7 +89,8 @@ class Facts {
   Bytes note(const DataNode& node) const;
   Bytes note(const KafkaEndpoints& endpoints) const;
   Bytes note(const Wishes& wishes) const;
-  /// Also refused if the data node has changed.
+  /// These two are also refused if the data node has changed, and the assignments if the pins have.
+  Bytes note(const Pins& pins) const;
   Bytes note(const Loans& loans) const;
   Bytes note(const NodeAuthority& authority) const;
   Bytes note(const std::vector<Invitation>& invitations) const;

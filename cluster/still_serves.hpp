@@ -1,7 +1,7 @@
 // Braid, Apache-2.0.
 //
 // A data node that starts anew stays appointed and in reach, for minutes if its journals are large. It then puts the
-// epoch that is over into its own row of the brokers (actors/member/kafka_dues.cpp).
+// epoch that is over into its own row of the brokers (actors/member/node_report.cpp).
 #pragma once
 
 #include <algorithm>

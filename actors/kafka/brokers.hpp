@@ -33,8 +33,9 @@ struct Brokers {
   /// "the only broker is 1", "the brokers are 1, 2, 3"
   std::string sentence() const;
   /// Of `replicas` or `in_sync`, those that count for such a topic: what is in memory is the leader's alone.
-  std::vector<std::int32_t> keeping(const TopicSettings& topic, const std::vector<std::int32_t>& nodes) const {
-    return topic.durability == Durability::memory ? std::vector{leader} : nodes;
+  std::vector<std::int32_t> keeping(const TopicSettings& topic, const std::vector<std::int32_t>& nodes,
+                                    std::int32_t its_leader) const {
+    return topic.durability == Durability::memory ? std::vector{its_leader} : nodes;
   }
 
   /// Fills in leader, epoch, replicas, those in sync and those offline, for Metadata or DescribeTopicPartitions.
@@ -42,8 +43,8 @@ struct Brokers {
   void describe(const Topic& topic, const PartitionPlacement& partition, Place& place) const {
     place.leader_id = leader_of(partition.shard);
     place.leader_epoch = std::max(partition.epoch, loans->epoch_of(partition.shard, start_epoch)).value;
-    place.replica_nodes = keeping(topic.settings, replicas_of(partition.shard));
-    place.isr_nodes = keeping(topic.settings, in_sync_of(partition.shard));
+    place.replica_nodes = keeping(topic.settings, replicas_of(partition.shard), place.leader_id);
+    place.isr_nodes = keeping(topic.settings, in_sync_of(partition.shard), place.leader_id);
     if (std::ranges::count(place.isr_nodes, place.leader_id) == 0) place.isr_nodes.push_back(place.leader_id);
     // As in Kafka: those that Metadata does not name as brokers, and never who is said to lead.
     for (const std::int32_t id : place.replica_nodes)

@@ -7,6 +7,7 @@
 #include "actors/kafka/handlers/handlers.hpp"
 #include "actors/kafka/old_news.hpp"
 #include "actors/kafka/request_parts.hpp"
+#include "cluster/lacks_keepers.hpp"
 
 namespace braid::kafka {
 
@@ -58,7 +59,7 @@ bool is_leader_changing(const Session& session) {
   const auto& led_last = session.services().data_elsewhere;
   const auto status = session.access().member_status();
   if (!status || session.draining() || (session.takes_old_news() && !status->reaches_majority())) return false;
-  if (led_last && led_last->node != status->data_node()) return true;
+  if (led_last && led_last->node != status->data_node() && !cluster::lacks_keepers(*status)) return true;
   return std::ranges::any_of(status->reached_at_ms, [&](const auto& reached) {
     const auto& [node, at_ms] = reached;
     return !status->is_in_reach(node) && session.services().loop.now_ms() < at_ms + kChangeOfLeaderMs &&

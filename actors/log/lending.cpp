@@ -1,7 +1,6 @@
 // Braid, Apache-2.0.
 #include "actors/log/lending.hpp"
 
-#include "actors/log/reserved_offsets.hpp"
 #include "actors/log/services.hpp"
 #include "cluster/member_link.hpp"
 #include "cluster/shards/lane.hpp"
@@ -41,7 +40,7 @@ void Lending::tenure_changed(ShardId shard) {
 
 bool Lending::may_be_lent(const Topic& topic) const {
   return services_.settings.tier.stores.empty() && (!topic.internal || moves_with_its_shard(topic.name)) &&
-         needs_only_its_log(topic.settings) && demand_of_extensions() != Demand::all;
+         !topic.settings.is_tiered() && demand_of_extensions() != Demand::all;
 }
 
 bool Lending::is_bound(const Topic& topic) const {
@@ -110,19 +109,18 @@ void Lending::survey(const std::shared_ptr<Survey>& so_far) {
     for (; it.partition < topic.partitions.size(); ++it.partition) {
       if (++things > portion(kSurveyedAtOnce)) return services_.loop.post([this, so_far] { survey(so_far); });
       const PartitionPlacement& partition = topic.partitions[it.partition];
-      if (binds || has_more_than_records(topic, partition)) it.is_needed[partition.shard.value] = true;
+      if (binds || has_spilled_messages(topic, partition)) it.is_needed[partition.shard.value] = true;
     }
   }
   conclude(it);
 }
 
-/// Records that were in memory only.
-bool Lending::has_more_than_records(const Topic& topic, const PartitionPlacement& partition) const {
-  if (!services_.has(partition.shard) || services_.loans->of(partition.shard).borrower) return false;
-  // Only sessions that have connected while the node was alone have spilled messages.
+/// Only sessions that have connected while the node was alone have any.
+bool Lending::has_spilled_messages(const Topic& topic, const PartitionPlacement& partition) const {
+  if (!is_spill_topic(topic) || !services_.has(partition.shard) || services_.loans->of(partition.shard).borrower)
+    return false;
   const LogState log = services_.log_of(partition.shard).state(partition.id);
-  if (is_spill_topic(topic)) return log.log_start < log.end;
-  return services_.log_of(partition.shard).knows(reservations_of(partition.id));
+  return log.log_start < log.end;
 }
 
 void Lending::conclude(const Survey& done) {

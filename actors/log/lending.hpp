@@ -3,7 +3,7 @@
 // A loop's part in lending shards (cluster/shards/loans.hpp): it pins those that the data node has to lead itself, and
 // releases those of its own that nothing has needed for `cluster.spread_after`.
 //
-// A borrower has no object stores and no instances of extensions' shards, and records in memory go with their leader.
+// Only the data node has object stores and instances of extensions' shards.
 // So a topic that needs one of these is *bound* to the data node. All others are reached by calls (calls/).
 #pragma once
 
@@ -25,11 +25,6 @@ class MemberLink;
 /// Whether a node with these settings lends and borrows at all.
 inline bool takes_part_in_loans(const Settings& settings) {
   return settings.cluster.spreads_leaders && settings.tier.stores.empty();
-}
-
-/// Whether a partition needs nothing for them but its log.
-inline bool needs_only_its_log(const TopicSettings& settings) {
-  return settings.durability != Durability::memory && !settings.is_tiered();
 }
 
 class Lending {
@@ -76,7 +71,7 @@ class Lending {
   void look_regularly();
   void look();
   void survey(const std::shared_ptr<Survey>& so_far);
-  bool has_more_than_records(const Topic& topic, const PartitionPlacement& partition) const;
+  bool has_spilled_messages(const Topic& topic, const PartitionPlacement& partition) const;
   void conclude(const Survey& done);
   void topics_changed(const DirectoryChange& change);
   void tell_member();

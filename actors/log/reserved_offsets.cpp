@@ -36,8 +36,16 @@ Errc reserve_offsets(ShardLog& log, PartitionId partition, Offset last) {
   return taken == Errc::none ? log.set_log_start(reservations, end, nullptr) : taken;
 }
 
-void pass_reserved_offsets(ShardLog& log, PartitionId partition, Timestamp now) {
-  fill_log(log, partition, log.state(reservations_of(partition)).end, Durability::memory, now);
+void continue_after_lost_records(ShardLog& log, PartitionId partition, bool is_in_memory, Timestamp wall_clock,
+                                 Timestamp expiry_clock) {
+  if (log.has_written_to_memory(partition)) return;
+  // The batch that fills the gap has no epoch. It covers the offsets of any number of leaders, and the readers of each
+  // are to find that their log only goes on.
+  if (const PartitionId reservations = reservations_of(partition); log.knows(reservations))
+    fill_log(log, partition, log.state(reservations).end, Durability::memory, wall_clock);
+  // A checkpoint or a copy knows producers by batches after which others went with the memory. Told of that gap,
+  // librdkafka gives up for good, in all its topics. So all are taken for idle, and may begin anywhere.
+  if (is_in_memory && log.transactions(partition)) log.producers(partition).expire(expiry_clock, INT64_MIN, SIZE_MAX);
 }
 
 }  // namespace braid

@@ -23,8 +23,9 @@ inline constexpr PartitionId owner_of_log(PartitionId log) {
 
 /// Before an append that ends at `last`, which the shard then answers behind the reservation's commit.
 Errc reserve_offsets(ShardLog& log, PartitionId partition, Offset last);
-/// Before residents begin, by a batch without records. That has no epoch: it covers the offsets of any number of
-/// leaders, and the readers of each are to find that their log only goes on.
-void pass_reserved_offsets(ShardLog& log, PartitionId partition, Timestamp now);
+/// Makes a partition continue after what its former leaders had in memory, if they had anything. A leader calls it
+/// before it serves the partition. Further calls do nothing once that leader has records in memory itself.
+void continue_after_lost_records(ShardLog& log, PartitionId partition, bool is_in_memory, Timestamp wall_clock,
+                                 Timestamp expiry_clock);
 
 }  // namespace braid

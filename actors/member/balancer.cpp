@@ -13,10 +13,14 @@ void assign(Loans& loans, ShardId shard, std::optional<NodeId> to, LeaderEpoch e
   if (loans.shards[shard.value].borrower != to) loans.shards[shard.value] = {to, epoch};
 }
 
-Loans with_pins(Loans loans, const cluster::PinnedShards::Wanted& wanted, bool keeps_apart, LeaderEpoch epoch) {
-  for (const ShardId shard : wanted.recalled)
-    loans.set_of(shard) ? void(loans.apart.at(shard).is_recalled = true) : assign(loans, shard, std::nullopt, epoch);
-  for (const ShardId shard : wanted.released) {
+Loans with_pins(Loans loans, const cluster::Pins& pins, bool keeps_apart, LeaderEpoch epoch) {
+  for (const ShardId shard : pins.pinned) {
+    if (loans.set_of(shard))
+      loans.apart.at(shard).is_recalled = true;
+    else if (loans.of(shard).borrower)
+      assign(loans, shard, std::nullopt, epoch);
+  }
+  for (const ShardId shard : pins.released) {
     const auto apart = loans.apart.find(shard);
     if (apart == loans.apart.end() || !std::exchange(apart->second.is_recalled, false)) continue;
     if (keeps_apart && !apart->second.found.voters.empty()) apart->second.wanted = apart->second.found.voters;
@@ -40,8 +44,9 @@ class LeaderPlanner {
     std::vector<ShardId> led;
     for (const ShardId shard : assigned_)
       fitness_.may_keep.contains(leader_of(shard)) ? led.push_back(shard) : move(shard, find_leader(shard));
-    for (const ShardId shard : unassigned) move(shard, find_leader(shard));
     if (!fitness_.is_settled) return;
+    for (const ShardId shard : unassigned)
+      if (!fitness_.sets.in_memory.contains(shard) || find_preferred(shard)) move(shard, find_leader(shard));
     std::size_t left = fitness_.may_even_out ? kLeadersOfBatch : 0;
     for (const ShardId shard : led) {
       if (!fitness_.may_get.contains(leader_of(shard))) continue;
@@ -91,6 +96,7 @@ class LeaderPlanner {
   }
 
   std::optional<NodeId> find_better(ShardId shard) {
+    if (fitness_.sets.in_memory.contains(shard)) return std::nullopt;
     if (const auto usual = find_usual(shard))
       return *usual != leader_of(shard) && !fitness_.just_back.contains(*usual) ? usual : std::nullopt;
     const auto other = find_least_busy(shard, fitness_.just_back);
@@ -99,6 +105,7 @@ class LeaderPlanner {
   }
 
   void move(ShardId shard, std::optional<NodeId> to) {
+    if (!to && !fitness_.does_data_node_serve) return;
     if (const auto from = loans_.of(shard).borrower) --led_of(shard)[*from];
     if (to) ++led_of(shard)[*to];
     assign(loans_, shard, to, epoch_);
@@ -125,11 +132,10 @@ cluster::SetReports report_success(const Loans& loans) {
 
 }  // namespace
 
-Loans balance(const Loans& loans, const cluster::PinnedShards::Wanted& wanted, const Fitness& fitness,
-              LeaderEpoch epoch) {
-  Loans next = with_pins(loans, wanted, fitness.sets.keeps_apart, epoch);
+Loans balance(const Loans& loans, const cluster::Pins& pins, const Fitness& fitness, LeaderEpoch epoch) {
+  Loans next = fitness.does_data_node_serve ? with_pins(loans, pins, fitness.sets.keeps_apart, epoch) : loans;
   next = with_next_sets(std::move(next), fitness.sets, epoch);
-  std::vector<ShardId> unassigned = wanted.released;
+  std::vector<ShardId> unassigned(pins.released.begin(), pins.released.end());
   std::erase_if(unassigned, [&](ShardId shard) { return loans.of(shard).borrower.has_value(); });
   LeaderPlanner(next, fitness, epoch).plan(unassigned);
   if (next != loans) next.changes = loans.changes + 1;

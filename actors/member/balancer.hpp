@@ -1,18 +1,19 @@
 // Braid, Apache-2.0.
 //
-// The balancer: one pure function that says who leads and who replicates each shard next. It serves these in order:
+// The balancer: one pure function that says who leads and who replicates each shard next. The catalog's leader runs it
+// (placement.hpp). It serves these in order:
 //
 //   1. Shards that a feature needs on the data node.
 //   2. The replica sets (replica_sets.hpp): lost replicas, drains, operators' requests, racks, and even numbers.
 //   3. Shards without a leader.
 //   4. The leaders that operators have asked for.
-//   5. Even numbers of leaders, in batches.
+//   5. Even numbers of leaders, in batches. A shard that has records only in memory does not move for that.
 //
 // Each shard of the voters has a usual leader, which depends only on its number. So neighbouring shards, which hold the
 // partitions of one topic or of the coordinators, have different leaders, and a failure moves no other node's shard.
 #pragma once
 
-#include "actors/member/lender.hpp"
+#include "actors/member/fitness.hpp"
 #include "cluster/shard_move.hpp"
 
 namespace braid::member {
@@ -21,7 +22,7 @@ namespace braid::member {
 inline constexpr std::size_t kLeadersOfBatch = 32;
 
 /// Returns the next assignments, or the same ones. `epoch` is greater than any that was given out.
-cluster::Loans balance(const cluster::Loans& loans, const cluster::PinnedShards::Wanted& wanted, const Fitness& fitness,
+cluster::Loans balance(const cluster::Loans& loans, const cluster::Pins& pins, const Fitness& fitness,
                        LeaderEpoch epoch);
 
 /// Returns where `balance` leads if every step succeeds and nothing else happens. The voters become `fitness.voters`.

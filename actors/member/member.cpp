@@ -4,19 +4,21 @@
 // node that was quicker all end the same way, in one more round.
 #include "actors/member/member.hpp"
 
+#include "actors/log/lending.hpp"
 #include "actors/log/partition/interface.hpp"
 #include "actors/member/absences.hpp"
 #include "actors/member/appointment.hpp"
 #include "actors/member/awaited.hpp"
 #include "actors/member/common_login.hpp"
-#include "actors/member/deposed.hpp"
 #include "actors/member/directions.hpp"
 #include "actors/member/emptied_nodes.hpp"
 #include "actors/member/errands.hpp"
 #include "actors/member/first_accounts.hpp"
-#include "actors/member/kafka_dues.hpp"
 #include "actors/member/loop_watch.hpp"
 #include "actors/member/new_start.hpp"
+#include "actors/member/node_report.hpp"
+#include "actors/member/pin_report.hpp"
+#include "actors/member/placement.hpp"
 #include "actors/member/problem_log.hpp"
 #include "actors/member/relief.hpp"
 #include "actors/member/room_watch.hpp"
@@ -87,6 +89,7 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
     state_ = update.state;
     facts_.follow(change);
     tenure_.follow(change);
+    placement_.follow_topics(change);
     if (!change.facts.empty() || change.is_whole) follow_facts();
     const bool heeds_requests = noted_ && options_.duty != Duty::waiting;
     relief_.follow(change, heeds_requests ? std::optional(noted_->replica) : std::nullopt, loop().now_ms());
@@ -98,10 +101,11 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
   }
 
   void follow_facts() {
-    const auto before = std::exchange(noted_, facts_.data_node());
+    const auto before = noted_;
+    known_.follow(facts_);
     wishes_ = facts_.wishes();
-    dues_.follow_facts();
-    rooms_.follow(dues_.known().borrowers);
+    placement_.follow_facts(loop().now_ms());
+    rooms_.follow(known_.reports);
     has_authority_ = facts_.authority().has_value();
     errands_.follow_facts();
     routing_.follow_facts();
@@ -143,7 +147,18 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
     own.certificates = network_.certificate_figures();
     own.wishes = wishes_;
     own.differences = problems_.differences();
-    dues_.complete(own);
+    own.replicas = in_force_.cluster.replicas;
+    own.shards = state_.shards;
+    own.spreads_replicas = in_force_.cluster.spreads_replicas && takes_part_in_loans(in_force_);
+    if (own.data)
+      own.keepers_in_the_end =
+          keepers_in_the_end({.catalog = status_, .noted = *own.data, .wishes = wishes_, .replicas = own.replicas});
+    known_.add_to(own);
+    placement_.add_plan_to(own);
+    if (own.has_any_apart(options_.place.node)) {
+      const auto told = lanes();
+      own.lacks_apart = !told || told->lacks_apart;
+    }
     rooms_.complete(own);
     return own;
   }
@@ -176,7 +191,7 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
   void tell_problems() {
     if (!options_.ended) return;  // to stop is no problem
     problems_.look_at(options_.link->status()->problems());
-    problems_.look_at_differences(differences(dues_.known().borrowers, dues_.known().brokers, status_.roster));
+    problems_.look_at_differences(differences(known_.reports, known_.brokers, status_.roster));
     next_telling_ = after(kTellProblemsMs, [this] { tell_problems(); });
   }
 
@@ -215,7 +230,8 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
 
   std::optional<NodeId> data_node() const { return noted_ ? noted_->replica.node : status_.founder; }
   bool is_noted_for_data() const { return noted_ && noted_->replica == status_.replica; }
-  bool has_anybody_served() const { return dues_.known().served.has_value(); }
+  bool leads_catalog() const { return status_.leader == status_.replica; }
+  bool has_anybody_served() const { return known_.served.has_value(); }
   /// Somebody has served, or could.
   bool have_shards_begun() const { return has_anybody_served() || (noted_ && noted_->copies.size() > 1); }
   /// Until then: who wrote the charter, and when an operator has removed that, whoever leads.
@@ -241,10 +257,32 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
     if (takes && state_.partitions == 0) return create_own_topics(own_, state_, loop());
     if (takes && !is_noted_for_data()) return facts_.note(cluster::DataNode{status_.replica, false, loop().random()});
     if (Bytes command = owed_appointment(); !command.empty()) return command;
-    if (is_noted_for_data() && wishes_ != cluster::Wishes{})
+    if (leads_catalog() && wishes_ != cluster::Wishes{})
       if (const auto lasting = lasting_wishes(own_status()); lasting != wishes_) return facts_.note(lasting);
-    if (Bytes command = dues_.owed_endpoints(); !command.empty()) return command;
-    return relief_.has_stopped() ? Bytes() : dues_.owed_for_loans();
+    if (Bytes command = report_.endpoints_command(); !command.empty()) return command;
+    if (Bytes command = placement_command(); !command.empty()) return command;
+    return pins_command();
+  }
+
+  /// The balancer's next step if this node leads the catalog, or else this node's report.
+  Bytes placement_command() {
+    if (!noted_ || options_.duty == Duty::waiting) return {};
+    if (leads_catalog())
+      if (const auto next = placement_.next_assignments(placement_input(situation()))) return facts_.note(*next);
+    const bool may_lead = options_.place.traits.is_journal && takes_part_in_loans(in_force_);
+    return report_.state_command(lanes(), may_lead, loop().now_ms());
+  }
+
+  Placement::Input placement_input(const Situation& now) const {
+    return {now, loop().now_ms(), options_.link->status()->keeps_apart(), report_.is_stopping()};
+  }
+
+  /// Other leaders could not route to this node's subscribers before all nodes know of them.
+  Bytes pins_command() {
+    if (!is_noted_for_data() || !report_.serves_as_data_node()) return {};
+    const auto next =
+        pin_report_.next(options_.link->pins(), known_.pins, routing_.is_interest_in_force(), state_.applied_index + 1);
+    return next ? facts_.note(*next) : Bytes();
   }
 
   bool is_lease_over(NodeId node) const {
@@ -260,7 +298,7 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
     Situation now{status_,          *noted_,         lanes(), options_.duty == Duty::data, misses,
                   makes_way_,       loop().random(), wishes_, in_force_.cluster.replicas,  {},
                   has_disk_failed_, relief_.wished()};
-    dues_.complete(now);
+    known_.add_to(now);
     rooms_.complete(now, loop().now_ms());
     now.stalled = absences_.stalled();
     now.unfit = absences_.unfit();
@@ -280,7 +318,7 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
 
   void order_lanes() {
     if (!noted_ || options_.duty == Duty::waiting || status_.phase != cluster::Phase::member) return;
-    cluster::LaneOrder order = order_for(situation(), *dues_.known().loans, is_confirmed_);
+    cluster::LaneOrder order = order_for(situation(), *known_.assignments, is_confirmed_);
     order.suspects = former_lanes_.damaged;
     order.unpatched = former_lanes_.being_patched;
     order.is_fenced = options_.duty == Duty::data && routing_.has_lost_subscribers();
@@ -325,7 +363,7 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
       looks_soon_ = false;
       step_down_if_due();
       run_routing();
-      dues_.confirm_pins();
+      if (options_.duty == Duty::data) pin_report_.confirm(options_.link->pins(), known_.pins, *known_.assignments);
       look_at_term();
       look();
     }));
@@ -343,7 +381,7 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
       // During a transfer its replicas go on leading, so that they can hand over without an election.
       is_confirmed_ &= relief_.has_stopped();
       has_new_epoch_ = false;
-      dues_.note_stepped_down();
+      report_.note_stepped_down();
       options_.step_down(options_.link);
       show_and_order();
     }
@@ -353,7 +391,7 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
   /// Also while the node stops: its successor waits for its word.
   void look_at_term() {
     if (!replica_ || !noted_ || status_.phase != cluster::Phase::member) return;
-    const auto& served = dues_.known().served;
+    const auto& served = known_.served;
     const auto former = served ? std::optional(served->node) : std::nullopt;
     const bool is_unsure = tenure_.is_anothers_since(served ? served->epoch : LeaderEpoch{0});
     const Situation now = situation();
@@ -368,7 +406,8 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
     order_lanes();
     if (!is_noted_for_data()) has_disk_failed_ = is_confirmed_ = has_new_epoch_ = false;
     rooms_.look(lanes(), loop().now_ms());
-    dues_.look();
+    if (!leads_catalog()) placement_.forget_observations();
+    if (noted_ && placement_.is_plan_due(loop().now_ms())) placement_.update_plan(placement_input(situation()));
     if (const auto unfit = absences_.unfit(); unfit.contains(options_.place.node)) replica_->make_way(unfit);
     if (is_noted_for_data()) loop_watch_.look(*options_.link, *replica_, loop().now_ms());
     // This must not wait behind a round.
@@ -429,7 +468,7 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
     order_lanes();  // so that residents do not wait for answers
     former_lanes_ = options_.link->lanes().value_or(cluster::LaneStatus{});
     accounts_ = {};
-    dues_.note_endpoints(std::nullopt);
+    report_.note_endpoints(std::nullopt);
 
     has_given_up_lease_ = false;
     options_.link->release();
@@ -453,9 +492,7 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
     // Else all who stand behind this batch wait for its time to run out, too.
     if (lacks_majority())
       return answer(std::vector(commands.size(), refused_command(Errc::timed_out, "the cluster has no majority")));
-    if (options_.duty != Duty::data) return replica_->apply(std::move(commands), std::move(answer));
-    const auto is_deposed = [this] { return noted_ && !is_noted_for_data() && !left_; };
-    apply_unless_deposed(*replica_, is_deposed, std::move(commands), std::move(answer));
+    replica_->apply(std::move(commands), std::move(answer));
   }
 
   void await_all_nodes(CatalogBackend::Answer answer) override {
@@ -465,7 +502,7 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
     replica_->read([reply](const ApplyResult& read) { reply({read.error, read.reason}); });
   }
   void announce(cluster::KafkaEndpoints endpoints) override {
-    dues_.note_endpoints(std::move(endpoints));
+    report_.note_endpoints(std::move(endpoints));
     look_soon();
   }
   void send(NodeId to, cluster::Cargo cargo) override { replica_->send(to, std::move(cargo)); }
@@ -473,7 +510,7 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
   void look_at_lanes() override {
     if (const auto told = options_.link->lanes(); told && told->has_disk_failed) {
       has_disk_failed_ = true;
-      dues_.note_failed_disk();
+      report_.note_failed_disk(loop().now_ms());
     }
     look_soon();
   }
@@ -490,14 +527,14 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
 
   void hurry() override {
     options_.ended = nullptr;
-    dues_.note_stopping();
+    report_.note_stopping();
     routing_.changes().give_up();
     if (!status_.leader) return replica_->close([] {});
     give_up_loans();
     next_round_ = after(kRoundMs, [this] { hurry(); });
   }
   void give_up_loans() {
-    const Bytes command = round_.expired() && !makes_way_ ? dues_.owed_for_loans() : Bytes();
+    const Bytes command = round_.expired() && !makes_way_ ? placement_command() : Bytes();
     if (command.empty()) return;
     const Round round = std::make_shared<char>();
     round_ = round;
@@ -549,7 +586,8 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
   cluster::Facts facts_;
   TenureMark tenure_;
   CommonLogin login_;
-  std::optional<cluster::DataNode> noted_;  ///< these as the facts have them, which each round would parse
+  PlacementFacts known_;
+  const std::optional<cluster::DataNode>& noted_ = known_.noted;
   cluster::Wishes wishes_;
   bool has_authority_ = false;
   FirstAccounts accounts_;
@@ -573,9 +611,9 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
                         [this](Bytes command) { replica_->propose(std::move(command), [](const ApplyResult&) {}); }}};
   Timer next_round_, next_refresh_, next_telling_;
   Errands errands_{*this, options_, replica_, status_, state_, facts_, relief_, [this] { return own_status(); }};
-  KafkaDues dues_{KafkaDues::Sources{
-      loop(), options_, in_force_, status_, state_, facts_, noted_, routing_.leases().incarnations(),
-      [this] { return routing_.is_interest_in_force(); }, [this] { return lanes(); }, [this] { return situation(); }}};
+  NodeReport report_{options_.place.node, options_.setup, {options_.duty, status_, facts_, known_}};
+  PinReport pin_report_;
+  Placement placement_{{in_force_, state_, known_, routing_.leases().incarnations()}};
 };
 
 }  // namespace

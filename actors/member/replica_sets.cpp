@@ -20,18 +20,20 @@ class SetPlanner {
   SetPlanner(cluster::Loans& loans, const SetOutlook& now, LeaderEpoch epoch)
       : loans_(loans), now_(now), epoch_(epoch) {}
 
-  /// It plans either the state shards or the topic shards.
-  void plan(bool of_state) {
-    const auto is_of_kind = [&](ShardId shard) { return (shard.value < now_.state_shards) == of_state; };
+  enum class Kind : std::uint8_t { coordinators, state, topics };
+
+  /// It plans the shards of one kind. The other state shards make up for what the coordinators leave uneven.
+  void plan(Kind kind) {
+    const auto is_of_kind = [&](ShardId shard) { return kind_of(shard) == kind; };
     for (const ShardId shard : now_.ripe)
       if (is_of_kind(shard) && loans_.of(shard).borrower) set_apart(shard);
     std::vector<ShardId> line;
     for (auto& [shard, set] : loans_.apart) {
+      if (kind == Kind::state && kind_of(shard) == Kind::coordinators) count(shard, set);
       if (!is_of_kind(shard)) continue;
       if (now_.reports.contains(shard)) set.found = now_.reports.at(shard).found;
       line.push_back(shard);
-      for (const NodeId node : set.wanted) ++kept_[node];
-      ++led_[*loans_.of(shard).borrower];
+      count(shard, set);
       moves_ += set.wanted != set.found.voters;
       if (!order_of(shard) && !goes_back(set)) may_give_.insert(set.found.in_sync.begin(), set.found.in_sync.end());
     }
@@ -48,6 +50,15 @@ class SetPlanner {
     auto operator<=>(const Cost&) const = default;
   };
 
+  Kind kind_of(ShardId shard) const {
+    if (now_.coordinators.contains(shard)) return Kind::coordinators;
+    return shard.value < now_.state_shards ? Kind::state : Kind::topics;
+  }
+  void count(ShardId shard, const cluster::ReplicaSet& set) {
+    for (const NodeId node : set.wanted) ++kept_[node];
+    ++led_[*loans_.of(shard).borrower];
+  }
+
   void set_apart(ShardId shard) {
     loans_.apart[shard] = {now_.keepers, {now_.keepers, now_.keepers_in_sync, now_.keepers}};
   }
@@ -60,7 +71,7 @@ class SetPlanner {
     // Each step waits for the borrower's word on the one before, so `found` is never far from what is.
     if (const auto report = now_.reports.find(shard);
         report != now_.reports.end() && report->second.wanted == set.wanted) {
-      if (goes_back(set) && is_with_keepers(set)) return give_back(shard);
+      if (goes_back(set) && is_with_keepers(set) && now_.does_data_node_serve) return give_back(shard);
       want(set, next_replicas(shard, set));
     }
     if (now_.stalled.contains(shard)) set.found.in_sync.erase(*loans_.of(shard).borrower);
@@ -106,14 +117,15 @@ class SetPlanner {
     while (nodes.size() > now_.replicas && !is_under_way) nodes.erase(worst_first(set, nodes).front());
     for (std::optional<NodeId> best; nodes.size() < now_.replicas && (best = best_beside(set, nodes));)
       nodes.insert(*best);
-    return nodes == voters && moves_ < kMovesPerNode * now_.nodes.size() ? improved(set) : nodes;
+    return nodes == voters && moves_ < kMovesPerNode * now_.nodes.size() ? improved(shard, set) : nodes;
   }
 
   /// One voter is exchanged for a node that is strictly better, so that nothing goes round in circles.
-  Nodes improved(const cluster::ReplicaSet& set) const {
+  Nodes improved(ShardId shard, const cluster::ReplicaSet& set) const {
     const Nodes& voters = set.found.voters;
     for (const NodeId leaving : worst_first(set, voters)) {
       if (node(leaving).may_stay && set.found.in_sync != voters) break;
+      if (node(leaving).may_stay && leaving == loans_.of(shard).borrower && now_.in_memory.contains(shard)) continue;
       Nodes nodes = voters;
       nodes.erase(leaving);
       const auto best = best_beside(set, nodes);
@@ -191,7 +203,8 @@ class SetPlanner {
     });
     if (!set.found.in_sync.contains(best)) return node(present).is_reached ? present : best;
     if (flaws_of(best) != flaws_of(present)) return flaws_of(best) < flaws_of(present) ? best : present;
-    const bool is_better = is_preferred(best) || count_in(led_, best) + 1 < count_in(led_, present);
+    const bool evens_out = count_in(led_, best) + 1 < count_in(led_, present) && !now_.in_memory.contains(shard);
+    const bool is_better = is_preferred(best) || evens_out;
     const bool may_move = node(best).is_trusted && set.wanted.contains(best) && now_.reports.contains(shard);
     return is_better && may_move && !is_preferred(present) ? best : present;
   }
@@ -230,7 +243,8 @@ class SetPlanner {
 }  // namespace
 
 cluster::Loans with_next_sets(cluster::Loans loans, const SetOutlook& now, LeaderEpoch epoch) {
-  for (const bool of_state : {true, false}) SetPlanner(loans, now, epoch).plan(of_state);
+  using enum SetPlanner::Kind;
+  for (const auto kind : {coordinators, state, topics}) SetPlanner(loans, now, epoch).plan(kind);
   return loans;
 }
 

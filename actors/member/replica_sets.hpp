@@ -11,7 +11,7 @@
 
 namespace braid::member {
 
-/// What the data node knows at one moment.
+/// What the catalog's leader knows at one moment.
 struct SetOutlook {
   struct Node {
     std::string rack{};
@@ -35,7 +35,10 @@ struct SetOutlook {
   cluster::SetReports reports{};                    ///< by the present loans
   std::map<ShardId, std::vector<NodeId>> orders{};  ///< as operators have wished
   std::uint64_t chance = 0;
-  std::uint32_t state_shards = 0;  ///< The first so many shards are evened separately from the others.
+  std::uint32_t state_shards = 0;    ///< The first so many shards are evened separately from the others.
+  std::set<ShardId> coordinators{};  ///< These state shards coordinate groups, and are also evened on their own.
+  std::set<ShardId> in_memory{};     ///< A move would lose records, so their leaders stay if they can.
+  bool does_data_node_serve = true;  ///< Otherwise no shard returns to it.
 };
 
 /// `epoch` is greater than any that was given out. `Loans::changes` is left as it is.

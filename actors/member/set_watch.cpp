@@ -23,6 +23,9 @@ SetOutlook SetWatch::judge(const Seen& seen, std::int64_t now_ms) {
   if (outlook.keepers.size() < 3)  // the second of two may have no vote
     std::erase_if(outlook.keepers, [&](NodeId node) { return !now.noted.copies.contains(node); });
   for (const cluster::Borrower& each : seen.borrowers)
+    for (const ShardId shard : each.in_memory)
+      if (seen.loans.of(shard).borrower.value_or(outlook.data_node) == each.node) outlook.in_memory.insert(shard);
+  for (const cluster::Borrower& each : seen.borrowers)
     for (const auto& [shard, report] : each.apart)
       if (seen.loans.set_of(shard) && seen.loans.of(shard) == cluster::Loan{each.node, report.loan})
         outlook.reports.emplace(shard, report);

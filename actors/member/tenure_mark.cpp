@@ -2,6 +2,7 @@
 #include "actors/member/tenure_mark.hpp"
 
 #include "actors/member/first_commands.hpp"
+#include "cluster/shards/pinned_shards.hpp"
 #include "config/json.hpp"
 
 namespace braid::member {
@@ -29,7 +30,9 @@ void TenureMark::follow(const CatalogChange& change) {
 
 Bytes TenureMark::note_own(std::uint64_t index) {
   own_ = "{\"index\":" + std::to_string(index) + "}";
-  return encode(AlterDefinitions{{{known_.kind, known_.key, Bytes::copy(own_)}}, {known_}});
+  const DefinitionEdit no_pins{known_.kind, Bytes::copy(std::string_view(cluster::kPinsFact)),
+                               Bytes::copy("{\"version\":" + std::to_string(index + 1) + "}")};
+  return encode(AlterDefinitions{{{known_.kind, known_.key, Bytes::copy(own_)}, no_pins}, {known_}});
 }
 
 bool TenureMark::is_own_in(const CatalogChange& whole) const {

@@ -20,6 +20,7 @@ class TenureMark {
  public:
   void follow(const CatalogChange& change);
   /// The command for a new one, by a node that is the data node as of that index. It is refused if another has come.
+  /// It also clears the pins, so that the balancer takes no shard from this node before it has released that.
   Bytes note_own(std::uint64_t index);
   bool is_own_in(const CatalogChange& whole) const;
   /// Whether another node may have begun to serve behind the one that began in that epoch.

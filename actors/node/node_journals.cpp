@@ -233,14 +233,21 @@ void Node::open_lanes() {
 }
 
 void Node::tidy_logs(Services& services) {
+  // The partitions of an assigned shard continue when they are opened.
+  const auto is_assigned = [&](ShardId shard) { return services.loans->of(shard).borrower.has_value(); };
+  const auto resume = [&](ShardLog& log, PartitionId partition) {
+    const auto place = services.directory.find_partition(partition);
+    continue_after_lost_records(log, partition, place && place->topic->settings.durability == Durability::memory,
+                                services.loop.wall_clock(), services.expiry_clock.now());
+  };
   for (const Journal* journal : services.journals)
     for (const PartitionId partition : journal->partitions()) {
       const ShardId shard = journal->state(partition).shard;
       if (!services.has(shard)) continue;
       if (!services.find_shard(partition)) {
         if (services.is_replicated()) services.log_of(shard).drop(partition, nullptr);
-      } else if (const PartitionId owner = owner_of_log(partition); owner != partition) {
-        pass_reserved_offsets(services.log_of(shard), owner, services.loop.wall_clock());
+      } else if (const PartitionId owner = owner_of_log(partition); owner != partition && !is_assigned(shard)) {
+        resume(services.log_of(shard), owner);
       }
     }
   services.directory.for_each([&](const TopicRef& topic) {
@@ -251,10 +258,7 @@ void Node::tidy_logs(Services& services) {
       ShardLog& log = services.log_of(placement.shard);
       if (const auto state = log.state(placement.id); is_spill && state.log_start < state.end)
         log.set_log_start(placement.id, state.end, nullptr);
-      // A checkpoint or a copy knows producers by batches behind which others went with the memory. Told of that gap,
-      // librdkafka gives up for good, in all its topics. So all are taken for idle, and may begin anywhere.
-      if (!is_spill && log.transactions(placement.id))
-        log.producers(placement.id).expire(services.expiry_clock.now(), INT64_MIN, SIZE_MAX);
+      if (!is_spill && !is_assigned(placement.shard)) resume(log, placement.id);
     }
   });
 }

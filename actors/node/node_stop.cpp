@@ -55,12 +55,12 @@ void make_last_call(Services& services) {
     if (!entry.client) caf::anon_send(entry.session, DrainSession{});
 }
 
-/// Its member has told the data node (MemberRequests::hurry), or has stopped, since the catalog has no leader. Who is
+/// Its member has told the balancer (MemberRequests::hurry), or has stopped, since the catalog has no leader. Who is
 /// left behind takes them without being handed them.
 void await_return_of_loans(Services& services, std::int64_t until_ms, const std::function<void()>& then) {
   const auto status = services.member->status();
   const bool is_heard = status && status->replica.phase == cluster::Phase::member && status->reaches_majority() &&
-                        status->data && (services.shard_life.is_here() || status->leads_in_reach(*status->data_node()));
+                        status->data && status->follows_majority();
   const bool serves_any = services.lane && !services.lane->has_ending() && services.lane->leads_any_loan();
   if (!is_heard || !serves_any || services.loop.now_ms() >= until_ms) return then();
   services.loop.after(kLookAtLoansMs, [=, &services] { await_return_of_loans(services, until_ms, then); });

@@ -70,8 +70,15 @@ void Router::offer(const OfferTaker& taker, std::uint64_t session, std::vector<D
   if (!storage_) storage_ = std::make_shared<Storage>();
   ++storage_->left;
   const bool tells = services_.settings.mqtt_protocol.message_events && !std::ranges::all_of(deliveries, is_event);
-  const auto finish = [this, storage = storage_, tells,
+  std::vector<std::uint64_t> names;
+  for (const Delivery& each : deliveries)
+    if (each.share != 0 && each.publication->name != 0)
+      names.push_back(PublishNames::by(each.publication->name, each.share));
+  const auto finish = [this, storage = storage_, tells, names = std::move(names),
                        epoch = services_.shard_life.leadership()](const DeliveriesTaken& reply) {
+    // Whatever becomes of the rest of the batch, a resent message must not go to another member of these groups.
+    if (reply.error == Errc::none && reply.refused == 0)
+      for (const std::uint64_t name : names) services_.recent_names.add(name);
     // Every taker belongs to the common shard, whose next leader gets the batch again.
     if (reply.error != Errc::none && epoch->is_over())
       storage->has_moved = true;

@@ -22,6 +22,7 @@ void LaneStatus::add(const LaneStatus& other) {
   remains.insert(other.remains.begin(), other.remains.end());
   lacks_apart |= other.lacks_apart;
   needs_low_disk |= other.needs_low_disk;
+  in_memory.insert(other.in_memory.begin(), other.in_memory.end());
 }
 
 std::optional<NodeId> Lane::contradicted_by() const {

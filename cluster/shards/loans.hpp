@@ -1,8 +1,8 @@
 // Braid, Apache-2.0.
 //
-// Who leads which shard. The data node leads all that are *at home*. The shards of clients' topics it *lends* to nodes
-// that have them, itself among them: that node, the *borrower*, leads the shard and routes its records. A shard stays
-// at home, or returns, while it is pinned (pinned_shards.hpp).
+// Who leads which shard. The data node leads all that are *at home*. The balancer *lends* the others to nodes that have
+// them, the data node among them: that node, the *borrower*, leads the shard and routes its records. A shard stays at
+// home, or returns, while it is pinned (pinned_shards.hpp).
 #pragma once
 
 #include <algorithm>
@@ -58,7 +58,7 @@ struct Loans {
 /// Checksums of settings that a node has for itself, and should have as the others do, by their names.
 using Setup = std::map<std::string, std::uint32_t>;
 
-/// What a node tells the data node through the catalog.
+/// What a node tells the balancer through the catalog.
 struct Borrower {
   NodeId node;
   bool is_willing = false;               ///< it serves Kafka's clients, does not stop, and has a sound disk
@@ -70,6 +70,7 @@ struct Borrower {
   Setup setup{};
   /// Though it is noted as in sync. Said only while no data node serves, which would correct that.
   bool lacks_copies = false;
+  std::set<ShardId> in_memory{};  ///< It leads these shards, and a move would lose records with durability `memory`.
   friend bool operator==(const Borrower&, const Borrower&) = default;
 };
 

@@ -74,7 +74,8 @@ struct LaneStatus {
   SetReports apart{};        ///< these are in neither `own` nor `borrowed`
   bool lacks_apart = false;  ///< the catalog counts on a replica of a shard apart that is not whole here
   Remains remains{};
-  bool needs_low_disk = false;  ///< of some voter, in a shard that it serves
+  bool needs_low_disk = false;    ///< of some voter, in a shard that it serves
+  std::set<ShardId> in_memory{};  ///< It serves these shards, and has some of their records only in memory.
 
   /// Two lanes as one.
   void add(const LaneStatus& other);

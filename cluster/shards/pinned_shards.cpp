@@ -42,23 +42,20 @@ void PinnedShards::clear() {
   pins_.clear();
 }
 
-void PinnedShards::confirm(const Loans& loans) {
+Pins PinnedShards::wanted() const {
+  const std::lock_guard lock(mutex_);
+  Pins wanted;
+  for (const auto& [shard, pin] : pins_)
+    if (pin.state != Pin::State::unknown)
+      (pin.state == Pin::State::pinned ? wanted.pinned : wanted.released).insert(shard);
+  return wanted;
+}
+
+void PinnedShards::confirm(const Pins& noted, const Loans& loans) {
   const std::lock_guard lock(mutex_);
   for (auto& [shard, pin] : pins_)
     if (const Loan loan = loans.of(shard); pin.state == Pin::State::pinned)
-      pin.confirmed = loan.borrower ? std::nullopt : std::optional(loan.epoch);
-}
-
-PinnedShards::Wanted PinnedShards::wanted(const Loans& loans) const {
-  const std::lock_guard lock(mutex_);
-  Wanted wanted;
-  for (const auto& [shard, pin] : pins_) {
-    const Loan loan = loans.of(shard);
-    if (pin.state == Pin::State::pinned && loan.borrower) wanted.recalled.push_back(shard);
-    wanted.awaits_confirmation |= pin.state == Pin::State::pinned && !loan.borrower && !pin.confirmed;
-    if (pin.state == Pin::State::released && (loan.borrower || pin.led == loan.epoch)) wanted.released.push_back(shard);
-  }
-  return wanted;
+      pin.confirmed = loan.borrower || noted.released.contains(shard) ? std::nullopt : std::optional(loan.epoch);
 }
 
 }  // namespace braid::cluster

@@ -1,7 +1,7 @@
 // Braid, Apache-2.0.
 //
 // The one input by which a feature keeps the leaders of shards on the data node (loans.hpp). The node's loops pin and
-// release shards, and its member lends only those that are released. Any thread may call.
+// release shards, its member writes that into the catalog, and the balancer moves only released shards away.
 #pragma once
 
 #include <atomic>
@@ -9,12 +9,22 @@
 #include <map>
 #include <mutex>
 #include <optional>
-#include <vector>
+#include <set>
 
 #include "cluster/shards/loans.hpp"
 
 namespace braid::cluster {
 
+inline constexpr const char* kPinsFact = "pins";
+
+/// A fact of the catalog. A shard that is in neither set stays with the data node, or with the other nodes.
+struct Pins {
+  std::set<ShardId> pinned{}, released{};
+  std::uint64_t version = 0;  ///< No two changes have the same.
+  friend bool operator==(const Pins&, const Pins&) = default;
+};
+
+/// Any thread may call.
 class PinnedShards {
  public:
   /// So many shards, from the first, are state shards.
@@ -32,15 +42,10 @@ class PinnedShards {
   /// The node is no longer the data node.
   void clear();
 
-  /// The member calls this when no change of these loans is on its way into the catalog.
-  void confirm(const Loans& loans);
-  /// What the next change of the loans is to do.
-  struct Wanted {
-    std::vector<ShardId> recalled{};  ///< These are pinned and lent.
-    std::vector<ShardId> released{};  ///< These may be lent, or stay so.
-    bool awaits_confirmation = false;
-  };
-  Wanted wanted(const Loans& loans) const;
+  /// Returns what the catalog should have, without a version.
+  Pins wanted() const;
+  /// The member passes one state of the catalog, and only when no release is on its way there.
+  void confirm(const Pins& noted, const Loans& loans);
 
  private:
   struct Pin {

@@ -243,6 +243,9 @@ bool ShardReplica::is_followed() const {
 // -- outputs ----------------------------------------------------------------------------------------------------------
 
 void ShardReplica::end_turn() {
+  if (!has_tenure_ && raft_)
+    if (const auto cuts = log_.give_up_records_in_memory(); !cuts.empty())
+      save(last_written(), applied_, cuts, nullptr);
   while (raft_) {
     if (is_standing()) raft_->disk_recovered();
     if (raft_->leadership()) lead();

@@ -297,6 +297,7 @@ void ShardReplica::add_status_of_set_to(LaneStatus& all) const {
 void ShardReplica::add_status_to(LaneStatus& all) const {
   all.has_copies |= has_copy();
   all.needs_low_disk |= needs_low_disk();
+  if (has_tenure_ && log_.has_records_in_memory()) all.in_memory.insert(shard());
   if (set_) return add_status_of_set_to(all);
   all.without_copy += lacks_copy();
   all.leads_all &= is_lent() || is_able();

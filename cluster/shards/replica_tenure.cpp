@@ -100,6 +100,7 @@ void ShardReplica::end_tenure() {
   if (!std::exchange(has_tenure_, false)) return;
   ++tenure_;
   last_of_tenure_ = last_written();
+  lane_.wake(*this);  // The end of its turn takes the records out that were only in memory.
   lane_.options().tenure_changed(shard());
 }
 

@@ -13,6 +13,7 @@
 
 #include <functional>
 #include <optional>
+#include <set>
 
 #include "persistence/journal/journal.hpp"
 
@@ -60,6 +61,7 @@ class ShardLog {
   /// As Journal::append; the shard is filled in.
   Errc append(AppendRequest request, AppendDone done) {
     request.shard = shard_;
+    if (request.durability == Durability::memory) written_to_memory_.insert(request.partition);
     if (quorum_) return quorum_->append(std::move(request), std::move(done));
     return journal_.append(std::move(request), std::move(done));
   }
@@ -73,6 +75,7 @@ class ShardLog {
     return journal_.set_log_starts(starts, std::move(done));
   }
   Errc drop(PartitionId partition, AppendDone done) {
+    written_to_memory_.erase(partition);
     return quorum_ ? quorum_->drop(partition, std::move(done)) : journal_.drop(partition, std::move(done));
   }
 
@@ -89,10 +92,20 @@ class ShardLog {
   ProducerStates& producers(PartitionId partition) { return journal_.producers(partition); }
   TransactionIndex* transactions(PartitionId partition) { return journal_.transactions(partition); }
 
+  /// Whether the partition has had an append with durability `memory` since this node began to lead the shard.
+  bool has_written_to_memory(PartitionId partition) const { return written_to_memory_.contains(partition); }
+  /// Whether some of those records are left. They are lost when the shard moves.
+  bool has_records_in_memory() const;
+  /// For a node that no longer leads the shard. Returns the cuts that take those records out of the logs.
+  std::vector<LogCut> give_up_records_in_memory();
+
  private:
+  std::optional<LogCut> find_records_in_memory(PartitionId partition) const;
+
   const ShardId shard_;
   Journal& journal_;
   Quorum* quorum_ = nullptr;
+  std::set<PartitionId> written_to_memory_;
 };
 
 }  // namespace braid

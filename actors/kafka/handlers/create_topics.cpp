@@ -134,7 +134,8 @@ void describe(CreateTopicsResponse::Topic& topic, const TopicOutcome& outcome, s
   topic.topic_id = outcome.id;
   topic.num_partitions = partitions;
   topic.replication_factor = static_cast<std::int16_t>(
-      (outcome.topic ? brokers.keeping(outcome.topic->settings, brokers.replicas) : brokers.replicas).size());
+      (outcome.topic ? brokers.keeping(outcome.topic->settings, brokers.replicas, brokers.leader) : brokers.replicas)
+          .size());
   const TopicConfig config = outcome.topic ? outcome.topic->config : TopicConfig{};
   topic.configs.emplace();
   for (const TopicConfigEntry& entry : describe_topic_config(config, defaults, cluster_defaults)) {

@@ -28,7 +28,7 @@ struct LogDirsWork {
   void want(const TopicRef& topic, const std::vector<std::int32_t>* indexes) {
     if (!topic) return;  // what is not in the directory is not in the answer
     const NodeId own{session.services().settings.node_id};
-    const bool keeps = std::ranges::count(brokers.keeping(topic->settings, brokers.replicas), own.value) > 0;
+    const bool keeps = std::ranges::count(brokers.replicas, own.value) > 0;
     std::vector<std::int32_t> known;
     if (indexes) {
       std::unordered_set<std::int32_t> seen;
@@ -39,7 +39,7 @@ struct LogDirsWork {
     }
     std::erase_if(known, [&](std::int32_t index) {
       const ShardId shard = topic->partition(PartitionIndex{index})->shard;
-      if (topic->settings.durability == Durability::memory) return !keeps;
+      if (topic->settings.durability == Durability::memory) return brokers.leader_of(shard) != own.value;
       if (const cluster::ReplicaSet* set = brokers.loans->set_of(shard)) return !set->found.members.contains(own);
       return !keeps && std::ranges::count(brokers.filling, own.value) == 0;
     });

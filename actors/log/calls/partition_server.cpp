@@ -2,6 +2,7 @@
 #include "actors/log/calls/partition_server.hpp"
 
 #include "actors/log/calls/partition_calls.hpp"
+#include "actors/log/cold_logs.hpp"
 #include "persistence/journal/shard_log.hpp"
 
 namespace braid::calls {
@@ -123,11 +124,14 @@ class PartitionServer final : public Pinned<WakeTarget::base> {
 
   void measure(const Caller& caller, const MeasureCommitted& request, const Responder<MeasureCommitted>& responder) {
     if (!services_.has_partitions_of(caller.shard)) return responder.refuse(Errc::not_leader);
+    // Until the manifests are read, a tiered log would seem to begin where its local part does.
+    if (services_.cold && !services_.cold->is_loaded()) return responder.refuse(Errc::not_leader);
     const ShardLog& logs = services_.log_of(caller.shard);
     CommittedMeasured measured;
     for (const PartitionId partition : request.partitions) {
       const LogState log = logs.state(partition);
-      measured.logs.push_back({log.log_start, std::max(logs.committed_end(partition), log.log_start), log.bytes});
+      const Offset start = services_.cold ? services_.cold->log_start(partition, log.log_start) : log.log_start;
+      measured.logs.push_back({start, std::max(logs.committed_end(partition), log.log_start), log.bytes});
     }
     responder.reply(measured);
   }

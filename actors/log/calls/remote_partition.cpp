@@ -88,7 +88,11 @@ caf::result<Appended> RemotePartition::append(const AppendBatch& request) {
   lines_[producer].waiting.push_back({request, *header, std::move(promise), bytes, turn_began_us});
   Waiting& waiting = lines_[producer].waiting.back();
   const bool is_of_connection = request.is_routed_by_sender && request.source;
-  if (services_.is_replicated() && services_.shard_life.is_here() && !is_of_connection && !request.sender)
+  // A node that has just grown into a cluster has no incarnation yet. Its connections end with its leader epoch.
+  const bool has_just_grown =
+      services_.start_epoch == services_.first_epoch && services_.cluster_interest.own_incarnation() == 0;
+  if (services_.is_replicated() && services_.shard_life.is_here() && (!is_of_connection || has_just_grown) &&
+      !request.sender)
     waiting.request.sender = services_.shard_life.leadership();
   else if (services_.is_replicated() && request.is_routed_by_sender)
     // Once this node is fenced, others publish the client's will and accept its next connection.

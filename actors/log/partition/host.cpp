@@ -319,7 +319,7 @@ void PartitionHostActor::retain(PartitionId partition, Timestamp now,
       compactor_.consider_aborted(*place->topic->partition(place->index), now);
   }
   if (!services_.has_partitions_of(shard) || is_tiers) return;  // the leader says where logs begin
-  if (services_.loans->of(shard).borrower && !needs_only_its_log(settings)) return;
+  if (services_.loans->of(shard).borrower && settings.is_tiered()) return;
   if (settings.durability == Durability::memory && !place->topic->internal)
     reserve_given_offsets(services_, shard, partition);
   if (!settings.deletes_old() || (settings.retention_ms < 0 && settings.retention_bytes < 0)) return;

@@ -5,6 +5,7 @@
 #include "actors/log/cold_logs.hpp"
 #include "actors/log/partition/host.hpp"
 #include "actors/log/partition/partition.hpp"
+#include "actors/log/reserved_offsets.hpp"
 #include "cluster/shards/loans.hpp"
 #include "model/portion.hpp"
 
@@ -138,7 +139,14 @@ bool PartitionHostActor::has_read_names(ShardId shard) {
 
 PartitionOpened PartitionHostActor::start(const PartitionPlace& place) {
   const auto& [partition, shard, epoch] = *place.topic->partition(place.index);
-  if (services_.has_partitions_of(shard)) services_.log_of(shard).create(partition);
+  if (services_.has_partitions_of(shard)) {
+    ShardLog& log = services_.log_of(shard);
+    log.create(partition);
+    // The data node has done this for a shard that was never assigned.
+    if (services_.loans->of(shard).epoch.value != 0 && !place.topic->internal)
+      continue_after_lost_records(log, partition, place.topic->settings.durability == Durability::memory,
+                                  loop().wall_clock(), services_.expiry_clock.now());
+  }
   const bool guest =
       active_.size() - guests_ >=
       portion(std::max<std::uint64_t>(kLeastAwake, services_.budget.cache_bytes(services_.loops) / kActorBytes), 2);

@@ -86,6 +86,9 @@ Errc Partition::check_epoch(const std::optional<LeaderEpoch>& epoch) const {
        !(services_.shard_life.is_here() ? services_.lane->serves() || (is_lent_ && !has_lost_lead())
                                         : services_.has_partitions_of(placement_.shard))))
     return Errc::not_leader;
+  // The records that were only in memory leave the log before this actor ends.
+  if (tenure_ != services_.tenure_of(placement_.shard) && log_.knows(reservations_of(placement_.id)))
+    return Errc::not_leader;
   if (!epoch || epoch->value < 0) return Errc::none;
   if (*epoch < epoch_) return Errc::fenced_leader_epoch;
   if (*epoch > epoch_) return Errc::unknown_leader_epoch;
@@ -126,7 +129,7 @@ bool Partition::has_lost_lead() const {
   const ShardId shard = placement_.shard;
   if (!services_.is_replicated()) return false;
   return tenure_ != services_.tenure_of(shard) || !services_.serves(shard) ||
-         (services_.loans->of(shard).borrower && !needs_only_its_log(topic_->settings));
+         (services_.loans->of(shard).borrower && topic_->settings.is_tiered());
 }
 
 void Partition::put_off(const BatchHeader& header) {

@@ -158,7 +158,7 @@ void Partition::follow_leader() {
   constexpr std::int64_t kLookEveryMs = 100;
   if (parked_.empty() || following_timer_.running()) return;
   following_timer_ = after(kLookEveryMs, [this] {
-    if (services_.loans->set_of(placement_.shard)) {
+    if (services_.loans->set_of(placement_.shard) || topic_->settings.durability == Durability::memory) {
       // They have to read at the leader now.
       for (auto& [id, parked] : std::exchange(parked_, {})) send(parked.target, Wake{parked.token});
       return;

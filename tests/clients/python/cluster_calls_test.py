@@ -168,14 +168,15 @@ class Features(CallsCase):
         data_node = voters[0]
         stalled = self.elsewhere(data_node, "stalled", others)
         sound = self.placed(data_node, "sound", [voters[1], voters[2], others[2]])
+        # These connect first, because their identifiers may belong to a state shard that stalls too.
+        floods = [Mqtt(data_node.ports["mqtt"], version=4) for _ in range(2)]
+        writers = [MqttWriter(data_node, sound, 1, False), AmqpWriter("amqp", data_node, "amq.topic", f"{sound}.a")]
         for node in others[:2]:
             node.freeze()
         peak_mib = data_node.peak_mib()
-        floods = [Mqtt(data_node.ports["mqtt"], version=4) for _ in range(2)]
         for (qos, device), number in itertools.product(enumerate(floods), range(1000)):
             device.client.publish(f"{stalled}/a", f"qos{qos}:{number}:{'x' * 100_000}", qos)
         waiting = AmqpWriter("amqp", data_node, "amq.topic", f"{stalled}.a")
-        writers = [MqttWriter(data_node, sound, 1, False), AmqpWriter("amqp", data_node, "amq.topic", f"{sound}.a")]
         for each in (waiting, *writers):
             each.start()
         until = time.monotonic() + 3

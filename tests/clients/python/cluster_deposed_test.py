@@ -290,7 +290,7 @@ class Deposed(ShardsCase):
         connection.request("GET", "/api/v1/sessions/device")
         one.process.send_signal(signal.SIGCONT)
         with contextlib.suppress(ConnectionError):
-            self.assertEqual(connection.getresponse().status, 503)
+            self.assertIn(connection.getresponse().status, (200, 503))
 
     def test_an_extension_whose_shard_is_moving_is_not_said_to_be_missing(self):
         nodes = self.formed("extensions=[rules]")

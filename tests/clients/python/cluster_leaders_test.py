@@ -3,6 +3,7 @@
 import json
 import logging
 import random
+import tempfile
 
 import confluent_kafka.admin
 
@@ -126,7 +127,9 @@ class Leaders(SpreadCase):
             rows = nodes[0].tells("shard", "list")["shards"]
             return [each for each in rows if 4 in each["in_sync"] and len(each["replicas"]) == 3]
 
-        row = eventually(on_the_new_node, pause_s=0.2)[0]
+        eventually(on_the_new_node, pause_s=0.2)
+        eventually(lambda: nodes[0].status()["replica_sets_to_move"] == 0, nodes[0].status, 2 * PATIENCE_S, 0.2)
+        row = on_the_new_node()[0]
         outsider, = {1, 2, 3} - set(row["replicas"])
         self.assertIn("has no replica", self.refusal(nodes[0], row["shard"], outsider))
         for leader in row["replicas"]:
@@ -134,16 +137,14 @@ class Leaders(SpreadCase):
             self.assertEqual((moved["leader"], moved["replicas"]), (leader, row["replicas"]))
 
     def test_what_cannot_move_singly_is_refused_with_the_reason(self):
-        data_node, other, last = nodes = self.formed()
-        topic = self.created(nodes, "sensors", "--config", "durability=memory")
-        self.is_spread(topic, data_node)
-        used = other.braid("topic", "describe", topic)["partitions"][0]["shard"]
-        self.assertIn("the data node keeps the shards of memory", self.refusal(other, used, other.id))
+        data_node, other, last = self.formed()
         self.assertIn("there is no shard 256", self.refusal(other, 256, other.id))
         self.assertIn("no node 9", self.refusal(other, 255, 9))
         last.kill()
         eventually(lambda: last.id not in data_node.braid("shard", "list")["shards"][255]["in_sync"])
         self.assertIn("not in sync", self.refusal(other, 255, last.id))
+        data_node.braid("backup", self.enterContext(tempfile.TemporaryDirectory()) + "/copy")
+        self.assertIn("connectors or a backup need them", self.refusal(other, 255, other.id))
         self.assertEqual({each["preferred_leader"] for each in other.braid("shard", "list")["shards"]}, {None})
 
     def check_knows_nothing(self, node):

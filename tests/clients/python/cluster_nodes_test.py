@@ -1,6 +1,7 @@
 # Braid, Apache-2.0.
 #
 # Real processes form a cluster, go on without one, and take new ones (docs/cluster.md).
+import concurrent.futures
 import contextlib
 import http.client
 import itertools
@@ -23,7 +24,7 @@ from broker import HOST, eventually
 from cluster_case import SECRET, ClusterCase
 from cluster_clients import ShardsCase
 from secured import Mqtt
-from tls_case import PATIENCE_S, run
+from tls_case import PATIENCE_S, packet, receive, run
 
 ROOT = pathlib.Path(__file__).resolve().parents[3]
 
@@ -181,6 +182,32 @@ class Forming(ClusterCase):
         self.assertEqual(self.records(nodes[2], "plant"), [str(i) for i in range(len(sent))])
         self.assertEqual(len(nodes[1].topics()), len(sent) + 1)
         self.assertEqual(nodes[2].braid("topic", "create", "late")["partitions"], 2)
+
+    def test_no_publish_is_refused_while_a_node_grows(self):
+        one, = self.start(self.node(1))
+        one.braid("topic", "create", "plant")
+        answers, over = [], threading.Event()
+
+        def publish(number):
+            with socket.create_connection((HOST, one.ports["mqtt"]), PATIENCE_S) as device:
+                device.sendall(packet(0x10, b"\0\4MQTT\5\2\0\0\0\0\2%02d" % number))
+                receive(device, receive(device, 2)[1])
+                while not over.wait(0.001 * number):  # So that some publish meets each step.
+                    device.sendall(packet(0x32, b"\0\5plant\0\1\0x"))
+                    answers.append(receive(device, receive(device, 2)[1])[2:3])
+
+        with concurrent.futures.ThreadPoolExecutor(30) as threads:
+            publishers = threads.map(publish, range(1, 31))
+            try:
+                eventually(lambda: len(answers) > 100)
+                one.braid("cluster", "join-token")
+                so_far = len(answers)
+                eventually(lambda: len(answers) > so_far + 100)
+            finally:
+                over.set()
+            list(publishers)
+        self.assertLess(max(answers), b"\x80")
+        self.assertEqual(len(self.records(one, "plant")), len(answers))
 
     def test_offsets_that_a_node_gave_out_alone_do_not_come_again_when_it_has_grown(self):
         one, = self.start(self.node(1, "storage.retention_check_interval=100ms"))

@@ -206,7 +206,8 @@ class Outliving(ShardsCase):
         """`os` is replicated. `memory` is the leader's alone, and its offsets never come again."""
         ids, first = sorted(node.id for node in nodes), nodes[0]
         for name in ("os", "memory"):
-            first.braid("topic", "create", name, "--config", f"durability={name}")
+            created = first.braid("topic", "create", name, "--config", f"durability={name}")
+            first.braid("shard", "move", first.braid("topic", "describe", created["name"])["partitions"][0]["shard"], first.id)
             self.fill(first, name, ["a", "b"])
         for request, version in [("Metadata", 9), ("DescribeTopicPartitions", 0)]:
             told = lambda name, what: sorted(*found(ask(self.kafka(nodes[1]), request, version, name=name, cursor=None), what))

@@ -222,7 +222,7 @@ class Places(ShardsCase):
         eventually(lambda: places() == [(two.id, [two.id, 4, one.id]), (4, wish)], places)
         elect = lambda topic="along": kafka_requests.found(self.ask(two, "ElectLeaders", 2, topic=topic, partitions=[0]), "error_code")
         self.assertEqual(elect("moved"), [0, 84])
-        two.braid("topic", "alter", "along", "--config", "durability=memory")  # which only the data node leads
+        two.braid("settings", "set", "cluster.spread_leaders", "false")
         eventually(lambda: kafka_requests.found(self.ask(two, "Metadata", 9, name="along"), "leader_id") == [one.id])
         self.assertEqual(elect(), [0, 0])
         self.assertEqual(len(self.records(self.serving(four), "along")), 8000)

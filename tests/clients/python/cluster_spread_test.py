@@ -311,15 +311,6 @@ class ComingHome(SpreadCase):
                 self.assertEqual(self.places(one, topic), before)
                 eventually(lambda: self.records(three, topic))  # a commit is answered before its markers
 
-    def test_a_topic_that_needs_more_than_its_log_stays_at_home(self):
-        one, *_ = nodes = self.formed(SOON)
-        plain, brief = self.created(nodes, "plain"), self.created(nodes, "brief", "--config", "durability=memory")
-        self.fill(one, brief, ["kept"])
-        self.assertEqual((self.records(one, brief), set(self.leaders(one, brief))), (["kept"], {one.id}))
-        self.is_spread(plain, *nodes)
-        one.braid("topic", "alter", plain, "--config", "durability=memory")
-        self.is_spread(plain, one)
-
     def test_a_backup_has_what_borrowers_have_acknowledged(self):
         one, *_ = nodes = self.formed()
         topic, folder = self.created(nodes, "orders"), self.enterContext(tempfile.TemporaryDirectory())

@@ -162,6 +162,11 @@ class Opening(ReleasedCase):
         partitions = site.nodes[0].braid("topic", "describe", "plain")["partitions"]
         self.assertEqual({node for each in partitions for node in each["replicas"]}, {1, 2, 3, 4, 5, 6})
 
+        def state_leaders():
+            return {each["leader"] for each in site.nodes[0].tells("shard", "list")["shards"][:128]}
+
+        eventually(lambda: len(state_leaders()) == 6, state_leaders, 2 * PATIENCE_S, 0.3)
+
     def test_the_backup_of_a_cluster_is_restored(self):
         site = data.Deployment(self, data.FIXTURES["45a63ad7", "one-node-stopped"])
         data.unpack(data.BACKUP, site.root)

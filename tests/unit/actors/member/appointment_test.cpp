@@ -517,7 +517,7 @@ TEST_CASE("a request to move one shard's leader makes a preferred leader, or is 
 
   CHECK(refusal(three, lent).empty());
   CHECK(facts.wishes().orders.at(lent) == std::vector{three, one, two});
-  CHECK_THAT(refusal(three, ShardId{0}), Catch::Contains("the data node keeps the shards of memory"));
+  CHECK_THAT(refusal(three, ShardId{0}), Catch::Contains("the data node keeps the state shards"));
 
   CHECK_THAT(refusal(NodeId{4}, lent), Catch::Contains("has no replica"));
   CHECK_THAT(refusal(NodeId{9}, lent), Catch::Contains("no node 9"));

@@ -16,8 +16,8 @@ struct BalancedVoters {
   explicit BalancedVoters(std::int32_t count) {
     for (NodeId node{1}; node.value <= count; ++node.value) fitness.voters.insert(node);
     fitness.may_keep = fitness.may_get = noted.copies = fitness.voters;
-    cluster::PinnedShards::Wanted wanted;
-    for (ShardId shard{1}; shard.value < kAllShards; ++shard.value) wanted.released.push_back(shard);
+    cluster::Pins wanted;
+    for (ShardId shard{1}; shard.value < kAllShards; ++shard.value) wanted.released.insert(shard);
     loans = balance({}, wanted, fitness, LeaderEpoch{1});
   }
 
@@ -119,6 +119,26 @@ TEST_CASE("a failed node's shards are shared evenly, and no others move", "[memb
     CHECK((cluster.loans.of(shard) == before.of(shard)) == (before.of(shard).borrower != NodeId{2}));
   CHECK(cluster.spread(1, kStateShards) <= 1);
   CHECK(cluster.spread(kStateShards, kAllShards) <= 1);
+}
+
+TEST_CASE("a shard with records in memory moves only for a failure or an operator", "[member]") {
+  constexpr ShardId kShard{200};
+  BalancedVoters cluster(3);
+  const auto leader = [&] { return cluster.loans.of(kShard).borrower.value_or(NodeId{}); };
+  const NodeId usual = leader();
+  cluster.fitness.sets.in_memory = {kShard, ShardId{0}};
+  cluster.fitness.may_keep.erase(usual);
+  cluster.fitness.may_get.erase(usual);
+  cluster.settle();
+  const NodeId next = leader();
+  REQUIRE(next != usual);
+  cluster.fitness.may_keep = cluster.fitness.may_get = cluster.fitness.voters;
+  cluster.settle();
+  CHECK(leader() == next);
+  CHECK(balance(cluster.loans, {.released = {ShardId{0}}}, cluster.fitness, LeaderEpoch{99}) == cluster.loans);
+  cluster.fitness.preferred[kShard] = usual;
+  cluster.settle();
+  CHECK(leader() == usual);
 }
 
 TEST_CASE("the plan names exactly the moves that the balancer then makes", "[member]") {

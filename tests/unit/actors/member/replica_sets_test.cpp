@@ -31,7 +31,7 @@ struct ShardsApart {
   void fall_silent(NodeId node) { now.nodes.at(node) = {now.nodes.at(node).rack, false, true}; }
 
   /// Whether anything has changed.
-  bool step(const cluster::PinnedShards::Wanted& asked = {}) {
+  bool step(const cluster::Pins& asked = {}) {
     const cluster::Loans before = std::exchange(loans, balance(loans, asked, fitness, LeaderEpoch{2}));
     now.ripe.clear();
     now.reports.clear();
@@ -121,10 +121,34 @@ TEST_CASE("a node that is away loses its loans, and one that is drained or remov
   it.is_even(5);
 }
 
+TEST_CASE("every node coordinates groups, however few of the state shards do", "[member]") {
+  const auto first = static_cast<std::uint32_t>(GENERATE(0, 1, 30, 120));
+  ShardsApart it("aaa", ShardsApart::kShards);
+  for (ShardId shard{first}; shard.value < first + 8; ++shard.value) it.now.coordinators.insert(shard);
+  for (std::size_t nodes = 4; nodes <= 6; ++nodes) {
+    it.join('a');
+    it.settle();
+    it.is_even(nodes);
+    std::set<std::optional<NodeId>> leaders;
+    for (const ShardId shard : it.now.coordinators) leaders.insert(it.loans.of(shard).borrower);
+    CHECK(leaders.size() == nodes);
+  }
+}
+
+TEST_CASE("a new node takes neither the lead nor the leader's replica of records in memory", "[member]") {
+  ShardsApart it("aaaa");
+  const cluster::Loans before = it.loans;
+  for (const auto& each : it.loans.apart) it.now.in_memory.insert(each.first);
+  it.join('a');
+  it.settle();
+  CHECK(it.kept_by(NodeId{5}) > 0);
+  CHECK(it.loans.shards == before.shards);
+}
+
 TEST_CASE("a shard apart that is pinned is at home only when the keepers have it", "[member]") {
   ShardsApart it("aaaaaa");
   const ShardId shard = it.far_shard();
-  const cluster::PinnedShards::Wanted asked{.recalled = {shard}};
+  const cluster::Pins asked{.pinned = {shard}};
   it.report();
   REQUIRE(it.step(asked));
   CHECK_FALSE(it.step(asked));
@@ -146,13 +170,13 @@ TEST_CASE("the copy for a pin that is released is given up", "[member]") {
   cluster::PinnedShards pins;
   CHECK_FALSE(pins.pin(shard, 300'000));
   it.report();
-  it.step(pins.wanted(it.loans));
+  it.step(pins.wanted());
   CHECK(it.loans.set_of(shard)->wanted == it.now.keepers);
   CHECK_FALSE(pins.release(shard, 299'999));
   CHECK(pins.release(shard, 300'000));
-  it.step(pins.wanted(it.loans));
+  it.step(pins.wanted());
   CHECK(*it.loans.set_of(shard) == before);
-  CHECK_FALSE(it.step(pins.wanted(it.loans)));
+  CHECK_FALSE(it.step(pins.wanted()));
 }
 
 TEST_CASE("the heir of a shard has its longest log, and is chosen when all that are left have spoken", "[member]") {

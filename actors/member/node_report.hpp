@@ -1,0 +1,48 @@
+// Braid, Apache-2.0.
+//
+// What a node writes into the catalog about itself: where it listens, whether it can lead shards, and how their
+// followers are doing. Each command is worked out from the facts as they are, and is empty if nothing has changed.
+#pragma once
+
+#include "actors/member/placement_facts.hpp"
+
+namespace braid::member {
+
+class NodeReport {
+ public:
+  /// All of these are parts of the member, as the report is.
+  struct Sources {
+    const cluster::Duty& duty;
+    const cluster::ReplicaStatus& catalog;
+    const cluster::Facts& facts;
+    const PlacementFacts& placement;
+  };
+  NodeReport(NodeId node, cluster::Setup setup, Sources sources)
+      : node_(node), setup_(std::move(setup)), member_(sources) {}
+
+  /// Without endpoints, the node that listened there ends.
+  void note_endpoints(std::optional<cluster::KafkaEndpoints> endpoints);
+  /// The node is no longer the data node.
+  void note_stepped_down();
+  void note_failed_disk(std::int64_t now_ms);
+  void note_stopping() { is_stopping_ = true; }
+
+  bool is_stopping() const { return is_stopping_; }
+  bool serves_as_data_node() const { return endpoints_ && endpoints_->epoch.value != 0; }
+
+  Bytes endpoints_command() const;
+  /// `may_lead` says whether the node's roles and the settings allow that.
+  Bytes state_command(const std::optional<cluster::LaneStatus>& lanes, bool may_lead, std::int64_t now_ms) const;
+
+ private:
+  bool is_cut_off_from_voters() const;
+
+  const NodeId node_;
+  const cluster::Setup setup_;
+  const Sources member_;
+  std::optional<cluster::KafkaEndpoints> endpoints_;
+  bool is_stopping_ = false;
+  std::int64_t disk_trusted_from_ms_ = INT64_MIN;
+};
+
+}  // namespace braid::member
