@@ -106,7 +106,7 @@ void AdminAgent::measure_logs(std::vector<LogFigures> wanted, std::function<void
           return void(
               loop().after(kMeasureAgainMs, guard([this, logs, then] { measure_logs(std::move(*logs), then); })));
         one_by_one(
-            loans->shards.empty() ? 0 : logs->size() / kPerStep + 1,
+            loans->shards.empty() && services.shard_life.is_here() ? 0 : logs->size() / kPerStep + 1,
             [=, this](std::size_t part, const Then& next) { measure_apart(*loans, *logs, part, next); },
             [logs, then] { then(*logs); });
       });
@@ -116,7 +116,8 @@ void AdminAgent::measure_apart(const cluster::Loans& loans, std::vector<LogFigur
                                const Then& then) {
   std::map<ShardId, std::vector<LogFigures*>> by_shard;
   for (std::size_t i = part * kPerStep; i < std::min(logs.size(), (part + 1) * kPerStep); ++i)
-    if (loans.set_of(logs[i].shard) || (logs[i].asks_leader && services.is_led_elsewhere(logs[i].shard)))
+    if (loans.set_of(logs[i].shard) || !has_replica_of(services, logs[i].partition, logs[i].shard) ||
+        (logs[i].asks_leader && services.is_led_elsewhere(logs[i].shard)))
       by_shard[logs[i].shard].push_back(&logs[i]);
   const StalledShards stalled(*this);
   for (const auto& [shard, of_shard] : by_shard)
@@ -128,7 +129,9 @@ void AdminAgent::measure_apart(const cluster::Loans& loans, std::vector<LogFigur
   for (const auto& [shard, of_shard] : by_shard) {
     calls::MeasureCommitted request;
     for (const LogFigures* log : of_shard) request.partitions.push_back(log->partition);
-    const bool has_replica = !loans.set_of(shard);
+    const bool has_replica = !loans.set_of(shard) && std::ranges::all_of(of_shard, [this](const LogFigures* log) {
+      return has_replica_of(services, log->partition, log->shard);
+    });
     calls::call(this, services, {shard}, request, looking_patience(has_replica),
                 [=, this, asked = of_shard](const auto& reply) {
                   const bool is_known = reply && reply->logs.size() == asked.size();

@@ -126,8 +126,9 @@ struct AdminResponse;
 /// A route that works on the node itself (call/call.hpp).
 struct AdminTask {
   void (*begin)(AdminCall&);
-  bool needs_data = true;  ///< only the node that leads the shards can answer it
-  bool is_upkeep = false;  ///< it is wanted most when the node cannot let clients in
+  bool needs_data = true;      ///< only the node that leads the shards can answer it
+  bool is_upkeep = false;      ///< it is wanted most when the node cannot let clients in
+  bool calls_leaders = false;  ///< It runs on any node, and reaches the shards as a client's session does.
 };
 
 class AdminApi {

@@ -30,10 +30,6 @@ constexpr std::int64_t kAwaitDataNodeMs = 3000, kLookForDataNodeMs = 50;
 bool is_for_data_node(const http::RequestHead& head) {
   const std::string_view path = std::string_view(head.target).substr(0, head.target.find('?'));
   if (path.starts_with("/api/v1/nodes/self")) return false;
-  if (path == "/api/v1/topics" && head.target.size() > path.size()) {
-    const auto query = parse_query(std::string_view(head.target).substr(path.size() + 1));
-    if (query && (query->contains("stats") || query->contains("figures"))) return true;
-  }
   const auto claim = claim_of(head);
   return find_route(head.method, path).needs_data_node || (claim && claim->by == security::Claim::By::session) ||
          !head.field("x-requested-with").empty() || !head.field("if-match").empty();

@@ -160,7 +160,7 @@ void NodeAdmin::begin(AdminTask task, const AdminRequest& request, AdminAnswer r
   const auto handle =
       spawn_on<AdminCall>(services_.loop, all_, services_, *this, request, std::move(*arguments), std::move(reply));
   static_cast<AdminCall*>(caf::actor_cast<caf::abstract_actor*>(handle))
-      ->begin(task, task.needs_data && !task.is_upkeep && request.route->method != "GET");
+      ->begin(task, (task.needs_data || task.calls_leaders) && !task.is_upkeep && request.route->method != "GET");
 }
 
 void NodeAdmin::create_topic(const NewTopicRequest& request, AdminReply<TopicInfo> reply) {
@@ -205,7 +205,7 @@ void NodeAdmin::delete_topic(const std::string& name, AdminReply<std::monostate>
 
 void NodeAdmin::list_topics(const security::Rights& rights, const PageWish& wish, bool with_figures,
                             AdminReply<TopicPage> reply) {
-  as_agent([&](AdminAgent* self) { page_topics(self, rights, wish, with_figures && has_data(), std::move(reply)); });
+  as_agent([&](AdminAgent* self) { page_topics(self, rights, wish, with_figures, std::move(reply)); });
 }
 
 void NodeAdmin::describe_topic(const std::string& name, AdminReply<TopicDescription> reply) {
@@ -225,7 +225,7 @@ void NodeAdmin::describe_topic(const std::string& name, AdminReply<TopicDescript
       if (topic->settings.durability == Durability::memory) assignment = cluster::Assignment::only(assignment.leader);
       description->assignments.emplace(partition.shard, std::move(assignment));
     }
-    const auto count = has_data() ? description->shards.size() : 0;
+    const auto count = description->shards.size();
     description->partitions.resize(count);
     auto left = std::make_shared<std::size_t>(count + 1);
     auto failure = std::make_shared<Errc>(Errc::none);

@@ -21,7 +21,7 @@ int hex_digit(char c) {
   return -1;
 }
 
-enum class About { this_node, clients, catalog, data };
+enum class About { this_node, clients, catalog, shards, data };
 
 struct RouteTableOf {
   std::span<const AdminRoute> (*routes)();
@@ -32,7 +32,8 @@ constexpr RouteTableOf kRouteTables[] = {
     {node_routes, About::this_node},
     {member_routes, About::this_node},
     {overview_routes, About::clients},
-    {client_routes, About::clients},
+    {client_routes, About::this_node},
+    {session_routes, About::shards},
     {upkeep_routes, About::this_node},
     {extension_routes, About::this_node},
     {backup_routes, About::data},
@@ -42,10 +43,10 @@ constexpr RouteTableOf kRouteTables[] = {
     {cluster_routes, About::catalog},
     {place_routes, About::catalog},
     {topic_routes, About::catalog},
-    {topic_change_routes, About::data},
-    {topic_message_routes, About::data},
-    {mqtt_routes, About::data},
-    {group_routes, About::data},
+    {topic_change_routes, About::shards},
+    {topic_message_routes, About::shards},
+    {mqtt_routes, About::shards},
+    {group_routes, About::shards},
     {queue_routes, About::data},
     {queue_message_routes, About::data},
     {redrive_routes, About::data},
@@ -196,7 +197,7 @@ FoundRoute find_route(std::string_view method, std::string_view path) {
       FoundRoute found{&route,
                        {},
                        {},
-                       table.about == About::catalog || table.about == About::data,
+                       table.about != About::this_node && table.about != About::clients,
                        table.about == About::clients || table.about == About::data || route.needs_data_node};
       for (const auto part : *parts) {
         auto name = unescaped(part);

@@ -137,6 +137,10 @@ void upkeep_task(AdminApi& api, const AdminRequest& request, AdminAnswer reply) 
   api.begin({.begin = begin, .is_upkeep = true}, request, std::move(reply));
 }
 template <void (*begin)(AdminCall&)>
+void shard_task(AdminApi& api, const AdminRequest& request, AdminAnswer reply) {
+  api.begin({.begin = begin, .needs_data = false, .calls_leaders = true}, request, std::move(reply));
+}
+template <void (*begin)(AdminCall&)>
 void task_of_any_node(AdminApi& api, const AdminRequest& request, AdminAnswer reply) {
   api.begin({begin, false}, request, std::move(reply));
 }
@@ -155,6 +159,7 @@ std::span<const AdminRoute> schema_routes();
 std::span<const AdminRoute> iceberg_routes();
 std::span<const AdminRoute> overview_routes();
 std::span<const AdminRoute> client_routes();
+std::span<const AdminRoute> session_routes();
 std::span<const AdminRoute> group_routes();
 std::span<const AdminRoute> mqtt_routes();
 std::span<const AdminRoute> topic_change_routes();

@@ -158,7 +158,7 @@ void delete_topic(AdminApi& api, const AdminRequest& request, AdminAnswer reply)
 constexpr AdminRoute kTopicRoutes[] = {
     {"GET", "/api/v1/topics", kLogIn, list_topics},
     {"POST", "/api/v1/topics", {Need::Of::topic, Verb::create}, create_topic, AdminRoute::Body::needed},
-    at_data_node({"GET", "/api/v1/topics/*", {Need::Of::topic, Verb::describe_configs}, describe_topic}),
+    {"GET", "/api/v1/topics/*", {Need::Of::topic, Verb::describe_configs}, describe_topic},
     {"DELETE", "/api/v1/topics/*", {Need::Of::topic, Verb::remove}, delete_topic},
 };
 

@@ -36,13 +36,28 @@ void AdminCall::begin(AdminTask task, bool changes_data) {
   enter([&] {
     timer_ = after(kLongestCallMs, [this] { fail(504, "timed_out", "the broker did not answer in time"); });
     if (task.needs_data) services.shard_life.watch(guard([this] { fail_if_shards_are_gone(); }), lifetime_);
+    if (task.calls_leaders) end_with_incarnation();
+    needs_data_ = task.needs_data;
     changes_data ? when_clients_may_come(task.begin) : task.begin(*this);
   });
 }
 
 void AdminCall::when_clients_may_come(void (*work)(AdminCall&)) {
   if (services.shard_life.has_loaded()) return work(*this);
-  services.shard_life.when_loaded(guard([this, work] { work(*this); }));
+  const auto begin = guard([this, work] { work(*this); });
+  needs_data_ ? services.shard_life.when_loaded(begin) : services.shard_life.when_not_loading(begin);
+}
+
+/// The other nodes forget the subscriptions of a fenced node, and refuse its calls.
+void AdminCall::end_with_incarnation() {
+  incarnation_ = services.cluster_interest.own_incarnation();
+  const auto look = [this] {
+    const std::uint64_t before = std::exchange(incarnation_, services.cluster_interest.own_incarnation());
+    if (before != 0 && before != incarnation_)
+      fail(503, "unavailable", "this node has lost touch with the cluster; the request may or may not have been done",
+           "try again");
+  };
+  services.cluster_interest.watch(guard(look), lifetime_);
 }
 
 void AdminCall::fail_if_shards_are_gone() {
@@ -105,7 +120,8 @@ bool AdminCall::has_room_to_publish() {
       return false;
     }
   }
-  const bool disk_is_low = services.disk_space->low();
+  const bool disk_is_low =
+      services.disk_space->low() || (!services.shard_life.is_here() && services.follower->is_disk_short);
   if (!disk_is_low && !services.budget.exceeded()) return true;
   fail(503, "overloaded", disk_is_low ? "the broker is low on disk space" : "the broker's memory budget is exceeded",
        "try again later");

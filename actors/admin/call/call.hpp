@@ -126,6 +126,10 @@ class AdminCall final : public AdminAgent {
 
   AdminAnswer reply_;  ///< until it has answered
   void fail_if_shards_are_gone();
+  void end_with_incarnation();
+
+  bool needs_data_ = true;
+  std::uint64_t incarnation_ = 0;
 
   std::shared_ptr<const void> lifetime_ = std::make_shared<char>();
   std::shared_ptr<AdminOutlet> outlet_;

@@ -27,12 +27,17 @@ void describe_here(AdminAgent& agent, ShardId, const mqtt::DescribeSessions& req
     DescribeQueues queues;
     for (const mqtt::SessionFacts& each : described.sessions) queues.queues.push_back(each.queue);
     if (queues.queues.empty()) return responder.reply(described);
-    const auto correct = [described, responder](const QueuesDescribed& rows) {
+    const auto correct = [&agent, described, responder](const QueuesDescribed& rows) {
       std::map<QueueId, std::uint64_t> waiting;
       for (const QueueDescription& row : rows.queues) waiting[row.queue] = row.ready + row.unacknowledged;
       mqtt::SessionsDescribed corrected = described;
-      for (mqtt::SessionFacts& each : corrected.sessions)
+      for (mqtt::SessionFacts& each : corrected.sessions) {
         each.logged = waiting.try_emplace(each.queue, each.logged).first->second;
+        // The client has connected to this node while it was alone, and the caller may be another.
+        if (each.connection != 0 && !each.holder)
+          each.holder = std::make_shared<mqtt::RemoteHolder>(mqtt::RemoteHolder{
+              0, NodeId{agent.services.settings.node_id}, agent.services.first_epoch, each.connection});
+      }
       responder.reply(corrected);
     };
     ask(&agent, agent.services.queues[agent.loop().index().value], queues, correct,

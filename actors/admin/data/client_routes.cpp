@@ -185,15 +185,21 @@ constexpr AdminRoute kClientRoutes[] = {
     {"GET", "/api/v1/nodes/self/clients", kLookAtCluster, task_of_any_node<page_clients<false>>},
     {"GET", "/api/v1/nodes/self/clients/*", kLookAtCluster, task_of_any_node<reach_client<false, false>>},
     {"DELETE", "/api/v1/nodes/self/clients/*", kAdminister, task_of_any_node<reach_client<false, true>>},
-    {"GET", "/api/v1/sessions", kLookAtCluster, task<with_all_sessions<page_sessions>>},
-    {"GET", "/api/v1/sessions/*", kLookAtCluster, task<with_all_sessions<show_session>>},
-    {"DELETE", "/api/v1/sessions/*", kAdminister, task<with_all_sessions<delete_session>>},
+};
+constexpr AdminRoute kSessionRoutes[] = {
+    {"GET", "/api/v1/sessions", kLookAtCluster, shard_task<with_all_sessions<page_sessions>>},
+    {"GET", "/api/v1/sessions/*", kLookAtCluster, shard_task<with_all_sessions<show_session>>},
+    {"DELETE", "/api/v1/sessions/*", kAdminister, shard_task<with_all_sessions<delete_session>>},
 };
 
 }  // namespace
 
 std::span<const AdminRoute> client_routes() {
   return kClientRoutes;
+}
+
+std::span<const AdminRoute> session_routes() {
+  return kSessionRoutes;
 }
 
 }  // namespace braid

@@ -265,8 +265,6 @@ void store_record(AdminCall& call, TopicRef topic, const HookedMessage& message,
     return;
   if (topic->internal) return call.invalid("an extension routed the message to an internal topic");
   auto& access = call.access<kafka::Access>();
-  if (access.has_fewer_in_sync(*topic))
-    return call.fail(503, "not_enough_replicas", "fewer replicas are in sync than min.insync.replicas");
   if (!has_key && topic->settings.compacts()) return call.invalid("the topic is compacted: a message needs a key");
   BatchBuilder builder;
   builder.add(call.loop().wall_clock(), has_key ? std::optional(message.key()) : std::nullopt,
@@ -277,6 +275,8 @@ void store_record(AdminCall& call, TopicRef topic, const HookedMessage& message,
                                       : static_cast<std::int32_t>(call.loop().random() % topic->partitions.size());
   const auto partition =
       message.is_routed() ? chosen : static_cast<std::int32_t>(call.given.number("partition", chosen));
+  if (access.has_fewer_in_sync(*topic, topic->partition(PartitionIndex{partition})->shard))
+    return call.fail(503, "not_enough_replicas", "fewer replicas are in sync than min.insync.replicas");
   AppendBatch append;
   append.batch = builder.finish();
   const std::size_t bytes = append.batch.size();
@@ -316,12 +316,12 @@ void produce_to_topic(AdminCall& call) {
 }
 
 constexpr AdminRoute kTopicMessageRoutes[] = {
-    {"GET", "/api/v1/topics/*/messages", {Need::Of::topic, Verb::read}, task<read_topic<false>>},
-    {"GET", "/api/v1/topics/*/tail", {Need::Of::topic, Verb::read}, task<read_topic<true>>},
+    {"GET", "/api/v1/topics/*/messages", {Need::Of::topic, Verb::read}, shard_task<read_topic<false>>},
+    {"GET", "/api/v1/topics/*/tail", {Need::Of::topic, Verb::read}, shard_task<read_topic<true>>},
     {"POST",
      "/api/v1/topics/*/messages",
      {Need::Of::topic, Verb::write},
-     task<produce_to_topic>,
+     shard_task<produce_to_topic>,
      AdminRoute::Body::needed,
      AdminRoute::kMessageBodyBytes},
 };
