@@ -87,7 +87,8 @@ void AdminAgent::measure_logs(std::vector<LogFigures> wanted, std::function<void
           LogFigures& log = (*logs)[next++];
           if (!there.has(log.shard)) continue;
           // Until the manifests are read a tiered log would seem to begin where the disks' part does.
-          if (there.cold && !there.cold->is_loaded() && !is_queue_partition(log.partition)) *is_early = true;
+          *is_early |= there.cold && there.has_partitions_of(log.shard) && !there.cold->is_loaded(log.shard) &&
+                       !is_queue_partition(log.partition);
           const ShardLog& shard = there.log_of(log.shard);
           const LogState state = shard.state(log.partition);
           log.start = there.cold ? there.cold->log_start(log.partition, state.log_start) : state.log_start;

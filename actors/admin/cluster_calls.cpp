@@ -6,6 +6,7 @@
 #include "actors/admin/call/stored_sessions.hpp"
 #include "actors/admin/upkeep/step_watch.hpp"
 #include "actors/admin/upkeep/subscribers.hpp"
+#include "actors/admin/upkeep/tier_totals.hpp"
 #include "actors/admin/usage/cluster_usage.hpp"
 
 namespace braid {
@@ -17,6 +18,7 @@ void serve_admin_calls(const std::vector<Services*>& all, Services& services, No
   serve_session_calls(all, services);
   serve_step_watches(all, services);
   serve_subscribers(all, services);
+  serve_tier_figures(all, services);
   serve_usage(all, services);
 }
 

@@ -37,7 +37,7 @@ constexpr RouteTableOf kRouteTables[] = {
     {upkeep_routes, About::this_node},
     {extension_routes, About::this_node},
     {backup_routes, About::data},
-    {storage_routes, About::data},
+    {storage_routes, About::shards},
     {trace_routes, About::data},
     {passage_routes, About::data},
     {cluster_routes, About::catalog},

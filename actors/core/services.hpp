@@ -51,6 +51,8 @@ struct LoopServices {
   std::shared_ptr<usage::Ledger> usage;                                   ///< Never null, and shared by all loops.
   std::string cluster_id;
   std::optional<cluster::KafkaEndpoints> data_elsewhere;  ///< It is set unless this node serves the shards.
+  /// The catalog has appointed this node as the data node. It may not serve yet.
+  std::optional<NodeId> appointed_node;
   /// It is not the data node, and misses most of the catalog's voters or of the shards' voters.
   bool lacks_quorum = false;
   /// It has told its sessions to end some time ago. They are to wait for no more answers.

@@ -45,9 +45,8 @@ struct AheadWriter {
 
 class ColdLogs {
  public:
-  /// Until the manifests are read nobody knows where a log begins, and nothing below may be asked.
-  virtual bool is_loaded() const = 0;
-  virtual void when_loaded(std::function<void()> then) = 0;
+  /// Whether this node leads the shard and has read its manifest. Otherwise it does not know where the logs begin.
+  virtual bool is_loaded(ShardId) const = 0;
 
   /// It is tiered, or still has objects. Then nobody else moves its local start, or compacts it.
   virtual bool has(PartitionId) const = 0;

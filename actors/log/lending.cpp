@@ -17,7 +17,7 @@ constexpr std::size_t kSurveyedAtOnce = 2000;
 /// The others of the broker's own topics are written by services of the data node.
 bool moves_with_its_shard(std::string_view name) {
   return name == kQueuesTopic || name == kSessionsTopic || name == kOffsetsTopic || name == kTransactionsTopic ||
-         name == kAuditTopic || name == kRetainedTopic || name == kSchemasTopic;
+         name == kAuditTopic || name == kRetainedTopic || name == kSchemasTopic || name == kTierTopic;
 }
 
 }  // namespace
@@ -39,12 +39,11 @@ void Lending::tenure_changed(ShardId shard) {
 }
 
 bool Lending::may_be_lent(const Topic& topic) const {
-  return services_.settings.tier.stores.empty() && (!topic.internal || moves_with_its_shard(topic.name)) &&
-         !topic.settings.is_tiered() && demand_of_extensions() != Demand::all;
+  return (!topic.internal || moves_with_its_shard(topic.name)) && demand_of_extensions() != Demand::all;
 }
 
 bool Lending::is_bound(const Topic& topic) const {
-  return !takes_part_in_loans(services_.settings) || !may_be_lent(topic);
+  return !services_.settings.cluster.spreads_leaders || !may_be_lent(topic);
 }
 
 // -- pinning ----------------------------------------------------------------------------------------------------------
@@ -89,7 +88,7 @@ void Lending::look_regularly() {
 
 void Lending::look() {
   if (!services_.shard_life.has_loaded() || !services_.is_replicated() || is_surveying_) return;
-  if (!takes_part_in_loans(services_.settings) || demand_of_extensions() == Demand::all) return void(pin_all());
+  if (!services_.settings.cluster.spreads_leaders || demand_of_extensions() == Demand::all) return void(pin_all());
   for (ShardId shard{0}; shard.value < services_.shard_homes.size(); ++shard.value)
     is_surveying_ |= services_.has(shard) && link_->pins().may_be_released(shard, services_.loop.now_ms());
   if (is_surveying_)

@@ -3,8 +3,8 @@
 // A loop's part in lending shards (cluster/shards/loans.hpp): it pins those that the data node has to lead itself, and
 // releases those of its own that nothing has needed for `cluster.spread_after`.
 //
-// Only the data node has object stores and instances of extensions' shards.
-// So a topic that needs one of these is *bound* to the data node. All others are reached by calls (calls/).
+// Only the data node has instances of extensions' shards. So a topic that needs one of these is *bound* to the data
+// node. All others are reached by calls (calls/).
 #pragma once
 
 #include <algorithm>
@@ -20,11 +20,6 @@ namespace braid {
 struct LogServices;
 namespace cluster {
 class MemberLink;
-}
-
-/// Whether a node with these settings lends and borrows at all.
-inline bool takes_part_in_loans(const Settings& settings) {
-  return settings.cluster.spreads_leaders && settings.tier.stores.empty();
 }
 
 class Lending {

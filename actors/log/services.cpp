@@ -37,6 +37,10 @@ bool LogServices::is_leader_of(ShardId shard) const {
   return loans->of(shard).borrower ? has_borrowed(shard) : !data_elsewhere;
 }
 
+bool LogServices::knows_leader_of(ShardId shard) const {
+  return loans->of(shard).borrower || !appointed_node || *appointed_node == leader_of(shard);
+}
+
 void LogServices::open_shards(std::vector<Journal*> own_journals, std::vector<ShardHome> homes) {
   journals = std::move(own_journals);
   shard_homes = std::move(homes);

@@ -80,7 +80,7 @@ struct LogServices : LoopServices {
   std::uint32_t state_shards = 0;
   cluster::Lane* lane = nullptr;           ///< their replicas; null where there are none
   bool has_replicating_neighbour = false;  ///< For a loop without a lane: the lane of another loop is replicated.
-  /// What is in object stores, of this loop's partitions and of the node. Null without stores or without residents.
+  /// What is in object stores, of this loop's partitions and of the node. Null until the cluster uses stores.
   std::shared_ptr<ColdLogs> cold;
   std::shared_ptr<tier::Archive> archive;
   TopicSchemas* schemas = nullptr;  ///< checks and decodes payloads (actors/registry/); null without journals
@@ -149,6 +149,8 @@ struct LogServices : LoopServices {
   /// By the catalog. The data node counts only when it has loaded its shards.
   NodeId leader_of(ShardId shard) const;
   bool is_leader_of(ShardId shard) const;
+  /// False while a new data node may have begun to lead the shard, which `leader_of` does not show yet.
+  bool knows_leader_of(ShardId shard) const;
   /// For logs of that journal, whatever their shards. Where they are replicated each shard commits it by itself.
   Errc append_shared(Journal& journal, const SharedAppendRequest& request, std::function<void(Errc)> done) const;
 

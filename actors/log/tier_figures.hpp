@@ -1,6 +1,6 @@
 // Braid, Apache-2.0.
 //
-// What object stores hold and cost, as of one moment. Requests count from when this node began to lead.
+// What object stores hold of the shards that this node leads, and the requests that it has made since its start.
 #pragma once
 
 #include <cstdint>

@@ -4,7 +4,6 @@
 // node that was quicker all end the same way, in one more round.
 #include "actors/member/member.hpp"
 
-#include "actors/log/lending.hpp"
 #include "actors/log/partition/interface.hpp"
 #include "actors/member/absences.hpp"
 #include "actors/member/appointment.hpp"
@@ -149,7 +148,7 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
     own.differences = problems_.differences();
     own.replicas = in_force_.cluster.replicas;
     own.shards = state_.shards;
-    own.spreads_replicas = in_force_.cluster.spreads_replicas && takes_part_in_loans(in_force_);
+    own.spreads_replicas = in_force_.cluster.spreads_replicas && in_force_.cluster.spreads_leaders;
     if (own.data)
       own.keepers_in_the_end =
           keepers_in_the_end({.catalog = status_, .noted = *own.data, .wishes = wishes_, .replicas = own.replicas});
@@ -269,7 +268,7 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
     if (!noted_ || options_.duty == Duty::waiting) return {};
     if (leads_catalog())
       if (const auto next = placement_.next_assignments(placement_input(situation()))) return facts_.note(*next);
-    const bool may_lead = options_.place.traits.is_journal && takes_part_in_loans(in_force_);
+    const bool may_lead = options_.place.traits.is_journal && in_force_.cluster.spreads_leaders;
     return report_.state_command(lanes(), may_lead, loop().now_ms());
   }
 

@@ -3,7 +3,6 @@
 
 #include <algorithm>
 
-#include "actors/log/lending.hpp"
 #include "actors/member/first_commands.hpp"
 #include "model/internal_topics.hpp"
 
@@ -36,7 +35,7 @@ void Placement::forget_observations() {
 std::set<NodeId> Placement::find_willing(const Input& input) const {
   const PlacementFacts& facts = member_.facts;
   const cluster::Borrower* data_node = facts.report_of(input.situation.noted.replica.node);
-  if (!facts.served || !data_node || !takes_part_in_loans(member_.settings)) return {};
+  if (!facts.served || !data_node || !member_.settings.cluster.spreads_leaders) return {};
   std::set<NodeId> willing = find_willing_leaders(facts.reports, facts.brokers, *facts.served, data_node->setup);
   std::erase_if(willing, [&](NodeId node) {
     const auto* life = member_.incarnations.find_unfenced(member_.incarnations.current(node));

@@ -351,7 +351,7 @@ const Metric kTable[] = {
     {"tier_got", kBytes, kCounter, kTieredLabel, "Bytes read from object stores",
      write_of_tiered<&TierFigures::Topic::got_bytes>},
     {"tier_monthly_writes", kNone, kGauge, kTieredLabel,
-     "Projected write and list requests in 30 days, at the rate since this node became the leader",
+     "Projected write and list requests in 30 days, at the rate since this node started",
      write_of_tiered<&TierFigures::Topic::monthly_writes>},
     {"tier_monthly_reads", kNone, kGauge, kTieredLabel, "Projected read requests in 30 days",
      write_of_tiered<&TierFigures::Topic::monthly_reads>},

@@ -79,7 +79,9 @@ Node::Node(const Settings& settings, std::vector<Loop*> loops, member::Handover 
 
 Node::~Node() {
   if (routing_) routing_->on_membership(nullptr);
-  if (!services_.empty() && services_.front()->archive) services_.front()->archive->end();
+  const auto has_archive = [](const auto& services) { return services->archive != nullptr; };
+  if (const auto found = std::ranges::find_if(services_, has_archive); found != services_.end())
+    (*found)->archive->end();
 }
 
 Outcome<std::string> Node::open(NodeCertificates certificates) {

@@ -79,6 +79,7 @@ void Node::follow(std::size_t loop, const CatalogChange& change) {
   }
   if (change.facts.empty()) return;
   view.facts.follow(change);
+  if (const auto noted = view.facts.data_node()) services.appointed_node = noted->replica.node;
   if (cluster::Facts::concerns_loans(change))
     if (cluster::Loans loans = view.facts.loans(); loans != *services.loans) {
       const auto before = std::exchange(services.loans, std::make_shared<const cluster::Loans>(std::move(loans)));

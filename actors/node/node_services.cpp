@@ -14,7 +14,7 @@
 #include "actors/queues/host.hpp"
 #include "actors/routing/retained_front.hpp"
 #include "actors/sessions/delay_release.hpp"
-#include "actors/tier/archive.hpp"
+#include "actors/tier/start.hpp"
 #include "actors/topic_bridge/bridge.hpp"
 #include "actors/topic_bridge/carrier.hpp"
 #include "actors/transactions/dispatcher.hpp"
@@ -83,6 +83,9 @@ void Node::spawn_shard_hosts() {
     if (calls::find_own_shard(*services))
       guard_against_failure("the opener of shards", amqp::spawn_shard_opener(*services, servers));
   }
+  std::vector<LogServices*> all;
+  for (auto& services : services_) all.push_back(services.get());
+  tier::start_tiers(all, groups, [this](const caf::actor& tier) { guard_against_failure("the tier", tier); });
 }
 
 void Node::spawn_session_hosts() {
@@ -140,8 +143,6 @@ void Node::spawn_residents() {
   all.front()->loop.post([&first = *all.front(), has_bindings, epoch = all.front()->shard_life.epoch()] {
     await_bindings(first, has_bindings, epoch);
   });
-  tier::Archive::open({all.begin(), all.end()}, all.front()->coordinators,
-                      [this](const caf::actor& tier) { add_shard_service("the tier", tier); });
   spawn_bridges();
 
   for (auto& admin : admins_) admin->set_registry(caf::actor_cast<SchemaRegistry>(schema_registry_));

@@ -8,7 +8,6 @@
 #include "actors/node/bound_connections.hpp"
 #include "actors/node/node.hpp"
 #include "actors/node/read_lease.hpp"
-#include "actors/tier/archive.hpp"
 #include "cluster/shards/lane.hpp"
 #include "model/eras.hpp"
 #include "runtime/log.hpp"
@@ -35,8 +34,6 @@ void forget_shard_services(Services& services) {
   using enum calls::Kind;
   for (const calls::Kind kind : {share_requests, definition_requests, definition_reports})
     services.call_handlers[static_cast<std::size_t>(kind)] = nullptr;
-  services.cold.reset();
-  services.archive.reset();
 }
 
 }  // namespace
@@ -138,8 +135,6 @@ void Node::step_down(const RunOn& run_on, const WaitFor& wait_for) {
   };
   has_lost_term_ = true;
   start_.duty = cluster::Duty::catalog;
-  const std::shared_ptr<tier::Archive> archive = services_.front()->archive;
-  if (archive) archive->stopping = true;
   on_each_loop([this](Services& services) {
     services.duty = cluster::Duty::catalog;
     follow_data_node(services.loop.index().value);
@@ -160,7 +155,6 @@ void Node::step_down(const RunOn& run_on, const WaitFor& wait_for) {
   review_read_leases();
   for (const RouterActor& router : services_.front()->routers)
     wait_for([&](std::function<void()> done) { tell_from_outside(router, DropShardSubscriptions{std::move(done)}); });
-  if (archive) archive->end();
 }
 
 /// The member restarts the node at once, unless its disk hangs or it is no member. Its clients are then better off at

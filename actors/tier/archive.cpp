@@ -5,9 +5,8 @@
 
 #include "actors/tier/keeper.hpp"
 #include "actors/tier/packer.hpp"
+#include "actors/tier/start.hpp"
 #include "actors/tier/tier.hpp"
-#include "model/internal_topics.hpp"
-#include "objects/backup_mark.hpp"
 #include "runtime/log.hpp"
 
 namespace braid::tier {
@@ -19,42 +18,21 @@ constexpr std::int64_t kLeastSampleMs = 3600'000;
 /// Each is a dozen series.
 constexpr std::size_t kTopicsShown = 500;
 
-std::string backup_mark_of(const Settings& settings) {
-  return settings.storage.path + "/" + std::string(objects::kBackupMark);
-}
-
 }  // namespace
 
-void Archive::open(const std::vector<LogServices*>& loops, std::vector<GroupCoordinator> coordinators,
-                   const std::function<void(const caf::actor&)>& watch) {
-  const LogServices& first = *loops.front();
-  const TopicRef manifests = first.directory.find(kTierTopic);
-  const bool has_manifests = manifests && manifests->internal;
-  if (!has_manifests) ::unlink(backup_mark_of(first.settings).c_str());
-  if (first.settings.tier.stores.empty() && !has_manifests) return;
-  const auto archive = std::make_shared<Archive>(loops, std::move(coordinators));
-  for (LogServices* services : loops) {
-    const auto actor = std::make_shared<caf::actor>(spawn_on<Tier>(services->loop, *services, *archive));
-    services->archive = archive;
-    services->cold = {actor, static_cast<Tier*>(caf::actor_cast<caf::abstract_actor*>(*actor))};
-    watch(*actor);
-  }
-}
-
-Archive::Archive(std::vector<LogServices*> all, std::vector<GroupCoordinator> of_groups)
+Archive::Archive(const LogServices& own, std::vector<LogServices*> all, std::vector<GroupCoordinator> of_groups)
     : loops(std::move(all)),
       coordinators(std::move(of_groups)),
-      settings(loops.front()->settings.tier),
-      has_backup_mark(::access(backup_mark().c_str(), F_OK) == 0),
+      settings(own.settings.tier),
+      backup_mark(backup_mark_of(own.settings)),
+      has_backup_mark(::access(backup_mark.c_str(), F_OK) == 0),
       stores(settings, stopping),
-      cache(stores, loops.front()->settings.storage.path + "/cache",
-            {std::min<std::uint64_t>(loops.front()->budget.cache_bytes(), 256u << 20), settings.cache_bytes},
-            loops.front()->budget),
+      cache(stores, own.settings.storage.path + "/cache",
+            {std::min<std::uint64_t>(own.budget.cache_bytes(), 256u << 20), settings.cache_bytes}, own.budget),
       keeper(std::make_unique<Keeper>(*this)),
       packer(std::make_unique<Packer>(*this)),
-      began_ms_(loops.front()->loop.now_ms()),
-      holdings_(loops.size()),
-      holds_(loops.size(), kLoading) {
+      began_ms_(own.loop.now_ms()),
+      holdings_(loops.size()) {
   const std::size_t each = loops.size() * (settings.stores.size() + 1);
   for (const std::size_t most : {each * Tier::kUploadsAtOnce, each, loops.size(), std::size_t{1}, std::size_t{1}})
     threads_.emplace_back(most);
@@ -68,26 +46,10 @@ void Archive::end() {
   cache.end();
 }
 
-unsigned Archive::holds() const {
-  const std::lock_guard lock(mutex_);
-  unsigned all = 0;
-  for (const unsigned of_loop : holds_) all |= of_loop;
-  return all;
-}
-
-void Archive::note_holds(std::size_t loop, unsigned holds) {
-  const std::lock_guard lock(mutex_);
-  holds_[loop] = holds;
-}
-
-std::string Archive::backup_mark() const {
-  return backup_mark_of(loops.front()->settings);
-}
-
 std::vector<std::string> Archive::note_holdings(std::size_t loop, Holdings holdings, std::int64_t now_ms) {
   std::vector<std::string> problems = stores.problems(now_ms);
   for (const HoldText& text : kHoldTexts)
-    if ((holds() & text.hold) && !(text.hold == kInheriting && is_restoring))
+    if ((inventory.holds() & text.hold) && !(text.hold == kInheriting && is_restoring))
       problems.push_back(std::string(text.sentence) +
                          "; no object is deleted until you run `braid storage check --repair`");
   const std::lock_guard lock(mutex_);

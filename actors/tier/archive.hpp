@@ -8,6 +8,7 @@
 
 #include "actors/groups/interface.hpp"
 #include "actors/tier/block_cache.hpp"
+#include "actors/tier/holds.hpp"
 #include "actors/tier/inventory.hpp"
 #include "config/json.hpp"
 #include "persistence/catalog/topic.hpp"
@@ -21,35 +22,13 @@ namespace braid::tier {
 class Keeper;
 class Packer;
 
-/// Why no object is deleted or written anew for now: some that the manifests do not name may be needed.
-enum Hold : unsigned {
-  kLoading = 1,
-  kDamaged = 2,     ///< a manifest
-  kInheriting = 4,  ///< a restore has begun
-  kCopy = 8,        ///< started from a backup: the objects may be another's, and nothing is written either
-};
-struct HoldText {
-  Hold hold;
-  const char *problem, *sentence, *remedy;  ///< the first is its key in the manifest, too
-};
-inline constexpr HoldText kHoldTexts[] = {
-    {kDamaged, "damaged_manifest", "a manifest is damaged: readers stop before the records that it may have lost",
-     "let readers pass what no store has"},
-    {kInheriting, "unfinished_restore", "a restore from an object store was interrupted; run it again",
-     "give up what it has not restored"},
-    {kCopy, "copy_of_a_cluster",
-     "this cluster was started from a backup, so it only reads the objects, which may belong to a running cluster",
-     "take the objects over: the cluster that was backed up must be gone"}};
-
 /// What a person has asked for: its answer, or a sentence.
 using Report = Result<Json, std::string>;
 
 class Archive {
  public:
-  /// Also gives each loop its tier. Before any resident runs; all that it is given outlives `end`.
-  static void open(const std::vector<LogServices*>& loops, std::vector<GroupCoordinator> coordinators,
-                   const std::function<void(const caf::actor&)>& watch);
-  Archive(std::vector<LogServices*> all, std::vector<GroupCoordinator> of_groups);
+  /// `own` belongs to the calling thread. All that it is given outlives `end`.
+  Archive(const LogServices& own, std::vector<LogServices*> all, std::vector<GroupCoordinator> of_groups);
   ~Archive();
   /// When the loops stand still: gives requests up, and waits for its threads.
   void end();
@@ -61,12 +40,6 @@ class Archive {
   std::string store_of(const Topic& topic) const {
     return topic.settings.store.empty() && !stores.names().empty() ? stores.names().front() : topic.settings.store;
   }
-
-  /// Of all loops.
-  unsigned holds() const;
-  void note_holds(std::size_t loop, unsigned holds);
-  /// The file that `braid restore` leaves, until a manifest says the same for all nodes.
-  std::string backup_mark() const;
 
   /// These two block, in a job: check.cpp, restore.cpp.
   Report check(bool mends);
@@ -89,7 +62,9 @@ class Archive {
   const TierSettings settings;
   std::atomic<bool> stopping = false;
   std::atomic<bool> is_restoring = false;
-  const bool has_backup_mark;
+  /// The file that `braid restore` leaves, until a manifest says the same for all nodes.
+  const std::string backup_mark;
+  std::atomic<bool> has_backup_mark;
   std::atomic<std::int64_t> serial_number = 0;  ///< of the last SerialName
   Stores stores;
   BlockCache cache;
@@ -103,7 +78,6 @@ class Archive {
   const std::int64_t began_ms_;
   mutable std::mutex mutex_;
   std::vector<Holdings> holdings_;                                   ///< by loop
-  std::vector<unsigned> holds_;                                      ///< likewise
   std::optional<std::pair<std::int64_t, std::uint64_t>> at_outage_;  ///< when it was noticed, and what waited then
   std::deque<WaitingThreads> threads_;
 };

@@ -1,6 +1,7 @@
 // Braid, Apache-2.0.
 #include "actors/tier/ask_tier.hpp"
 
+#include <fmt/format.h>
 #include <condition_variable>
 
 namespace braid::tier {
@@ -19,14 +20,49 @@ void ask_tier(Archive& archive, std::size_t loop, std::function<void(Tier&, Tier
   };
   if (archive.stopping) throw StepFailed("the node is stopping");
   LogServices& services = *archive.loops[loop];
-  services.loop.post([&services, &archive, work = std::move(work), done] {
-    if (services.archive.get() != &archive) return;  // The shards have moved, and the archive is stopping.
+  services.loop.post([&services, work = std::move(work), done] {
     Tier& tier = static_cast<Tier&>(*services.cold);
-    tier.enter([&] { tier.when_loaded([&tier, work, done] { work(tier, done); }); });
+    tier.enter([&] { work(tier, done); });
   });
   std::unique_lock lock(waiting->mutex);
   while (!waiting->changed.wait_for(lock, std::chrono::milliseconds(100), [&] { return waiting->is_done; }))
     if (archive.stopping) throw StepFailed("the node is stopping");
+}
+
+std::int64_t now_ms_of(Archive& archive) {
+  return look_at_tier(archive, 0, [](Tier& tier) { return tier.loop().now_ms(); });
+}
+
+std::vector<TierReply> call_shards(Archive& archive, std::vector<std::pair<ShardId, TierRequest>> requests) {
+  static constexpr calls::Patience kPatience{.total_ms = 30'000};
+  struct Calls {
+    std::vector<std::pair<ShardId, TierRequest>> requests;
+    std::vector<TierReply> replies = std::vector<TierReply>(requests.size());
+    std::size_t missing = requests.size();
+    std::optional<ShardId> silent = {};
+  };
+  if (requests.empty()) return {};
+  const auto all = std::make_shared<Calls>(Calls{std::move(requests)});
+  ask_tier(archive, 0, [all](Tier& tier, const Tier::Then& done) {
+    for (std::size_t i = 0; i < all->requests.size(); ++i)
+      calls::call(&tier, tier.services, {all->requests[i].first}, all->requests[i].second, kPatience,
+                  [all, i, done](Result<TierReply, Errc> reply) {
+                    if (reply)
+                      all->replies[i] = std::move(*reply);
+                    else
+                      all->silent = all->requests[i].first;
+                    if (--all->missing == 0) done();
+                  });
+  });
+  if (all->silent) throw StepFailed(fmt::format("the leader of shard {} does not answer", all->silent->value));
+  return std::move(all->replies);
+}
+
+std::vector<ShardId> all_shards(const Archive& archive) {
+  std::vector<ShardId> shards;
+  for (ShardId shard{0}; shard.value < archive.loops.front()->shard_homes.size(); ++shard.value)
+    shards.push_back(shard);
+  return shards;
 }
 
 std::optional<std::vector<Extent>> fetch_pack_table(Archive& archive, const std::string& store,
@@ -38,15 +74,14 @@ std::optional<std::vector<Extent>> fetch_pack_table(Archive& archive, const std:
 }
 
 void set_hold(Archive& archive, Hold hold, bool is_on) {
-  for (std::size_t loop = 0; loop < archive.loops.size(); ++loop)
-    ask_tier(archive, loop, [=](Tier& tier, Tier::Then done) { tier.set_hold(hold, is_on, std::move(done)); });
+  ask_shards(archive, hold == kDamaged ? all_shards(archive) : std::vector{ShardId{0}}, SetHold{hold, is_on});
 }
 
-std::optional<std::size_t> find_loop_of(Archive& archive, const objects::ObjectName& name) {
-  return look_at_tier(archive, 0, [name](Tier& tier) -> std::optional<std::size_t> {
+std::optional<ShardId> find_shard_of(Archive& archive, const objects::ObjectName& name) {
+  return look_at_tier(archive, 0, [name](Tier& tier) -> std::optional<ShardId> {
     const TopicRef topic = tier.services.directory.find(name.topic);
     const PartitionPlacement* partition = topic ? topic->partition(name.partition) : nullptr;
-    return partition ? std::optional(tier.services.loop_of(partition->shard)) : std::nullopt;
+    return partition ? std::optional(partition->shard) : std::nullopt;
   });
 }
 

@@ -3,6 +3,7 @@
 // `braid storage check`: the manifests against the stores' lists, while all goes on. The manifests are read before and
 // behind the lists, and only what both readings agree on counts.
 #include "actors/tier/ask_tier.hpp"
+#include "actors/tier/census.hpp"
 #include "runtime/log.hpp"
 
 namespace braid::tier {
@@ -25,11 +26,9 @@ enum class Use : std::uint8_t { none, copied, in_place };
 
 Manifests read_manifests(Archive& archive) {
   Manifests all;
-  const LogServices& first = *archive.loops.front();
-  for (ShardId shard{0}; shard.value < first.shard_homes.size(); ++shard.value)
+  for (const ShardId shard : all_shards(archive))
     for (std::string after;;) {
-      const auto some =
-          look_at_tier(archive, first.loop_of(shard), [=](Tier& tier) { return tier.list_named(shard, after); });
+      const std::vector<NamedExtent> some = ask_shard(archive, shard, ListNamed{after}).extents;
       if (some.empty()) break;
       for (const auto& [record, extent, is_live] : some) {
         NamedObject& object = all.try_emplace({extent.store, extent.object_key()}, NamedObject{extent}).first->second;
@@ -62,9 +61,10 @@ class Check {
       for (const objects::ListedObject& object :
            needed(archive_.stores.list(store, objects::hex_of(folder) + "/"), store))
         listed[{store, object.key}] = object.bytes;
-    // A deposed leader would take its successor's objects for strays.
-    ask_tier(archive_, archive_.loops.front()->loop_of(ShardId{0}),
-             [](Tier& tier, Tier::Then done) { tier.confirm_term(ShardId{0}, std::move(done)); });
+    // A deposed leader would not know its successor's objects, which would then be taken for strays.
+    description_epoch_ = confirm_leaders(archive_).front().epoch;
+    ahead_epoch_ = look_at_tier(archive_, 0, [](Tier& tier) { return tier.ahead_epoch(); });
+    const unsigned holds = take_census(archive_).holds;
     const Manifests behind = read_manifests(archive_);
     judge_references();
     std::vector<Extent> partly_live;
@@ -83,7 +83,7 @@ class Check {
     std::set<std::string_view> named;
     for (const auto* reading : {&before, &behind})
       for (const auto& [address, object] : *reading)
-        if (!object.live.empty() || !(archive_.holds() & kDamaged)) named.insert(address.second);
+        if (!object.live.empty() || !(holds & kDamaged)) named.insert(address.second);
     for (const auto& [address, bytes] : listed) {
       std::string_view key = address.second;
       if (key.ends_with(objects::kUnfinished)) key.remove_suffix(objects::kUnfinished.size());
@@ -101,7 +101,7 @@ class Check {
         judge_serial(address.first, *name);
     }
     for (const HoldText& text : kHoldTexts) {
-      if (!(archive_.holds() & text.hold)) continue;
+      if (!(holds & text.hold)) continue;
       note({}, text.problem, text.remedy, "");
       if (mends_) set_hold(archive_, text.hold, false);
     }
@@ -113,25 +113,21 @@ class Check {
 
   /// Uploads stop before a reference to an object that is gone.
   void judge_references() {
-    for (std::size_t loop = 0; loop < archive_.loops.size(); ++loop)
+    for (const ShardId shard : all_shards(archive_))
       for (PartitionId next{0};;) {
-        const auto some = look_at_tier(archive_, loop, [next](Tier& tier) { return tier.find_unuploaded(next); });
+        const std::vector<Placed> some = ask_shard(archive_, shard, FindUnuploaded{next}).logs;
         if (some.empty()) break;
-        for (const Tier::Placed& log : some) judge_references(loop, log);
+        for (const Placed& log : some) judge_references(shard, log);
         next = PartitionId{some.back().partition.value + 1};
       }
   }
 
-  void judge_references(std::size_t loop, Tier::Placed log) {
+  void judge_references(ShardId shard, Placed log) {
     std::string key;
     for (bool goes_on = true; goes_on;) {
-      const auto references = std::make_shared<Tier::References>();
-      ask_tier(archive_, loop, [log, references](Tier& tier, const Tier::Then& done) {
-        tier.read_references(log, log.extent.end,
-                             [=](Tier::References read) { *references = std::move(read), done(); });
-      });
-      goes_on = !references->empty();
-      for (const auto& [end, reference] : *references) {
+      const auto references = ask_shard(archive_, shard, ReadReferences{log.partition, log.extent.end}).references;
+      goes_on = !references.empty();
+      for (const auto& [end, reference] : references) {
         if (!(goes_on = is_gone(reference))) break;
         log.extent.end = end;
         log.extent.store = reference.store;
@@ -140,12 +136,10 @@ class Check {
     }
     if (key.empty()) return;
     // Else the object has gone because it was needed no more.
-    const auto now = look_at_tier(archive_, loop, [log](Tier& tier) { return tier.find_unuploaded(log.partition); });
+    const auto now = ask_shard(archive_, shard, FindUnuploaded{log.partition}).logs;
     if (now.empty() || now.front().partition != log.partition || now.front().extent.first != log.extent.first) return;
     note(log.extent, "missing", "give its records up, unless another object has them", key);
-    if (mends_)
-      ask_tier(archive_, loop,
-               [log](Tier& tier, Tier::Then done) { tier.pass_references(log, log.extent.end, std::move(done)); });
+    if (mends_) ask_shard(archive_, shard, PassReferences{log.partition, log.extent.end});
   }
 
   bool is_gone(const objects::Reference& reference) {
@@ -155,10 +149,10 @@ class Check {
     return is_gone_[reference.name] = !end;
   }
 
-  /// This node leads, so a later epoch is of what went on behind the state that it was copied from, by hand or by a
-  /// second restore of one backup. A restore from the store would take it for the newest.
+  /// The catalog was read after the list, so a later epoch is of what went on after the state that it was copied from,
+  /// by hand or by a second restore of one backup. A restore from the store would take it for the newest.
   void judge_serial(const std::string& store, const objects::SerialName& name) {
-    if (name.epoch <= archive_.loops.front()->start_epoch) return;
+    if (name.epoch <= (name.kind == objects::SerialName::Kind::ahead ? ahead_epoch_ : description_epoch_)) return;
     note({{}, store}, "stray", "delete it", key_of(name));
     if (mends_) needed(archive_.stores.remove({store}, key_of(name)), store);
   }
@@ -206,9 +200,9 @@ class Check {
     return use;
   }
 
-  std::optional<Tier::Hole> find_hole(const Extent& extent) {
-    const auto loop = find_loop_of(archive_, extent);
-    return loop ? look_at_tier(archive_, *loop, [extent](Tier& tier) { return tier.find_hole(extent); }) : std::nullopt;
+  std::optional<Hole> find_hole(const Extent& extent) {
+    const auto shard = find_shard_of(archive_, extent);
+    return shard ? ask_shard(archive_, *shard, FindHole{extent}).hole : std::nullopt;
   }
 
   PartRef fetch(const PartWish& wish) {
@@ -218,7 +212,7 @@ class Check {
   }
 
   /// A new object with no more than the hole. Since a backup was restored, the log may have other records behind it.
-  Extent cut(const Extent& whole, const objects::ObjectIndex& index, Tier::Hole hole) {
+  Extent cut(const Extent& whole, const objects::ObjectIndex& index, Hole hole) {
     Extent piece = whole;
     piece.pack.reset();
     piece.first = hole.first;
@@ -243,8 +237,7 @@ class Check {
   }
 
   void relist(const Extent& extent, bool is_listed) {
-    if (const auto loop = find_loop_of(archive_, extent))
-      ask_tier(archive_, *loop, [=](Tier& tier, Tier::Then done) { tier.relist(extent, is_listed, std::move(done)); });
+    if (const auto shard = find_shard_of(archive_, extent)) ask_shard(archive_, *shard, Relist{extent, is_listed});
   }
 
   void note(const Extent& extent, const char* problem, const char* remedy, const std::string& key) {
@@ -265,6 +258,7 @@ class Check {
 
   Archive& archive_;
   const bool mends_;
+  LeaderEpoch description_epoch_{0}, ahead_epoch_{0};
   std::int64_t objects_ = 0, bytes_ = 0, found_ = 0;
   Json::Array findings_;
   std::map<objects::SerialName, bool> is_gone_;

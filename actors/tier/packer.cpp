@@ -2,6 +2,7 @@
 #include "actors/tier/packer.hpp"
 
 #include "actors/tier/ask_tier.hpp"
+#include "actors/tier/census.hpp"
 #include "runtime/log.hpp"
 
 namespace braid::tier {
@@ -10,8 +11,21 @@ namespace {
 /// Of `tier.upload_interval`.
 constexpr std::int64_t kDeadForIntervals = 24, kAloneWhenLostMs = 60000;
 
-std::int64_t now_ms_of(Archive& archive) {
-  return look_at_tier(archive, 0, [](Tier& tier) { return tier.loop().now_ms(); });
+constexpr std::size_t kCountedAtOnce = 2000;
+
+/// Finds out how much of this node's packs is live in the cluster, so that a moved shard does not make one look
+/// wasteful. Returns false if a hold forbids rewriting.
+bool count_packs(Archive& archive, std::int64_t now_ms) {
+  for (;;) {
+    const auto packs = archive.inventory.list_uncounted(now_ms - archive.settings.upload_interval_ms, kCountedAtOnce);
+    const Census census = take_census(archive, packs);
+    if (census.holds != 0) return false;
+    for (std::size_t i = 0; i < packs.size(); ++i) {
+      const ObjectUse& use = census.objects[i];
+      archive.inventory.note_counted(packs[i], use.is_busy ? UINT64_MAX : use.live_bytes, now_ms);
+    }
+    if (packs.size() < kCountedAtOnce) return true;
+  }
 }
 
 /// One new object. Wherever it breaks off each range is live in the old place or in the new one.
@@ -114,10 +128,13 @@ class Repacking {
     });
     const objects::PackWriter::Object object = pack_.finish(folder, now, chance);
     for (std::size_t i = 0; i < listings_.size(); ++i) listings_[i].extent = object.extents[i];
-    const Tier::Placed first = listings_.front();
+    const Placed first = listings_.front();
     const LogServices& services = *archive_.loops.front();
-    ask_tier(archive_, services.loop_of(first.shard),
-             [first](Tier& tier, Tier::Then done) { tier.announce(first, std::move(done)); });
+    const auto is_announced = std::make_shared<bool>(false);
+    ask_tier(archive_, services.loop_of(first.shard), [first, is_announced](Tier& tier, const Tier::Then& done) {
+      tier.announce(first, [is_announced, done](bool is_kept) { *is_announced = is_kept, done(); });
+    });
+    if (!*is_announced) throw StepFailed("a shard has moved to another node");
     if (const auto put = archive_.stores.put(errand_, first.extent.object_key(), object.parts, true); !put) {
       look_at_tier(archive_, services.loop_of(first.shard), [first](Tier& tier) { return tier.abandon(first), true; });
       needed(put, errand_.store);
@@ -150,7 +167,7 @@ class Repacking {
 
 void Packer::work_if_due(std::int64_t now_ms) {
   const std::lock_guard lock(mutex_);
-  if (is_working_ || now_ms < not_before_ms_ || archive_.holds() != 0) return;
+  if (is_working_ || now_ms < not_before_ms_ || archive_.inventory.holds() != 0) return;
   if (now_ms < next_look_ms_ && !archive_.inventory.has_changed()) return;
   is_working_ = true;
   archive_.run(Archive::Work::job, [this] { work(); });
@@ -163,7 +180,8 @@ void Packer::work() {
     now_ms = now_ms_of(archive_);
     const Inventory::Wishes wishes{look_at_tier(archive_, 0, [](Tier& tier) { return tier.object_bytes(); }),
                                    kDeadForIntervals * archive_.settings.upload_interval_ms};
-    const auto chosen = archive_.holds() == 0 ? archive_.inventory.choose(wishes, now_ms) : std::vector<Extent>();
+    const auto chosen =
+        count_packs(archive_, now_ms) ? archive_.inventory.choose(wishes, now_ms) : std::vector<Extent>();
     has_chosen = !chosen.empty();
     has_worked = has_chosen && Repacking(archive_).run(chosen);
   } catch (const std::exception& failure) {
@@ -174,11 +192,8 @@ void Packer::work() {
   if (has_worked) {
     backoff_.reset();
     next_look_ms_ = 0;
-    // By way of a loop, which stands still or has let go of the archive before the threads end.
-    LogServices& first = *archive_.loops.front();
-    return first.loop.post([this, &first, archive = &archive_, now_ms] {
-      if (first.archive.get() == archive) work_if_due(now_ms);
-    });
+    // By way of a loop, which stands still before the threads end.
+    return archive_.loops.front()->loop.post([this, now_ms] { work_if_due(now_ms); });
   }
   next_look_ms_ = has_chosen ? 0 : now_ms + archive_.settings.upload_interval_ms;
   if (has_chosen) not_before_ms_ = now_ms + backoff_.failed(now_ms, static_cast<std::uint64_t>(now_ms));

@@ -5,6 +5,7 @@
 // done twice, and the old description goes last, so a restore that broke off is simply begun again.
 #include "actors/groups/coordinator_of.hpp"
 #include "actors/tier/ask_tier.hpp"
+#include "actors/tier/census.hpp"
 #include "actors/tier/keeper.hpp"
 #include "runtime/log.hpp"
 
@@ -50,8 +51,9 @@ class Restore {
       if (log.end() > kLastOffset) throw StepFailed("the store has an offset that no log reaches");
     Json report = make_report(is_dry_run);
     if (is_dry_run) return report;
-    if (archive_.holds() & kCopy) throw StepFailed("this cluster was started from a backup, and owns no objects");
     archive_.keeper->make_folder();
+    if (take_census(archive_).holds & kCopy)
+      throw StepFailed("this cluster was started from a backup, and owns no objects");
     // A pack of which some sections are restored would else be taken for mostly dead.
     set_hold(archive_, kInheriting, true);
     for (const Description::Topic& topic : description_.topics) restore_topic(topic);
@@ -259,13 +261,9 @@ class Restore {
   void inherit(const Topic& topic, const PartitionPlacement& partition, const Log& log) {
     for (std::size_t done = 0; done == 0 || done < log.extents.size(); done += Tier::kChangesAtOnce) {
       const auto some = std::span(log.extents).subspan(done, std::min(Tier::kChangesAtOnce, log.extents.size() - done));
-      const auto is_taken = std::make_shared<bool>(true);
-      ask_tier(archive_, archive_.loops.front()->loop_of(partition.shard),
-               [id = partition.id, start = log.described.start, end = log.end(), is_taken,
-                extents = std::vector(some.begin(), some.end())](Tier& tier, const Tier::Then& then) {
-                 tier.inherit(id, start, end, extents, [is_taken, then](bool taken) { *is_taken = taken, then(); });
-               });
-      if (!*is_taken) throw StepFailed("the topic '" + topic.name + "' has been written to before it was restored");
+      const Inherit request{partition.id, log.described.start, log.end(), {some.begin(), some.end()}};
+      if (!ask_shard(archive_, partition.shard, request).is_taken)
+        throw StepFailed("the topic '" + topic.name + "' has been written to before it was restored");
     }
   }
 

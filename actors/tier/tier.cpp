@@ -22,63 +22,103 @@ Tier::Tier(caf::actor_config& config, Loop& loop, LogServices& own, Archive& arc
     : Pinned(config, loop), services(own), archive_(archive), buffers_(own.budget, true), tables_(own.budget, true) {}
 
 Tier::behavior_type Tier::make_behavior() {
-  services.health->reads("the manifests of object stores");
+  if (services.shard_life.is_here()) {
+    reported_loading_ = services.shard_life.epoch();
+    services.health->reads("the manifests of object stores");
+  }
   services.health->stores_have({});
-  services.directory.on_change(guard([this](const DirectoryChange& changed) { follow(changed); }),
-                               services.shard_life.epoch());
-  if (const TopicRef own = services.directory.find(kTierTopic); own && own->internal) open_manifests(*own);
-  ++loading_;
-  take_in_from(0);
+  services.directory.on_change(guard([this](const DirectoryChange& changed) { follow(changed); }));
+  services.shard_lives.watch(guard([this](ShardId shard) { later(0, [this, shard] { follow_shard(shard); }); }));
+  if (const TopicRef own = services.directory.find(kTierTopic); own && own->internal) folder_ = own->id;
+  serve_calls();
+  note_topics_from(0);
   return {[](const Wake&) {}};  // an actor without a behaviour ends
 }
 
 void Tier::on_exit() {
   outside_.clear();
-  when_loaded_.clear();
+  manifests_.clear();
+  logs_.clear();
+  sweep_timer_.cancel();
   lines_.clear();
   buffers_.set(0);
   tables_.set(0);
   Pinned::on_exit();
 }
 
-void Tier::take_in_from(std::size_t place) {
+void Tier::note_topics_from(std::size_t place) {
   const std::vector<TopicRef>& topics = services.directory.places();
   for (const std::size_t end = place + kTopicsInTurn; place < std::min(end, topics.size()); ++place)
-    if (topics[place]) take_in(*topics[place]);
-  place < topics.size() ? later(
-                              0, [this, place] { take_in_from(place); })
-                        : load_manifest({});
+    if (topics[place]) note_topic(topics[place]);
+  if (place < topics.size()) return later(0, [this, place] { note_topics_from(place); });
+  knows_topics_ = true;
+  for (const ShardId shard : services.shard_lives.shards())
+    if (services.shard_lives.of(shard).is_here()) attach(shard);
+  load_next();
 }
 
-void Tier::take_in(const Topic& topic) {
-  if (!topic.settings.is_tiered() || topic.internal) return;
+void Tier::note_topic(const TopicRef& topic) {
+  if (topic->settings.is_tiered() && !topic->internal)
+    tiered_topics_[topic->id] = topic;
+  else
+    tiered_topics_.erase(topic->id);
+}
+
+void Tier::take_in(const Topic& topic, std::optional<ShardId> only) {
   for (const PartitionPlacement& partition : topic.partitions)
-    if (services.has(partition.shard)) logs_[partition.id].shard = partition.shard;
+    if (only ? partition.shard == *only : manifests_.contains(partition.shard)) add_log(partition.id, partition.shard);
+}
+
+Tier::Log& Tier::add_log(PartitionId partition, ShardId shard) {
+  manifests_.at(shard).partitions.insert(partition);
+  Log& log = logs_[partition];
+  log.shard = shard;
+  return log;
+}
+
+void Tier::remove_log(PartitionId partition) {
+  manifests_.at(logs_.at(partition).shard).partitions.erase(partition);
+  logs_.erase(partition);
+  leave_lines(partition);
 }
 
 void Tier::follow(const DirectoryChange& changed) {
-  const auto is_own = [this](const TopicRef& topic) {
-    return std::ranges::any_of(topic->partitions, [this](const PartitionPlacement& it) { return has(it.id); });
+  const auto is_tiered = [this](const TopicRef& topic) {
+    return tiered_topics_.contains(topic->id) || archive_.keeper->has_described(topic->id) ||
+           std::ranges::any_of(topic->partitions, [this](const PartitionPlacement& it) { return has(it.id); });
   };
-  for (const TopicRef& topic : changed.upserted) {
-    if (topic->name == kTierTopic && topic->internal && !folder_) open_manifests(*topic);
-    take_in(*topic);
+  const bool has_lost_one = std::ranges::any_of(changed.removed, is_tiered);
+  for (const TopicRef& topic : changed.removed) {
+    tiered_topics_.erase(topic->id);
+    archive_.stores.forget_topic(topic->name);
   }
-  for (const TopicRef& topic : changed.removed) archive_.stores.forget_topic(topic->name);
-  const bool has_lost_one = std::ranges::any_of(changed.removed, is_own);
-  if (!has_lost_one && std::ranges::none_of(changed.upserted, is_own)) return;
+  for (const TopicRef& topic : changed.upserted) {
+    if (topic->name == kTierTopic && topic->internal && !folder_) {
+      folder_ = topic->id;
+      for (auto& [shard, manifest] : manifests_) open_manifest(manifest);
+    }
+    note_topic(topic);
+    if (tiered_topics_.contains(topic->id)) take_in(*topic, std::nullopt);
+  }
+  if (!has_lost_one && std::ranges::none_of(changed.upserted, is_tiered)) return;
   archive_.keeper->topics_have_changed(has_lost_one);
-  if (!is_loaded_) return;
+  if (!knows_topics_) return;
   archive_.keeper->work_if_due(loop().now_ms());
   sweep_later();
 }
 
 void Tier::sweep_later() {
-  if (std::exchange(is_sweeping_, true)) return;
+  if (is_sweeping_ || sweep_timer_.running()) return;
   const TierSettings& settings = archive_.settings;
-  later(std::min({services.settings.storage.retention_check_interval_ms, settings.upload_interval_ms,
-                  settings.describe_interval_ms}),
-        [this] { sweep_from(PartitionId{0}, {}); });
+  sweep_timer_ = after(std::min({services.settings.storage.retention_check_interval_ms, settings.upload_interval_ms,
+                                 settings.describe_interval_ms}),
+                       [this] { sweep_now(); });
+}
+
+void Tier::sweep_now() {
+  if (std::exchange(is_sweeping_, true)) return;
+  sweep_timer_.cancel();
+  later(0, [this] { sweep_from(PartitionId{0}, {}); });
 }
 
 void Tier::sweep_from(PartitionId first, Archive::Holdings holdings) {
@@ -87,6 +127,7 @@ void Tier::sweep_from(PartitionId first, Archive::Holdings holdings) {
       return later(0, [this, first, so_far = std::move(holdings)]() mutable { sweep_from(first, std::move(so_far)); });
     auto& [partition, log] = *logs_.lower_bound(first);
     first = PartitionId{partition.value + 1};
+    if (!is_loaded(log.shard)) continue;
     const auto place = services.directory.find_partition(partition);
     if (place) consider_upload(partition, log);
     TierFigures::Topic& held = holdings.topics[place ? place->topic->name : ""];
@@ -109,7 +150,7 @@ void Tier::sweep_from(PartitionId first, Archive::Holdings holdings) {
   const bool has_problems = !problems.empty();
   services.health->stores_have(std::move(problems));
   is_sweeping_ = false;
-  const bool keeper_has_work = archive_.keeper->work_if_due(loop().now_ms());
+  const bool keeper_has_work = is_used() && archive_.keeper->work_if_due(loop().now_ms());
   if (keeper_has_work || has_problems || !logs_.empty() || !loose_.empty()) sweep_later();
 }
 
@@ -125,7 +166,7 @@ const Tier::Log* Tier::find_log(PartitionId partition) const {
 std::optional<PartitionId> Tier::partition_of(const objects::ObjectName& name) const {
   const TopicRef topic = services.directory.find(name.topic);
   const PartitionPlacement* partition = topic ? topic->partition(name.partition) : nullptr;
-  return partition && services.has(partition->shard) ? std::optional(partition->id) : std::nullopt;
+  return partition && is_loaded(partition->shard) ? std::optional(partition->id) : std::nullopt;
 }
 
 std::string Tier::topic_name(const TopicId& id) const {

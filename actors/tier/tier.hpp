@@ -1,7 +1,7 @@
 // Braid, Apache-2.0.
 //
-// The tiered partitions of one loop: their manifests, and all that changes them. README.md has the rules; the sources
-// are by subject.
+// The tiered partitions of the shards that one loop leads: their manifests, and all that changes them. README.md has
+// the rules; the sources are by subject.
 #pragma once
 
 #include <set>
@@ -10,7 +10,7 @@
 #include "actors/log/services.hpp"
 #include "actors/log/state_log.hpp"
 #include "actors/tier/archive.hpp"
-#include "objects/description.hpp"
+#include "actors/tier/tier_calls.hpp"
 #include "objects/pack.hpp"
 #include "runtime/backoff.hpp"
 
@@ -25,13 +25,14 @@ class Tier final : public Pinned<caf::event_based_actor>, public ColdLogs {
   /// Of a manifest.
   static constexpr std::size_t kChangesAtOnce = 500;
   using Then = std::function<void()>;
+  /// It gets false if the shard's epoch has ended first. The change may then be durable or not.
+  using Changed = std::function<void(bool)>;
 
   Tier(caf::actor_config& config, Loop& loop, LogServices& own, Archive& archive);
   const char* name() const override { return "tier"; }
   void on_exit() override;
 
-  bool is_loaded() const override { return is_loaded_; }
-  void when_loaded(Then then) override { is_loaded_ ? then() : when_loaded_.push_back(std::move(then)); }
+  bool is_loaded(ShardId shard) const override;
   bool has(PartitionId partition) const override { return logs_.contains(partition); }
   Offset log_start(PartitionId partition, Offset local_start) const override;
   std::optional<Offset> tiered_end(PartitionId partition) const override;
@@ -46,65 +47,26 @@ class Tier final : public Pinned<caf::event_based_actor>, public ColdLogs {
   TierFigures figures() const override { return archive_.figures(loop().now_ms()); }
 
   // tier_manifest.cpp: the steps of a new object, for uploads and for the packer.
-  struct Placed {
-    PartitionId partition;
-    ShardId shard;
-    Extent extent;
-  };
   struct Listing : Placed {
     std::vector<Extent> replaced = {};  ///< if any: it is live only if one of these still is
   };
   /// With its first extent, before its first byte is sent. The inventory is to be told when all are enlisted.
-  void announce(const Placed& first, Then then);
+  void announce(const Placed& first, const Changed& then);
   void abandon(const Placed& first);
+  /// Those whose epoch has ended are left out.
   void enlist(std::span<const Listing> listings, Then then);
   std::uint64_t object_bytes() const;
 
-  // tier_upkeep.cpp: for the keeper, the packer, a check and a restore, which come by `ask_tier`.
+  // For the threads of this node's archive, which come by `ask_tier`.
   struct Live : Placed {
     std::string topic;
     std::int64_t span_ms = 1;  ///< of the records that may expire together
   };
   /// Those of them that logs of this loop have.
   std::vector<Live> find_live(std::span<const Extent> extents) const;
-  /// One that lasts is the affair of the loop of shard 0.
-  void set_hold(Hold hold, bool is_on, Then then);
-  /// Some logs with references, from `first` on; their extents are what is not uploaded.
-  std::vector<Placed> find_unuploaded(PartitionId first) const;
-  /// What some batches from there on refer to, with their ends, up to the first that is no reference.
-  using References = std::vector<std::pair<Offset, objects::Reference>>;
-  void read_references(const Placed& log, Offset from, std::function<void(References)> then);
-  struct Described {
-    TopicRef topic;
-    PartitionIndex index;
-    objects::Description::Partition partition;
-  };
-  /// Some from `first` on; none at the end.
-  std::vector<Described> describe_from(PartitionId first) const;
-  /// All that was written ahead is to be uploaded, but for the objects from the number on that it returns.
-  std::int64_t flush();
-  bool is_flushed() const;
-  /// The keys of some of a shard's records behind `after`, with their objects.
-  struct Named {
-    std::string record;
-    Extent extent;
-    bool is_live;
-  };
-  std::vector<Named> list_named(ShardId shard, const std::string& after) const;
-  /// Gives up the references before `end`.
-  void pass_references(const Placed& log, Offset end, Then then);
-  /// `then` runs only if this node still led the shard at the call.
-  void confirm_term(ShardId shard, Then then);
-  /// The first offsets of that object which the log needs, and neither its manifest nor the disks have.
-  struct Hole {
-    Offset first, end;
-  };
-  std::optional<Hole> find_hole(const objects::ObjectName& name) const;
-  /// The partition's log is the objects, of which these are some. Not taken: it has records of its own.
-  void inherit(PartitionId partition, Offset start, Offset end, const std::vector<Extent>& extents,
-               std::function<void(bool is_taken)> then);
-  /// Puts the object into its manifest, or takes it out and leaves it where it is.
-  void relist(const Extent& extent, bool is_listed, Then then);
+  const std::map<TopicId, TopicRef>& tiered_topics() const { return tiered_topics_; }
+  /// The epoch in the name of an object that is written ahead now. No earlier leader of a shard has used a higher one.
+  LeaderEpoch ahead_epoch() const;
 
   /// Nothing until the cluster has tiered anything.
   const std::optional<objects::Folder>& folder() const { return folder_; }
@@ -136,7 +98,15 @@ class Tier final : public Pinned<caf::event_based_actor>, public ColdLogs {
     bool is_moving = false;  ///< its start, by retention
   };
   struct Manifest {
-    StateLog log;
+    enum class State : std::uint8_t { waiting, loading, loaded };
+    ShardEpochRef epoch;
+    State state = State::waiting;
+    std::optional<StateLog> log = {};                ///< There is none until the cluster has tiered anything.
+    PartitionId partition = {};                      ///< Of that log.
+    std::set<PartitionId> partitions = {};           ///< The keys of its logs in `logs_`.
+    std::map<std::uint64_t, Changed> changing = {};  ///< The callbacks of changes that are not durable yet.
+    std::uint64_t flush_mark = 0;
+    std::vector<objects::SerialName> unflushed = {};  ///< The rounds that were under way when that flush began.
     std::map<std::string, std::string> records = {};  ///< as they are durable
     std::size_t repeating = 0;                        ///< changes that the log may have, and `records` has not
     bool is_damaged = false;                          ///< and so is not written anew, which would hide that
@@ -158,7 +128,8 @@ class Tier final : public Pinned<caf::event_based_actor>, public ColdLogs {
 
     std::map<PartitionId, AheadWriter> writers;
     std::size_t writers_room = 0;
-    std::int64_t round_number = 0;  ///< of the object that is written ahead; 0: none is
+    bool is_in_round = false;
+    std::optional<objects::SerialName> round_name;  ///< Of the object that is being written ahead.
     std::int64_t writers_since_ms = 0, round_began_ms = 0, paused_until_ms = 0;
     Timer round_timer;
     Backoff ahead_backoff{{.first_ms = 50, .longest_ms = 5000}};
@@ -169,12 +140,22 @@ class Tier final : public Pinned<caf::event_based_actor>, public ColdLogs {
 
   // tier.cpp
   void follow(const DirectoryChange& change);
-  void take_in(const Topic& topic);
-  void take_in_from(std::size_t place);
+  void note_topic(const TopicRef& topic);
+  void note_topics_from(std::size_t place);
+  void take_in(const Topic& topic, std::optional<ShardId> only);
+  Log& add_log(PartitionId partition, ShardId shard);
+  void remove_log(PartitionId partition);
+  bool is_used() const { return folder_ || !tiered_topics_.empty(); }
   void sweep_later();
+  void sweep_now();
   void sweep_from(PartitionId first, Archive::Holdings holdings);
   Log* find_log(PartitionId partition);
   const Log* find_log(PartitionId partition) const;
+  /// Returns null if the epoch has ended.
+  Log* find_log(PartitionId partition, const ShardEpochRef& epoch) {
+    return epoch->has_ended() ? nullptr : find_log(partition);
+  }
+  const ShardEpochRef& epoch_of(const Log& log) const { return manifests_.at(log.shard).epoch; }
   std::optional<PartitionId> partition_of(const objects::ObjectName& name) const;
   std::string topic_name(const TopicId& id) const;
   Offset local_start(PartitionId partition, const Log& log) const;
@@ -188,26 +169,52 @@ class Tier final : public Pinned<caf::event_based_actor>, public ColdLogs {
   /// `work` blocks, and owns what it touches.
   void aside(Archive::Work kind, std::function<bool()> work, std::function<void(bool)> then);
 
+  // tier_shards.cpp
+  void follow_shard(ShardId shard);
+  void attach(ShardId shard);
+  void detach(ShardId shard);
+  void open_manifest(Manifest& manifest);
+  void load_next();
+  void load_manifest(const ShardEpochRef& epoch);
+  void finish_loading(ShardId shard);
+  void note_holds(ShardId shard);
+  /// Whether the shard is loaded, and this loop's catalog knows of no later leader.
+  bool is_assigned_here(ShardId shard) const;
+
   // tier_manifest.cpp
-  void open_manifests(const Topic& topic);
-  void load_manifest(std::vector<ShardId> shards);
-  /// In force when durable, and tried until then.
-  void change(ShardId shard, std::vector<StateChange> changes, Then then);
-  void change_all(std::map<ShardId, std::vector<StateChange>> changes, Then then);
-  void note_holds();
+  /// The changes apply when they are durable. They are tried until then, or until the epoch ends.
+  void change(ShardId shard, const std::vector<StateChange>& changes, Changed then);
+  void put_change(const ShardEpochRef& epoch, const std::vector<StateChange>& changes, std::uint64_t number);
+  void change_all(const std::map<ShardId, std::vector<StateChange>>& changes, const Then& then);
   void apply(ShardId shard, const Bytes& key, const std::optional<Bytes>& value);
   void write_snapshot(Manifest& manifest);
   std::int64_t after_late_requests_ms() const { return loop().now_ms() + 3 * archive_.settings.timeout_ms; }
+
+  // tier_upkeep.cpp
+  /// It is given nothing if the request has to be repeated, perhaps at another leader.
+  using Answer = std::function<void(std::optional<TierReply>)>;
+  void serve_calls();
+  void answer(ShardId shard, const DescribeLogs& request, const Answer& reply);
+  void answer(ShardId shard, const FlushAhead& request, const Answer& reply);
+  void answer(ShardId shard, const ListNamed& request, const Answer& reply);
+  void answer(ShardId shard, const FindUnuploaded& request, const Answer& reply);
+  void answer(ShardId shard, const ReadReferences& request, const Answer& reply);
+  void answer(ShardId shard, const PassReferences& request, const Answer& reply);
+  void answer(ShardId shard, const FindHole& request, const Answer& reply);
+  void answer(ShardId shard, const Relist& request, const Answer& reply);
+  void answer(ShardId shard, const SetHold& request, const Answer& reply);
+  void answer(ShardId shard, const Inherit& request, const Answer& reply);
+  void answer(ShardId shard, const FindDescribed& request, const Answer& reply);
+  std::optional<Hole> find_hole(const objects::ObjectName& name) const;
 
   // tier_retention.cpp
   void retain(PartitionId partition, Log& log, const Topic* topic);
   Offset retention_start(PartitionId partition, const Log& log, const TopicSettings& settings) const;
   /// Objects that end by `loose_until` go.
-  void move_start(PartitionId partition, Offset start, Offset loose_until, Then then);
+  void move_start(PartitionId partition, Offset start, Offset loose_until, Changed then);
   void trim_disk(PartitionId partition);
   bool has_loose(PartitionId partition) const;
   void remove_loose();
-  Inventory::Fate judge_loose(const Extent& extent);
 
   // tier_upload.cpp
   /// Null unless its records go to a store, and may do so now.
@@ -233,6 +240,7 @@ class Tier final : public Pinned<caf::event_based_actor>, public ColdLogs {
   void plan_round(const std::string& store);
   void begin_round(const std::string& store);
   void take_into_round(Ahead& round, PartitionId partition, AheadWriter writer);
+  objects::SerialName name_round(const Ahead& round);
   void end_round(const Ahead& round, bool has_worked);
 
   // tier_references.cpp
@@ -253,17 +261,17 @@ class Tier final : public Pinned<caf::event_based_actor>, public ColdLogs {
 
   Archive& archive_;
   std::optional<objects::Folder> folder_;
-  std::map<ShardId, Manifest> manifests_;
+  std::map<TopicId, TopicRef> tiered_topics_;
+  std::map<ShardId, Manifest> manifests_;  ///< Of the shards that this loop leads.
   std::map<PartitionId, Log> logs_;
   std::map<std::string, Loose> loose_;  ///< by the keys of their records
   std::string removed_until_;           ///< among them
   std::map<std::string, Line> lines_;   ///< by store
   std::map<std::uint64_t, Then> outside_;
-  std::uint64_t next_outside_ = 0;
-  std::vector<Then> when_loaded_;
-  std::size_t loading_ = 0;
-  bool is_loaded_ = false, is_sweeping_ = false, is_removing_ = false;
-  bool is_marking_copy_ = false;
+  std::uint64_t next_outside_ = 0, next_change_ = 0;
+  Timer sweep_timer_;
+  Lifetime reported_loading_;  ///< The node's health shows the loading of manifests, unless this has expired.
+  bool knows_topics_ = false, is_sweeping_ = false, is_removing_ = false;
   BudgetShare buffers_, tables_;
 };
 

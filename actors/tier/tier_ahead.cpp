@@ -32,6 +32,7 @@ struct Tier::Ahead {
     PartitionId partition;
     AheadWriter writer;
     std::size_t batches = 0;
+    ShardEpochRef epoch = {};  ///< It is set if there are batches.
   };
   Errand errand;
   std::vector<Member> members = {};
@@ -53,7 +54,9 @@ Offset Tier::ahead_end(PartitionId partition, const Log& log) const {
 
 void Tier::mark_references(PartitionId partition, Log& log, bool has_them) {
   if (std::exchange(log.is_marking, true)) return;
-  change(log.shard, {references_record(partition, has_them)}, [&log] { log.is_marking = false; });
+  change(log.shard, {references_record(partition, has_them)}, [&log](bool is_kept) {
+    if (is_kept) log.is_marking = false;
+  });
 }
 
 void Tier::write_ahead(PartitionId partition, AheadWriter writer) {
@@ -62,7 +65,8 @@ void Tier::write_ahead(PartitionId partition, AheadWriter writer) {
     const std::string store = place ? store_of(*place->topic) : "";
     for (auto& [name, line] : lines_)
       if (const auto earlier = line.writers.extract(partition)) line.writers_room -= earlier.mapped().room;
-    if (Log* log = find_log(partition); log && folder_ && !log->has_references) mark_references(partition, *log, true);
+    if (Log* log = find_log(partition); log && folder_ && !log->has_references && is_loaded(log->shard))
+      mark_references(partition, *log, true);
     Line& line = lines_[store];
     line.writers_since_ms = line.writers.empty() ? writer.since_ms : std::min(line.writers_since_ms, writer.since_ms);
     line.writers_room += writer.room;
@@ -73,16 +77,30 @@ void Tier::write_ahead(PartitionId partition, AheadWriter writer) {
 
 void Tier::plan_round(const std::string& store) {
   Line& line = lines_[store];
-  if (line.writers.empty() || line.round_number != 0) return;
+  if (line.writers.empty() || line.is_in_round) return;
   const std::int64_t gathered_ms =
       std::max(line.writers_since_ms, line.round_began_ms) + archive_.settings.gather_interval_ms;
   const std::int64_t due_ms = std::max(line.paused_until_ms, line.writers_room >= kRoundRoom ? 0 : gathered_ms);
   line.round_timer = after(std::max<std::int64_t>(0, due_ms - loop().now_ms()), [this, store] { begin_round(store); });
 }
 
+LeaderEpoch Tier::ahead_epoch() const {
+  if (!services.is_replicated()) return services.start_epoch;
+  // Leader epochs are indexes of the catalog, too.
+  return LeaderEpoch{static_cast<std::int32_t>(std::min<std::uint64_t>(services.directory.version(), INT32_MAX))};
+}
+
+/// At one index of the catalog a shard has one leader, so a shard in the number keeps the names of nodes apart.
+objects::SerialName Tier::name_round(const Ahead& round) {
+  const auto writer = std::ranges::find_if(round.members, [](const Ahead::Member& it) { return it.batches != 0; });
+  const auto shards = static_cast<std::int64_t>(services.shard_homes.size());
+  return {*folder_, objects::SerialName::Kind::ahead, ahead_epoch(),
+          ++archive_.serial_number * shards + writer->epoch->shard.value};
+}
+
 void Tier::begin_round(const std::string& store) {
   Line& line = lines_[store];
-  line.round_number = ++archive_.serial_number;
+  line.is_in_round = true;
   line.round_began_ms = loop().now_ms();
   const auto round = std::make_shared<Ahead>(Ahead{{store}});
   while (!line.writers.empty() && round->room < kRoundRoom) {
@@ -94,7 +112,7 @@ void Tier::begin_round(const std::string& store) {
   }
   if (round->pieces.empty()) return archive_.keeper->work_if_due(loop().now_ms()), end_round(*round, false);
   buffers_.set(buffers_.bytes() + round->room);
-  const objects::SerialName name{*folder_, objects::SerialName::Kind::ahead, services.start_epoch, line.round_number};
+  const objects::SerialName name = line.round_name.emplace(name_round(*round));
   const auto put = [&archive = archive_, errand = round->errand, name, pieces = round->pieces,
                     entries = round->entries] {
     const Bytes object = write_ahead_object(pieces);
@@ -116,7 +134,10 @@ void Tier::take_into_round(Ahead& round, PartitionId partition, AheadWriter writ
   Log* log = find_log(partition);
   const TopicRef topic = log && !log->is_marking && !log->is_in_round ? topic_to_upload(partition) : nullptr;
   if (!topic || topic->settings.storage != TopicStorage::object || store_of(*topic) != round.errand.store) return;
-  if (!log->has_references) return;
+  if (!log->has_references || !is_assigned_here(log->shard)) return;
+  // The numbers begin at 1 in each run of the node. The catalog moves on when the node has rejoined.
+  if (services.is_replicated() && ahead_epoch() <= services.first_epoch) return;
+  member.epoch = epoch_of(*log);
   std::vector<Bytes> batches;
   member.writer.take(kRoundRoom - round.room, batches);
   member.batches = batches.size();
@@ -135,14 +156,15 @@ void Tier::end_round(const Ahead& round, bool has_worked) {
     const std::size_t count = has_worked ? member.batches : 0;
     member.writer.ended(entries.first(count));
     entries = entries.subspan(count);
-    if (member.batches == 0) continue;
+    if (member.batches == 0 || member.epoch->has_ended()) continue;
     Log& log = logs_.at(member.partition);
     log.is_in_round = false;
     log.is_ahead_end_exact = false;
     log.ahead_end = services.log_of(log.shard).state(member.partition).end;
   }
   Line& line = lines_[round.errand.store];
-  line.round_number = 0;
+  line.is_in_round = false;
+  line.round_name.reset();
   if (has_worked) line.ahead_backoff.reset();
   const bool has_failed = !has_worked && !round.pieces.empty();
   line.paused_until_ms = loop().now_ms() + (has_worked   ? 0

@@ -2,9 +2,6 @@
 //
 // The manifests of a loop's shards (records.hpp). What is in memory is what is durable: a change is applied when its
 // log has it, by the same function that replays the log.
-#include <unistd.h>
-
-#include "actors/log/health/node_health.hpp"
 #include "actors/tier/records.hpp"
 #include "actors/tier/tier.hpp"
 #include "persistence/journal/shard_log.hpp"
@@ -13,110 +10,68 @@ namespace braid::tier {
 
 namespace {
 constexpr std::int64_t kTryManifestAgainMs = 1000;
-constexpr std::size_t kLoadedAtOnce = 16;
 }  // namespace
 
-void Tier::open_manifests(const Topic& topic) {
-  folder_ = topic.id;
-  std::vector<std::vector<ShardId>> to_load(kLoadedAtOnce);
-  for (const PartitionPlacement& partition : topic.partitions) {
-    if (!services.has(partition.shard)) continue;
-    manifests_.emplace(partition.shard, Manifest{{services.partitions, partition.id, StateLog::in_each_shard()}});
-    if (const LogState log = services.log_of(partition.shard).state(partition.id); log.log_start < log.end)
-      to_load[manifests_.size() % kLoadedAtOnce].push_back(partition.shard);
-  }
-  for (std::vector<ShardId>& shards : to_load) {
-    if (shards.empty()) continue;
-    ++loading_;
-    load_manifest(std::move(shards));
-  }
+void Tier::change(ShardId shard, const std::vector<StateChange>& changes, Changed then) {
+  const auto found = manifests_.find(shard);
+  if (found == manifests_.end()) return later(0, [then = std::move(then)] { then(false); });
+  found->second.changing[++next_change_] = std::move(then);
+  put_change(found->second.epoch, changes, next_change_);
 }
 
-void Tier::load_manifest(std::vector<ShardId> shards) {
-  if (shards.empty()) {
-    if (--loading_ > 0) return;
-    is_loaded_ = true;
-    is_marking_copy_ = archive_.has_backup_mark && manifests_.contains(ShardId{0});
-    note_holds();
-    if (is_marking_copy_)
-      set_hold(kCopy, true, [this] {
-        is_marking_copy_ = false;
-        note_holds();
-        archive_.run(Archive::Work::upkeep, [mark = archive_.backup_mark()] { ::unlink(mark.c_str()); });
-      });
-    services.health->has_read("the manifests of object stores");
-    for (const Then& then : std::exchange(when_loaded_, {})) then();
-    if (!folder_ && logs_.empty()) return void(archive_.note_holdings(loop().index().value, {}, loop().now_ms()));
-    is_sweeping_ = true;
-    return sweep_from(PartitionId{0}, {});
-  }
-  const ShardId shard = shards.back();
-  manifests_.at(shard).log.recover(
-      this, [this, shard](const Bytes& key, const std::optional<Bytes>& value) { apply(shard, key, value); },
-      [this, shard](const DamagedRange& range) {
-        report_damage(services, shard, range);
-        manifests_.at(shard).is_damaged = true;
-      },
-      [this, shards](Errc error) mutable {
-        if (error == Errc::none) shards.pop_back();
-        later(error == Errc::none ? 0 : kTryManifestAgainMs, [this, shards] { load_manifest(shards); });
-      });
-}
-
-void Tier::change(ShardId shard, std::vector<StateChange> changes, Then then) {
-  Manifest& manifest = manifests_.at(shard);
-  manifest.log.put(this, changes, loop().wall_clock(), [this, shard, &manifest, changes, then](Errc error) {
+/// After the end of the epoch, `detach` answers.
+void Tier::put_change(const ShardEpochRef& epoch, const std::vector<StateChange>& changes, std::uint64_t number) {
+  if (epoch->has_ended()) return;
+  Manifest& manifest = manifests_.at(epoch->shard);
+  manifest.log->put(this, changes, loop().wall_clock(), [this, epoch, &manifest, changes, number](Errc error) {
+    if (epoch->has_ended()) return;
     if (error != Errc::none) {
       ++manifest.repeating;
-      return later(kTryManifestAgainMs, [this, shard, &manifest, changes, then] {
-        --manifest.repeating;
-        change(shard, changes, then);
+      return later(kTryManifestAgainMs, [this, epoch, &manifest, changes, number] {
+        if (!epoch->has_ended()) --manifest.repeating;
+        put_change(epoch, changes, number);
       });
     }
-    for (const StateChange& each : changes) apply(shard, each.key, each.value);
-    if (manifest.log.snapshot_due()) write_snapshot(manifest);
+    for (const StateChange& each : changes) apply(epoch->shard, each.key, each.value);
+    if (manifest.log->snapshot_due()) write_snapshot(manifest);
     sweep_later();
-    then();
+    manifest.changing.extract(number).mapped()(true);
   });
 }
 
-void Tier::change_all(std::map<ShardId, std::vector<StateChange>> changes, Then then) {
+void Tier::change_all(const std::map<ShardId, std::vector<StateChange>>& changes, const Then& then) {
   if (changes.empty()) return then();
   const auto left = std::make_shared<std::size_t>(changes.size());
-  for (auto& [shard, of_shard] : changes)
-    change(shard, std::move(of_shard), [left, then] {
+  for (const auto& [shard, of_shard] : changes)
+    change(shard, of_shard, [left, then](bool) {
       if (--*left == 0) then();
     });
 }
 
-void Tier::note_holds() {
-  unsigned holds = is_marking_copy_ ? kCopy : 0u;
-  for (const auto& [shard, manifest] : manifests_) {
-    if (manifest.is_damaged) holds |= kDamaged;
-    for (const HoldText& text : kHoldTexts)
-      if (manifest.records.contains(text.problem)) holds |= text.hold;
-  }
-  archive_.note_holds(loop().index().value, holds);
-}
-
-void Tier::announce(const Placed& first, Then then) {
+void Tier::announce(const Placed& first, const Changed& then) {
+  if (first.epoch->has_ended()) return then(false);
+  // Before the manifest names it, because the shard's next leader may ask about it at once.
+  archive_.inventory.note_writing(first.extent, true);
   const StateChange loose = object_record(first.partition, first.extent, ObjectState::loose);
-  change(first.shard, {loose}, [this, extent = first.extent, record = loose.key.str(), then = std::move(then)] {
-    loose_.at(record).stays_until_ms = INT64_MAX;
-    archive_.inventory.note_writing(extent, true);
-    then();
+  change(first.shard, {loose}, [this, extent = first.extent, record = loose.key.str(), then](bool is_kept) {
+    if (is_kept)
+      loose_.at(record).stays_until_ms = INT64_MAX;
+    else
+      archive_.inventory.note_writing(extent, false);
+    then(is_kept);
   });
 }
 
 void Tier::abandon(const Placed& first) {
   const std::string record = object_record(first.partition, first.extent, ObjectState::loose).key.str();
-  loose_.at(record).stays_until_ms = after_late_requests_ms();
+  if (!first.epoch->has_ended()) loose_.at(record).stays_until_ms = after_late_requests_ms();
   archive_.inventory.note_writing(first.extent, false);
 }
 
 void Tier::enlist(std::span<const Listing> listings, Then then) {
   std::map<ShardId, std::vector<StateChange>> changes;
   for (const Listing& listing : listings) {
+    if (listing.epoch->has_ended()) continue;
     const Log* log = find_log(listing.partition);
     std::vector<StateChange>& of_shard = changes[listing.shard];
     bool is_live = listing.replaced.empty();
@@ -129,7 +84,7 @@ void Tier::enlist(std::span<const Listing> listings, Then then) {
     of_shard.push_back(
         object_record(listing.partition, listing.extent, is_live ? ObjectState::live : ObjectState::loose));
   }
-  change_all(std::move(changes), std::move(then));
+  change_all(changes, then);
 }
 
 void Tier::apply(ShardId shard, const Bytes& key, const std::optional<Bytes>& value) {
@@ -146,10 +101,8 @@ void Tier::apply(ShardId shard, const Bytes& key, const std::optional<Bytes>& va
   }
   value ? static_cast<void>(records[key.str()] = value->str()) : static_cast<void>(records.erase(key.str()));
   if (!record) return;
-  if (!log && (record->start || record->has_references.value_or(false) || record->state == ObjectState::live)) {
-    log = &logs_[record->partition];
-    log->shard = shard;
-  }
+  if (!log && (record->start || record->has_references.value_or(false) || record->state == ObjectState::live))
+    log = &add_log(record->partition, shard);
   if (record->has_references) return log ? static_cast<void>(log->has_references = *record->has_references) : void();
   if (!record->extent) return log ? static_cast<void>(log->start = record->start.value_or(Offset{0})) : void();
   if (log) log->extents.erase(*record->extent);
@@ -157,19 +110,20 @@ void Tier::apply(ShardId shard, const Bytes& key, const std::optional<Bytes>& va
   if (record->state == ObjectState::live) log->extents.insert(*record->extent);
   // A leader before this one may still be sending it.
   if (record->state == ObjectState::loose)
-    loose_[key.str()] = {shard, *record->extent, is_loaded_ ? 0 : after_late_requests_ms()};
+    loose_[key.str()] = {shard, *record->extent, is_loaded(shard) ? 0 : after_late_requests_ms()};
 }
 
 void Tier::write_snapshot(Manifest& manifest) {
   if (manifest.is_damaged || manifest.repeating > 0) return;
-  manifest.log.snapshot(this, [&records = manifest.records, last = std::make_shared<std::string>()](StateSlice& slice) {
-    auto at = records.upper_bound(*last);
-    for (; at != records.end() && !slice.is_full(); ++at) {
-      slice.add({Bytes::copy(at->first), Bytes::copy(at->second)});
-      *last = at->first;
-    }
-    return at != records.end();
-  });
+  manifest.log->snapshot(this,
+                         [&records = manifest.records, last = std::make_shared<std::string>()](StateSlice& slice) {
+                           auto at = records.upper_bound(*last);
+                           for (; at != records.end() && !slice.is_full(); ++at) {
+                             slice.add({Bytes::copy(at->first), Bytes::copy(at->second)});
+                             *last = at->first;
+                           }
+                           return at != records.end();
+                         });
 }
 
 }  // namespace braid::tier

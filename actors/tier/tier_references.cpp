@@ -95,7 +95,8 @@ void Tier::narrow_ahead_end(PartitionId partition, Offset from, Offset found) {
     log.is_ahead_end_exact = true;
     return;
   }
-  const auto go_on = [this, partition, from, found](const ReadResult& got) {
+  const auto go_on = [this, partition, from, found, epoch = epoch_of(log)](const ReadResult& got) {
+    if (epoch->has_ended()) return;
     Offset next = got.error == Errc::damaged ? got.readable_from : from, last = found;
     if (got.error == Errc::none && got.batches.empty()) next = Offset{INT64_MAX};
     for (const Bytes& some : got.batches)
@@ -103,7 +104,10 @@ void Tier::narrow_ahead_end(PartitionId partition, Offset from, Offset found) {
         next = each.header().next_offset();
         if (objects::is_reference(each.header())) last = next;
       }
-    if (next > from) return later(0, [this, partition, next, last] { narrow_ahead_end(partition, next, last); });
+    if (next > from)
+      return later(0, [this, partition, next, last, epoch] {
+        if (!epoch->has_ended()) narrow_ahead_end(partition, next, last);
+      });
     logs_.at(partition).is_marking = false;  // the next sweep begins anew
   };
   services.log_of(log.shard).read({partition, from, limit, kReferencesAtOnceBytes}, guard(go_on));
@@ -136,9 +140,12 @@ void Tier::read_referred(const ReadRequest& request, std::function<void(ColdBatc
   });
 }
 
-void Tier::read_references(const Placed& log, Offset from, std::function<void(References)> then) {
-  ShardLog& local = services.log_of(log.shard);
-  local.read({log.partition, from, local.committed_end(log.partition), kReferencesAtOnceBytes},
+void Tier::answer(ShardId shard, const ReadReferences& request, const Answer& reply) {
+  using References = decltype(ReferencesRead::references);
+  const auto then = [reply](References references) { reply(TierReply{ReferencesRead{std::move(references)}}); };
+  if (services.find_shard(request.partition) != shard) return then({});
+  ShardLog& local = services.log_of(shard);
+  local.read({request.partition, request.from, local.committed_end(request.partition), kReferencesAtOnceBytes},
              guard([then](const ReadResult& read) {
                References references;
                for (const Bytes& some : read.batches)

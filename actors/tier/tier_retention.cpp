@@ -2,6 +2,8 @@
 //
 // What goes, in this order: the manifest says that a log begins later and its objects are loose; the disks' part
 // follows; the objects are deleted; the manifest forgets them.
+#include "actors/tier/ask_tier.hpp"
+#include "actors/tier/census.hpp"
 #include "actors/tier/keeper.hpp"
 #include "actors/tier/records.hpp"
 #include "actors/tier/tier.hpp"
@@ -12,6 +14,36 @@ namespace braid::tier {
 namespace {
 constexpr Offset kBehindAll{INT64_MAX};
 constexpr std::size_t kRemovedAtOnce = 100, kLooseLookedAt = 500;
+
+struct Removal {
+  std::string record, topic;
+  ShardEpochRef epoch;
+  Extent extent;
+  AskedObject asked;
+  bool fills_hole = false;  ///< A damaged manifest may have lost that it became live. A check will find it.
+  bool is_done = false;     ///< The manifest can forget it.
+};
+
+/// It blocks, and returns false if there is no use in going on now.
+bool remove_dead_objects(Archive& archive, std::vector<Removal>& removals) {
+  if (removals.empty()) return true;
+  std::vector<AskedObject> asked;
+  for (const Removal& it : removals) asked.push_back(it.asked);
+  const Census census = take_census(archive, asked);
+  if (census.holds != 0) return false;
+  std::set<std::string> failing, deleted;
+  for (std::size_t i = 0; i < removals.size(); ++i) {
+    Removal& it = removals[i];
+    const Fate fate = it.fills_hole ? Fate::forget : judge_loose(it.asked, census.objects[i]);
+    it.is_done = fate == Fate::forget;
+    if (fate != Fate::delete_object || failing.contains(it.asked.store)) continue;
+    it.is_done = archive.inventory.is_deleted(it.extent) ||
+                 !deleted.insert(it.asked.store + "/" + it.asked.key).second ||
+                 archive.stores.remove({it.asked.store, it.topic}, it.asked.key);
+    it.is_done ? archive.inventory.note_deleted(it.extent) : static_cast<void>(failing.insert(it.asked.store));
+  }
+  return failing.empty();
+}
 }  // namespace
 
 void Tier::retain(PartitionId partition, Log& log, const Topic* topic) {
@@ -33,12 +65,13 @@ void Tier::retain(PartitionId partition, Log& log, const Topic* topic) {
   const bool is_over = !is_tiered && log.extents.empty() && !log.is_uploading && !log.has_references &&
                        !log.is_in_round && (!topic || (local >= log.start && !has_loose(partition)));
   if (is_over && !(folder_ && manifests_.at(log.shard).records.contains(start_record(partition, {}).key.str()))) {
-    logs_.erase(partition);
-    leave_lines(partition);
+    remove_log(partition);
     return archive_.keeper->topics_have_changed(false);
   }
   if (!folder_) return;
-  const auto moved = [this, partition] { logs_.at(partition).is_moving = false; };
+  const auto moved = [this, partition](bool is_kept) {
+    if (is_kept) logs_.at(partition).is_moving = false;
+  };
   if (is_over) return log.is_moving = true, change(log.shard, {start_record(partition, std::nullopt)}, moved);
   const bool gives_objects_up = !topic || (!is_tiered && topic->settings.remote_delete_on_disable);
   Offset start = topic ? retention_start(partition, log, topic->settings) : log.start;
@@ -73,24 +106,27 @@ Offset Tier::retention_start(PartitionId partition, const Log& log, const TopicS
   return std::max(start, std::min(on_disk, services.log_of(log.shard).committed_end(partition)));
 }
 
-void Tier::move_start(PartitionId partition, Offset start, Offset loose_until, Then then) {
+void Tier::move_start(PartitionId partition, Offset start, Offset loose_until, Changed then) {
   const Log& log = logs_.at(partition);
   std::vector<StateChange> changes{start_record(partition, std::max(start, log.start))};
   for (const Extent& extent : log.extents.all()) {
     if (extent.end > loose_until || changes.size() == kChangesAtOnce) break;
     changes.push_back(object_record(partition, extent, ObjectState::loose));
   }
-  change(log.shard, std::move(changes), [this, partition, then = std::move(then)] {
-    trim_disk(partition);
-    then();
+  change(log.shard, changes, [this, partition, then = std::move(then)](bool is_kept) {
+    if (is_kept) trim_disk(partition);
+    then(is_kept);
   });
 }
 
 void Tier::delete_before(PartitionId partition, Offset before, AppendDone reply) {
   enter([&] {
-    if (folder_) return move_start(partition, before, before, [reply] { reply(Errc::none); });
+    if (folder_)
+      return move_start(partition, before, before,
+                        [reply](bool is_kept) { reply(is_kept ? Errc::none : Errc::unknown_outcome); });
     // The manifests are being made.
-    later(100, [this, partition, before, reply] {
+    later(100, [this, partition, before, reply, epoch = epoch_of(logs_.at(partition))] {
+      if (epoch->has_ended()) return reply(Errc::not_leader);
       if (has(partition)) return delete_before(partition, before, reply);
       const auto shard = services.find_shard(partition);
       if (!shard) return reply(Errc::unknown_partition);
@@ -104,7 +140,7 @@ void Tier::delete_before(PartitionId partition, Offset before, AppendDone reply)
 void Tier::trim_disk(PartitionId partition) {
   const Log* log = find_log(partition);
   const auto place = services.directory.find_partition(partition);
-  if (!log || !place) return;
+  if (!log || !place || !is_loaded(log->shard)) return;
   const TopicSettings& settings = place->topic->settings;
   Offset start = log->start;
   if (log->has_references || settings.storage == TopicStorage::object) {
@@ -125,54 +161,40 @@ bool Tier::has_loose(PartitionId partition) const {
   return false;
 }
 
-Inventory::Fate Tier::judge_loose(const Extent& extent) {
-  // A damaged manifest may have lost that it became live. It is only forgotten, and a check finds it.
-  if (find_hole(extent)) return Inventory::Fate::forget;
-  const TopicRef topic = services.directory.find(extent.topic);
-  const bool is_unwanted = !topic || (!topic->settings.is_tiered() && topic->settings.remote_delete_on_disable);
-  return archive_.inventory.judge_loose(extent, is_unwanted, loop().now_ms());
-}
-
 void Tier::remove_loose() {
-  if (is_removing_ || archive_.holds() != 0) return;
-  struct Removal {
-    std::string record, topic;
-    Loose loose;
-    bool is_done;
-  };
+  if (is_removing_ || archive_.inventory.holds() != 0) return;
   const auto removals = std::make_shared<std::vector<Removal>>();
   auto at = loose_.upper_bound(removed_until_);
   for (std::size_t left = kLooseLookedAt; at != loose_.end() && left > 0 && removals->size() < kRemovedAtOnce;
        ++at, --left) {
     const auto& [record, loose] = *at;
     removed_until_ = record;
-    const auto fate = loose.stays_until_ms > loop().now_ms() ? Inventory::Fate::wait : judge_loose(loose.extent);
-    if (fate == Inventory::Fate::wait) continue;
-    removals->push_back(
-        {record, loose.extent.pack ? "" : topic_name(loose.extent.topic), loose, fate == Inventory::Fate::forget});
+    if (loose.stays_until_ms > loop().now_ms() || !is_loaded(loose.shard)) continue;
+    const Extent& extent = loose.extent;
+    const TopicRef topic = services.directory.find(extent.topic);
+    const bool fills_hole = find_hole(extent).has_value();
+    const bool is_unwanted = !topic || (!topic->settings.is_tiered() && topic->settings.remote_delete_on_disable);
+    removals->push_back({record, extent.pack ? "" : topic_name(extent.topic), manifests_.at(loose.shard).epoch, extent,
+                         AskedObject{extent.store, extent.object_key(), is_unwanted && !fills_hole}, fills_hole});
   }
   if (at == loose_.end()) removed_until_.clear();
   if (removals->empty() && at == loose_.end()) return;
   is_removing_ = true;
   const auto remove = [removals, &archive = archive_] {
-    std::set<std::string> failing, deleted;
-    for (Removal& it : *removals) {
-      const Extent& extent = it.loose.extent;
-      if (it.is_done || failing.contains(extent.store)) continue;
-      it.is_done = !deleted.insert(extent.store + "/" + extent.object_key()).second ||
-                   archive.stores.remove({extent.store, it.topic}, extent.object_key());
-      it.is_done ? archive.inventory.note_deleted(extent) : static_cast<void>(failing.insert(extent.store));
+    try {
+      return remove_dead_objects(archive, *removals);
+    } catch (const StepFailed&) {
+      return false;  // The next sweep tries again.
     }
-    return failing.empty();
   };
   aside(Archive::Work::removal, remove, [this, removals](bool has_worked) {
     std::map<ShardId, std::vector<StateChange>> changes;
     for (const Removal& it : *removals) {
-      if (!it.is_done || !loose_.contains(it.record)) continue;
+      if (!it.is_done || it.epoch->has_ended() || !loose_.contains(it.record)) continue;
       loose_.at(it.record).stays_until_ms = INT64_MAX;
-      changes[it.loose.shard].push_back({Bytes::copy(it.record), std::nullopt});
+      changes[it.epoch->shard].push_back({Bytes::copy(it.record), std::nullopt});
     }
-    change_all(std::move(changes), [] {});
+    change_all(changes, [] {});
     is_removing_ = false;
     if (has_worked && !removed_until_.empty()) remove_loose();
   });

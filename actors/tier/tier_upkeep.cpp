@@ -1,6 +1,7 @@
 // Braid, Apache-2.0.
 //
-// What the keeper, a check and a restore ask of a tier.
+// What the keeper, the packer, a check and a restore ask of a tier (tier_calls.hpp).
+#include "actors/tier/keeper.hpp"
 #include "actors/tier/records.hpp"
 #include "actors/tier/tier.hpp"
 #include "persistence/journal/shard_log.hpp"
@@ -20,41 +21,74 @@ Bytes batch_of_nothing(Offset base, std::int32_t last_offset_delta) {
   return out.finish();
 }
 
+std::optional<TierReply> acknowledged_if(bool is_kept) {
+  return is_kept ? std::optional(TierReply{Acknowledged{}}) : std::nullopt;
+}
+
 }  // namespace
 
-std::vector<Tier::Described> Tier::describe_from(PartitionId first) const {
-  std::vector<Described> described;
-  for (auto at = logs_.lower_bound(first); at != logs_.end() && described.size() < kChangesAtOnce; ++at) {
-    const auto place = services.directory.find_partition(at->first);
+void Tier::serve_calls() {
+  calls::serve<CountObjectUses>(this, services,
+                                [this](const calls::Caller&, CountObjectUses& request, const auto& responder) {
+                                  responder.reply(archive_.inventory.count_uses(request.objects, loop().now_ms()));
+                                });
+  calls::serve<TierRequest>(
+      this, services,
+      [this](const calls::Caller& caller, TierRequest& call, const calls::Responder<TierRequest>& responder) {
+        if (!folder_ || !is_assigned_here(caller.shard)) return responder.refuse(Errc::not_leader);
+        const Answer reply = [responder, epoch = manifests_.at(caller.shard).epoch](std::optional<TierReply> given) {
+          given && !epoch->is_over() ? responder.reply(*given) : responder.refuse(Errc::not_leader);
+        };
+        std::visit([&](const auto& request) { this->answer(caller.shard, request, reply); }, call.request);
+      });
+}
+
+// -- for the keeper ---------------------------------------------------------------------------------------------------
+
+void Tier::answer(ShardId shard, const DescribeLogs& request, const Answer& reply) {
+  LogsDescribed described;
+  const std::set<PartitionId>& partitions = manifests_.at(shard).partitions;
+  auto at = partitions.lower_bound(request.first);
+  for (; at != partitions.end() && described.logs.size() < kChangesAtOnce; ++at) {
+    const auto place = services.directory.find_partition(*at);
     if (!place) continue;
-    described.push_back({place->topic, place->index, {at->second.start}});
-    for (const Extent& extent : at->second.extents.all()) {
+    const Log& log = logs_.at(*at);
+    DescribedLog& it =
+        described.logs.emplace_back(DescribedLog{*at, place->topic->id, place->index, {log.start}, log.has_references});
+    for (const Extent& extent : log.extents.all()) {
       if (extent.folder == folder_) break;
-      if (extent.object_folder() != folder_) described.back().partition.inherited[extent.object_folder()] = extent.end;
+      if (extent.object_folder() != folder_) it.partition.inherited[extent.object_folder()] = extent.end;
     }
   }
-  return described;
+  described.is_last = at == partitions.end();
+  reply(TierReply{std::move(described)});
 }
 
-std::int64_t Tier::flush() {
-  for (auto& [partition, log] : logs_)
-    if (const auto place = services.directory.find_partition(partition);
-        place && (log.has_references || place->topic->settings.storage == TopicStorage::object))
-      log.flush_to = ahead_end(partition, log);
-  std::int64_t under_way = INT64_MAX;
-  for (const auto& [store, line] : lines_)
-    if (line.round_number != 0) under_way = std::min(under_way, line.round_number);
-  return under_way;
+void Tier::answer(ShardId shard, const FlushAhead& request, const Answer& reply) {
+  Manifest& manifest = manifests_.at(shard);
+  const bool begins = std::exchange(manifest.flush_mark, request.mark) != request.mark;
+  if (begins) {
+    manifest.unflushed.clear();
+    for (const auto& [store, line] : lines_)
+      if (line.round_name) manifest.unflushed.push_back(*line.round_name);
+  }
+  AheadFlushed flushed{!manifest.is_damaged, manifest.unflushed};
+  for (const PartitionId partition : manifest.partitions) {
+    Log& log = logs_.at(partition);
+    const auto place = services.directory.find_partition(partition);
+    if (!place || (!log.has_references && place->topic->settings.storage != TopicStorage::object)) continue;
+    if (begins) log.flush_to = ahead_end(partition, log);
+    flushed.is_flushed &= uploaded_end(partition, log) >= std::min(log.flush_to, ahead_end(partition, log));
+  }
+  reply(TierReply{std::move(flushed)});
 }
 
-bool Tier::is_flushed() const {
-  return std::ranges::all_of(logs_, [this](const auto& it) {
-    const auto& [partition, log] = it;
-    const auto place = log.flush_to.value > 0 ? services.directory.find_partition(partition) : std::nullopt;
-    return !place || (!log.has_references && place->topic->settings.storage != TopicStorage::object) ||
-           uploaded_end(partition, log) >= std::min(log.flush_to, ahead_end(partition, log));
-  });
+void Tier::answer(ShardId, const FindDescribed&, const Answer& reply) {
+  archive_.keeper->work_if_due(loop().now_ms());
+  reply(TierReply{archive_.keeper->described()});
 }
+
+// -- for the packer ---------------------------------------------------------------------------------------------------
 
 std::vector<Tier::Live> Tier::find_live(std::span<const Extent> extents) const {
   constexpr std::int64_t kLongestSpanMs = 7 * 24 * 3600'000, kSpansOfRetention = 8;
@@ -65,54 +99,60 @@ std::vector<Tier::Live> Tier::find_live(std::span<const Extent> extents) const {
     if (!log || !log->extents.contains(extent)) continue;
     const TopicRef topic = services.directory.find(extent.topic);
     const std::int64_t kept_ms = topic->settings.retention_ms < 0 ? INT64_MAX : topic->settings.retention_ms;
-    found.push_back({{*partition, log->shard, extent},
+    found.push_back({{*partition, log->shard, extent, epoch_of(*log)},
                      topic->name,
                      std::clamp<std::int64_t>(kept_ms / kSpansOfRetention, 1, kLongestSpanMs)});
   }
   return found;
 }
 
-void Tier::set_hold(Hold hold, bool is_on, Then then) {
-  const auto noted = [this, then = std::move(then)] { note_holds(), sweep_later(), then(); };
-  for (auto& [shard, manifest] : manifests_)
-    if (hold == kDamaged && std::exchange(manifest.is_damaged, false)) write_snapshot(manifest);
-  if (hold == kDamaged || !manifests_.contains(ShardId{0})) return noted();
-  const Bytes key = Bytes::copy(std::string_view(std::ranges::find(kHoldTexts, hold, &HoldText::hold)->problem));
-  change(ShardId{0}, {{key, is_on ? std::optional(Bytes::literal("1")) : std::nullopt}}, noted);
-}
+// -- for a check ------------------------------------------------------------------------------------------------------
 
-std::vector<Tier::Placed> Tier::find_unuploaded(PartitionId first) const {
-  std::vector<Placed> found;
-  for (auto at = logs_.lower_bound(first); at != logs_.end() && found.size() < kChangesAtOnce; ++at) {
-    const auto place = at->second.has_references ? services.directory.find_partition(at->first) : std::nullopt;
-    if (!place) continue;
-    const Offset from = uploaded_end(at->first, at->second);
-    found.push_back(
-        {at->first, at->second.shard, {{*folder_, place->topic->id, place->index, from, from, {}, {}}, {}}});
+void Tier::answer(ShardId shard, const SetHold& request, const Answer& reply) {
+  const auto noted = [this, shard, reply](bool is_kept) {
+    if (is_kept) note_holds(shard), sweep_later();
+    reply(acknowledged_if(is_kept));
+  };
+  const auto* const text = std::ranges::find(kHoldTexts, request.hold, &HoldText::hold);
+  if (text == std::end(kHoldTexts)) return reply(std::nullopt);
+  if (request.hold != kDamaged) {
+    const auto value = request.is_on ? std::optional(Bytes::literal("1")) : std::nullopt;
+    return change(shard, {{Bytes::copy(std::string_view(text->problem)), value}}, noted);
   }
-  return found;
+  if (Manifest& manifest = manifests_.at(shard); std::exchange(manifest.is_damaged, false)) write_snapshot(manifest);
+  noted(true);
 }
 
-void Tier::pass_references(const Placed& log, Offset end, Then then) {
-  const auto passed = guard([then](Errc) { then(); });
-  if (services.log_of(log.shard).set_log_start(log.partition, end, passed) != Errc::none) then();
+void Tier::answer(ShardId shard, const FindUnuploaded& request, const Answer& reply) {
+  UnuploadedFound found;
+  const std::set<PartitionId>& partitions = manifests_.at(shard).partitions;
+  for (auto at = partitions.lower_bound(request.first); at != partitions.end() && found.logs.size() < kChangesAtOnce;
+       ++at) {
+    const Log& log = logs_.at(*at);
+    const auto place = log.has_references ? services.directory.find_partition(*at) : std::nullopt;
+    if (!place) continue;
+    const Offset from = uploaded_end(*at, log);
+    found.logs.push_back({*at, shard, {{*folder_, place->topic->id, place->index, from, from, {}, {}}, {}}});
+  }
+  reply(TierReply{std::move(found)});
 }
 
-std::vector<Tier::Named> Tier::list_named(ShardId shard, const std::string& after) const {
-  std::vector<Named> named;
-  if (!folder_) return named;
+void Tier::answer(ShardId shard, const PassReferences& request, const Answer& reply) {
+  if (services.find_shard(request.partition) != shard) return reply(TierReply{Acknowledged{}});
+  const auto passed = guard([reply](Errc error) { reply(acknowledged_if(error == Errc::none)); });
+  if (services.log_of(shard).set_log_start(request.partition, request.end, passed) != Errc::none) reply(std::nullopt);
+}
+
+void Tier::answer(ShardId shard, const ListNamed& request, const Answer& reply) {
+  NamedListed named;
   const std::map<std::string, std::string>& records = manifests_.at(shard).records;
-  for (auto at = records.upper_bound(after); at != records.end() && named.size() < kChangesAtOnce; ++at)
+  for (auto at = records.upper_bound(request.after); at != records.end() && named.extents.size() < kChangesAtOnce; ++at)
     if (const auto record = read_record(Bytes::copy(at->first), Bytes::copy(at->second)); record && record->extent)
-      named.push_back({at->first, *record->extent, record->state == ObjectState::live});
-  return named;
+      named.extents.push_back({at->first, *record->extent, record->state == ObjectState::live});
+  reply(TierReply{std::move(named)});
 }
 
-void Tier::confirm_term(ShardId shard, Then then) {
-  folder_ ? change(shard, {{Bytes::literal("term"), std::nullopt}}, std::move(then)) : then();
-}
-
-std::optional<Tier::Hole> Tier::find_hole(const objects::ObjectName& name) const {
+std::optional<Hole> Tier::find_hole(const objects::ObjectName& name) const {
   const auto partition = partition_of(name);
   const Log* log = partition ? find_log(*partition) : nullptr;
   if (!log) return std::nullopt;
@@ -123,42 +163,50 @@ std::optional<Tier::Hole> Tier::find_hole(const objects::ObjectName& name) const
   return hole.first < hole.end ? std::optional(hole) : std::nullopt;
 }
 
-void Tier::inherit(PartitionId partition, Offset start, Offset end, const std::vector<Extent>& extents,
-                   std::function<void(bool)> then) {
-  const auto shard = services.find_shard(partition);
-  if (!shard) return then(false);
-  ShardLog& local = services.log_of(*shard);
+void Tier::answer(ShardId, const FindHole& request, const Answer& reply) {
+  reply(TierReply{HoleFound{find_hole(request.name)}});
+}
+
+void Tier::answer(ShardId shard, const Relist& request, const Answer& reply) {
+  const auto partition = partition_of(request.extent);
+  if (!partition || services.find_shard(*partition) != shard) return reply(TierReply{Acknowledged{}});
+  change(shard, {object_record(*partition, request.extent, request.is_listed ? ObjectState::live : ObjectState::gone)},
+         [reply](bool is_kept) { reply(acknowledged_if(is_kept)); });
+}
+
+// -- for a restore ----------------------------------------------------------------------------------------------------
+
+void Tier::answer(ShardId shard, const Inherit& request, const Answer& reply) {
+  const PartitionId partition = request.partition;
+  const Offset end = request.end;
+  if (services.find_shard(partition) != shard) return reply(std::nullopt);
+  ShardLog& local = services.log_of(shard);
   local.create(partition);
   const LogState state = local.state(partition);
   // The last two: a restore that broke off has been here.
-  if (state.end.value != 0 && state.end != end && state.log_start < end) return then(false);
+  if (state.end.value != 0 && state.end != end && state.log_start < end) return reply(TierReply{Inherited{false}});
   for (Offset at = state.end; at < end;) {
     const auto delta = static_cast<std::int32_t>(std::min<std::int64_t>(end.value - at.value, 1 << 30) - 1);
     const AppendRequest filler{.partition = partition,
                                .batch = batch_of_nothing(at, delta),
                                .base_offset = at,
                                .last_offset = Offset(at.value + delta)};
-    if (local.append(filler, [](Errc) {}) != Errc::none) return then(false);
+    if (local.append(filler, [](Errc) {}) != Errc::none) return reply(std::nullopt);
     at = Offset(filler.last_offset.value + 1);
   }
   // The manifest only when this is durable: if the disk took that alone, offsets would begin at 0 again.
   if (state.log_start < end) {
-    const auto go_on = guard([=, this](Errc error) {
-      later(error == Errc::none ? 0 : kInheritAgainMs, [=, this] { inherit(partition, start, end, extents, then); });
+    const auto go_on = guard([=, this, epoch = manifests_.at(shard).epoch](Errc error) {
+      later(error == Errc::none ? 0 : kInheritAgainMs,
+            [=, this] { epoch->has_ended() ? reply(std::nullopt) : answer(shard, request, reply); });
     });
-    if (local.set_log_start(partition, end, go_on) != Errc::none) then(false);
+    if (local.set_log_start(partition, end, go_on) != Errc::none) reply(std::nullopt);
     return;
   }
-  std::vector changes{start_record(partition, start)};
-  for (const Extent& extent : extents) changes.push_back(object_record(partition, extent, ObjectState::live));
-  change(*shard, std::move(changes), [then] { then(true); });
-}
-
-void Tier::relist(const Extent& extent, bool is_listed, Then then) {
-  const auto partition = partition_of(extent);
-  if (!partition) return then();
-  change(*services.find_shard(*partition),
-         {object_record(*partition, extent, is_listed ? ObjectState::live : ObjectState::gone)}, std::move(then));
+  std::vector changes{start_record(partition, request.start)};
+  for (const Extent& extent : request.extents) changes.push_back(object_record(partition, extent, ObjectState::live));
+  change(shard, changes,
+         [reply](bool is_kept) { reply(is_kept ? std::optional(TierReply{Inherited{true}}) : std::nullopt); });
 }
 
 }  // namespace braid::tier

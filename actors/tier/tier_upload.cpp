@@ -34,14 +34,14 @@ struct Tier::Upload {
 
 TopicRef Tier::topic_to_upload(PartitionId partition) const {
   const auto place = services.directory.find_partition(partition);
-  if (!place || !folder_) return nullptr;
+  const Log* log = find_log(partition);
+  if (!place || !folder_ || !log || !is_loaded(log->shard)) return nullptr;
   // The cluster's defaults may combine what a topic's own settings may not. What references stand for goes in any case.
   const TopicSettings& settings = place->topic->settings;
-  const bool uploads = logs_.at(partition).has_references || (settings.is_tiered() && !settings.remote_copy_disabled &&
-                                                              settings.durability != Durability::memory);
-  return uploads && archive_.keeper->has_described(store_of(*place->topic), place->topic->id, place->index)
-             ? place->topic
-             : nullptr;
+  const bool uploads = log->has_references || (settings.is_tiered() && !settings.remote_copy_disabled &&
+                                               settings.durability != Durability::memory);
+  return uploads && archive_.keeper->may_upload(store_of(*place->topic), place->topic->id, place->index) ? place->topic
+                                                                                                         : nullptr;
 }
 
 std::uint64_t Tier::object_bytes() const {
@@ -79,7 +79,7 @@ void Tier::note_appended(PartitionId partition, std::size_t bytes) {
 }
 
 void Tier::consider_upload(PartitionId partition, Log& log) {
-  if (log.is_uploading) return;
+  if (log.is_uploading || !is_loaded(log.shard)) return;
   const LogState local = services.log_of(log.shard).state(partition);
   const Offset from = uploaded_end(partition, log);
   if (from >= local.end) {
@@ -135,9 +135,11 @@ void Tier::gather(const UploadRef& upload) {
   }
   const PartitionId partition = upload->listings.back().partition;
   const Offset from = upload->listings.back().extent.end, limit = upload->sections.back().limit;
-  if (from >= limit || is_full) return close_section(*upload, false), go_on();
+  const ShardEpochRef epoch = upload->listings.back().epoch;
+  if (from >= limit || is_full || epoch->has_ended()) return close_section(*upload, false), go_on();
   read_local({partition, from, limit, static_cast<std::uint32_t>(std::min(kGatheredInTurnBytes, object_bytes()))},
-             [this, upload, partition, go_on, before = forgettings(partition)](const ReadResult& read) {
+             [this, upload, partition, epoch, go_on, before = forgettings(partition)](const ReadResult& read) {
+               if (epoch->has_ended()) return go_on();
                // Else it is not known which of these batches were aborted, and they are read again.
                if (before == forgettings(partition) && !take_read(*upload, read)) close_section(*upload, true);
                go_on();
@@ -163,7 +165,7 @@ bool Tier::open_section(Upload& upload) {
   log.is_uploading = true;
   const objects::ObjectName name{
       *folder_, topic->id, services.directory.find_partition(partition)->index, from, from, {}, loop().wall_clock()};
-  upload.listings.push_back({{partition, log.shard, {name, upload.errand.store}}});
+  upload.listings.push_back({{partition, log.shard, {name, upload.errand.store}, epoch_of(log)}});
   upload.sections.push_back({limit, services.log_of(log.shard).committed_end(partition), log.waiting_bytes});
   upload.open.emplace();
   return true;
@@ -195,13 +197,13 @@ bool Tier::take_read(Upload& upload, const ReadResult& read) {
 
 void Tier::close_section(Upload& upload, bool has_failed) {
   const Listing& listing = upload.listings.back();
-  if (listing.extent.end > listing.extent.first) {
+  if (listing.extent.end > listing.extent.first && !listing.epoch->has_ended()) {
     upload.sections.back().bytes = upload.open->bytes();
     upload.sections.back().has_failed = has_failed;
     upload.errand.shares[topic_name(listing.extent.topic)] += upload.open->bytes();
     upload.pack.add(listing.extent, std::move(*upload.open));
   } else {
-    logs_.at(listing.partition).is_uploading = false;
+    if (Log* log = find_log(listing.partition, listing.epoch)) log->is_uploading = false;
     upload.listings.pop_back();
     upload.sections.pop_back();
   }
@@ -214,7 +216,8 @@ void Tier::finish_object(const UploadRef& upload) {
   auto object = upload->pack.finish(*folder_, loop().wall_clock(), static_cast<std::uint32_t>(loop().random()));
   for (std::size_t i = 0; i < object.extents.size(); ++i) upload->listings[i].extent = std::move(object.extents[i]);
   upload->parts = std::make_shared<const std::vector<Bytes>>(std::move(object.parts));
-  announce(upload->listings.front(), [this, upload] { send_object(upload); });
+  announce(upload->listings.front(),
+           [this, upload](bool is_kept) { is_kept ? send_object(upload) : end_upload(*upload, false); });
   start_uploads();
 }
 
@@ -233,10 +236,11 @@ void Tier::send_object(const UploadRef& upload) {
     if (*is_key_spent) return later(archive_.settings.timeout_ms, give_up);
     const auto is_still_for_here = [this](const Listing& listing) {
       const TopicRef topic = topic_to_upload(listing.partition);
-      return topic && store_of(*topic) == listing.extent.store;
+      return topic && !listing.epoch->has_ended() && store_of(*topic) == listing.extent.store;
     };
     if (!std::ranges::all_of(upload->listings, is_still_for_here)) return give_up();
-    later(upload->backoff.failed(loop().now_ms(), loop().random()), [this, upload] { send_object(upload); });
+    later(upload->backoff.failed(loop().now_ms(), loop().random()),
+          [this, upload, give_up] { upload->listings.front().epoch->has_ended() ? give_up() : send_object(upload); });
   });
 }
 
@@ -253,6 +257,7 @@ void Tier::enlist_from(const UploadRef& upload, std::size_t first) {
 void Tier::end_section(const Upload& upload, std::size_t place) {
   const Upload::Section& section = upload.sections[place];
   const Listing& listing = upload.listings[place];
+  if (listing.epoch->has_ended()) return;
   Log& log = logs_.at(listing.partition);
   const bool is_whole = listing.extent.end >= section.limit,
              has_all = is_whole && section.limit == section.committed_end;
@@ -265,7 +270,8 @@ void Tier::end_section(const Upload& upload, std::size_t place) {
 
 void Tier::end_upload(const Upload& upload, bool has_worked) {
   if (!has_worked)
-    for (const Listing& listing : upload.listings) logs_.at(listing.partition).is_uploading = false;
+    for (const Listing& listing : upload.listings)
+      if (Log* log = find_log(listing.partition, listing.epoch)) log->is_uploading = false;
   buffers_.set(buffers_.bytes() - upload.bytes);
   --lines_[upload.errand.store].uploads;
   start_uploads();

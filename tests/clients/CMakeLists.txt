@@ -281,6 +281,9 @@ braid_tier_suite(packs directory tier_packs_test.Packing  # the rest of WithoutD
 braid_tier_suite(leaving directory tier_leaving_test)
 braid_tier_suite(answers directory tier_answers_test)  # it brings its own store
 braid_tier_suite(cluster directory tier_cluster_test)
+braid_tier_suite("shared objects" directory tier_spread_test.SharedObjects)
+braid_tier_suite("moving leaders" directory tier_spread_test.MovingLeaders)
+set_tests_properties("clients: python tier moving leaders" PROPERTIES LABELS "clients;long" TIMEOUT 3600)
 braid_tier_suite(trouble moto tier_trouble_test tier_test.Encrypted)
 braid_long_tier_suite("full disk" directory tier_disk_test)
 braid_long_tier_suite("object sizes" directory tier_large_test.ObjectSizes)

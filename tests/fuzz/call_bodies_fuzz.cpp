@@ -9,6 +9,7 @@
 #include "actors/admin/call/node_totals.hpp"
 #include "actors/admin/upkeep/step_watch.hpp"
 #include "actors/admin/upkeep/subscribers.hpp"
+#include "actors/admin/upkeep/tier_totals.hpp"
 #include "actors/admin/usage/cluster_usage.hpp"
 #include "actors/extensions/applied_generations.hpp"
 #include "actors/groups/group_calls.hpp"
@@ -19,6 +20,7 @@
 #include "actors/sessions/session_calls.hpp"
 #include "actors/sessions/shares/share_frames.hpp"
 #include "actors/sessions/sys_topics.hpp"
+#include "actors/tier/tier_calls.hpp"
 #include "actors/vhosts/remote/frames.hpp"
 
 using namespace braid;
@@ -54,7 +56,8 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
               DescribeProducers, MeasureCommitted, ForwardAppend, ForwardShareRecords, EndShareConnection,
               CommitInTransaction, GroupCall, PendingOffsetsCall, RouteBatches, PublishCommitted, ReportCounters,
               ListClients, FindApplied, ListAmqpClients, MeasureNode, MatchSubscribers, IdentifyClients, FetchSteps,
-              ReadUsage, FindRetained, mqtt::DescribeSessions, mqtt::ListSessions, mqtt::RemoveSession>(body);
+              ReadUsage, FindRetained, mqtt::DescribeSessions, mqtt::ListSessions, mqtt::RemoveSession, ReadTierFigures,
+              tier::CountObjectUses, tier::TierRequest>(body);
   round_trip<PushFrames>(body);
   round_trip<PublishParts>(body);
   round_trip<PartAnswered>(body);

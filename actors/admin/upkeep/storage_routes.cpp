@@ -2,6 +2,7 @@
 //
 // The object stores (actors/tier/): what they hold and cost, their check, and the restore of a lost cluster.
 #include "actors/admin/call/call.hpp"
+#include "actors/admin/upkeep/tier_totals.hpp"
 #include "actors/tier/archive.hpp"
 
 namespace braid {
@@ -33,12 +34,9 @@ Json storage_json(const TierFigures& figures) {
 }
 
 void show_storage(AdminCall& call) {
-  constexpr std::int64_t kAwaitCountMs = 20;
-  if (call.services.archive && !call.services.archive->has_counted())
-    return void(call.loop().after(kAwaitCountMs, call.guard([&call] { show_storage(call); })));
-  call.answer(made_elsewhere([archive = call.services.archive, now_ms = call.loop().now_ms()] {
-    return storage_json(archive ? archive->figures(now_ms) : TierFigures());
-  }));
+  add_up_tier_figures(call, [&call](TierFigures figures) {
+    call.answer(made_elsewhere([all = std::move(figures)] { return storage_json(all); }));
+  });
 }
 
 /// One after the other, and to its end whether or not anybody still waits.
@@ -68,9 +66,10 @@ void restore_from_storage(AdminCall& call) {
 }
 
 constexpr AdminRoute kStorageRoutes[] = {
-    {"GET", "/api/v1/storage", kLookAtCluster, task<show_storage>},
-    {"POST", "/api/v1/storage/check", kAdminister, upkeep_task<check_storage>, AdminRoute::Body::optional},
-    {"POST", "/api/v1/storage/restore", kAdminister, task<restore_from_storage>, AdminRoute::Body::needed},
+    {"GET", "/api/v1/storage", kLookAtCluster, task_of_any_node<show_storage>},
+    {"POST", "/api/v1/storage/check", kAdminister, task_of_any_node<check_storage>, AdminRoute::Body::optional},
+    at_data_node(
+        {"POST", "/api/v1/storage/restore", kAdminister, task<restore_from_storage>, AdminRoute::Body::needed}),
 };
 
 }  // namespace

@@ -4,6 +4,7 @@
 #include "actors/admin/call/node_totals.hpp"
 #include "actors/admin/upkeep/step_watch.hpp"
 #include "actors/admin/upkeep/subscribers.hpp"
+#include "actors/admin/upkeep/tier_totals.hpp"
 #include "actors/admin/usage/cluster_usage.hpp"
 #include "actors/log/calls/fields.hpp"
 
@@ -33,5 +34,11 @@ BRAID_CALL_FIELDS(StepsFetched, &S::steps, &S::left_out);
 BRAID_CALL_FIELDS(ReadUsage, &S::is_of_users, &S::after, &S::limit);
 BRAID_FIELDS(AccountUsage, &S::name, &S::used, &S::limits, &S::refusals);
 BRAID_CALL_FIELDS(UsageRead, &S::accounts);
+
+BRAID_CALL_FIELDS(ReadTierFigures, );
+BRAID_FIELDS(TierFigures::Store, &S::name, &S::failures, &S::problem);
+BRAID_FIELDS(TierFigures::Topic, &S::name, &S::objects, &S::stored_bytes, &S::waiting_bytes, &S::monthly_writes,
+             &S::monthly_reads, &S::monthly_put_bytes, &S::monthly_got_bytes);
+BRAID_CALL_FIELDS(TierFigures, &S::stores, &S::topics, &S::cache_bytes, &S::loose_objects);
 
 }  // namespace braid::calls

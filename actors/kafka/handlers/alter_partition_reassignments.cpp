@@ -8,7 +8,6 @@
 #include "actors/kafka/brokers.hpp"
 #include "actors/kafka/handlers/handlers.hpp"
 #include "actors/kafka/large_requests.hpp"
-#include "actors/log/lending.hpp"
 
 namespace braid::kafka {
 namespace {
@@ -55,7 +54,7 @@ struct Reassignment {
 bool are_leaders_spread(const Brokers& brokers, const Settings& settings) {
   if (!brokers.status) return false;
   return brokers.status->keeps_apart() || !brokers.loans->borrowers().empty() ||
-         (!brokers.loans->shards.empty() && takes_part_in_loans(settings) && brokers.replicas.size() >= 3);
+         (!brokers.loans->shards.empty() && settings.cluster.spreads_leaders && brokers.replicas.size() >= 3);
 }
 
 /// What is wrong with one partition's wish, whatever the others are.

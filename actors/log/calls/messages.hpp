@@ -56,14 +56,17 @@ enum class Kind : std::uint8_t {
   identify_clients = 39,
   fetch_steps = 40,
   read_usage = 41,
+  read_tier_figures = 42,
+  count_object_uses = 43,
+  tier_request = 44,
 };
-inline constexpr std::size_t kKinds = 42;
+inline constexpr std::size_t kKinds = 45;
 
 /// Calls of these kinds go to the node that their target names, and not to a leader.
 inline bool is_for_node(Kind kind) {
   return kind == Kind::route_batches || (kind >= Kind::publish_parts && kind <= Kind::measure_node) ||
          kind == Kind::share_requests || kind == Kind::share_events ||
-         (kind >= Kind::match_subscribers && kind <= Kind::read_usage);
+         (kind >= Kind::match_subscribers && kind <= Kind::count_object_uses);
 }
 
 struct Target {

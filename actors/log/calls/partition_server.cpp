@@ -125,7 +125,7 @@ class PartitionServer final : public Pinned<WakeTarget::base> {
   void measure(const Caller& caller, const MeasureCommitted& request, const Responder<MeasureCommitted>& responder) {
     if (!services_.has_partitions_of(caller.shard)) return responder.refuse(Errc::not_leader);
     // Until the manifests are read, a tiered log would seem to begin where its local part does.
-    if (services_.cold && !services_.cold->is_loaded()) return responder.refuse(Errc::not_leader);
+    if (services_.cold && !services_.cold->is_loaded(caller.shard)) return responder.refuse(Errc::not_leader);
     const ShardLog& logs = services_.log_of(caller.shard);
     CommittedMeasured measured;
     for (const PartitionId partition : request.partitions) {

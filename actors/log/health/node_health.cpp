@@ -103,7 +103,6 @@ void NodeHealth::has_read(const std::string& what) {
 void NodeHealth::forget_shard_services() {
   const std::lock_guard lock(mutex_);
   reading_.clear();
-  stores_.reset();
 }
 
 void NodeHealth::listens() {

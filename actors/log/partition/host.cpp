@@ -310,7 +310,8 @@ void PartitionHostActor::retain(PartitionId partition, Timestamp now,
       place->topic->internal && name != kAuditTopic && name != kSchemasTopic && !name.starts_with(kExtensionTopics))
     return;
   journal.weigh(partition);  // on followers too: they tell their sizes, and may lead
-  const bool is_tiers = services_.cold && (!services_.cold->is_loaded() || services_.cold->has(partition));
+  const bool is_tiers = services_.cold && services_.has_partitions_of(shard) &&
+                        (!services_.cold->is_loaded(shard) || services_.cold->has(partition));
   if (settings.compacts() && !is_tiers) compactor_.consider(*place->topic, *place->topic->partition(place->index), now);
   if (TransactionIndex* transactions = journal.transactions(partition)) {
     transactions->forget_before(journal.state(partition).log_start);
@@ -319,7 +320,6 @@ void PartitionHostActor::retain(PartitionId partition, Timestamp now,
       compactor_.consider_aborted(*place->topic->partition(place->index), now);
   }
   if (!services_.has_partitions_of(shard) || is_tiers) return;  // the leader says where logs begin
-  if (services_.loans->of(shard).borrower && settings.is_tiered()) return;
   if (settings.durability == Durability::memory && !place->topic->internal)
     reserve_given_offsets(services_, shard, partition);
   if (!settings.deletes_old() || (settings.retention_ms < 0 && settings.retention_bytes < 0)) return;

@@ -91,8 +91,10 @@ bool PartitionHostActor::try_to_open(const OpeningRef& opening) {
   const ShardId shard = place->topic->partition(place->index)->shard;
   if (!services_.has(shard)) return refuse(Errc::not_leader);
   // A reader that is told of the local start for the log's would go on from there.
-  if (services_.cold && !services_.cold->is_loaded() && !place->topic->internal)
-    return services_.cold->when_loaded(guard([this, opening] { open(opening); })), true;
+  if (services_.cold && !services_.cold->is_loaded(shard) && !place->topic->internal) {
+    if (services_.has_partitions_of(shard)) return false;
+    if (reach == Reach::kept) return refuse(Errc::not_leader);
+  }
 
   const bool is_lent = services_.loans->of(shard).borrower.has_value();
   const bool is_as_borrower = reach == Reach::led && is_lent;

@@ -14,11 +14,12 @@ inline calls::Patience looking_patience(bool has_replica) {
 }
 
 /// Whether this node may read the partition from its own replica. Records with durability `memory` are only at their
-/// leader.
+/// leader, and only the leader knows what object stores have.
 inline bool has_replica_of(const LogServices& services, PartitionId partition, ShardId shard) {
   if (!services.shard_life.is_here() || services.loans->set_of(shard)) return false;
   const auto place = services.is_led_elsewhere(shard) ? services.directory.find_partition(partition) : std::nullopt;
-  return !place || place->topic->settings.durability != Durability::memory;
+  return !place ||
+         (place->topic->settings.durability != Durability::memory && (!services.cold || place->topic->internal));
 }
 
 /// As PartitionClient::request. A reader that is parked at another node is woken soon, with or without new records.

@@ -89,6 +89,7 @@ Errc Partition::check_epoch(const std::optional<LeaderEpoch>& epoch) const {
   // The records that were only in memory leave the log before this actor ends.
   if (tenure_ != services_.tenure_of(placement_.shard) && log_.knows(reservations_of(placement_.id)))
     return Errc::not_leader;
+  if (has_lost_manifest()) return Errc::not_leader;
   if (!epoch || epoch->value < 0) return Errc::none;
   if (*epoch < epoch_) return Errc::fenced_leader_epoch;
   if (*epoch > epoch_) return Errc::unknown_leader_epoch;
@@ -128,8 +129,7 @@ void Partition::refuse(Promise<Appended>& promise, Errc error, std::string_view 
 bool Partition::has_lost_lead() const {
   const ShardId shard = placement_.shard;
   if (!services_.is_replicated()) return false;
-  return tenure_ != services_.tenure_of(shard) || !services_.serves(shard) ||
-         (services_.loans->of(shard).borrower && topic_->settings.is_tiered());
+  return tenure_ != services_.tenure_of(shard) || !services_.serves(shard);
 }
 
 void Partition::put_off(const BatchHeader& header) {

@@ -85,6 +85,8 @@ class Partition : public Pinned<PartitionActor::base> {
   caf::result<Appended> append(const AppendBatch& request);
   void refuse(Promise<Appended>& promise, Errc error, std::string_view reason);
   bool has_lost_lead() const;
+  /// The shard has moved, so that the journal's part of a tiered log would be taken for the whole.
+  bool has_lost_manifest() const;
   /// The disk or a store has not taken this batch, and its producer will send it again.
   void put_off(const BatchHeader& header);
   /// True when it is refused, or is in the log already.

@@ -17,6 +17,11 @@ Offset Partition::log_start_from(Offset local) const {
                   high_watermark_);
 }
 
+bool Partition::has_lost_manifest() const {
+  return services_.cold && !topic_->internal && services_.is_replicated() &&
+         (tenure_ != services_.tenure_of(placement_.shard) || !services_.has_partitions_of(placement_.shard));
+}
+
 bool Partition::is_cold(Offset offset) const {
   return services_.cold && offset < local_start() && services_.cold->has(placement_.id);
 }
@@ -63,6 +68,11 @@ void Partition::read_cold(const ReadBatches& request, std::shared_ptr<ReadPromis
 }
 
 void Partition::read_anywhere(const ReadRequest& request, std::function<void(ReadResult)> reply) {
+  if (has_lost_manifest()) {
+    ReadResult refused;
+    refused.error = Errc::not_leader;
+    return reply(std::move(refused));
+  }
   if (!is_read_by_tier(request.from)) return log_.read(request, std::move(reply));
   services_.cold->read(request, guard([this, asked = request, reply](ColdBatches got) mutable {
                          if (got.go_on_from) return asked.from = *got.go_on_from, read_anywhere(asked, reply);
@@ -74,6 +84,7 @@ void Partition::read_anywhere(const ReadRequest& request, std::function<void(Rea
 }
 
 void Partition::find_batch_by_time(Offset from, Timestamp at, std::function<void(Errc, std::optional<Offset>)> reply) {
+  if (has_lost_manifest()) return reply(Errc::not_leader, std::nullopt);
   if (!is_cold(from)) return log_.batch_for_timestamp(placement_.id, from, at, std::move(reply));
   services_.cold->batch_for_timestamp(
       placement_.id, from, at,

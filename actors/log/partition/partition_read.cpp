@@ -80,6 +80,7 @@ caf::result<BatchesRead> Partition::read_in_range(const ReadBatches& request) {
 }
 
 void Partition::read_or_park(const ReadBatches& request, std::shared_ptr<ReadPromise<BatchesRead>> promise) {
+  if (has_lost_manifest()) return promise->deliver(watermarks(Errc::not_leader));
   if (request.from < log_start()) return promise->deliver(watermarks(Errc::offset_out_of_range));
   if (request.from < readable_end(request.committed_only)) return read_journal(request, std::move(promise));
   auto reply = watermarks(Errc::none);
@@ -104,7 +105,8 @@ void Partition::read_journal(const ReadBatches& request, std::shared_ptr<ReadPro
         --reading_;
         // What has left the disk meanwhile is still in the log.
         const bool has_moved = result.batches.empty() && is_cold(request.from);
-        if (has_moved || (forgotten && forgotten != forgettings())) return read_or_park(request, promise);
+        if (has_moved || has_lost_manifest() || (forgotten && forgotten != forgettings()))
+          return read_or_park(request, promise);
         // That nothing fits says nothing of what is there; and a log that was cut meanwhile has no gap for that.
         // A crash may give the offsets of a gap at the end out again, which only a reader with an epoch finds out. But
         // batches behind the limit may be of earlier epochs, and a reader's must not fall.
@@ -125,6 +127,7 @@ caf::result<BatchesRead> Partition::read_after_epoch(const ReadBatches& request)
   auto later = promise->later();
   find_epoch_end(*request.last_read_epoch, log_.state(placement_.id).end,
                  [this, request, promise](Errc error, EpochEnd end) {
+                   if (has_lost_manifest()) error = Errc::not_leader;
                    if (error == Errc::none && (end.epoch.value < 0 || request.from < log_start()))
                      error = Errc::offset_out_of_range;
                    if (error != Errc::none) return promise->deliver(watermarks(error));
@@ -158,7 +161,8 @@ void Partition::follow_leader() {
   constexpr std::int64_t kLookEveryMs = 100;
   if (parked_.empty() || following_timer_.running()) return;
   following_timer_ = after(kLookEveryMs, [this] {
-    if (services_.loans->set_of(placement_.shard) || topic_->settings.durability == Durability::memory) {
+    if (services_.loans->set_of(placement_.shard) || topic_->settings.durability == Durability::memory ||
+        has_lost_manifest()) {
       // They have to read at the leader now.
       for (auto& [id, parked] : std::exchange(parked_, {})) send(parked.target, Wake{parked.token});
       return;
@@ -360,6 +364,7 @@ void Partition::describe_some_producers(const std::shared_ptr<Describing>& work)
 
 caf::result<RecordsDeleted> Partition::delete_records(const DeleteRecords& request) {
   ++uses_;
+  if (has_lost_manifest()) return RecordsDeleted{Errc::not_leader, Offset{-1}};
   const Offset before = request.before.value == -1 ? high_watermark_ : request.before;
   if (before > high_watermark_ || before.value < 0) return RecordsDeleted{Errc::offset_out_of_range, Offset{-1}};
   const bool is_cold = services_.cold && services_.cold->has(placement_.id);

@@ -200,7 +200,7 @@ class ClusterCase(unittest.TestCase):
         nodes = self.whole(*self.start(*self.seeds(*settings)))
         self.serving(*nodes)
         eventually(lambda: all(node.probe("/readyz") == 200 for node in nodes), "the others have heard who serves")
-        if not any(setting.startswith(("extensions", "tier.stores", "cluster.spread_leaders")) for setting in settings):
+        if not any(setting.startswith(("extensions", "cluster.spread_leaders")) for setting in settings):
             self.spread(*nodes)
             self.whole(*nodes)
         return nodes

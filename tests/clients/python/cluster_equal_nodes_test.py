@@ -3,7 +3,6 @@
 import collections
 import json
 import random
-import tempfile
 
 from broker import eventually
 from cluster_queues_test import Acknowledging, Counter
@@ -109,14 +108,3 @@ class Pins(EqualNodesCase):
         self.assertCountEqual(self.records(nodes[3], "orders"), values)
         nodes[3].braid("rule", "delete", "copy", "--yes")
         eventually(lambda: len({each["leader"] for each in nodes[0].tells("shard", "list")["shards"][128:]}) == 4)
-
-    def test_an_object_store_gathers_all_shards(self):
-        nodes = self.even_cluster(4)
-        values = self.filled(nodes)
-        folder = self.enterContext(tempfile.TemporaryDirectory())
-        for node in nodes:
-            self.assertEqual(node.stop(), 0)
-            node.settings.append(f"tier.stores=[{{name: cold, kind: directory, url: {folder}}}]")
-            self.start(node)
-        self.await_one_leader(nodes)
-        self.assertCountEqual(self.records(nodes[3], "orders"), values)

@@ -145,7 +145,7 @@ class TierCase(ShardsCase):
     def problems_found(self, node):
         return sorted(each["problem"] for each in json.loads(node.tries("storage", "check", "-o", "json").stdout)["findings"])
 
-    def spread(self, records):
+    def spread_records(self, records):
         """Lists by topic and partition, all at once."""
         producer, failures = self.kafka(confluent_kafka.Producer, enable_idempotence=True, batch_size=20000), []
         for (topic, partition), some in records.items():

@@ -33,7 +33,7 @@ class Copies(TierCase):
         return found(answer, "error_code")[0], found(answer, "base_offset")[0]
 
     def test_a_new_replica_knows_retries_of_batches_that_it_never_had(self):
-        self.nodes = self.formed(self.stores, *HASTY)
+        self.nodes = self.formed(self.stores, *HASTY, "cluster.spread_leaders=false")
         leader = self.serving(*self.nodes)
         self.producer = self.ask(leader, "InitProducerId", 1, transactional_id=None, transaction_timeout_ms=1000).producer_id
         starts = {"tiered": None, "emptied": 4, "cut": 3}
@@ -66,7 +66,7 @@ class Copies(TierCase):
 
 class AnyNode(TierCase, ProtonClients):
     def test_clients_of_each_node_read_cold_records_whichever_leads(self):
-        self.nodes = self.formed(self.stores, *HASTY)
+        self.nodes = self.formed(self.stores, *HASTY, "cluster.spread_leaders=false")
         records = values(0, 600)
         self.create("t")
         self.produce("t", records)

@@ -61,7 +61,7 @@ class ObjectSizes(LargeCase):
         records = {("t", partition): [] for partition in range(500)}
         for _ in range(20):
             more = {place: [os.urandom(20_000)] for place in records}
-            self.spread(more)
+            self.spread_records(more)
             for place in records:
                 records[place] += more[place]
             time.sleep(0.5)

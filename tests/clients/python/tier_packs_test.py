@@ -23,7 +23,7 @@ class Packing(TierCase):
             self.create(topic, partitions=20)
         for round in range(9):
             more = {place: [f"of-{place[0]}-{place[1]}-{round}".encode()] for place in records}
-            self.spread(more)
+            self.spread_records(more)
             for place in records:
                 records[place] += more[place]
             self.wait_until_cold("old", 19)
@@ -57,7 +57,7 @@ class Packing(TierCase):
         node = self.alone("node.loops=1", "tier.upload_interval=1h")
         self.create("t", {"remote.storage.enable": "true", "remote.log.copy.disable": "true", "local.retention.ms": "0"}, 4)
         records = {("t", partition): values(0, 70) for partition in range(4)}
-        self.spread(records)
+        self.spread_records(records)
         self.configure("t", {"remote.log.copy.disable": "false"})
         key, = eventually(lambda: self.keys_with("packs") == self.objects() and self.objects())
         eventually(lambda: all(self.offset("t", -4, partition) > 0 for partition in range(4)))
@@ -95,7 +95,7 @@ class WithoutDisks(TierCase):
         for topic in "abc":
             self.create(topic, {"storage": "object"}, 10)
         self.create("plain", {})
-        self.spread(records | {("plain", 0): [b"on the disks"]})
+        self.spread_records(records | {("plain", 0): [b"on the disks"]})
         self.assertLess(len(self.keys_with("ahead")), 15, "30 partitions share requests")
         self.assertEqual((self.on_disks(b"in the store only"), self.on_disks(b"on the disks")), (False, True))
         self.assertHas(records)

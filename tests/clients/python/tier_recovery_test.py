@@ -96,7 +96,7 @@ class Mishaps(TierCase):
         node = self.alone()
         self.create("t", {"remote.storage.enable": "true"})
         self.create("cold")
-        self.spread({("t", 0): [b"before"], ("cold", 0): [b"old"]})
+        self.spread_records({("t", 0): [b"before"], ("cold", 0): [b"old"]})
         eventually(lambda: self.offset("t", -5) == 0)
         self.wait_until_cold("cold")
         node.braid("backup", node.directory / "backup")
@@ -133,7 +133,7 @@ class Mishaps(TierCase):
     def test_the_stores_are_not_said_to_hold_less_before_the_manifests_are_read(self):
         node, count = self.alone(), 300
         self.create("t", partitions=count)
-        self.spread({("t", partition): [b"old"] for partition in range(count)})
+        self.spread_records({("t", partition): [b"old"] for partition in range(count)})
         held = lambda storage: sum(each["objects"] for each in storage["topics"])
         eventually(lambda: held(node.get("/api/v1/storage")) == count)
         for _ in range(6):
@@ -144,7 +144,7 @@ class Mishaps(TierCase):
     def test_the_admin_port_names_no_start_of_a_log_before_the_manifests_are_read(self):
         node, count = self.alone(), 300
         self.create("t", partitions=count)
-        self.spread({("t", partition): [b"old"] for partition in range(count)})
+        self.spread_records({("t", partition): [b"old"] for partition in range(count)})
         for partition in range(count):
             self.wait_until_cold("t", partition)
         for _ in range(6):

@@ -69,18 +69,18 @@ class Trouble(TierCase):
     def test_a_restore_of_which_the_disk_refuses_a_write_gives_no_offset_out_again(self):
         lost, places = self.alone(), [("t", partition) for partition in range(4)]
         self.create("t", partitions=4)
-        self.spread({place: values(0, 10) for place in places})
+        self.spread_records({place: values(0, 10) for place in places})
         for place in places:
             self.wait_until_cold(*place)
         lost.empty()
         node = self.alone("storage.file_bytes=64MiB")
         self.create("ballast", {}, partitions=4)
-        self.spread({("ballast", partition): values(0, 1500) for partition in range(4)})
+        self.spread_records({("ballast", partition): values(0, 1500) for partition in range(4)})
         # The next write of each journal fails, and the file behind that has room.
         resource.prlimit(node.process.pid, resource.RLIMIT_FSIZE, (1 << 20, resource.RLIM_INFINITY))
         eventually(lambda: node.tries("restore", "--store", "cold", "--yes").returncode == 0)
         self.assertEqual([self.offset("t", -1, partition) for partition in range(4)], [10] * 4)
-        self.spread({place: values(10, 11) for place in places})
+        self.spread_records({place: values(10, 11) for place in places})
         self.assertHas({place: values(0, 11) for place in places})
 
     def test_a_default_that_came_later_keeps_no_topic_from_being_restored(self):
