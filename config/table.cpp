@@ -138,8 +138,7 @@ void add_cluster(std::vector<Setting>& t) {
               "Spreads the leaders of partitions, queues, sessions and groups across all nodes with the role journal "
               "([cluster.md](cluster.md#who-leads-a-partition)). If off, the data node leads them all."));
   t.push_back(duration("cluster.spread_after", BRAID_FIELD(cluster.spread_after_ms), second, day,
-                       "How long the data node stays the leader of a partition after a backup, a connector or a rule "
-                       "has needed that."));
+                       "How long the data node stays the leader of a partition after a backup has needed that."));
   t.push_back(boolean("cluster.spread_replicas", BRAID_FIELD(cluster.spreads_replicas),
                       "Spreads the replicas of shards across all nodes with the role journal "
                       "([cluster.md](cluster.md#sharing-out-what-is-stored)). If off, the same `cluster.replicas` "

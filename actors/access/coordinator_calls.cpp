@@ -28,6 +28,13 @@ BRAID_CALL_FIELDS(RecordsShared, &S::error, &S::lock_ms, &S::partitions);
 BRAID_CALL_FIELDS(EndShareConnection, &S::connection);
 BRAID_CALL_FIELDS(ShareConnectionEnded, );
 
+template <>
+inline constexpr std::optional<Marker> last_value<Marker> = Marker::commit;
+BRAID_FIELDS(InitTransactions, &S::producer, &S::timeout_ms);
+BRAID_FIELDS(EndTransaction, &S::producer, &S::marker);
+BRAID_CALL_FIELDS(TransactionCall, &S::request);
+BRAID_CALL_FIELDS(TransactionAnswer, &S::error, &S::identity);
+
 BRAID_CALL_FIELDS(CommitInTransaction, &S::producer, &S::commit);
 BRAID_CALL_FIELDS(CommittedInTransaction, &S::error, &S::committed);
 
@@ -68,6 +75,16 @@ void RemoteCoordinators::commit_in_transaction(PinnedBase* self, const CommitInT
                                                std::function<void(const CommittedInTransaction&)> done) const {
   const CommittedInTransaction unavailable{kafka::ErrorCode::coordinator_not_available};
   const auto shard = find_coordinator_shard(services_, kTransactionsTopic, request.producer.id);
+  if (!shard) return done(unavailable);
+  call(self, services_, {*shard}, request, kCoordinatorPatience,
+       [unavailable, done = std::move(done)](const auto& reply) { done(reply ? *reply : unavailable); });
+}
+
+void RemoteCoordinators::change_transaction(PinnedBase* self, const TransactionCall& request,
+                                            std::function<void(const TransactionAnswer&)> done) const {
+  const TransactionAnswer unavailable{kafka::ErrorCode::coordinator_not_available};
+  const std::string id = std::visit([](const auto& it) { return it.producer.id; }, request.request);
+  const auto shard = find_coordinator_shard(services_, kTransactionsTopic, id);
   if (!shard) return done(unavailable);
   call(self, services_, {*shard}, request, kCoordinatorPatience,
        [unavailable, done = std::move(done)](const auto& reply) { done(reply ? *reply : unavailable); });

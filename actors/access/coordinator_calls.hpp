@@ -1,9 +1,11 @@
 // Braid, Apache-2.0.
 //
 // Kafka's clients send transactional batches and share fetches to a partition's leader, and transactional offsets to a
-// group's coordinator. These calls carry them to a coordinator on another node. Each is sent once, and the client
-// retries.
+// group's coordinator. The shards of extensions have transactions, too. These calls carry all that to a coordinator on
+// another node. Each is sent once, and the client retries.
 #pragma once
+
+#include <variant>
 
 #include "actors/groups/shares/messages.hpp"
 #include "actors/log/calls/call.hpp"
@@ -30,6 +32,9 @@ struct EndShareConnection {
   std::uint64_t connection = 0;
 };
 struct ShareConnectionEnded {};
+struct TransactionCall {
+  std::variant<InitTransactions, EndTransaction> request;
+};
 
 template <>
 struct CallOf<ForwardAppend> : CallTraits<Kind::append_in_transaction, AppendedInTransaction> {};
@@ -37,6 +42,8 @@ template <>
 struct CallOf<ForwardShareRecords> : CallTraits<Kind::share_records, RecordsShared> {};
 template <>
 struct CallOf<EndShareConnection> : CallTraits<Kind::end_share_connection, ShareConnectionEnded> {};
+template <>
+struct CallOf<TransactionCall> : CallTraits<Kind::transaction_request, TransactionAnswer> {};
 template <>
 struct CallOf<CommitInTransaction> : CallTraits<Kind::commit_in_transaction, CommittedInTransaction> {};
 
@@ -52,13 +59,15 @@ class RemoteCoordinators {
   }
   std::optional<ShardId> find_shard_of_group(std::string_view group) const;
 
-  /// In these three, a call that fails gives the reply of a coordinator that is not available.
+  /// In these four, a call that fails gives the reply of a coordinator that is not available.
   void append_in_transaction(PinnedBase* self, const AppendInTransaction& request,
                              std::function<void(const AppendedInTransaction&)> done) const;
   void share_records(PinnedBase* self, ShardId coordinator, ForwardShareRecords request,
                      std::function<void(RecordsShared)> done) const;
   void commit_in_transaction(PinnedBase* self, const CommitInTransaction& request,
                              std::function<void(const CommittedInTransaction&)> done) const;
+  void change_transaction(PinnedBase* self, const TransactionCall& request,
+                          std::function<void(const TransactionAnswer&)> done) const;
   void end_share_connection(ShardId coordinator, std::uint64_t connection) const;
 
  private:

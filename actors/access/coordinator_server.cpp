@@ -56,6 +56,7 @@ class CoordinatorServer final : public Pinned<WakeTarget::base> {
     serve<ForwardAppend>(this, services_, std::bind_front(&CoordinatorServer::append, this));
     serve<ForwardShareRecords>(this, services_, std::bind_front(&CoordinatorServer::share, this));
     serve<CommitInTransaction>(this, services_, std::bind_front(&CoordinatorServer::commit, this));
+    serve<TransactionCall>(this, services_, std::bind_front(&CoordinatorServer::change, this));
     serve<EndShareConnection>(
         this, services_, [this](const Caller& caller, EndShareConnection& request, const auto& responder) {
           if (const auto ended = connections_.extract(ConnectionKey{caller.sender, request.connection}))
@@ -104,6 +105,16 @@ class CoordinatorServer final : public Pinned<WakeTarget::base> {
         this, services_.transaction_coordinators.at(loop().index().value), std::move(request),
         [responder](const CommittedInTransaction& committed) { responder.reply(committed); },
         [responder](const caf::error&) { responder.refuse(Errc::unknown_outcome); });
+  }
+
+  void change(const Caller&, TransactionCall& call, const Responder<TransactionCall>& responder) {
+    const auto pass_on = [&](auto& request) {
+      ask(
+          this, services_.transaction_coordinators.at(loop().index().value), std::move(request),
+          [responder](const TransactionAnswer& answer) { responder.reply(answer); },
+          [responder](const caf::error&) { responder.refuse(Errc::unknown_outcome); });
+    };
+    std::visit(pass_on, call.request);
   }
 
   KafkaServices& services_;

@@ -159,6 +159,7 @@ class Access final : public ConnectionAccess {
         self, services_.catalog, create_transactions_topic(), [again](const TopicsApplied&) { again(); },
         [again](const caf::error&) { again(); });
   }
+  CreateTopics create_transactions_topic() const;
   /// Asks each coordinator, and calls `done(TransactionsListed)` with all that it has: whole names, of which the client
   /// may be told those that its `rights()` let it describe.
   template <class Self, class Done>
@@ -231,7 +232,7 @@ class Access final : public ConnectionAccess {
   bool has_fewer_in_sync(const Topic& topic, ShardId shard) const;
   /// On a node without residents: whether the partition is here all the same.
   bool has_borrowed(const Topic& topic, const PartitionPlacement& partition) const {
-    return services_.has_borrowed(partition.shard) && services_.lending.may_be_lent(topic);
+    return services_.has_borrowed(partition.shard) && Lending::may_be_lent(topic);
   }
   calls::RemoteCoordinators remote_coordinators() const { return calls::RemoteCoordinators(services_); }
   LeaderEpoch start_epoch() const { return services_.start_epoch; }
@@ -251,7 +252,6 @@ class Access final : public ConnectionAccess {
   OpenTopic open_limited(Verb verb, std::string_view name);
   void keep_visible(GroupsListed& listed) const;
   OpenTransaction find_transaction(std::string whole, ErrorCode without_topic) const;
-  CreateTopics create_transactions_topic() const;
   bool is_node_leaving() const;
 
   KafkaServices& services_;

@@ -2,9 +2,9 @@
 #include "actors/admin/extension_routes.hpp"
 
 #include <braid/built_in.hpp>
+#include "actors/access/extension_calls.hpp"
 #include "actors/admin/routes.hpp"
 #include "actors/hooks/hooks.hpp"
-#include "actors/log/routes.hpp"
 #include "actors/metrics/prometheus_text.hpp"
 #include "codecs/http/request_parser.hpp"
 #include "config/units.hpp"
@@ -53,21 +53,6 @@ AdminResponse response_of(ext::Response given) {
           given.is_json ? "application/json" : "text/plain; charset=utf-8"};
 }
 
-void add_rights(ext::Request& asked, const security::Rights& given, const Settings& settings) {
-  const auto rights = std::make_shared<const security::Rights>(given);
-  // An extension's names are whole ones, and a tenant's rules are about its own.
-  const bool is_of_tenant = !given.principal().tenant.empty();
-  asked.may_append = [=](std::string_view topic) {
-    return !is_of_tenant && rights->decide(Verb::write, {Kind::topic, topic}).allowed;
-  };
-  // A copy: the extension asks on another thread, and settings change.
-  asked.may_publish = [=, routes = RouteTable(settings.routes)](std::string_view name, std::string_view topic) {
-    return !is_of_tenant && (topic.empty() ? rights->decide_live(Verb::write, name, routes.home_of(name))
-                                           : rights->decide_kept(Verb::write, name, topic))
-                                .allowed;
-  };
-}
-
 void audit_definitions(Caller& caller, const Json& answer) {
   if (answer.find("name")) caller.note_change("created connector " + answer.text("name"));
   for (const auto& [list, kind] : {std::pair{"connectors", " connector "}, {"rules", " rule "}})
@@ -76,7 +61,7 @@ void audit_definitions(Caller& caller, const Json& answer) {
 }
 
 void ask_extension(AdminApi&, const AdminRequest& request, AdminAnswer reply) {
-  LoopServices& services = request.caller->loop_services();
+  auto& services = static_cast<LogServices&>(request.caller->loop_services());
   const std::string& path = request.names.front();
   const std::string name = path.substr(0, path.find('/'));
   std::optional<std::size_t> shard;
@@ -85,17 +70,13 @@ void ask_extension(AdminApi&, const AdminRequest& request, AdminAnswer reply) {
   const bool is_of_anybody = request.route->need.of == Need::Of::login;
   if (is_of_anybody) shard.reset();
   std::optional<Extension::Responder> responder;
-  bool has_shard = false;
+  const Extension* with_shard = nullptr;
   for (const auto& each : extensions_of(services.hooks))
     if (each->name == name && !each->is_disabled && (!is_of_anybody || each->takes_requests_of_all)) {
       responder = each->find_responder(services.loop.index().value, shard);
-      has_shard = each->at_each_shard && shard.value_or(0) < each->shards;
+      if (each->at_each_shard && shard.value_or(0) < each->shards) with_shard = each.get();
     }
-  // Behind a start or a change of the data node it reads its state first.
-  if (!responder && has_shard)
-    return reply(
-        error_response(503, "unavailable", "the extension's shard is not accepting requests now", "try again"));
-  if (!responder)
+  if (!responder && !with_shard)
     return reply(error_response(404, "not_found", "no extension of that name answers here now",
                                 "GET /api/v1/extensions lists them"));
   const std::string* body = request.body->get<std::string>();
@@ -105,17 +86,21 @@ void ask_extension(AdminApi&, const AdminRequest& request, AdminAnswer reply) {
     if (field != "authorization" && field != "cookie") asked.headers.emplace(field, value);
   asked.is_of_anybody = is_of_anybody;
   if (!is_of_anybody && !request.rights.decide(Verb::alter, kCluster)) asked.headers[ext::kRestrictedHeader] = "true";
-  add_rights(asked, request.rights, services.settings);
+  add_sender_rights(asked, request.rights, request.caller->is_unlimited(), services.settings);
   // Other requests name what they change in their path, which is audited already.
   const bool defines = asked.method == "POST" &&
                        (path == "connect/v1/apply" || path == "rules/v1/apply" || path == "connect/connectors");
   const auto auditor = defines ? std::make_shared<Caller>(request.caller->deputy()) : nullptr;
-  const auto respond = [&home = services.loop, reply, auditor](ext::Response response) {
+  const auto respond = [&home = services.loop, reply, auditor](std::optional<ext::Response> response) {
     home.post([reply, auditor, response = std::move(response)] {
-      if (auditor && response.status < 300) audit_definitions(*auditor, parse_json(response.body).value_or({}));
-      reply(response_of(response));
+      if (!response)
+        return reply(
+            error_response(503, "unavailable", "the extension's shard is not accepting requests now", "try again"));
+      if (auditor && response->status < 300) audit_definitions(*auditor, parse_json(response->body).value_or({}));
+      reply(response_of(*response));
     });
   };
+  if (!responder) return ask_extension_shard(services, *with_shard, shard.value_or(0), std::move(asked), respond);
   responder->loop->post([answer = responder->answer, asked = std::move(asked), respond] { answer(asked, respond); });
 }
 

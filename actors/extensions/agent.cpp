@@ -69,7 +69,12 @@ ExtensionAgent::behavior_type ExtensionAgent::make_behavior() {
 /// What the extension has handed in goes here, on its loop.
 void ExtensionAgent::on_exit() {
   lifetime_.reset();
-  for (const auto& [filter, its] : filters_) send(router_of(filter), ForgetSession{id(), {Bytes::copy(filter)}});
+  for (const auto& [filter, its] : filters_) {
+    if (its.is_linked)
+      leave_filter(Bytes::copy(filter), true);
+    else
+      send(router_of(filter), ForgetSession{id(), {Bytes::copy(filter)}});
+  }
   for (const auto& [partition, readings] : parked_) services.partitions.tell(this, partition, Unpark{id()});
   by_identifier_.clear();
   filters_.clear();
@@ -107,12 +112,8 @@ bool ExtensionAgent::acts_for_hooks_elsewhere() const {
   return !services.shard_life.is_here() && !has_stream() && extension.has_message_hooks && !services.hosts.empty();
 }
 
-void ExtensionAgent::when_ready(std::function<void()> work) {
-  extension.uses_data_node = true;
-  when_open(std::move(work));
-}
-
 void ExtensionAgent::when_readable(std::function<void()> work) {
+  if (shard_epoch_) return when_ready(std::move(work));
   if (services.shard_life.is_here() && extension.has_message_hooks && !services.shard_life.has_loaded())
     return when_not_loading([this, work = std::move(work)] { when_readable(work); });
   if (services.shard_life.is_here()) return when_ready(std::move(work));
@@ -120,9 +121,10 @@ void ExtensionAgent::when_readable(std::function<void()> work) {
   soon([this, work = std::move(work)] { acts_for_hooks_elsewhere() ? work() : when_ready(work); });
 }
 
-void ExtensionAgent::when_open(std::function<void()> work) {
+void ExtensionAgent::when_ready(std::function<void()> work) {
+  if (shard_epoch_) return soon(std::move(work));
   const auto guarded = guard([this, work = std::move(work)] {
-    if (!services.shard_life.has_loaded() && !acts_for_hooks_elsewhere()) return when_open(work);
+    if (!services.shard_life.has_loaded() && !acts_for_hooks_elsewhere()) return when_ready(work);
     has_used_shards_ = true;
     work();
   });
@@ -181,10 +183,7 @@ void ExtensionAgent::create_topic(const std::string& topic, std::int32_t partiti
         [this, then](const caf::error&) { finish(then, status_from(Errc::shutting_down)); });
   };
   // An instance may add its hooks later in the same call.
-  soon([this, create] {
-    if (!extension.has_message_hooks || services.hosts.empty()) return when_ready(create);
-    acts_for_hooks_elsewhere() ? create() : when_open(create);
-  });
+  soon([this, create] { acts_for_hooks_elsewhere() ? create() : when_ready(create); });
 }
 
 void ExtensionAgent::create_queue(const std::string& queue, const std::vector<std::string>& keys,

@@ -86,12 +86,10 @@ class ExtensionAgent : public ConnectionActor<AgentActor::base> {
 
   /// Behind the log-in.
   void open_access(std::string_view client_id);
-  /// Runs `work` in a later turn, when this node has the data.
+  /// Runs `work` in a later turn, when this node has the data. The instance of a shard works on any node.
   void when_ready(std::function<void()> work);
   /// For reading topics, which an instance with hooks on messages does on every node.
   void when_readable(std::function<void()> work);
-  /// The same, for work that an instance on another node can have done as well.
-  void when_open(std::function<void()> work);
   void when_not_loading(std::function<void()> work);
 
   /// Whether this is an instance on another node whose hooks see messages there, and so may have to send some.
@@ -112,6 +110,7 @@ class ExtensionAgent : public ConnectionActor<AgentActor::base> {
   std::uint64_t start_fetch(std::string topic, std::int32_t partition, Offset from, std::size_t most_bytes,
                             ReadDone then);
 
+  ShardEpochRef shard_epoch_;  ///< It is set for the instance of a shard, which ends with it.
   Caller caller_;
   std::optional<mqtt::Access> mqtt_;
   std::optional<kafka::Access> kafka_;
@@ -148,6 +147,10 @@ class ExtensionAgent : public ConnectionActor<AgentActor::base> {
   void subscribe_now(std::uint64_t number, const ext::Done& then);
   void unsubscribe(std::uint64_t number);
   RouterActor router_of(std::string_view whole_filter) const;
+  /// In a cluster, the instance of a shard joins shared subscriptions as that shard's MQTT sessions do.
+  bool needs_share_link(std::string_view whole_filter) const;
+  void join_shared(const Subscribe& request, const ext::Done& then);
+  void leave_filter(const Bytes& whole, bool is_linked);
   /// False when its client is so far behind that it is about to be closed.
   bool deliver(const Delivery& delivery);
   void hand_out(const Delivery& delivery, const HookedMessage& message);
@@ -177,11 +180,13 @@ class ExtensionAgent : public ConnectionActor<AgentActor::base> {
   struct Filter {
     std::uint32_t identifier = 0;
     std::set<std::uint64_t> subscriptions;
+    bool is_linked = false;
   };
   std::map<std::string, Filter, std::less<>> filters_;
   std::map<std::uint32_t, const Filter*> by_identifier_;
   std::map<PartitionId, std::vector<Reading>> parked_;
   std::map<std::uint64_t, PartitionId> fetches_;  ///< that are neither answered nor cancelled
+  std::uint64_t share_member_ = 0;                ///< Its number at the share link.
   bool has_used_shards_ = false;
   std::shared_ptr<const void> lifetime_ = std::make_shared<char>();
 };

@@ -99,20 +99,44 @@ void ExtensionAgent::subscribe_now(std::uint64_t number, const ext::Done& then) 
   }
   it.whole = mqtt_->whole_filter(it.filter);
   Filter& filter = filters_[it.whole.str()];
-  if (filter.subscriptions.empty())
+  if (filter.subscriptions.empty()) {
     by_identifier_[filter.identifier = static_cast<std::uint32_t>(number % kMostIdentifier + 1)] = &filter;
+    filter.is_linked = needs_share_link(it.whole.view());
+  }
+  if (filter.is_linked && share_member_ == 0) share_member_ = mqtt::clean_member(shard_epoch_->shard, loop().random());
   filter.subscriptions.insert(number);
   filter_bytes_ += kSubscriptionBytes + 3 * it.whole.size();
   caller_.announce_subscription(it.filter);
-  const Subscribe request{.session = id(),
+  const Subscribe request{.session = filter.is_linked ? share_member_ : id(),
                           .client = client_number(mqtt_->whole_id()),
                           .subscriber = this,
                           .filters = {{it.whole, {.qos = 1, .subscription_identifier = filter.identifier}}},
                           .tenant = tenant_number_of_client(mqtt_->whole_id())};
-  ask(
-      this, router_of(it.whole.view()), request, [this, then](const Subscribed&) { finish(then, {}); },
-      [this, then](const caf::error&) { finish(then, status_from(Errc::shutting_down)); });
+  if (filter.is_linked)
+    join_shared(request, then);
+  else
+    ask(
+        this, router_of(it.whole.view()), request, [this, then](const Subscribed&) { finish(then, {}); },
+        [this, then](const caf::error&) { finish(then, status_from(Errc::shutting_down)); });
   reconsider_flow();
+}
+
+bool ExtensionAgent::needs_share_link(std::string_view whole) const {
+  return shard_epoch_ && services.is_replicated() && mqtt::is_shared(whole);
+}
+
+/// The link refuses until the shard's MQTT sessions are loaded.
+void ExtensionAgent::join_shared(const Subscribe& request, const ext::Done& then) {
+  if (!filters_.contains(request.filters.front().first.view())) return;
+  ask(
+      this, services.share_link, request, [this, then](const Subscribed&) { finish(then, {}); },
+      [=, this](const caf::error&) { start_timer(kLookAgainMs, [=, this] { join_shared(request, then); }); });
+}
+
+void ExtensionAgent::leave_filter(const Bytes& whole, bool is_linked) {
+  if (is_linked) return tell_from_outside(services.share_link, Unsubscribe{share_member_, {whole}});
+  ask(
+      this, router_of(whole.view()), Unsubscribe{id(), {whole}}, [](const Unsubscribed&) {}, [](const caf::error&) {});
 }
 
 void ExtensionAgent::unsubscribe(std::uint64_t number) {
@@ -125,10 +149,8 @@ void ExtensionAgent::unsubscribe(std::uint64_t number) {
     filter_bytes_ -= kSubscriptionBytes + 3 * whole.size();
     if (!filter->second.subscriptions.empty()) return;
     by_identifier_.erase(filter->second.identifier);
+    leave_filter(whole, filter->second.is_linked);
     filters_.erase(filter);
-    ask(
-        this, router_of(whole.view()), Unsubscribe{id(), {whole}}, [](const Unsubscribed&) {},
-        [](const caf::error&) {});
   });
 }
 

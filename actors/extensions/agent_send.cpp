@@ -29,7 +29,8 @@ std::vector<HeaderView> headers_of(const ext::Outgoing& message) {
 }
 
 void ExtensionAgent::send_message(Way way, ext::Outgoing message, ext::Done then) {
-  if (!mqtt_ || (!services.shard_life.is_here() && !acts_for_hooks_elsewhere())) return if_ready(then, {});
+  if (!mqtt_ || (!shard_epoch_ && !services.shard_life.is_here() && !acts_for_hooks_elsewhere()))
+    return if_ready(then, {});
   // A connection is not read meanwhile; an instance can only be told.
   if (!has_stream() && sending_bytes_ > services.settings.limits.max_inflight_bytes)
     return soon([this, then] { finish(then, status_from(Errc::overloaded)); });
@@ -48,10 +49,10 @@ void ExtensionAgent::send_message(Way way, ext::Outgoing message, ext::Done then
 }
 
 void ExtensionAgent::send_soon() {
-  if (acts_for_hooks_elsewhere()) return soon([this] { send_waiting(); });
+  if (shard_epoch_ || acts_for_hooks_elsewhere()) return soon([this] { send_waiting(); });
   if (extension.has_message_hooks && services.shard_life.phase() == ShardLife::Phase::loading)
     return when_not_loading([this] { send_soon(); });
-  when_open([this] { send_waiting(); });
+  when_ready([this] { send_waiting(); });
 }
 
 void ExtensionAgent::send_waiting() {

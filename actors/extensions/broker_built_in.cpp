@@ -1,13 +1,14 @@
 // Braid, Apache-2.0.
 //
 // The calls that only built-in extensions have (<braid/built_in.hpp>).
+#include "actors/access/extension_calls.hpp"
 #include "actors/extensions/applied_generations.hpp"
 #include "actors/extensions/broker_verbs.hpp"
 
 namespace braid {
 namespace {
 
-constexpr std::int64_t kCheckAgainMs = 10;
+constexpr std::int64_t kCheckAgainMs = 10, kAwaitOthersMs = 10'000;
 
 }  // namespace
 
@@ -32,12 +33,28 @@ void BrokerVerbs::find_expiring(const std::string& topic, std::int32_t partition
               [=](const ext::Status& status, std::int64_t by_time) { done(std::max(by_size, status ? by_time : 0)); });
 }
 
+bool BrokerVerbs::has_started_shards() {
+  const TopicRef topic = it_.services.directory.find(state_topic_of(it_.extension));
+  for (std::size_t i = 0; topic && i < topic->partitions.size(); ++i)
+    if (it_.services.is_leader_of(topic->partitions[i].shard) && !it_.extension.find_responder(0, i)) return false;
+  return topic != nullptr;
+}
+
 void BrokerVerbs::create_shards(ext::Done done) {
   it_.when_ready([this, done = std::move(done)] {
     if (!std::exchange(it_.creates_state_topic_, true)) it_.create_state_topic();
-    await([this] { return shards() != 0 && it_.extension.loaded_shards >= shards(); },
-          "the log for its definitions is not available yet; try again",
-          it_.loop().now_ms() + Lending::kAwaitHomecomingMs, done);
+    await([this] { return has_started_shards(); }, "the log for its definitions is not available yet; try again",
+          it_.loop().now_ms() + kAwaitOthersMs, done);
+  });
+}
+
+void BrokerVerbs::ask_other_nodes(std::string method, std::string path,
+                                  std::function<void(std::vector<ext::Response>)> done) {
+  it_.soon([this, request = calls::AskExtensionNode{it_.extension.name, std::move(method), std::move(path)},
+            done = std::move(done)] {
+    ask_extension_on_other_nodes(it_, it_.services, request, [this, done](std::vector<ext::Response> answers) {
+      it_.run([&] { done(std::move(answers)); });
+    });
   });
 }
 
@@ -53,21 +70,12 @@ void BrokerVerbs::note_applied(std::int64_t generation) {
 
 void BrokerVerbs::await_applied(std::int64_t generation, ext::Done done) {
   await_applied_generation(
-      it_, it_.services, it_.extension.name, generation, it_.loop().now_ms() + Lending::kAwaitHomecomingMs,
+      it_, it_.services, it_.extension.name, generation, it_.loop().now_ms() + kAwaitOthersMs,
       [this, done = std::move(done)](bool is_applied) {
         it_.finish(done, is_applied ? ext::Status()
                                     : ext::Status{ext::Status::Code::unknown,
                                                   "the change is stored, but another node has not applied it yet"});
       });
-}
-
-ext::Lease BrokerVerbs::gather_leaders(ext::Done done) {
-  ++it_.extension.leader_leases;
-  it_.when_ready([this, done = std::move(done)] {
-    await([this] { return it_.services.lending.pin_all(); }, Lending::kNotGathered,
-          it_.loop().now_ms() + Lending::kAwaitHomecomingMs, done);
-  });
-  return {this, [extension = it_.extension.shared_from_this()](const void*) { --extension->leader_leases; }};
 }
 
 }  // namespace braid

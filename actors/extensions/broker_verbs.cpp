@@ -1,6 +1,7 @@
 // Braid, Apache-2.0.
 #include "actors/extensions/broker_verbs.hpp"
 
+#include "actors/access/extension_calls.hpp"
 #include "actors/extensions/own_thread.hpp"
 #include "actors/extensions/shard.hpp"
 
@@ -153,14 +154,13 @@ void BrokerVerbs::ask(std::string extension, std::size_t shard, ext::Request req
                       std::function<void(ext::Response)> done) {
   const std::function<void(const ext::Response&)> answered =
       it_.guard([this, done](const ext::Response& response) { it_.run([&] { done(response); }); });
-  const auto respond = [&home = it_.loop(), answered](ext::Response response) {
-    home.post([answered, response = std::move(response)] { answered(response); });
+  const auto respond = [&home = it_.loop(), answered, extension, shard](std::optional<ext::Response> response) {
+    if (!response) response = {503, fmt::format("shard {} of {} does not run now\n", shard, extension)};
+    home.post([answered, response = std::move(*response)] { answered(response); });
   };
   for (const auto& each : it_.services.hooks->extensions())
-    if (const auto responder = each->name == extension ? each->find_responder(0, shard) : std::nullopt)
-      return responder->loop->post(
-          [answer = responder->answer, request = std::move(request), respond] { answer(request, respond); });
-  respond({503, fmt::format("shard {} of {} does not run now\n", shard, extension)});
+    if (each->name == extension) return ask_extension_shard(it_.services, *each, shard, std::move(request), respond);
+  respond(std::nullopt);
 }
 
 std::size_t BrokerVerbs::shards() {

@@ -45,9 +45,10 @@ class BrokerVerbs final : public ext::BuiltInBroker {
   void find_expiring(const std::string& topic, std::int32_t partition, std::int64_t first, std::int64_t end,
                      std::function<void(std::int64_t)> done) override;
   void create_shards(ext::Done done) override;
-  ext::Lease gather_leaders(ext::Done done) override;
   void note_applied(std::int64_t generation) override;
   void await_applied(std::int64_t generation, ext::Done done) override;
+  void ask_other_nodes(std::string method, std::string path,
+                       std::function<void(std::vector<ext::Response>)> done) override;
   bool is_clustered() const override;
   ext::Lease report_problem(std::string sentence) override { return it_.extension.add_problem(std::move(sentence)); }
 
@@ -55,6 +56,8 @@ class BrokerVerbs final : public ext::BuiltInBroker {
   /// Checks the condition regularly, and fails with `failure` if it is still false at the deadline.
   void await(const std::function<bool()>& condition, const char* failure, std::int64_t deadline_ms,
              const ext::Done& done);
+  /// Whether the log of the shards exists, and those that this node leads answer requests.
+  bool has_started_shards();
   void read_state(std::int32_t shard, Offset from, bool is_current, const Watcher& each);
   std::shared_ptr<ext::Metric> figure(Extension::LabelledFigure wanted);
 

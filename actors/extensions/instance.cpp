@@ -27,7 +27,6 @@ class ExtensionInstance::Face final : public AgentFace<ext::Shard> {
   std::size_t index() const override { return it_.place_.index; }
   std::size_t count() const override { return it_.place_.count; }
   void on_request(Extension::Responder::Answer answer) override {
-    owner_->uses_data_node = true;
     auto take = it_.guard([this, answer](const ext::Request& request, Respond& caller) {
       const Respond respond = it_.requests_.open(std::exchange(caller, nullptr));
       const auto soon = [this, respond](const ext::Response& response) { it_.soon([=] { respond(response); }); };
@@ -94,7 +93,9 @@ ExtensionInstance::ExtensionInstance(caf::actor_config& config, Loop& loop, Serv
       door_(door),
       place_(std::move(place)),
       face_(std::make_unique<Face>(*this)),
-      verbs_(std::make_unique<BrokerVerbs>(*this)) {}
+      verbs_(std::make_unique<BrokerVerbs>(*this)) {
+  shard_epoch_ = place_.epoch;
+}
 
 ExtensionInstance::~ExtensionInstance() = default;
 
@@ -104,11 +105,7 @@ void ExtensionInstance::begin() {
   if (place_.kind == Of::node) return start([this] { extension.on_each_node(*face_); });
   if (place_.kind == Of::shard) {
     state_ = std::make_unique<ShardState>(*this);
-    const auto recovered = [this] {
-      start([this] { extension.at_each_shard(*face_); });
-      is_loaded_ = true;
-      ++extension.loaded_shards;
-    };
+    const auto recovered = [this] { start([this] { extension.at_each_shard(*face_); }); };
     return soon([this, recovered] { state_->recover(recovered); });
   }
   if (extension.is_built_in) {
@@ -118,26 +115,33 @@ void ExtensionInstance::begin() {
     start([this] { extension.on_each_loop(*face_); });
   }
   if (!extension.at_each_shard) return;
-  extension.uses_data_node = true;
-  services.directory.on_change(guard([this](const DirectoryChange&) { start_shards(); }), lifetime());
-  services.shard_life.watch(guard([this] { follow_shards(); }), lifetime());
-  follow_shards();
+  services.directory.on_change(guard([this](const DirectoryChange&) { follow_shards(); }), lifetime());
+  services.shard_lives.watch(guard([this](ShardId) { follow_shards(); }), lifetime());
+  services.shard_life.watch(guard([this] { follow_node(); }), lifetime());
+  follow_node();
 }
 
-bool ExtensionInstance::may_run_shards() const {
-  return services.shard_life.phase() == ShardLife::Phase::serving && !has_stopped_shards_;
+/// The data node creates the log of the state.
+void ExtensionInstance::follow_node() {
+  follow_shards();
+  soon([this] {
+    if (services.shard_life.phase() != ShardLife::Phase::serving || has_stopped_shards_) return;
+    if (place_.index == 0 && (!extension.is_built_in || has_started_built_in_)) create_state_topic();
+  });
+}
+
+bool ExtensionInstance::may_run(const ShardEpochRef& epoch) const {
+  return !has_stopped_shards_ && !epoch->is_over() &&
+         services.shard_lives.of(epoch->shard).phase() == ShardLife::Phase::serving;
 }
 
 void ExtensionInstance::follow_shards() {
-  if (!may_run_shards()) {
-    for (const auto& [index, shard] : std::exchange(shards_, {})) send(shard, DrainSession{});
-    return;
-  }
-  soon([this] {
-    if (!may_run_shards()) return;
-    if (place_.index == 0 && (!extension.is_built_in || has_started_built_in_)) create_state_topic();
-    start_shards();
+  std::erase_if(shards_, [this](const auto& each) {
+    if (may_run(each.second.epoch)) return false;
+    send(each.second.actor, DrainSession{});
+    return true;
   });
+  if (!std::exchange(starts_shards_soon_, true)) soon([this] { start_shards(); });
 }
 
 void ExtensionInstance::start_built_in_if_used() {
@@ -157,11 +161,10 @@ void ExtensionInstance::start(const std::function<void()>& work) {
 
 void ExtensionInstance::on_exit() {
   extension.set_responder(place_.kind, place_.index, {});
-  if (std::exchange(is_loaded_, false)) --extension.loaded_shards;
   requests_.answer_all(has_ended());
   if (place_.kind == Of::loop) services.hooks->remove(extension);
   accepted = nullptr;
-  shards_.clear();
+  for (const auto& [index, shard] : std::exchange(shards_, {})) tell_from_outside(shard.actor, DrainSession{});
   state_.reset();
   ExtensionAgent::on_exit();
   verbs_->end();
@@ -196,25 +199,33 @@ void ExtensionInstance::create_state_topic() {
 }
 
 void ExtensionInstance::start_shards() {
+  starts_shards_soon_ = false;
+  // What they publish has to find the stored sessions, which a single node is still reading then.
+  if (services.shard_life.phase() == ShardLife::Phase::loading) return;
   const TopicRef topic = services.directory.find(state_topic_of(extension));
-  for (std::size_t i = 0; topic && topic->internal && i < topic->partitions.size(); ++i)
-    if (services.loop_of(topic->partitions[i].shard) == place_.index && !shards_.contains(i))
-      start_shard(i, topic->partitions.size());
+  for (std::size_t i = 0; topic && topic->internal && i < topic->partitions.size(); ++i) {
+    const ShardId shard = topic->partitions[i].shard;
+    if (services.loop_of(shard) != place_.index || shards_.contains(i)) continue;
+    if (ShardLife& life = services.shard_lives.of(shard); may_run(life.leadership()))
+      start_shard(i, topic->partitions.size(), life);
+  }
 }
 
-void ExtensionInstance::start_shard(std::size_t index, std::size_t count) {
-  if (!may_run_shards()) return;
-  const auto start_again = [=, this, epoch = services.shard_life.epoch()] {
-    if (!epoch.expired()) start_shard(index, count);
+void ExtensionInstance::start_shard(std::size_t index, std::size_t count, ShardLife& life) {
+  const ShardEpochRef epoch = life.leadership();
+  const auto start_again = [=, this] {
+    if (const auto found = shards_.find(index); found != shards_.end() && found->second.epoch == epoch)
+      shards_.erase(found);
+    follow_shards();
   };
   const auto failed = guard([=, this] { start_timer(kStartAgainMs, start_again); });
-  shards_[index] = services.shard_life.add_service(
-      spawn_on<ExtensionInstance>(loop(), services, door_, extension, Place{Of::shard, index, count, failed}));
+  const Place place{Of::shard, index, count, failed, epoch};
+  shards_[index] = {life.add_service(spawn_on<ExtensionInstance>(loop(), services, door_, extension, place)), epoch};
 }
 
 void ExtensionInstance::stop_shards() {
   has_stopped_shards_ = true;
-  for (const auto& [index, shard] : shards_) send(shard, DrainSession{});
+  follow_shards();
 }
 
 }  // namespace braid

@@ -20,6 +20,7 @@ class ExtensionInstance final : public ExtensionAgent {
     Of kind;
     std::size_t index, count;
     std::function<void()> failed = {};  ///< of a shard: it has ended, and should be started again
+    ShardEpochRef epoch = {};           ///< Of the shard that has its state.
   };
   ExtensionInstance(caf::actor_config& config, Loop& loop, Services& its_services, Door& door, Extension& its_extension,
                     Place place);
@@ -40,10 +41,11 @@ class ExtensionInstance final : public ExtensionAgent {
   void start(const std::function<void()>& work);
   void start_built_in_if_used();
   void create_state_topic();
-  bool may_run_shards() const;
+  void follow_node();
+  bool may_run(const ShardEpochRef& epoch) const;
   void follow_shards();
   void start_shards();
-  void start_shard(std::size_t index, std::size_t count);
+  void start_shard(std::size_t index, std::size_t count, ShardLife& life);
 
   Door& door_;
   const Place place_;
@@ -51,11 +53,14 @@ class ExtensionInstance final : public ExtensionAgent {
   std::unique_ptr<BrokerVerbs> verbs_;
   OpenHttpRequests requests_;
   bool is_starting_ = false;
-  std::unique_ptr<ShardState> state_;         ///< of a shard
-  std::map<std::size_t, AgentActor> shards_;  ///< of a loop: those that live on it
-  bool has_stopped_shards_ = false;
+  std::unique_ptr<ShardState> state_;  ///< of a shard
+  struct Running {
+    AgentActor actor;
+    ShardEpochRef epoch;
+  };
+  std::map<std::size_t, Running> shards_;  ///< of a loop: those that live on it
+  bool has_stopped_shards_ = false, starts_shards_soon_ = false;
   bool has_started_built_in_ = false;  ///< For the instance of a loop.
-  bool is_loaded_ = false;             ///< For a shard.
   bool creates_state_topic_ = false;
 };
 

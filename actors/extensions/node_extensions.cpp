@@ -3,6 +3,7 @@
 
 #include <unordered_set>
 
+#include "actors/access/extension_calls.hpp"
 #include "actors/extensions/applied_generations.hpp"
 #include "actors/extensions/connection.hpp"
 #include "actors/extensions/instance.hpp"
@@ -14,20 +15,8 @@ struct NodeExtensions::Home {
   Home(Services& its_services, Door& its_door, const ExtensionList& extensions)
       : services(its_services), door(its_door), hooks(Hooks::of(services)) {
     hooks.set_extensions(extensions);
-    services.lending.demand_of_extensions = [this] { return demand_for_leaders(); };
+    serve_extension_requests(services, door);
     serve_applied_generations(services);
-  }
-
-  Lending::Demand demand_for_leaders() const {
-    Lending::Demand demand = Lending::Demand::none;
-    for (const auto& each : hooks.extensions()) {
-      if (!each->is_built_in && each->has_message_hooks && each->uses_data_node) return Lending::Demand::all;
-      if (!each->is_built_in || each->is_disabled) continue;
-      if (each->leader_leases != 0) return Lending::Demand::all;
-      const TopicRef state = services.directory.find(state_topic_of(*each));
-      if (state && each->loaded_shards < state->partitions.size()) demand = Lending::Demand::unknown;
-    }
-    return demand;
   }
 
   /// Having begun, whether or not the loop has come to it yet.

@@ -4,6 +4,7 @@
 #include "actors/log/partition/batch_check.hpp"
 #include "actors/registry/topic_schemas.hpp"
 #include "config/units.hpp"
+#include "model/internal_topics.hpp"
 #include "model/murmur2.hpp"
 
 namespace braid {
@@ -138,7 +139,6 @@ ShardState::ShardState(ExtensionInstance& instance)
     : it_(instance),
       topic_(it_.services.directory.find(state_topic_of(it_.extension))),
       partition_(static_cast<std::int32_t>(it_.place_.index)),
-      own_access_(Caller::of_extension(it_.door_, it_.extension.name.c_str(), {}), it_.services),
       producer_{fmt::format("{}.{}", topic_->name, partition_), {}, true},
       memory_(it_.services.budget, true) {}
 
@@ -152,19 +152,28 @@ void ShardState::give_up(std::string_view why) {
 // -- what is committed ------------------------------------------------------------------------------------------------
 
 void ShardState::recover(std::function<void()> done) {
-  own_access_.begin_transactions(&it_, producer_.id, [this, done](const kafka::OpenTransaction& open) {
-    if (!open.coordinator) return give_up(to_string(open.error));
-    coordinator_ = *open.coordinator;
-    const auto timeout_ms =
-        std::min(kTransactionTimeoutMs, it_.services.settings.kafka_protocol.transaction_max_timeout_ms);
-    const auto begun = [this, done](const TransactionAnswer& answer) {
-      if (answer.error != kafka::ErrorCode::none) return give_up(to_string(answer.error));
-      producer_.identity = answer.identity;
+  if (it_.services.directory.find(kTransactionsTopic)) return fence_predecessor(done);
+  ask(
+      &it_, it_.services.catalog, it_.kafka_->create_transactions_topic(),
+      [this, done](const TopicsApplied&) { fence_predecessor(done); },
+      [this](const caf::error& error) { give_up(describe(error)); });
+}
+
+void ShardState::fence_predecessor(const std::function<void()>& done) {
+  const auto timeout_ms =
+      std::min(kTransactionTimeoutMs, it_.services.settings.kafka_protocol.transaction_max_timeout_ms);
+  const auto begun = [this, done](const TransactionAnswer& answer) {
+    if (answer.error != kafka::ErrorCode::none) return give_up(to_string(answer.error));
+    producer_.identity = answer.identity;
+    if (!it_.services.is_replicated()) return read_state(Offset(0), done);
+    // A deposed instance may just have fenced its successor. It would read an old state, and commit on top of that.
+    it_.services.read_catalog(it_.guard([this, done](bool is_read) {
+      if (!is_read || !it_.services.is_assigned_here(*it_.place_.epoch))
+        return give_up("the catalog does not confirm that this node leads it");
       read_state(Offset(0), done);
-    };
-    ask(&it_, coordinator_, InitTransactions{producer_, static_cast<std::int32_t>(timeout_ms)}, begun,
-        [this](const caf::error& error) { give_up(describe(error)); });
-  });
+    }));
+  };
+  coordinator_.send(InitTransactions{producer_, static_cast<std::int32_t>(timeout_ms)}, begun);
 }
 
 void ShardState::read_state(Offset from, const std::function<void()>& done) {
@@ -244,8 +253,7 @@ void ShardState::write(const std::shared_ptr<Draft>& draft) {
     if (answer.appended.error != Errc::none) return give_up(to_string(answer.appended.error));
     if (--draft->unanswered == 0) end_transaction(draft);
   };
-  for (AppendInTransaction& each : std::exchange(draft->batches, {}))
-    ask(&it_, coordinator_, std::move(each), written, [this](const caf::error& error) { give_up(describe(error)); });
+  for (const AppendInTransaction& each : std::exchange(draft->batches, {})) coordinator_.send(each, written);
 }
 
 void ShardState::end_transaction(const std::shared_ptr<Draft>& draft) {
@@ -255,8 +263,7 @@ void ShardState::end_transaction(const std::shared_ptr<Draft>& draft) {
     for (const auto& [key, value] : draft->changes) apply(key, value);
     conclude({});
   };
-  ask(&it_, coordinator_, EndTransaction{producer_, Marker::commit}, ended,
-      [this](const caf::error& error) { give_up(describe(error)); });
+  coordinator_.send(EndTransaction{producer_, Marker::commit}, ended);
 }
 
 void ShardState::conclude(const ext::Status& status) {

@@ -9,6 +9,7 @@
 #include <list>
 
 #include "actors/extensions/instance.hpp"
+#include "actors/extensions/transaction_client.hpp"
 
 namespace braid {
 
@@ -40,6 +41,7 @@ class ShardState {
   using Records = std::shared_ptr<const ExtensionAgent::RecordsRead>;
 
   // shard.cpp
+  void fence_predecessor(const std::function<void()>& done);
   void read_state(Offset from, const std::function<void()>& done);
   /// With the letter of its kind.
   void apply(std::string_view key, std::optional<std::string_view> value);
@@ -62,8 +64,7 @@ class ShardState {
   ExtensionInstance& it_;
   const TopicRef topic_;
   const std::int32_t partition_;
-  kafka::Access own_access_;  ///< to its transactions, whatever its role may
-  TransactionCoordinator coordinator_;
+  TransactionClient coordinator_{it_};
   TransactionalProducer producer_;
   ext::Shard::State values_, positions_;
   BudgetShare memory_;

@@ -60,13 +60,10 @@ class Extension : public std::enable_shared_from_this<Extension> {
 
   /// Whether the log of a built-in one exists, so that it may have definitions. Every node knows that.
   std::atomic<bool> is_used = false;
-  /// Whether it has had a hook on messages, and whether it has used something that only the data node offers. With
-  /// both, its hooks might miss what they need on another node.
-  std::atomic<bool> has_message_hooks = false, uses_data_node = false;
+  /// Whether it has had a hook on messages.
+  std::atomic<bool> has_message_hooks = false;
   /// As in BuiltInBroker::note_applied.
   std::atomic<std::int64_t> applied_generation = -1;
-  /// How many leases of `gather_leaders` exist, and how many shards on this node have read their state.
-  std::atomic<std::size_t> leader_leases = 0, loaded_shards = 0;
 
   /// These two may be called from any thread. A problem is listed until its last copy is destroyed.
   std::shared_ptr<const std::string> add_problem(std::string sentence);

@@ -17,7 +17,8 @@ constexpr std::size_t kSurveyedAtOnce = 2000;
 /// The others of the broker's own topics are written by services of the data node.
 bool moves_with_its_shard(std::string_view name) {
   return name == kQueuesTopic || name == kSessionsTopic || name == kOffsetsTopic || name == kTransactionsTopic ||
-         name == kAuditTopic || name == kRetainedTopic || name == kSchemasTopic || name == kTierTopic;
+         name == kAuditTopic || name == kRetainedTopic || name == kSchemasTopic || name == kTierTopic ||
+         name.starts_with(kExtensionTopics);
 }
 
 }  // namespace
@@ -38,8 +39,8 @@ void Lending::tenure_changed(ShardId shard) {
   link_->pins().note_led(shard, leads ? std::optional(loan.epoch) : std::nullopt);
 }
 
-bool Lending::may_be_lent(const Topic& topic) const {
-  return (!topic.internal || moves_with_its_shard(topic.name)) && demand_of_extensions() != Demand::all;
+bool Lending::may_be_lent(const Topic& topic) {
+  return !topic.internal || moves_with_its_shard(topic.name);
 }
 
 bool Lending::is_bound(const Topic& topic) const {
@@ -63,12 +64,9 @@ bool Lending::pin_all() {
 
 void Lending::topics_changed(const DirectoryChange& change) {
   if (!services_.is_replicated()) return;
-  for (const TopicRef& topic : change.upserted) {
+  for (const TopicRef& topic : change.upserted)
     if (is_bound(*topic) && !is_spill_topic(*topic))
       for (const PartitionPlacement& partition : topic->partitions) pin(partition.shard);
-    if (topic->name.starts_with(kExtensionTopics))
-      for (ShardId shard{0}; shard.value < services_.state_shards; ++shard.value) pin(shard);
-  }
 }
 
 /// Thousands of partitions may ask at once, and again every few milliseconds.
@@ -88,7 +86,7 @@ void Lending::look_regularly() {
 
 void Lending::look() {
   if (!services_.shard_life.has_loaded() || !services_.is_replicated() || is_surveying_) return;
-  if (!services_.settings.cluster.spreads_leaders || demand_of_extensions() == Demand::all) return void(pin_all());
+  if (!services_.settings.cluster.spreads_leaders) return void(pin_all());
   for (ShardId shard{0}; shard.value < services_.shard_homes.size(); ++shard.value)
     is_surveying_ |= services_.has(shard) && link_->pins().may_be_released(shard, services_.loop.now_ms());
   if (is_surveying_)
@@ -104,7 +102,6 @@ void Lending::survey(const std::shared_ptr<Survey>& so_far) {
     if (!topics[it.place]) continue;
     const Topic& topic = *topics[it.place];
     const bool binds = is_bound(topic) && !is_spill_topic(topic);
-    it.has_extension_state |= topic.name.starts_with(kExtensionTopics);
     for (; it.partition < topic.partitions.size(); ++it.partition) {
       if (++things > portion(kSurveyedAtOnce)) return services_.loop.post([this, so_far] { survey(so_far); });
       const PartitionPlacement& partition = topic.partitions[it.partition];
@@ -125,15 +122,13 @@ bool Lending::has_spilled_messages(const Topic& topic, const PartitionPlacement&
 void Lending::conclude(const Survey& done) {
   is_surveying_ = false;
   if (!services_.shard_life.has_loaded()) return;
-  const bool may_release = demand_of_extensions() == Demand::none;
   bool has_released = false;
   for (ShardId shard{0}; shard.value < done.is_needed.size(); ++shard.value) {
     if (!services_.has(shard)) continue;
-    // The first shard makes its leader the data node. Instances of extensions use the coordinators of their own node.
-    const bool is_state_needed = shard.value < services_.state_shards && (shard.value == 0 || done.has_extension_state);
-    if (done.is_needed[shard.value] || is_state_needed)
+    // The first shard makes its leader the data node.
+    if (done.is_needed[shard.value] || shard.value == 0)
       pin(shard);
-    else if (may_release)
+    else
       has_released |= link_->pins().release(shard, services_.loop.now_ms());
   }
   if (has_released) tell_member();

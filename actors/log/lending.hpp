@@ -3,8 +3,8 @@
 // A loop's part in lending shards (cluster/shards/loans.hpp): it pins those that the data node has to lead itself, and
 // releases those of its own that nothing has needed for `cluster.spread_after`.
 //
-// Only the data node has instances of extensions' shards. So a topic that needs one of these is *bound* to the data
-// node. All others are reached by calls (calls/).
+// An internal topic that a service of the data node writes is *bound* to that node. All others are reached by calls
+// (calls/).
 #pragma once
 
 #include <algorithm>
@@ -26,8 +26,6 @@ class Lending {
  public:
   /// Who waits for a shard to come home asks again so often, and for so long.
   static constexpr std::int64_t kAskAgainMs = 5, kAwaitHomecomingMs = 10'000;
-  static constexpr const char* kNotGathered =
-      "the required partitions are being transferred to the data node; try again later";
 
   explicit Lending(LogServices& services) : services_(services) {}
   Lending(const Lending&) = delete;
@@ -36,17 +34,13 @@ class Lending {
   /// Before the loop turns. Without it all shards are at home for good.
   void open(std::shared_ptr<cluster::MemberLink> link) { link_ = std::move(link); }
   const std::shared_ptr<cluster::MemberLink>& member() const { return link_; }
-  /// Whether extensions need the data node to lead all partitions. While stored rules and connectors are still being
-  /// read, the leaders stay where they are.
-  enum class Demand : std::uint8_t { none, unknown, all };
-  std::function<Demand()> demand_of_extensions = [] { return Demand::none; };
   /// The node has got the shards, at each of its leader epochs.
   void begin();
   /// Of a shard of this loop, whose partitions have begun or ended here.
   void tenure_changed(ShardId shard);
 
   /// Whether a borrower may serve it.
-  bool may_be_lent(const Topic& topic) const;
+  static bool may_be_lent(const Topic& topic);
   /// On the data node.
   bool is_bound(const Topic& topic) const;
 
@@ -60,7 +54,6 @@ class Lending {
   struct Survey {
     std::size_t place = 0, partition = 0;
     std::vector<bool> is_needed;  ///< by shard
-    bool has_extension_state = false;
   };
 
   void look_regularly();

@@ -37,6 +37,11 @@ bool LogServices::is_leader_of(ShardId shard) const {
   return loans->of(shard).borrower ? has_borrowed(shard) : !data_elsewhere;
 }
 
+bool LogServices::is_assigned_here(const ShardEpoch& own) const {
+  return !own.is_over() && is_leader_of(own.shard) && knows_leader_of(own.shard) &&
+         own.epoch == loans->epoch_of(own.shard, start_epoch);
+}
+
 bool LogServices::knows_leader_of(ShardId shard) const {
   return loans->of(shard).borrower || !appointed_node || *appointed_node == leader_of(shard);
 }

@@ -149,6 +149,8 @@ struct LogServices : LoopServices {
   /// By the catalog. The data node counts only when it has loaded its shards.
   NodeId leader_of(ShardId shard) const;
   bool is_leader_of(ShardId shard) const;
+  /// Whether that epoch of this node goes on, and this loop's catalog knows of no later one.
+  bool is_assigned_here(const ShardEpoch& own) const;
   /// False while a new data node may have begun to lead the shard, which `leader_of` does not show yet.
   bool knows_leader_of(ShardId shard) const;
   /// For logs of that journal, whatever their shards. Where they are replicated each shard commits it by itself.

@@ -60,10 +60,10 @@ Result<std::vector<NodeId>, std::string> order_led_by(NodeId node, ShardId shard
   const bool is_at_data_node = !status.loans->of(shard).borrower || (set && set->is_recalled);
   if (is_at_data_node && node != status.data_node())
     return refuse(
-        "the data node keeps the state shards while extensions have state or connections, or while clients are "
-        "connected since it was a single node. It keeps all shards while rules, "
-        "connectors or a backup need them, and for cluster.spread_after afterwards; and if cluster.spread_leaders is "
-        "off, or if there are fewer than three replicas");
+        "the data node keeps the state shards while an extension's protocol has connections, or while clients are "
+        "connected since it was a single node. It keeps all shards while a backup needs them, and for "
+        "cluster.spread_after afterwards; and if cluster.spread_leaders is off, or if there are fewer than three "
+        "replicas");
   if (!now.replicas.contains(node)) return refuse("it has no replica of the shard");
   if (status.wishes.drained.contains(node)) return refuse("it is drained");
   if (!now.in_sync.contains(node) || !status.is_in_reach(node)) return refuse("its replica is not in sync");

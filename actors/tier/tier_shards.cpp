@@ -7,7 +7,6 @@
 #include "actors/log/health/node_health.hpp"
 #include "actors/tier/keeper.hpp"
 #include "actors/tier/tier.hpp"
-#include "cluster/shards/loans.hpp"
 #include "persistence/journal/shard_log.hpp"
 
 namespace braid::tier {
@@ -25,9 +24,7 @@ bool Tier::is_loaded(ShardId shard) const {
 }
 
 bool Tier::is_assigned_here(ShardId shard) const {
-  if (!is_loaded(shard) || !services.is_leader_of(shard) || !services.knows_leader_of(shard)) return false;
-  const ShardEpoch& own = *manifests_.at(shard).epoch;
-  return !own.is_over() && own.epoch == services.loans->epoch_of(shard, services.start_epoch);
+  return is_loaded(shard) && services.is_assigned_here(*manifests_.at(shard).epoch);
 }
 
 void Tier::follow_shard(ShardId shard) {

@@ -13,6 +13,7 @@
 #include "connect/rules/health.hpp"
 #include "connect/rules/live.hpp"
 #include "connect/rules/runner.hpp"
+#include "connect/rules/totals.hpp"
 #include "connect/rules/trial.hpp"
 #include "model/tenant.hpp"
 
@@ -51,8 +52,10 @@ Number number_or(std::string_view text, Number otherwise) {
   return otherwise;
 }
 
-Json::Object json_of_entry(const std::string& name, const Entry& entry, bool is_restricted) {
-  const std::string failure = entry.figures->last_failure();  // It can quote a message.
+Json::Object json_of_entry(const std::string& name, const Entry& entry, const ClusterFigures& figures,
+                           bool is_restricted) {
+  const RuleTotals totals = figures.of(name, entry);
+  const std::string& failure = totals.last_failure;  // It can quote a message.
   Json::Array from;
   for (const rules::Origin& each : entry.rule ? entry.rule->statement.origins() : std::span<const rules::Origin>())
     from.push_back(entry.rule->statement.source().substr(each.place.offset + 1, each.place.length - 2));
@@ -63,11 +66,11 @@ Json::Object json_of_entry(const std::string& name, const Entry& entry, bool is_
           {"tenant", entry.rule ? entry.rule->tenant : ""},
           {"about", entry.rule ? entry.rule->about : ""},
           {"from", std::move(from)},
-          {"passed", entry.figures->value(Figures::passed)},
-          {"failed", entry.figures->value(Figures::failed)},
-          {"sent", entry.figures->value(Figures::sent)},
-          {"not_json", entry.figures->value(Figures::not_json)},
-          {"failing", entry.is_failing()},
+          {"passed", totals.counts[Figures::passed]},
+          {"failed", totals.counts[Figures::failed]},
+          {"sent", totals.counts[Figures::sent]},
+          {"not_json", totals.counts[Figures::not_json]},
+          {"failing", totals.is_failing},
           {"last_failure", !entry.rule                         ? entry.mistake
                            : is_restricted && !failure.empty() ? ext::kWithheld
                                                                : failure}};
@@ -76,10 +79,11 @@ Json::Object json_of_entry(const std::string& name, const Entry& entry, bool is_
 class Desk {
  public:
   /// The desk of the node. It passes requests on to the shard, once that exists.
-  explicit Desk(ext::Host& host) : host_(host), workshop_(host) { take_requests(); }
-  Desk(ext::Shard& shard, std::shared_ptr<Shelf> shelf, ext::Metric* failing)
+  Desk(ext::Host& host, std::shared_ptr<Shelf> shelf) : host_(host), shelf_(std::move(shelf)), workshop_(host) {
+    take_requests();
+  }
+  Desk(ext::Shard& shard, std::shared_ptr<Shelf> shelf)
       : host_(shard), shard_(&shard), shelf_(std::move(shelf)), workshop_(shard) {
-    health_.emplace(shard, shelf_, *failing);
     take_requests();
   }
 
@@ -96,6 +100,7 @@ class Desk {
 
   void take_requests() {
     host_.on_request([this](const ext::Request& request, const Respond& respond) {
+      if (request.method == kReportFigures) return report(respond);
       if (!shard_ && broker().shards() != 0) return pass_on(request, respond);
       if (open_ == kMostAtOnce)
         return respond(refusal_of(503, "unavailable", "too many requests about rules are open"));
@@ -104,6 +109,21 @@ class Desk {
       if (!shard_) return route(request, std::make_shared<const Book>(), counted);
       when_in_force(counted, [this, request, counted](const BookRef& book) { route(request, book, counted); });
     });
+  }
+
+  void report(const Respond& respond) {
+    const BookRef book = shelf_->in_force();
+    if (!book) return respond(refusal_of(503, "unavailable", "the rules are starting"));
+    answer_elsewhere(respond, [book](const Circumstances&) { return report_figures(*book); });
+  }
+
+  /// What `work` makes of the figures of all nodes, on the other thread, is the answer.
+  void answer_with_figures(const Respond& respond, const std::function<ext::Response(const ClusterFigures&)>& work) {
+    const auto with = [=, this](std::vector<ext::Response> reports) {
+      answer_elsewhere(respond,
+                       [work, all = std::move(reports)](const Circumstances&) { return work(ClusterFigures(all)); });
+    };
+    shard_ ? broker().ask_other_nodes(kReportFigures, "/", with) : with({});
   }
 
   void pass_on(const ext::Request& request, const Respond& respond) {
@@ -139,9 +159,12 @@ class Desk {
       const std::string verb = request.method + rest.substr(name.size());
       const auto found = book->entries.find(name);
       if (found == book->entries.end()) return respond(no_such_rule());
-      Json::Object shown = json_of_entry(name, found->second, is_restricted);
-      shown.emplace_back("text", found->second.text());
-      if (verb == "GET") return respond(answer_of(std::move(shown)));
+      if (verb == "GET")
+        return answer_with_figures(respond, [book, found, is_restricted](const ClusterFigures& figures) {
+          Json::Object shown = json_of_entry(found->first, found->second, figures, is_restricted);
+          shown.emplace_back("text", found->second.text());
+          return answer_of(std::move(shown));
+        });
       if (verb == "DELETE") return change_one(name, 0, respond);
       if (verb == "POST/enable" || verb == "POST/disable")
         return change_one(name, verb == "POST/enable" ? kEnabled : kDisabled, respond);
@@ -158,18 +181,18 @@ class Desk {
 
   void list(std::map<std::string, std::string> query, bool is_restricted, const BookRef& book, const Respond& respond) {
     const std::size_t limit = std::clamp<std::size_t>(number_or(query["limit"], kMostListed), 1, kMostListed);
-    answer_elsewhere(
-        respond, [book, limit, is_restricted, search = query["search"], after = query["after"]](const Circumstances&) {
-          Json::Array page;
-          Json next;
-          std::int64_t total = 0;
-          for (const auto& [name, entry] : book->entries) {
-            if (name.find(search) == std::string::npos || (++total, name <= after)) continue;
-            page.size() < limit ? page.push_back(json_of_entry(name, entry, is_restricted))
-                                : void(next = page.back().text("name"));
-          }
-          return answer_of({{"rules", std::move(page)}, {"total", total}, {"next", std::move(next)}});
-        });
+    answer_with_figures(respond, [book, limit, is_restricted, search = query["search"],
+                                  after = query["after"]](const ClusterFigures& figures) {
+      Json::Array page;
+      Json next;
+      std::int64_t total = 0;
+      for (const auto& [name, entry] : book->entries) {
+        if (name.find(search) == std::string::npos || (++total, name <= after)) continue;
+        page.size() < limit ? page.push_back(json_of_entry(name, entry, figures, is_restricted))
+                            : void(next = page.back().text("name"));
+      }
+      return answer_of({{"rules", std::move(page)}, {"total", total}, {"next", std::move(next)}});
+    });
   }
 
   // -- trying
@@ -257,14 +280,7 @@ class Desk {
       for (const Rule& rule : file->rules)
         for (const Action& action : rule.actions) topics->insert(rule.fixed_topic(action));
       topics->erase("");
-      make_topics(topics, respond, [=, this] {
-        // The data node leads all partitions while there are rules.
-        const auto lease = std::make_shared<ext::Lease>();
-        *lease = broker().gather_leaders([=, this](const ext::Status& status) {
-          if (!status) return respond(refusal_of(status));
-          store(file, [lease, respond](ext::Response answer) { respond(std::move(answer)); });
-        });
-      });
+      make_topics(topics, respond, [=, this] { store(file, respond); });
     };
     answer_elsewhere(tested, [file, then_applies](const Circumstances& circumstances) {
       Json::Array results;
@@ -303,7 +319,6 @@ class Desk {
           transaction.put(std::string(kGenerationKey), std::to_string(before + 1));
         },
         [=, this](const ext::Status& status) {
-          health_->follow_state();
           if (!status) return respond(refusal_of(status));
           when_in_force(respond, [=, this](const BookRef& book) {
             broker().await_applied(book->generation, [=](const ext::Status& applied) {
@@ -350,9 +365,8 @@ class Desk {
   }
 
   ext::Host& host_;
-  ext::Shard* const shard_ = nullptr;  ///< Null for the desk of the node, and so are the next two.
+  ext::Shard* const shard_ = nullptr;  ///< Null for the desk of the node.
   const std::shared_ptr<Shelf> shelf_;
-  std::optional<RulesHealth> health_;
   Workshop workshop_;
   std::size_t open_ = 0;  ///< requests
 };
@@ -365,8 +379,11 @@ void braid::connect::define_rules(ext::Definition& it) {
   it.go_on_when_slow();
   it.fail_closed();
   const auto shelf = std::make_shared<ruling::Shelf>();
-  it.on_each_loop([shelf](ext::Host& host) { host.keep<ruling::Runner>(host, shelf); });
-  it.on_each_node([](ext::Host& host) { host.keep<ruling::Desk>(host); });
   ext::Metric* const failing = &it.gauge("failing", "Enabled rules that cannot be read, or that keep failing.");
-  it.at_each_shard(1, [shelf, failing](ext::Shard& shard) { shard.keep<ruling::Desk>(shard, shelf, failing); });
+  it.on_each_loop([shelf, failing](ext::Host& host) {
+    host.keep<ruling::Runner>(host, shelf);
+    if (host.index() == 0) host.keep<ruling::RulesHealth>(host, shelf, *failing);
+  });
+  it.on_each_node([shelf](ext::Host& host) { host.keep<ruling::Desk>(host, shelf); });
+  it.at_each_shard(1, [shelf](ext::Shard& shard) { shard.keep<ruling::Desk>(shard, shelf); });
 }

@@ -13,22 +13,16 @@ std::string problem_of(const std::string& rule) {
 
 }  // namespace
 
-RulesHealth::RulesHealth(ext::Shard& shard, std::shared_ptr<Shelf> shelf, ext::Metric& failing)
-    : shard_(shard), shelf_(std::move(shelf)), failing_(failing) {
-  follow_state();
-}
-
-void RulesHealth::follow_state() {
-  if (shard_.state().size() == shard_.state().count(kGenerationKey)) return leaders_.reset();
-  if (!leaders_) leaders_ = ext::BuiltInBroker::of(shard_.broker()).gather_leaders({});
-  if (!std::exchange(is_reviewing_, true)) shard_.after(kReviewEveryMs, [this] { review(); });
+RulesHealth::RulesHealth(ext::Host& host, std::shared_ptr<Shelf> shelf, ext::Metric& failing)
+    : host_(host), shelf_(std::move(shelf)), failing_(failing) {
+  review();
 }
 
 void RulesHealth::review() {
-  ext::BuiltInBroker& broker = ext::BuiltInBroker::of(shard_.broker());
+  ext::BuiltInBroker& broker = ext::BuiltInBroker::of(host_.broker());
   std::vector<ext::Lease> problems;
   std::int64_t failing = 0;
-  if (const auto book = leaders_ ? shelf_->in_force() : nullptr)
+  if (const auto book = shelf_->in_force())
     for (const auto& [name, entry] : book->entries) {
       entry.figures->age();
       if (entry.is_failing() && std::cmp_less(failing++, kMostNamed))
@@ -38,8 +32,7 @@ void RulesHealth::review() {
     problems.push_back(broker.report_problem(std::to_string(failing) + " rules are failing: see `braid rule list`"));
   problems_ = std::move(problems);
   failing_ = failing;
-  is_reviewing_ = leaders_ != nullptr;
-  if (is_reviewing_) shard_.after(kReviewEveryMs, [this] { review(); });
+  host_.after(kReviewEveryMs, [this] { review(); });
 }
 
 }  // namespace braid::connect::ruling

@@ -24,7 +24,6 @@ Connector::Connector(ext::Shard& shard, NodeShare& node, std::string name, std::
     : ground_(shard, node, std::move(name)), gone_(std::move(gone)) {
   ground_.stirred = [this] { measure_soon(); };
   ground_.erred = [this] { health_.note_error(); };
-  if (exists()) leaders_ = ground_.broker.gather_leaders({});
   if (exists()) change({[](const Decide& decide) { decide({}, {}); }, [](const ext::Response&) {}});
 }
 
@@ -74,7 +73,6 @@ void Connector::conclude_change(const Fill& fill, const ext::Response& answer) {
       changes_.front().respond(final_answer);
       changes_.pop_front();
       if (!exists()) ground_.forget();
-      if (!exists()) leaders_.reset();
       if (!changes_.empty()) return void(ground_.shard.after(0, alive([this] { change_next(); })));
       exists() ? start_tasks() : gone_();
     });

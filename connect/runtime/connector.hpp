@@ -105,7 +105,6 @@ class Connector : private Mortal {
 
   Ground ground_;
   ConnectorHealth health_{ground_, [this] { return is_holding(); }};
-  ext::Lease leaders_;  ///< Held while it exists, or is about to.
   const std::function<void()> gone_;
   PlanRef plan_;
   std::string mistakes_;  ///< why there is none: its settings are not those of this version

@@ -62,11 +62,7 @@ void Connector::apply(Settings given, bool must_be_new, std::string wanted_at_fi
   const auto prepare = [=, this](const Decide& decide) {
     plan_for(given, [=, this](const Result<PlanRef, std::vector<Mistake>>& plan) {
       if (!plan) return decide({}, refusal_of(plan.error()));
-      if (exists()) return apply_plan(*plan, must_be_new, wanted_at_first, decide);
-      leaders_ = ground_.broker.gather_leaders(alive([=, this](const ext::Status& status) {
-        status ? apply_plan(*plan, must_be_new, wanted_at_first, decide)
-               : decide({}, problem(503, "not_changed", status.text));
-      }));
+      apply_plan(*plan, must_be_new, wanted_at_first, decide);
     });
   };
   change({prepare, std::move(respond), true});

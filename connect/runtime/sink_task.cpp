@@ -4,7 +4,7 @@
 // before them is written. A lane's next batch waits until the position behind the last is committed, so that after a
 // crash a batch begins where it began before; meanwhile other lanes have the thread.
 //
-// Where a batch replaces one that began there, the shorter batch of a former data node would take records away if it
+// Where a batch replaces one that began there, the shorter batch of a former leader would take records away if it
 // arrived late. So there its end is committed before it is written, and is an end for whoever comes after.
 //
 // A topic that is not synced may lose its end, and give those offsets to other records. So a lane first fetches the

@@ -4,7 +4,7 @@
 // installed and can change in any release.
 //
 // A built-in extension runs by default, and must cost nothing until it is used. So the broker creates the log of its
-// shards only on request, and starts its `on_each_loop` instances only on the data node, once that log exists.
+// shards only on request, and starts its `on_each_loop` instances only once that log exists.
 #pragma once
 
 #include "extension.hpp"
@@ -42,14 +42,15 @@ class BuiltInBroker : public Broker {
   virtual void find_expiring(const std::string& topic, std::int32_t partition, std::int64_t first, std::int64_t end,
                              std::function<void(std::int64_t offset)> done) = 0;
 
-  /// Creates the log of the extension's shards unless it exists. `done` runs when all shards answer requests.
+  /// Creates the log of the extension's shards unless it exists. `done` runs when `ask` can reach them.
   virtual void create_shards(Done done) = 0;
-  /// Makes the data node lead all partitions while the lease lasts. `done`, if given, runs when it leads them.
-  virtual Lease gather_leaders(Done done) = 0;
   /// Says that the hooks of all loops of this node apply the definitions of this generation.
   virtual void note_applied(std::int64_t generation) = 0;
   /// `done` runs when every other node of the cluster has said so of this generation, or of a later one.
   virtual void await_applied(std::int64_t generation, Done done) = 0;
+  /// Asks the extension's `on_request` on every other node. Nodes that do not answer within a second are left out.
+  virtual void ask_other_nodes(std::string method, std::string path,
+                               std::function<void(std::vector<Response>)> done) = 0;
   /// Shows a sentence in the node's health report while the lease lasts. It does not affect readiness.
   virtual Lease report_problem(std::string sentence) = 0;
   /// Whether the extension's shards can move to another node.

@@ -160,7 +160,7 @@ foreach(part nodes_test.Forming nodes_test.GoingOn refusing_test settings_test a
     routing_test.Routing routing_test.ColdStart barrier_test sessions_test.SessionFailover sessions_test.SessionOutage
     sessions_test.SessionFeatures queues_test.QueueFailover queues_test.QueueFeatures transfers_test.Transfers
     state_shards_test.StateShards session_shards_test.SessionShards balancer_test.Balancer
-    admin_test.Totals admin_test.Stalled equal_nodes_test.EqualNodes equal_nodes_test.Pins
+    admin_test.Totals admin_test.Stalled equal_nodes_test.EqualNodes
     placement_test.WithoutDataNode placement_test.AdminOnAnyNode placement_test.InMemory)
   string(REGEX REPLACE "^[a-z_]*_test\\.|_test" "" name ${part})
   braid_python_suite("cluster ${name}" PACKAGES ${CMAKE_CURRENT_SOURCE_DIR}:${BRAID_CLIENTS_CACHE}/python/packages
@@ -298,9 +298,12 @@ foreach(part extensions verdicts hooks examples)
 endforeach()
 set_tests_properties("clients: python hooks" PROPERTIES LABELS "clients;long")
 
+braid_python_suite("extensions on equal nodes" PACKAGES ${CMAKE_CURRENT_SOURCE_DIR}:${BRAID_CLIENTS_CACHE}/python/packages
+  MODULES extensions_spread_test ENVIRONMENT BRAID_EXAMPLES=${CMAKE_BINARY_DIR}/examples)
+
 # Connectors: the runtime, and each family with its real server. `./dev test long connect` has them away for longer.
 foreach(part
-    runtime management holding
+    runtime management holding spread
     rules
     kafka mqtt amqp nats
     postgresql postgresql_changes mysql redis mongodb

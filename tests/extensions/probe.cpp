@@ -200,7 +200,8 @@ BRAID_EXTENSION(probe, Definition& it) {
     host.on_request([&host, notes](const Request& request, auto respond) { answer(host, *notes, request, respond); });
   });
   it.at_each_shard(2, [](Shard& shard) {
-    shard.on_request([&shard](const Request& request, auto respond) {
+    shard.on_request([&shard, &own = shard.keep<Notes>()](const Request& request, auto respond) {
+      if (request.path.size() > 1) return answer(shard, own, request, respond);
       const auto tell = [&shard, respond](const Status&) {
         respond({.body = "node " + std::to_string(shard.node()) + " has " + shard.state().at("all")});
       };

@@ -5,6 +5,7 @@
 #include <cstdlib>
 
 #include "actors/access/coordinator_calls.hpp"
+#include "actors/access/extension_calls.hpp"
 #include "actors/admin/call/amqp_clients.hpp"
 #include "actors/admin/call/node_totals.hpp"
 #include "actors/admin/upkeep/step_watch.hpp"
@@ -57,7 +58,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
               CommitInTransaction, GroupCall, PendingOffsetsCall, RouteBatches, PublishCommitted, ReportCounters,
               ListClients, FindApplied, ListAmqpClients, MeasureNode, MatchSubscribers, IdentifyClients, FetchSteps,
               ReadUsage, FindRetained, mqtt::DescribeSessions, mqtt::ListSessions, mqtt::RemoveSession, ReadTierFigures,
-              tier::CountObjectUses, tier::TierRequest>(body);
+              tier::CountObjectUses, tier::TierRequest, TransactionCall, AskExtension, AskExtensionNode>(body);
   round_trip<PushFrames>(body);
   round_trip<PublishParts>(body);
   round_trip<PartAnswered>(body);

@@ -59,13 +59,16 @@ enum class Kind : std::uint8_t {
   read_tier_figures = 42,
   count_object_uses = 43,
   tier_request = 44,
+  transaction_request = 45,
+  ask_extension = 46,
+  ask_extension_node = 47,
 };
-inline constexpr std::size_t kKinds = 45;
+inline constexpr std::size_t kKinds = 48;
 
 /// Calls of these kinds go to the node that their target names, and not to a leader.
 inline bool is_for_node(Kind kind) {
   return kind == Kind::route_batches || (kind >= Kind::publish_parts && kind <= Kind::measure_node) ||
-         kind == Kind::share_requests || kind == Kind::share_events ||
+         kind == Kind::share_requests || kind == Kind::share_events || kind == Kind::ask_extension_node ||
          (kind >= Kind::match_subscribers && kind <= Kind::count_object_uses);
 }
 

@@ -23,7 +23,8 @@ bool carries_records(Kind kind) {
 }
 
 Errc error_without_answer(Kind kind) {
-  return carries_records(kind) || kind == Kind::delete_records ? Errc::unknown_outcome : Errc::not_leader;
+  return carries_records(kind) || kind == Kind::delete_records || kind == Kind::ask_extension ? Errc::unknown_outcome
+                                                                                              : Errc::not_leader;
 }
 
 bool is_damaged_for_test(std::uint64_t attempt) {

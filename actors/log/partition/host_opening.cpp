@@ -103,7 +103,7 @@ bool PartitionHostActor::try_to_open(const OpeningRef& opening) {
                        : is_as_borrower    ? services_.has_borrowed(shard)
                                            : services_.shard_life.is_here();
   if (!is_here) return refuse(Errc::not_leader);
-  const bool is_ready = is_as_borrower ? services_.lending.may_be_lent(*place->topic) : !is_lent;
+  const bool is_ready = is_as_borrower ? Lending::may_be_lent(*place->topic) : !is_lent;
   if (reach != Reach::kept && reach != Reach::own &&
       !(is_ready && services_.has_partitions_of(shard) && has_read_names(shard)))
     return loop().now_ms() >= opening->until_ms && refuse(Errc::not_leader);

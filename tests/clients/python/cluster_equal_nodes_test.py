@@ -1,7 +1,6 @@
 # Braid, Apache-2.0.
 """With default settings all nodes store and lead equal shares, and any of them can be taken out."""
 import collections
-import json
 import random
 
 from broker import eventually
@@ -84,27 +83,3 @@ class EqualNodes(EqualNodesCase):
         fourth = self.joined(4)
         eventually(lambda: "only 3 of 4 nodes store and lead shards" in fourth.tries("doctor").stdout)
         self.assertEqual([each["keeps"] for each in fourth.status()["nodes"]], [256, 256, 256, 0])
-
-
-class Pins(EqualNodesCase):
-    def await_one_leader(self, nodes):
-        def find():
-            return {(each["leader"], *each["replicas"]) for each in nodes[0].tells("shard", "list")["shards"]}
-
-        eventually(lambda: len(find()) == 1, find, 2 * PATIENCE_S, 0.3)
-
-    def filled(self, nodes):
-        nodes[0].braid("topic", "create", "orders", "--partitions", 16)
-        values = [str(number) for number in range(200)]
-        self.kcat(nodes[0], "-P", "-t", "orders", "-K", ":", input="".join(f"{each}:{each}\n" for each in values))
-        return values
-
-    def test_a_rule_gathers_all_shards_and_its_deletion_releases_those_of_topics(self):
-        nodes = self.even_cluster(4, "cluster.spread_after=2s")
-        values = self.filled(nodes)
-        rule = {"name": "copy", "sql": 'SELECT * FROM "sensors/#"', "actions": [{"publish": {"name": "out"}}]}
-        eventually(lambda: nodes[3].tries("rule", "apply", "-", input=json.dumps(rule)).returncode == 0)
-        self.await_one_leader(nodes)
-        self.assertCountEqual(self.records(nodes[3], "orders"), values)
-        nodes[3].braid("rule", "delete", "copy", "--yes")
-        eventually(lambda: len({each["leader"] for each in nodes[0].tells("shard", "list")["shards"][128:]}) == 4)

@@ -6,8 +6,6 @@ import sqlite3
 import time
 
 from broker import eventually
-from cluster_case import ClusterCase
-from connect_case import Connecting
 from connect_runtime_case import RuntimeCase, Target
 
 HOT = {"name": "hot", "sql": 'SELECT payload.t * 2 AS t FROM "sensors/#"', "actions": [{"publish": {"name": "out"}}]}
@@ -166,20 +164,3 @@ class ByDefault(RuntimeCase):
                 with self.subTest(words, command=command):
                     done = self.tries("connect", command, "-", input=json.dumps(settings))
                     self.assertRegex(done.stderr, f"cannot start: .*{words}")
-
-
-class Cluster(Connecting, ClusterCase):
-    def test_leaders_gather_for_the_first_definition_and_spread_after_the_last(self):
-        nodes = self.formed("cluster.spread_after=1s")
-        self.broker = next(node for node in nodes if not node.leads())
-        self.topic("in", 12)
-
-        def leaders():
-            return {each["leader"] for each in self.braid("topic", "describe", "in")["partitions"]}
-
-        for kind, name, definition in (("connect", "out", Target(self).sink()), ("rule", "hot", HOT)):
-            eventually(lambda: len(leaders()) == 3, leaders)
-            self.braid(kind, "apply", "-", input=json.dumps(definition))
-            self.assertEqual(leaders(), {self.serving(*nodes).id})
-            self.braid(kind, "delete", name, "--yes")
-        eventually(lambda: len(leaders()) == 3, leaders)

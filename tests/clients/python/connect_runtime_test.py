@@ -398,7 +398,7 @@ class Cluster(Connecting, ClusterCase):
         load = Load(send)
         self.wait_for("out", lambda it: it["messages"] > 500)
         self.wait_for("lines", lambda it: it["messages"] > 0)
-        leader = self.serving(*nodes)
+        leader = next(node for node in nodes if node.id == self.status("out")["node"])
         leader.kill()
         self.broker = self.serving(*(node for node in nodes if node is not leader))
         self.wait_for("out", lambda it: it["node"] != leader.id and it["messages"] > 500)
@@ -408,14 +408,15 @@ class Cluster(Connecting, ClusterCase):
         lines = self.records("lines", lambda got: got and int(got[-1].value()) == count - 1)
         self.assertEqual([int(each.value()) for each in lines], list(range(count)))
 
-    def test_a_data_node_that_wakes_up_deposed_begins_no_write(self):
+    def test_a_node_that_wakes_up_deposed_begins_no_write(self):
         target, nodes = Target(self), self.formed()
-        old = self.broker = self.serving(*nodes)
+        self.broker = self.serving(*nodes)
         self.topic("in", 2)
         self.produce("in", map(reading, range(100)))
         target.answers.clear()
         eventually(lambda: self.post_file("apply", target.sink(timeout="5m"))[0] == 200)
         eventually(lambda: target.waiting)  # the batch of one partition; that of the other is next
+        old = next(node for node in nodes if node.id == self.status("out")["node"])
         old.freeze()
         target.answers.set()
         self.broker = self.serving(*(node for node in nodes if node is not old))
