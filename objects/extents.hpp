@@ -11,14 +11,15 @@
 
 namespace braid::objects {
 
+struct PlaceInPack {
+  PackName name;
+  std::uint64_t position = 0, bytes = 0;  ///< of the section; of the whole
+};
+
 struct Extent : ObjectName {
   std::string store;
   std::uint64_t bytes = 0;
-  struct InPack {
-    PackName name;
-    std::uint64_t position = 0, bytes = 0;  ///< of the section; of the whole
-  };
-  std::optional<InPack> pack = {};
+  std::optional<PlaceInPack> pack = {};
 
   /// These four: of the object that has it.
   std::string object_key() const { return pack ? key_of(pack->name) : key_of(*this); }

@@ -43,7 +43,7 @@ std::optional<std::vector<Extent>> read_pack_table(const Bytes& table, const Pac
     const auto section = parse_object_key(in.take_sized());
     const std::uint64_t bytes = in.varint();
     if (!section || bytes < section->index_bytes || bytes > object_bytes - position) return std::nullopt;
-    sections.push_back({*section, store, bytes, Extent::InPack{name, position, object_bytes}});
+    sections.push_back({*section, store, bytes, PlaceInPack{name, position, object_bytes}});
     position += bytes;
   }
   if (in.failed() || sections.empty() || object_bytes - position != table.size()) return std::nullopt;

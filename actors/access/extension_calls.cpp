@@ -1,6 +1,7 @@
 // Braid, Apache-2.0.
 #include "actors/access/extension_calls.hpp"
 
+#include "actors/door/caller.hpp"
 #include "actors/door/door.hpp"
 #include "actors/hooks/hooks.hpp"
 #include "actors/log/calls/fields.hpp"

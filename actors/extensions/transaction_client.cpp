@@ -15,6 +15,14 @@ bool is_coordinator_moving(kafka::ErrorCode error) {
          error == kafka::ErrorCode::coordinator_load_in_progress || error == kafka::ErrorCode::concurrent_transactions;
 }
 
+template <class Request>
+Request copy_to_resend(Request request) {
+  // A partition writes into the batch, and may have kept it.
+  if constexpr (std::is_same_v<Request, AppendInTransaction>)
+    request.append.batch = Bytes::copy(request.append.batch.view());
+  return request;
+}
+
 }  // namespace
 
 std::int64_t TransactionClient::deadline_ms() const {
@@ -24,13 +32,9 @@ std::int64_t TransactionClient::deadline_ms() const {
 template <class Request, class Reply>
 void TransactionClient::send_until(std::int64_t until_ms, const Request& request,
                                    const std::function<void(const Reply&)>& done) {
-  constexpr bool is_append = std::is_same_v<Request, AppendInTransaction>;
   const auto take = [=, this](const Reply& reply) {
     if (!is_coordinator_moving(reply.error) || agent_.loop().now_ms() >= until_ms) return done(reply);
-    Request again = request;
-    // A partition writes into the batch, and may have kept it.
-    if constexpr (is_append) again.append.batch = Bytes::copy(request.append.batch.view());
-    agent_.start_timer(kAskCoordinatorAgainMs, [=, this] { send_until(until_ms, again, done); });
+    agent_.start_timer(kAskCoordinatorAgainMs, [=, this] { send_until(until_ms, copy_to_resend(request), done); });
   };
   const auto fail = [take] { take(Reply{kafka::ErrorCode::coordinator_not_available}); };
   Services& services = agent_.services;
@@ -39,7 +43,7 @@ void TransactionClient::send_until(std::int64_t until_ms, const Request& request
   if (services.is_leader_of(*shard) && !calls::encodes_local_calls())
     return ask(&agent_, services.transaction_coordinators[services.loop_of(*shard)], request, take,
                [fail](const caf::error&) { fail(); });
-  if constexpr (is_append)
+  if constexpr (std::is_same_v<Request, AppendInTransaction>)
     calls::RemoteCoordinators(services).append_in_transaction(&agent_, request, take);
   else
     calls::RemoteCoordinators(services).change_transaction(&agent_, {request}, take);

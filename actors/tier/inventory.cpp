@@ -7,7 +7,7 @@ namespace {
 /// So many are merged even if that makes no large one.
 constexpr std::size_t kMostSmallObjects = 8, kMergedAtOnce = 256;
 
-std::uint64_t section_bytes_of(const objects::Extent::InPack& pack) {
+std::uint64_t section_bytes_of(const objects::PlaceInPack& pack) {
   return pack.bytes - pack.name.table_bytes;
 }
 }  // namespace

@@ -8,7 +8,7 @@ namespace braid::calls {
 BRAID_FIELDS(objects::ObjectName, &S::folder, &S::topic, &S::partition, &S::first, &S::end, &S::max_timestamp,
              &S::uploaded, &S::index_bytes, &S::chance);
 BRAID_FIELDS(objects::PackName, &S::folder, &S::uploaded, &S::table_bytes, &S::chance);
-BRAID_FIELDS(objects::Extent::InPack, &S::name, &S::position, &S::bytes);
+BRAID_FIELDS(objects::PlaceInPack, &S::name, &S::position, &S::bytes);
 BRAID_FIELDS(objects::Extent, &S::folder, &S::topic, &S::partition, &S::first, &S::end, &S::max_timestamp, &S::uploaded,
              &S::index_bytes, &S::chance, &S::store, &S::bytes, &S::pack);
 template <>

@@ -182,7 +182,7 @@ TEST_CASE("a shard returns when the data node has caught up with it, or its lead
   constexpr NodeId kDataNode{1}, kLeader{2};
   ShardId shard{128};
   while (loans.of(shard).borrower != kLeader) ++shard.value;
-  const auto returns = [&](std::set<NodeId> in_sync, const Fitness& fitness) {
+  const auto returns = [&](const std::set<NodeId>& in_sync, const Fitness& fitness) {
     Pins asked{.pinned = {shard}};
     hold_back_pins(asked, loans, {{kLeader, true, cluster::Followers{.in_sync = in_sync}}}, fitness, kDataNode);
     const Loans next = balance(loans, asked, fitness, LeaderEpoch{6});
