@@ -4,6 +4,7 @@
 #include "actors/groups/coordinator_of.hpp"
 #include "actors/groups/wire/offset_fields.hpp"
 #include "actors/log/calls/append_fields.hpp"
+#include "actors/log/health/node_health.hpp"
 #include "model/internal_topics.hpp"
 
 namespace braid::calls {
@@ -25,7 +26,7 @@ BRAID_FIELDS(ShareRecords, &S::group, &S::member, &S::epoch, &S::added, &S::forg
 BRAID_FIELDS(RecordsShared::Partition, &S::error, &S::verdicts_error, &S::batches, &S::acquired);
 BRAID_CALL_FIELDS(ForwardShareRecords, &S::connection, &S::request);
 BRAID_CALL_FIELDS(RecordsShared, &S::error, &S::lock_ms, &S::partitions);
-BRAID_CALL_FIELDS(EndShareConnection, &S::connection);
+BRAID_CALL_FIELDS(EndShareConnection, &S::connection, &S::is_node_stopping);
 BRAID_CALL_FIELDS(ShareConnectionEnded, );
 
 template <>
@@ -91,7 +92,7 @@ void RemoteCoordinators::change_transaction(PinnedBase* self, const TransactionC
 }
 
 void RemoteCoordinators::end_share_connection(ShardId coordinator, std::uint64_t connection) const {
-  notify(services_, coordinator, EndShareConnection{connection});
+  notify(services_, coordinator, EndShareConnection{connection, services_.health->is_stopping()});
 }
 
 }  // namespace braid::calls

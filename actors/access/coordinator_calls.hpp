@@ -30,6 +30,7 @@ struct ForwardShareRecords {
 };
 struct EndShareConnection {
   std::uint64_t connection = 0;
+  bool is_node_stopping = false;
 };
 struct ShareConnectionEnded {};
 struct TransactionCall {

@@ -14,11 +14,12 @@ struct AskShareGroup {
 }  // namespace braid::calls
 
 BRAID_MESSAGE(braid::calls::AskShareGroup)
+BRAID_MESSAGE(braid::calls::EndShareConnection)
 
 namespace braid::calls {
 namespace {
 
-using ShareConnectionHandle = Interface<Takes<AskShareGroup>, Takes<Rest>>;
+using ShareConnectionHandle = Interface<Takes<AskShareGroup>, Takes<EndShareConnection>>;
 
 /// A share group watches the actor that has opened a session. This one stands for a connection at another node.
 class ShareConnection final : public Pinned<ShareConnectionHandle::base> {
@@ -28,7 +29,10 @@ class ShareConnection final : public Pinned<ShareConnectionHandle::base> {
 
  protected:
   behavior_type make_behavior() override {
-    return {[this](AskShareGroup& asked) { ask_group(asked); }, [this](const Rest&) { quit(); }};
+    return {[this](AskShareGroup& asked) { ask_group(asked); },
+            [this](const EndShareConnection& end) {
+              end.is_node_stopping ? quit(caf::exit_reason::user_shutdown) : quit();
+            }};
   }
 
  private:
@@ -60,7 +64,7 @@ class CoordinatorServer final : public Pinned<WakeTarget::base> {
     serve<EndShareConnection>(
         this, services_, [this](const Caller& caller, EndShareConnection& request, const auto& responder) {
           if (const auto ended = connections_.extract(ConnectionKey{caller.sender, request.connection}))
-            send(ended.mapped(), Rest{});
+            send(ended.mapped(), request);
           responder.reply({});
         });
     set_down_handler([this](const caf::down_msg& down) {

@@ -161,7 +161,8 @@ foreach(part nodes_test.Forming nodes_test.GoingOn refusing_test settings_test a
     sessions_test.SessionFeatures queues_test.QueueFailover queues_test.QueueFeatures transfers_test.Transfers
     state_shards_test.StateShards session_shards_test.SessionShards balancer_test.Balancer
     admin_test.Totals admin_test.Stalled equal_nodes_test.EqualNodes
-    placement_test.WithoutDataNode placement_test.AdminOnAnyNode placement_test.InMemory)
+    placement_test.WithoutDataNode placement_test.AdminOnAnyNode placement_test.InMemory
+    placement_test.SharedRecords)
   string(REGEX REPLACE "^[a-z_]*_test\\.|_test" "" name ${part})
   braid_python_suite("cluster ${name}" PACKAGES ${CMAKE_CURRENT_SOURCE_DIR}:${BRAID_CLIENTS_CACHE}/python/packages
     MODULES cluster_${part} ENVIRONMENT BRAID_CLIENTS_CACHE=${BRAID_CLIENTS_CACHE} BRAID_OPTIMIZED=$<CONFIG:Release>)

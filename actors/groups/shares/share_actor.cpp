@@ -21,7 +21,9 @@ constexpr std::size_t kShareSessionBytes = 1536, kPartitionOfSessionBytes = 160,
 }  // namespace
 
 ShareActor::behavior_type ShareActor::make_behavior() {
-  set_down_handler([this](const caf::down_msg& down) { connection_ended(down.source.id()); });
+  set_down_handler([this](const caf::down_msg& down) {
+    connection_ended(down.source.id(), down.reason == caf::exit_reason::user_shutdown);
+  });
   return {
       [this](const ShareRecords& request) { return exchange(request); },
       [this](const Wake& wake) {
@@ -152,13 +154,13 @@ void ShareActor::change_partitions(Session& session, const ShareRecords& request
   count(session);
 }
 
-void ShareActor::close(Session& session) {
+void ShareActor::close(Session& session, bool is_node_stopping) {
   if (session.fetch) end_fetch(session);
   for (const SharedKey& key : session.partitions)
     if (Shared* shared = find(key)) shared->waiting.erase(session.number);
   for (const auto& [key, held] : session.held_in)
     if (Shared* shared = find(key)) {
-      shared->queue->release(session.number, rules_);
+      is_node_stopping ? shared->queue->withdraw(session.number) : shared->queue->release(session.number, rules_);
       changed(*shared, {});
     }
   count_memory(session.bytes, 0);
@@ -169,14 +171,14 @@ void ShareActor::close(Session& session) {
 }
 
 /// One session each turn.
-void ShareActor::connection_ended(caf::actor_id connection) {
+void ShareActor::connection_ended(caf::actor_id connection, bool is_node_stopping) {
   // As at a crash: the broker's own stop is not to use up a record's last delivery.
   if (services_.health->is_stopping()) return;
   const auto sessions = by_connection_.find(connection);
   if (sessions == by_connection_.end()) return;
   if (sessions->second.empty()) return void(by_connection_.erase(sessions));
-  close(*find(*sessions->second.begin()));
-  loop().post(guard([this, connection] { connection_ended(connection); }));
+  close(*find(*sessions->second.begin()), is_node_stopping);
+  loop().post(guard([=, this] { connection_ended(connection, is_node_stopping); }));
 }
 
 void ShareActor::one_part_done(Exchange& exchange) {

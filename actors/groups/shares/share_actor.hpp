@@ -102,8 +102,9 @@ class ShareActor : public Pinned<ShareActorHandle::base> {
   Session* session_for(const ShareRecords& request, kafka::ErrorCode& error);
   void change_partitions(Session& session, const ShareRecords& request);
   void settle(Session& session, const ShareRecords& request, const ExchangeRef& exchange);
-  void close(Session& session);
-  void connection_ended(caf::actor_id connection);
+  /// If the session ends because its node stops, the deliveries that it holds do not count.
+  void close(Session& session, bool is_node_stopping = false);
+  void connection_ended(caf::actor_id connection, bool is_node_stopping);
   void one_part_done(Exchange& exchange);
   /// After whatever was done to its queue, for whoever has taken or given back something.
   void changed(Shared& shared, std::span<const Holder> holders);

@@ -234,8 +234,12 @@ SharePartition::Locks::iterator SharePartition::unlock(Locks::iterator lock, boo
       cursor_.acknowledge(at, 1, kLocked);
     else
       cursor_.give_back(at, true);
+  return remove_lock(lock);
+}
+
+SharePartition::Locks::iterator SharePartition::remove_lock(Locks::iterator lock) {
   const auto held = held_.find(lock->second.holder);
-  if ((held->second -= length_of(from, behind)) == 0) held_.erase(held);
+  if ((held->second -= length_of(lock->first, lock->second.behind)) == 0) held_.erase(held);
   if (held_.empty()) cursor_.compact();
   changed_ = true;
   return locks_.erase(lock);
@@ -244,6 +248,14 @@ SharePartition::Locks::iterator SharePartition::unlock(Locks::iterator lock, boo
 void SharePartition::release(Holder holder, const ShareRules& rules) {
   for (auto lock = locks_.begin(); lock != locks_.end();)
     lock = lock->second.holder == holder ? unlock(lock, false, rules) : std::next(lock);
+}
+
+void SharePartition::withdraw(Holder holder) {
+  for (auto lock = locks_.begin(); lock != locks_.end();) {
+    const bool is_its = lock->second.holder == holder;
+    for (Offset at = lock->first; is_its && at < lock->second.behind; ++at.value) cursor_.give_back(at, false);
+    lock = is_its ? remove_lock(lock) : std::next(lock);
+  }
 }
 
 std::vector<SharePartition::Holder> SharePartition::expire(std::int64_t now_ms, const ShareRules& rules) {

@@ -64,6 +64,8 @@ class SharePartition {
   kafka::ErrorCode settle(Holder holder, std::span<const VerdictRun> verdicts, const ShareRules& rules,
                           std::int64_t now_ms);
   void release(Holder holder, const ShareRules& rules);
+  /// The same, but these deliveries do not count.
+  void withdraw(Holder holder);
   /// Releases what was not settled in time; returns who had it.
   std::vector<Holder> expire(std::int64_t now_ms, const ShareRules& rules);
   std::optional<std::int64_t> next_expiry_ms() const;
@@ -88,6 +90,7 @@ class SharePartition {
   /// The first lock from `at` on; one that reaches over it is cut in two.
   Locks::iterator cut(Offset at);
   Locks::iterator unlock(Locks::iterator lock, bool finished, const ShareRules& rules);
+  Locks::iterator remove_lock(Locks::iterator lock);
 
   QueueCursor cursor_;
   Locks locks_;

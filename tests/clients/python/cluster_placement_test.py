@@ -4,15 +4,20 @@ import itertools
 import json
 import random
 import signal
+import subprocess
+import sys
 import urllib.request
 
 import confluent_kafka
+import confluent_kafka.admin
 
 from broker import eventually
 from cluster_apart_test import ApartCase
 from cluster_clients import kafka_settings
 from cluster_spread_test import PARTITIONS, SOON, SpreadCase
+from cluster_state_shards_test import coordinator
 from secured import Mqtt
+from shares_test import HOLDER
 from tls_case import PATIENCE_S
 
 
@@ -169,3 +174,30 @@ class InMemory(SpreadCase):
             nodes[0].braid("shard", "move", shard, leader)
             self.fill(nodes[0], topic, ["later"], "-p", partition)
             self.assertEqual(self.read(nodes[0], topic)[partition], [(number * 1_000_000, "later")])
+
+
+class SharedRecords(SpreadCase):
+    def test_the_stop_of_a_leader_counts_no_delivery_at_a_coordinator_elsewhere(self):
+        nodes = self.formed("kafka.group_share_heartbeat_interval=200ms")
+        nodes[0].braid("topic", "create", "jobs", "--partitions", 1)
+        leader = next(node for node in nodes if [node.id] == self.leaders(nodes[0], "jobs"))
+        others = [node for node in nodes if node is not leader]
+        group = next(name for name in map(str, itertools.count()) if coordinator(nodes[0], name) != leader.id)
+        admin = confluent_kafka.admin.AdminClient(kafka_settings(others))
+        earliest = confluent_kafka.admin.ConfigEntry("share.auto.offset.reset", "earliest",
+                                                     incremental_operation=confluent_kafka.admin.AlterConfigOpType.SET)
+        resource = confluent_kafka.admin.ConfigResource("group", group, incremental_configs=[earliest])
+        admin.incremental_alter_configs([resource])[resource].result()
+        self.fill(leader, "jobs", ["held"])
+        command = [sys.executable, "-c", HOLDER, kafka_settings(others)["bootstrap.servers"], group, "jobs"]
+        with subprocess.Popen(command, stdout=subprocess.PIPE) as holder:
+            try:
+                self.assertEqual(holder.stdout.readline(), b"holds\n")
+                holder.send_signal(signal.SIGSTOP)
+                self.assertEqual(leader.stop(), 0)
+            finally:
+                holder.kill()
+        consumer = confluent_kafka.ShareConsumer(kafka_settings(others, group_id=group))
+        self.addCleanup(consumer.close)
+        consumer.subscribe(["jobs"])
+        self.assertEqual([each.delivery_count() for each in eventually(lambda: list(consumer.poll(0.2)))], [1])

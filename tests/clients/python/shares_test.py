@@ -11,7 +11,7 @@ import paho.mqtt.client as paho
 from confluent_kafka import AcknowledgeType, Producer, ShareConsumer
 from confluent_kafka.admin import AdminClient, AlterConfigOpType, ConfigEntry, ConfigResource, NewTopic
 
-from broker import BOOTSTRAP, HOST, MQTT, eventually, order, unique
+from broker import BOOTSTRAP, HOST, IN_CLUSTER, MQTT, eventually, order, unique
 
 # Takes one poll's records, and waits to be killed.
 HOLDER = """
@@ -82,6 +82,7 @@ class Shares(unittest.TestCase):
             got = got or self.accepted(consumer)
         self.assertEqual([(each.value(), each.delivery_count()) for each in got], [(b"0", 2)])
 
+    @unittest.skipIf(IN_CLUSTER, "the node that stops may not be the holder's; see cluster_placement_test.SharedRecords")
     def test_a_stop_in_order_counts_no_delivery_of_what_is_held(self):
         self.fill([0])
         with subprocess.Popen([sys.executable, "-c", HOLDER, BOOTSTRAP, self.group, self.topic], stdout=subprocess.PIPE) as holder:

@@ -66,6 +66,18 @@ TEST_CASE("records that keep coming back come in ever smaller numbers, and the l
   CHECK(partition.first() == Offset{1});
 }
 
+TEST_CASE("deliveries that are withdrawn do not count, and leave the locks of others alone") {
+  const std::vector log{batch_at(0, 4), batch_at(4, 4)};
+  SharePartition partition(Offset{0});
+  CHECK(take(partition, log, {4, 1 << 20}, {}, 2) == one_run(0, 4));
+  for (int round = 0; round < 10; ++round) {
+    CHECK(take(partition, log, {500, 1 << 20}) == one_run(4, 8));
+    partition.withdraw(1);
+  }
+  CHECK(partition.held_by(1) == 0);
+  CHECK(partition.held_by(2) == 4);
+}
+
 TEST_CASE("a share partition passes over a gap of any length at once, and forgets what the log has lost") {
   const std::vector log{batch_at(0, 1), batch_at(1ll << 50, 10)};
   SharePartition partition(Offset{0});
