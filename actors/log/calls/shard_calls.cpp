@@ -27,10 +27,11 @@ Errc error_without_answer(Kind kind) {
                                                                                               : Errc::not_leader;
 }
 
-bool is_damaged_for_test(std::uint64_t attempt) {
+/// Only appends are damaged. A new leader makes hundreds of other calls at once, which would never all get through.
+bool is_damaged_for_test(const cluster::Call& call) {
   // NOLINTNEXTLINE(concurrency-mt-unsafe): no thread changes the environment.
   static const bool is_on = std::getenv("BRAID_TEST_DAMAGE_CALLS") != nullptr;
-  return is_on && attempt % 29 == 0;
+  return is_on && static_cast<Kind>(call.kind) == Kind::append && call.attempt % 13 == 0;
 }
 
 cluster::ShardMessage through_frame(cluster::ShardMessage message) {
@@ -55,7 +56,7 @@ ShardCalls::Address ShardCalls::address_of(ShardId shard) const {
 
 void ShardCalls::send(NodeId to, cluster::ShardMessage message) {
   if (to.value != services_.settings.node_id) {
-    if (auto* call = std::get_if<cluster::Call>(&message.body); call && is_damaged_for_test(call->attempt))
+    if (auto* call = std::get_if<cluster::Call>(&message.body); call && is_damaged_for_test(*call))
       call->body.payloads.emplace_back();
     if (services_.lane) services_.lane->send_remote(to, std::move(message));
     return;
