@@ -179,7 +179,7 @@ set_tests_properties("clients: python cluster inflating" "clients: python cluste
 if(BRAID_SANITIZE)  # five such nodes need both cores
   set_tests_properties("clients: python cluster Sharing" "clients: python cluster Gathering"
     "clients: python cluster Losing" "clients: python cluster Features" "clients: python cluster Storm"
-    "clients: python cluster ColdStart" PROPERTIES RUN_SERIAL ON)
+    "clients: python cluster ColdStart" "clients: python cluster WithoutDataNode" PROPERTIES RUN_SERIAL ON)
 endif()
 foreach(name Faults Upgrades cuts transactions)
   set_tests_properties("clients: python cluster ${name}" PROPERTIES FIXTURES_REQUIRED "clients_python;clients_java;clients_node")
