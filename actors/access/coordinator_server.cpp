@@ -22,6 +22,7 @@ namespace {
 using ShareConnectionHandle = Interface<Takes<AskShareGroup>, Takes<EndShareConnection>>;
 
 /// A share group watches the actor that has opened a session. This one stands for a connection at another node.
+/// It ends with `user_shutdown` if that node is stopping.
 class ShareConnection final : public Pinned<ShareConnectionHandle::base> {
  public:
   ShareConnection(caf::actor_config& config, Loop& loop) : Pinned(config, loop) {}

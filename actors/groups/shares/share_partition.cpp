@@ -252,9 +252,12 @@ void SharePartition::release(Holder holder, const ShareRules& rules) {
 
 void SharePartition::withdraw(Holder holder) {
   for (auto lock = locks_.begin(); lock != locks_.end();) {
-    const bool is_its = lock->second.holder == holder;
-    for (Offset at = lock->first; is_its && at < lock->second.behind; ++at.value) cursor_.give_back(at, false);
-    lock = is_its ? remove_lock(lock) : std::next(lock);
+    if (lock->second.holder != holder) {
+      ++lock;
+      continue;
+    }
+    for (Offset at = lock->first; at < lock->second.behind; ++at.value) cursor_.give_back(at, false);
+    lock = remove_lock(lock);
   }
 }
 

@@ -110,7 +110,8 @@ class SmallDisks(ApartCase):
         full.stop()
         shell(f"fallocate -l {shutil.disk_usage(full.data).free} {full.data}/ballast")
         self.start(full)
-        full.stop()  # Another node that stopped first would leave the third with a follower that can store nothing.
+        # If another node stopped first, the third would be left with a follower that can store nothing.
+        self.assertEqual(full.stop(), 0)
 
     def test_a_leader_takes_no_more_than_followers_that_are_slow_have_room_for(self):
         one, *followers = nodes = self.on_disks(SMALL, SMALL, SMALL, settings=["cluster.spread_leaders=false"])
