@@ -7,7 +7,6 @@ braid_inner_room(hooks HEADERS caf DEPENDS core interface)
 
 braid_headers(log "actors/log/services.hpp" "runtime/connection_actor.hpp" "runtime/log.hpp")
 braid_inner_room(log HEADERS log DEPENDS hooks)
-braid_inner_room(relay HEADERS log DEPENDS log)
 braid_inner_room(metrics HEADERS log DEPENDS log)
 braid_inner_room(groups HEADERS log DEPENDS log)
 braid_inner_room(transactions HEADERS log DEPENDS groups)
@@ -36,7 +35,7 @@ braid_headers(access "actors/access/services.hpp" "runtime/connection_actor.hpp"
 braid_inner_room(extensions HEADERS access DEPENDS registry access lua LIBRARIES ${CMAKE_DL_LIBS})
 braid_inner_room(admin HEADERS access DEPENDS access registry tier tls)
 target_link_libraries(braid_admin PRIVATE braid_page)
-braid_inner_room(node HEADERS access DEPENDS mqtt kafka amqp amqp10 admin extensions member relay topic_bridge mqtt_bridge)
+braid_inner_room(node HEADERS access DEPENDS mqtt kafka amqp amqp10 admin extensions member topic_bridge mqtt_bridge)
 braid_inner_room(simulation HEADERS access DEPENDS node)
 
 add_library(braid_actors ALIAS braid_node)

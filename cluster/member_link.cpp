@@ -181,7 +181,6 @@ void MemberLink::lead_to(Loop* home) {
   home_ = home;
   if (home) return;
   lanes_.clear();
-  relays_.clear();
 }
 
 void MemberLink::set_routing(std::shared_ptr<interest::RoutingLink> routing) {
@@ -195,24 +194,10 @@ std::shared_ptr<interest::RoutingLink> MemberLink::routing() const {
   return routing_;
 }
 
-void MemberLink::open_relays(std::vector<Relay> relays) {
-  const std::lock_guard lock(mutex_);
-  relays_ = std::move(relays);
-}
-
 void MemberLink::send(NodeId to, Cargo cargo) {
   visit([to, held = std::make_shared<Cargo>(std::move(cargo))](MemberRequests& member) {
     member.send(to, std::move(*held));
   });
-}
-
-void MemberLink::deliver(NodeId from, Bundle bundle) {
-  const std::lock_guard lock(mutex_);
-  if (relays_.empty()) return;
-  // Nodes with one loop each should not all meet on the first here.
-  const std::size_t shift = bundle.is_from_entrance ? static_cast<std::size_t>(from.value) : 0;
-  const Relay& relay = relays_[(bundle.loop + shift) % relays_.size()];
-  relay.loop.post([hear = relay.hear, from, bundle = std::move(bundle)]() mutable { hear(from, std::move(bundle)); });
 }
 
 std::weak_ptr<void> MemberLink::ask_loops() {

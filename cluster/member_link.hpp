@@ -28,7 +28,7 @@ class Lane;
 /// What a node does. It goes between `catalog` and `data` while it runs; for any other change it restarts.
 enum class Duty : std::uint8_t {
   waiting,  ///< says on its admin port whom it waits for
-  catalog,  ///< answers from the catalog and changes it; follows the shards; sends or relays clients to the data node
+  catalog,  ///< answers from the catalog and changes it; follows the shards
   data,     ///< leads the shards that are at home, and serves every protocol
 };
 
@@ -174,12 +174,6 @@ class MemberLink final : public CatalogBackend, public std::enable_shared_from_t
   void close(std::function<void()> closed) override;
   /// Once, before the node's loops turn. They are reached as long as the home is.
   void open_lanes(std::vector<Lane*> lanes);
-  /// Likewise, one for each loop: it is called there.
-  struct Relay {
-    Loop& loop;
-    std::function<void(NodeId, Bundle)> hear;
-  };
-  void open_relays(std::vector<Relay> relays);
   /// From any thread.
   void send(NodeId to, Cargo cargo);
   /// From that lane's loop.
@@ -211,7 +205,6 @@ class MemberLink final : public CatalogBackend, public std::enable_shared_from_t
   /// The last one waits for lanes that are not open yet.
   void order_lanes(const LaneOrder& order);
   void deliver(NodeId from, Parcel parcel);
-  void deliver(NodeId from, Bundle bundle);
   /// It expires when the loops of all lanes have turned.
   std::weak_ptr<void> ask_loops();
   /// Nothing until each has said something.
@@ -244,7 +237,6 @@ class MemberLink final : public CatalogBackend, public std::enable_shared_from_t
   std::vector<CatalogUpdate> carried_;
   std::shared_ptr<const MemberStatus> status_;
   std::vector<Lane*> lanes_;
-  std::vector<Relay> relays_;
   std::shared_ptr<interest::RoutingLink> routing_;
   std::optional<LaneOrder> order_;
   std::map<const Lane*, LaneStatus> reports_;

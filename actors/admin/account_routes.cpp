@@ -307,16 +307,19 @@ void describe_session(AdminApi&, const AdminRequest& request, AdminAnswer reply)
 }
 
 void end_session(AdminApi&, const AdminRequest& request, AdminAnswer reply) {
-  request.caller->end_session(request.session);
-  reply({.status = 204, .body = {}, .allow = {}, .session = ""});
+  request.caller->end_session(request.session, [reply = std::move(reply)](bool has_ended) {
+    if (!has_ended)
+      return reply(error_response(503, "unavailable", "the node that has the session does not answer", "try again"));
+    reply({.status = 204, .body = {}, .allow = {}, .session = ""});
+  });
 }
 
 constexpr AdminRoute kAccountRoutes[] = {
     {"GET", "/api/v1/users", kLookAtTenant, list_users},
-    // The body may name a tenant, whose virtual host only the data node can make.
-    at_data_node({"POST", "/api/v1/users", kAdministerTenant, put_user, AdminRoute::Body::needed}),
+    // The body may name a tenant, whose virtual host only the leader of shard 0 can make.
+    at_shard_zero({"POST", "/api/v1/users", kAdministerTenant, put_user, AdminRoute::Body::needed}),
     {"GET", "/api/v1/users/*", kLookAtTenant, show_user},
-    at_data_node({"PATCH", "/api/v1/users/*", kAdministerTenant, put_user, AdminRoute::Body::needed}),
+    at_shard_zero({"PATCH", "/api/v1/users/*", kAdministerTenant, put_user, AdminRoute::Body::needed}),
     {"DELETE", "/api/v1/users/*", kAdministerTenant, delete_user},
     {"POST", "/api/v1/users/*/token", kAdministerTenant, set_token<true>, AdminRoute::Body::optional},
     {"DELETE", "/api/v1/users/*/token", kAdministerTenant, set_token<false>},
@@ -326,10 +329,10 @@ constexpr AdminRoute kAccountRoutes[] = {
     {"POST", "/api/v1/rules/test", kLookAtTenant, test_rules, AdminRoute::Body::needed},
     {"GET", "/api/v1/mosquitto", kLookAtCluster, export_mosquitto},
     {"POST", "/api/v1/mosquitto", kAdminister, import_mosquitto, AdminRoute::Body::needed, kFileBytes},
-    at_data_node({"GET", "/api/v1/session", kLogIn, describe_session}),
-    at_data_node({"POST", "/api/v1/session", kLogIn, begin_session, AdminRoute::Body::optional}),
+    {"GET", "/api/v1/session", kLogIn, describe_session},
+    {"POST", "/api/v1/session", kLogIn, begin_session, AdminRoute::Body::optional},
     {"POST", "/api/v1/session/password", kLogIn, change_own_password, AdminRoute::Body::needed},
-    at_data_node({"DELETE", "/api/v1/session", kLogIn, end_session}),
+    {"DELETE", "/api/v1/session", kLogIn, end_session},
 };
 
 }  // namespace

@@ -75,7 +75,7 @@ struct TopicDescription {
   TopicInfo topic;
   std::vector<PartitionInfo> partitions;
   std::vector<TopicConfigEntry> settings;  ///< all of them, with the values in force
-  /// The shard of each described partition. Without the data node this is known, though `partitions` is empty.
+  /// The shard of each described partition.
   std::vector<ShardId> shards = {};
   std::map<ShardId, cluster::Assignment> assignments = {};  ///< of those shards
 };
@@ -126,7 +126,7 @@ struct AdminResponse;
 /// A route that works on the node itself (call/call.hpp).
 struct AdminTask {
   void (*begin)(AdminCall&);
-  bool needs_data = true;      ///< only the node that leads the shards can answer it
+  bool needs_data = false;     ///< Only the leader of shard 0 can answer it.
   bool is_upkeep = false;      ///< it is wanted most when the node cannot let clients in
   bool calls_leaders = false;  ///< It runs on any node, and reaches the shards as a client's session does.
 };

@@ -1,17 +1,15 @@
 // Braid, Apache-2.0.
 //
-// One request of the admin port, from its head to the call of its route: who sends it, whether it is let in, its body,
-// and the rights that it needs.
+// One request of the admin port, from its head until it is run or forwarded: who sends it, whether it is let in, and
+// its body.
 #include <algorithm>
 #include <optional>
 
-#include "actors/admin/conditional.hpp"
+#include "actors/admin/forward/forwarder.hpp"
 #include "actors/admin/http_login.hpp"
 #include "actors/admin/http_session_actor.hpp"
-#include "actors/admin/live_list.hpp"
 #include "actors/admin/openapi/calls.hpp"
 #include "actors/admin/page.hpp"
-#include "actors/core/work_elsewhere.hpp"
 #include "config/address.hpp"
 #include "runtime/log.hpp"
 
@@ -21,10 +19,6 @@ namespace {
 constexpr std::size_t kMaxPathBytes = 2048;
 /// Of a body that a route has no use for.
 constexpr std::size_t kIgnoredBodyBytes = 16 << 10;
-/// What is longer is parsed beside the loop.
-constexpr std::size_t kParsedHereBytes = 16 << 10;
-/// How much of the memory budget a byte of JSON takes, as the tree that it becomes.
-constexpr std::size_t kTreeBytesPerByte = 8;
 
 }  // namespace
 
@@ -125,18 +119,6 @@ bool HttpSession::is_json(std::string_view type) const {
                                       type == "application/octet-stream"));
 }
 
-/// Audits what is refused, and what is allowed to change something.
-bool HttpSession::allows(Verb verb, const Resource& resource) {
-  if (caller_.allow(verb, resource)) return true;
-  respond(denied(verb, resource));
-  return false;
-}
-
-AdminResponse HttpSession::denied(Verb verb, const Resource& resource) const {
-  const std::string& user = caller_.principal().name;
-  return denial_at(path_, user, fmt::format("{} may not {} {}", user, to_string(verb), to_string(resource)));
-}
-
 AdminResponse HttpSession::overloaded() const {
   return error_at(path_, 503, "overloaded", "the broker's memory budget is exceeded; try again later");
 }
@@ -170,7 +152,7 @@ void HttpSession::finish_request() {
   if (const auto last = parser_.head().field("last-event-id"); !last.empty()) query_values_["after"] = last;
   // A node that waits for its cluster cannot tell that nobody has to log in: it may have only its own file to go by.
   const bool doubts_rights = !port_.knows_users && route_.route->need.verb == Verb::alter;
-  if (!route_.asks_cluster && !doubts_rights) return parse_body();
+  if (!route_.asks_cluster && !doubts_rights) return run_or_forward();
   port_.api.catch_up(guard([this, number = answers_](const Outcome<AdminError>& caught) {
     if (number != answers_) return;
     // The news may be that it has to log in.
@@ -178,134 +160,31 @@ void HttpSession::finish_request() {
                                : caller_.principal().name == security::kAnonymous && !caller_.takes_anonymous())
       return respond(error_at(path_, 401, "not_authorized", "this broker requires authentication"));
     if (!caught) return respond(error_at(path_, 503, "unavailable", caught.error().text));
-    if (!caller_.has_changed()) return parse_body();
+    if (!caller_.has_changed()) return run_or_forward();
     // Or that its password or its token is another by now.
     log_in([this, number](std::optional<Login> login) {
       if (number != answers_) return;
       auto refusal = check_head(login);
-      refusal ? respond(std::move(*refusal)) : parse_body();
+      refusal ? respond(std::move(*refusal)) : run_or_forward();
     });
   }));
 }
 
-void HttpSession::parse_body() {
-  auto text = std::make_shared<std::string>(parser_.take_body());
-  const auto wanted = route_.route->body;
-  if (wanted == AdminRoute::Body::none || (wanted == AdminRoute::Body::optional && text->empty())) return run(Json());
-  if (is_extension_path(path_)) return run(Json(std::move(*text)));
-  if (text->size() <= kParsedHereBytes) return run(parse_json(*text));
-  auto json = std::make_shared<Result<Json, std::string>>(Json());
-  work_elsewhere(
-      this, [text, json] { *json = parse_json(*text); },
-      [this, json, number = answers_] {
-        if (number == answers_) run(std::move(*json));
-      });
-}
-
-void HttpSession::run(Result<Json, std::string> body) {
-  if (!body) return respond(error_at(path_, 400, "bad_request", "the body is not JSON: " + body.error()));
-  // Of the cluster once more: a body may take its time.
-  const Need need = route_.route->need;
-  if (!meets(need, route_.names.empty() ? body->text("name") : route_.names.front())) return;
-  if (need.of >= Need::Of::cluster &&
-      (need.verb == Verb::alter ||
-       (need.of == Need::Of::subject && need.verb != Verb::describe && need.verb != Verb::write)))
-    caller_.note_change(parser_.head().method + ' ' + path_);
-  rights_changed_ = false;
-  caller_.watch(this, [this] {
-    rights_changed_ = true;
-    if (outlet_) end();
-  });
-  const AdminAnswer reply = guard([this, number = answers_](AdminResponse response) {
-    // It may come behind the answer that its time was up.
-    if (number != answers_) return;
-    const auto& denial = response.denial;
-    if (!denial || allows(denial->verb, denial->topic ? Resource{Kind::topic, *denial->topic} : kCluster))
-      respond(std::move(response));
-  });
-  auto given = std::make_shared<const Json>(std::move(*body));
+void HttpSession::run_or_forward() {
   const auto& head = parser_.head();
-  if (route_.route->method != "GET" && !head.field("if-match").empty()) return run_if_matches(given, reply);
-  if (head.field("accept").starts_with("text/event-stream") && is_paged(route_.route->method, route_.route->path))
-    return answer_live(
-        loop(), guard([this, given](AdminAnswer to) { call(route_, query_values_, given, std::move(to)); }), reply);
-  call(route_, std::move(query_values_), std::move(given), reply);
+  // Changes with If-Match take turns, which needs a single node.
+  const bool takes_turn =
+      route_.route->method != "GET" && !head.field("if-match").empty() && has_entity_tag(route_.route->path);
+  if (!(route_.runs_at_shard_zero || takes_turn) || !port_.forwarder || !port_.forwarder->is_needed())
+    return run_route(parser_.take_body());
+  port_.forwarder->forward(caller_, head, path_, std::move(query_values_), parser_.take_body(),
+                           guard([this, number = answers_](AdminResponse response) {
+                             if (number == answers_) respond(std::move(response));
+                           }));
 }
 
-bool HttpSession::has_tag_for(Need need) const {
-  const security::Rights& rights = caller_.rights();
-  if (!need.admits_tags || rights.is_revoked()) return false;
-  const security::Roles roles = rights.roles();
-  // A deny for the cluster overrides the tag. A tenant has no permission on the cluster anyway.
-  if (rights.principal().tenant.empty() && rights.decide(need.verb, kCluster).is_forbidden()) return false;
-  return roles.contains(security::kPolicymaker) ||
-         (need.verb == Verb::describe && roles.contains(security::kManagement));
-}
-
-bool HttpSession::is_within_tenant(Need need) const {
-  return need.admits_tenant_administrator && caller_.rights().administers_tenant();
-}
-
-/// False: it is denied, and that is answered.
-bool HttpSession::meets(Need need, const std::string& name) {
-  if (need.of < Need::Of::cluster || is_within_tenant(need) || has_tag_for(need)) return true;
-  const std::string_view topic = need.of == Need::Of::subject ? schemas::topic_of(name) : std::string_view(name);
-  return allows(need.verb, need.of == Need::Of::cluster ? kCluster : Resource{Kind::topic, topic});
-}
-
-void HttpSession::call(const FoundRoute& found, std::map<std::string, std::string> query,
-                       std::shared_ptr<const Json> body, AdminAnswer reply) {
-  const bool is_of_cluster = found.route->need.of == Need::Of::cluster && !has_tag_for(found.route->need);
-  const AdminRequest request{
-      .names = found.names,
-      .query = std::move(query),
-      .body = std::move(body),
-      .rights = caller_.rights(),
-      .accounts = is_of_cluster ? caller_.read_accounts(found.route->need.admits_tenant_administrator) : nullptr,
-      .change_accounts = guard([this](const AccountsRoute& edit, const AdminAnswer& to) { change_accounts(edit, to); }),
-      .iterations = services_.settings.security.scram_iterations,
-      .caller = &caller_,
-      .session = session_,
-      .body_bytes = body_bytes_,
-      .route = found.route,
-      .head = &parser_.head()};
-  if (is_of_cluster && !request.accounts) return reply(denied(Verb::describe, kCluster));
-  found.route->answer(port_.api, request, std::move(reply));
-}
-
-void HttpSession::run_if_matches(const std::shared_ptr<const Json>& body, const AdminAnswer& reply) {
-  if (!has_entity_tag(route_.route->path))
-    return respond(error_at(path_, 412, "no_tag", "this path has no ETag", "omit If-Match"));
-  if (port_.is_entrance()) return respond(error_at(path_, 503, "not_leader", "the data node is unreachable"));
-  const FoundRoute getter = find_route("GET", path_);
-  if (!meets(getter.route->need, getter.names.empty() ? "" : getter.names.front())) return;
-  const auto look = guard([this, getter, number = answers_](AdminAnswer to) {
-    if (number == answers_) call(getter, {}, std::make_shared<const Json>(), std::move(to));
-  });
-  const auto change = guard([this, body, number = answers_](AdminAnswer to) {
-    if (number != answers_) return;
-    // Its turn may have been long in coming.
-    if (rights_changed_ && !meets(route_.route->need, route_.names.empty() ? "" : route_.names.front())) return;
-    call(route_, std::move(query_values_), body, std::move(to));
-  });
-  change_if_matches(loop(), {path_, std::string(parser_.head().field("if-match")), look, change, reply});
-}
-
-void HttpSession::change_accounts(const AccountsRoute& edit, const AdminAnswer& reply) {
-  const auto response = std::make_shared<AdminResponse>();
-  const bool allowed = caller_.change_accounts(
-      [edit, response](security::Accounts& accounts) -> Outcome<std::string> {
-        *response = edit(accounts);
-        if (response->status >= 400) return Unexpected{"refused"};
-        return ok;
-      },
-      [reply, response, path = path_](Errc error, const std::string& reason) {
-        if (error == Errc::not_allowed) return reply(error_at(path, 403, "denied", reason));
-        const bool is_its_own = error == Errc::none || response->status >= 400;
-        reply(is_its_own ? std::move(*response) : error_at(path, status_of(error), "not_changed", reason));
-      },
-      route_.route->need.admits_tenant_administrator);
-  if (!allowed) reply(denied(Verb::alter, kCluster));
+void HttpSession::on_rights_changed() {
+  if (outlet_) end();
 }
 
 }  // namespace braid

@@ -6,7 +6,6 @@
 
 #include <utility>
 
-#include "actors/admin/http_login.hpp"
 #include "actors/admin/http_session_actor.hpp"
 #include "actors/core/work_elsewhere.hpp"
 #include "codecs/protocol_guess.hpp"
@@ -22,27 +21,15 @@ namespace {
 constexpr std::int64_t kLeastBytesPerMs = 64;
 /// Further requests wait while more than this is unsent.
 constexpr std::size_t kLowMark = 64 << 10, kHighMark = 256 << 10;
-/// Through a change of the data node a request waits as long as a client of any other protocol.
-constexpr std::int64_t kAwaitDataNodeMs = 3000, kLookForDataNodeMs = 50;
-
-/// Also all that the page asks, and whatever has to do with a cookie: only the node that has given one knows it. And
-/// changes with If-Match, which take turns there. But who says `self` means the node that it has dialled.
-bool is_for_data_node(const http::RequestHead& head) {
-  const std::string_view path = std::string_view(head.target).substr(0, head.target.find('?'));
-  if (path.starts_with("/api/v1/nodes/self")) return false;
-  const auto claim = claim_of(head);
-  return find_route(head.method, path).needs_data_node || (claim && claim->by == security::Claim::By::session) ||
-         !head.field("x-requested-with").empty() || !head.field("if-match").empty();
-}
 
 }  // namespace
 
 HttpSession::HttpSession(caf::actor_config& config, Loop& loop, const AdminPort& port, Caller caller,
                          std::unique_ptr<Stream> stream)
     : ConnectionActor(config, loop, std::move(stream)),
+      RouteRunner(*this, port.api, std::move(caller)),
       port_(port),
-      services_(caller.loop_services()),
-      caller_(std::move(caller)),
+      services_(caller_.loop_services()),
       kept_(services_.budget),
       memory_(services_.budget),
       kept_unparsed_(services_.budget) {}
@@ -112,19 +99,7 @@ bool HttpSession::is_http(std::string_view start) {
   if (start.size() < 4) return false;
   if (port_.take_mqtt && mqtt.starts_with(start)) return false;
   if (port_.take_mqtt && websocket::is_for_mqtt(start)) return give_to(port_.take_mqtt);
-  if (!port_.is_entrance()) return known_ = true;
-  is_last_ = true;
-  http::RequestParser ahead;
-  const auto event = ahead.advance(start);
-  if (event == http::RequestParser::Event::need_more) return false;
-  if (event == http::RequestParser::Event::failed || !is_for_data_node(ahead.head())) return known_ = true;
-  if (!is_addressed_to_us(ahead.head().field("host"))) return known_ = true;  // the data node cannot tell
-  if (port_.reaches_data_node()) return give_to(port_.pass_on);
-  if (draining_ || !port_.expects_data_node() || loop().now_ms() - phase_began_ms_ >= kAwaitDataNodeMs)
-    return known_ = true;
-  stream().pause_reading();
-  look_again_ = after(kLookForDataNodeMs, [this] { stream().resume_reading(); });
-  return false;
+  return known_ = true;
 }
 
 bool HttpSession::give_to(const std::function<void(std::unique_ptr<Stream>)>& taker) {
@@ -244,7 +219,7 @@ void HttpSession::refuse(AdminResponse response) {
 
 HttpFraming HttpSession::framing(bool may_stay) {
   const auto& head = parser_.head();
-  return {.keep_alive = may_stay && head.keep_alive && !draining_ && !is_last_,
+  return {.keep_alive = may_stay && head.keep_alive && !draining_,
           .is_1_0 = head.is_1_0,
           .without_body = head.method == "HEAD",
           .encrypted = stream().tls() != nullptr,
@@ -256,7 +231,7 @@ HttpFraming HttpSession::framing(bool may_stay) {
 void HttpSession::send(std::vector<Bytes> chunks) {
   if (phase_ != Phase::answering) return;
   stream().write(std::move(chunks));
-  if (!parser_.head().keep_alive || draining_ || is_last_) return end();
+  if (!parser_.head().keep_alive || draining_) return end();
   enter_phase(Phase::idle, port_.idle_ms);
   read_on();
 }

@@ -25,6 +25,8 @@
 
 namespace braid {
 
+class RequestForwarder;
+
 /// What the sessions of a loop share; outlives them.
 struct AdminPort {
   AdminApi& api;
@@ -32,13 +34,9 @@ struct AdminPort {
   /// Takes a connection that asks for /mqtt, which is nobody's yet and has everything still to be read; without it
   /// there is no such path.
   std::function<void(std::unique_ptr<Stream>)> take_mqtt = {};
-  /// Whether another node leads the shards. Then each request has a connection of its own, and one that is for that
-  /// node goes to `pass_on`, as to `take_mqtt`, if it is in reach. While one is only expected, it waits a little.
-  std::function<bool()> is_entrance = [] { return false; }, reaches_data_node = {}, expects_data_node = {};
-  std::function<void(std::unique_ptr<Stream>)> pass_on = {};
-  bool is_behind_entrance = false;   ///< so the next request may be for the other node
-  bool knows_users = true;           ///< not while the node waits for its cluster
-  std::int64_t request_ms = 10'000;  ///< from a request's first byte to its last; more for a long body
+  std::shared_ptr<RequestForwarder> forwarder = {};  ///< Without it, every route runs on this node.
+  bool knows_users = true;                           ///< not while the node waits for its cluster
+  std::int64_t request_ms = 10'000;                  ///< from a request's first byte to its last; more for a long body
   std::int64_t answer_ms = 60'000;
   std::int64_t idle_ms = 60'000;  ///< between requests
 };

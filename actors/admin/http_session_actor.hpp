@@ -3,7 +3,7 @@
 // The actor behind http_session.hpp.
 //
 //   http_session.cpp   the connection: whose it is, reading, writing answers, and the time that each may take
-//   http_request.cpp   one request, from its head to the call of its route
+//   http_request.cpp   one request, from its head until it is run here (route_runner.hpp) or forwarded
 #pragma once
 
 #include <cstdint>
@@ -17,13 +17,13 @@
 
 #include "actors/admin/http_response.hpp"
 #include "actors/admin/http_session.hpp"
-#include "actors/admin/routes.hpp"
+#include "actors/admin/route_runner.hpp"
 #include "codecs/http/request_parser.hpp"
 #include "runtime/connection_actor.hpp"
 
 namespace braid {
 
-class HttpSession final : public ConnectionActor<DrainTarget::base> {
+class HttpSession final : public ConnectionActor<DrainTarget::base>, private RouteRunner {
  public:
   HttpSession(caf::actor_config& config, Loop& loop, const AdminPort& port, Caller caller,
               std::unique_ptr<Stream> stream);
@@ -47,7 +47,7 @@ class HttpSession final : public ConnectionActor<DrainTarget::base> {
   void read_on();
   void advance(std::string_view& bytes);
   void count_answer(int status);
-  void respond(AdminResponse response);
+  void respond(AdminResponse response) override;
   void open_outlet(const AdminResponse& response);
   void close_outlet();
   void refuse(AdminResponse response);
@@ -65,26 +65,16 @@ class HttpSession final : public ConnectionActor<DrainTarget::base> {
   std::size_t most_body_bytes() const;
   std::optional<AdminResponse> check_head(std::optional<Login> login);
   bool is_json(std::string_view type) const;
-  bool allows(Verb verb, const Resource& resource);
-  AdminResponse denied(Verb verb, const Resource& resource) const;
   AdminResponse overloaded() const;
   void count_body(std::size_t bytes);
   bool is_addressed_to_us(std::string_view host);
   void finish_request();
-  void parse_body();
-  void run(Result<Json, std::string> body);
-  bool is_within_tenant(Need need) const;
-  bool has_tag_for(Need need) const;
-  bool meets(Need need, const std::string& name);
-  void call(const FoundRoute& found, std::map<std::string, std::string> query, std::shared_ptr<const Json> body,
-            AdminAnswer reply);
-  void run_if_matches(const std::shared_ptr<const Json>& body, const AdminAnswer& reply);
-  using AccountsRoute = std::function<AdminResponse(security::Accounts&)>;
-  void change_accounts(const AccountsRoute& edit, const AdminAnswer& reply);
+  void run_or_forward();
+  const http::RequestHead& request_head() const override { return parser_.head(); }
+  void on_rights_changed() override;
 
   const AdminPort& port_;
   LoopServices& services_;
-  Caller caller_;
   KeptMemory kept_;     ///< what has come of a body
   BudgetShare memory_;  ///< that, and what is made of it
   Bytes unparsed_;      ///< of the last read
@@ -92,21 +82,15 @@ class HttpSession final : public ConnectionActor<DrainTarget::base> {
   http::RequestParser parser_;
   Phase phase_ = Phase::reading;
   std::int64_t phase_began_ms_ = 0, phase_ms_ = 0, received_bytes_ = 0;
-  Timer deadline_, look_again_;
-  bool spoke_ = false;                       ///< something was received
-  bool known_ = false;                       ///< to speak HTTP
-  bool draining_ = false;                    ///< no request is taken behind this one
-  bool is_last_ = port_.is_behind_entrance;  ///< likewise, but it may stream
-  std::uint64_t answers_ = 0;
+  Timer deadline_;
+  bool spoke_ = false;     ///< something was received
+  bool known_ = false;     ///< to speak HTTP
+  bool draining_ = false;  ///< no request is taken behind this one
 
   // Of the request that is under way.
-  std::string path_, query_, session_;
-  std::size_t body_bytes_ = 0;  ///< of its tree
-  FoundRoute route_{};
+  std::string query_;
   std::optional<AdminResponse> refusal_;
-  std::map<std::string, std::string> query_values_;
   std::shared_ptr<AdminOutlet> outlet_;
-  bool rights_changed_ = false;  ///< since its route was called
 };
 
 }  // namespace braid

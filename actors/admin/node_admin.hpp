@@ -63,7 +63,7 @@ class NodeAdmin : public AdminApi {
   template <class T, class Work>
   void with_definitions(AdminReply<T> reply, Work work);
 
-  bool has_data() const { return services_.duty == cluster::Duty::data; }
+  bool has_data() const { return services_.shard_life.is_here(); }
   AdminError data_is_elsewhere() const;
   Result<SetClusterSettings, AdminError> settings_command(const SettingEdits& edits, bool has_administrator) const;
 

@@ -33,8 +33,8 @@ void detail(AdminApi& api, const AdminRequest& request, AdminAnswer reply) {
                                 "expected one of ?topic=NAME, ?group=NAME, ?queue=NAME and ?tenant=NAME",
                                 "* stands for all"));
   if (request.query.contains("tenant")) return task_of_any_node<tenant_metrics>(api, request, std::move(reply));
-  if (request.query.contains("queue")) return task<figures_of_queues>(api, request, std::move(reply));
-  if (topic != none && topic->second == "*") return task<figures_of_topics>(api, request, std::move(reply));
+  if (request.query.contains("queue")) return shard_zero_task<figures_of_queues>(api, request, std::move(reply));
+  if (topic != none && topic->second == "*") return shard_zero_task<figures_of_topics>(api, request, std::move(reply));
   const auto is_forbidden = [rights = request.rights](Kind kind, std::string_view name) {
     return rights.decide(Verb::describe, {kind, name}).is_forbidden();
   };
@@ -60,7 +60,7 @@ void detail(AdminApi& api, const AdminRequest& request, AdminAnswer reply) {
 constexpr AdminRoute kNodeRoutes[] = {
     {"GET", "/metrics", kLookAtCluster, metrics},
     {"GET", "/metrics/detail", kLookAtCluster, detail},
-    {"GET", "/metrics/compat", kLookAtCluster, task<compatible_figures>},
+    {"GET", "/metrics/compat", kLookAtCluster, shard_zero_task<compatible_figures>},
 };
 
 }  // namespace

@@ -117,19 +117,19 @@ constexpr AdminRoute kRabbitmqAccountRoutes[] = {
     {"GET", "/api/users/*", kLookAtCluster, UserRoutes::get},
     // While a password is hashed, any change of accounts elsewhere undoes the work. And permissions name a virtual
     // host.
-    at_data_node({"PUT", "/api/users/*", kAdminister, UserRoutes::put, AdminRoute::Body::needed}),
+    at_shard_zero({"PUT", "/api/users/*", kAdminister, UserRoutes::put, AdminRoute::Body::needed}),
     {"DELETE", "/api/users/*", kAdminister, UserRoutes::remove},
     {"GET", "/api/users/*/permissions", kLookAtCluster, Permission::of_user},
     {"GET", "/api/vhosts/*/permissions", kLookAtCluster, Permission::get},
     {"GET", "/api/permissions", kLookAtCluster, Permission::get},
     {"GET", "/api/permissions/*/*", kLookAtCluster, Permission::get},
-    at_data_node({"PUT", "/api/permissions/*/*", kAdminister, Permission::put, AdminRoute::Body::needed}),
+    at_shard_zero({"PUT", "/api/permissions/*/*", kAdminister, Permission::put, AdminRoute::Body::needed}),
     {"DELETE", "/api/permissions/*/*", kAdminister, Permission::remove},
     {"GET", "/api/users/*/topic-permissions", kLookAtCluster, TopicPermission::of_user},
     {"GET", "/api/vhosts/*/topic-permissions", kLookAtCluster, TopicPermission::get},
     {"GET", "/api/topic-permissions", kLookAtCluster, TopicPermission::get},
     {"GET", "/api/topic-permissions/*/*", kLookAtCluster, TopicPermission::get},
-    at_data_node({"PUT", "/api/topic-permissions/*/*", kAdminister, TopicPermission::put, AdminRoute::Body::needed}),
+    at_shard_zero({"PUT", "/api/topic-permissions/*/*", kAdminister, TopicPermission::put, AdminRoute::Body::needed}),
     {"DELETE", "/api/topic-permissions/*/*", kAdminister, TopicPermission::remove},
     {"DELETE", "/api/topic-permissions/*/*/*", kAdminister, TopicPermission::remove},
 };

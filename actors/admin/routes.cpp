@@ -21,7 +21,11 @@ int hex_digit(char c) {
   return -1;
 }
 
-enum class About { this_node, clients, catalog, shards, data };
+enum class About {
+  this_node,   ///< It is answered whatever the other nodes do.
+  cluster,     ///< It is answered here, when this node has caught up with the catalog.
+  shard_zero,  ///< It needs a service that only the leader of shard 0 has, and is forwarded there.
+};
 
 struct RouteTableOf {
   std::span<const AdminRoute> (*routes)();
@@ -31,36 +35,36 @@ constexpr RouteTableOf kRouteTables[] = {
     {health_routes, About::this_node},
     {node_routes, About::this_node},
     {member_routes, About::this_node},
-    {overview_routes, About::clients},
+    {overview_routes, About::this_node},
     {client_routes, About::this_node},
-    {session_routes, About::shards},
+    {session_routes, About::cluster},
     {upkeep_routes, About::this_node},
     {extension_routes, About::this_node},
-    {backup_routes, About::data},
-    {storage_routes, About::shards},
-    {trace_routes, About::data},
-    {passage_routes, About::data},
-    {cluster_routes, About::catalog},
-    {place_routes, About::catalog},
-    {topic_routes, About::catalog},
-    {topic_change_routes, About::shards},
-    {topic_message_routes, About::shards},
-    {mqtt_routes, About::shards},
-    {group_routes, About::shards},
-    {queue_routes, About::data},
-    {queue_message_routes, About::data},
-    {redrive_routes, About::data},
-    {exchange_routes, About::data},
-    {binding_routes, About::data},
-    {account_routes, About::catalog},
-    {quota_routes, About::data},
-    {rabbitmq_routes, About::data},
-    {rabbitmq_broker_routes, About::data},
+    {backup_routes, About::cluster},
+    {storage_routes, About::cluster},
+    {trace_routes, About::shard_zero},
+    {passage_routes, About::cluster},
+    {cluster_routes, About::cluster},
+    {place_routes, About::cluster},
+    {topic_routes, About::cluster},
+    {topic_change_routes, About::cluster},
+    {topic_message_routes, About::cluster},
+    {mqtt_routes, About::cluster},
+    {group_routes, About::cluster},
+    {queue_routes, About::cluster},
+    {queue_message_routes, About::cluster},
+    {redrive_routes, About::shard_zero},  // One node refuses a second redrive of the same queue.
+    {exchange_routes, About::cluster},
+    {binding_routes, About::cluster},
+    {account_routes, About::cluster},
+    {quota_routes, About::cluster},
+    {rabbitmq_routes, About::shard_zero},
+    {rabbitmq_broker_routes, About::cluster},
     {rabbitmq_node_health_routes, About::this_node},
-    {rabbitmq_data_health_routes, About::data},
-    {rabbitmq_account_routes, About::catalog},
-    {schema_routes, About::data},
-    {iceberg_routes, About::data},
+    {rabbitmq_data_health_routes, About::cluster},
+    {rabbitmq_account_routes, About::cluster},
+    {schema_routes, About::shard_zero},
+    {iceberg_routes, About::shard_zero},
     {page_routes, About::this_node},
 };
 
@@ -76,7 +80,7 @@ constexpr std::pair<std::string_view, std::string_view> kUsualHints[] = {
     {"group_not_empty", "stop its consumers first"},
     {"changed_meanwhile", "GET it again, and send the new ETag in If-Match"},
     {"wrong_content_type", "with curl: -H 'Content-Type: application/json'"},
-    {"not_leader", "GET /api/v1/nodes shows the data node"},
+    {"not_leader", "GET /api/v1/shards shows the leader of each shard"},
     {"timed_out", "it may or may not have been done"},
     {"unknown_outcome", "it may or may not have been done"},
 };
@@ -197,8 +201,8 @@ FoundRoute find_route(std::string_view method, std::string_view path) {
       FoundRoute found{&route,
                        {},
                        {},
-                       table.about != About::this_node && table.about != About::clients,
-                       table.about == About::clients || table.about == About::data || route.needs_data_node};
+                       table.about != About::this_node,
+                       table.about == About::shard_zero || route.runs_at_shard_zero};
       for (const auto part : *parts) {
         auto name = unescaped(part);
         if (!name) return {nullptr, {}, no_such_path(path)};

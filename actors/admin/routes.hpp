@@ -119,30 +119,31 @@ struct AdminRoute {
   void (*answer)(AdminApi& api, const AdminRequest& request, AdminAnswer reply);
   Body body = Body::none;
   std::size_t max_body_bytes = kUsualBodyBytes;
-  bool needs_data_node = false;  ///< though the rest of its table does not
+  bool runs_at_shard_zero = false;  ///< It is forwarded (forward/forwarder.hpp), though the rest of its table is not.
 };
 
-constexpr AdminRoute at_data_node(AdminRoute route) {
-  route.needs_data_node = true;
+constexpr AdminRoute at_shard_zero(AdminRoute route) {
+  route.runs_at_shard_zero = true;
   return route;
 }
 
 /// In a table, for a task (call/call.hpp).
 template <void (*begin)(AdminCall&)>
 void task(AdminApi& api, const AdminRequest& request, AdminAnswer reply) {
-  api.begin({begin}, request, std::move(reply));
+  api.begin({.begin = begin, .calls_leaders = true}, request, std::move(reply));
 }
 template <void (*begin)(AdminCall&)>
 void upkeep_task(AdminApi& api, const AdminRequest& request, AdminAnswer reply) {
   api.begin({.begin = begin, .is_upkeep = true}, request, std::move(reply));
 }
+/// It fails on any node but the leader of shard 0.
 template <void (*begin)(AdminCall&)>
-void shard_task(AdminApi& api, const AdminRequest& request, AdminAnswer reply) {
-  api.begin({.begin = begin, .needs_data = false, .calls_leaders = true}, request, std::move(reply));
+void shard_zero_task(AdminApi& api, const AdminRequest& request, AdminAnswer reply) {
+  api.begin({.begin = begin, .needs_data = true}, request, std::move(reply));
 }
 template <void (*begin)(AdminCall&)>
 void task_of_any_node(AdminApi& api, const AdminRequest& request, AdminAnswer reply) {
-  api.begin({begin, false}, request, std::move(reply));
+  api.begin({begin}, request, std::move(reply));
 }
 
 /// The tables.
@@ -193,7 +194,7 @@ struct FoundRoute {
   std::vector<std::string> names;
   AdminResponse refusal;
   bool asks_cluster = false;  ///< else it is about this node, and answers whatever the others do
-  bool needs_data_node = false;
+  bool runs_at_shard_zero = false;
 };
 /// `path` as it came, without the query. HEAD finds what GET finds.
 FoundRoute find_route(std::string_view method, std::string_view path);

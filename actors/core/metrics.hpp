@@ -94,7 +94,7 @@ struct LoopMetrics {
   std::uint64_t audit_left_out = 0;
   std::uint64_t spans_exported = 0, spans_dropped = 0;
 
-  std::uint64_t relayed_connections = 0;  ///< that this node passes on
+  std::uint64_t relayed_connections = 0;  ///< Admin requests that are being forwarded.
 
   std::uint64_t tls_connections = 0;  ///< behind their handshake
   std::uint64_t tls_handshaking = 0;

@@ -3,6 +3,7 @@
 
 #include "actors/core/connected_client.hpp"
 #include "actors/door/caller_view.hpp"
+#include "actors/door/console_sessions.hpp"
 #include "actors/door/door.hpp"
 #include "actors/hooks/hooks.hpp"
 #include "config/topic_settings.hpp"
@@ -109,8 +110,13 @@ bool Caller::enter_without_login() {
   return adopt({Login::accepted, {}, {.roles = {std::string(security::kAdministrator)}}}) == Login::accepted;
 }
 
-bool Caller::enter_again(const std::optional<security::Principal>& proved) {
-  return proved ? adopt({Login::accepted, {}, *proved}) == Login::accepted : !needs_login() && enter_without_login();
+bool Caller::enter_as_vouched(const std::optional<security::Principal>& proved, const security::AddressRange& from) {
+  if (!proved) return unlimited_ = !needs_login() && !door_.limits_anonymous();
+  // Without a connection, `adopt` finds the address in the rights.
+  limited_ = std::make_unique<Limited>();
+  limited_->rights = security::Rights(*proved, from, *door_.accounts());
+  if (adopt({Login::accepted, {}, *proved}) != Login::accepted) leave();
+  return is_in();
 }
 
 void Caller::note_unnamed() {
@@ -194,12 +200,20 @@ void Caller::set_client(std::string_view client_id) {
 
 std::string Caller::begin_session() {
   if (has_changed()) return {};
-  return door_.house().verifier.load()->begin_session(principal(), *door_.accounts(),
-                                                      loop_services().loop.wall_clock().value);
+  const LoopServices& services = loop_services();
+  std::string secret =
+      door_.house().verifier.load()->begin_session(principal(), *door_.accounts(), services.loop.wall_clock().value);
+  return SessionCookie{NodeId{services.settings.node_id}, std::move(secret)}.text();
 }
 
-void Caller::end_session(std::string_view secret) {
-  door_.house().verifier.load()->end_session(secret);
+void Caller::end_session(std::string_view cookie, std::function<void(bool)> done) {
+  const auto parsed = SessionCookie::parse(cookie);
+  if (parsed && parsed->node.value != loop_services().settings.node_id)
+    return ask_session_node(
+        static_cast<LogServices&>(loop_services()), parsed->node, {parsed->secret, true},
+        [done = std::move(done)](const security::Verdict& verdict) { done(verdict.is != Login::unavailable); });
+  if (parsed) door_.house().verifier.load()->end_session(parsed->secret);
+  done(true);
 }
 
 // -- changes ----------------------------------------------------------------------------------------------------------

@@ -36,7 +36,9 @@ class Caller {
 
   /// One with the same rights and no connection, for work that may outlive this: it is in, and never logs in again.
   Caller deputy() const;
-  /// Likewise, for an extension: with the rights of that role, or without one all.
+  /// One without a connection, which is outside until `enter_as_vouched`.
+  static Caller of_other_node(Door& door, const char* protocol) { return {door, protocol, nullptr}; }
+  /// A deputy for an extension: with the rights of that role, or without one all.
   static Caller of_extension(Door& door, const char* name, const std::string& role);
 
   LoopServices& loop_services() const;
@@ -54,8 +56,9 @@ class Caller {
   bool enter_unnamed();
   /// For a connection that the broker has made to itself.
   void enter_as_broker() { unlimited_ = true; }
-  /// For a connection that has logged in at another node: as whom, or without limits. False if that user is no more.
-  bool enter_again(const std::optional<security::Principal>& proved);
+  /// For a request whose sender another node has authenticated: as `proved`, or else without limits. Returns false if
+  /// this node's users and settings do not allow that.
+  bool enter_as_vouched(const std::optional<security::Principal>& proved, const security::AddressRange& from);
   /// Counts and audits that the client is sent away because that has failed.
   void note_unnamed();
   /// `done(Login)` runs in the context of `self`, the session, at once or later. Who is in already has to be the same.
@@ -132,9 +135,10 @@ class Caller {
   /// False, and `done` is not called, unless it may alter the cluster, or administers a tenant where that is enough.
   [[nodiscard]] bool change_accounts(AccountsEdit edit, AccountsChanged done, bool admits_tenant_administrator = false);
   void change_own_password(std::string present, std::string wanted, AccountsChanged done);
-  /// Of the admin port. Empty when it `has_changed`.
+  /// Returns the cookie of a new console session, or an empty string when it `has_changed`.
   std::string begin_session();
-  void end_session(std::string_view secret);
+  /// `done` runs at once or later. It gets false if the node that has the session does not answer.
+  void end_session(std::string_view cookie, std::function<void(bool)> done);
 
  protected:
   /// Audits a decision, and returns it.

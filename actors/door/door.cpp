@@ -2,6 +2,7 @@
 #include "actors/door/door.hpp"
 
 #include "actors/door/caller.hpp"
+#include "actors/door/console_sessions.hpp"
 #include "actors/hooks/hooks.hpp"
 #include "config/check.hpp"
 #include "model/usage/ledger.hpp"
@@ -88,6 +89,7 @@ bool Door::is_throttled(const Attempt& attempt, Step step) {
 
 void Door::recall(const Attempt& attempt) {
   if (is_throttled(attempt, &Door::recall)) return;
+  if (attempt->claim.by == Claim::By::session) return recall_session(attempt);
   // That no answer comes at once says "wrong" as well. So a stranger's password waits in line, remembered or not.
   if (attempt->claim.by != Claim::By::password || house_.throttle.is_familiar(attempt->keys))
     attempt->verdict = house_.verifier.load()->recall(question_of(*attempt));
@@ -95,6 +97,23 @@ void Door::recall(const Attempt& attempt) {
   house_.throttle.doubt(attempt->keys);
   to_compute_.push_back(attempt);
   if (!computing_) compute_next();
+}
+
+void Door::recall_session(const Attempt& attempt) {
+  security::Verifier::Question question = question_of(*attempt);
+  const auto cookie = SessionCookie::parse(question.claim.secret);
+  if (cookie) question.claim.secret = cookie->secret;
+  if (!cookie || cookie->node.value == services_.settings.node_id) {
+    attempt->verdict = house_.verifier.load()->recall(question);
+    return judge(attempt);
+  }
+  ask_session_node(static_cast<LogServices&>(services_), cookie->node, {cookie->secret},
+                   [this, weak = std::weak_ptr(attempt)](Verdict verdict) {
+                     const Attempt still = weak.lock();
+                     if (!still) return;
+                     still->verdict = std::move(verdict);
+                     judge(still);
+                   });
 }
 
 void Door::compute_next() {

@@ -86,6 +86,7 @@ class Door {
   bool is_throttled(const Attempt& attempt, Step step);
   void take_later(const Attempt& attempt, std::int64_t delay_ms, Step step);
   void recall(const Attempt& attempt);
+  void recall_session(const Attempt& attempt);
   void compute_next();
   /// False when no extension may be asked about it.
   bool ask_extensions(const Attempt& attempt);

@@ -63,6 +63,7 @@ ExtensionAgent::behavior_type ExtensionAgent::make_behavior() {
       },
       [this](const Wake& woken) { wake(PartitionId(woken.token)); },
       [this](const DrainSession&) { drain(); },
+      [this](const mqtt::TakenOver&) { lose_shared_subscriptions(); },
   };
 }
 
@@ -70,11 +71,12 @@ ExtensionAgent::behavior_type ExtensionAgent::make_behavior() {
 void ExtensionAgent::on_exit() {
   lifetime_.reset();
   for (const auto& [filter, its] : filters_) {
-    if (its.is_linked)
-      leave_filter(Bytes::copy(filter), true);
-    else
+    if (!its.is_linked)
       send(router_of(filter), ForgetSession{id(), {Bytes::copy(filter)}});
+    else if (!shared_member_)
+      leave_filter(Bytes::copy(filter), true);
   }
+  if (shared_member_) shared_member_->release();
   for (const auto& [partition, readings] : parked_) services.partitions.tell(this, partition, Unpark{id()});
   by_identifier_.clear();
   filters_.clear();
@@ -113,7 +115,7 @@ bool ExtensionAgent::acts_for_hooks_elsewhere() const {
 }
 
 void ExtensionAgent::when_readable(std::function<void()> work) {
-  if (shard_epoch_) return when_ready(std::move(work));
+  if (shard_epoch_ || serves_protocol_) return when_ready(std::move(work));
   if (services.shard_life.is_here() && extension.has_message_hooks && !services.shard_life.has_loaded())
     return when_not_loading([this, work = std::move(work)] { when_readable(work); });
   if (services.shard_life.is_here()) return when_ready(std::move(work));
@@ -122,9 +124,16 @@ void ExtensionAgent::when_readable(std::function<void()> work) {
 }
 
 void ExtensionAgent::when_ready(std::function<void()> work) {
-  if (shard_epoch_) return soon(std::move(work));
+  if (shard_epoch_ || has_stream()) return soon(std::move(work));
+  // An instance may add its protocol later in the same call.
+  soon([this, work = std::move(work)] {
+    serves_protocol_ && !services.hosts.empty() ? when_not_loading(work) : when_leading_shard_zero(work);
+  });
+}
+
+void ExtensionAgent::when_leading_shard_zero(std::function<void()> work) {
   const auto guarded = guard([this, work = std::move(work)] {
-    if (!services.shard_life.has_loaded() && !acts_for_hooks_elsewhere()) return when_ready(work);
+    if (!services.shard_life.has_loaded() && !acts_for_hooks_elsewhere()) return when_leading_shard_zero(work);
     has_used_shards_ = true;
     work();
   });
@@ -135,9 +144,8 @@ void ExtensionAgent::when_not_loading(std::function<void()> work) {
   services.shard_life.when_not_loading([&home = loop(), guarded = guard(std::move(work))] { home.post(guarded); });
 }
 
-void ExtensionAgent::if_ready(const ext::Done& then, std::function<void()> work) {
-  if (mqtt_ && services.shard_life.is_here()) return when_ready(std::move(work));
-  const ext::Status status = mqtt_ ? ext::Status{Code::unavailable, "this node is not the data node"}
+void ExtensionAgent::refuse(const ext::Done& then) {
+  const ext::Status status = mqtt_ ? ext::Status{Code::unavailable, "this node does not lead shard 0"}
                                    : ext::Status{Code::denied, "the client is not authenticated"};
   soon([this, then, status] { finish(then, status); });
 }
@@ -167,7 +175,7 @@ std::int32_t ExtensionAgent::count_partitions(std::string_view topic) {
 }
 
 void ExtensionAgent::create_topic(const std::string& topic, std::int32_t partitions, const ext::Done& then) {
-  if (!kafka_) return if_ready(then, {});
+  if (!kafka_) return refuse(then);
   const auto create = [=, this] {
     if (count_partitions(topic) != 0) return finish(then, {});
     const CatalogActor* catalog = kafka_->create_topic(topic);
@@ -188,7 +196,7 @@ void ExtensionAgent::create_topic(const std::string& topic, std::int32_t partiti
 
 void ExtensionAgent::create_queue(const std::string& queue, const std::vector<std::string>& keys,
                                   const ext::Done& then) {
-  if (!kafka_) return if_ready(then, {});
+  if (!kafka_) return refuse(then);
   const auto failed = [this, then](const caf::error&) { finish(then, status_from(Errc::shutting_down)); };
   when_ready([=, this] {
     if (queue.empty() || queue.size() > amqp::max_short_string_bytes)

@@ -11,6 +11,7 @@
 #include "actors/access/kafka_access.hpp"
 #include "actors/access/mqtt_access.hpp"
 #include "actors/access/services.hpp"
+#include "actors/extensions/shared_member.hpp"
 #include "actors/hooks/hooks.hpp"
 #include "actors/routing/offer.hpp"
 #include "runtime/connection_actor.hpp"
@@ -18,7 +19,7 @@
 namespace braid {
 
 using AgentActor = Interface<Takes<Deliver>, Answers<OfferDeliveries, DeliveriesTaken>, Takes<MessagesStored>,
-                             Takes<RoutingDelayed>, Takes<Wake>, Takes<DrainSession>>;
+                             Takes<RoutingDelayed>, Takes<Wake>, Takes<DrainSession>, Takes<mqtt::TakenOver>>;
 
 ext::Status status_from(Errc error);
 ext::Status status_from(const kafka::OpenTopic& missing, std::string_view name);
@@ -71,8 +72,11 @@ class ExtensionAgent : public ConnectionActor<AgentActor::base> {
   using ReadDone = std::function<void(const std::shared_ptr<const RecordsRead>&)>;
   void read_topic(std::string topic, std::int32_t partition, Offset from, ReadDone then);
 
-  /// Whether it does work that only the data node is to do. An extension with hooks may read and send on any node.
-  bool works_for_data_node() const { return !filters_.empty() || (has_used_shards_ && !extension.has_message_hooks); }
+  /// Whether it does work that only the leader of shard 0 is to do. An extension with hooks may read and send on any
+  /// node, and an instance with a protocol may do everything there.
+  bool works_for_shard_zero() const {
+    return !serves_protocol_ && (!filters_.empty() || (has_used_shards_ && !extension.has_message_hooks));
+  }
   Lifetime lifetime() const { return lifetime_; }
 
  protected:
@@ -86,7 +90,8 @@ class ExtensionAgent : public ConnectionActor<AgentActor::base> {
 
   /// Behind the log-in.
   void open_access(std::string_view client_id);
-  /// Runs `work` in a later turn, when this node has the data. The instance of a shard works on any node.
+  /// Runs `work` in a later turn, when this node leads shard 0. The instance of a shard, an instance with a protocol
+  /// and its clients work on any node.
   void when_ready(std::function<void()> work);
   /// For reading topics, which an instance with hooks on messages does on every node.
   void when_readable(std::function<void()> work);
@@ -94,8 +99,10 @@ class ExtensionAgent : public ConnectionActor<AgentActor::base> {
 
   /// Whether this is an instance on another node whose hooks see messages there, and so may have to send some.
   bool acts_for_hooks_elsewhere() const;
-  /// The same for a verb that does not wait for a node to become the data node.
-  void if_ready(const ext::Done& then, std::function<void()> work);
+  /// Fails a call of a client that is not authenticated, or of an instance that has to run on the leader of shard 0.
+  void refuse(const ext::Done& then);
+  /// The leaders have forgotten its shared subscriptions, as after this node was fenced.
+  virtual void lose_shared_subscriptions();
   struct Reading {
     TopicRef topic;
     std::string said;
@@ -110,13 +117,15 @@ class ExtensionAgent : public ConnectionActor<AgentActor::base> {
   std::uint64_t start_fetch(std::string topic, std::int32_t partition, Offset from, std::size_t most_bytes,
                             ReadDone then);
 
-  ShardEpochRef shard_epoch_;  ///< It is set for the instance of a shard, which ends with it.
+  ShardEpochRef shard_epoch_;            ///< It is set for the instance of a shard, which ends with it.
+  bool serves_protocol_ = has_stream();  ///< It is a client of a protocol, or the instance that accepts such clients.
   Caller caller_;
   std::optional<mqtt::Access> mqtt_;
   std::optional<kafka::Access> kafka_;
   std::size_t sending_ = 0, sending_bytes_ = 0;  ///< messages that are not answered
   BudgetShare memory_;
   std::size_t routing_delayed_ = 0, filter_bytes_ = 0;
+  std::size_t open_joins_ = 0;  ///< Shared subscriptions that the stand-in has not answered.
   bool awaits_hook_ = false;
   /// Of a connection: in its stream, and at its gate.
   std::size_t unsent_bytes();
@@ -127,6 +136,7 @@ class ExtensionAgent : public ConnectionActor<AgentActor::base> {
     ext::Outgoing message;
     ext::Done then;
   };
+  void when_leading_shard_zero(std::function<void()> work);
   void send_soon();
   void send_waiting();
   /// False: it waits at the gate, and is to be shown again.
@@ -147,9 +157,13 @@ class ExtensionAgent : public ConnectionActor<AgentActor::base> {
   void subscribe_now(std::uint64_t number, const ext::Done& then);
   void unsubscribe(std::uint64_t number);
   RouterActor router_of(std::string_view whole_filter) const;
-  /// In a cluster, the instance of a shard joins shared subscriptions as that shard's MQTT sessions do.
+  /// In a cluster, the instance of a shard joins shared subscriptions as that shard's MQTT sessions do, and whoever
+  /// serves a protocol joins them through `shared_member_`.
   bool needs_share_link(std::string_view whole_filter) const;
+  Subscribe request_for(const Bytes& whole_filter, std::uint32_t identifier, bool is_linked);
   void join_shared(const Subscribe& request, const ext::Done& then);
+  /// Moves the shared subscriptions that were made on a single node, once that is part of a cluster.
+  void link_shared_filters();
   void leave_filter(const Bytes& whole, bool is_linked);
   /// False when its client is so far behind that it is about to be closed.
   bool deliver(const Delivery& delivery);
@@ -187,7 +201,8 @@ class ExtensionAgent : public ConnectionActor<AgentActor::base> {
   std::map<PartitionId, std::vector<Reading>> parked_;
   std::map<std::uint64_t, PartitionId> fetches_;  ///< that are neither answered nor cancelled
   std::uint64_t share_member_ = 0;                ///< Its number at the share link.
-  bool has_used_shards_ = false;
+  std::optional<SharedMember> shared_member_;
+  bool has_used_shards_ = false, watches_for_cluster_ = false;
   std::shared_ptr<const void> lifetime_ = std::make_shared<char>();
 };
 

@@ -74,7 +74,7 @@ void decode_read(const BatchesRead& read, std::string_view topic, std::int32_t p
 std::uint64_t ExtensionAgent::subscribe(std::string filter, std::function<void(const ext::Record&)> each,
                                         ext::Done then) {
   const std::uint64_t number = ++last_number_;
-  if (!mqtt_) return if_ready(then, {}), number;
+  if (!mqtt_) return refuse(then), number;
   subscriptions_[number] = std::make_shared<Subscription>(Subscription{std::move(filter), std::move(each)});
   when_ready([this, number, then = std::move(then)] { subscribe_now(number, then); });
   return number;
@@ -103,15 +103,13 @@ void ExtensionAgent::subscribe_now(std::uint64_t number, const ext::Done& then) 
     by_identifier_[filter.identifier = static_cast<std::uint32_t>(number % kMostIdentifier + 1)] = &filter;
     filter.is_linked = needs_share_link(it.whole.view());
   }
-  if (filter.is_linked && share_member_ == 0) share_member_ = mqtt::clean_member(shard_epoch_->shard, loop().random());
+  if (serves_protocol_ && !filter.is_linked && mqtt::is_shared(it.whole.view()) &&
+      !std::exchange(watches_for_cluster_, true))
+    services.cluster_interest.watch(guard([this] { link_shared_filters(); }), lifetime());
   filter.subscriptions.insert(number);
   filter_bytes_ += kSubscriptionBytes + 3 * it.whole.size();
   caller_.announce_subscription(it.filter);
-  const Subscribe request{.session = filter.is_linked ? share_member_ : id(),
-                          .client = client_number(mqtt_->whole_id()),
-                          .subscriber = this,
-                          .filters = {{it.whole, {.qos = 1, .subscription_identifier = filter.identifier}}},
-                          .tenant = tenant_number_of_client(mqtt_->whole_id())};
+  const Subscribe request = request_for(it.whole, filter.identifier, filter.is_linked);
   if (filter.is_linked)
     join_shared(request, then);
   else
@@ -122,18 +120,56 @@ void ExtensionAgent::subscribe_now(std::uint64_t number, const ext::Done& then) 
 }
 
 bool ExtensionAgent::needs_share_link(std::string_view whole) const {
-  return shard_epoch_ && services.is_replicated() && mqtt::is_shared(whole);
+  return (shard_epoch_ || serves_protocol_) && services.is_replicated() && mqtt::is_shared(whole);
+}
+
+Subscribe ExtensionAgent::request_for(const Bytes& whole, std::uint32_t identifier, bool is_linked) {
+  const bool is_of_shard = is_linked && shard_epoch_;
+  if (is_of_shard && share_member_ == 0) share_member_ = mqtt::clean_member(shard_epoch_->shard, loop().random());
+  return {.session = is_of_shard ? share_member_ : id(),
+          .client = client_number(mqtt_->whole_id()),
+          .subscriber = this,
+          .filters = {{whole, {.qos = 1, .subscription_identifier = identifier}}},
+          .tenant = tenant_number_of_client(mqtt_->whole_id())};
+}
+
+void ExtensionAgent::link_shared_filters() {
+  for (auto& [text, filter] : filters_) {
+    if (filter.is_linked || !needs_share_link(text)) continue;
+    filter.is_linked = true;
+    const Bytes whole = Bytes::copy(text);
+    if (!shared_member_) shared_member_.emplace(*this);
+    shared_member_->join(request_for(whole, filter.identifier, true),
+                         [this, whole](bool) { leave_filter(whole, false); });
+  }
+}
+
+void ExtensionAgent::lose_shared_subscriptions() {
+  if (!shared_member_) return;
+  shared_member_->release();
+  for (const auto& [text, filter] : filters_)
+    if (filter.is_linked) join_shared(request_for(Bytes::copy(text), filter.identifier, true), {});
 }
 
 /// The link refuses until the shard's MQTT sessions are loaded.
 void ExtensionAgent::join_shared(const Subscribe& request, const ext::Done& then) {
   if (!filters_.contains(request.filters.front().first.view())) return;
+  if (!shard_epoch_) {
+    if (!shared_member_) shared_member_.emplace(*this);
+    ++open_joins_;
+    return shared_member_->join(request, [this, then](bool has_joined) {
+      --open_joins_;
+      finish(then, status_from(has_joined ? Errc::none : Errc::not_leader));
+      reconsider_flow();
+    });
+  }
   ask(
       this, services.share_link, request, [this, then](const Subscribed&) { finish(then, {}); },
       [=, this](const caf::error&) { start_timer(kLookAgainMs, [=, this] { join_shared(request, then); }); });
 }
 
 void ExtensionAgent::leave_filter(const Bytes& whole, bool is_linked) {
+  if (is_linked && shared_member_) return shared_member_->leave(whole);
   if (is_linked) return tell_from_outside(services.share_link, Unsubscribe{share_member_, {whole}});
   ask(
       this, router_of(whole.view()), Unsubscribe{id(), {whole}}, [](const Unsubscribed&) {}, [](const caf::error&) {});

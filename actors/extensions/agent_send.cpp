@@ -29,8 +29,9 @@ std::vector<HeaderView> headers_of(const ext::Outgoing& message) {
 }
 
 void ExtensionAgent::send_message(Way way, ext::Outgoing message, ext::Done then) {
-  if (!mqtt_ || (!shard_epoch_ && !services.shard_life.is_here() && !acts_for_hooks_elsewhere()))
-    return if_ready(then, {});
+  const bool works_on_any_node = shard_epoch_ || (serves_protocol_ && !services.hosts.empty());
+  if (!mqtt_ || (!works_on_any_node && !services.shard_life.is_here() && !acts_for_hooks_elsewhere()))
+    return refuse(then);
   // A connection is not read meanwhile; an instance can only be told.
   if (!has_stream() && sending_bytes_ > services.settings.limits.max_inflight_bytes)
     return soon([this, then] { finish(then, status_from(Errc::overloaded)); });

@@ -10,6 +10,8 @@ namespace {
 
 /// Publishes of one connection that are not answered; past so many it is not read.
 constexpr std::size_t kMostSending = 4096;
+/// The same for shared subscriptions that wait for a leader.
+constexpr std::size_t kMostOpenJoins = 64;
 
 class ExtensionSession final : public ExtensionAgent, public ConnectedClient {
  public:
@@ -66,7 +68,6 @@ class ExtensionSession final : public ExtensionAgent, public ConnectedClient {
     ExtensionSession& it_;
   };
 
-  bool is_bound_to_shards() const override { return true; }
   const LimitSettings& limits() const { return services.settings.limits; }
 
   void begin() override {
@@ -76,8 +77,17 @@ class ExtensionSession final : public ExtensionAgent, public ConnectedClient {
     stream().set_marks(limits().max_send_buffer_bytes / 8, limits().max_send_buffer_bytes / 2);
     wait_for_peer(this, deadline_, limits().handshake_timeout_ms,
                   [this] { cut_off("no authentication within limits.handshake_timeout"); });
+    incarnation_ = services.cluster_interest.own_incarnation();
+    services.cluster_interest.watch(guard([this] { follow_incarnation(); }), lifetime());
     run([this] { accepted_(face_); });
   }
+
+  /// The other nodes forget the subscriptions of a fenced node, so its clients would miss messages without noticing.
+  void follow_incarnation() {
+    const std::uint64_t before = std::exchange(incarnation_, services.cluster_interest.own_incarnation());
+    if (before != 0 && before != incarnation_) drain();
+  }
+  void lose_shared_subscriptions() override { drain(); }
 
   void log_in(const security::Claim& claim, const std::string& client_id, const ext::Done& then) {
     const auto answered = [=, this](Login login) {
@@ -126,6 +136,8 @@ class ExtensionSession final : public ExtensionAgent, public ConnectedClient {
   }
   void drain() override {
     is_ending_ = true;
+    awaits_answers_ =
+        !services.is_replicated() || !(services.abandons_sessions || services.cluster_interest.is_cut_off());
     reconsider_flow();
   }
 
@@ -135,13 +147,14 @@ class ExtensionSession final : public ExtensionAgent, public ConnectedClient {
 
   bool has_enough() {
     return is_ending_ || is_logging_in_ || awaits_hook_ || routing_delayed_ != 0 || sending_ >= kMostSending ||
-           sending_bytes_ > limits().max_inflight_bytes || memory_.should_wait() ||
+           open_joins_ >= kMostOpenJoins || sending_bytes_ > limits().max_inflight_bytes || memory_.should_wait() ||
            stream().unsent_bytes() > limits().max_send_buffer_bytes / 2 || (mqtt_ && mqtt_->is_over_any_quota());
   }
 
   void reconsider_flow() override {
-    if (is_ending_ && sending_ == 0 && closed_) run(std::exchange(closed_, nullptr));  // it may have last words
-    if (extension.is_stopped() || (is_ending_ && sending_ == 0)) return quit();
+    const auto may_end = [this] { return is_ending_ && (sending_ == 0 || !awaits_answers_); };
+    if (may_end() && closed_) run(std::exchange(closed_, nullptr));  // it may have last words
+    if (extension.is_stopped() || may_end()) return quit();
     if (is_closed_) return;
     // Nothing waits anywhere for a subscriber of this kind.
     if (unsent_bytes() > limits().max_send_buffer_bytes) return cut_off("it does not keep up");
@@ -165,6 +178,8 @@ class ExtensionSession final : public ExtensionAgent, public ConnectedClient {
   std::function<void()> closed_;
   KeptMemory kept_;
   Timer deadline_;
+  std::uint64_t incarnation_ = 0;
+  bool awaits_answers_ = true;  ///< It is false if no leader can answer the last publishes of a connection that ends.
   bool is_logging_in_ = false, is_paused_ = false, is_ending_ = false, is_closed_ = false;
 };
 

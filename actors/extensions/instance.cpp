@@ -57,6 +57,7 @@ class ExtensionInstance::Face final : public AgentFace<ext::Shard> {
   void on_connection(std::function<void(ext::Connection&)> accepted) override {
     parts();
     it_.accepted = std::move(accepted);
+    it_.serves_protocol_ = it_.accepted != nullptr;
   }
 
   const State& state() const override { return it_.state_->values(); }
@@ -121,7 +122,7 @@ void ExtensionInstance::begin() {
   follow_node();
 }
 
-/// The data node creates the log of the state.
+/// The leader of shard 0 creates the log of the state.
 void ExtensionInstance::follow_node() {
   follow_shards();
   soon([this] {

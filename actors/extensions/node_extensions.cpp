@@ -47,7 +47,7 @@ struct NodeExtensions::Home {
   void restart(AgentActor& actor, const ExtensionInstance::Place& place) {
     ExtensionInstance& old = begun(actor);
     Extension& extension = old.extension;
-    if (extension.is_built_in || extension.is_stopped() || !old.works_for_data_node()) return;
+    if (extension.is_built_in || extension.is_stopped() || !old.works_for_shard_zero()) return;
     old.kill_pinned();
     if (place.kind == ExtensionInstance::Of::loop) {
       hooks.add_before_store(extension, nullptr);

@@ -26,7 +26,7 @@ class NodeExtensions {
   /// For the listener of that name. The caller needs `protocol_name`, which is null when nobody serves there.
   const char* protocol_name(std::size_t loop, std::string_view listener) const;
   void accept(std::size_t loop, std::string_view listener, Caller caller, std::unique_ptr<Stream> stream);
-  /// On that loop. Instances that have worked for the data node start again, as on any other node.
+  /// On that loop. Instances that have worked for the leader of shard 0 start again, as on any other node.
   void give_up_shards(std::size_t loop);
   /// On that loop: shards end, since their logs will.
   void stop(std::size_t loop);

@@ -52,7 +52,6 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
     options_.place.watch = [this](const cluster::ReplicaStatus& status) { watch(status); };
     options_.place.receive = [this](NodeId from, cluster::Cargo cargo) {
       if (auto* parcel = std::get_if<cluster::Parcel>(&cargo)) return options_.link->deliver(from, std::move(*parcel));
-      if (auto* bundle = std::get_if<cluster::Bundle>(&cargo)) return options_.link->deliver(from, std::move(*bundle));
       const auto note = decode_note(std::get<cluster::MemberNote>(cargo));
       note ? hear_note(from, *note) : replica_->disconnect(from, "it sent a note that cannot be read");
     };

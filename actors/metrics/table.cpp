@@ -387,7 +387,7 @@ const Metric kTable[] = {
     {"journal", kBytes, kGauge, "", "Size of the journals on disk", &Journal::Statistics::disk_bytes},
     {"journal_memory", kBytes, kGauge, "", "Size of the recent records that journals cache in memory",
      &Journal::Statistics::memory_bytes},
-    {"relayed_connections", kNone, kGauge, "", "Client connections that this node proxies to the data node",
+    {"relayed_connections", kNone, kGauge, "", "Admin requests that this node is forwarding to the leader of shard 0",
      &LoopMetrics::relayed_connections},
     {"shards_led", kNone, kGauge, "", "Shards that this node leads", &write_of_shards<&cluster::LaneFigures::led>},
     {"shards_followed", kNone, kGauge, "", "Shards of which this node has a complete replica as a follower",

@@ -3,6 +3,7 @@
 
 #include "actors/core/connected_client.hpp"
 #include "actors/log/calls/stream.hpp"
+#include "actors/node/client_admission.hpp"
 #include "runtime/log.hpp"
 #include "runtime/pinned.hpp"
 #include "runtime/rounds.hpp"
@@ -13,8 +14,9 @@ namespace {
 
 class ConnectionWatch final : public Pinned<WakeTarget::base> {
  public:
-  ConnectionWatch(caf::actor_config& config, Loop& loop, VhostServices& services, const relay::Relay& relay)
-      : Pinned(config, loop), services_(services), relay_(relay) {}
+  ConnectionWatch(caf::actor_config& config, Loop& loop, Services& services,
+                  const std::atomic<bool>& has_stopped_accepting)
+      : Pinned(config, loop), services_(services), has_stopped_accepting_(has_stopped_accepting) {}
   const char* name() const override { return "connection-watch"; }
 
  protected:
@@ -35,8 +37,9 @@ class ConnectionWatch final : public Pinned<WakeTarget::base> {
     if (!services_.is_replicated()) return look_later();
     const std::int64_t limit_ms = services_.settings.cluster.close_connections_after_ms;
     const bool is_cut_off = limit_ms != 0 && services_.cluster_interest.without_lease_ms() >= limit_ms;
-    const bool ends_sessions = is_cut_off || (!services_.shard_life.is_here() && !relay_.refusal().empty());
-    services_.lacks_quorum = !services_.shard_life.is_here() && !relay_.reaches_majority();
+    const bool ends_sessions = is_cut_off || (!services_.shard_life.is_here() &&
+                                              !explain_refusal(*services_.member, has_stopped_accepting_).empty());
+    services_.lacks_quorum = !services_.shard_life.is_here() && !reaches_majority(*services_.member);
     if (!ends_sessions) kept_sessions_at_ms_ = loop().now_ms();
     services_.abandons_sessions = loop().now_ms() - kept_sessions_at_ms_ > kRoundEveryMs + kAwaitAnswersMs;
     if (!ends_sessions) return look_later();
@@ -46,7 +49,7 @@ class ConnectionWatch final : public Pinned<WakeTarget::base> {
     std::size_t left = portion(kClosedAtOnce);
     for (auto at = all.lower_bound(from); at != all.end(); ++at) {
       if (left-- == 0) return loop().post(guard([this, next = at->first] { look(next); }));
-      if (!(is_cut_off ? !at->second.is_admin : is_mqtt_or_amqp(at->second))) continue;
+      if (!(is_cut_off ? !at->second.is_admin : can_use_any_node(at->second))) continue;
       if (is_cut_off)
         BRAID_LOG_LIMITED(
             warning, "cluster", {},
@@ -56,22 +59,21 @@ class ConnectionWatch final : public Pinned<WakeTarget::base> {
     look_later();
   }
 
-  static bool is_mqtt_or_amqp(const SessionRegistry::Entry& entry) {
+  static bool can_use_any_node(const SessionRegistry::Entry& entry) {
     ClientFacts facts;
-    return entry.client && entry.client->describe_client(facts, false) &&
-           (facts.protocol == "mqtt" || facts.protocol == "amqp");
+    return entry.client && entry.client->describe_client(facts, false) && facts.protocol != "kafka";
   }
 
-  VhostServices& services_;
-  const relay::Relay& relay_;
+  Services& services_;
+  const std::atomic<bool>& has_stopped_accepting_;
   std::int64_t kept_sessions_at_ms_ = loop().now_ms();  ///< The last round that ended no session.
   Timer timer_;
 };
 
 }  // namespace
 
-void spawn_connection_watch(VhostServices& services, const relay::Relay& relay) {
-  spawn_on<ConnectionWatch>(services.loop, services, relay);
+void spawn_connection_watch(Services& services, const std::atomic<bool>& has_stopped_accepting) {
+  spawn_on<ConnectionWatch>(services.loop, services, has_stopped_accepting);
 }
 
 }  // namespace braid

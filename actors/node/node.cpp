@@ -6,6 +6,8 @@
 
 #include "actors/access/hooked_forms.hpp"
 #include "actors/admin/cluster_calls.hpp"
+#include "actors/admin/forward/forwarder.hpp"
+#include "actors/admin/forward/server.hpp"
 #include "actors/admin/node_admin.hpp"
 #include "actors/admin/routes.hpp"
 #include "actors/admin/upkeep/backups.hpp"
@@ -14,6 +16,7 @@
 #include "actors/core/listener.hpp"
 #include "actors/core/spans.hpp"
 #include "actors/core/websocket_stream.hpp"
+#include "actors/door/console_sessions.hpp"
 #include "actors/door/follower.hpp"
 #include "actors/extensions/loader.hpp"
 #include "actors/extensions/node_extensions.hpp"
@@ -134,7 +137,6 @@ Outcome<std::string> Node::open(NodeCertificates certificates) {
   if (auto opened = has_journals() ? open_data() : ok; !opened) return opened;
   if (auto opened = open_doors(); !opened) return opened;
   if (auto opened = open_extensions(); !opened) return opened;
-  open_relays();
   if (has_journals()) open_read_leases();
   open_admin_ports();
   open_traces();
@@ -206,26 +208,15 @@ Caller Node::caller_of(const Services& services, const char* protocol, const Str
   return {*doors_[services.loop.index().value], protocol, stream, std::move(admission)};
 }
 
-void Node::open_relays() {
-  std::vector<cluster::MemberLink::Relay> all;
-  for (auto& services : services_) {
-    relay::Relay& relay = relays_.emplace_back(*services, *start_.link, std::bind_front(&Node::gate_of, this),
-                                               std::bind_front(&Node::start_session, this, std::ref(*services)));
-    all.push_back({services->loop, std::bind_front(&relay::Relay::hear, &relay)});
-  }
-  start_.link->open_relays(std::move(all));
-}
-
 void Node::start_session(Services& services, const std::string& listener, std::unique_ptr<Stream> stream,
                          Admission admission) {
   const std::size_t loop = services.loop.index().value;
   const auto caller = [&](const char* protocol) {
     return caller_of(services, protocol, *stream, std::move(admission));
   };
-  if (listener == "http" || listener == "relayed http") {
+  if (listener == "http") {
     Caller its = caller("http");
-    spawn_http_session((listener == "http" ? admin_ports_ : relayed_admin_ports_)[loop], std::move(its),
-                       std::move(stream));
+    spawn_http_session(admin_ports_[loop], std::move(its), std::move(stream));
   } else if (services.shard_life.phase() == ShardLife::Phase::loading) {
     // Until what it publishes finds all who are to have it.
     const auto waiting =
@@ -244,8 +235,6 @@ void Node::start_session(Services& services, const std::string& listener, std::u
     amqp::spawn_session(std::move(access), std::move(stream),
                         [this, &services](auto... handed) { start_amqp10(services, std::move(handed)...); });
   } else if (listener.ends_with("@extension")) {
-    if (!services.shard_life.is_here())
-      return take_connection(services, listener, std::move(stream), std::move(admission));
     const std::string name = listener.substr(0, listener.rfind('@'));
     if (const char* protocol = extensions_ ? extensions_->protocol_name(loop, name) : nullptr) {
       Caller its = caller(protocol);
@@ -369,7 +358,7 @@ void Node::spawn_forwarders() {
     services.delay_stand_in = services.queue_stand_in;
     all.push_back(&services);
     mqtt::spawn_event_publisher(services);
-    spawn_connection_watch(services, relays_[i]);
+    spawn_connection_watch(services, has_stopped_accepting_);
   }
   guard_against_failure("the follower of AMQP definitions", amqp::spawn_definition_follower(all));
 }
@@ -395,12 +384,11 @@ void Node::open_admin_ports() {
     port.knows_users = start_.duty != cluster::Duty::waiting;
     if (settings_.mqtt.enabled && has_journals() && cluster::traits_of(settings_).is_broker)
       port.take_mqtt = std::bind_front(&Node::take_from_admin_port, this, std::ref(*services), "mqtt_websocket");
-    port.is_entrance = [services] { return services->duty == cluster::Duty::catalog; };
-    const relay::Relay& relay = relays_[services->loop.index().value];
-    port.reaches_data_node = [&relay] { return relay.find_target().has_value(); };
-    port.expects_data_node = [&relay] { return relay.expects_data_node(); };
-    port.pass_on = std::bind_front(&Node::take_from_admin_port, this, std::ref(*services), "relayed http");
-    relayed_admin_ports_.push_back({.api = port.api, .local_only = false, .is_behind_entrance = true});
+    if (has_journals()) {
+      port.forwarder = std::make_shared<RequestForwarder>(*services);
+      serve_forwarded_requests(*services, *doors_[services->loop.index().value], port.api);
+      serve_console_sessions(*services, *doors_[services->loop.index().value]);
+    }
     admin_ports_.push_back(std::move(port));
   }
 }

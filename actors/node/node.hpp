@@ -21,7 +21,6 @@
 #include "actors/door/door.hpp"
 #include "actors/member/member.hpp"
 #include "actors/node/shard_runner.hpp"
-#include "actors/relay/relay.hpp"
 #include "cluster/growing_catalog.hpp"
 #include "config/settings.hpp"
 #include "model/internal_topics.hpp"
@@ -110,7 +109,6 @@ class Node {
   NodeCertificates certificates_in_use() const;
 
   Services& services(std::size_t loop) { return *services_.at(loop); }
-  relay::Relay& relay_of(std::size_t loop) { return relays_.at(loop); }
   std::size_t loops() const { return loops_.size(); }
 
  private:
@@ -168,7 +166,6 @@ class Node {
   Outcome<std::string> open_extensions();
   Caller caller_of(const Services& services, const char* protocol, const Stream& stream, Admission admission);
   ConnectionGate& gate_of(const std::string& listener) { return listener.ends_with("http") ? admin_gate_ : gate_; }
-  void open_relays();
   /// On all loops; where it is.
   Result<Address, std::string> open_listener(const NamedListener& listener, bool is_further, const RunOn& run_on);
   SessionFactory session_factory(std::size_t loop, const NamedListener& listener, bool is_further);
@@ -177,16 +174,16 @@ class Node {
   Outcome<std::string> open_bridge_certificates();
   void spawn_bridges();
   Result<std::unique_ptr<Stream>, std::string> connect_to_itself();
-  /// The session for a connection to that listener, of this node or of an entrance.
+  /// The session for a connection to that listener.
   void start_session(Services& services, const std::string& listener, std::unique_ptr<Stream> stream,
                      Admission admission);
-  /// Starts the session here, or has the relay pass the connection to the data node.
+  /// Starts the session, unless this node rejects clients.
   void take_connection(Services& services, const std::string& listener, std::unique_ptr<Stream> stream,
                        Admission admission);
   std::unique_ptr<Stream> behind_websocket(Services& services, std::unique_ptr<Stream> stream, bool carries_amqp);
   /// For a connection of the AMQP port that does not speak 0-9-1.
   void start_amqp10(Services& services, std::unique_ptr<Stream> stream, Admission admission, bool is_websocket);
-  /// A connection to the admin port that is for another listener: MQTT over WebSocket, or the data node's admin port.
+  /// A connection to the admin port that is for another listener: MQTT over WebSocket.
   void take_from_admin_port(Services& services, const std::string& listener, std::unique_ptr<Stream> stream);
 
   /// Makes a step of a Terminator that runs `work` on every loop, and ends on the first when all have called back.
@@ -228,8 +225,7 @@ class Node {
   std::vector<std::unique_ptr<Door>> doors_;                           ///< by loop
   std::vector<std::unique_ptr<kafka::FetchSessions>> fetch_sessions_;  ///< by loop
   std::vector<std::unique_ptr<NodeAdmin>> admins_;                     ///< by loop
-  std::vector<AdminPort> admin_ports_, relayed_admin_ports_;           ///< by loop
-  std::deque<relay::Relay> relays_;                                    ///< by loop
+  std::vector<AdminPort> admin_ports_;                                 ///< by loop
   std::vector<std::unique_ptr<ReadLease>> read_leases_;                ///< by loop
   std::vector<std::vector<ListenerActor>> listeners_;                  ///< by loop
   caf::actor_addr schema_registry_;
@@ -247,6 +243,7 @@ class Node {
   /// The shards at home take no more changes. It is reset when the node has stepped down, unless a lane has ended.
   std::atomic<bool> has_lost_term_ = false;
   std::atomic<bool> has_lane_ended_ = false;
+  std::atomic<bool> has_stopped_accepting_ = false;
   std::atomic<std::int64_t> followed_at_ms_ = INT64_MIN;  ///< so long as it has served in no cluster
   std::unique_ptr<Terminator> terminator_, drainer_;
   std::function<void(const std::string&)> broken_;

@@ -10,6 +10,7 @@
 #include "actors/log/health/node_health.hpp"
 #include "actors/mqtt/session.hpp"
 #include "actors/mqtt_bridge/bridge.hpp"
+#include "actors/node/client_admission.hpp"
 #include "actors/node/node.hpp"
 #include "actors/tls/acceptor.hpp"
 #include "actors/tls/files.hpp"
@@ -108,15 +109,13 @@ SessionFactory Node::session_factory(std::size_t loop, const NamedListener& list
 
 void Node::take_connection(Services& services, const std::string& listener, std::unique_ptr<Stream> stream,
                            Admission admission) {
-  relay::Relay& relay = relays_[services.loop.index().value];
-  if (listener == "relayed http" || listener.ends_with("@extension"))
-    return relay.take(listener, std::move(stream), std::move(admission));
-  const std::string refusal = !has_journals()                 ? "this node has not joined its cluster yet"
-                              : services.shard_life.is_here() ? std::string()
-                                                              : relay.refusal();
+  const std::string_view refusal = !has_journals() ? "this node has not joined its cluster yet"
+                                   : services.shard_life.is_here()
+                                       ? std::string_view()
+                                       : explain_refusal(*services.member, has_stopped_accepting_);
   if (refusal.empty()) return start_session(services, listener, std::move(stream), std::move(admission));
-  BRAID_LOG_LIMITED(warning, listener == "amqp" ? "amqp" : "mqtt", {{"peer", stream->peer().text()}}, "refused: {}",
-                    refusal);
+  const char* const protocol = listener == "amqp" ? "amqp" : listener.ends_with("@extension") ? "extension" : "mqtt";
+  BRAID_LOG_LIMITED(warning, protocol, {{"peer", stream->peer().text()}}, "refused: {}", refusal);
 }
 
 const NamedListener* Node::find_mqtt_listener(std::string_view listener) const {

@@ -19,8 +19,6 @@ namespace {
 constexpr std::int64_t kLookForRestartMs = 100;
 constexpr std::int64_t kAwaitAnswersMs = 500, kLookAtAnswersMs = 2, kFinishAppendsMs = 1000, kFinishOwnWorkMs = 2000;
 
-/// These have connected while the node was alone, or speak the protocol of an extension.
-
 void await_answers(Services& services, std::int64_t until_ms, const std::function<void()>& then) {
   if (services.shard_life.is_drained() || services.loop.now_ms() >= until_ms) return then();
   services.loop.after(kLookAtAnswersMs, [=, &services] { await_answers(services, until_ms, then); });

@@ -142,7 +142,7 @@ void Node::stop(std::function<void(bool)> done) {
                      for (auto& listener : listeners_[services.loop.index().value])
                        caf::anon_send(listener, StopListening{});
                      if (certificates_) acceptors_[services.loop.index().value]->stop_accepting();
-                     relays_[services.loop.index().value].stop();
+                     has_stopped_accepting_ = true;
                      services.shard_life.drop_waiting_work();
                      if (extensions_) extensions_->stop(services.loop.index().value);
                      doors_[services.loop.index().value]->audit().flush();

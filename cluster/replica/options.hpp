@@ -9,7 +9,6 @@
 #include "cluster/nodes/roster.hpp"
 #include "cluster/raft/membership.hpp"
 #include "cluster/replica/spreading.hpp"
-#include "cluster/wire/bundle.hpp"
 #include "cluster/wire/member_note.hpp"
 #include "cluster/wire/parcel.hpp"
 #include "config/topic_settings.hpp"
@@ -21,8 +20,8 @@ namespace braid::cluster {
 /// Fixed at the first start, whatever the number of loops is then: enough to keep many cores and nodes busy.
 inline constexpr std::uint32_t default_shards = 256;
 
-/// What travels on the replica's connections and is not its own: the shards', the relays', and the members'.
-using Cargo = std::variant<Parcel, Bundle, MemberNote>;
+/// What travels on the replica's connections and is not its own: the shards' and the members'.
+using Cargo = std::variant<Parcel, MemberNote>;
 
 enum class Phase {
   starting,  ///< reads its files; also after its disk has failed

@@ -175,8 +175,6 @@ void Presence::hear_peer(const NodeCard& peer, Frame frame) {
     note_parcel(*parcel);
     return context_.options.receive(peer.replica.node, std::move(*parcel));
   }
-  if (auto* bundle = std::get_if<Bundle>(&frame.body))
-    return context_.options.receive(peer.replica.node, std::move(*bundle));
   if (auto* note = std::get_if<MemberNote>(&frame.body))
     return context_.options.receive(peer.replica.node, std::move(*note));
   host_.hear(peer.replica, std::move(frame.body));

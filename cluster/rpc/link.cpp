@@ -36,29 +36,13 @@ void Link::admit(Hello peer) {
 
 bool Link::send(const Frame& frame) {
   const std::size_t most = channel_ == Channel::bulk ? max_unsent_bulk_bytes : max_unsent_control_bytes;
-  // Nobody repeats a bundle, and each trunk has few on their way.
-  const bool is_bundle = std::holds_alternative<Bundle>(frame.body);
-  if (!is_open_ || (own_unsent_bytes() > most && !is_bundle)) return false;
-  Bytes bytes = encode_frame(frame);
-  written_bytes_ += bytes.size();
-  if (is_bundle) {
-    bundles_.push_back({written_bytes_, bytes.size()});
-    bundle_bytes_ += bytes.size();
-  }
-  stream_->write(std::move(bytes));
+  if (!is_open_ || stream_->unsent_bytes() > most) return false;
+  stream_->write(encode_frame(frame));
   return true;
 }
 
 bool Link::has_room() {
-  return is_open_ && own_unsent_bytes() <= room_bytes;
-}
-
-/// Without the bundles: else clients could make the cluster's own frames wait, or be dropped.
-std::size_t Link::own_unsent_bytes() {
-  const std::size_t unsent = stream_->unsent_bytes();
-  while (!bundles_.empty() && bundles_.front().end + unsent <= written_bytes_)
-    bundle_bytes_ -= bundles_.pop_front().bytes;
-  return unsent - std::min(unsent, bundle_bytes_);
+  return is_open_ && stream_->unsent_bytes() <= room_bytes;
 }
 
 void Link::count_tick() {

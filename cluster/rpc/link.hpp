@@ -6,7 +6,6 @@
 
 #include "cluster/wire/frames.hpp"
 #include "cluster/wire/greeting.hpp"
-#include "model/fifo.hpp"
 #include "runtime/stream.hpp"
 
 namespace braid::cluster {
@@ -53,12 +52,6 @@ class Link final : StreamHandler {
   void close();
 
  private:
-  struct Written {
-    std::uint64_t end;  ///< among all that was written
-    std::size_t bytes;
-  };
-
-  std::size_t own_unsent_bytes();
   void on_read(ReceiveBuffer& received) override;
   void on_drained() override { owner_.on_room(); }
   void on_closed(CloseReason reason) override;
@@ -71,9 +64,6 @@ class Link final : StreamHandler {
   const bool was_dialled_;
   std::optional<Greeting> greeting_;
   std::optional<Hello> peer_;
-  Fifo<Written> bundles_;  ///< that are unsent, and their sum
-  std::size_t bundle_bytes_ = 0;
-  std::uint64_t written_bytes_ = 0;
   std::uint32_t silent_ticks_ = 0;
   bool is_open_ = true, is_up_ = false;
 };

@@ -231,22 +231,7 @@ class Unpacker {
     shared_ = list(it.shared(), SIZE_MAX);
     return {it.generation(), list(it.messages(), SIZE_MAX)};
   }
-  Address unpack(const wire::Address& it) { return {text(it.ip()), it.port()}; }
-  /// A certificate's names are as long as its authority likes, and one client must not end a link.
-  TlsFacts unpack(const wire::TlsFacts& it) { return {text(it.server_name(), SIZE_MAX), text(it.user(), SIZE_MAX)}; }
-  Origin unpack(const wire::Origin& it) {
-    return {text(it.listener()), needed(it.peer()), needed(it.local()), maybe(it.tls())};
-  }
-  StrandStep unpack(const wire::StrandStep& it) {
-    spend(sizeof(flatbuffers::uoffset_t));
-    StrandStep step{it.strand(), maybe(it.opens()), {}, it.credit_bytes(), up_to(StrandStep::End::aborted, it.end())};
-    if (Bytes data = bytes(it.data()); !data.empty()) step.data.push_back(std::move(data));
-    return step;
-  }
   FrameBody body_of(const wire::Frame& frame) {
-    if (const auto* it = frame.body_as_Bundle())
-      return Bundle{it->trunk(), it->loop(),    it->is_from_entrance(), it->number(),
-                    it->heard(), it->is_over(), it->winds_up(),         list(it->steps(), SIZE_MAX)};
     if (const auto* it = frame.body_as_MemberNote()) return MemberNote{it->kind(), it->is_bulk(), bytes(it->fields())};
     if (const auto* it = frame.body_as_Parcel()) return unpack(*it);
     if (const auto* it = frame.body_as_Raft()) return RaftFrame{Term{it->term()}, unpack(*it)};

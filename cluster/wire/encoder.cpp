@@ -267,19 +267,6 @@ class Packer {
     const auto messages = tables(it.messages);
     return wire::CreateParcel(out_, it.generation, messages, shared_.all().empty() ? 0 : tables(shared_.all()));
   }
-  Offset<wire::Address> pack(const Address& it) { return wire::CreateAddress(out_, pack(it.ip), it.port); }
-  Offset<wire::Origin> pack(const Origin& it) {
-    return wire::CreateOrigin(out_, pack(it.listener), pack(it.peer), pack(it.local),
-                              it.tls ? wire::CreateTlsFacts(out_, pack(it.tls->server_name), pack(it.tls->user)) : 0);
-  }
-  Offset<wire::StrandStep> pack(const StrandStep& it) {
-    return wire::CreateStrandStep(out_, it.strand, it.opens ? pack(*it.opens) : 0, pack(it.data), it.credit_bytes,
-                                  static_cast<std::uint8_t>(it.end));
-  }
-  Offset<wire::Bundle> pack(const Bundle& it) {
-    return wire::CreateBundle(out_, it.trunk, it.loop, it.is_from_entrance, it.number, it.heard, it.is_over,
-                              tables(it.steps), it.winds_up);
-  }
   Offset<wire::MemberNote> pack(const MemberNote& it) {
     return wire::CreateMemberNote(out_, it.kind, it.is_bulk, pack(it.fields));
   }

@@ -5,7 +5,6 @@
 #pragma once
 
 #include "cluster/nodes/roster.hpp"
-#include "cluster/wire/bundle.hpp"
 #include "cluster/wire/member_note.hpp"
 #include "cluster/wire/parcel.hpp"
 #include "cluster/wire/sealed.hpp"
@@ -55,7 +54,7 @@ struct SnapshotPiece {
 };
 
 /// A `RaftFrame` by itself is between the catalog's replicas that greeted each other.
-using FrameBody = std::variant<Hello, Refusal, Pulse, RaftFrame, Forward, SnapshotPiece, Parcel, Bundle, MemberNote>;
+using FrameBody = std::variant<Hello, Refusal, Pulse, RaftFrame, Forward, SnapshotPiece, Parcel, MemberNote>;
 struct Frame {
   std::uint64_t writes = 0;  ///< of the sender's mark: whatever the frame promises is among them
   FrameBody body;

@@ -15,6 +15,7 @@ function(braid_use_cluster_schema target)
                log/calls/stream.cpp queues/delay_fields.hpp queues/queue_fields.hpp vhosts/wire/frames.cpp
                routing/origin/owner_fields.hpp routing/wire/delivery_fields.hpp
                routing/origin/publish_frames.cpp sessions/wire/session_frames.cpp sessions/sys_topics.cpp
+               admin/wire/forwarded_request_fields.cpp door/console_sessions.cpp door/principal_fields.hpp
                access/coordinator_calls.cpp extensions/applied_generations.cpp admin/wire/client_list_fields.cpp
                admin/wire/node_fields.cpp groups/wire/group_calls.cpp groups/wire/offset_fields.hpp member/notes.cpp)
     set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/actors/${name})

@@ -8,10 +8,12 @@
 #include "actors/access/extension_calls.hpp"
 #include "actors/admin/call/amqp_clients.hpp"
 #include "actors/admin/call/node_totals.hpp"
+#include "actors/admin/forward/forwarded_request.hpp"
 #include "actors/admin/upkeep/step_watch.hpp"
 #include "actors/admin/upkeep/subscribers.hpp"
 #include "actors/admin/upkeep/tier_totals.hpp"
 #include "actors/admin/usage/cluster_usage.hpp"
+#include "actors/door/console_sessions.hpp"
 #include "actors/extensions/applied_generations.hpp"
 #include "actors/groups/group_calls.hpp"
 #include "actors/log/calls/partition_calls.hpp"
@@ -58,7 +60,8 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
               CommitInTransaction, GroupCall, PendingOffsetsCall, RouteBatches, PublishCommitted, ReportCounters,
               ListClients, FindApplied, ListAmqpClients, MeasureNode, MatchSubscribers, IdentifyClients, FetchSteps,
               ReadUsage, FindRetained, mqtt::DescribeSessions, mqtt::ListSessions, mqtt::RemoveSession, ReadTierFigures,
-              tier::CountObjectUses, tier::TierRequest, TransactionCall, AskExtension, AskExtensionNode>(body);
+              tier::CountObjectUses, tier::TierRequest, TransactionCall, AskExtension, AskExtensionNode,
+              ForwardedRequest, CheckConsoleSession>(body);
   round_trip<PushFrames>(body);
   round_trip<PublishParts>(body);
   round_trip<PartAnswered>(body);

@@ -62,7 +62,7 @@ void AdminCall::end_with_incarnation() {
 
 void AdminCall::fail_if_shards_are_gone() {
   if (services.shard_life.is_here()) return;
-  fail(503, "not_leader", "this node is no longer the data node; the request may or may not have been carried out",
+  fail(503, "not_leader", "this node no longer leads shard 0; the request may or may not have been carried out",
        "try again");
 }
 

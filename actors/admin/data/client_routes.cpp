@@ -187,9 +187,9 @@ constexpr AdminRoute kClientRoutes[] = {
     {"DELETE", "/api/v1/nodes/self/clients/*", kAdminister, task_of_any_node<reach_client<false, true>>},
 };
 constexpr AdminRoute kSessionRoutes[] = {
-    {"GET", "/api/v1/sessions", kLookAtCluster, shard_task<with_all_sessions<page_sessions>>},
-    {"GET", "/api/v1/sessions/*", kLookAtCluster, shard_task<with_all_sessions<show_session>>},
-    {"DELETE", "/api/v1/sessions/*", kAdminister, shard_task<with_all_sessions<delete_session>>},
+    {"GET", "/api/v1/sessions", kLookAtCluster, task<with_all_sessions<page_sessions>>},
+    {"GET", "/api/v1/sessions/*", kLookAtCluster, task<with_all_sessions<show_session>>},
+    {"DELETE", "/api/v1/sessions/*", kAdminister, task<with_all_sessions<delete_session>>},
 };
 
 }  // namespace

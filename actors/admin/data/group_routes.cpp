@@ -322,10 +322,10 @@ void seek_group(AdminCall& call) {
 }
 
 constexpr AdminRoute kGroupRoutes[] = {
-    {"GET", "/api/v1/groups", kLogIn, shard_task<page_groups>},
-    {"GET", "/api/v1/groups/*", kLogIn, shard_task<show_group>},
-    {"DELETE", "/api/v1/groups/*", kLogIn, shard_task<remove_group>},
-    {"POST", "/api/v1/groups/*/seek", kLogIn, shard_task<seek_group>, AdminRoute::Body::needed},
+    {"GET", "/api/v1/groups", kLogIn, task<page_groups>},
+    {"GET", "/api/v1/groups/*", kLogIn, task<show_group>},
+    {"DELETE", "/api/v1/groups/*", kLogIn, task<remove_group>},
+    {"POST", "/api/v1/groups/*/seek", kLogIn, task<seek_group>, AdminRoute::Body::needed},
 };
 
 }  // namespace

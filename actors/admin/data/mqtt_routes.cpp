@@ -377,10 +377,10 @@ void publish_to_name(AdminCall& call) {
 }
 
 constexpr AdminRoute kMqttRoutes[] = {
-    {"GET", "/api/v1/mqtt/names", kLogIn, shard_task<list_names>},
-    {"GET", "/api/v1/mqtt/retained", kLogIn, shard_task<list_retained>},
-    {"GET", "/api/v1/mqtt/tail", kLogIn, shard_task<tail_names>},
-    {"POST", "/api/v1/mqtt/messages", kLogIn, shard_task<publish_to_name>, AdminRoute::Body::needed,
+    {"GET", "/api/v1/mqtt/names", kLogIn, task<list_names>},
+    {"GET", "/api/v1/mqtt/retained", kLogIn, task<list_retained>},
+    {"GET", "/api/v1/mqtt/tail", kLogIn, task<tail_names>},
+    {"POST", "/api/v1/mqtt/messages", kLogIn, task<publish_to_name>, AdminRoute::Body::needed,
      AdminRoute::kMessageBodyBytes},
 };
 

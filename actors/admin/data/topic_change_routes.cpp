@@ -97,11 +97,7 @@ void trim_topic(AdminCall& call) {
 
 constexpr AdminRoute kTopicChangeRoutes[] = {
     {"PATCH", "/api/v1/topics/*", kLogIn, task_of_any_node<alter_topic>, AdminRoute::Body::needed},
-    {"POST",
-     "/api/v1/topics/*/trim",
-     {Need::Of::topic, Verb::remove},
-     shard_task<trim_topic>,
-     AdminRoute::Body::needed},
+    {"POST", "/api/v1/topics/*/trim", {Need::Of::topic, Verb::remove}, task<trim_topic>, AdminRoute::Body::needed},
 };
 
 }  // namespace

@@ -316,12 +316,12 @@ void produce_to_topic(AdminCall& call) {
 }
 
 constexpr AdminRoute kTopicMessageRoutes[] = {
-    {"GET", "/api/v1/topics/*/messages", {Need::Of::topic, Verb::read}, shard_task<read_topic<false>>},
-    {"GET", "/api/v1/topics/*/tail", {Need::Of::topic, Verb::read}, shard_task<read_topic<true>>},
+    {"GET", "/api/v1/topics/*/messages", {Need::Of::topic, Verb::read}, task<read_topic<false>>},
+    {"GET", "/api/v1/topics/*/tail", {Need::Of::topic, Verb::read}, task<read_topic<true>>},
     {"POST",
      "/api/v1/topics/*/messages",
      {Need::Of::topic, Verb::write},
-     shard_task<produce_to_topic>,
+     task<produce_to_topic>,
      AdminRoute::Body::needed,
      AdminRoute::kMessageBodyBytes},
 };

@@ -127,7 +127,7 @@ void say_missing(AdminCall& call) {
 /// Only the keeper knows whether the catalog has taken an earlier deletion.
 void say_missing_for_good(AdminCall& call) {
   call.inquire<amqp::Defined>(
-      call.services.amqp_definitions, amqp::OpenVhost{std::string(amqp::default_vhost), true},
+      definitions_of(call.services), amqp::OpenVhost{std::string(amqp::default_vhost), true},
       [&call](const amqp::Defined& stored) { stored.refusal ? refuse(call, *stored.refusal) : say_missing(call); });
 }
 

@@ -175,14 +175,16 @@ void ask_whether_reached(AdminCall& call, std::string_view key, Sending& sending
   sending.is_routed = name && (call.services.routes.topic_for(*name, call.services.directory) ||
                                call.services.is_wanted_elsewhere(*name));
   if (!name || sending.is_routed) return;
-  for (const RouterActor& router : call.services.routers) {
+  const auto ask_for_subscribers = [&](const auto& whom) {
     ++sending.missing;
-    call.inquire<SubscribersFound>(router, FindSubscribers{Bytes::copy(*name), amqp::bridge_client()},
+    call.inquire<SubscribersFound>(whom, FindSubscribers{Bytes::copy(*name), amqp::bridge_client()},
                                    [&sending, one_less](const SubscribersFound& found) {
                                      sending.is_routed = sending.is_routed || found.any;
                                      one_less();
                                    });
-  }
+  };
+  for (const RouterActor& router : call.services.routers) ask_for_subscribers(router);
+  if (call.services.may_be_wanted_on_data_node(*name)) ask_for_subscribers(call.services.queue_stand_in);
 }
 
 void send_routed(AdminCall& call, amqp::Access& access, amqp::VhostView& vhost, const amqp::Routed& routed,

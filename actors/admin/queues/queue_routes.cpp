@@ -21,12 +21,11 @@ void show_queue_page(AdminCall& call, const std::shared_ptr<Pager<QueueRow>>& pa
   const auto rows = call.share<QueueRows>();
   for (auto& [key, row] : pager->things) rows->push_back(std::move(row));
   describe_queues(call, rows, true, [=, &call] {
-    call.answer_page("queues", pager->total, has_next ? pager->next() : std::nullopt,
-                     [rows, node = node_name(call.services)] {
-                       Json::Array list;
-                       for (const QueueRow& row : *rows) list.push_back(queue_json(row, node));
-                       return list;
-                     });
+    call.answer_page("queues", pager->total, has_next ? pager->next() : std::nullopt, [rows] {
+      Json::Array list;
+      for (const QueueRow& row : *rows) list.push_back(queue_json(row));
+      return list;
+    });
   });
 }
 
@@ -108,12 +107,11 @@ void page_queues(AdminCall& call) {
 
 void list_queues(AdminCall& call) {
   gather_queues(call, vhost_named(call), true, [&call](const std::shared_ptr<QueueRows>& rows) {
-    answer_listing(
-        call, {rows->size(),
-               [rows](std::size_t i) {
-                 return std::pair<std::string_view, std::string_view>((*rows)[i].vhost, (*rows)[i].name);
-               },
-               [rows, node = node_name(call.services)](std::size_t i) { return Json(queue_json((*rows)[i], node)); }});
+    answer_listing(call, {rows->size(),
+                          [rows](std::size_t i) {
+                            return std::pair<std::string_view, std::string_view>((*rows)[i].vhost, (*rows)[i].name);
+                          },
+                          [rows](std::size_t i) { return Json(queue_json((*rows)[i])); }});
   });
 }
 
@@ -156,7 +154,7 @@ void show_queue(AdminCall& call) {
     if (!place) return;
     const auto rows = call.share<QueueRows>(1, QueueRow{vhost, name, *place});
     describe_queues(call, rows, true, [&call, &row = rows->front()] {
-      auto& queue = call.keep<Json::Object>(queue_json(row, node_name(call.services)));
+      auto& queue = call.keep<Json::Object>(queue_json(row));
       if (call.services.is_replicated() && !is_local_queue(row.place.queue))
         queue.emplace_back("shard", std::int64_t{shard_of(row.place.queue).value});
       if (row.ready == 0) return add_consumers(call, row, queue);

@@ -44,7 +44,9 @@ void describe_some(AdminCall& call, const std::shared_ptr<QueueRows>& rows, std:
   const StalledShards stalled(call);
   for (std::size_t i = first; i < behind; ++i) {
     QueueRow& row = (*rows)[i];
-    row.is_down = !is_local_queue(row.place.queue) && stalled.skip(shard_of(row.place.queue));
+    const QueueId queue = row.place.queue;
+    row.node = is_local_queue(queue) ? node_of(queue) : call.services.leader_of(shard_of(queue));
+    row.is_down = !is_local_queue(queue) && stalled.skip(shard_of(queue));
     if (!row.is_down) by_loop[row.place.loop].push_back(&row);
   }
   for (std::size_t loop = 0; loop < by_loop.size(); ++loop) {
@@ -205,7 +207,7 @@ Json::Object message_stats_json(const QueueTraffic::Figures& traffic) {
   return stats;
 }
 
-Json::Object queue_json(const QueueRow& row, const std::string& node) {
+Json::Object queue_json(const QueueRow& row) {
   const amqp::QueueDefinition definition =
       amqp::QueueDefinition::decode(row.definition).value_or(amqp::QueueDefinition{});
   const amqp::PolicyRules rules = row.place.rules ? *row.place.rules : amqp::PolicyRules{};
@@ -224,7 +226,7 @@ Json::Object queue_json(const QueueRow& row, const std::string& node) {
                       {"exclusive", row.place.exclusive_to != amqp::ConnectionNumber::none},
                       {"arguments", to_json_object(definition.table())},
                       {"effective_policy_definition", policy_rules_json(rules)},
-                      {"node", node},
+                      {"node", node_name(row.node)},
                       {"state", row.is_down ? "down" : "running"}};
   if (!row.is_down)
     object.insert(object.end(), {{"messages", count_json(ready + unacknowledged)},

@@ -19,6 +19,7 @@ struct QueueRow {
   QueueTraffic::Figures traffic = {};
   /// Of a stream's topic. They are filled in with `arrived`.
   std::uint64_t records = 0, record_bytes = 0;
+  NodeId node{0};        ///< The leader of its shard, or the node of an exclusive queue.
   bool is_down = false;  ///< Its shard has no quorum, so only its name and its place are known.
 };
 using QueueRows = std::deque<QueueRow>;
@@ -41,6 +42,6 @@ void measure_logs_of(AdminCall& call, const amqp::QueuePlace& place,
 /// RabbitMQ's `message_stats`.
 Json::Object message_stats_json(const QueueTraffic::Figures& traffic);
 /// With RabbitMQ's names.
-Json::Object queue_json(const QueueRow& row, const std::string& node);
+Json::Object queue_json(const QueueRow& row);
 
 }  // namespace braid

@@ -142,7 +142,7 @@ void check_in_service(AdminCall& call) {
   });
 }
 
-/// These describe the node that is asked, which need not be the data node.
+/// These describe the node that is asked.
 constexpr AdminRoute kNodeCheckRoutes[] = {
     {"GET", "/api/health/checks/local-alarms", kLogIn, task_of_any_node<check_local_alarms>},
     {"GET", "/api/health/checks/port-listener/*", kLogIn, task_of_any_node<check_port>},

@@ -13,10 +13,16 @@ void no_such_vhost(AdminCall& call, const std::string& name) {
 
 }  // namespace
 
+amqp::DefinitionsActor definitions_of(const Services& services) {
+  const bool is_remote = services.is_replicated() || !services.shard_life.is_here();
+  return is_remote ? amqp::DefinitionsActor(services.queue_stand_in) : services.amqp_definitions;
+}
+
 void find_vhosts(AdminCall& call, const std::optional<std::string>& name,
                  std::function<void(std::vector<VhostRef>)> then) {
+  if (!call.can_reach(ShardId{0})) return;
   const amqp::OpenVhost any{std::string(amqp::default_vhost)};
-  call.inquire<amqp::Defined>(call.services.amqp_definitions, any, [&call, name, then](const amqp::Defined&) {
+  call.inquire<amqp::Defined>(definitions_of(call.services), any, [&call, name, then](const amqp::Defined&) {
     const std::string tenant(call.caller.tenant());
     if (!tenant.empty() && name && name != tenant && name != amqp::default_vhost) return no_such_vhost(call, *name);
     std::vector<VhostRef> found;
@@ -49,6 +55,7 @@ bool allow_to_see(AdminCall& call, Kind kind, std::string_view vhost, std::strin
 }
 
 void open_vhost(AdminCall& call, std::function<void(amqp::Access&, amqp::VhostView&)> then) {
+  if (!call.can_reach(ShardId{0})) return;
   auto& access = call.access<amqp::Access>();
   amqp::OpenVhost request{call.names[0]};
   const auto keeper = access.open(request);

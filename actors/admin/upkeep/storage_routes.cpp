@@ -68,8 +68,8 @@ void restore_from_storage(AdminCall& call) {
 constexpr AdminRoute kStorageRoutes[] = {
     {"GET", "/api/v1/storage", kLookAtCluster, task_of_any_node<show_storage>},
     {"POST", "/api/v1/storage/check", kAdminister, task_of_any_node<check_storage>, AdminRoute::Body::optional},
-    at_data_node(
-        {"POST", "/api/v1/storage/restore", kAdminister, task<restore_from_storage>, AdminRoute::Body::needed}),
+    at_shard_zero({"POST", "/api/v1/storage/restore", kAdminister, shard_zero_task<restore_from_storage>,
+                   AdminRoute::Body::needed}),
 };
 
 }  // namespace

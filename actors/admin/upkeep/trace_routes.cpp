@@ -224,7 +224,7 @@ void trace_message(AdminCall& call) {
 }
 
 constexpr AdminRoute kTraceRoutes[] = {
-    {"GET", "/api/v1/trace", kLookAtCluster, task<with_all_sessions<trace_message>>}};
+    {"GET", "/api/v1/trace", kLookAtCluster, shard_zero_task<with_all_sessions<trace_message>>}};
 
 }  // namespace
 

@@ -300,7 +300,7 @@ class AccessTableTest(SecuredCase):
     # -- HTTP
 
     def test_every_route_of_the_admin_port(self):
-        routes = in_source("actors/admin/**/*_routes.cpp", r'(?:at_data_node\(|(?<!\())\{"([A-Z]+)",\s+"(/[^"]*)"')
+        routes = in_source("actors/admin/**/*_routes.cpp", r'(?:at_shard_zero\(|(?<!\())\{"([A-Z]+)",\s+"(/[^"]*)"')
         self.assertEqual({" ".join(each) for each in routes}, set(table("HTTP")))
 
         def attempt(request, name, user, tls):

@@ -175,7 +175,7 @@ class AnyNode(ShardsCase):
 
         eventually(is_free)
 
-    def test_the_admin_port_answers_for_the_data_node_and_for_itself(self):
+    def test_the_admin_port_answers_for_the_cluster_and_for_itself(self):
         self.login = {"BRAID_USER": "admin", "BRAID_PASSWORD": PASSWORD}
         one, two, three = self.formed("security.authentication=required", f"security.admin_password={PASSWORD}")
 
@@ -191,14 +191,14 @@ class AnyNode(ShardsCase):
         other = http.client.HTTPConnection(HOST, three.ports["http"], PATIENCE_S)
         self.assertEqual(ask(other, "GET", "/api/v1/queues", Cookie=cookie)[1]["queues"][0]["name"], "work")
         self.assertEqual(ask(other, "GET", "/api/v1/queues")[1]["status"], 401)
-        self.assertEqual([ask(other, "GET", "/api/v1/log", **how)[1]["node"] for how in (basic("admin"), {"Cookie": cookie})], [three.id, one.id])
-        self.assertEqual(ask(other, "PATCH", "/api/v1/log", {"level": "off"}, **{"Cookie": cookie, "Braid-Node": three.id})[1]["status"], 421)
+        self.assertEqual([ask(other, "GET", "/api/v1/log", **how)[1]["node"] for how in (basic("admin"), {"Cookie": cookie})], [three.id, three.id])
+        self.assertEqual(ask(other, "PATCH", "/api/v1/log", {"level": "off"}, **{"Cookie": cookie, "Braid-Node": one.id})[1]["status"], 421)
         ask(port, "POST", "/api/v1/users", {"name": "ada", "tenant": "dev"}, **basic("admin"))
         ask(other, "PATCH", "/api/v1/users/ada", {"tenant": "ops"}, **basic("admin"))
         self.assertEqual([each["name"] for each in ask(port, "GET", "/api/vhosts", **basic("admin"))[1]], ["/", "dev", "ops"])
         same = basic("admin") | {"If-Match": ask(port, "GET", "/api/v1/users/admin", **basic("admin"))[0]["ETag"]}
         changes = [ask(each, "PATCH", "/api/v1/users/admin", {"roles": ["administrator", "a"]}, **same) for each in (port, other)]
-        self.assertEqual([(head["Braid-Node"], body.get("status")) for head, body in changes], [(str(one.id), None), (str(one.id), 412)])
+        self.assertEqual([(head["Braid-Node"], body.get("status")) for head, body in changes], [(str(two.id), None), (str(three.id), 412)])
 
     def test_no_call_of_the_admin_api_is_refused_for_having_come_to_another_node(self):
         _, two, _ = self.formed()
@@ -297,10 +297,9 @@ class AnyNode(ShardsCase):
             port = http.client.HTTPConnection(HOST, entrance.ports["http"], PATIENCE_S)
             self.addCleanup(port.close)
             eventually(lambda: entrance.probe("/api/v1/queues") == 200)
-            eventually(lambda: entrance.figure("relayed_connections") == 0)
             idle = raw_mqtt(entrance)
-            port.request("PUT", "/api/queues/%2F/work", None, {"Content-Type": "application/json", "Content-Length": "2"})
-            eventually(lambda: entrance.figure("relayed_connections") == 1)
+            port.request("PUT", "/api/vhosts/work", None, {"Content-Type": "application/json", "Content-Length": "2", "Expect": "100-continue"})
+            self.assertEqual(receive(port.sock, 25), b"HTTP/1.1 100 Continue\r\n\r\n")
             entrance.process.terminate()
             status = None
             with idle, contextlib.suppress(ConnectionError):

@@ -132,7 +132,6 @@ class Stranded(ClusterCase):
             other.freeze()
         self.assertEqual(amqp.get(timeout=PATIENCE_S), "the node has no quorum")
         eventually(lambda: node.probe("/readyz") == 503)
-        eventually(lambda: node.figure("relayed_connections") == 0, "each loop has missed the data node")
         for client, name in [(watcher, "kept/probe"), (stranger, "open/probe")]:
             eventually(lambda: sender.publish(name, qos=0) or not client.messages.empty())
 

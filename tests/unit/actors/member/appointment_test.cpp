@@ -428,7 +428,6 @@ TEST_CASE("no client is sent to a data node that says that it does not serve", "
   for (const std::int32_t over : {0, 5, 7}) {
     status.brokers.assign(1, cluster::KafkaEndpoints{NodeId{3}, LeaderEpoch{over}});
     world.node().services(0).member->show(status);
-    CHECK(world.node().relay_of(0).find_target().has_value() == (over != 7));
     CHECK(coordinator() == (over == 7 ? -1 : 3));
   }
 }

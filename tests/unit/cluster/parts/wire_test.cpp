@@ -51,9 +51,6 @@ std::map<std::string, Bytes> wire_samples() {
                                        CopyPiece{range, Offset{24}, Offset{25}, {{Offset{26}, body}}}, CopyEnded{}})
     parcel.messages.push_back({ShardId{27}, 28, 29, each});
   bodies.push_back(parcel);
-  const Origin origin{"mqtt", {"10.0.0.1", 36}, {"10.0.0.2", 37}, TlsFacts{"host", "user"}};
-  bodies.push_back(
-      Bundle{38, 39, true, 40, 41, true, false, {{42, origin, {body, body}, 43, StrandStep::End::closed}}});
   bodies.push_back(Parcel{44, {{ShardId{45}, 46, 0, LeaveWanted{}}, {ShardId{45}, 47, 46, LeaveGranted{at}}}});
   const Call call{48, 49, 50, 51, LeaderEpoch{52}, LeaderEpoch{53}, range.partition, {body, {body, Bytes()}}};
   const CallReply reply{54, 55, Errc::damaged, {body, {body, body}}};
@@ -126,13 +123,6 @@ TEST_CASE("a call names the shard of its sender", "[nodes]") {
 TEST_CASE("a pulse says how many nodes its sender reaches", "[nodes]") {
   const Frame frame = decode_frame(encode_frame({1, Pulse{.reached = 3}})).value();
   CHECK(std::get<Pulse>(frame.body).reached == 3);
-}
-
-TEST_CASE("a bundle says whether its trunk winds up", "[nodes]") {
-  for (const bool winds_up : {false, true}) {
-    const Frame frame = decode_frame(encode_frame({1, Bundle{.winds_up = winds_up}})).value();
-    CHECK(std::get<Bundle>(frame.body).winds_up == winds_up);
-  }
 }
 
 TEST_CASE("however many messages of shards overtake, each parcel of them fits a control frame", "[nodes]") {
