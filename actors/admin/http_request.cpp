@@ -8,6 +8,7 @@
 #include "actors/admin/forward/forwarder.hpp"
 #include "actors/admin/http_login.hpp"
 #include "actors/admin/http_session_actor.hpp"
+#include "actors/admin/live_list.hpp"
 #include "actors/admin/openapi/calls.hpp"
 #include "actors/admin/page.hpp"
 #include "config/address.hpp"
@@ -177,10 +178,28 @@ void HttpSession::run_or_forward() {
       route_.route->method != "GET" && !head.field("if-match").empty() && has_entity_tag(route_.route->path);
   if (!(route_.runs_at_shard_zero || takes_turn) || !port_.forwarder || !port_.forwarder->is_needed())
     return run_route(parser_.take_body());
-  port_.forwarder->forward(caller_, head, path_, std::move(query_values_), parser_.take_body(),
-                           guard([this, number = answers_](AdminResponse response) {
-                             if (number == answers_) respond(std::move(response));
-                           }));
+  const AdminAnswer reply = guard([this, number = answers_](AdminResponse response) {
+    if (number == answers_) respond(std::move(response));
+  });
+  if (wants_live_list()) return forward_live_list(reply);
+  port_.forwarder->forward(caller_, head, path_, std::move(query_values_), parser_.take_body(), reply);
+}
+
+/// The stream runs on this node, and forwards an ordinary request for each of its pages.
+void HttpSession::forward_live_list(AdminAnswer reply) {
+  watch_rights();
+  const auto ask_for_page = [this](const AdminAnswer& to) {
+    http::RequestHead plain;
+    plain.method = "GET";
+    port_.forwarder->forward(caller_, plain, path_, query_values_, {}, [to](AdminResponse page) {
+      page.make_body = [copy_text = std::move(page.make_body)](AdminResponse& made) {
+        if (copy_text) copy_text(made);
+        made.body = parse_json(made.text).value_or({});
+      };
+      to(std::move(page));
+    });
+  };
+  answer_live(loop(), guard(ask_for_page), std::move(reply));
 }
 
 void HttpSession::on_rights_changed() {

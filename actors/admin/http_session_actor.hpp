@@ -70,6 +70,7 @@ class HttpSession final : public ConnectionActor<DrainTarget::base>, private Rou
   bool is_addressed_to_us(std::string_view host);
   void finish_request();
   void run_or_forward();
+  void forward_live_list(AdminAnswer reply);
   const http::RequestHead& request_head() const override { return parser_.head(); }
   void on_rights_changed() override;
 

@@ -51,11 +51,7 @@ void RouteRunner::run_parsed(Result<Json, std::string> body) {
       (need.verb == Verb::alter ||
        (need.of == Need::Of::subject && need.verb != Verb::describe && need.verb != Verb::write)))
     caller_.note_change(request_head().method + ' ' + path_);
-  rights_changed_ = false;
-  caller_.watch(&actor_, [this] {
-    rights_changed_ = true;
-    on_rights_changed();
-  });
+  watch_rights();
   const AdminAnswer reply = actor_.guard([this, number = answers_](AdminResponse response) {
     // The request may have timed out meanwhile.
     if (number != answers_) return;
@@ -66,12 +62,25 @@ void RouteRunner::run_parsed(Result<Json, std::string> body) {
   auto given = std::make_shared<const Json>(std::move(*body));
   const auto& head = request_head();
   if (route_.route->method != "GET" && !head.field("if-match").empty()) return run_if_matches(given, reply);
-  if (head.field("accept").starts_with("text/event-stream") && is_paged(route_.route->method, route_.route->path))
+  if (wants_live_list())
     return answer_live(actor_.loop(), actor_.guard([this, given](AdminAnswer to) {
       call_route(route_, query_values_, given, std::move(to));
     }),
                        reply);
   call_route(route_, std::move(query_values_), std::move(given), reply);
+}
+
+bool RouteRunner::wants_live_list() const {
+  return request_head().field("accept").starts_with("text/event-stream") &&
+         is_paged(route_.route->method, route_.route->path);
+}
+
+void RouteRunner::watch_rights() {
+  rights_changed_ = false;
+  caller_.watch(&actor_, [this] {
+    rights_changed_ = true;
+    on_rights_changed();
+  });
 }
 
 bool RouteRunner::has_tag_for(Need need) const {

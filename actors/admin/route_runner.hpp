@@ -36,6 +36,10 @@ class RouteRunner {
 
   /// The members below must describe the request, and its route must exist.
   void run_route(std::string body);
+  /// Whether the client asks for a list as a stream of events.
+  bool wants_live_list() const;
+  /// From now on a change of the caller's rights calls `on_rights_changed`.
+  void watch_rights();
   bool is_within_tenant(Need need) const;
   bool has_tag_for(Need need) const;
   AdminResponse denied(Verb verb, const Resource& resource) const;

@@ -40,7 +40,7 @@ class AuditTopic : public Pinned<AuditWriter::base> {
     return !services_.hosts.empty() && services_.routes_across_nodes() && !services_.cluster_interest.is_cut_off();
   }
 
-  /// On a node of a cluster that cannot reach the data node.
+  /// On a node of a cluster that cannot reach the audit topic.
   static void write_to_log(const std::vector<Bytes>& batches) {
     for (const Bytes& batch : batches) {
       auto walker = BatchWalker::open(batch, batch.size());
@@ -76,7 +76,7 @@ class AuditTopic : public Pinned<AuditWriter::base> {
     }
   }
 
-  /// An append fails when the data node changes. An event is rather written twice than not at all.
+  /// An append fails when the topic's leader changes. An event is rather written twice than not at all.
   void append_to(PartitionId partition, const Bytes& batch, int tries_left) {
     AppendBatch request;
     request.batch = batch;

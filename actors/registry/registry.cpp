@@ -100,7 +100,7 @@ class RegistryKeeper final : public Pinned<SchemaRegistry::base> {
     return later;
   }
 
-  /// On the data node each change comes through this actor. Elsewhere it has to look for them.
+  /// On the leader of shard 0 each change comes through this actor. Elsewhere it has to look for them.
   void follow_later() {
     if (services_.shard_life.is_here() || follow_timer_.running()) return;
     follow_timer_ = after(kFollowEveryMs, [this] {

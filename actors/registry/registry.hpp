@@ -10,7 +10,7 @@
 // no writer is being checked, and before each of them they are brought to the topic's end: an append whose outcome
 // nobody knows needs no care, and records that a mirror has written count like our own. Users take turns in both lines.
 //
-// A node other than the data node has one too, for its schema checks. It only reads, by calls to the data node.
+// A node that does not lead shard 0 has one too, for its schema checks. It only reads the topic.
 #pragma once
 
 #include <atomic>

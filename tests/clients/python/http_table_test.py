@@ -133,7 +133,7 @@ class HttpTableTest(HttpCase):
     def test_the_document_is_whole(self):
         self.assertEqual(self.document["openapi"], "3.1.0")
         in_tables = {" ".join(each) for path in ROOT.glob("actors/admin/**/*_routes.cpp")
-                     for each in re.findall(r'(?:at_data_node\(|(?<!\())\{"([A-Z]+)",\s+"(/[^"]*)"', path.read_text())
+                     for each in re.findall(r'(?:at_shard_zero\(|(?<!\())\{"([A-Z]+)",\s+"(/[^"]*)"', path.read_text())
                      if not each[1].startswith(("/ext/", "/in/"))}  # extensions answer there
         self.assertEqual({call[0] for call in self.calls}, in_tables - {"GET /", "GET /page/*", "GET /page/*/*"})  # files
         self.assertEqual([call[0] for call in self.calls if "summary" not in call[3]], [], "each has a line in openapi/calls.cpp")
