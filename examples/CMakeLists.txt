@@ -22,8 +22,8 @@ list(REMOVE_ITEM compiled_in $<TARGET_OBJECTS:example_rack_code>)
 braid_program(braid_with_examples ${compiled_in} ${CMAKE_CURRENT_SOURCE_DIR}/rack.cpp)
 target_link_libraries(braid_with_examples PRIVATE PkgConfig::JANSSON)
 
-# For the tests: three with all that no example uses, one of the first version, and one of a version to come.
-foreach(name probe fickle stamp past future)
+# For the tests: four with all that no example uses, one of the first version, and one of a version to come.
+foreach(name probe fickle stamp lines past future)
   add_library(extension_${name} MODULE ${CMAKE_SOURCE_DIR}/tests/extensions/${name}.cpp)
   set_target_properties(extension_${name} PROPERTIES PREFIX "" OUTPUT_NAME ${name})
   target_link_libraries(extension_${name} PRIVATE braid_interface)

@@ -302,6 +302,11 @@ set_tests_properties("clients: python hooks" PROPERTIES LABELS "clients;long")
 braid_python_suite("extensions on equal nodes" PACKAGES ${CMAKE_CURRENT_SOURCE_DIR}:${BRAID_CLIENTS_CACHE}/python/packages
   MODULES extensions_spread_test ENVIRONMENT BRAID_EXAMPLES=${CMAKE_BINARY_DIR}/examples)
 
+foreach(part AdminRequests ExtensionClients)
+  braid_python_suite("cluster ${part}" PACKAGES ${CMAKE_CURRENT_SOURCE_DIR}:${BRAID_CLIENTS_CACHE}/python/packages
+    MODULES cluster_shard_zero_test.${part} ENVIRONMENT BRAID_EXAMPLES=${CMAKE_BINARY_DIR}/examples)
+endforeach()
+
 # Connectors: the runtime, and each family with its real server. `./dev test long connect` has them away for longer.
 foreach(part
     runtime management holding spread
