@@ -1,6 +1,6 @@
 # Braid, Apache-2.0.
 #
-# Admin requests and the clients of extensions' protocols, on nodes that do not lead shard 0 and while its leader changes.
+# Admin requests and the clients of extensions' protocols, away from the leader of shard 0 and while it changes.
 import concurrent.futures
 import contextlib
 import http.client
@@ -29,7 +29,7 @@ class ShardZeroCase(ClusterCase):
         return connection
 
     def ask(self, node, method, path, body=None, headers=None):
-        """Returns the status, the parsed body and the headers. It logs in as the administrator unless `headers` is given."""
+        """Returns the status, the parsed body and the headers. Without `headers`, it asks as the administrator."""
         if headers is None:
             headers = basic("admin") if self.login else {}
         with contextlib.closing(http.client.HTTPConnection(HOST, node.ports["http"], PATIENCE_S)) as connection:
@@ -48,6 +48,10 @@ class ShardZeroCase(ClusterCase):
         leader, = eventually(find, "all nodes name the same leader of shard 0")
         return leader, *(node for node in nodes if node is not leader)
 
+    def is_job_routed(self, node):
+        message = {"routing_key": "jobs", "payload": "x", "payload_encoding": "string", "properties": {}}
+        return self.ask(node, "POST", "/api/exchanges/%2F/amq.topic/publish", message)[1]["routed"]
+
     def move_shard_zero(self, nodes, to):
         eventually(lambda: self.ask(to, "PUT", "/api/v1/shards/0/leader", {"node": to.id})[0] == 200)
         eventually(lambda: self.split(nodes)[0] is to)
@@ -64,7 +68,8 @@ class AdminRequests(ShardZeroCase):
         self.assertEqual(self.ask(two, "PUT", "/api/exchanges/%2F/orders", {"type": "fanout"})[0], 201)
         self.assertEqual(self.ask(three, "PUT", "/api/queues/%2F/tasks", {})[0], 201)
         self.assertEqual(self.ask(two, "POST", "/api/bindings/%2F/e/orders/q/tasks", {})[0], 201)
-        self.assertEqual(self.ask(two, "PUT", "/api/policies/%2F/short", {"pattern": ".", "definition": {"max-length": 9}})[0], 201)
+        policy = {"pattern": ".", "definition": {"max-length": 9}}
+        self.assertEqual(self.ask(two, "PUT", "/api/policies/%2F/short", policy)[0], 201)
         self.assertEqual(self.ask(three, "POST", "/subjects/a-value/versions", {"schema": '"string"'})[1]["id"], 1)
         holder = amqp_channel(three)
         holder.queue_declare("mine", exclusive=True)
@@ -76,24 +81,26 @@ class AdminRequests(ShardZeroCase):
         message = {"routing_key": "", "payload": "first", "payload_encoding": "string", "properties": {}}
         self.assertEqual(self.ask(three, "POST", "/api/exchanges/%2F/orders/publish", message)[1], {"routed": True})
         self.assertTrue(any(b"first" in line for line in events))
-        for path in ("/api/queues?columns=name,node,messages,policy", "/api/exchanges", "/api/bindings", "/api/policies",
-                     "/api/definitions", "/api/connections?columns=name,node", "/api/v1/queues/%2F/tasks/messages",
-                     "/api/v1/trace?exchange=orders&routing_key=a", "/subjects", "/schemas/ids/1"):
+        for path in ("/api/queues?columns=name,node,messages,policy", "/api/exchanges", "/api/bindings",
+                     "/api/policies", "/api/definitions", "/api/connections?columns=name,node",
+                     "/api/v1/queues/%2F/tasks/messages", "/api/v1/trace?exchange=orders&routing_key=a",
+                     "/subjects", "/schemas/ids/1"):
             expected = self.ask(leader, "GET", path)[:2]
             self.assertEqual(expected[0], 200, path)
             self.assertEqual([self.ask(node, "GET", path)[:2] for node in (two, three)], [expected] * 2, path)
         self.assertEqual(self.ask(two, "GET", "/api/queues/%2F/mine")[1]["node"], f"braid@{three.id}")
-        taken = self.ask(two, "POST", "/api/queues/%2F/tasks/get", {"count": 1, "ackmode": "ack_requeue_false", "encoding": "auto"})
+        how = {"count": 1, "ackmode": "ack_requeue_false", "encoding": "auto"}
+        taken = self.ask(two, "POST", "/api/queues/%2F/tasks/get", how)
         self.assertEqual([each["payload"] for each in taken[1]], ["first"])
-        self.assertEqual([self.ask(two, "DELETE", f"/api/queues/%2F/{name}")[0] for name in ("work", "mine")], [204, 204])
+        for name in ("tasks", "mine"):
+            self.assertEqual(self.ask(two, "DELETE", f"/api/queues/%2F/{name}")[0], 204)
         self.assertEqual(self.ask(three, "GET", "/api/queues")[1], [])
 
     def test_a_message_for_a_shared_subscription_counts_as_routed_on_every_node(self):
         nodes = self.formed()
-        message = {"routing_key": "jobs", "payload": "x", "payload_encoding": "string", "properties": {}}
 
         def routed():
-            return [self.ask(node, "POST", "/api/exchanges/%2F/amq.topic/publish", message)[1]["routed"] for node in nodes]
+            return [self.is_job_routed(node) for node in nodes]
 
         self.assertEqual(routed(), [False] * 3)
         Mqtt(nodes[0].ports["mqtt"]).subscribe("$share/crew/jobs")
@@ -103,8 +110,9 @@ class AdminRequests(ShardZeroCase):
         _, two, _ = self.split(self.formed())
         connection = self.connect(two)
         schema = json.dumps({"type": "record", "name": "r", "doc": "x" * 500_000, "fields": []})
-        requests = [("POST", "/subjects/large/versions", json.dumps({"schema": schema})), ("GET", "/api/v1/queues", None),
-                    ("POST", "/subjects/large/versions", "{"), ("HEAD", "/subjects", None), ("GET", "/schemas/ids/1", None)]
+        requests = [("POST", "/subjects/large/versions", json.dumps({"schema": schema})),
+                    ("GET", "/api/v1/queues", None), ("POST", "/subjects/large/versions", "{"),
+                    ("HEAD", "/subjects", None), ("GET", "/schemas/ids/1", None)]
         statuses = []
         for method, path, body in requests:
             connection.request(method, path, body, {"Content-Type": "application/json"})
@@ -150,12 +158,13 @@ class AdminRequests(ShardZeroCase):
             return {"Cookie": self.ask(node, "POST", "/api/v1/session")[2]["Set-Cookie"].partition(";")[0]}
 
         def statuses(cookie, asked=nodes):
-            return {self.ask(node, "GET", path, None, cookie)[0] for node in asked for path in ("/api/v1/session", "/subjects")}
+            return {self.ask(node, "GET", path, None, cookie)[0]
+                    for node in asked for path in ("/api/v1/session", "/subjects")}
 
         first, second = log_in(two), log_in(three)
         self.assertEqual(statuses(first), {200})
         for wrong in (f"{two.id}.wrong", "9.wrong", "-1.", "wrong", f"{two.id}." + "x" * 1000):
-            self.assertEqual(self.ask(three, "GET", "/api/v1/session", None, {"Cookie": f"braid_session={wrong}"})[0], 401)
+            self.assertEqual(statuses({"Cookie": f"braid_session={wrong}"}, [three]), {401})
         self.move_shard_zero(nodes, two)
         self.assertEqual(statuses(first), {200})
         self.assertEqual(self.ask(leader, "DELETE", "/api/v1/session", None, first)[0], 204)
@@ -169,14 +178,15 @@ class AdminRequests(ShardZeroCase):
         has_moved = threading.Event()
 
         def create_until_moved(path):
-            statuses = []
+            statuses, body = [], {"pattern": "^none$", "definition": {"max-length": 1}}
             while not has_moved.is_set():
-                statuses.append(self.ask(three, "PUT", path.format(len(statuses)), {"pattern": "^none$", "definition": {"max-length": 1}})[0])
+                statuses.append(self.ask(three, "PUT", path.format(len(statuses)), body)[0])
                 time.sleep(0.01)
             return set(statuses)
 
         with concurrent.futures.ThreadPoolExecutor() as pool:
-            results = [pool.submit(create_until_moved, path) for path in ("/api/policies/%2F/p{}", "/api/queues/%2F/q{}")]
+            paths = ("/api/policies/%2F/p{}", "/api/queues/%2F/q{}")
+            results = [pool.submit(create_until_moved, path) for path in paths]
             try:
                 for node in (two, three, leader):
                     self.move_shard_zero(nodes, node)
@@ -234,7 +244,8 @@ class StompClient(stomp.ConnectionListener):
 
 class ExtensionClients(ShardZeroCase):
     SETTINGS = (loading("stomp", "lines"),
-                "listeners.more=[{name: stomp, protocol: extension, port: 0}, {name: lines, protocol: extension, port: 0}]")
+                "listeners.more=[{name: stomp, protocol: extension, port: 0},"
+                " {name: lines, protocol: extension, port: 0}]")
 
     def test_connections_and_subscriptions_survive_changes_of_leaders(self):
         nodes = self.formed(*self.SETTINGS)
@@ -244,7 +255,8 @@ class ExtensionClients(ShardZeroCase):
         workers = [StompClient(node) for node in (two, three)]
         for worker in workers:
             worker.subscribe("$share/crew/jobs")
-        self.assertEqual([each["protocol"] for each in three.get("/api/v1/nodes/self/clients")["clients"]], ["stomp"] * 2)
+        listed = three.get("/api/v1/nodes/self/clients")["clients"]
+        self.assertEqual([each["protocol"] for each in listed], ["stomp"] * 2)
 
         def check(label):
             sender.send("events/1", label)
@@ -264,8 +276,7 @@ class ExtensionClients(ShardZeroCase):
 
         workers[0].connection.unsubscribe("$share/crew/jobs", receipt="left")
         workers[1].connection.disconnect()
-        message = {"routing_key": "jobs", "payload": "x", "payload_encoding": "string", "properties": {}}
-        eventually(lambda: self.ask(two, "POST", "/api/exchanges/%2F/amq.topic/publish", message)[1] == {"routed": False})
+        eventually(lambda: not self.is_job_routed(two))
 
     def test_all_calls_of_a_client_and_of_its_instance_work_on_every_node(self):
         nodes = self.formed(*self.SETTINGS)
@@ -304,7 +315,8 @@ class ExtensionClients(ShardZeroCase):
         worker = StompClient(one)
         worker.subscribe("$share/crew/jobs")
         token = one.braid("cluster", "join-token")["token"]
-        nodes = [one, *self.start(*(self.node(number, f"cluster.join_token={token}", *self.SETTINGS) for number in (2, 3)))]
+        others = [self.node(number, f"cluster.join_token={token}", *self.SETTINGS) for number in (2, 3)]
+        nodes = [one, *self.start(*others)]
         self.whole(*nodes)
         self.move_shard_zero(nodes, nodes[1])
         StompClient(nodes[2]).send("jobs", "work")
