@@ -7,6 +7,7 @@ set(BRAID_COLD_SOURCES
   # Commands, administration and the life cycle of a node.
   apps/ clients/ config/ actors/admin/ actors/member/ actors/metrics/ actors/node/ actors/log/health/
   actors/vhosts/definitions/ actors/vhosts/wire/ actors/vhosts/remote/definition persistence/catalog/ schemas/registry/
+  persistence/offline/
   "actors/door/(audit|follower|keeper)" security/login/ security/spellings/ security/stored_accounts
   cluster/[^/]*$ cluster/nodes/ cluster/replica/ cluster/storage/
   # Kafka's requests, and the coordinators that work for each request and not for each record.

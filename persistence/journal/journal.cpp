@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "model/portion.hpp"
+#include "persistence/journal/backup_support.hpp"
 #include "persistence/journal/checkpointer.hpp"
 #include "persistence/journal/log_index.hpp"
 #include "persistence/journal/mover.hpp"
@@ -236,6 +237,12 @@ class FileJournal final : public Journal {
     return statistics;
   }
 
+  Writer& writer() { return writer_; }
+  Timestamp arrival_time(PartitionId partition, const BatchPlace& batch) const {
+    const Row* row = find(partition);
+    return row ? journal::arrival_time(store_, *row, batch) : Timestamp(-1);
+  }
+
  private:
   const Row* find(PartitionId partition) const {
     const std::uint32_t row = store_.partitions.find(partition);
@@ -324,6 +331,18 @@ class FileJournal final : public Journal {
 };
 
 }  // namespace
+
+void journal::pause_writes(Journal& journal) {
+  dynamic_cast<FileJournal&>(journal).writer().pause();
+}
+
+void journal::resume_writes(Journal& journal) {
+  dynamic_cast<FileJournal&>(journal).writer().end_pause();
+}
+
+Timestamp journal::arrival_time(const Journal& journal, PartitionId partition, const BatchPlace& batch) {
+  return dynamic_cast<const FileJournal&>(journal).arrival_time(partition, batch);
+}
 
 Result<std::unique_ptr<Journal>, std::string> Journal::open(Disk& disk, JournalOptions options,
                                                             RecoveryReport* report) {

@@ -41,6 +41,16 @@ void walk(const Store& store, const Row& row, Visit visit) {
 
 }  // namespace
 
+Timestamp arrival_time(const Store& store, const Row& row, const BatchPlace& batch) {
+  const std::size_t number = row.segment_at(batch.last_offset);
+  if (number == row.segments.size() || row.segments[number].is_memory()) return Timestamp(-1);
+  const Segment& segment = row.segments[number];
+  const FileInfo& file = *store.files.find(segment.file);
+  if (segment.is_sealed()) return segment.arrived_s != 0 ? from_seconds(segment.arrived_s) : file.arrivals.latest();
+  if (file.lists[segment.place].moved) return from_seconds(segment.arrived_s);
+  return batch.place == 0 ? file.arrivals.latest() : file.arrivals.at(static_cast<std::uint32_t>(batch.place));
+}
+
 Offset retention_start(const Store& store, const Row& row, Timestamp now, std::int64_t retention_ms,
                        std::int64_t retention_bytes) {
   Offset start = row.log_start;

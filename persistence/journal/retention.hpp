@@ -15,4 +15,7 @@ Offset retention_start(const Store&, const Row&, Timestamp now, std::int64_t ret
 /// Removes dead files that no recovery will look for. True when there are more, which wait for a checkpoint.
 bool remove_dead_files(Store&, const Sealer&, const Rewriter&);
 
+/// See backup_support.hpp. For a batch without a place, it returns the latest time that is possible.
+Timestamp arrival_time(const Store&, const Row&, const BatchPlace&);
+
 }  // namespace braid::journal

@@ -77,6 +77,11 @@ class Writer {
   void answer(AppendDone done, Errc);
   /// Has everything written go to the disk, and tries again what failed before.
   void sync();
+  /// See backup_support.hpp.
+  void pause() { ++pauses_; }
+  void end_pause() {
+    if (--pauses_ == 0) schedule_flush();
+  }
 
   /// Where the next entry will lie; everything so far lies before it.
   Position position() const;
@@ -208,6 +213,7 @@ class Writer {
   std::deque<Group> groups_;  ///< the first may be on its way to the disk, the last takes entries
   std::uint64_t pending_bytes_ = 0;
   bool writing_ = false;
+  std::uint32_t pauses_ = 0;
   std::deque<Pending> written_;  ///< since the last sync, in order
   std::uint64_t unsynced_bytes_ = 0;
   std::size_t sync_waiters_ = 0;

@@ -30,7 +30,7 @@ void Writer::schedule_flush() {
 
 void Writer::flush() {
   Callbacks callbacks = std::exchange(answers_, {});
-  while (!writing_ && !write_failed_ && !sync_failed_ && !held_ && !halted_ && !groups_.empty()) {
+  while (!writing_ && !write_failed_ && !sync_failed_ && !held_ && !halted_ && pauses_ == 0 && !groups_.empty()) {
     Group& group = groups_.front();
     if (group.begin == group.end) {  // nothing of it goes to the disk
       auto entries = std::move(group.entries);
