@@ -4,6 +4,7 @@
 #include "actors/admin/call/amqp_clients.hpp"
 #include "actors/admin/call/node_totals.hpp"
 #include "actors/admin/call/stored_sessions.hpp"
+#include "actors/admin/upkeep/backup_calls.hpp"
 #include "actors/admin/upkeep/step_watch.hpp"
 #include "actors/admin/upkeep/subscribers.hpp"
 #include "actors/admin/upkeep/tier_totals.hpp"
@@ -20,6 +21,7 @@ void serve_admin_calls(const std::vector<Services*>& all, Services& services, No
   serve_subscribers(all, services);
   serve_tier_figures(all, services);
   serve_usage(all, services);
+  serve_backup_calls(all, services);
 }
 
 }  // namespace braid

@@ -182,7 +182,8 @@ class Broker {
     if (!locked) return fail("open the data directory", locked.error());
     directory_.emplace(std::move(*locked));
     if (disk.open(settings_.storage.path + "/" + std::string(kUnfinishedRestore), Disk::Open::existing))
-      return fail("open the data directory", "a restore was interrupted; run `braid restore` again");
+      return fail("open the data directory",
+                  "a restore or recovery was interrupted; run `braid restore` again, or `braid cluster recover`");
     make_room_to_start(disk, settings_.storage.path, settings_.limits.disk_free_bytes);
     if (!settings_.cluster.seeks_cluster() && !directory_->address()) return true;
     if (auto placed = place_member(directory_->address().value_or("")); !placed)

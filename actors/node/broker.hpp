@@ -24,8 +24,6 @@ Result<bool, std::string> reset_administrator(const Settings& settings, const st
                                               const std::string& password);
 /// Likewise on a stopped node: `braid cluster recover`.
 Outcome<std::string> leave_lost_cluster(const Settings& settings);
-/// Before that: a sentence if this node's catalog says that others had messages which it has not.
-std::optional<std::string> find_lack_of_messages(const Settings& settings);
 /// Likewise on the backup of a node alone. Producers outlive a restore, with ids that were given out behind the backup.
 Outcome<std::string> skip_lost_ids(const Settings& settings);
 /// On a copy of a node's files `catalog.*`, which it changes: whether a broker could start from them, with all changes

@@ -1,14 +1,11 @@
 // Braid, Apache-2.0.
 #include "actors/node/data_directory.hpp"
 
-#include <fmt/format.h>
-
 #include <cerrno>
 #include <filesystem>
 
 #include "actors/door/follower.hpp"
 #include "actors/node/broker.hpp"
-#include "cluster/facts.hpp"
 #include "cluster/storage/replica_files.hpp"
 #include "persistence/catalog/disk_vfs.hpp"
 #include "runtime/log.hpp"
@@ -112,38 +109,6 @@ Outcome<std::string> leave_lost_cluster(const Settings& settings) {
     return Unexpected{left.error().what};
   directory->forget_reset(disk);
   return *reset ? store_administrator(*directory, **reset) : ok;
-}
-
-std::optional<std::string> find_lack_of_messages(const Settings& settings) {
-  NodeRuntime runtime({.loops = 1});
-  Disk& disk = runtime.loop(0).disk();
-  const auto directory = lock_stopped(disk, settings);
-  // Opening a catalog would make one.
-  if (!directory || !cluster::WholeFile{disk, settings.storage.path, "catalog.db"}.exists().value_or(false))
-    return std::nullopt;
-  const auto votes = cluster::VoteFile(disk, settings.storage.path).place().read();
-  const auto record = votes ? cluster::VoteFile::parse(*votes) : std::nullopt;
-  if (!record) return std::nullopt;
-  const auto catalog = directory->open_catalog();
-  if (!catalog) return std::nullopt;
-  cluster::Facts facts;
-  if (const auto whole = (*catalog)->load_whole()) facts.follow(*whole);
-  const NodeId own = record->identity.replica.node;
-  const auto data = facts.data_node();
-  const auto lacks = [&](const auto& apart) { return !apart.second.found.in_sync.contains(own); };
-  if (const auto count = std::ranges::count_if(facts.loans().apart, lacks);
-      count > 0 && data && data->in_sync.contains(own))
-    return fmt::format(
-        "as far as it knows, node {} lacks {} of the shards that have their own replica sets: their partitions will be "
-        "empty or truncated. Only the original cluster can read them from the other nodes' directories",
-        own.value, count);
-  if (!data || data->replica.node == own || data->in_sync.contains(own)) return std::nullopt;
-  std::set<std::int32_t> others{data->replica.node.value};
-  for (const NodeId node : data->in_sync) others.insert(node.value);
-  return fmt::format(
-      "as far as it knows, node {} lacks messages, queues, sessions and schemas, or has none at all; {} {} had them. "
-      "If such a data directory is left, do not empty it: recover that one instead",
-      own.value, others.size() == 1 ? "node" : "nodes", fmt::join(others, ", "));
 }
 
 Outcome<std::string> skip_lost_ids(const Settings& settings) {

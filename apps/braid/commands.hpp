@@ -28,8 +28,10 @@ Run check_ready, check_group, check_queue, check_connector;
 Run client_list, client_describe, client_kick, session_list, session_describe, session_delete, trace_message,
     trace_start;
 // cluster.cpp
-Run health, health_accept, cluster_status, cluster_join_token, cluster_recover, node_list, node_status, node_drain,
-    node_undrain, node_remove, cluster_rebalance, partition_move, partition_transfer, shard_list, shard_move;
+Run health, health_accept, cluster_status, cluster_join_token, node_list, node_status, node_drain, node_undrain,
+    node_remove, cluster_rebalance, partition_move, partition_transfer, shard_list, shard_move;
+// ../rebuild/recover_command.cpp
+Run cluster_recover;
 // demo.cpp
 Run demo;
 // diagnosis.cpp

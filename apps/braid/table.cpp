@@ -390,9 +390,9 @@ std::vector<Command> CommandRows::make() const {
        "braid debug bundle for-ada.tar.gz",
        asking},
       {"backup", "DIR", backup,
-       "Take a point-in-time backup of a running broker\n"
+       "Take a point-in-time backup of a running broker or cluster\n"
        "A later backup to the same DIR fetches only new data, and replaces the earlier one.",
-       "braid backup backups/braid", asking},
+       "braid backup backups/braid", with(asking, {progress})},
       {"restore", "[DIR]", restore,
        "Restore a data directory from a backup, or a new cluster from an object store\n"
        "For a backup, storage.path must be empty. A cluster's backup becomes a standalone node, which others can "
@@ -403,6 +403,7 @@ std::vector<Command> CommandRows::make() const {
                          set,
                          {"--store NAME", "Restore from this store in tier.stores, instead of DIR"},
                          {"--folder ID", "If several clusters have written to the store: a prefix of the folder name"},
+                         progress,
                          dry_run})},
       {"storage status", "", storage_status,
        "Show each topic's use of object stores, and the projected requests per month", "braid storage status", asking},
@@ -424,9 +425,13 @@ std::vector<Command> CommandRows::make() const {
        with(asking, {{"--valid-for DURATION", "How long the token is valid (default 1h)"},
                      {"--host HOST", "For a standalone node: its permanent address for other nodes"}})},
       {"cluster recover", "", cluster_recover,
-       "Make a stopped node standalone after its cluster has permanently lost quorum",
+       "Make a standalone node from the survivors of a cluster that has permanently lost quorum\n"
+       "With --from, storage.path must be empty, and gets the longest log of each shard. Without it, the stopped node "
+       "at storage.path continues with what it has.",
        "braid cluster recover --config braid.yaml --force",
-       with(of_node, {{"--force", "Recover the node; without this flag, only show what may be lost"}})},
+       with(of_node, {{"--from DIR...", "A surviving node's data directory, which is only read; repeat for each"},
+                      {"--force", "Recover the node; without this flag, only show what may be lost"},
+                      progress})},
       {"partition move", "ID...", partition_move,
        "Move all partitions and queues to these nodes, and wait until the move is complete\n"
        "Name as many nodes as hold replicas now. Individual partitions cannot be moved.",

@@ -31,6 +31,7 @@ struct SharedOptions {
   const Option search{"--search TEXT", "Only names that contain this text"};
   const Option here{"--here", "In a cluster: use the node at --broker instead of the data node"};
   const Option dry_run{"--dry-run", "Show what would happen, without changing anything"};
+  const Option progress{"--progress", "Report progress on standard error, even if that is not a terminal"};
   const Option partitions{"-p, --partition N...", "Only this partition"};
   const Option vhost{"--vhost NAME", "The virtual host (default /)"};
   const Option of_vhost{"--vhost NAME", "Only this virtual host"};

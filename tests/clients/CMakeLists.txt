@@ -162,7 +162,7 @@ foreach(part nodes_test.Forming nodes_test.GoingOn refusing_test settings_test a
     state_shards_test.StateShards session_shards_test.SessionShards balancer_test.Balancer
     admin_test.Totals admin_test.Stalled equal_nodes_test.EqualNodes
     placement_test.WithoutDataNode placement_test.AdminOnAnyNode placement_test.InMemory
-    placement_test.SharedRecords)
+    placement_test.SharedRecords backup_test recover_test)
   string(REGEX REPLACE "^[a-z_]*_test\\.|_test" "" name ${part})
   braid_python_suite("cluster ${name}" PACKAGES ${CMAKE_CURRENT_SOURCE_DIR}:${BRAID_CLIENTS_CACHE}/python/packages
     MODULES cluster_${part} ENVIRONMENT BRAID_CLIENTS_CACHE=${BRAID_CLIENTS_CACHE} BRAID_OPTIMIZED=$<CONFIG:Release>)
@@ -179,7 +179,8 @@ set_tests_properties("clients: python cluster inflating" "clients: python cluste
 if(BRAID_SANITIZE)  # five such nodes need both cores
   set_tests_properties("clients: python cluster Sharing" "clients: python cluster Gathering"
     "clients: python cluster Losing" "clients: python cluster Features" "clients: python cluster Storm"
-    "clients: python cluster ColdStart" "clients: python cluster WithoutDataNode" PROPERTIES RUN_SERIAL ON)
+    "clients: python cluster ColdStart" "clients: python cluster WithoutDataNode"
+    "clients: python cluster backup" "clients: python cluster recover" PROPERTIES RUN_SERIAL ON)
 endif()
 foreach(name Faults Upgrades cuts transactions)
   set_tests_properties("clients: python cluster ${name}" PROPERTIES FIXTURES_REQUIRED "clients_python;clients_java;clients_node")

@@ -462,7 +462,7 @@ constexpr CallText kUpkeepCalls[] = {
      "{name?:text exchange?:text routing_key?:text vhost?:text}"},
     {"GET /api/v1/trace/steps", "A live trace of messages through the broker", "events",
      "{name?:text client_id?:text}"},
-    {"POST /api/v1/backups", "Starts a backup of the node's current files, and ends any earlier backup",
+    {"POST /api/v1/backups", "Starts a backup of the node or the whole cluster, and ends any earlier backup",
      "{id:text cluster_id:text version:text time:int catalog_index:int block_bytes:int files:[{name:text bytes:int "
      "changed_ns?:int}]}",
      "", "", "201"},

@@ -2,9 +2,9 @@
 //
 // A backup from the broker's side (backups.hpp): it is begun, its blocks are fetched, and it is ended.
 #include "actors/admin/call/call.hpp"
-#include "actors/admin/call/node_totals.hpp"
-#include "actors/admin/upkeep/backups.hpp"
-#include "cluster/member_link.hpp"
+#include "actors/admin/upkeep/backup_calls.hpp"
+#include "actors/admin/upkeep/backup_lifetime.hpp"
+#include "actors/admin/upkeep/cluster_backup.hpp"
 #include "config/units.hpp"
 #include "config/version.hpp"
 #include "runtime/log.hpp"
@@ -12,89 +12,39 @@
 namespace braid {
 namespace {
 
-constexpr std::int64_t kForgottenBackupMs = 120'000;
-
-/// To close a file that was removed may take long.
-void end_backup(Loop& loop, const std::shared_ptr<Backups>& backups, const std::string& id) {
-  loop.offload([backups, id] { backups->release(id); }, [] {});
-}
-
-/// Files that it holds take room on the disk.
-void watch_backup(Loop& loop, const std::shared_ptr<Backups>& backups, const std::string& id) {
-  if (!backups->find(id)) return;
-  loop.after(kForgottenBackupMs, [&loop, backups, id, uses = backups->uses()] {
-    backups->uses() == uses ? end_backup(loop, backups, id) : watch_backup(loop, backups, id);
-  });
-}
-
-/// Only a shard's leader is sure to have all that was acknowledged, so this node has to lead all of them.
-bool leads_all_shards(Services& services) {
-  return services.lending.pin_all() && services.serves_at_home();
-}
-
-void hold_files(AdminCall& call, std::int64_t until_ms) {
-  if (!leads_all_shards(call.services)) {
-    if (!call.services.shard_life.is_here() || call.loop().now_ms() >= until_ms)
-      return call.fail(503, "unavailable", "this node does not lead all shards, so its backup would be partial",
-                       call.services.loans->apart.empty()
-                           ? "try again when `braid cluster status` shows no problem"
-                           : "replicas are being copied to the shard voters; try again in a minute");
-    return void(call.loop().after(Lending::kAskAgainMs, call.guard([&call, until_ms] { hold_files(call, until_ms); })));
+void answer_with_files(AdminCall& call, const HeldFiles& held, std::uint64_t catalog_index) {
+  Json::Array files;
+  for (const auto& [name, file] : held.files) {
+    Json::Object entry{{"name", name}, {"bytes", count_json(file.bytes)}};
+    if (file.changed_ns != 0) entry.emplace_back("changed_ns", file.changed_ns);
+    files.push_back(std::move(entry));
   }
-  using Held = Result<std::shared_ptr<const HeldFiles>, std::string>;
-  const auto held = std::make_shared<Held>(nullptr);
-  auto answer = call.guard([&call, held, index = call.services.directory.version(), loans = call.services.loans] {
-    if (!*held) return call.fail(503, "unavailable", held->error());
-    if (!leads_all_shards(call.services) || call.services.loans->shards != loans->shards) {
-      end_backup(call.loop(), call.services.backups, (**held)->id);
-      return call.fail(503, "unavailable", "a shard's leader has changed during the start of the backup", "try again");
-    }
-    Json::Array files;
-    for (const auto& [name, file] : (**held)->files) {
-      Json::Object entry{{"name", name}, {"bytes", count_json(file.bytes)}};
-      if (file.changed_ns != 0) entry.emplace_back("changed_ns", file.changed_ns);
-      files.push_back(std::move(entry));
-    }
-    log::info("admin", "starting a backup of {} files", files.size());
-    call.answer(Json::Object{{"id", (**held)->id},
-                             {"cluster_id", call.services.cluster_id},
-                             {"version", version},
-                             {"time", call.loop().wall_clock().value},
-                             {"catalog_index", count_json(index)},
-                             {"block_bytes", count_json(HeldFiles::kBlockBytes)},
-                             {"files", std::move(files)}},
-                201);
-  });
-  const auto backups = call.services.backups;
-  call.loop().offload([held, backups] { *held = backups->hold(); },
-                      [&loop = call.loop(), held, backups, answer]() mutable {
-                        if (*held) watch_backup(loop, backups, (**held)->id);
-                        answer();
-                      });
+  log::info("admin", "starting a backup of {} files", files.size());
+  call.answer(Json::Object{{"id", held.id},
+                           {"cluster_id", call.services.cluster_id},
+                           {"version", version},
+                           {"time", call.loop().wall_clock().value},
+                           {"catalog_index", count_json(catalog_index)},
+                           {"block_bytes", count_json(HeldFiles::kBlockBytes)},
+                           {"files", std::move(files)}},
+              201);
 }
 
-/// Whether each shard voter could take all the cluster's data, and keep as much room again.
-bool has_room_for_all(const ClusterTotals& totals, const cluster::MemberStatus& status) {
-  std::uint64_t all_bytes = 0;
-  for (const auto& [id, node] : totals.nodes) all_bytes += node.stored_bytes;
-  const std::uint64_t needed_bytes = 2 * all_bytes / std::max<std::size_t>(status.replicas, 1);
-  return std::ranges::all_of(totals.nodes, [&](const auto& each) {
-    const calls::NodeMeasured& node = each.second;
-    return !status.data->copies.contains(each.first) || node.disk_limit_bytes == 0 ||
-           node.disk_free_bytes >= node.disk_limit_bytes + needed_bytes;
-  });
+void start_single_node_backup(AdminCall& call) {
+  const auto held = std::make_shared<Result<std::shared_ptr<const HeldFiles>, std::string>>(nullptr);
+  call.elsewhere([held, backups = call.services.backups] { *held = backups->hold(); },
+                 [&call, held, index = call.services.directory.version()] {
+                   if (!*held) return call.fail(503, "unavailable", held->error());
+                   end_backup_when_forgotten(call.services, (**held)->id);
+                   if (call.services.is_replicated())
+                     return call.fail(503, "unavailable", "the node has just formed a cluster", "try again");
+                   answer_with_files(call, ***held, index);
+                 });
 }
 
 void begin_backup(AdminCall& call) {
-  constexpr std::int64_t kGatherLeadersMs = 30'000;
-  const std::int64_t until_ms = call.loop().now_ms() + kGatherLeadersMs;
-  if (call.services.loans->apart.empty()) return hold_files(call, until_ms);
-  measure_all_nodes(call, [&call, until_ms](const ClusterTotals& totals) {
-    if (has_room_for_all(totals, *call.services.member->status())) return hold_files(call, until_ms);
-    call.fail(409, "kept_apart",
-              "replicas are spread over the nodes, and the shard voters lack the room to gather all data for a backup",
-              "each shard voter needs free space for twice the cluster's data");
-  });
+  if (!call.services.is_replicated()) return start_single_node_backup(call);
+  start_cluster_backup(call, std::bind_front(answer_with_files, std::ref(call)));
 }
 
 std::shared_ptr<const HeldFiles> find_backup(AdminCall& call) {
@@ -104,38 +54,54 @@ std::shared_ptr<const HeldFiles> find_backup(AdminCall& call) {
   return held;
 }
 
+void answer_with_block(AdminCall& call, std::string block) {
+  if (block.empty()) return call.answer(Json(), 204);
+  call.answer(AdminResponse{200, Json(), {}, std::move(block), "application/octet-stream"});
+}
+
+void fetch_block(AdminCall& call, NodeId holder, std::uint64_t index) {
+  constexpr calls::Patience kFetchPatience{.total_ms = 30'000, .resend_ms = 10'000};
+  ask_for_backup(
+      call, holder, {calls::BackupRequest::Step::read, call.names[0], call.names[1], index, call.given.text("unless")},
+      kFetchPatience, [&call, holder](const calls::BackupReply& reply) {
+        if (reply.problem.empty()) return answer_with_block(call, reply.block.str());
+        call.fail(503, "unavailable",
+                  fmt::format("cannot fetch {} from node {}: {}", call.names[1], holder.value, reply.problem),
+                  "start the backup again");
+      });
+}
+
 void show_block(AdminCall& call) {
   auto held = find_backup(call);
   if (!held) return;
   const auto file = held->files.find(call.names[1]);
   const auto index = static_cast<std::uint64_t>(parse_integer(call.names[2]).value_or(-1));
-  if (file == held->files.end() || index >= (file->second.bytes + HeldFiles::kBlockBytes - 1) / HeldFiles::kBlockBytes)
+  if (file == held->files.end() || !file->second.has_block(index))
     return call.fail(404, "not_found", "that backup has no such block");
   if (!call.count_memory(HeldFiles::kBlockBytes)) return;
+  if (file->second.holder) return fetch_block(call, *file->second.holder, index);
   const auto block = std::make_shared<Result<std::string, std::string>>("");
   call.elsewhere(
       [held = std::move(held), file, index, block, unless = call.given.text("unless")]() mutable {
-        *block = HeldFiles::read_block(file->second, index);
-        if (*block && !unless.empty() && block_hash(**block) == unless) (*block)->clear();
+        *block = HeldFiles::read_block(file->second, index, unless);
         held.reset();
       },
       [&call, block] {
         if (!*block) return call.fail(500, "unreadable", call.names[1] + " cannot be read: " + block->error());
-        if ((*block)->empty()) return call.answer(Json(), 204);
-        call.answer(AdminResponse{200, Json(), {}, std::move(**block), "application/octet-stream"});
+        answer_with_block(call, std::move(**block));
       });
 }
 
 void finish_backup(AdminCall& call) {
   if (!find_backup(call)) return;
-  end_backup(call.loop(), call.services.backups, call.names[0]);
+  end_backup(call.services, call.names[0]);
   call.answer(Json(), 204);
 }
 
 constexpr AdminRoute kBackupRoutes[] = {
-    {"POST", "/api/v1/backups", kAdminister, upkeep_task<begin_backup>, AdminRoute::Body::optional},
-    {"GET", "/api/v1/backups/*/*/*", kAdminister, task<show_block>},
-    {"DELETE", "/api/v1/backups/*", kAdminister, upkeep_task<finish_backup>},
+    {"POST", "/api/v1/backups", kAdminister, task_of_any_node<begin_backup>, AdminRoute::Body::optional},
+    {"GET", "/api/v1/backups/*/*/*", kAdminister, task_of_any_node<show_block>},
+    {"DELETE", "/api/v1/backups/*", kAdminister, task_of_any_node<finish_backup>},
 };
 
 }  // namespace

@@ -9,14 +9,16 @@
 
 #include <condition_variable>
 #include <cstring>
+#include <utility>
 
+#include "actors/admin/upkeep/write_pause.hpp"
 #include "runtime/loop.hpp"
 #include "security/crypto.hpp"
 
 namespace braid {
 namespace {
 
-using HeldFileMap = std::map<std::string, HeldFiles::File>;
+constexpr int kReadings = 100;
 
 /// No loop turns while it lives, if it says so.
 class PausedLoops {
@@ -56,6 +58,8 @@ class PausedLoops {
 struct Unreadable {
   std::string path;
   int error = errno;
+
+  std::string describe() const { return path + " cannot be read: " + std::strerror(error); }
 };
 
 std::vector<std::string> names_in_directory(const std::string& path) {
@@ -146,7 +150,6 @@ bool are_the_same(const HeldFileMap& first, const HeldFileMap& second) {
 
 /// Empty when something has changed meanwhile. A catalog that is changed all the time is read in the pause.
 HeldFileMap try_to_hold(const std::string& directory, const std::vector<Loop*>& loops, bool reads_catalog_in_pause) {
-  constexpr int kReadings = 100;
   HeldFileMap catalog = read_catalog_files(directory);
   const HeldFileMap opened = open_journal_files(directory, {});
   HeldFileMap journals = opened;
@@ -167,13 +170,26 @@ HeldFileMap try_to_hold(const std::string& directory, const std::vector<Loop*>& 
   return journals;
 }
 
+/// Repeats `read` until it returns the same twice. `read` gets its last result.
+std::optional<HeldFileMap> read_until_steady(const std::function<HeldFileMap(const HeldFileMap&)>& read) {
+  HeldFileMap files = read({});
+  for (int i = 0; i < kReadings; ++i) {
+    HeldFileMap newer = read(files);
+    if (are_the_same(files, newer)) return newer;
+    files = std::move(newer);
+  }
+  return std::nullopt;
+}
+
 }  // namespace
 
-Result<std::string, std::string> HeldFiles::read_block(const File& file, std::uint64_t index) try {
+Result<std::string, std::string> HeldFiles::read_block(const File& file, std::uint64_t index,
+                                                       const std::string& unless) try {
   const std::uint64_t position = index * kBlockBytes, bytes = std::min(kBlockBytes, file.bytes - position);
-  if (!file.descriptor) return file.content.substr(position, bytes);
-  std::string block = read_at(*file.descriptor, position, bytes, {});
+  std::string block =
+      file.descriptor ? read_at(*file.descriptor, position, bytes, {}) : file.content.substr(position, bytes);
   if (block.size() != bytes) return Unexpected{"the file has become shorter"};
+  if (!unless.empty() && block_hash(block) == unless) block.clear();
   return block;
 } catch (const Unreadable& failed) {
   return Unexpected{std::strerror(failed.error)};
@@ -188,12 +204,60 @@ Result<std::shared_ptr<const HeldFiles>, std::string> Backups::hold() try {
   for (int i = 0; i < kTries && made->files.empty(); ++i)
     made->files = try_to_hold(directory_, loops_, i >= kTriesBesideLoops);
   if (made->files.empty()) return Unexpected{"the node was too busy to take a consistent snapshot; try again"};
-  std::shared_ptr<const HeldFiles> before = made;
-  const std::lock_guard lock(mutex_);
-  held_.swap(before);
-  return held_;
+  replace(made);
+  return std::shared_ptr<const HeldFiles>(made);
 } catch (const Unreadable& failed) {
-  return Unexpected{failed.path + " cannot be read: " + std::strerror(failed.error)};
+  return Unexpected{failed.describe()};
+}
+
+Result<std::shared_ptr<const HeldFiles>, std::string> Backups::hold_paused_journals(WritePause& pause, NodeId own) try {
+  // A footer, a checkpoint, a removal or a write that was under way may still change the files.
+  auto files = read_until_steady([this](const HeldFileMap& known) { return open_journal_files(directory_, known); });
+  const bool was_in_time = !pause.is_over();
+  pause.end();
+  if (!files || !was_in_time) return Unexpected{"it was too busy to open its files during the pause"};
+  const auto made = std::make_shared<HeldFiles>();
+  made->id = pause.backup();
+  for (auto& [name, file] : *files) made->files[backup_folder_of(own) + name] = std::move(file);
+  replace(made);
+  return std::shared_ptr<const HeldFiles>(made);
+} catch (const Unreadable& failed) {
+  pause.end();
+  return Unexpected{failed.describe()};
+}
+
+Result<HeldFileMap, std::string> Backups::read_steady_catalog() const try {
+  auto files = read_until_steady([this](const HeldFileMap&) { return read_catalog_files(directory_); });
+  if (!files) return Unexpected{"the catalog changes too often to be copied"};
+  return std::move(*files);
+} catch (const Unreadable& failed) {
+  return Unexpected{failed.describe()};
+}
+
+std::shared_ptr<const HeldFiles> Backups::replace(std::shared_ptr<const HeldFiles> files) {
+  const std::lock_guard lock(mutex_);
+  return std::exchange(held_, std::move(files));
+}
+
+std::shared_ptr<WritePause> Backups::begin_pause(const std::string& id) {
+  const std::lock_guard lock(mutex_);
+  if (pause_) pause_->end();
+  pause_ = std::make_shared<WritePause>(id);
+  return pause_;
+}
+
+std::shared_ptr<WritePause> Backups::find_pause(const std::string& id) const {
+  const std::lock_guard lock(mutex_);
+  return pause_ && pause_->backup() == id ? pause_ : nullptr;
+}
+
+std::optional<std::set<NodeId>> Backups::find_other_holders(const std::string& id) const {
+  const std::lock_guard lock(mutex_);
+  if (!held_ || held_->id != id) return std::nullopt;
+  std::set<NodeId> holders;
+  for (const auto& [name, file] : held_->files)
+    if (file.holder) holders.insert(*file.holder);
+  return holders;
 }
 
 std::shared_ptr<const HeldFiles> Backups::find(const std::string& id) {

@@ -1,7 +1,8 @@
 // Braid, Apache-2.0.
 //
-// The fields of the calls that gather totals, usage and traces from all nodes.
+// The fields of the calls that gather totals, usage, traces and backups from all nodes.
 #include "actors/admin/call/node_totals.hpp"
+#include "actors/admin/upkeep/backup_calls.hpp"
 #include "actors/admin/upkeep/step_watch.hpp"
 #include "actors/admin/upkeep/subscribers.hpp"
 #include "actors/admin/upkeep/tier_totals.hpp"
@@ -40,5 +41,11 @@ BRAID_FIELDS(TierFigures::Store, &S::name, &S::failures, &S::problem);
 BRAID_FIELDS(TierFigures::Topic, &S::name, &S::objects, &S::stored_bytes, &S::waiting_bytes, &S::monthly_writes,
              &S::monthly_reads, &S::monthly_put_bytes, &S::monthly_got_bytes);
 BRAID_CALL_FIELDS(TierFigures, &S::stores, &S::topics, &S::cache_bytes, &S::loose_objects);
+
+template <>
+inline constexpr std::optional<BackupRequest::Step> last_value<BackupRequest::Step> = BackupRequest::Step::release;
+BRAID_CALL_FIELDS(BackupRequest, &S::step, &S::backup, &S::file, &S::block, &S::unless);
+BRAID_FIELDS(BackupReply::File, &S::name, &S::bytes, &S::changed_ns);
+BRAID_CALL_FIELDS(BackupReply, &S::problem, &S::shards, &S::files, &S::block);
 
 }  // namespace braid::calls

@@ -64,14 +64,15 @@ enum class Kind : std::uint8_t {
   ask_extension_node = 47,
   forward_admin_request = 48,
   check_console_session = 49,
+  backup_request = 50,
 };
-inline constexpr std::size_t kKinds = 50;
+inline constexpr std::size_t kKinds = 51;
 
 /// Calls of these kinds go to the node that their target names, and not to a leader.
 inline bool is_for_node(Kind kind) {
   return kind == Kind::route_batches || (kind >= Kind::publish_parts && kind <= Kind::measure_node) ||
          kind == Kind::share_requests || kind == Kind::share_events || kind == Kind::ask_extension_node ||
-         kind == Kind::forward_admin_request || kind == Kind::check_console_session ||
+         kind == Kind::forward_admin_request || kind == Kind::check_console_session || kind == Kind::backup_request ||
          (kind >= Kind::match_subscribers && kind <= Kind::count_object_uses);
 }
 

@@ -5,7 +5,6 @@
 #include <set>
 #include <thread>
 
-#include "actors/node/broker.hpp"
 #include "apps/braid/awaited_transfer.hpp"
 #include "apps/braid/commands.hpp"
 #include "config/units.hpp"
@@ -116,21 +115,6 @@ void cluster_join_token(Call& call) {
     print_table(call.err, {{"For " + valid_for + " new nodes that reach " + answer.text("address") +
                             " join with: braid serve --set node.id=ID --set cluster.join_token=TOKEN"}});
   });
-}
-
-void cluster_recover(Call& call) {
-  const Settings settings = load_named_settings(call).settings;
-  const std::string& path = settings.storage.path;
-  if (const auto lack = find_lack_of_messages(settings)) call.err << "braid: " << *lack << "\n";
-  if (!call.has("force"))
-    fail("this makes " + path +
-         " the data directory of a single node. Changes to topics, users, ACLs, settings, messages, queues and "
-         "sessions that had not reached it are lost, and some that were never acknowledged may take effect. Empty the "
-         "other nodes' data directories before they start again. To continue, add --force");
-  if (const auto left = leave_lost_cluster(settings); !left) fail(left.error());
-  call.out << path
-           << " is now the data directory of a single node: start it without seeds, and let others join it (`braid "
-              "cluster join-token`)\n";
 }
 
 void node_list(Call& call) {

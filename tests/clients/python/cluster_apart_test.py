@@ -85,9 +85,10 @@ class Sharing(ApartCase):
         one.braid("node", "drain", six.id, "-y")
         self.assertEqual(six.figure_of_shards("followed") + six.figure_of_shards("led"), 0)
         copy = self.enterContext(tempfile.TemporaryDirectory()) + "/copy"
-        eventually(lambda: one.tries("backup", copy).returncode == 0, one.status, pause_s=0.3)
-        self.only_with_what_it_has(one, (*keepers, four, five, six))
-        self.assertEqual(len(self.records(one, "bulky")), 4 * 128)
+        six.braid("backup", copy)
+        alone = self.node(9)
+        self.assertEqual(alone.on_data("restore", copy).returncode, 0)
+        self.assertEqual(len(self.records(self.start(alone)[0], "bulky")), 4 * 128)
 
     def test_kafkas_tools_move_single_shards(self):
         one, two, three, four, five = self.five()

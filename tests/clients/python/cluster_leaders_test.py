@@ -3,7 +3,6 @@
 import json
 import logging
 import random
-import tempfile
 
 import confluent_kafka.admin
 
@@ -143,8 +142,6 @@ class Leaders(SpreadCase):
         last.kill()
         eventually(lambda: last.id not in data_node.braid("shard", "list")["shards"][255]["in_sync"])
         self.assertIn("not in sync", self.refusal(other, 255, last.id))
-        data_node.braid("backup", self.enterContext(tempfile.TemporaryDirectory()) + "/copy")
-        self.assertIn("while a backup needs them", self.refusal(other, 255, other.id))
         self.assertEqual({each["preferred_leader"] for each in other.braid("shard", "list")["shards"]}, {None})
 
     def check_knows_nothing(self, node):

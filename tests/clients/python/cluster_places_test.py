@@ -341,12 +341,12 @@ class Places(ShardsCase):
         self.are_on(two, one, two, three)
         for node in (four, two, three, one):  # so that none of those asked hears of another's end
             node.kill()
-        warning = "node 4 lacks messages, queues, sessions and schemas, or has none at all; nodes 1, 2, 3 had them"
-        self.assertIn(warning, four.on_data("cluster", "recover").stderr)
+        warning = "lost, because no survivor has them: 256 shards (0-255)"
+        self.assertIn(warning, four.on_data("cluster", "recover").stdout)
         done = four.on_data("cluster", "recover", "--force")
-        self.assertEqual((done.returncode, warning in done.stderr), (0, True), done.stderr)
+        self.assertEqual((done.returncode, warning in done.stdout), (0, True), done.stderr)
         for keeper in (one, two):
-            self.assertNotIn("lacks", keeper.on_data("cluster", "recover").stderr)
+            self.assertNotIn("no survivor", keeper.on_data("cluster", "recover").stdout)
 
     def test_one_broker_three_journals_and_three_that_vote(self):
         voters = self.seeds("node.roles=meta", "node.loops=1")

@@ -71,7 +71,7 @@ class Routing(SpreadCase):
             owed.discard(int(device.next()[1]))
         self.assertTrue(device.ends.empty())
 
-    def test_a_backup_is_refused_while_a_shard_cannot_be_gathered(self):
+    def test_a_backup_is_refused_without_a_majority(self):
         one, two, three = nodes = self.formed()
         self.fill(one, self.created(nodes, "orders"), ["kept"])
         copy = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory())) / "copy"

@@ -316,13 +316,9 @@ class ComingHome(SpreadCase):
         topic, folder = self.created(nodes, "orders"), self.enterContext(tempfile.TemporaryDirectory())
         with self.load(nodes, topic, enable_idempotence=True) as sent:
             pass
+        places = self.places(one, topic)
         one.braid("backup", f"{folder}/copy")
-        self.assertEqual(set(self.leaders(one, topic)), {one.id})
-        # Though nothing is lent now, another order is a wish for one shard, and no move of all.
-        answer = self.ask(one, "AlterPartitionReassignments", 0, name=topic, partition_index=0, replicas=[each.id for each in nodes[::-1]])
-        self.assertEqual(kafka_requests.found(answer, "error_code"), [0, 0])
-        told = self.ask(one, "Metadata", 9, name=topic).topics[0].partitions
-        self.assertEqual([each.replica_nodes[0] for each in told[:2]], [nodes[-1].id, one.id])
+        self.assertEqual(self.places(one, topic), places)
         alone = self.node(9)
         done = run(alone.binary, "restore", f"{folder}/copy", "--set", f"storage.path={alone.data}")
         self.assertEqual(done.returncode, 0, done.stderr)

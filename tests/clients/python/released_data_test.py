@@ -178,6 +178,37 @@ class Opening(ReleasedCase):
         self.check_everything(site)
         self.assertEqual(values_of(site.read("tiered")[0]), data.TIERED)
 
+    def single_node_for(self, source):
+        """Returns an empty node with the object store and the connectors' files of `source`."""
+        site = data.Deployment(self, data.FIXTURES["45a63ad7", "one-node-stopped"])
+        (site.root / "node-1").mkdir()
+        for name in ("store", "files"):
+            (source.root / name).mkdir(exist_ok=True)
+            (site.root / name).symlink_to(source.root / name)
+        return site
+
+    def test_a_new_backup_of_an_upgraded_cluster_is_restored(self):
+        cluster = self.site_of("three-nodes-killed")
+        cluster.start()
+        cluster.nodes[1].braid("backup", cluster.root / "backup")
+        for node in cluster.nodes:
+            node.kill()
+        site = self.single_node_for(cluster)
+        restored = site.nodes[0].on_data("restore", cluster.root / "backup")
+        self.assertEqual((restored.returncode, restored.stderr), (0, ""))
+        site.start()
+        self.check_everything(site)
+        self.assertEqual(values_of(site.read("tiered")[0]), data.TIERED)
+
+    def test_the_directories_of_six_nodes_are_recovered_as_one(self):
+        cluster = self.site_of("six-nodes-spread-stopped")
+        site = self.single_node_for(cluster)
+        survivors = [word for node in cluster.nodes for word in ("--from", node.data)]
+        recovered = site.nodes[0].on_data("cluster", "recover", "--force", *survivors)
+        self.assertIn("complete: 256 shards", recovered.stdout, recovered.stderr)
+        site.start()
+        self.check_everything(site)
+
 
 class Upgrade(ReleasedCase):
     """The old nodes run BRAID_OLD_BINARY, or else a copy of the new binary that greets as the old version did."""
