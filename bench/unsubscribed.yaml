@@ -3,7 +3,6 @@
 nodes: 3
 shards: 16
 duration: 12s
-settings: {cluster.spread_after: 1s}
 topics: {orders: 6, plant: 1}
 clients:
   - {name: shop$i, times: 4, protocol: kafka, publish: orders, every: 10ms}

@@ -10,7 +10,8 @@ namespace braid::cluster {
 namespace {
 
 using FactTexts = std::map<std::string, std::string>;
-constexpr const char *data_node_key = "data node", *kafka_key = "kafka", *authority_key = "authority",
+/// Keys keep the names under which earlier releases have stored them.
+constexpr const char *default_set_key = "data node", *service_host_key = "kafka", *authority_key = "authority",
                      *invitations_key = "invitations", *brokers_key = "brokers", *wishes_key = "wishes",
                      *loans_key = "loans", *borrowers_key = "borrowers", *departure_key = "departure";
 
@@ -85,13 +86,12 @@ Loans carried_over(const Loans& old, std::uint64_t generation) {
 }
 
 KafkaEndpoints endpoints_in(const Json& it) {
-  KafkaEndpoints endpoints{NodeId{number_in<std::int32_t>(it, "node")},
-                           LeaderEpoch{number_in<std::int32_t>(it, "epoch")}, it.text("plain"), it.text("tls")};
+  KafkaEndpoints endpoints{NodeId{number_in<std::int32_t>(it, "node")}, it.text("plain"), it.text("tls")};
   for (const Json& row : it.items("more")) endpoints.more[row.text("name")] = row.text("at");
   return endpoints;
 }
 Json::Object fact_of(const KafkaEndpoints& it) {
-  Json::Object fact{{"node", it.node.value}, {"epoch", it.epoch.value}, {"plain", it.plain}, {"tls", it.tls}};
+  Json::Object fact{{"node", it.node.value}, {"plain", it.plain}, {"tls", it.tls}};
   Json::Array more;
   for (const auto& [name, address] : it.more) more.push_back(Json::Object{{"name", name}, {"at", address}});
   if (!more.empty()) fact.emplace_back("more", std::move(more));
@@ -167,29 +167,28 @@ std::string_view Facts::text_of(const char* key) const {
   return found == texts_.end() ? std::string_view() : found->second;
 }
 
-Bytes Facts::note(const char* key, std::string_view text, bool rests_on_data_node) const {
-  std::vector known{known_fact(texts_, key)};
-  if (rests_on_data_node) known.push_back(known_fact(texts_, data_node_key));
-  return encode(AlterDefinitions{{{DefinitionKind::cluster, Bytes::copy(key), Bytes::copy(text)}}, known});
+Bytes Facts::note(const char* key, std::string_view text) const {
+  return encode(
+      AlterDefinitions{{{DefinitionKind::cluster, Bytes::copy(key), Bytes::copy(text)}}, {known_fact(texts_, key)}});
 }
 
-std::optional<DataNode> Facts::data_node() const {
-  const auto it = read_fact(texts_, data_node_key);
+std::optional<DefaultSet> Facts::default_set() const {
+  const auto it = read_fact(texts_, default_set_key);
   if (!it) return std::nullopt;
-  return DataNode{{NodeId{number_in<std::int32_t>(*it, "node")}, number_in<std::uint64_t>(*it, "incarnation")},
-                  number_in<bool>(*it, "heir"),
-                  number_in<std::uint64_t>(*it, "generation"),
-                  nodes_in(*it, "copies"),
-                  nodes_in(*it, "in sync"),
-                  nodes_in(*it, "moving"),
-                  number_in<bool>(*it, "second behind"),
-                  ProducerId{number_in<std::int64_t>(*it, "first producer")},
-                  number_in<std::int64_t>(*it, "heirs"),
-                  number_in<bool>(*it, "second filled")};
+  return DefaultSet{{NodeId{number_in<std::int32_t>(*it, "node")}, number_in<std::uint64_t>(*it, "incarnation")},
+                    number_in<bool>(*it, "heir"),
+                    number_in<std::uint64_t>(*it, "generation"),
+                    nodes_in(*it, "copies"),
+                    nodes_in(*it, "in sync"),
+                    nodes_in(*it, "moving"),
+                    number_in<bool>(*it, "second behind"),
+                    ProducerId{number_in<std::int64_t>(*it, "first producer")},
+                    number_in<std::int64_t>(*it, "heirs"),
+                    number_in<bool>(*it, "second filled")};
 }
-Bytes Facts::note(const DataNode& it) const {
+Bytes Facts::note(const DefaultSet& it) const {
   Json::Object fact{
-      {"node", it.replica.node.value},    {"incarnation", static_cast<std::int64_t>(it.replica.incarnation)},
+      {"node", it.founder.node.value},    {"incarnation", static_cast<std::int64_t>(it.founder.incarnation)},
       {"heir", std::int32_t{it.is_heir}}, {"generation", static_cast<std::int64_t>(it.generation)},
       {"copies", fact_of(it.copies)},     {"in sync", fact_of(it.in_sync)},
       {"moving", fact_of(it.moving)}};
@@ -197,16 +196,22 @@ Bytes Facts::note(const DataNode& it) const {
   if (it.was_second_filled) fact.emplace_back("second filled", 1);
   if (it.first_producer.value != 0) fact.emplace_back("first producer", it.first_producer.value);
   if (it.heirs != 0) fact.emplace_back("heirs", it.heirs);
-  return replace_fact(texts_, data_node_key, std::move(fact));
+  return replace_fact(texts_, default_set_key, std::move(fact));
 }
 
-std::optional<KafkaEndpoints> Facts::kafka() const {
-  const auto it = read_fact(texts_, kafka_key);
+std::optional<ServiceHost> Facts::service_host() const {
+  const auto it = read_fact(texts_, service_host_key);
   if (!it) return std::nullopt;
-  return endpoints_in(*it);
+  return ServiceHost{NodeId{number_in<std::int32_t>(*it, "node")}, LeaderEpoch{number_in<std::int32_t>(*it, "epoch")}};
 }
-Bytes Facts::note(const KafkaEndpoints& it) const {
-  return replace_fact(texts_, kafka_key, fact_of(it));
+
+DefinitionEdit service_host_edit(const ServiceHost& host) {
+  const Json::Object value{{"node", host.node.value}, {"epoch", host.epoch.value}};
+  return {DefinitionKind::cluster, Bytes::copy(service_host_key), Bytes::copy(to_json(value))};
+}
+
+Bytes Facts::note(const ServiceHost& host) const {
+  return encode(AlterDefinitions{{service_host_edit(host)}, {known_fact(texts_, service_host_key)}});
 }
 
 std::vector<KafkaEndpoints> Facts::brokers() const {
@@ -239,11 +244,11 @@ Bytes Facts::note(const Wishes& it) const {
 
 bool Facts::concerns_loans(const CatalogChange& change) {
   return change.is_whole || std::ranges::any_of(change.facts, [](const DefinitionChange& fact) {
-           return fact.key.view() == loans_key || fact.key.view() == data_node_key;
+           return fact.key.view() == loans_key || fact.key.view() == default_set_key;
          });
 }
 Loans Facts::loans() const {
-  const auto data = data_node();
+  const auto data = default_set();
   const std::uint64_t generation = data ? data->generation : 0;
   const auto it = read_fact(texts_, loans_key);
   if (!it) return {generation};
@@ -253,12 +258,11 @@ Loans Facts::loans() const {
   for (const Json& epoch : it->items("epochs")) {
     if (loans.shards.size() == nodes.size() || !epoch.get<std::int64_t>()) break;
     const NodeId node = nodes[loans.shards.size()];
-    loans.shards.push_back({node.value < 0 ? std::nullopt : std::optional(node),
-                            LeaderEpoch{static_cast<std::int32_t>(*epoch.get<std::int64_t>())}});
+    loans.shards.push_back({node, LeaderEpoch{static_cast<std::int32_t>(*epoch.get<std::int64_t>())}});
   }
   for (const Json& row : it->items("apart")) {
-    if (!loans.of(shard_in(row)).borrower) continue;
-    loans.apart[shard_in(row)] = {nodes_in(row, "wanted"), followers_in(row), number_in<bool>(row, "recalled")};
+    if (!loans.of(shard_in(row)).has_leader()) continue;
+    loans.apart[shard_in(row)] = {nodes_in(row, "wanted"), followers_in(row)};
   }
   for (const Json& row : it->items("generations"))
     loans.generations[shard_in(row)] = number_in<std::uint64_t>(row, "generation");
@@ -268,7 +272,7 @@ Loans Facts::loans() const {
 Bytes Facts::note(const Loans& it) const {
   Json::Array nodes, epochs;
   for (const Loan& loan : it.shards) {
-    nodes.emplace_back(loan.borrower.value_or(NodeId{-1}).value);
+    nodes.emplace_back(loan.leader.value);
     epochs.emplace_back(loan.epoch.value);
   }
   Json::Object fact{{"generation", static_cast<std::int64_t>(it.generation)},
@@ -276,27 +280,12 @@ Bytes Facts::note(const Loans& it) const {
                     {"borrowers", std::move(nodes)},
                     {"epochs", std::move(epochs)}};
   add_by_shard(fact, "apart", it.apart, [](const ReplicaSet& set) {
-    Json::Object row{{"wanted", fact_of(set.wanted)}};
-    if (set.is_recalled) row.emplace_back("recalled", 1);
-    return with_followers(std::move(row), set.found);
+    return with_followers({{"wanted", fact_of(set.wanted)}}, set.found);
   });
   add_by_shard(fact, "generations", it.generations, [](std::uint64_t generation) {
     return Json::Object{{"generation", static_cast<std::int64_t>(generation)}};
   });
-  return replace_fact(texts_, loans_key, fact, {data_node_key, kPinsFact});
-}
-
-Pins Facts::pins() const {
-  const auto it = read_fact(texts_, kPinsFact);
-  if (!it) return {};
-  return {shards_in(*it, "pinned"), shards_in(*it, "released"), number_in<std::uint64_t>(*it, "version")};
-}
-Bytes Facts::note(const Pins& it) const {
-  return replace_fact(texts_, kPinsFact,
-                      {{"pinned", list_of(it.pinned)},
-                       {"released", list_of(it.released)},
-                       {"version", static_cast<std::int64_t>(it.version)}},
-                      {data_node_key});
+  return replace_fact(texts_, loans_key, fact, {default_set_key});
 }
 
 std::vector<Borrower> Facts::borrowers() const {
@@ -305,6 +294,11 @@ std::vector<Borrower> Facts::borrowers() const {
     all.push_back({NodeId{number_in<std::int32_t>(it, "node")}, number_in<bool>(it, "willing")});
     all.back().has_copies = number_in<bool>(it, "has copies");
     all.back().lacks_copies = number_in<bool>(it, "lacks copies");
+    all.back().has_failed_lately = number_in<bool>(it, "failed lately");
+    all.back().is_able = number_in<bool>(it, "able");
+    all.back().is_second_behind = number_in<bool>(it, "second behind");
+    all.back().generation = number_in<std::uint64_t>(it, "generation");
+    all.back().first_epoch = LeaderEpoch{number_in<std::int32_t>(it, "first epoch")};
     all.back().in_memory = shards_in(it, "in memory");
     if (it.find("room")) all.back().room = std::min(number_in<DiskRoom>(it, "room"), DiskRoom::ample);
     for (const Json& row : it.items("setup")) all.back().setup[row.text("of")] = number_in<std::uint32_t>(row, "is");
@@ -321,7 +315,13 @@ std::vector<Borrower> Facts::borrowers() const {
 Bytes Facts::note(const std::vector<Borrower>& borrowers) const {
   Json::Array all;
   for (const Borrower& it : borrowers) {
-    Json::Object fact{{"node", it.node.value}, {"willing", std::int32_t{it.is_willing}}};
+    Json::Object fact{{"node", it.node.value},
+                      {"willing", std::int32_t{it.is_willing}},
+                      {"able", std::int32_t{it.is_able}},
+                      {"generation", static_cast<std::int64_t>(it.generation)},
+                      {"first epoch", it.first_epoch.value}};
+    if (it.is_second_behind) fact.emplace_back("second behind", 1);
+    if (it.has_failed_lately) fact.emplace_back("failed lately", 1);
     if (it.followers) fact = with_followers(std::move(fact), *it.followers);
     add_by_shard(fact, "apart", it.apart, [](const SetReport& report) {
       return with_followers({{"loan", report.loan.value}, {"wanted", fact_of(report.wanted)}}, report.found);

@@ -8,31 +8,32 @@
 
 #include "cluster/kafka_endpoints.hpp"
 #include "cluster/raft/types.hpp"
+#include "cluster/service_host.hpp"
 #include "cluster/shards/loans.hpp"
-#include "cluster/shards/pinned_shards.hpp"
+#include "persistence/catalog/commands.hpp"
 #include "persistence/catalog/results.hpp"
 
 namespace braid::cluster {
 
-/// The node that has the residents, and leads all shards that it has not lent.
-struct DataNode {
-  raft::ReplicaId replica;
+/// The generation of the shards, and the replica set of all that have none of their own. Its key in the catalog is
+/// "data node", as in earlier releases.
+struct DefaultSet {
+  raft::ReplicaId founder;       ///< It has begun this generation, and leads all shards while it is their only voter.
   bool is_heir = false;          ///< it has founded them anew, since a majority of their replicas was given up
   std::uint64_t generation = 0;  ///< another with each founding
-  /// Who votes in every shard, as a data node has last said; nobody until they are founded.
+  /// Who votes in every shard, as their leaders have last said; nobody until they are founded.
   std::set<NodeId> copies{};
   std::set<NodeId> in_sync{};  ///< of these
   std::set<NodeId> moving{};   ///< others that are members of some shard: they come, go, or do not vote
-  /// The one of two keepers that does not vote. An older data node does not say it, and older nodes pass it over.
+  /// The one of two keepers that does not vote.
   bool is_second_behind = false;
-  /// Lower ids were given out before the last heir began: a part of their transactions may be lost. Older nodes drop
-  /// it.
+  /// Lower ids were given out before the last heir began: a part of their transactions may be lost.
   ProducerId first_producer{0};
-  std::int64_t heirs = 0;  ///< so far. They drop this too
-  /// The second of two has been in sync, so it is missed when it is behind. They drop this too.
+  std::int64_t heirs = 0;  ///< so far
+  /// The second of two has been in sync, so it is missed when it is behind.
   bool was_second_filled = false;
   bool keeps_any(NodeId node) const { return copies.contains(node) || moving.contains(node); }
-  friend bool operator==(const DataNode&, const DataNode&) = default;
+  friend bool operator==(const DefaultSet&, const DefaultSet&) = default;
 };
 
 /// What operators have asked of the shards' places.
@@ -65,32 +66,33 @@ struct NodeDeparture {
   friend bool operator==(const NodeDeparture&, const NodeDeparture&) = default;
 };
 
+/// The fact of `Facts::service_host`, for a command that changes other facts with it.
+DefinitionEdit service_host_edit(const ServiceHost& host);
+
 class Facts {
  public:
   void follow(const CatalogChange& change);
   /// Else `loans` are as before. They are long to parse, and most changes are a borrower's word.
   static bool concerns_loans(const CatalogChange& change);
 
-  std::optional<DataNode> data_node() const;
-  /// Of the data node that served last.
-  std::optional<KafkaEndpoints> kafka() const;
+  std::optional<DefaultSet> default_set() const;
+  /// The node that has started the cluster's services last. There is none until the cluster has served.
+  std::optional<ServiceHost> service_host() const;
   /// Of all nodes.
   std::vector<KafkaEndpoints> brokers() const;
   Wishes wishes() const;
   /// Of the present generation.
   Loans loans() const;
-  Pins pins() const;
   std::vector<Borrower> borrowers() const;
   std::optional<NodeAuthority> authority() const;
   std::vector<Invitation> invitations() const;
   std::optional<NodeDeparture> departure() const;
 
   /// Commands. Each is refused if another node has changed that fact meanwhile.
-  Bytes note(const DataNode& node) const;
-  Bytes note(const KafkaEndpoints& endpoints) const;
+  Bytes note(const DefaultSet& set) const;
+  Bytes note(const ServiceHost& host) const;
   Bytes note(const Wishes& wishes) const;
-  /// These two are also refused if the data node has changed, and the assignments if the pins have.
-  Bytes note(const Pins& pins) const;
+  /// It is also refused if the default set has changed.
   Bytes note(const Loans& loans) const;
   Bytes note(const NodeAuthority& authority) const;
   Bytes note(const std::vector<Invitation>& invitations) const;
@@ -101,7 +103,7 @@ class Facts {
 
   /// These two serve facts whose owners read and write them themselves. A missing fact is empty.
   std::string_view text_of(const char* key) const;
-  Bytes note(const char* key, std::string_view text, bool rests_on_data_node) const;
+  Bytes note(const char* key, std::string_view text) const;
 
  private:
   std::map<std::string, std::string> texts_;

@@ -12,7 +12,6 @@ namespace braid::cluster {
 /// Where Kafka's clients find a node.
 struct KafkaEndpoints {
   NodeId node;
-  LeaderEpoch epoch{0};        ///< of the data node's partitions
   std::string plain{}, tls{};  ///< "host:port"; empty: it has no such port
   /// The same for those of `listeners.more` that are advertised, by their names. Older nodes drop it.
   std::map<std::string, std::string> more{};

@@ -1,6 +1,6 @@
 // Braid, Apache-2.0.
 //
-// Kafka's clients need their listener at the data node itself, so that should be the keeper with the most.
+// Kafka's clients need their listener at each leader, so only the nodes with the most listeners should lead.
 #pragma once
 
 #include <algorithm>
@@ -11,7 +11,7 @@ namespace braid::cluster {
 
 /// A keeper has all that `node` has, and more. Of two that each lack one of the other's neither is the better.
 inline bool lacks_listeners(const KafkaEndpoints& node, const std::vector<KafkaEndpoints>& brokers,
-                            const DataNode& data) {
+                            const DefaultSet& data) {
   return std::ranges::any_of(brokers, [&](const KafkaEndpoints& other) {
     return data.copies.contains(other.node) && other.has_listeners_of(node) && !node.has_listeners_of(other);
   });

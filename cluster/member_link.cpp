@@ -7,7 +7,6 @@
 
 #include "cluster/lacks_keepers.hpp"
 #include "cluster/lacks_listeners.hpp"
-#include "cluster/may_be_replaced.hpp"
 #include "cluster/shards/lane.hpp"
 
 namespace braid::cluster {
@@ -26,12 +25,12 @@ void add_problems_apart(const MemberStatus& status, std::vector<std::string>& al
   if (status.lacks_apart) all.emplace_back("this node lacks replicas of shards that have their own replica sets");
 }
 
-/// Adds what the catalog says about the shards that the data node's replica set holds.
+/// Adds what the catalog says about the shards of the default replica set.
 void add_replication_problem(const MemberStatus& status, std::vector<std::string>& all) {
-  if (!status.data) return;
+  if (!status.default_set) return;
   if (lacks_keepers(status))
     return void(all.emplace_back("the shards have no majority: most of their replicas are unreachable"));
-  const DataNode& data = *status.data;
+  const DefaultSet& data = *status.default_set;
   // Keepers that have given up the role stay while there would be fewer than three.
   const auto is_enrolled = [&](NodeId node) { return status.replica.roster.card_of(node) != nullptr; };
   const bool has_three = std::ranges::count_if(data.copies, is_enrolled) >= 3;
@@ -60,15 +59,17 @@ bool MemberStatus::follows_majority() const {
   return replica.leader == replica.replica ? reaches_majority() : is_in_reach(replica.leader->node);
 }
 
-std::size_t MemberStatus::shards_led_by(NodeId node) const {
-  const auto lent = std::ranges::count_if(loans->shards, [](const Loan& it) { return it.borrower.has_value(); });
-  return loans->count_of(node) + (node == data_node() ? shards - static_cast<std::size_t>(lent) : 0);
+bool MemberStatus::has_services() const {
+  const Loan assigned = loans->of(kServiceShard);
+  return service_host && service_host->node == assigned.leader && service_host->epoch >= assigned.epoch &&
+         is_in_reach(assigned.leader);
 }
 
 bool MemberStatus::is_in_sync(NodeId node) const {
-  if (!data) return false;
-  const bool is_second = wanted_copies() == 2 && data->copies.size() == 1 && data->moving == std::set{node};
-  return is_second ? !data->is_second_behind : data->in_sync.contains(node);
+  if (!default_set) return false;
+  const bool is_second =
+      wanted_copies() == 2 && default_set->copies.size() == 1 && default_set->moving == std::set{node};
+  return is_second ? !default_set->is_second_behind : default_set->in_sync.contains(node);
 }
 
 std::vector<NodeId> MemberStatus::possible_keepers() const {
@@ -82,7 +83,7 @@ bool MemberStatus::keeps_apart() const {
 }
 
 std::size_t MemberStatus::shards_kept_by(NodeId node) const {
-  std::size_t count = data && data->copies.contains(node) ? shards - loans->apart.size() : 0;
+  std::size_t count = default_set && default_set->copies.contains(node) ? shards - loans->apart.size() : 0;
   for (const auto& [shard, set] : loans->apart) count += set.found.voters.contains(node);
   return count;
 }
@@ -98,7 +99,7 @@ bool MemberStatus::is_behind_apart(NodeId node) const {
 }
 
 bool MemberStatus::is_drained_empty(NodeId node) const {
-  if (!wishes.drained.contains(node) || node == data_node() || loans->count_of(node) > 0) return false;
+  if (!wishes.drained.contains(node) || loans->count_of(node) > 0) return false;
   if (has_any_apart(node)) return false;
   // It still votes on the catalog, and so do others that are drained and may be stopped as well.
   const auto stays = [&](ReplicaId it) {
@@ -106,20 +107,21 @@ bool MemberStatus::is_drained_empty(NodeId node) const {
   };
   if (std::ranges::count(replica.members.voters, node, &ReplicaId::node) > 0 && !replica.members.has_majority(stays))
     return false;
-  if (!data || !data->keeps_any(node)) return !is_in_reach(node) || !with_copies.contains(node);
+  if (!default_set || !default_set->keeps_any(node)) return !is_in_reach(node) || !with_copies.contains(node);
   const auto others = possible_keepers();
-  return others.size() < replicas && 2 * others.size() > data->copies.size() &&
-         std::ranges::all_of(others, [&](NodeId other) { return data->in_sync.contains(other); });
+  return others.size() < replicas && 2 * others.size() > default_set->copies.size() &&
+         std::ranges::all_of(others, [&](NodeId other) { return default_set->in_sync.contains(other); });
 }
 
 bool MemberStatus::lacks_kafka(NodeId node) const {
   const auto own = std::ranges::find(brokers, node, &KafkaEndpoints::node);
-  return data && own != brokers.end() && lacks_listeners(*own, brokers, *data);
+  return default_set && own != brokers.end() && lacks_listeners(*own, brokers, *default_set);
 }
 
 bool MemberStatus::is_reassigning() const {
   const std::set<NodeId> wished(wishes.replicas.begin(), wishes.replicas.end());
-  return data && !wished.empty() && (wished != data->copies || !data->moving.empty() || !loans->apart.empty());
+  return default_set && !wished.empty() &&
+         (wished != default_set->copies || !default_set->moving.empty() || !loans->apart.empty());
 }
 
 std::vector<std::string> MemberStatus::problems() const {
@@ -133,7 +135,7 @@ std::vector<std::string> MemberStatus::problems() const {
     all.push_back(
         fmt::format("no node has the messages: start node {0} on the directory that has them, or abandon them with "
                     "`braid node remove {0} --force`",
-                    data_node()->value));
+                    default_set->founder.node.value));
   // The last other one may have been removed.
   const auto is_drained = [this](NodeId node) { return wishes.drained.contains(node); };
   if (const auto doors = replica.roster.with_role(&Traits::is_broker);
@@ -143,10 +145,10 @@ std::vector<std::string> MemberStatus::problems() const {
   const bool is_current = follows_majority();
   if (is_current) add_replication_problem(*this, all);
   if (is_current) add_problems_apart(*this, all);
-  if (is_current && data && lacks_kafka(data->replica.node))
+  if (is_current && lacks_kafka(service_leader()))
     all.push_back(fmt::format(
-        "node {} leads the shards and lacks a Kafka listener that another node has, so no node serves its clients",
-        data->replica.node.value));
+        "node {} leads shards and lacks a Kafka listener that another node has, so that listener's clients miss them",
+        service_leader().value));
   for (const NodeId node : stalled)
     if (replica.roster.card_of(node))
       all.push_back(
@@ -170,7 +172,7 @@ std::vector<std::string> MemberStatus::problems() const {
     if (row.standing != Standing::enrolled || is_in_reach(node)) continue;
     const auto why = replica.unreached.find(row.card.address);
     all.push_back(fmt::format("node {} at {}{} is not reached{}", node.value, row.card.address,
-                              is_current && node == data_node() ? ", which leads the shards," : "",
+                              is_current && loans->count_of(node) > 0 ? ", which leads shards," : "",
                               why == replica.unreached.end() ? "" : ": " + why->second));
   }
   return all;
@@ -181,6 +183,11 @@ void MemberLink::lead_to(Loop* home) {
   home_ = home;
   if (home) return;
   lanes_.clear();
+}
+
+void MemberLink::count_bound_connections(bool has_any) {
+  loops_with_bound_connections_ += has_any ? 1 : -1;
+  visit([](MemberRequests& member) { member.look_at_lanes(); });
 }
 
 void MemberLink::set_routing(std::shared_ptr<interest::RoutingLink> routing) {
@@ -316,8 +323,6 @@ void MemberLink::show(MemberStatus status) {
   auto shown = std::make_shared<const MemberStatus>(std::move(status));
   const std::lock_guard lock(mutex_);
   status_.swap(shown);
-  if (lanes_.empty() || !may_be_replaced(*status_) || (shown && may_be_replaced(*shown))) return;
-  lanes_.front()->loop().post([lane = lanes_.front()] { lane->options().warned(); });
 }
 
 void MemberLink::carry(CatalogUpdate update, std::function<void()> seen) {

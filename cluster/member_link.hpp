@@ -5,6 +5,7 @@
 // crosses it, and either end may come later, or go sooner, than the other.
 #pragma once
 
+#include <atomic>
 #include <deque>
 #include <map>
 #include <mutex>
@@ -14,7 +15,6 @@
 #include "cluster/replica/options.hpp"
 #include "cluster/shard_move.hpp"
 #include "cluster/shards/order.hpp"
-#include "cluster/shards/pinned_shards.hpp"
 #include "runtime/loop.hpp"
 
 namespace braid::interest {
@@ -25,11 +25,11 @@ namespace braid::cluster {
 
 class Lane;
 
-/// What a node does. It goes between `catalog` and `data` while it runs; for any other change it restarts.
+/// How a node has started. For any change it restarts.
 enum class Duty : std::uint8_t {
-  waiting,  ///< says on its admin port whom it waits for
-  catalog,  ///< answers from the catalog and changes it; follows the shards
-  data,     ///< leads the shards that are at home, and serves every protocol
+  waiting,  ///< It says on its admin port whom it waits for.
+  member,   ///< It has replicas of the shards, and serves every protocol.
+  alone,    ///< It leads all shards from its start. It may grow into a cluster while it runs.
 };
 
 struct MemberAnswer {
@@ -42,8 +42,8 @@ struct Direction {
   enum class Kind : std::uint8_t {
     drain,
     undrain,
-    place,  ///< on these nodes; on none: where the cluster likes
-    lead,
+    place,       ///< on these nodes; on none: where the cluster likes
+    lead,        ///< The node is to lead shard 0 now, and may lose it again.
     order,       ///< the replicas of single shards
     lead_shard,  ///< the node is to lead `shard`
   };
@@ -67,19 +67,17 @@ class MemberRequests {
   /// `done` when it is in the catalog; the shards follow.
   virtual void direct(Direction direction, Done done) = 0;
   virtual void make_join_token(std::int64_t lifetime_ms, Done done) = 0;
-  /// The node listens; with an epoch as the data node.
+  /// The node listens.
   virtual void announce(KafkaEndpoints endpoints) = 0;
   virtual void send(NodeId to, Cargo cargo) = 0;
   /// Closes the connections to a node that has sent something malformed.
   virtual void disconnect(NodeId node, const std::string& sentence) = 0;
-  /// `MemberLink::lanes` or its pins may have changed.
+  /// `MemberLink::lanes` or `has_bound_connections` may have changed.
   virtual void look_at_lanes() = 0;
   /// `MemberLink::routing` has something new.
   virtual void look_at_routing() = 0;
   /// The node stops: it gives up its loans, and nothing is to wait for a majority that is not there.
   virtual void hurry() = 0;
-  /// Its replicas have stopped. Behind `hurry`, or in a relief, a data node passes the lead on; else nothing.
-  virtual void name_successor() = 0;
   virtual void leave(std::function<void()> left) = 0;
 
  protected:
@@ -95,7 +93,7 @@ struct CertificateFigures {
 struct MemberStatus {
   ReplicaStatus replica;
   std::string address;
-  std::optional<DataNode> data;
+  std::optional<DefaultSet> default_set;
   std::string awaited;                    ///< why the node does not serve yet; empty when it does
   bool lacks_data = false;                ///< the only replica that had the messages is no more
   std::vector<KafkaEndpoints> brokers{};  ///< of all nodes
@@ -115,16 +113,20 @@ struct MemberStatus {
   std::set<NodeId> low_on_disk{};          ///< of those in reach
   std::set<NodeId> stalled{};              ///< actors/member/stalls.hpp
   std::vector<std::string> differences{};  ///< actors/member/setup.hpp
-  std::set<NodeId> keepers_in_the_end{};   ///< actors/member/appointment.hpp
+  std::set<NodeId> keepers_in_the_end{};   ///< actors/member/default_set.hpp
+  std::set<NodeId> unable{};               ///< These have reported that they cannot lead any shard now.
+  std::optional<ServiceHost> service_host{};
+  bool spreads_leaders = false;  ///< the settings say so
   /// What the balancer has yet to do, and what it would do without the operators' requests.
   MovePlan moves = make_move_plan(), moves_after_rebalance = make_move_plan();
 
-  std::optional<NodeId> data_node() const { return data ? data->replica.node : replica.founder; }
+  /// By the catalog. It is kNoLeader while there is none.
+  NodeId service_leader() const { return loans->of(kServiceShard).leader; }
+  /// Whether that leader is reachable, and has started the cluster's services in its epoch.
+  bool has_services() const;
+  /// Whether all shards follow the leader of shard 0.
+  bool gathers_leaders() const { return !spreads_leaders || !default_set || default_set->copies.size() < 3; }
   bool is_in_reach(NodeId node) const { return replica.is_in_reach(node); }
-  /// Whether that other node is the data node, and in reach.
-  bool leads_in_reach(NodeId node) const { return node == data_node() && replica.peers.contains(node); }
-  /// How many shards the catalog wants that node to lead.
-  std::size_t shards_led_by(NodeId node) const;
   /// Whether most of the catalog's voters are in reach now, this node included. Sooner known than `lacks_majority`.
   bool reaches_majority() const;
   /// Whether this node follows a leader of the catalog that has a majority. Otherwise the catalog may be out of date.
@@ -133,7 +135,7 @@ struct MemberStatus {
   std::size_t wanted_copies() const { return std::min(replicas, replica.roster.with_role(&Traits::is_journal).size()); }
   /// A voter of the shards that is in sync; or the second of two keepers, which does not vote, while it has as much.
   bool is_in_sync(NodeId node) const;
-  /// Another keeper has that node's ports for Kafka, and more. As the data node it would leave their clients out.
+  /// Another keeper has that node's ports for Kafka, and more. As a leader it would leave their clients out.
   bool lacks_kafka(NodeId node) const;
   /// Those with the role that are not drained.
   std::vector<NodeId> possible_keepers() const;
@@ -181,7 +183,9 @@ class MemberLink final : public CatalogBackend, public std::enable_shared_from_t
 
   /// For the next node of the process.
   std::shared_ptr<MemberLink> successor() const { return std::make_shared<MemberLink>(grow_); }
-  PinnedShards& pins() { return pins_; }
+  /// A loop has begun or ceased to have connections that end when a state shard leaves the node. From any thread.
+  void count_bound_connections(bool has_any);
+  bool has_bound_connections() const { return loops_with_bound_connections_ > 0; }
   /// It is set while the node runs, and null before and after. These two may be called from any thread.
   void set_routing(std::shared_ptr<interest::RoutingLink> routing);
   std::shared_ptr<interest::RoutingLink> routing() const;
@@ -222,7 +226,7 @@ class MemberLink final : public CatalogBackend, public std::enable_shared_from_t
   void answer(std::uint64_t batch, std::vector<ApplyResult> results);
 
   const Grow grow_;
-  PinnedShards pins_;
+  std::atomic<int> loops_with_bound_connections_ = 0;
   Publish publish_;  ///< the home loop's
   // The member's.
   std::deque<std::function<void()>> unseen_;

@@ -326,7 +326,7 @@ struct MemberSettings {
   std::uint32_t replicas = 3;
   std::uint64_t copy_bytes_per_second = 100ull << 20;
   bool spreads_leaders = true;
-  std::int64_t spread_after_ms = 300'000;
+  std::int64_t spread_after_ms = 300'000;  ///< It is retired.
   bool spreads_replicas = true;
   std::int64_t spread_replicas_after_ms = 3'600'000;  ///< It is retired.
   std::int64_t close_connections_after_ms = 10'000;   ///< 0: never

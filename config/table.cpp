@@ -136,9 +136,9 @@ void add_cluster(std::vector<Setting>& t) {
   t.push_back(
       boolean("cluster.spread_leaders", BRAID_FIELD(cluster.spreads_leaders),
               "Spreads the leaders of partitions, queues, sessions and groups across all nodes with the role journal "
-              "([cluster.md](cluster.md#who-leads-a-partition)). If off, the data node leads them all."));
+              "([cluster.md](cluster.md#who-leads-a-partition)). If off, one node leads them all."));
   t.push_back(duration("cluster.spread_after", BRAID_FIELD(cluster.spread_after_ms), second, day,
-                       "How long the data node stays the leader of a partition after a backup has needed that."));
+                       "Retired: it has no effect."));
   t.push_back(boolean("cluster.spread_replicas", BRAID_FIELD(cluster.spreads_replicas),
                       "Spreads the replicas of shards across all nodes with the role journal "
                       "([cluster.md](cluster.md#sharing-out-what-is-stored)). If off, the same `cluster.replicas` "

@@ -44,8 +44,8 @@ class PublishWays {
   /// Whether a mandatory message reaches anybody.
   bool is_kept(std::string_view name) const { return services_.routes.topic_for(name, services_.directory) != nullptr; }
   bool is_wanted_elsewhere(std::string_view name) const { return services_.is_wanted_elsewhere(name); }
-  bool may_be_wanted_on_data_node(std::string_view name) const { return services_.may_be_wanted_on_data_node(name); }
-  Interface<Answers<FindSubscribers, SubscribersFound>> routers_of_data_node() const {
+  bool may_be_wanted_by_services(std::string_view name) const { return services_.may_be_wanted_by_services(name); }
+  Interface<Answers<FindSubscribers, SubscribersFound>> routers_of_service_host() const {
     return services_.queue_stand_in;
   }
   const InterestTable& interest() const { return services_.interest; }
@@ -119,15 +119,13 @@ class Access final : public ConnectionAccess {
   bool is_other_node(NodeId other) const { return other != node() && services_.is_replicated(); }
   ConnectionNumber connection(std::uint64_t actor_id) const { return connection_number({node(), actor_id}); }
   /// Then this node's definitions may be out of date, and nothing is to be routed.
-  bool lacks_lease() const {
-    return !services_.shard_life.is_here() && (services_.lacks_quorum || !services_.cluster_interest.leased_snapshot());
-  }
+  bool lacks_lease() const { return services_.lacks_quorum || services_.lacks_lease(); }
   bool is_cut_off() const { return services_.lacks_quorum || services_.cluster_interest.is_cut_off(); }
   /// On this node, or on one that leads queues.
   bool is_memory_short() const { return services_.budget.exceeded() || services_.follower->is_memory_short; }
   /// On a node that leads queues.
   bool is_disk_short() const {
-    return (services_.shard_life.is_here() && services_.disk_space->low()) || services_.follower->is_disk_short;
+    return (services_.serves_directly && services_.disk_space->low()) || services_.follower->is_disk_short;
   }
 
  private:

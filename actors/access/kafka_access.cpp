@@ -7,8 +7,8 @@
 #include "actors/door/caller_view.hpp"
 #include "actors/groups/coordinator_of.hpp"
 #include "actors/log/health/node_health.hpp"
+#include "cluster/member_link.hpp"
 #include "cluster/shards/lane.hpp"
-#include "cluster/still_serves.hpp"
 #include "model/internal_topics.hpp"
 #include "model/names.hpp"
 
@@ -44,16 +44,11 @@ std::string Access::whole_topic(std::string_view name) const {
   return tenant().empty() || !is_valid_topic_name(name) ? std::string(name) : whole_name(tenant(), name);
 }
 
-bool Access::misses_coordinator() const {
-  return services_.data_elsewhere && !cluster::still_serves(*member_status(), *services_.data_elsewhere);
-}
-
 Access::Coordinator Access::find_coordinator(std::string_view topic, std::string_view key) const {
-  // The data node creates the topic of transactions when the first producer comes.
+  // The leader of shard 0 creates the topic of transactions when the first producer comes.
   const ShardId shard = find_coordinator_shard(services_, topic, whole_name(tenant(), key)).value_or(ShardId{0});
   const NodeId node = services_.leader_of(shard);
-  if (!services_.loans->of(shard).borrower) return {node, !misses_coordinator()};
-  return {node, services_.has_borrowed(shard) || member_status()->is_in_reach(node)};
+  return {node, services_.is_leader_of(shard) || member_status()->is_in_reach(node)};
 }
 
 OpenGroup Access::open_group_on_any_node(Verb verb, std::string_view name) {
@@ -171,22 +166,18 @@ bool Access::has_fewer_in_sync(const Topic& topic) const {
   if (services_.lane && services_.lane->lacks_in_sync(least)) return true;
   // This loop may lead nothing, or only shards that were filled early.
   const auto status = member_status();
-  if (!status || !status->data) return false;
+  if (!status || !status->default_set) return false;
   const auto is_in_reach = [&](NodeId node) { return status->is_in_reach(node); };
   // A node that grows from alone goes on as before.
-  if (const cluster::DataNode& data = *status->data; data.copies.size() < 2)
+  if (const cluster::DefaultSet& data = *status->default_set; data.copies.size() < 2)
     return data.was_second_filled && (data.is_second_behind || !std::ranges::all_of(data.moving, is_in_reach));
   // One that is being filled does not vote yet, and is missing all the same. So is one that was removed.
-  const std::size_t needed = std::min(least, std::max(status->data->copies.size(), status->replicas));
-  if (status->data->in_sync.size() >= needed) return false;
+  const std::size_t needed = std::min(least, std::max(status->default_set->copies.size(), status->replicas));
+  if (status->default_set->in_sync.size() >= needed) return false;
   // The catalog has who is in sync with all leaders: of two borrowers that do not reach each other, neither.
   const auto lanes = services_.member->lanes();
-  if (!lanes || (!lanes->own && !lanes->borrowed)) return true;
-  // A shard that has just been lent gives all followers credit.
-  const auto lacks = [&](const std::optional<cluster::Followers>& led) {
-    return led && static_cast<std::size_t>(std::ranges::count_if(led->in_sync, is_in_reach)) < needed;
-  };
-  return lacks(lanes->own) || lacks(lanes->borrowed);
+  return !lanes || !lanes->followers ||
+         static_cast<std::size_t>(std::ranges::count_if(lanes->followers->in_sync, is_in_reach)) < needed;
 }
 
 bool Access::has_fewer_in_sync(const Topic& topic, ShardId shard) const {

@@ -105,8 +105,6 @@ class Access final : public ConnectionAccess {
   /// What the client calls a topic that it has opened.
   std::string_view name_of(const Topic& topic) const { return name_within(tenant(), topic.name).value(); }
 
-  /// No data node is known to serve now. The next one may be this, or one that has answered already.
-  bool misses_coordinator() const;
   struct Coordinator {
     NodeId node;
     bool is_available = true;
@@ -208,7 +206,7 @@ class Access final : public ConnectionAccess {
   void unpark(Self* self, PartitionId partition) {
     services_.led_partitions.tell(self, partition, Unpark{self->id()});
   }
-  /// On the data node, whoever leads the partition: `done(OffsetFound)` with its end as far as that is known here.
+  /// Whoever leads the partition: `done(OffsetFound)` with its end.
   template <class Self, class Done>
   void look_at_end(Self* self, const OpenPartition& partition, Done done) {
     look_at(self, services_, partition.id, FindOffset{}, std::move(done));
@@ -230,12 +228,8 @@ class Access final : public ConnectionAccess {
   bool has_fewer_in_sync(const Topic& topic) const;
   /// The same, but a shard that is kept apart answers for itself.
   bool has_fewer_in_sync(const Topic& topic, ShardId shard) const;
-  /// On a node without residents: whether the partition is here all the same.
-  bool has_borrowed(const Topic& topic, const PartitionPlacement& partition) const {
-    return services_.has_borrowed(partition.shard) && Lending::may_be_lent(topic);
-  }
+  bool leads(ShardId shard) const { return services_.is_leader_of(shard); }
   calls::RemoteCoordinators remote_coordinators() const { return calls::RemoteCoordinators(services_); }
-  LeaderEpoch start_epoch() const { return services_.start_epoch; }
   std::size_t loop_of(ShardId shard) const { return services_.loop_of(shard); }
   const std::shared_ptr<const ClusterSettings>& cluster_settings() const { return services_.directory.settings(); }
   /// Topics that were opened under the same number need not be opened again.

@@ -20,7 +20,6 @@ struct KafkaServices : virtual RoutingServices {
   std::vector<GroupCoordinator> coordinators;                    ///< The dispatchers, by loop.
   std::vector<TransactionCoordinator> transaction_coordinators;  ///< The dispatchers, by loop.
   std::shared_ptr<ClientTelemetry> telemetry;                    ///< All loops share it.
-  std::shared_ptr<cluster::MemberLink> member;
   std::optional<cluster::ReadBarrier> read_barrier;
 };
 

@@ -18,8 +18,8 @@ struct Services final : SessionServices, VhostServices, KafkaServices {
         VhostServices(at, count, given, table, memory),
         KafkaServices(at, count, given, table, memory) {}
 
-  std::shared_ptr<Backups> backups;          ///< of all loops
-  cluster::Duty duty = cluster::Duty::data;  ///< with any other there are no residents
+  std::shared_ptr<Backups> backups;  ///< of all loops
+  cluster::Duty duty = cluster::Duty::alone;
 };
 
 }  // namespace braid

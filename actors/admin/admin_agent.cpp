@@ -92,34 +92,29 @@ void AdminAgent::measure_logs(std::vector<LogFigures> wanted, std::function<void
           const ShardLog& shard = there.log_of(log.shard);
           const LogState state = shard.state(log.partition);
           log.start = there.cold ? there.cold->log_start(log.partition, state.log_start) : state.log_start;
-          // A follower hears of a commit only with the next heartbeat.
-          log.end = is_queue_partition(log.partition) || there.is_led_elsewhere(log.shard)
-                        ? state.end
-                        : std::max(shard.committed_end(log.partition), log.start);
+          log.end =
+              is_queue_partition(log.partition) ? state.end : std::max(shard.committed_end(log.partition), log.start);
           log.bytes = state.bytes;
         }
         if (next < logs->size()) return true;
         next = 0;
         return false;
       },
-      [this, logs, is_early, loans = services.loans, then = std::move(then)] {
+      [this, logs, is_early, then = std::move(then)] {
         if (*is_early)
           return void(
               loop().after(kMeasureAgainMs, guard([this, logs, then] { measure_logs(std::move(*logs), then); })));
         one_by_one(
-            loans->shards.empty() && services.shard_life.is_here() ? 0 : logs->size() / kPerStep + 1,
-            [=, this](std::size_t part, const Then& next) { measure_apart(*loans, *logs, part, next); },
+            !services.is_in_cluster ? 0 : logs->size() / kPerStep + 1,
+            [=, this](std::size_t part, const Then& next) { measure_at_leaders(*logs, part, next); },
             [logs, then] { then(*logs); });
       });
 }
 
-void AdminAgent::measure_apart(const cluster::Loans& loans, std::vector<LogFigures>& logs, std::size_t part,
-                               const Then& then) {
+void AdminAgent::measure_at_leaders(std::vector<LogFigures>& logs, std::size_t part, const Then& then) {
   std::map<ShardId, std::vector<LogFigures*>> by_shard;
   for (std::size_t i = part * kPerStep; i < std::min(logs.size(), (part + 1) * kPerStep); ++i)
-    if (loans.set_of(logs[i].shard) || !has_replica_of(services, logs[i].partition, logs[i].shard) ||
-        (logs[i].asks_leader && services.is_led_elsewhere(logs[i].shard)))
-      by_shard[logs[i].shard].push_back(&logs[i]);
+    by_shard[logs[i].shard].push_back(&logs[i]);
   const StalledShards stalled(*this);
   for (const auto& [shard, of_shard] : by_shard)
     if (stalled.skip(shard))
@@ -130,19 +125,15 @@ void AdminAgent::measure_apart(const cluster::Loans& loans, std::vector<LogFigur
   for (const auto& [shard, of_shard] : by_shard) {
     calls::MeasureCommitted request;
     for (const LogFigures* log : of_shard) request.partitions.push_back(log->partition);
-    const bool has_replica = !loans.set_of(shard) && std::ranges::all_of(of_shard, [this](const LogFigures* log) {
-      return has_replica_of(services, log->partition, log->shard);
+    calls::call(this, services, {shard}, request, kLookingPatience, [=, this, asked = of_shard](const auto& reply) {
+      const bool is_known = reply && reply->logs.size() == asked.size();
+      if (!is_known) note_unanswered(services.leader_of(asked.front()->shard));
+      for (std::size_t i = 0; i < asked.size(); ++i) {
+        const auto [start, end, bytes] = is_known ? reply->logs[i] : calls::CommittedMeasured::Log{};
+        *asked[i] = {asked[i]->shard, asked[i]->partition, start, end, bytes, is_known};
+      }
+      if (--*left == 0) then();
     });
-    calls::call(this, services, {shard}, request, looking_patience(has_replica),
-                [=, this, asked = of_shard](const auto& reply) {
-                  const bool is_known = reply && reply->logs.size() == asked.size();
-                  if (!is_known && !has_replica) note_unanswered(services.leader_of(asked.front()->shard));
-                  for (std::size_t i = 0; i < asked.size() && (is_known || !has_replica); ++i) {
-                    const auto [start, end, bytes] = is_known ? reply->logs[i] : calls::CommittedMeasured::Log{};
-                    *asked[i] = {asked[i]->shard, asked[i]->partition, start, end, bytes, is_known};
-                  }
-                  if (--*left == 0) then();
-                });
   }
 }
 

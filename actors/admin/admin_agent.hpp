@@ -46,8 +46,7 @@ class AdminAgent : public Pinned<AdminActor::base> {
     PartitionId partition;
     Offset start{0}, end{0};  ///< as readers see them
     std::uint64_t bytes = 0;
-    bool is_known = true;      ///< else its shard is kept apart, and no leader has answered
-    bool asks_leader = false;  ///< This node's own replica may lack what has just been acknowledged.
+    bool is_known = true;  ///< else no leader has answered
   };
   /// Fills in where logs of partitions or queues begin and end. Their journals know: nobody who rests is woken.
   void measure_logs(std::vector<LogFigures> logs, std::function<void(std::vector<LogFigures>&)> then);
@@ -66,8 +65,8 @@ class AdminAgent : public Pinned<AdminActor::base> {
   struct Turns;
   static void step_on(const std::shared_ptr<Round>& round);
   void take_turn(const std::shared_ptr<Turns>& turns);
-  /// Those that their leaders have to measure, among the `part`th thousand.
-  void measure_apart(const cluster::Loans& loans, std::vector<LogFigures>& logs, std::size_t part, const Then& then);
+  /// The `part`th thousand of them.
+  void measure_at_leaders(std::vector<LogFigures>& logs, std::size_t part, const Then& then);
 
   const std::vector<Services*> all_;
 };

@@ -126,9 +126,9 @@ struct AdminResponse;
 /// A route that works on the node itself (call/call.hpp).
 struct AdminTask {
   void (*begin)(AdminCall&);
-  bool needs_data = false;     ///< Only the leader of shard 0 can answer it.
-  bool is_upkeep = false;      ///< it is wanted most when the node cannot let clients in
-  bool calls_leaders = false;  ///< It runs on any node, and reaches the shards as a client's session does.
+  bool needs_services = false;  ///< Only the leader of shard 0 can answer it.
+  bool is_upkeep = false;       ///< it is wanted most when the node cannot let clients in
+  bool calls_leaders = false;   ///< It runs on any node, and reaches the shards as a client's session does.
 };
 
 class AdminApi {

@@ -122,7 +122,7 @@ class LagSurvey : public std::enable_shared_from_this<LagSurvey> {
 void list_groups(AdminAgent* self, AdminReply<GroupList> reply) {
   const auto all = std::make_shared<GroupList>();
   const auto add = [self, all, reply](ShardId shard, GroupsListed& listed, const AdminAgent::Then& next) {
-    if (listed.error == kafka::ErrorCode::coordinator_not_available && self->services.is_led_elsewhere(shard))
+    if (listed.error == kafka::ErrorCode::coordinator_not_available && !self->services.is_leader_of(shard))
       self->note_unanswered(self->services.leader_of(shard));
     if (listed.error != kafka::ErrorCode::none) return reply(groups_not_there());
     const auto more = std::make_shared<std::vector<ListedGroup>>(std::move(listed.groups));

@@ -19,7 +19,6 @@
 #include "actors/vhosts/bridge_interface.hpp"
 #include "actors/vhosts/definitions/policy.hpp"
 #include "cluster/lacks_keepers.hpp"
-#include "cluster/still_serves.hpp"
 #include "runtime/machine_facts.hpp"
 
 namespace braid {
@@ -43,20 +42,18 @@ void add_certificates_of_nodes(LoopMetrics& to, const cluster::CertificateFigure
 std::size_t count_leaderless_shards(const Services& services) {
   const auto status = services.member->status();
   if (!status) return 0;
-  const bool has_data_node = services.duty == cluster::Duty::data ||
-                             (services.data_elsewhere && cluster::still_serves(*status, *services.data_elsewhere));
   const bool lacks_keepers = cluster::lacks_keepers(*status);
   std::size_t count = 0;
   for (ShardId shard{0}; shard.value < services.shard_homes.size(); ++shard.value) {
-    const auto borrower = services.loans->of(shard).borrower;
     const cluster::ReplicaSet* set = services.loans->set_of(shard);
     const auto is_in_reach = [&](NodeId node) { return status->is_in_reach(node); };
     const bool lacks_majority =
         set ? 2 * std::ranges::count_if(set->found.voters, is_in_reach) <= std::ssize(set->found.voters)
             : lacks_keepers;
-    count += lacks_majority || !(!borrower                      ? has_data_node
-                                 : services.has_borrowed(shard) ? status->reaches_majority()
-                                                                : status->replica.peers.contains(*borrower));
+    const bool is_led =
+        services.is_leader_of(shard) ? status->reaches_majority() : status->is_in_reach(services.leader_of(shard));
+    count += lacks_majority || !is_led || status->unable.contains(services.leader_of(shard)) ||
+             (shard == cluster::kServiceShard && !status->has_services());
   }
   return count;
 }
@@ -70,8 +67,8 @@ bool is_behind_as_voter(const cluster::MemberStatus& status) {
     return found.voters.size() < status.wanted_copies() && found.members.contains(own) && !found.in_sync.contains(own);
   };
   if (status.is_behind_apart(own) || std::ranges::any_of(status.loans->apart, is_to_fill_place)) return true;
-  if (!status.data || status.is_in_sync(own)) return false;
-  const cluster::DataNode& data = *status.data;
+  if (!status.default_set || status.is_in_sync(own)) return false;
+  const cluster::DefaultSet& data = *status.default_set;
   const bool may_be_next =
       data.moving.empty() ? std::ranges::count(status.possible_keepers(), own) > 0 : data.moving.contains(own);
   return data.copies.contains(own) || (may_be_next && data.copies.size() < status.wanted_copies());
@@ -81,7 +78,7 @@ std::vector<std::pair<NodeId, bool>> who_is_behind(const cluster::MemberStatus& 
   std::vector<std::pair<NodeId, bool>> all;
   for (const auto each : status.replica.roster.enrolled()) {
     const NodeId node = each.node;
-    const bool is_keeper = status.data->keeps_any(node);
+    const bool is_keeper = status.default_set->keeps_any(node);
     if (!is_keeper && !status.has_any_apart(node)) continue;
     const bool lags = is_keeper && !status.is_in_sync(node);
     all.emplace_back(node, lags || status.is_behind_apart(node));
@@ -143,7 +140,7 @@ void NodeAdmin::as_agent(Work work) {
 /// The same when what is stored of AMQP has been read, which a start does not wait for.
 template <class T, class Work>
 void NodeAdmin::with_definitions(AdminReply<T> reply, Work work) {
-  if (!has_data()) return reply(Unexpected{data_is_elsewhere()});
+  if (!has_services()) return reply(Unexpected{services_are_elsewhere()});
   as_agent([&](AdminAgent* self) {
     ask(
         self, services_.amqp_definitions, amqp::OpenVhost{std::string(amqp::default_vhost)},
@@ -155,12 +152,12 @@ void NodeAdmin::with_definitions(AdminReply<T> reply, Work work) {
 void NodeAdmin::begin(AdminTask task, const AdminRequest& request, AdminAnswer reply) {
   auto arguments = read_arguments(request);
   if (!arguments) return reply(arguments.error());
-  if (task.needs_data && !has_data())
-    return reply(error_at(request.route->path, 503, "not_leader", data_is_elsewhere().text));
+  if (task.needs_services && !has_services())
+    return reply(error_at(request.route->path, 503, "not_leader", services_are_elsewhere().text));
   const auto handle =
       spawn_on<AdminCall>(services_.loop, all_, services_, *this, request, std::move(*arguments), std::move(reply));
   static_cast<AdminCall*>(caf::actor_cast<caf::abstract_actor*>(handle))
-      ->begin(task, (task.needs_data || task.calls_leaders) && !task.is_upkeep && request.route->method != "GET");
+      ->begin(task, (task.needs_services || task.calls_leaders) && !task.is_upkeep && request.route->method != "GET");
 }
 
 void NodeAdmin::create_topic(const NewTopicRequest& request, AdminReply<TopicInfo> reply) {
@@ -336,7 +333,7 @@ void NodeAdmin::change_settings(const SettingEdits& edits, bool has_administrato
 }
 
 void NodeAdmin::ask_registry(AskRegistry request, AdminReply<RegistryAnswered> reply) {
-  if (!has_data()) return reply(Unexpected{data_is_elsewhere()});
+  if (!has_services()) return reply(Unexpected{services_are_elsewhere()});
   as_agent([&](AdminAgent* self) {
     ask(
         self, registry_, std::move(request), [reply](const RegistryAnswered& answered) { reply(answered); },
@@ -355,10 +352,8 @@ void NodeAdmin::probe(Probe probe, std::function<void(const HealthReport&)> repl
     report.checks.push_back({"cluster", counts ? status->problems() : std::vector<std::string>()});
     if (probe == Probe::ready && !counts && (status->lacks_majority || !cluster::reaches_both_majorities(*status)))
       report.checks.back().problems.emplace_back("this node cannot reach a majority of the cluster");
-    if (const auto data = status->data_node(); probe == Probe::ready && !counts && data &&
-                                               *data != status->replica.replica.node &&
-                                               !status->replica.peers.contains(*data))
-      report.checks.back().problems.emplace_back("the data node is unreachable");
+    if (probe == Probe::ready && !counts && !status->service_host)
+      report.checks.back().problems.emplace_back("the cluster has not begun to serve");
     if (probe == Probe::healthy && (count_leaderless_shards(services_) > 0 || services_.duty == cluster::Duty::waiting))
       report.checks.back().problems.emplace_back("shards are leaderless: no reachable node serves them");
     if (probe == Probe::healthy)
@@ -419,9 +414,9 @@ void NodeAdmin::gather_figures(std::function<void(const NodeFigures&)> done) {
       node.has_leader = *cluster.find("leader") != Json();
       const auto status = services_.member->status();
       if (status) add_certificates_of_nodes(node.loops.front().counted, status->certificates);
-      if (status && status->data) {
+      if (status && status->default_set) {
         node.catalog_term = status->replica.term.value;
-        node.data_epoch = static_cast<std::uint64_t>(services_.start_epoch.value);
+        node.data_epoch = static_cast<std::uint64_t>(services_.service_host.epoch.value);
         node.is_behind = who_is_behind(*status);
       }
       node.leaderless_shards = count_leaderless_shards(services_);
@@ -437,7 +432,7 @@ void NodeAdmin::metrics(AdminReply<std::string> reply) {
 }
 
 void NodeAdmin::measure_lag(const std::optional<std::string>& group, AdminReply<GroupLags> reply) {
-  if (!has_data()) return reply(Unexpected{data_is_elsewhere()});
+  if (!has_services()) return reply(Unexpected{services_are_elsewhere()});
   as_agent([&](AdminAgent* self) {
     if (group) return measure_groups(self, {{*group, ""}, {*group, "", {}, GroupKind::share}}, true, reply);
     list_groups(self, [self, reply](Result<GroupList, AdminError> groups) {

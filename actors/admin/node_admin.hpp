@@ -63,8 +63,8 @@ class NodeAdmin : public AdminApi {
   template <class T, class Work>
   void with_definitions(AdminReply<T> reply, Work work);
 
-  bool has_data() const { return services_.shard_life.is_here(); }
-  AdminError data_is_elsewhere() const;
+  bool has_services() const { return services_.shard_life.is_here(); }
+  AdminError services_are_elsewhere() const;
   Result<SetClusterSettings, AdminError> settings_command(const SettingEdits& edits, bool has_administrator) const;
 
   const std::vector<Services*> all_;

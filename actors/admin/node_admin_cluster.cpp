@@ -27,19 +27,19 @@ bool has_both_majorities(const MemberStatus* status) {
   return !status || (status->follows_majority() && !cluster::lacks_keepers(*status));
 }
 
-/// Of any but the data node.
+/// Of any but the leader of shard 0.
 const char* standing_in_shards(const MemberStatus& status, NodeId id) {
   if (status.is_behind_apart(id)) return "behind";
   if (status.is_in_sync(id) && !status.lacks_data) return "in sync";
-  if (status.data && status.data->keeps_any(id)) return "behind";
+  if (status.default_set && status.default_set->keeps_any(id)) return "behind";
   return status.has_any_apart(id) ? "share" : "none";
 }
 
 Json node_json(NodeId id, const std::string& address, const char* role, const char* state, const MemberStatus* status,
                std::optional<std::uint64_t> index, const std::string& note, const cluster::Traits& traits) {
   const bool is_drained = status && status->wishes.drained.contains(id);
-  const cluster::DataNode* data = status && status->data ? &*status->data : nullptr;
-  const bool leads = !status || (id == status->data_node() && !status->lacks_data);
+  const cluster::DefaultSet* data = status && status->default_set ? &*status->default_set : nullptr;
+  const bool leads = !status || (id == status->service_leader() && !status->lacks_data);
   const bool has_copy = leads || (data && data->copies.contains(id) && !status->lacks_data);
   const bool is_known = has_both_majorities(status);
   return Json::Object{
@@ -52,7 +52,7 @@ Json node_json(NodeId id, const std::string& address, const char* role, const ch
                  : leads   ? "leader"
                            : standing_in_shards(*status, id)},
       {"keeps", status ? Json(static_cast<std::int64_t>(status->shards_kept_by(id))) : Json()},
-      {"leads", status && is_known ? Json(static_cast<std::int64_t>(status->shards_led_by(id))) : Json()},
+      {"leads", status && is_known ? Json(static_cast<std::int64_t>(status->loans->count_of(id))) : Json()},
       {"catalog_index", index ? Json(static_cast<std::int64_t>(*index)) : Json()},
       {"roles", roles_of(traits)},
       {"rack", traits.rack},
@@ -116,18 +116,18 @@ void NodeAdmin::catch_up(AdminReply<std::monostate> reply) {
   services_.read_barrier->wait([&services = services_, reply](const MemberAnswer& answer) {
     if (answer.error != Errc::none) return reply(Unexpected{AdminError{answer.error, answer.text}});
     // The news may be that it has a successor. Its residents would still answer, with what they had.
-    if (services.shard_life.is_here() && !services.serves_at_home())
-      return reply(Unexpected{AdminError{Errc::not_leader, "this node is no longer the data node"}});
+    if (services.shard_life.is_here() && !(services.runs_services() && services.is_leader_of(cluster::kServiceShard)))
+      return reply(Unexpected{AdminError{Errc::not_leader, "this node no longer leads shard 0"}});
     reply(ok);
   });
 }
 
-AdminError NodeAdmin::data_is_elsewhere() const {
+AdminError NodeAdmin::services_are_elsewhere() const {
   const auto status = services_.member->status();
   return {Errc::not_leader, !status->awaited.empty()
                                 ? status->awaited
-                                : fmt::format("node {} is the data node, and only it can answer this request",
-                                              status->data_node().value_or(NodeId{}).value)};
+                                : fmt::format("node {} leads shard 0, and only it can answer this request",
+                                              status->service_leader().value)};
 }
 
 Json NodeAdmin::describe_cluster() {
@@ -166,6 +166,9 @@ Json NodeAdmin::describe_cluster() {
                       {"version", std::int32_t{status ? status->replica.roster.version() : traits.version}},
                       {"to_upgrade", status ? nodes_to_upgrade(status->replica.roster) : Json::Array()},
                       {"wished", std::move(wished)},
+                      {"service_host", !status                  ? Json(own.value)
+                                       : status->has_services() ? Json(status->service_leader().value)
+                                                                : Json()},
                       {"leaders_to_move", leaders_to_move},
                       {"replica_sets_to_move", replica_sets_to_move},
                       {"problems", problems},

@@ -139,7 +139,7 @@ void upkeep_task(AdminApi& api, const AdminRequest& request, AdminAnswer reply) 
 /// It fails on any node but the leader of shard 0.
 template <void (*begin)(AdminCall&)>
 void shard_zero_task(AdminApi& api, const AdminRequest& request, AdminAnswer reply) {
-  api.begin({.begin = begin, .needs_data = true}, request, std::move(reply));
+  api.begin({.begin = begin, .needs_services = true}, request, std::move(reply));
 }
 template <void (*begin)(AdminCall&)>
 void task_of_any_node(AdminApi& api, const AdminRequest& request, AdminAnswer reply) {

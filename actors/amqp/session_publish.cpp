@@ -198,7 +198,7 @@ Session::Reach Session::reach(std::string_view routing_key) {
   const auto name = to_topic_name(routing_key);
   if (!name) return Reach::nobody;
   if (ways_->is_kept(*name) || ways_->is_wanted_elsewhere(*name)) return Reach::somebody;
-  if (ways_->may_be_wanted_on_data_node(*name)) return Reach::unknown;
+  if (ways_->may_be_wanted_by_services(*name)) return Reach::unknown;
   return ways_->interest().loops(first_level(*name)).empty() ? Reach::nobody : Reach::unknown;
 }
 
@@ -211,8 +211,8 @@ void Session::find_subscribers(Channel& channel) {
   const auto name = to_topic_name(channel.publish.routing_key);
   const FindSubscribers request{Bytes::copy(*name), bridge_client()};
   const LoopSet loops = ways_->interest().loops(first_level(*name));
-  const bool asks_data_node = ways_->may_be_wanted_on_data_node(*name);
-  const auto found = std::make_shared<Found>(Found{loops.size() + (asks_data_node ? 1 : 0), false});
+  const bool asks_service_host = ways_->may_be_wanted_by_services(*name);
+  const auto found = std::make_shared<Found>(Found{loops.size() + (asks_service_host ? 1 : 0), false});
   channel.busy = true;
   const auto one_less = [this, found, number = channel.number, serial = channel.serial](bool any) {
     found->any = found->any || any;
@@ -228,7 +228,7 @@ void Session::find_subscribers(Channel& channel) {
         [one_less](const caf::error&) { one_less(true); });
   };
   loops.each([&](std::size_t at) { ask_router(ways_->router(at)); });
-  if (asks_data_node) ask_router(ways_->routers_of_data_node());
+  if (asks_service_host) ask_router(ways_->routers_of_service_host());
 }
 
 void Session::write_return(FrameWriter& to, Channel& channel, const BasicPublish& method, ReplyCode code,

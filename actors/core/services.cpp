@@ -13,7 +13,7 @@ LoopServices::LoopServices(Loop& own_loop, std::size_t number_of_loops, const Se
       settings(node_settings),
       budget(memory_budget),
       usage(std::make_shared<usage::Ledger>()),
-      loans(std::make_shared<const cluster::Loans>()) {}
+      loans(std::make_shared<const cluster::Loans>(cluster::Loans{.others = {NodeId{node_settings.node_id}}})) {}
 
 LoopServices::~LoopServices() = default;
 

@@ -20,7 +20,7 @@
 #include "actors/core/metrics.hpp"
 #include "actors/core/session_registry.hpp"
 #include "actors/core/shard_life.hpp"
-#include "cluster/kafka_endpoints.hpp"
+#include "cluster/service_host.hpp"
 #include "config/settings.hpp"
 #include "runtime/expiry_clock.hpp"
 #include "runtime/loop.hpp"
@@ -50,17 +50,20 @@ struct LoopServices {
   std::shared_ptr<DiskSpace> disk_space = std::make_shared<DiskSpace>();  ///< of all loops
   std::shared_ptr<usage::Ledger> usage;                                   ///< Never null, and shared by all loops.
   std::string cluster_id;
-  std::optional<cluster::KafkaEndpoints> data_elsewhere;  ///< It is set unless this node serves the shards.
-  /// The catalog has appointed this node as the data node. It may not serve yet.
-  std::optional<NodeId> appointed_node;
-  /// It is not the data node, and misses most of the catalog's voters or of the shards' voters.
+  bool is_in_cluster = false;  ///< The catalog assigns the shards.
+  /// Clients may use the shards' services directly. That holds on a single node, and after it has grown until a state
+  /// shard leaves it.
+  bool serves_directly = true;
+  /// It is this node for as long as `shard_life` is here, and follows the catalog otherwise.
+  cluster::ServiceHost service_host;
+  /// The node misses most of the catalog's voters, or of the default replica set.
   bool lacks_quorum = false;
   /// It has told its sessions to end some time ago. They are to wait for no more answers.
   bool abandons_sessions = false;
-  /// Whether MQTT and AMQP publishers have to wait for space here. Those of other nodes wait for their shards' leaders.
-  bool has_no_room_for_publishers() const { return !data_elsewhere && disk_space->low(); }
+  /// Whether MQTT and AMQP publishers have to wait for space here. In a cluster they wait for their shards' leaders.
+  bool has_no_room_for_publishers() const { return serves_directly && disk_space->low(); }
   std::shared_ptr<const cluster::Loans> loans;  ///< never null
-  ShardLife shard_life{loop};                   ///< Of the services that only the data node has.
+  ShardLife shard_life{loop};                   ///< Of the cluster's services.
   ShardLives shard_lives;
   SessionRegistry sessions;
   LoopMetrics metrics;

@@ -14,10 +14,10 @@ namespace braid {
 struct Leadership {
   ShardId shard{0};
   LeaderEpoch epoch{0};
-  /// The node leads the shard because it is the data node, and not by an assignment of that shard.
-  bool is_of_data_node = true;
+  /// The epoch has begun with the start of a single node, and not with an election.
+  bool is_initial = true;
   NodeId former_leader{-1};
-  /// If it is set, the epoch is over as soon as this is true. The shards of the data node are lost together.
+  /// If it is set, the epoch is over as soon as this is true. The cluster's services end on all loops at once.
   const std::atomic<bool>* is_lost_with = nullptr;
 };
 

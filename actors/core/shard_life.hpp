@@ -1,6 +1,7 @@
 // Braid, Apache-2.0.
 //
-// The life cycle of a shard on a node. The data node has one more on each loop, for the services of no single shard.
+// The life cycle of a shard on a node. Each loop has one more, for the cluster's services
+// (cluster/service_host.hpp).
 //
 //   gone -> loading -> serving -> draining -> gone
 //

@@ -43,9 +43,8 @@ class CoordinatorTable {
     const auto found = by_shard_.find(shard);
     if (found == by_shard_.end() || found->second.epoch->is_over()) return {};
     const ShardLife& life = services_.shard_lives.of(shard);
-    // The data node has a lease of its own. Any other node may have been replaced while it was cut off.
-    const bool may_be_replaced = !found->second.epoch->is_of_data_node && !services_.cluster_interest.leased_snapshot();
-    if ((life.is_draining() && !life.takes_requests()) || may_be_replaced) return {};
+    // The node may have been replaced while it was cut off.
+    if ((life.is_draining() && !life.takes_requests()) || services_.lacks_lease()) return {};
     error = kafka::ErrorCode::none;
     return found->second.actor;
   }

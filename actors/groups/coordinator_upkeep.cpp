@@ -87,7 +87,7 @@ void GroupCoordinatorActor::loaded(Shard& shard, Errc error) {
   shard.restored.emplace();
   // In a turn of its own: the last record may have had ten thousand members. Their sessions begin when they can come.
   const auto restore = [&home = loop(), work = guard([this, &shard] { restore_groups(shard); })] { home.post(work); };
-  life_.leadership()->is_of_data_node ? services_.shard_life.when_not_loading(restore) : restore();
+  life_.leadership()->is_initial ? services_.shard_life.when_not_loading(restore) : restore();
   if (shard.old_records != 0) {
     log::info("group", {{"partition", shard.partition.value}},
               "rewriting {} records from an older version of Braid in Kafka's format", shard.old_records);

@@ -27,10 +27,7 @@ std::vector<std::int32_t> ids_of(const std::set<NodeId>& nodes) {
 }  // namespace
 
 Brokers::Brokers(const Session& session)
-    : leader(session.node_id()),
-      start_epoch(session.access().start_epoch()),
-      loans(session.services().loans),
-      status(session.access().member_status()) {
+    : leader(session.node_id()), loans(session.services().loans), status(session.access().member_status()) {
   const auto rack_of = [&](NodeId node) {
     const cluster::NodeCard* card = status ? status->replica.roster.card_of(node) : nullptr;
     return card ? card->traits.rack : status ? "" : session.services().settings.rack;
@@ -39,7 +36,7 @@ Brokers::Brokers(const Session& session)
     reached = {{leader, at.host, at.port, rack_of(NodeId{leader})}};
   all = replicas = in_sync = {leader};
   if (!status) return;
-  const cluster::DataNode data = status->data.value_or(cluster::DataNode{});
+  const cluster::DefaultSet data = status->default_set.value_or(cluster::DefaultSet{});
   // While its catalog's storage fails a node has no roster and no peers. Told that the others are gone, a client drops
   // the very brokers that it needs next, and librdkafka may deadlock over that.
   const bool is_member = status->replica.phase == cluster::Phase::member;
@@ -97,8 +94,8 @@ std::vector<std::int32_t> Brokers::replicas_of(ShardId shard) const {
   const auto put_first = [&](std::int32_t node) {
     if (const auto at = std::ranges::find(nodes, node); at != nodes.end()) std::rotate(nodes.begin(), at, at + 1);
   };
-  // At home the first of a move is preferred, whom an election makes the data node.
-  if (status->wishes.replicas.empty() || loans->of(shard).borrower) put_first(leader_of(shard));
+  // Where all shards follow one node, the first replica of a move is preferred, and an election makes it that node.
+  if (status->wishes.replicas.empty() || are_leaders_spread()) put_first(leader_of(shard));
   if (const auto order = status->wishes.orders.find(shard); order != status->wishes.orders.end())
     for (auto node = order->second.rbegin(); node != order->second.rend(); ++node) put_first(node->value);
   return nodes;
@@ -110,12 +107,12 @@ std::vector<std::int32_t> Brokers::in_sync_of(ShardId shard) const {
 }
 
 Brokers::Move Brokers::wished_move_of(ShardId shard) const {
-  if (!status || !status->data || is_reassigning || !status->wishes.orders.contains(shard)) return {};
+  if (!status || !status->default_set || is_reassigning || !status->wishes.orders.contains(shard)) return {};
   const std::vector<NodeId>& order = status->wishes.orders.at(shard);
   const cluster::ReplicaSet* set = loans->set_of(shard);
   Move move;
-  if (status->keeps_apart() && order.size() == status->replicas && loans->of(shard).borrower) {
-    std::set<NodeId> others = set ? set->found.voters : status->data->copies;
+  if (status->keeps_apart() && order.size() == status->replicas && shard != cluster::kServiceShard) {
+    std::set<NodeId> others = set ? set->found.voters : status->default_set->copies;
     for (const NodeId node : order)
       if (others.erase(node) == 0) move.adding.push_back(node.value);
     move.removing = ids_of(others);
@@ -124,12 +121,12 @@ Brokers::Move Brokers::wished_move_of(ShardId shard) const {
 }
 
 Brokers::Move Brokers::own_move_of(ShardId shard) const {
-  if (!status || !status->data) return {};
+  if (!status || !status->default_set) return {};
   const cluster::ReplicaSet* set = loans->set_of(shard);
   // The set follows a wish a moment later, and a move that was cancelled is not to be listed meanwhile.
-  if (set && !set->is_recalled && status->keeps_apart() && status->wishes.orders.contains(shard)) return {};
+  if (set && status->keeps_apart() && status->wishes.orders.contains(shard)) return {};
   const std::set<NodeId>& goal = set ? set->wanted : status->keepers_in_the_end;
-  std::set<NodeId> others = set ? set->found.voters : status->data->copies;
+  std::set<NodeId> others = set ? set->found.voters : status->default_set->copies;
   Move move;
   for (const NodeId node : goal)
     if (others.erase(node) == 0) move.adding.push_back(node.value);

@@ -42,16 +42,21 @@ struct Brokers {
   template <class Place>
   void describe(const Topic& topic, const PartitionPlacement& partition, Place& place) const {
     place.leader_id = leader_of(partition.shard);
-    place.leader_epoch = std::max(partition.epoch, loans->epoch_of(partition.shard, start_epoch)).value;
+    place.leader_epoch = std::max(partition.epoch, loans->of(partition.shard).epoch).value;
     place.replica_nodes = keeping(topic.settings, replicas_of(partition.shard), place.leader_id);
     place.isr_nodes = keeping(topic.settings, in_sync_of(partition.shard), place.leader_id);
-    if (std::ranges::count(place.isr_nodes, place.leader_id) == 0) place.isr_nodes.push_back(place.leader_id);
+    if (place.leader_id < 0)
+      place.error_code = ErrorCode::leader_not_available;
+    else if (std::ranges::count(place.isr_nodes, place.leader_id) == 0)
+      place.isr_nodes.push_back(place.leader_id);
     // As in Kafka: those that Metadata does not name as brokers, and never who is said to lead.
     for (const std::int32_t id : place.replica_nodes)
       if (id != place.leader_id && std::ranges::count(reached, id, &Broker::id) == 0)
         place.offline_replicas.push_back(id);
   }
-  std::int32_t leader_of(ShardId shard) const { return loans->of(shard).borrower.value_or(NodeId{leader}).value; }
+  std::int32_t leader_of(ShardId shard) const { return loans->of(shard).leader.value; }
+  /// Otherwise all shards follow the controller.
+  bool are_leaders_spread() const { return status && !status->gathers_leaders(); }
   /// Its preferred leader first: the one that was wished, else the one that it has.
   std::vector<std::int32_t> replicas_of(ShardId shard) const;
   std::vector<std::int32_t> in_sync_of(ShardId shard) const;
@@ -65,10 +70,9 @@ struct Brokers {
   /// stored.
   Move own_move_of(ShardId shard) const;
 
-  std::vector<Broker> reached;    ///< the data node first, then by id
+  std::vector<Broker> reached;    ///< the controller first, then by id
   std::vector<std::int32_t> all;  ///< those that are down too
-  std::int32_t leader;            ///< the data node
-  LeaderEpoch start_epoch;        ///< its
+  std::int32_t leader;            ///< the controller
   std::shared_ptr<const cluster::Loans> loans;
   std::vector<std::int32_t> replicas;  ///< in the order that was wished, else the leader first
   std::vector<std::int32_t> in_sync;

@@ -7,7 +7,6 @@
 #include "actors/kafka/handlers/handlers.hpp"
 #include "actors/kafka/old_news.hpp"
 #include "actors/kafka/request_parts.hpp"
-#include "cluster/lacks_keepers.hpp"
 
 namespace braid::kafka {
 
@@ -54,16 +53,15 @@ constexpr ServedApi serve(std::int16_t first, std::int16_t last) {
   return {static_cast<ApiKey>(Request::info.key), {first, last}, first, &decode_and<Request, Work>};
 }
 
-/// The data node or a borrower is gone, or has made way, and the next one is about to serve.
+/// A leader is gone, or none is assigned yet, and the next one is about to serve.
 bool is_leader_changing(const Session& session) {
-  const auto& led_last = session.services().data_elsewhere;
   const auto status = session.access().member_status();
   if (!status || session.draining() || (session.takes_old_news() && !status->reaches_majority())) return false;
-  if (led_last && led_last->node != status->data_node() && !cluster::lacks_keepers(*status)) return true;
+  if (!session.services().loans->of(cluster::kServiceShard).has_leader()) return true;
   return std::ranges::any_of(status->reached_at_ms, [&](const auto& reached) {
     const auto& [node, at_ms] = reached;
     return !status->is_in_reach(node) && session.services().loop.now_ms() < at_ms + kChangeOfLeaderMs &&
-           ((led_last && led_last->node == node) || session.services().loans->count_of(node) > 0);
+           session.services().loans->count_of(node) > 0;
   });
 }
 
@@ -223,45 +221,6 @@ static_assert(std::is_sorted(kServed.begin(), kServed.end(),
 
 std::span<const ServedApi> served_apis() {
   return kServed;
-}
-
-bool needs_only_catalog(ApiKey key) {
-  using enum ApiKey;
-  constexpr std::array all{metadata,
-                           find_coordinator,
-                           sasl_handshake,
-                           api_versions,
-                           create_topics,
-                           delete_topics,
-                           init_producer_id,
-                           describe_acls,
-                           create_acls,
-                           delete_acls,
-                           describe_configs,
-                           alter_configs,
-                           sasl_authenticate,
-                           create_partitions,
-                           incremental_alter_configs,
-                           describe_client_quotas,
-                           alter_client_quotas,
-                           describe_user_scram_credentials,
-                           alter_user_scram_credentials,
-                           describe_quorum,
-                           elect_leaders,
-                           alter_partition_reassignments,
-                           list_partition_reassignments,
-                           unregister_broker,
-                           update_features,
-                           describe_cluster,
-                           get_telemetry_subscriptions,
-                           push_telemetry,
-                           list_config_resources,
-                           describe_topic_partitions,
-                           list_groups,
-                           list_transactions,
-                           alter_replica_log_dirs,
-                           describe_log_dirs};
-  return std::find(all.begin(), all.end(), key) != all.end();
 }
 
 const ServedApi* find_served(ApiKey key) {

@@ -27,7 +27,4 @@ struct ServedApi {
 std::span<const ServedApi> served_apis();
 /// Null when it is not served.
 const ServedApi* find_served(ApiKey key);
-/// Whether a node without data shards can answer it.
-bool needs_only_catalog(ApiKey key);
-
 }  // namespace braid::kafka

@@ -16,8 +16,7 @@ inline bool wants_leader(ErrorCode error) {
 template <class Response, class Partition>
 void add_leader_hint(const Session& session, const PartitionPlacement& partition, Response& response,
                      Partition& place) {
-  const std::int32_t leader =
-      session.services().loans->of(partition.shard).borrower.value_or(NodeId{session.node_id()}).value;
+  const std::int32_t leader = session.services().loans->of(partition.shard).leader.value;
   if (std::ranges::count(response.node_endpoints, leader, &Response::NodeEndpoint::node_id) == 0) {
     const Endpoint there = session.endpoint_of(leader);
     if (there.host.empty()) return;

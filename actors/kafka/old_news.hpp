@@ -4,21 +4,22 @@
 #pragma once
 
 #include "actors/kafka/session.hpp"
+#include "cluster/lacks_keepers.hpp"
 
 namespace braid::kafka {
 
 /// Longer than it takes, and with a read index less than the five seconds that tools give a request.
 inline constexpr std::int64_t kChangeOfLeaderMs = 2500;
 
-inline bool knows_no_leader(const cluster::MemberStatus& status, NodeId data_node) {
-  return !status.reaches_majority() && !status.leads_in_reach(data_node);
+inline bool knows_no_leader(const cluster::MemberStatus& status) {
+  return !status.reaches_majority() && (cluster::lacks_keepers(status) || !status.is_in_reach(status.service_leader()));
 }
 
 /// A node that reaches a majority and hears no leader of the catalog may be cut off from that one alone. Its shards are
 /// then with others, and it would go on naming itself to Java's clients, which go on asking it. So would one that is
 /// stalled.
 inline bool may_be_out_of_date(const Session& session) {
-  if (!session.services().data_elsewhere) return false;
+  if (!session.services().is_in_cluster) return false;
   const auto status = session.access().member_status();
   if (status->stalled.contains(status->replica.replica.node)) return true;
   if (status->replica.leader || !status->reaches_majority()) return false;
@@ -36,25 +37,25 @@ inline bool may_be_out_of_date(const Session& session) {
 /// its consumer ends for good if all hang up, as when none has a majority; told that there is none, it would keep to
 /// this node. librdkafka asks in the same version and would wait for whom it was told, but says its name.
 inline bool needs_any_coordinator(const Session& session, ApiKey key, std::int16_t version) {
-  const auto& data = session.services().data_elsewhere;
-  if (!data || key != ApiKey::find_coordinator || version > 2 || !session.software_name().empty()) return false;
+  if (!session.services().is_in_cluster || key != ApiKey::find_coordinator || version > 2 ||
+      !session.software_name().empty())
+    return false;
   const auto status = session.access().member_status();
   // That may last, and never befalls all.
   if (status->stalled.contains(status->replica.replica.node)) return false;
-  return status->cannot_start || knows_no_leader(*status, data->node) || may_be_out_of_date(session);
+  return status->cannot_start || knows_no_leader(*status) || may_be_out_of_date(session);
 }
 
 /// Ends it in place of an answer to Produce or Fetch whose `topics` say nothing but "not the leader", if the Metadata
 /// that follows would get none. kafkajs forgets a leader that hangs up at these, but not one that does so at Metadata.
 template <class Topic, class Partitions>
 bool ends_for_old_news(Session& session, const std::vector<Topic>& topics, Partitions Topic::*partitions) {
-  const auto& data = session.services().data_elsewhere;
-  if (!data || topics.empty()) return false;
+  if (!session.services().is_in_cluster || topics.empty()) return false;
   for (const Topic& topic : topics)
     for (const auto& partition : topic.*partitions)
       if (partition.error_code != ErrorCode::not_leader_or_follower) return false;
   const auto status = session.access().member_status();
-  if (!may_be_out_of_date(session) && !knows_no_leader(*status, data->node)) return false;
+  if (!may_be_out_of_date(session) && !knows_no_leader(*status)) return false;
   session.disconnect("this node is not the leader, and may not know which node is");
   return true;
 }

@@ -55,13 +55,4 @@ inline bool is_for_coordinator(ApiKey key, std::string_view client_software) {
          key == add_partitions_to_txn || key == add_offsets_to_txn || key == txn_offset_commit || key == end_txn;
 }
 
-/// What administrators ask of the coordinator of a group or a transaction.
-inline bool is_about_coordinated_state(ApiKey key) {
-  using enum ApiKey;
-  return key == offset_fetch || key == describe_groups || key == delete_groups || key == offset_delete ||
-         key == consumer_group_describe || key == share_group_describe || key == streams_group_describe ||
-         key == describe_share_group_offsets || key == alter_share_group_offsets || key == delete_share_group_offsets ||
-         key == describe_transactions;
-}
-
 }  // namespace braid::kafka

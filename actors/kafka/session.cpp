@@ -223,7 +223,6 @@ Endpoint Session::endpoint_of(std::int32_t node) const {
     const auto there = parse_host_port(announced.of(listener_));
     return there ? Endpoint{there->host, there->port} : Endpoint{};
   };
-  if (const auto& data = services_.data_elsewhere; data && data->node.value == node) return of_this_listener(*data);
   const auto status = access_.member_status();
   if (!status) return endpoint_;
   const auto known = std::ranges::find(status->brokers, NodeId{node}, &cluster::KafkaEndpoints::node);
@@ -239,11 +238,9 @@ bool Session::has_gap_lasted(const NumberedBatch& behind) {
   return now_ms - gap_->found_ms >= lasts_after_ms;
 }
 
-/// This node leads and coordinates only in its assigned shards. Who asks for another partition is told the
-/// leader, if the data node is in reach. Else the connection is closed: that makes a client ask other nodes too, which
-/// may know more.
-bool Session::points_to_data(ApiKey key, std::int16_t version) {
-  const cluster::KafkaEndpoints& data = *services_.data_elsewhere;
+/// A node that is cut off from its cluster closes the connection. That makes a client ask other nodes, which may know
+/// more.
+bool Session::admits_in_cluster(ApiKey key, std::int16_t version) {
   const auto status = access_.member_status();
   if (needs_any_coordinator(*this, key, version) && !endpoint().host.empty()) {
     draining_ |= status->cannot_start || status->lacks_majority;
@@ -254,25 +251,14 @@ bool Session::points_to_data(ApiKey key, std::int16_t version) {
     return false;
   }
   const bool asks_who_leads = key == ApiKey::find_coordinator || (key == ApiKey::metadata && !takes_old_news());
-  if (asks_who_leads && knows_no_leader(*status, data.node)) {
+  const bool needs_leader = is_for_leader(key) || key == ApiKey::share_fetch || key == ApiKey::share_acknowledge;
+  if ((asks_who_leads || needs_leader) && knows_no_leader(*status)) {
     disconnect("this node has no quorum, and does not know the leaders");
     return false;
   }
   // Its ports are closed, and with one connection left kafkajs would take it for alive and wait for the other.
   if (status->lacks_majority) draining_ = true;
-  const bool needs_leader = is_for_leader(key) || key == ApiKey::share_fetch || key == ApiKey::share_acknowledge;
-  if (needs_leader && borrows() && status->reaches_majority() && !status->lacks_majority) return true;
-  const bool there = !endpoint().host.empty();
-  // The shards have left the node that has served last, and the next leader is about to be known.
-  const bool is_moving =
-      status->follows_majority() && (data.node.value == services_.settings.node_id || data.node != status->data_node());
-  if (is_about_coordinated_state(key)) return true;
-  if (there && (needs_only_catalog(key) || is_for_coordinator(key, software_name()) ||
-                (needs_leader && (status->leads_in_reach(data.node) || is_moving))))
-    return true;
-  end_after_protocol_error(fmt::format("{} must be sent to node {}, which is the data node{}", to_string(key),
-                                       data.node.value, there ? "" : " but has no matching listener"));
-  return false;
+  return true;
 }
 
 void Session::start(Bytes frame) {
@@ -287,7 +273,7 @@ void Session::start(Bytes frame) {
     return end_after_protocol_error(
         fmt::format("request {} ({}) is not supported", header.request_api_key, to_string(call.key)));
   if (call.key == ApiKey::metadata) has_early_metadata_ = call.version < kFirstMetadataWithEpochs;
-  if (!admits(call.key) || (services_.data_elsewhere && !points_to_data(call.key, call.version))) return;
+  if (!admits(call.key) || (services_.is_in_cluster && !admits_in_cluster(call.key, call.version))) return;
   is_of_member_ |= call.key == ApiKey::heartbeat || call.key == ApiKey::offset_commit;
   last_active_ms_ = loop().now_ms();
   ++services_.metrics.kafka_requests;

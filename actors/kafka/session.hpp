@@ -71,17 +71,17 @@ class Session : public ConnectionActor<SessionActor::base>, public ConnectedClie
   const Access& access() const { return access_; }
   FetchSessions& fetch_sessions() const { return fetch_sessions_; }
   const KafkaSettings& settings() const { return services_.settings.kafka_protocol; }
-  /// Of the data node: it coordinates all groups and transactions, and leads the partitions that it has not lent.
+  /// Of the node that clients are told is the controller. It is the leader of shard 0, so that all nodes name the same.
   std::int32_t node_id() const {
-    return services_.data_elsewhere ? services_.data_elsewhere->node.value : services_.settings.node_id;
+    const cluster::Loan loan = services_.loans->of(cluster::kServiceShard);
+    return loan.has_leader() ? loan.leader.value : services_.settings.node_id;
   }
   /// Its address, as of now: the leader may change while a request waits. No host if it lacks this listener.
   Endpoint endpoint() const;
   /// Likewise, of any node.
   Endpoint endpoint_of(std::int32_t node) const;
-  /// This node has no residents, but partitions that it has borrowed.
-  bool borrows() const {
-    return services_.data_elsewhere && services_.loans->count_of(NodeId{services_.settings.node_id}) > 0;
+  bool leads_any() const {
+    return !services_.is_in_cluster || services_.loans->count_of(NodeId{services_.settings.node_id}) > 0;
   }
   const std::string& peer_ip() const { return peer_ip_; }
   std::uint16_t peer_port() { return stream().peer().port; }
@@ -302,7 +302,7 @@ class Session : public ConnectionActor<SessionActor::base>, public ConnectedClie
 
   bool take_frames(ReceiveBuffer& buffer);
   /// On a node without data; false when the connection has ended.
-  bool points_to_data(ApiKey key, std::int16_t version);
+  bool admits_in_cluster(ApiKey key, std::int16_t version);
   /// False, and nothing is read for a moment, when others take the memory that the request needs.
   bool has_room_for(std::string_view frame);
   void start(Bytes frame);

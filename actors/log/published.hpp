@@ -43,6 +43,8 @@ using PublishingActor = caf::typed_actor<caf::reacts_to<RoutingDelayed>>;
 struct OnceNames {
   Bytes names;         ///< eight bytes a record, 0 for none; empty: no record has one
   bool again = false;  ///< its records may have come before
+  /// Nothing is stored. The answer is `offset_out_of_range` unless the partition has the message already.
+  bool is_probe = false;
 
   std::uint64_t of(std::size_t record) const {
     std::uint64_t name = 0;

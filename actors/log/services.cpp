@@ -18,32 +18,19 @@ LogServices::LogServices(Loop& own_loop, std::size_t number_of_loops, const Sett
 LogServices::~LogServices() = default;
 
 LeaderEpoch LogServices::leader_epoch(const PartitionPlacement& partition) const {
-  return std::max(partition.epoch, loans->epoch_of(partition.shard, start_epoch));
-}
-
-bool LogServices::is_led_elsewhere(ShardId shard) const {
-  return loans->of(shard).borrower && !has_borrowed(shard);
-}
-
-bool LogServices::has_borrowed(ShardId shard) const {
-  return loans->of(shard).borrower == NodeId{settings.node_id};
+  return std::max(partition.epoch, epoch_of(partition.shard));
 }
 
 NodeId LogServices::leader_of(ShardId shard) const {
-  return loans->of(shard).borrower.value_or(data_elsewhere ? data_elsewhere->node : NodeId{settings.node_id});
+  return loans->of(shard).leader;
 }
 
-bool LogServices::is_leader_of(ShardId shard) const {
-  return loans->of(shard).borrower ? has_borrowed(shard) : !data_elsewhere;
+LeaderEpoch LogServices::epoch_of(ShardId shard) const {
+  return loans->of(shard).epoch;
 }
 
 bool LogServices::is_assigned_here(const ShardEpoch& own) const {
-  return !own.is_over() && is_leader_of(own.shard) && knows_leader_of(own.shard) &&
-         own.epoch == loans->epoch_of(own.shard, start_epoch);
-}
-
-bool LogServices::knows_leader_of(ShardId shard) const {
-  return loans->of(shard).borrower || !appointed_node || *appointed_node == leader_of(shard);
+  return !own.is_over() && is_leader_of(own.shard) && own.epoch == epoch_of(own.shard);
 }
 
 void LogServices::open_shards(std::vector<Journal*> own_journals, std::vector<ShardHome> homes) {
@@ -58,7 +45,7 @@ void LogServices::open_shards(std::vector<Journal*> own_journals, std::vector<Sh
       continue;
     }
     shard_logs[shard] = std::make_unique<ShardLog>(ShardId(shard), *home.journal);
-    shard_lives.add(loop, {ShardId(shard), start_epoch});
+    shard_lives.add(loop, {ShardId(shard), first_epoch});
   }
 }
 
@@ -67,9 +54,7 @@ bool LogServices::is_replicated() const {
 }
 
 bool LogServices::has_partitions_of(ShardId shard) const {
-  if (!lane) return shard_life.is_here();
-  const cluster::ShardReplica& replica = lane->replica_of(shard);
-  return replica.has_tenure() && (shard_life.is_here() || replica.is_lent());
+  return lane ? lane->replica_of(shard).serves() : !is_in_cluster;
 }
 
 std::uint32_t LogServices::tenure_of(ShardId shard) const {
@@ -77,12 +62,12 @@ std::uint32_t LogServices::tenure_of(ShardId shard) const {
 }
 
 bool LogServices::serves(ShardId shard) const {
-  return !lane || !lane->is_replicated() || lane->replica_of(shard).takes_changes();
+  return !lane || !lane->is_replicated() || lane->replica_of(shard).serves();
 }
 
-bool LogServices::serves_at_home() const {
-  if (!lane) return shard_life.is_here();
-  return shard_life.is_here() && (!is_replicated() || (lane->serves() && !lane->options().has_node_ended()));
+bool LogServices::lacks_lease() {
+  if (!is_replicated() || cluster_interest.leased_snapshot()) return false;
+  return !serves_directly || cluster_interest.own_incarnation() != 0;
 }
 
 Errc LogServices::append_shared(Journal& journal, const SharedAppendRequest& request, AppendDone done) const {
@@ -108,7 +93,7 @@ bool LogServices::is_wanted_elsewhere(std::string_view name) {
          });
 }
 
-bool LogServices::may_be_wanted_on_data_node(std::string_view name) {
+bool LogServices::may_be_wanted_by_services(std::string_view name) {
   if (!routes_across_nodes() || subscriber_shards->is_open(common_shard())) return false;
   const auto& snapshot = cluster_interest.leased_snapshot();
   return !snapshot || std::ranges::count(snapshot->find(name).owners, interest::Owner::of(common_shard())) != 0;

@@ -17,7 +17,6 @@
 #include "actors/log/health/health_watch.hpp"
 #include "actors/log/interest.hpp"
 #include "actors/log/interest/cluster_interest.hpp"
-#include "actors/log/lending.hpp"
 #include "actors/log/partition/client.hpp"
 #include "actors/log/producer_ids.hpp"
 #include "actors/log/publish_names.hpp"
@@ -38,6 +37,7 @@ struct SharedAppendRequest;
 class TopicSchemas;
 namespace cluster {
 class Lane;
+class MemberLink;
 struct ShardMessage;
 }  // namespace cluster
 namespace tier {
@@ -68,8 +68,8 @@ struct LogServices : LoopServices {
   Listeners<> when_disk_is_low;
   Directory directory;
   /// By what they ask of a partition's place; see Reach.
-  PartitionClient partitions, home_partitions, led_partitions, kept_partitions, own_partitions;
-  Lending lending{*this};
+  PartitionClient partitions, led_partitions, own_partitions;
+  std::shared_ptr<cluster::MemberLink> member;
   InterestTable interest;  ///< Of this node's loops. The loop's router keeps it.
   braid::interest::ClusterInterest cluster_interest{*this};
   /// This loop's: one, and one more for each loop of an earlier start that is no more and had some records.
@@ -85,10 +85,8 @@ struct LogServices : LoopServices {
   std::shared_ptr<tier::Archive> archive;
   TopicSchemas* schemas = nullptr;  ///< checks and decodes payloads (actors/registry/); null without journals
 
-  /// Every start of the node is a new leadership of its partitions (KIP-320): what was not durable may be gone, and
-  /// clients find out by the change.
-  LeaderEpoch start_epoch{0};
-  /// That epoch as it was when this run of the node began.
+  /// The catalog's index when this run of the node began. A single node leads all shards in this epoch: what was not
+  /// durable may be gone, and clients find out by the change (KIP-320).
   LeaderEpoch first_epoch{0};
 
   ProducerId first_producer_of_era{0};  ///< lower ids are from before the last restore (model/eras.hpp) or heir
@@ -131,28 +129,25 @@ struct LogServices : LoopServices {
   /// The logs of a shard of this loop, and the journal that they are in.
   ShardLog& log_of(ShardId shard) const { return *shard_logs.at(shard.value); }
   Journal& journal_of(ShardId shard) const { return *shard_homes.at(shard.value).journal; }
-  /// It owns the shared subscriptions and the bindings of amq.topic. It has no log, and is where the data node is.
+  /// It owns the shared subscriptions and the bindings of amq.topic. It has no log, and is where the cluster's services
+  /// are.
   ShardId common_shard() const { return ShardId{state_shards}; }
   bool is_replicated() const;
-  /// These three of a shard of this loop. Whether its partitions are on this node, as the data node's or as borrowed;
+  /// These three of a shard of this loop. Whether its partitions are on this node;
   /// a number that changes with that; and whether they may be written to.
   bool has_partitions_of(ShardId shard) const;
   std::uint32_t tenure_of(ShardId shard) const;
   bool serves(ShardId shard) const;
-  /// Whether the node has the shard services, and this loop has not found their term to be over.
-  bool serves_at_home() const;
-  /// The same for one leader epoch. A result that is worked out after this has turned false may lack the shards' part.
-  bool serves_in(LeaderEpoch epoch) const { return epoch == start_epoch && serves_at_home(); }
-  /// These two by the catalog, whoever leads the shard by now.
-  bool is_led_elsewhere(ShardId shard) const;
-  bool has_borrowed(ShardId shard) const;
-  /// By the catalog. The data node counts only when it has loaded its shards.
+  /// Whether the node runs the cluster's services, and their epoch is not over.
+  bool runs_services() const { return shard_life.is_here() && !shard_life.leadership()->is_over(); }
+  /// Whether other nodes may have taken over from this one. A node that has just grown has no other nodes.
+  bool lacks_lease();
+  /// These three go by the catalog, whoever leads the shard by now. It may have no leader (cluster::kNoLeader).
   NodeId leader_of(ShardId shard) const;
-  bool is_leader_of(ShardId shard) const;
+  LeaderEpoch epoch_of(ShardId shard) const;
+  bool is_leader_of(ShardId shard) const { return leader_of(shard).value == settings.node_id; }
   /// Whether that epoch of this node goes on, and this loop's catalog knows of no later one.
   bool is_assigned_here(const ShardEpoch& own) const;
-  /// False while a new data node may have begun to lead the shard, which `leader_of` does not show yet.
-  bool knows_leader_of(ShardId shard) const;
   /// For logs of that journal, whatever their shards. Where they are replicated each shard commits it by itself.
   Errc append_shared(Journal& journal, const SharedAppendRequest& request, std::function<void(Errc)> done) const;
 
@@ -174,7 +169,7 @@ struct LogServices : LoopServices {
   /// Whether anybody in the cluster may subscribe to a record of this topic.
   bool is_wanted_elsewhere(const Topic& topic);
   /// Whether a shared subscription or a bound queue may want this name. It is false where the routers have those.
-  bool may_be_wanted_on_data_node(std::string_view name);
+  bool may_be_wanted_by_services(std::string_view name);
 };
 
 }  // namespace braid

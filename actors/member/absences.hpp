@@ -1,6 +1,6 @@
 // Braid, Apache-2.0.
 //
-// For how long a member has been without the data node, the catalog's leader, and each other node; and who is only half
+// For how long a member has been without the catalog's leader and each other node; and who is only half
 // there. Pure.
 #pragma once
 
@@ -13,31 +13,23 @@ namespace braid::member {
 
 class Absences {
  public:
-  explicit Absences(std::int64_t now_ms) : data_node_missed_at_ms_(now_ms + kAwaitedAtStartMs), led_at_ms_(now_ms) {}
+  explicit Absences(std::int64_t now_ms) : led_at_ms_(now_ms) {}
 
-  void note_deposed(NodeId former, std::int64_t now_ms) {
-    stalls_.note_deposed(former, now_ms);
-    data_node_missed_at_ms_ = now_ms + kMissedAfterMs;
-  }
+  void note_deposed(NodeId former, std::int64_t now_ms) { stalls_.note_deposed(former, now_ms); }
   void watch(const cluster::ReplicaStatus& before, const cluster::ReplicaStatus& status,
-             const cluster::LastPulses& pulses, const std::optional<cluster::DataNode>& noted, std::int64_t now_ms) {
+             const cluster::LastPulses& pulses, std::int64_t now_ms) {
     for (const auto each : status.roster.enrolled()) reached_at_ms_.try_emplace(each.node, now_ms);
     for (const auto& [node, _] : before.peers) reached_at_ms_[node] = now_ms;
     stalls_.watch(status, now_ms);
     outsiders_.watch(status, pulses, now_ms);
     if (status.leader) led_at_ms_ = now_ms;
-    if (status.phase != cluster::Phase::member)
-      data_node_missed_at_ms_ = now_ms + kAwaitedAtStartMs;
-    else if (noted && status.peers.contains(noted->replica.node))
-      data_node_missed_at_ms_ = now_ms + kMissedAfterMs;
   }
 
-  bool misses_data_node(std::int64_t now_ms) const { return now_ms >= data_node_missed_at_ms_; }
   bool misses_leader(std::int64_t now_ms) const { return now_ms - led_at_ms_ > kNoMajorityAfterMs; }
   /// As in `MemberStatus`.
   const std::map<NodeId, std::int64_t>& reached_at_ms() const { return reached_at_ms_; }
   const std::set<NodeId>& stalled() const { return stalls_.nodes(); }
-  /// To be the data node, or to lead the catalog, which appoints that.
+  /// To lead shard 0 or the catalog.
   std::set<NodeId> unfit() const {
     std::set<NodeId> all = outsiders_.nodes();
     all.insert(stalled().begin(), stalled().end());
@@ -47,10 +39,8 @@ class Absences {
  private:
   /// Longer than an election takes.
   static constexpr std::int64_t kNoMajorityAfterMs = 5000;
-  /// How long the data node may be out of reach; and at first, since nodes that start together do not start at once.
-  static constexpr std::int64_t kMissedAfterMs = 500, kAwaitedAtStartMs = 5000;
 
-  std::int64_t data_node_missed_at_ms_, led_at_ms_;
+  std::int64_t led_at_ms_;
   std::map<NodeId, std::int64_t> reached_at_ms_;
   Stalls stalls_;
   Outsiders outsiders_;

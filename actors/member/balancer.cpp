@@ -8,22 +8,14 @@ namespace {
 
 using cluster::Loans;
 
-void assign(Loans& loans, ShardId shard, std::optional<NodeId> to, LeaderEpoch epoch) {
-  if (shard.value >= loans.shards.size()) loans.shards.resize(shard.value + 1);
-  if (loans.shards[shard.value].borrower != to) loans.shards[shard.value] = {to, epoch};
-}
-
-Loans with_pins(Loans loans, const cluster::Pins& pins, bool keeps_apart, LeaderEpoch epoch) {
-  for (const ShardId shard : pins.pinned) {
-    if (loans.set_of(shard))
-      loans.apart.at(shard).is_recalled = true;
-    else if (loans.of(shard).borrower)
-      assign(loans, shard, std::nullopt, epoch);
-  }
-  for (const ShardId shard : pins.released) {
-    const auto apart = loans.apart.find(shard);
-    if (apart == loans.apart.end() || !std::exchange(apart->second.is_recalled, false)) continue;
-    if (keeps_apart && !apart->second.found.voters.empty()) apart->second.wanted = apart->second.found.voters;
+/// These changes move no shard from one node to another.
+Loans with_new_epochs(Loans loans, const Fitness& fitness, LeaderEpoch epoch) {
+  for (ShardId shard{0}; shard.value < loans.shards.size(); ++shard.value) {
+    cluster::Loan& loan = loans.shards[shard.value];
+    if (fitness.only_voter && !loans.set_of(shard) && loan.leader != *fitness.only_voter)
+      loan = {*fitness.only_voter, epoch};
+    const auto first = fitness.first_epochs.find(loan.leader);
+    if (first != fitness.first_epochs.end() && loan.epoch <= first->second) loan.epoch = epoch;
   }
   return loans;
 }
@@ -34,26 +26,31 @@ class LeaderPlanner {
   LeaderPlanner(Loans& loans, const Fitness& fitness, LeaderEpoch epoch)
       : loans_(loans), fitness_(fitness), epoch_(epoch), voters_(fitness.voters.begin(), fitness.voters.end()) {
     for (ShardId shard{0}; shard.value < loans.shards.size(); ++shard.value) {
-      if (!loans.of(shard).borrower || loans.set_of(shard)) continue;
+      if (loans.set_of(shard)) continue;
       assigned_.push_back(shard);
       ++led_of(shard)[leader_of(shard)];
     }
   }
 
-  void plan(const std::vector<ShardId>& unassigned) {
+  void plan() {
     std::vector<ShardId> led;
-    for (const ShardId shard : assigned_)
-      fitness_.may_keep.contains(leader_of(shard)) ? led.push_back(shard) : move(shard, find_leader(shard));
-    if (!fitness_.is_settled) return;
-    for (const ShardId shard : unassigned)
-      if (!fitness_.sets.in_memory.contains(shard) || find_preferred(shard)) move(shard, find_leader(shard));
-    std::size_t left = fitness_.may_even_out ? kLeadersOfBatch : 0;
+    for (const ShardId shard : assigned_) {
+      if (fitness_.gathers && shard != cluster::kServiceShard)
+        move(shard, leader_of(cluster::kServiceShard));
+      else if (may_stay(shard))
+        led.push_back(shard);
+      else
+        move(shard, find_leader(shard));
+    }
+    if (!fitness_.is_settled || fitness_.gathers) return;
+    // A new cluster has no clients to spare.
+    std::size_t left = loans_.changes == 0 ? led.size() : fitness_.may_even_out ? kLeadersOfBatch : 0;
     for (const ShardId shard : led) {
       if (!fitness_.may_get.contains(leader_of(shard))) continue;
       if (const auto preferred = find_preferred(shard)) {
-        move(shard, preferred);
+        move(shard, *preferred);
       } else if (const auto better = left > 0 ? find_better(shard) : std::nullopt) {
-        move(shard, better);
+        move(shard, *better);
         --left;
       }
     }
@@ -62,7 +59,11 @@ class LeaderPlanner {
  private:
   using Counts = std::map<NodeId, std::size_t>;
 
-  NodeId leader_of(ShardId shard) const { return loans_.of(shard).borrower.value_or(NodeId{-1}); }
+  NodeId leader_of(ShardId shard) const { return loans_.of(shard).leader; }
+  bool may_stay(ShardId shard) const {
+    return shard == cluster::kServiceShard ? fitness_.keeps_service_shard
+                                           : fitness_.may_keep.contains(leader_of(shard));
+  }
   /// State shards and topic shards are evened separately.
   Counts& led_of(ShardId shard) { return led_[shard.value < fitness_.state_shards ? 0 : 1]; }
 
@@ -88,15 +89,24 @@ class LeaderPlanner {
     return best;
   }
 
-  /// Without one, the shard returns to the data node.
-  std::optional<NodeId> find_leader(ShardId shard) {
-    if (const auto preferred = find_preferred(shard)) return preferred;
-    const auto usual = find_usual(shard);
-    return usual ? usual : find_least_busy(shard, {});
+  /// The present leader stays unless another voter has fewer flaws.
+  NodeId find_last_resort(ShardId shard) const {
+    const auto& ranked = fitness_.last_resorts;
+    if (ranked.empty()) return leader_of(shard);
+    const auto present = std::ranges::find(ranked, leader_of(shard), &std::pair<NodeId, unsigned>::first);
+    return present != ranked.end() && present->second == ranked.front().second ? present->first : ranked.front().first;
+  }
+
+  NodeId find_leader(ShardId shard) {
+    const auto preferred = fitness_.gathers ? std::nullopt : find_preferred(shard);
+    if (preferred && *preferred != leader_of(shard)) return *preferred;
+    if (shard == cluster::kServiceShard) return find_last_resort(shard);
+    if (const auto usual = find_usual(shard)) return *usual;
+    return find_least_busy(shard, {}).value_or(find_last_resort(shard));
   }
 
   std::optional<NodeId> find_better(ShardId shard) {
-    if (fitness_.sets.in_memory.contains(shard)) return std::nullopt;
+    if (shard == cluster::kServiceShard || fitness_.sets.in_memory.contains(shard)) return std::nullopt;
     if (const auto usual = find_usual(shard))
       return *usual != leader_of(shard) && !fitness_.just_back.contains(*usual) ? usual : std::nullopt;
     const auto other = find_least_busy(shard, fitness_.just_back);
@@ -104,11 +114,11 @@ class LeaderPlanner {
     return other && led[*other] + 1 < led[leader_of(shard)] ? other : std::nullopt;
   }
 
-  void move(ShardId shard, std::optional<NodeId> to) {
-    if (!to && !fitness_.does_data_node_serve) return;
-    if (const auto from = loans_.of(shard).borrower) --led_of(shard)[*from];
-    if (to) ++led_of(shard)[*to];
-    assign(loans_, shard, to, epoch_);
+  void move(ShardId shard, NodeId to) {
+    if (to == leader_of(shard)) return;
+    --led_of(shard)[leader_of(shard)];
+    ++led_of(shard)[to];
+    loans_.shards[shard.value] = {to, epoch_};
   }
 
   Loans& loans_;
@@ -124,7 +134,7 @@ cluster::SetReports report_success(const Loans& loans) {
   cluster::SetReports reports;
   for (const auto& [shard, set] : loans.apart) {
     std::set<NodeId> voters = set.wanted;
-    if (const auto leader = loans.of(shard).borrower) voters.insert(*leader);
+    voters.insert(loans.of(shard).leader);
     reports[shard] = {loans.of(shard).epoch, set.wanted, {voters, voters, voters}};
   }
   return reports;
@@ -132,31 +142,27 @@ cluster::SetReports report_success(const Loans& loans) {
 
 }  // namespace
 
-Loans balance(const Loans& loans, const cluster::Pins& pins, const Fitness& fitness, LeaderEpoch epoch) {
-  Loans next = fitness.does_data_node_serve ? with_pins(loans, pins, fitness.sets.keeps_apart, epoch) : loans;
-  next = with_next_sets(std::move(next), fitness.sets, epoch);
-  std::vector<ShardId> unassigned(pins.released.begin(), pins.released.end());
-  std::erase_if(unassigned, [&](ShardId shard) { return loans.of(shard).borrower.has_value(); });
-  LeaderPlanner(next, fitness, epoch).plan(unassigned);
-  if (next != loans) next.changes = loans.changes + 1;
+Loans balance(const Loans& loans, const Fitness& fitness, LeaderEpoch epoch) {
+  const Loans renewed = with_new_epochs(loans, fitness, epoch);
+  Loans next = with_next_sets(renewed, fitness.sets, epoch);
+  if (!fitness.only_voter) LeaderPlanner(next, fitness, epoch).plan();
+  if (next != renewed) ++next.changes;
   return next;
 }
 
-std::vector<cluster::ShardMove> plan_moves(const Loans& loans, Fitness fitness, const cluster::DataNode& noted,
-                                           std::uint32_t shards) {
+std::vector<cluster::ShardMove> plan_moves(const Loans& loans, Fitness fitness, const cluster::DefaultSet& noted) {
   constexpr int kMostSteps = 200;
   Loans end = loans;
   for (int step = 0; step < kMostSteps; ++step) {
     fitness.sets.reports = report_success(end);
-    const Loans before = std::exchange(end, balance(end, {}, fitness, LeaderEpoch{1}));
+    const Loans before = std::exchange(end, balance(end, fitness, LeaderEpoch{1}));
     fitness.sets.ripe.clear();
     if (before == end) break;
   }
   std::vector<cluster::ShardMove> moves;
-  for (ShardId shard{0}; shard.value < shards; ++shard.value) {
+  for (ShardId shard{0}; shard.value < loans.shards.size(); ++shard.value) {
     const cluster::ReplicaSet *now = loans.set_of(shard), *then = end.set_of(shard);
-    cluster::ShardMove move{shard, loans.of(shard).borrower.value_or(noted.replica.node),
-                            end.of(shard).borrower.value_or(noted.replica.node), now ? now->found.voters : noted.copies,
+    cluster::ShardMove move{shard, loans.of(shard).leader, end.of(shard).leader, now ? now->found.voters : noted.copies,
                             then ? then->wanted : fitness.voters};
     if (move.leader != move.next_leader || move.replicas != move.next_replicas) moves.push_back(std::move(move));
   }

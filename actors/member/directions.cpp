@@ -3,14 +3,12 @@
 
 #include <fmt/core.h>
 
-#include "actors/member/appointment.hpp"
+#include "actors/member/default_set.hpp"
+#include "actors/member/first_commands.hpp"
 #include "cluster/assignment.hpp"
 
 namespace braid::member {
 namespace {
-
-constexpr const char* kNeededAtHome =
-    "the data node needs this partition's shard, so its replicas must stay on the data node's replica set";
 
 std::string rule_of_replicas(const cluster::MemberStatus& status) {
   return fmt::format(
@@ -24,7 +22,7 @@ bool can_be_replicas(const std::vector<NodeId>& nodes, const cluster::MemberStat
          std::ranges::count_if(status.possible_keepers(), is_wished_once) == std::ssize(nodes);
 }
 
-/// The second of two gets no vote, and nobody gives up a copy to leave fewer than three (appointment.cpp).
+/// The second of two gets no vote, and nobody gives up a copy to leave fewer than three (default_set.cpp).
 bool can_be_moved_to(const std::vector<NodeId>& nodes, const std::set<NodeId>& copies) {
   return nodes.size() >= 3 || std::ranges::is_permutation(nodes, copies);
 }
@@ -44,9 +42,8 @@ Outcome<std::string> check_order(const std::vector<NodeId>& nodes, const std::se
 Outcome<std::string> check_set(ShardId shard, const std::vector<NodeId>& nodes, const std::set<NodeId>& copies,
                                const cluster::MemberStatus& status) {
   if (!can_be_replicas(nodes, status)) return Unexpected{rule_of_replicas(status)};
-  const cluster::ReplicaSet* set = status.loans->set_of(shard);
-  if ((!status.loans->of(shard).borrower || (set && set->is_recalled)) && !cluster::is_order_of(copies, nodes))
-    return Unexpected{kNeededAtHome};
+  if (shard == cluster::kServiceShard && !cluster::is_order_of(copies, nodes))
+    return Unexpected{"the replicas of shard 0 are the default replica set, and cannot move on their own"};
   return ok;
 }
 
@@ -57,19 +54,15 @@ Result<std::vector<NodeId>, std::string> order_led_by(NodeId node, ShardId shard
     return Unexpected{fmt::format("node {} cannot lead shard {}: {}", node.value, shard.value, why)};
   };
   const cluster::ReplicaSet* set = status.loans->set_of(shard);
-  const bool is_at_data_node = !status.loans->of(shard).borrower || (set && set->is_recalled);
-  if (is_at_data_node && node != status.data_node())
+  if (status.gathers_leaders() && node != status.service_leader())
     return refuse(
-        "the data node keeps the state shards while an extension's protocol has connections, or while clients are "
-        "connected since it was a single node. It keeps all shards while a backup needs them, and for "
-        "cluster.spread_after afterwards; and if cluster.spread_leaders is off, or if there are fewer than three "
+        "all shards follow the leader of shard 0, because cluster.spread_leaders is off or there are fewer than three "
         "replicas");
   if (!now.replicas.contains(node)) return refuse("it has no replica of the shard");
   if (status.wishes.drained.contains(node)) return refuse("it is drained");
   if (!now.in_sync.contains(node) || !status.is_in_reach(node)) return refuse("its replica is not in sync");
   const auto ports = std::ranges::find(status.brokers, node, &cluster::KafkaEndpoints::node);
-  if (ports == status.brokers.end() || !ports->listens() || status.lacks_kafka(node))
-    return refuse("it lacks a Kafka listener");
+  if (ports == status.brokers.end() || status.lacks_kafka(node)) return refuse("it lacks a Kafka listener");
   if (now.replicas.size() != status.wanted_copies() || (set && set->wanted != now.replicas))
     return refuse("the shard's replicas are being moved; try again when that has finished");
   std::vector<NodeId> order{node};
@@ -77,12 +70,28 @@ Result<std::vector<NodeId>, std::string> order_led_by(NodeId node, ShardId shard
   return order;
 }
 
+/// The assignment changes at once, and no request stays in the catalog.
+Result<Bytes, std::string> move_service_shard(NodeId node, const cluster::MemberStatus& status,
+                                              const cluster::Facts& facts) {
+  cluster::Loans loans = facts.loans();
+  if (loans.shards.empty()) return Unexpected{"the cluster has not formed yet"};
+  if (node == status.service_leader()) return facts.note(loans);
+  if (!status.replica.roster.card_of(node)->traits.is_journal)
+    return Unexpected{fmt::format("node {} does not have the role journal", node.value)};
+  if (status.lacks_kafka(node) && !status.lacks_kafka(status.service_leader()))
+    return Unexpected{fmt::format("node {} lacks a Kafka listener that another node has", node.value)};
+  if (!status.default_set->in_sync.contains(node) || status.wishes.drained.contains(node))
+    return Unexpected{fmt::format("node {} is drained, does not vote in the shards, or is not in sync", node.value)};
+  loans.shards[cluster::kServiceShard.value] = {node, epoch_of_index(status.replica.catalog.applied_index + 1)};
+  return facts.note(loans);
+}
+
 }  // namespace
 
 Result<Bytes, std::string> command_for(const cluster::Direction& direction, const cluster::MemberStatus& status,
                                        const cluster::Facts& facts) {
   using enum cluster::Direction::Kind;
-  const auto noted = facts.data_node();
+  const auto noted = facts.default_set();
   if (!noted) return Unexpected{"the cluster has not formed yet"};
   cluster::Wishes wishes = facts.wishes();
   if (direction.kind == order) {
@@ -106,19 +115,16 @@ Result<Bytes, std::string> command_for(const cluster::Direction& direction, cons
   const NodeId node = direction.nodes.front();
   const cluster::NodeCard* card = status.replica.roster.card_of(node);
   if (!card) return Unexpected{fmt::format("the cluster has no node {}", node.value)};
-  if (direction.kind == lead_shard) {
+  const bool is_for_services = direction.shard == cluster::kServiceShard;
+  // A preferred leader would take the shard back.
+  const bool has_preferred = wishes.orders.contains(cluster::kServiceShard);
+  if ((direction.kind == lead && !has_preferred) ||
+      ((direction.kind == lead || direction.kind == lead_shard) && is_for_services && status.gathers_leaders()))
+    return move_service_shard(node, status, facts);
+  if (direction.kind == lead || direction.kind == lead_shard) {
     const auto nodes = order_led_by(node, direction.shard, status);
     if (!nodes) return Unexpected{nodes.error()};
     return command_for({order, {}, {{direction.shard, *nodes}}}, status, facts);
-  }
-  if (direction.kind == lead) {
-    if (node == noted->replica.node) return facts.note(*noted);
-    if (!card->traits.is_journal) return Unexpected{fmt::format("node {} does not have the role journal", node.value)};
-    if (status.lacks_kafka(node) && !status.lacks_kafka(noted->replica.node))
-      return Unexpected{fmt::format("node {} lacks a Kafka listener that another node has", node.value)};
-    if (noted->in_sync.contains(node) && !wishes.drained.contains(node))
-      return facts.note(passed_to(card->replica, *noted));
-    return Unexpected{fmt::format("node {} is drained, does not vote in the shards, or is not in sync", node.value)};
   }
   if (direction.kind == undrain) {
     wishes.drained.erase(node);

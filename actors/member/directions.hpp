@@ -1,6 +1,6 @@
 // Braid, Apache-2.0.
 //
-// From an operator's word to the command that puts it into the catalog. Pure; appointment.hpp makes the shards follow.
+// From an operator's word to the command that puts it into the catalog. Pure; balancer.hpp makes the shards follow.
 #pragma once
 
 #include "cluster/member_link.hpp"

@@ -32,8 +32,9 @@ class EmptiedNodes {
 
   cluster::MemberStatus corrected(cluster::MemberStatus status) const {
     for (const auto& [node, until_ms] : doubted_until_ms_) {
-      if (status.data) status.data->in_sync.erase(node);
-      if (status.data && status.data->moving == std::set{node}) status.data->is_second_behind = true;
+      if (status.default_set) status.default_set->in_sync.erase(node);
+      if (status.default_set && status.default_set->moving == std::set{node})
+        status.default_set->is_second_behind = true;
       auto loans = std::make_shared<cluster::Loans>(*status.loans);
       for (auto& [shard, set] : loans->apart) set.found.in_sync.erase(node);
       status.loans = std::move(loans);

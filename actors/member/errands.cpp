@@ -5,17 +5,16 @@
 
 #include <algorithm>
 
-#include "actors/member/appointment.hpp"
+#include "actors/member/default_set.hpp"
 #include "actors/member/directions.hpp"
 #include "actors/member/join_token.hpp"
-#include "cluster/still_serves.hpp"
 #include "security/crypto.hpp"
 
 namespace braid::member {
 namespace {
 
 constexpr std::int64_t kLookAgainMs = 100;
-constexpr int kRoundsToLeave = 100;
+constexpr int kRoundsToLeave = 100, kRoundsToRejoin = 50;
 constexpr std::size_t kMostInvitations = 100;
 /// Of those that change one fact all but one begin again, so their cost grows with the square; heartbeats wait for it.
 constexpr std::size_t kMostErrands = 32;
@@ -24,7 +23,7 @@ constexpr std::size_t kMostErrands = 32;
 bool is_needed_apart(const cluster::Loans& loans, NodeId node, const auto& counts) {
   return std::ranges::any_of(loans.apart, [&](const auto& apart) {
     const auto& [shard, set] = apart;
-    if (set.found.voters.empty()) return loans.of(shard).borrower == node;
+    if (set.found.voters.empty()) return loans.of(shard).leader == node;
     const auto count = std::ranges::count_if(set.found.voters, std::bind_front(counts, std::cref(set)));
     return set.found.voters.contains(node) && counts(set, node) && 2 * (count - 1) <= std::ssize(set.found.voters);
   });
@@ -60,11 +59,13 @@ void Errands::remove_node(NodeId node, bool by_force, Done reply) {
     if (is_another_departing(node)) return void(member_.loop().after(kLookAgainMs, member_.guard(again)));
     if (status_.roster.card_of(node) && status_.roster.enrolled().size() == 1)
       return reply({Errc::invalid_setting, fmt::format("node {} is the cluster's last node", node.value)});
-    if (!by_force && may_lose_messages_with(node))
+    if (!by_force && may_lose_messages_with(node)) {
+      const bool is_filling = facts_.default_set() && !facts_.default_set()->moving.empty();
       return reply({Errc::invalid_setting,
-                    fmt::format("without node {} the messages, queues and sessions have no majority: with --force, "
+                    fmt::format("without node {} the messages, queues and sessions have no majority: {}with --force, "
                                 "another node continues with what it has, and the rest is lost",
-                                node.value)});
+                                node.value, is_filling ? "wait for those that are behind, or " : "")});
+    }
     const auto is_enrolled = [this](const cluster::ReplicaSet&, NodeId each) {
       return status_.roster.card_of(each) != nullptr;
     };
@@ -104,20 +105,18 @@ void Errands::propose_removal(NodeId node, const Done& reply) {
 }
 
 bool Errands::may_lose_messages_with(NodeId node) const {
-  const auto noted = facts_.data_node();
+  const auto noted = facts_.default_set();
   if (!noted || has_majority_of_copies(status_.roster, *noted, node)) return false;
-  if (node == noted->replica.node) return true;
-  // What a borrower has committed with a third node, the data node need not have.
-  if (noted->copies.contains(node) && noted->copies.size() > 2 && !facts_.loans().shards.empty()) return true;
-  // Else who has served last has all that was committed.
-  const auto served = facts_.kafka();
-  return noted->copies.contains(node) &&
-         !(served && served->node == noted->replica.node && status_.roster.is_enrolled(noted->replica));
+  if (!noted->copies.contains(node)) return noted->copies.empty() && node == noted->founder.node;
+  // Each of two voters has all that was committed.
+  const auto has_all = [&](NodeId other) { return other != node && status_.roster.card_of(other); };
+  return noted->copies.size() != 2 || !noted->moving.empty() ||
+         std::ranges::none_of(own_status_().default_set->in_sync, has_all);
 }
 
 /// Their voters are not the catalog's. And a removed node ends at once, so it does not help to vote itself out of them.
 bool Errands::would_halt_shards(NodeId node) const {
-  const auto noted = facts_.data_node();
+  const auto noted = facts_.default_set();
   if (!noted) return false;
   const auto is_there = [&](NodeId each) { return status_.roster.card_of(each) && status_.is_in_reach(each); };
   const auto counts_apart = [&](const cluster::ReplicaSet& set, NodeId each) {
@@ -158,36 +157,23 @@ void Errands::await_leaving(NodeId node, int rounds, const Done& reply) {
   member_.loop().after(kLookAgainMs, member_.guard([=, this] { await_leaving(node, rounds - 1, reply); }));
 }
 
-void Errands::direct(cluster::Direction direction, Done reply) {
+void Errands::direct(cluster::Direction direction, Done reply, int waits) {
   replica_->read(member_.guard([=, this](const ApplyResult& read) {
     if (read.error != Errc::none) return reply({read.error, read.reason});
     const auto command = command_for(direction, own_status_(), facts_);
     if (!command) return reply({Errc::invalid_setting, command.error()});
-    const auto answer = unless_overtaken([=, this] { direct(direction, reply); }, reply);
-    if (direction.kind == cluster::Direction::Kind::lead && does_data_node_serve())
-      return request_relief(direction, answer);
-    change_fact(*command, answer);
+    // A node that is in sync may still have to rejoin after a fence.
+    if (direction.kind == cluster::Direction::Kind::lead && !can_lead_(direction.nodes.front())) {
+      if (waits < kRoundsToRejoin)
+        return void(
+            member_.loop().after(kLookAgainMs, member_.guard([=, this] { direct(direction, reply, waits + 1); })));
+      return reply({Errc::invalid_setting,
+                    fmt::format("node {} cannot lead now: it is stopping, fenced, damaged or low on disk space, or its "
+                                "extensions differ from those of the present leader",
+                                direction.nodes.front().value)});
+    }
+    change_fact(*command, unless_overtaken([=, this] { direct(direction, reply); }, reply));
   }));
-}
-
-bool Errands::does_data_node_serve() const {
-  const auto served = facts_.kafka();
-  return options_.duty == cluster::Duty::data || (served && cluster::still_serves(own_status_(), *served));
-}
-
-void Errands::request_relief(const cluster::Direction& direction, FactChanged answer) {
-  const auto nonce = static_cast<std::uint32_t>(member_.loop().random());
-  // The data node stops at once: it would be gone before all have that in force.
-  replica_->propose(Relief::request(direction.nodes.front(), nonce), std::move(answer));
-  const auto insist = [=, this, served = facts_.kafka(), asked = facts_.data_node()->replica](const ApplyResult& read) {
-    const auto noted = facts_.data_node();
-    const bool is_unheeded =
-        relief_.is_last_request(nonce) && facts_.kafka() == served && noted && noted->replica == asked;
-    if (read.error != Errc::none || !is_unheeded || asked.node == direction.nodes.front()) return;
-    if (const auto command = command_for(direction, own_status_(), facts_))
-      replica_->propose(*command, [](const ApplyResult&) {});
-  };
-  member_.loop().after(Relief::kRequestHoldsMs, member_.guard([=, this] { replica_->read(member_.guard(insist)); }));
 }
 
 Errands::FactChanged Errands::unless_overtaken(std::function<void()> again, Done reply) {
@@ -204,7 +190,7 @@ void Errands::make_join_token(std::int64_t lifetime_ms, Done reply) {
   replica_->read(member_.guard([=, this](const ApplyResult& read) {
     if (read.error != Errc::none) return reply({read.error, read.reason});
     // A node that has just grown founds its cluster first.
-    if (!facts_.kafka())
+    if (!facts_.service_host())
       return void(
           member_.loop().after(kLookAgainMs, member_.guard([=, this] { make_join_token(lifetime_ms, reply); })));
     const std::int64_t now_ms = member_.loop().wall_clock().value;

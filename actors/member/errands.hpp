@@ -5,7 +5,6 @@
 #pragma once
 
 #include "actors/member/member.hpp"
-#include "actors/member/relief.hpp"
 #include "cluster/replica/catalog_replica.hpp"
 #include "runtime/pinned.hpp"
 
@@ -18,23 +17,23 @@ class Errands {
   /// It is a part of `member`, and so is all that it refers to.
   Errands(Pinned<caf::event_based_actor>& member, const MemberOptions& options,
           const std::shared_ptr<cluster::CatalogReplica>& replica, const cluster::ReplicaStatus& status,
-          const CatalogState& state, const cluster::Facts& facts, const Relief& relief,
-          std::function<cluster::MemberStatus()> own_status)
+          const CatalogState& state, const cluster::Facts& facts, std::function<cluster::MemberStatus()> own_status,
+          std::function<bool(NodeId)> can_lead)
       : member_(member),
         options_(options),
         replica_(replica),
         status_(status),
         state_(state),
         facts_(facts),
-        relief_(relief),
-        own_status_(std::move(own_status)) {}
+        own_status_(std::move(own_status)),
+        can_lead_(std::move(can_lead)) {}
 
   void follow_facts();
 
   /// Before each of these three. False if too many are under way, and `reply` was told so; else it counts from now on.
   bool admit(Done& reply);
   void remove_node(NodeId node, bool by_force, Done reply);
-  void direct(cluster::Direction direction, Done reply);
+  void direct(cluster::Direction direction, Done reply, int waits = 0);
   void make_join_token(std::int64_t lifetime_ms, Done reply);
 
  private:
@@ -46,8 +45,6 @@ class Errands {
   bool can_do_without(NodeId node) const;
   void propose_removal(NodeId node, const Done& reply);
   void await_leaving(NodeId node, int rounds, const Done& reply);
-  bool does_data_node_serve() const;
-  void request_relief(const cluster::Direction& direction, FactChanged answer);
   /// `again` if another node has changed the fact first.
   FactChanged unless_overtaken(std::function<void()> again, Done reply);
   void change_fact(Bytes command, FactChanged answer);
@@ -58,8 +55,8 @@ class Errands {
   const cluster::ReplicaStatus& status_;
   const CatalogState& state_;
   const cluster::Facts& facts_;
-  const Relief& relief_;
   std::function<cluster::MemberStatus()> own_status_;
+  std::function<bool(NodeId)> can_lead_;  ///< Whether the balancer would leave shard 0 with that node.
   std::size_t under_way_ = 0;
   std::optional<cluster::NodeDeparture> departure_;
   std::int64_t departure_given_up_at_ms_ = 0;  ///< who has noted it may have died

@@ -28,7 +28,7 @@ constexpr LeaderEpoch epoch_of_index(std::uint64_t index) {
 /// The broker's own topics. Those that are there are refused one by one, and the catalog's index moves all the same,
 /// which makes each start a new epoch.
 Bytes create_own_topics(const Settings& settings, std::uint32_t state_shards, Loop& loop);
-/// Of a cluster, before any of its nodes opens a port: a topic that comes sooner lies among them, and is never lent.
+/// Of a cluster, before any of its nodes opens a port: a topic that comes sooner lies among them.
 Bytes create_own_topics(const Settings& settings, const CatalogState& state, Loop& loop);
 
 /// Gives the cluster this node's value of each shared setting that it has none for. Empty if there is none.

@@ -11,26 +11,14 @@ using cluster::Loans;
 constexpr std::int64_t kBehindForMs = 1000, kSettledAfterMs = 3000;
 constexpr std::int64_t kShortestPauseMs = 30'000, kLongestPauseMs = 600'000;
 
-/// Returns the reports of the nodes that lead shards without a replica set of their own.
-std::map<NodeId, const cluster::Followers*> followers_by_leader(const Loans& loans,
-                                                                const std::vector<cluster::Borrower>& reports) {
-  std::set<NodeId> leaders;
-  for (ShardId shard{0}; shard.value < loans.shards.size(); ++shard.value)
-    if (const auto leader = loans.of(shard).borrower; leader && !loans.set_of(shard)) leaders.insert(*leader);
-  std::map<NodeId, const cluster::Followers*> all;
-  for (const cluster::Borrower& each : reports)
-    if (each.followers && leaders.contains(each.node)) all.emplace(each.node, &*each.followers);
-  return all;
-}
-
 /// A leader without a majority is not believed, because one that others cannot hear would speak against all of them.
-/// If two miss each other, their link is cut, and only the data node is believed.
+/// If two miss each other, their link is cut, and only the leader of shard 0 is believed.
 std::set<NodeId> find_lagging(const Situation& now, const Loans& loans, const std::vector<cluster::Borrower>& reports,
                               const std::set<NodeId>& reached) {
-  auto witnesses = followers_by_leader(loans, reports);
-  std::erase_if(witnesses, [&](const auto& each) {
-    return !reached.contains(each.first) || 2 * each.second->in_sync.size() <= each.second->voters.size();
-  });
+  std::map<NodeId, const cluster::Followers*> witnesses;
+  for (const auto& [leader, report] : reports_of_leaders(loans, reports))
+    if (report && reached.contains(leader) && 2 * report->followers->in_sync.size() > report->followers->voters.size())
+      witnesses.emplace(leader, &*report->followers);
   const auto misses = [&](NodeId leader, NodeId node) {
     const auto found = witnesses.find(leader);
     return found != witnesses.end() && !found->second->in_sync.contains(node);
@@ -38,44 +26,53 @@ std::set<NodeId> find_lagging(const Situation& now, const Loans& loans, const st
   std::set<NodeId> lagging;
   for (const auto& witness : witnesses)
     for (const NodeId node : now.noted.copies)
-      if (misses(witness.first, node) && (witness.first == now.noted.replica.node || !misses(node, witness.first)))
+      if (misses(witness.first, node) && (witness.first == now.service_leader || !misses(node, witness.first)))
         lagging.insert(node);
   return lagging;
 }
 
-}  // namespace
-
-void hold_back_pins(cluster::Pins& pins, const Loans& loans, const std::vector<cluster::Borrower>& reports,
-                    const Fitness& fitness, NodeId data_node) {
-  std::erase_if(pins.pinned, [&](ShardId shard) {
-    const auto leader = loans.of(shard).borrower;
-    if (!leader || loans.set_of(shard)) return false;
-    const auto report = std::ranges::find(reports, *leader, &cluster::Borrower::node);
-    return report != reports.end() && report->followers && !report->followers->in_sync.contains(data_node) &&
-           fitness.may_keep.contains(*leader);
+std::vector<std::pair<NodeId, unsigned>> rank_voters(const Situation& now, const Candidates& candidates,
+                                                     const Fitness& fitness) {
+  std::vector<std::pair<NodeId, unsigned>> ranked;
+  for (const NodeId node : now.noted.copies) {
+    if (!candidates.able.contains(node) || !now.catalog.is_in_reach(node) || now.stalled.contains(node)) continue;
+    unsigned flaws = 0;
+    for (const bool flaw :
+         {now.may_never_catch_up(node), now.unfit.contains(node), !now.noted.in_sync.contains(node),
+          !fitness.voters.contains(node), !is_welcome_to_lead(now, node), now.without_kafka.contains(node),
+          !candidates.willing.contains(node), !fitness.may_keep.contains(node)})
+      flaws = 2 * flaws + (flaw ? 1 : 0);
+    ranked.emplace_back(node, flaws);
+  }
+  // The catalog's leader takes itself last. If it dies with shard 0, an election has to come before that moves.
+  std::ranges::sort(ranked, {}, [&](const auto& each) {
+    const auto& [node, flaws] = each;
+    return std::tuple(flaws, -static_cast<int>(now.room_of(node)), now.rank_in_wish(node),
+                      node == now.catalog.replica.node, node);
   });
+  return ranked;
 }
+
+}  // namespace
 
 std::set<NodeId> find_willing_leaders(const std::vector<cluster::Borrower>& reports,
                                       const std::vector<cluster::KafkaEndpoints>& brokers,
-                                      const cluster::KafkaEndpoints& of_data_node, const cluster::Setup& setup) {
-  const auto extensions_in = [](const cluster::Setup& it) {
-    return it.contains("extensions") ? it.at("extensions") : 0;
+                                      const std::set<NodeId>& voters, NodeId model) {
+  const auto extensions_of = [](const cluster::Borrower& it) {
+    return it.setup.contains("extensions") ? it.setup.at("extensions") : 0;
   };
+  const auto model_report = std::ranges::find(reports, model, &cluster::Borrower::node);
+  const auto model_ports = std::ranges::find(brokers, model, &cluster::KafkaEndpoints::node);
+  cluster::KafkaEndpoints needed = model_ports == brokers.end() ? cluster::KafkaEndpoints{} : *model_ports;
+  for (const cluster::KafkaEndpoints& each : brokers)
+    if (voters.contains(each.node) && each.has_listeners_of(needed)) needed = each;
   std::set<NodeId> nodes;
   for (const cluster::Borrower& each : reports) {
     const auto ports = std::ranges::find(brokers, each.node, &cluster::KafkaEndpoints::node);
-    if (extensions_in(each.setup) != extensions_in(setup)) continue;
-    if (each.is_willing && ports != brokers.end() && ports->has_listeners_of(of_data_node)) nodes.insert(each.node);
+    if (model_report != reports.end() && extensions_of(each) != extensions_of(*model_report)) continue;
+    if (each.is_willing && ports != brokers.end() && ports->has_listeners_of(needed)) nodes.insert(each.node);
   }
   return nodes;
-}
-
-std::optional<cluster::Followers> merge_followers(const Loans& loans, const std::vector<cluster::Borrower>& reports) {
-  std::optional<cluster::Followers> all;
-  for (const auto& [leader, followers] : followers_by_leader(loans, reports))
-    all ? all->add(*followers) : void(all = *followers);
-  return all;
 }
 
 /// Once may be chance.
@@ -91,18 +88,20 @@ void FitnessWatch::note_fall(NodeId node, std::int64_t now_ms) {
 }
 
 Fitness FitnessWatch::judge(const Situation& now, const std::vector<cluster::Borrower>& reports,
-                            const std::set<NodeId>& willing, const Loans& loans, std::int64_t now_ms,
-                            std::int64_t just_back_for_ms) {
-  const cluster::DataNode& noted = now.noted;
+                            const Candidates& candidates, const Loans& loans, std::int64_t now_ms) {
+  const cluster::DefaultSet& noted = now.noted;
+  const std::set<NodeId>& willing = candidates.willing;
   const std::set<NodeId> keepers = choose_keepers(now);
+  const bool is_new = loans.changes == 0;
   Fitness fitness;
-  const bool has_other_voters = noted.copies.size() >= 3;  // Of two replicas only one votes.
+  if (noted.copies.size() <= 1) fitness.only_voter = noted.copies.empty() ? noted.founder.node : *noted.copies.begin();
+  for (const cluster::Borrower& each : reports) fitness.first_epochs[each.node] = each.first_epoch;
   if (now_ms >= next_due_ms_) {
     due_index_ = std::exchange(next_due_index_, now.catalog.catalog.applied_index);
     next_due_ms_ = now_ms + kBehindForMs;
   }
   const auto is_there = [&](NodeId node) {
-    return has_other_voters && willing.contains(node) && now.catalog.is_in_reach(node) && is_welcome_to_lead(now, node);
+    return willing.contains(node) && now.catalog.is_in_reach(node) && is_welcome_to_lead(now, node);
   };
   // One that is cut off from the catalog's leader alone hears of no assignment, and can have none confirmed.
   const auto has_catalog = [&](NodeId node) {
@@ -112,9 +111,9 @@ Fitness FitnessWatch::judge(const Situation& now, const std::vector<cluster::Bor
   for (const auto each : now.catalog.roster.enrolled()) {
     if (now.catalog.is_in_reach(each.node) && has_catalog(each.node)) fitness.reached.insert(each.node);
     const bool is_away = !now.catalog.is_in_reach(each.node) || !willing.contains(each.node);
-    if (is_away && !loans.shards.empty() && noted.copies.contains(each.node)) away_at_ms_[each.node] = now_ms;
+    if (is_away && !is_new && noted.copies.contains(each.node)) away_at_ms_[each.node] = now_ms;
   }
-  std::erase_if(away_at_ms_, [&](const auto& each) { return now_ms - each.second >= just_back_for_ms; });
+  std::erase_if(away_at_ms_, [&](const auto& each) { return now_ms - each.second >= kClientsDialWithinMs; });
   for (const auto& each : away_at_ms_) fitness.just_back.insert(each.first);
   const std::set<NodeId> lagging = find_lagging(now, loans, reports, fitness.reached);
   for (const NodeId node : noted.copies) {
@@ -139,12 +138,25 @@ Fitness FitnessWatch::judge(const Situation& now, const std::vector<cluster::Bor
   for (const auto& [shard, order] : now.wishes.orders) fitness.preferred[shard] = order.front();
   if (std::exchange(fit_, fitness.may_get) != fitness.may_get) fit_since_ms_ = now_ms;
   // A new cluster does not wait: its first clients find the leaders that stay.
-  const bool has_lasted = now_ms - fit_since_ms_ >= kSettledAfterMs || (loans.shards.empty() && fit_ == keepers);
-  fitness.does_data_node_serve = now.is_served && fitness.reached.contains(noted.replica.node);
+  const bool has_lasted = now_ms - fit_since_ms_ >= kSettledAfterMs || (is_new && fit_ == keepers);
   fitness.is_settled =
-      has_lasted && fit_.size() >= 2 && keepers == noted.copies && noted.moving.empty() && fitness.does_data_node_serve;
+      has_lasted && fit_.size() >= 2 && keepers == noted.copies && noted.moving.empty() && now.has_served;
+  fitness.last_resorts = rank_voters(now, candidates, fitness);
+  const NodeId first = now.service_leader;
+  fitness.keeps_service_shard = (willing.contains(first) || candidates.suspect.contains(first)) &&
+                                now.catalog.is_in_reach(first) && is_welcome_to_lead(now, first) &&
+                                keepers.contains(first) && !now.unfit.contains(first);
   // After a stop of all nodes, the first to return would otherwise get all shards.
-  if (!fitness.does_data_node_serve && 2 * fitness.may_keep.size() <= noted.copies.size()) fitness.may_get.clear();
+  if (2 * fitness.last_resorts.size() > noted.copies.size())
+    most_are_unable_since_ms_.reset();
+  else if (!most_are_unable_since_ms_)
+    most_are_unable_since_ms_ = now_ms;
+  const auto reachable = std::ranges::count_if(noted.copies, [&](NodeId it) { return now.catalog.is_in_reach(it); });
+  if (2 * reachable <= std::ssize(noted.copies) ||
+      (most_are_unable_since_ms_ && now_ms - *most_are_unable_since_ms_ < kSettledAfterMs)) {
+    fitness.may_get.clear();
+    fitness.last_resorts.clear();
+  }
   return fitness;
 }
 

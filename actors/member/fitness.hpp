@@ -7,9 +7,8 @@
 
 #include <map>
 
-#include "actors/member/appointment.hpp"
+#include "actors/member/default_set.hpp"
 #include "actors/member/replica_sets.hpp"
-#include "cluster/shards/pinned_shards.hpp"
 
 namespace braid::member {
 
@@ -24,22 +23,27 @@ struct Fitness {
   std::uint32_t state_shards = 0;
   std::set<NodeId> voters{};  ///< The usual leaders are chosen among these, whether they are fit or not.
   bool may_even_out = true;   ///< The last batch of moves has had its time.
-  /// Otherwise no shard moves to it or away from it, because one that starts counts on the shards that it has found.
-  bool does_data_node_serve = true;
+  bool gathers = false;       ///< All shards follow the leader of shard 0.
+  /// That leader keeps shard 0, though it may lag for a moment. A restart of the cluster's services costs more.
+  bool keeps_service_shard = false;
+  std::optional<NodeId> only_voter{};  ///< It leads all shards of the default set, fit or not.
+  /// The voters that can lead if none is fit, the best first. Each has its flaws as a number: higher is worse.
+  std::vector<std::pair<NodeId, unsigned>> last_resorts{};
+  std::map<NodeId, LeaderEpoch> first_epochs{};  ///< See cluster::LaneOrder::first_epoch.
 };
 
-/// Takes out the pins of shards that the data node has to catch up with first: they would serve nobody meanwhile.
-void hold_back_pins(cluster::Pins& pins, const cluster::Loans& loans, const std::vector<cluster::Borrower>& reports,
-                    const Fitness& fitness, NodeId data_node);
+/// What the nodes have reported of themselves, as far as they are not fenced.
+struct Candidates {
+  std::set<NodeId> able{};     ///< These could lead.
+  std::set<NodeId> willing{};  ///< These could do so well.
+  std::set<NodeId> suspect{};  ///< These would be willing if their disks had not failed lately.
+};
 
-/// Returns the nodes that report that they can lead, and have the data node's extensions and Kafka listeners.
+/// Returns the nodes that report that they are willing, and have the extensions and Kafka listeners of `model`. If a
+/// voter has more listeners than that node, it is the model for those.
 std::set<NodeId> find_willing_leaders(const std::vector<cluster::Borrower>& reports,
                                       const std::vector<cluster::KafkaEndpoints>& brokers,
-                                      const cluster::KafkaEndpoints& of_data_node, const cluster::Setup& setup);
-
-/// Returns what the leaders report of all assigned shards that have no replica set of their own, if any of them does.
-std::optional<cluster::Followers> merge_followers(const cluster::Loans& loans,
-                                                  const std::vector<cluster::Borrower>& reports);
+                                      const std::set<NodeId>& voters, NodeId model);
 
 /// Remembers how long things have been as they are, so that a node that falters moves no shard back and forth.
 class FitnessWatch {
@@ -47,8 +51,8 @@ class FitnessWatch {
   /// After a node has refused them. This is librdkafka's `reconnect.backoff.max.ms`.
   static constexpr std::int64_t kClientsDialWithinMs = 10'000;
 
-  Fitness judge(const Situation& now, const std::vector<cluster::Borrower>& reports, const std::set<NodeId>& willing,
-                const cluster::Loans& loans, std::int64_t now_ms, std::int64_t just_back_for_ms = kClientsDialWithinMs);
+  Fitness judge(const Situation& now, const std::vector<cluster::Borrower>& reports, const Candidates& candidates,
+                const cluster::Loans& loans, std::int64_t now_ms);
 
  private:
   /// Of a node that has fallen behind while it led shards. If leading is what its links or its disk are too slow for,
@@ -65,6 +69,7 @@ class FitnessWatch {
   std::int64_t next_due_ms_ = 0;
   std::set<NodeId> keeping_, fit_;  ///< `may_keep` and `may_get`, as they were last
   std::int64_t fit_since_ms_ = 0;
+  std::optional<std::int64_t> most_are_unable_since_ms_;
 };
 
 }  // namespace braid::member

@@ -28,8 +28,8 @@ void InterestExchange::follow_incarnations() {
 void InterestExchange::look() {
   follow_incarnation();
   take_changes();
-  // The node has closed their connections by now, and a data node has given up the shards.
-  if (!own_.has_clean_sessions() && !has_opened(ShardId{0})) has_lost_subscribers_ = false;
+  // The node has closed their connections by now.
+  if (!own_.has_clean_sessions()) has_lost_subscribers_ = false;
   send_pieces();
   publish_table();
   show_lease();
@@ -64,7 +64,6 @@ void InterestExchange::take_changes() {
     for (const interest::ShardLoad& load : changes.opened) own_.open(load);
     if (!changes.opened.empty()) summaries_.note_opened();
     if (changes.given_up) own_.give_up(*changes.given_up);
-    if (!has_opened(ShardId{0})) in_force_version_ = 0;
     if (changes.in_force) waiting_.push_back({own_.version(), std::move(changes.in_force)});
   }
 }
@@ -108,9 +107,7 @@ void InterestExchange::confirm_subscriptions() {
     barrier_.wait(waiting_.front().version, std::move(waiting_.front().done));
   // A node that has just joined needs this one's interest even if nobody subscribes, so something always waits for it.
   if (covered > awaited_version_ || (!barrier_.newest_awaited() && barrier_.passed(incarnations_) < covered))
-    barrier_.wait(awaited_version_ = covered, [this, covered, is_data_node = has_opened(ShardId{0})] {
-      if (is_data_node && has_opened(ShardId{0})) in_force_version_ = std::max(in_force_version_, covered);
-    });
+    barrier_.wait(awaited_version_ = covered, [] {});
   barrier_.tick(incarnations_, member_.loop.now_ms());
 }
 

@@ -33,8 +33,6 @@ class InterestExchange {
   void show_lease() { link_->set_lease(leases_.own() == incarnation_ ? leases_.lease_until_ms() : INT64_MIN); }
   std::vector<leases::NoProgress> complaints();
 
-  /// Whether every subscription that was confirmed is applied on all nodes, so that these may lead partitions.
-  bool is_in_force() const { return in_force_version_ > 0; }
   /// The node was fenced while it had clean sessions, which may have missed messages since.
   bool has_lost_subscribers() const { return has_lost_subscribers_; }
 
@@ -47,7 +45,6 @@ class InterestExchange {
   void follow_incarnations();
   void follow_incarnation();
   void take_changes();
-  bool has_opened(ShardId shard) const { return own_.open_shards().contains(shard); }
   void send_pieces();
   void confirm_subscriptions();
   void publish_table();
@@ -66,7 +63,7 @@ class InterestExchange {
   std::shared_ptr<const interest::ShardLeaders> published_leaders_;
   leases::Barrier barrier_;
   std::deque<Waiting> waiting_;  ///< They go to the barrier when the summaries cover them.
-  std::uint64_t awaited_version_ = 0, in_force_version_ = 0;
+  std::uint64_t awaited_version_ = 0;
   bool has_lost_subscribers_ = false;
 };
 

@@ -2,7 +2,7 @@
 //
 // The member has its own thread, and goes on pulsing while a loop of its node stands still, as in an extension. Others
 // see that only by an entry of the catalog that the node does not put in force (stalls.hpp), and in a quiet cluster
-// there is none. So a data node's member asks its loops, and provides one.
+// there is none. So the member asks its loops, and provides one.
 #pragma once
 
 #include "cluster/member_link.hpp"

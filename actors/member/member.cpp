@@ -6,9 +6,9 @@
 
 #include "actors/log/partition/interface.hpp"
 #include "actors/member/absences.hpp"
-#include "actors/member/appointment.hpp"
 #include "actors/member/awaited.hpp"
 #include "actors/member/common_login.hpp"
+#include "actors/member/default_set.hpp"
 #include "actors/member/directions.hpp"
 #include "actors/member/emptied_nodes.hpp"
 #include "actors/member/errands.hpp"
@@ -16,14 +16,11 @@
 #include "actors/member/loop_watch.hpp"
 #include "actors/member/new_start.hpp"
 #include "actors/member/node_report.hpp"
-#include "actors/member/pin_report.hpp"
 #include "actors/member/placement.hpp"
 #include "actors/member/problem_log.hpp"
-#include "actors/member/relief.hpp"
 #include "actors/member/room_watch.hpp"
 #include "actors/member/routing_part.hpp"
 #include "actors/member/setup.hpp"
-#include "actors/member/succession.hpp"
 #include "actors/member/tenure_mark.hpp"
 
 #include "cluster/nodes/steering.hpp"
@@ -55,7 +52,7 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
       const auto note = decode_note(std::get<cluster::MemberNote>(cargo));
       note ? hear_note(from, *note) : replica_->disconnect(from, "it sent a note that cannot be read");
     };
-    options_.place.data_node = [this] { return data_node_with_lease(); };
+    if (options_.duty == Duty::alone) started_in_ = cluster::Tenure{options_.alone_epoch};
     replica_ = std::make_shared<cluster::CatalogReplica>(loop(), options_.place);
     connect_link();
     refresh_trust();
@@ -89,17 +86,14 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
     tenure_.follow(change);
     placement_.follow_topics(change);
     if (!change.facts.empty() || change.is_whole) follow_facts();
-    const bool heeds_requests = noted_ && options_.duty != Duty::waiting;
-    relief_.follow(change, heeds_requests ? std::optional(noted_->replica) : std::nullopt, loop().now_ms());
     if (change.settings) put_in_force((settings_ = *change.settings).shared, own_, in_force_);
-    if (change.settings) login_.follow(settings_.shared, state_.applied_index);
     if (change.settings || !change.facts.empty()) refresh_trust();
     if (options_.duty != Duty::waiting) return;
     if (const auto read = accounts_.follow(change, options_); !read) end(read.error());
   }
 
   void follow_facts() {
-    const auto before = noted_;
+    const NodeId before = service_leader();
     known_.follow(facts_);
     wishes_ = facts_.wishes();
     placement_.follow_facts(loop().now_ms());
@@ -107,18 +101,13 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
     has_authority_ = facts_.authority().has_value();
     errands_.follow_facts();
     routing_.follow_facts();
-    if (before && noted_ && before->replica != noted_->replica)
-      absences_.note_deposed(before->replica.node, loop().now_ms());
-    if (options_.duty == Duty::catalog && before && before->replica == status_.replica && !is_noted_for_data()) {
-      options_.link->show(own_status());
-      options_.passed_over();
-    }
+    if (before != service_leader()) absences_.note_deposed(before, loop().now_ms());
     look_soon();
   }
 
   void watch(const cluster::ReplicaStatus& status) {
     look_soon();
-    if (replica_) absences_.watch(status_, status, replica_->pulses(), noted_, loop().now_ms());
+    if (replica_) absences_.watch(status_, status, replica_->pulses(), loop().now_ms());
     status_ = status;
     if (replica_) replica_->note_drained(wishes_.drained);
     show_and_order();
@@ -128,15 +117,16 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
   void show_and_order() {
     cluster::MemberStatus own = noted_status();
     emptied_.watch(own, loop().now_ms());
+    const bool waits = !own.awaited.empty();
     options_.link->show(emptied_.corrected(std::move(own)));
+    if (std::exchange(has_waited_, waits) && !waits) options_.waits_no_more();
     order_lanes();
   }
 
   cluster::MemberStatus own_status() const { return emptied_.corrected(noted_status()); }
   cluster::MemberStatus noted_status() const {
-    const auto as_known =
-        options_.duty == Duty::data ? noted_ : as_follower_knows(noted_, options_.place.node, lanes());
-    cluster::MemberStatus own{status_, options_.place.address, as_known, awaited()};
+    cluster::MemberStatus own{status_, options_.place.address, as_follower_knows(noted_, options_.place.node, lanes()),
+                              awaited()};
     own.lacks_data = noted_ && is_only_copy_gone(status_.roster, *noted_);
     own.lacks_majority = lacks_majority();
     own.reached_at_ms = absences_.reached_at_ms();
@@ -148,9 +138,13 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
     own.replicas = in_force_.cluster.replicas;
     own.shards = state_.shards;
     own.spreads_replicas = in_force_.cluster.spreads_replicas && in_force_.cluster.spreads_leaders;
-    if (own.data)
-      own.keepers_in_the_end =
-          keepers_in_the_end({.catalog = status_, .noted = *own.data, .wishes = wishes_, .replicas = own.replicas});
+    own.spreads_leaders = in_force_.cluster.spreads_leaders;
+    if (own.default_set)
+      own.keepers_in_the_end = keepers_in_the_end({.catalog = status_,
+                                                   .noted = *own.default_set,
+                                                   .service_leader = service_leader(),
+                                                   .wishes = wishes_,
+                                                   .replicas = own.replicas});
     known_.add_to(own);
     placement_.add_plan_to(own);
     if (own.has_any_apart(options_.place.node)) {
@@ -172,9 +166,10 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
 
   std::string awaited() const {
     if (waits_for_disk()) return "this node has to start again from its journals, and still reads the catalog";
-    if (options_.duty == Duty::catalog && is_noted_for_data()) return awaited_for_promotion(*noted_, lanes());
+    const bool leads_alone = is_noted_as_founder() && (noted_->copies.size() <= 1 || !has_anybody_served());
+    if (options_.duty != Duty::waiting && leads_alone && !started_in_) return awaited_for_services(*noted_, lanes());
     if (options_.duty != Duty::waiting) return {};
-    return awaited_for_start(status_, is_start_due() || is_founder() ? std::nullopt : data_node());
+    return awaited_for_start(status_, is_start_due() || is_founder() ? std::nullopt : founder());
   }
 
   void end(const std::string& why) {
@@ -217,35 +212,42 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
     if (!replica_) return;
     // While the disk hangs, sessions cannot finish their publishes. Other nodes would wait for that at a takeover.
     has_given_up_lease_ |= waits_for_disk();
-    // The next data node waits for this one's report, which cannot come while its catalog is stalled.
+    // The next host of the cluster's services waits for this node's report, which cannot come while its catalog is
+    // stalled.
     const bool is_stalled = absences_.stalled().contains(options_.place.node);
-    const bool is_stalled_former_leader = is_stalled && is_noted_for_data() && options_.duty != Duty::data;
-    routing_.look({left_ || has_given_up_lease_ ? nullptr : options_.link->routing(),
-                   noted_ ? data_node() : std::nullopt, is_stalled, is_stalled_former_leader});
+    const bool is_stalled_former_host =
+        is_stalled && service_leader() == options_.place.node && !serves_service_shard();
+    routing_.look({left_ || has_given_up_lease_ ? nullptr : options_.link->routing(), service_leader(), is_stalled,
+                   is_stalled_former_host});
   }
 
   // -- what the node owes the catalog ---------------------------------------------------------------------------------
 
-  std::optional<NodeId> data_node() const { return noted_ ? noted_->replica.node : status_.founder; }
-  bool is_noted_for_data() const { return noted_ && noted_->replica == status_.replica; }
+  std::optional<NodeId> founder() const { return noted_ ? noted_->founder.node : status_.founder; }
+  bool is_noted_as_founder() const { return noted_ && noted_->founder == status_.replica; }
+  NodeId service_leader() const { return known_.assignments->of(cluster::kServiceShard).leader; }
+  bool serves_service_shard() const {
+    const auto told = lanes();
+    return told && told->service_shard;
+  }
   bool leads_catalog() const { return status_.leader == status_.replica; }
-  bool has_anybody_served() const { return known_.served.has_value(); }
+  bool has_anybody_served() const { return known_.service_host.has_value(); }
   /// Somebody has served, or could.
   bool have_shards_begun() const { return has_anybody_served() || (noted_ && noted_->copies.size() > 1); }
   /// Until then: who wrote the charter, and when an operator has removed that, whoever leads.
   bool is_founder() const {
-    const bool is_there = data_node() && status_.roster.card_of(*data_node());
+    const bool is_there = founder() && status_.roster.card_of(*founder());
     return !have_shards_begun() && options_.place.traits.is_journal && status_.roster.is_enrolled(status_.replica) &&
-           (is_there ? data_node() == options_.place.node : status_.leader == status_.replica);
+           (is_there ? founder() == options_.place.node : status_.leader == status_.replica);
   }
   std::optional<cluster::LaneStatus> lanes() const {
     const auto told = options_.link->lanes();
     return told && noted_ && told->generation == noted_->generation ? told : std::nullopt;
   }
 
-  /// The next one, or none. The data node is noted behind what it starts with: other nodes wait for that.
+  /// The next one, or none. The founder is noted after what it starts with: other nodes wait for that.
   Bytes owed_command() {
-    const bool takes = is_noted_for_data() || is_founder();
+    const bool takes = is_founder() || service_leader() == options_.place.node;
     if (!takes && !noted_) return {};
     if (takes)
       if (Bytes it = share_settings(own_, settings_.shared); !it.empty()) return it;
@@ -253,73 +255,64 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
     if (const auto command = accounts_.owed_command(options_, in_force_)) return *command;
     if (Bytes command = CommonLogin::owed_command(in_force_); !command.empty()) return command;
     if (takes && state_.partitions == 0) return create_own_topics(own_, state_, loop());
-    if (takes && !is_noted_for_data()) return facts_.note(cluster::DataNode{status_.replica, false, loop().random()});
-    if (Bytes command = owed_appointment(); !command.empty()) return command;
+    if (is_founder() && !is_noted_as_founder())
+      return facts_.note(cluster::DefaultSet{status_.replica, false, loop().random()});
+    if (Bytes command = growth_command(); !command.empty()) return command;
     if (leads_catalog() && wishes_ != cluster::Wishes{})
       if (const auto lasting = lasting_wishes(own_status()); lasting != wishes_) return facts_.note(lasting);
     if (Bytes command = report_.endpoints_command(); !command.empty()) return command;
-    if (Bytes command = placement_command(); !command.empty()) return command;
-    return pins_command();
+    return placement_command();
   }
 
-  /// The balancer's next step if this node leads the catalog, or else this node's report.
+  /// A node that has been alone goes on leading all shards and running the services, in the epoch that it has.
+  Bytes growth_command() const {
+    if (options_.duty != Duty::alone || !is_noted_as_founder() || has_anybody_served()) return {};
+    const cluster::Loan own{options_.place.node, options_.alone_epoch};
+    if (!known_.assignments->shards.empty()) return facts_.note(cluster::ServiceHost{own.leader, own.epoch});
+    return facts_.note(cluster::Loans{.generation = noted_->generation, .shards = std::vector(state_.shards, own)});
+  }
+
+  /// This node's report, or else the next change of the replicas and leaders if it leads the catalog.
   Bytes placement_command() {
-    if (!noted_ || options_.duty == Duty::waiting) return {};
-    if (leads_catalog())
-      if (const auto next = placement_.next_assignments(placement_input(situation()))) return facts_.note(*next);
-    const bool may_lead = options_.place.traits.is_journal && in_force_.cluster.spreads_leaders;
-    return report_.state_command(lanes(), may_lead, loop().now_ms());
+    if (!noted_) return {};
+    const NodeReport::Own own{lanes(), options_.place.traits.is_journal, first_epoch_,
+                              options_.link->has_bound_connections() ? placement_.state_shards() : 0};
+    if (Bytes report = report_.state_command(own, loop().now_ms()); !report.empty() || !leads_catalog()) return report;
+    const Situation now = situation();
+    if (const auto next = next_default_set(now, *known_.assignments, known_.reports); next != *noted_)
+      return facts_.note(next);
+    const auto next = placement_.next_assignments(placement_input(now));
+    return next ? facts_.note(*next) : Bytes();
   }
 
   Placement::Input placement_input(const Situation& now) const {
     return {now, loop().now_ms(), options_.link->status()->keeps_apart(), report_.is_stopping()};
   }
 
-  /// Other leaders could not route to this node's subscribers before all nodes know of them.
-  Bytes pins_command() {
-    if (!is_noted_for_data() || !report_.serves_as_data_node()) return {};
-    const auto next =
-        pin_report_.next(options_.link->pins(), known_.pins, routing_.is_interest_in_force(), state_.applied_index + 1);
-    return next ? facts_.note(*next) : Bytes();
-  }
-
-  bool is_lease_over(NodeId node) const {
-    return replica_ && member::is_lease_over(status_, node, pulsed_at_ms(replica_->pulses(), node), loop().now_ms());
-  }
-  /// Without one it asks a majority before it reads from clients again. No pulse comes from this node itself.
-  std::optional<NodeId> data_node_with_lease() const {
-    return noted_ && !is_lease_over(noted_->replica.node) ? data_node() : std::nullopt;
+  bool can_lead(NodeId node) {
+    const Candidates all = placement_.find_candidates(placement_input(situation()));
+    return node == service_leader() || all.willing.contains(node) || all.suspect.contains(node);
   }
 
   Situation situation() {
-    const bool misses = absences_.misses_data_node(loop().now_ms()) && is_lease_over(*data_node());
-    Situation now{status_,          *noted_,         lanes(), options_.duty == Duty::data, misses,
-                  makes_way_,       loop().random(), wishes_, in_force_.cluster.replicas,  {},
-                  has_disk_failed_, relief_.wished()};
+    Situation now{status_, *noted_, {}, loop().random(), wishes_, in_force_.cluster.replicas};
     known_.add_to(now);
-    rooms_.complete(now, loop().now_ms());
+    rooms_.complete(now);
     now.stalled = absences_.stalled();
     now.unfit = absences_.unfit();
     now.next_producer = ProducerId{state_.next_producer_id};
-    now.has_stopped = relief_.has_stopped();
-    now.stops_first = now.serves && !now.has_stopped;
     return now;
-  }
-
-  Bytes owed_appointment() {
-    if (!noted_ || (!is_noted_for_data() && !have_shards_begun())) return {};
-    const cluster::DataNode next = next_appointment(situation());
-    return next == *noted_ ? Bytes() : facts_.note(next);
   }
 
   // -- what the node is to do -----------------------------------------------------------------------------------------
 
   void order_lanes() {
     if (!noted_ || options_.duty == Duty::waiting || status_.phase != cluster::Phase::member) return;
-    cluster::LaneOrder order = order_for(situation(), *known_.assignments, is_confirmed_);
+    cluster::LaneOrder order =
+        order_for(situation(), *known_.assignments, is_confirmed_ || options_.duty == Duty::alone);
     order.suspects = former_lanes_.damaged;
     order.unpatched = former_lanes_.being_patched;
-    order.is_fenced = options_.duty == Duty::data && routing_.has_lost_subscribers();
+    order.first_epoch = first_epoch_;
     order.copy_bytes_per_second = in_force_.cluster.copy_bytes_per_second;
     options_.link->order_lanes(order);
   }
@@ -330,25 +323,19 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
     if (told && !told->ending.empty()) return told->ending;
     return has_given_up_lease_ ? "the node has given up its lease while its disk hung" : "";
   }
-  /// Why the data node has to give up the shards, or nothing.
-  std::string reason_to_step_down() const {
-    if (noted_ && !is_noted_for_data()) return fmt::format("node {} leads the shards now", noted_->replica.node.value);
-    if (relief_.has_stopped()) return "the shards are being transferred";
-    const auto told = options_.link->lanes();
-    return told && !told->lost_lead.empty() ? told->lost_lead : ending();
-  }
+
   bool is_start_due() const {
     return options_.duty == Duty::waiting &&
-           (is_noted_for_data() || has_anybody_served() || (noted_ && !noted_->copies.empty()));
+           (is_noted_as_founder() || has_anybody_served() || (noted_ && !noted_->copies.empty()));
   }
-  bool is_promotion_due() const {
+
+  /// Returns the tenure of shard 0 in which this node has yet to start the cluster's services.
+  std::optional<cluster::Tenure> due_tenure() const {
     const auto told = lanes();
-    if (options_.duty != Duty::catalog || !is_noted_for_data() || !succession_.may_begin()) return false;
-    if (!told || !told->leads_all || !told->ending.empty() || !told->lost_lead.empty() || relief_.has_begun())
-      return false;
-    // The first message of a cluster that was formed of three is on a majority of them, too.
-    return has_anybody_served() ||
-           2 * noted_->copies.size() > cluster::voters_among_keepers(own_status().wanted_copies());
+    if (!told || !told->service_shard || told->service_shard == started_in_ || !told->ending.empty())
+      return std::nullopt;
+    const cluster::Loan served{options_.place.node, told->service_shard->epoch};
+    return served == known_.assignments->of(cluster::kServiceShard) ? told->service_shard : std::nullopt;
   }
 
   /// A round lasts as long as a callback holds this.
@@ -359,58 +346,23 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
     if (std::exchange(looks_soon_, true)) return;
     loop().post(guard([this] {
       looks_soon_ = false;
-      step_down_if_due();
       run_routing();
-      if (options_.duty == Duty::data) pin_report_.confirm(options_.link->pins(), known_.pins, *known_.assignments);
-      look_at_term();
       look();
     }));
-  }
-
-  /// This needs neither the catalog nor a majority.
-  void step_down_if_due() {
-    if (!replica_ || !options_.ended) return;
-    if (const std::string why = options_.duty == Duty::data ? reason_to_step_down() : ""; !why.empty()) {
-      if (relief_.has_stopped())
-        log::info("cluster", "{}: this node is no longer the leader", why);
-      else
-        log::warning("cluster", "{}: this node is no longer the leader", why);
-      options_.duty = Duty::catalog;
-      // During a transfer its replicas go on leading, so that they can hand over without an election.
-      is_confirmed_ &= relief_.has_stopped();
-      has_new_epoch_ = false;
-      report_.note_stepped_down();
-      options_.step_down(options_.link);
-      show_and_order();
-    }
-    if (options_.duty != Duty::data && (!is_noted_for_data() || relief_.has_given_up())) relief_.finish();
-  }
-
-  /// Also while the node stops: its successor waits for its word.
-  void look_at_term() {
-    if (!replica_ || !noted_ || status_.phase != cluster::Phase::member) return;
-    const auto& served = known_.served;
-    const auto former = served ? std::optional(served->node) : std::nullopt;
-    const bool is_unsure = tenure_.is_anothers_since(served ? served->epoch : LeaderEpoch{0});
-    const Situation now = situation();
-    replica_->tell_ended_lease(succession_.look(now, former, replica_->pulses(), loop().now_ms(), is_unsure));
-    const Relief::Step step = is_at_work() ? relief_.look(now, loop().now_ms()) : Relief::Step::none;
-    if (step == Relief::Step::name_successor) propose_successor();
-    if (step == Relief::Step::stop) options_.drain();
   }
 
   void look() {
     if (!is_at_work()) return;
     order_lanes();
-    if (!is_noted_for_data()) has_disk_failed_ = is_confirmed_ = has_new_epoch_ = false;
-    rooms_.look(lanes(), loop().now_ms());
+    if (!is_noted_as_founder()) is_confirmed_ = false;
     if (!leads_catalog()) placement_.forget_observations();
     if (noted_ && placement_.is_plan_due(loop().now_ms())) placement_.update_plan(placement_input(situation()));
     if (const auto unfit = absences_.unfit(); unfit.contains(options_.place.node)) replica_->make_way(unfit);
-    if (is_noted_for_data()) loop_watch_.look(*options_.link, *replica_, loop().now_ms());
+    if (known_.assignments->count_of(options_.place.node) > 0)
+      loop_watch_.look(*options_.link, *replica_, loop().now_ms());
     // This must not wait behind a round.
     if (!ending().empty()) start_anew();
-    const bool owes_nothing = !is_start_due() && !is_promotion_due() && is_confirmed_ == is_noted_for_data();
+    const bool owes_nothing = !is_start_due() && !due_tenure() && is_confirmed_ == is_noted_as_founder();
     if (!round_.expired() || !status_.leader || (owes_nothing && owed_command().empty())) return;
     const Round round = std::make_shared<char>();
     round_ = round;
@@ -423,29 +375,35 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
 
   void go_on(const Round& round) {
     if (!is_at_work()) return;
-    is_confirmed_ = is_noted_for_data();
+    is_confirmed_ = is_noted_as_founder();
     order_lanes();
+    const auto tenure = due_tenure();
     Bytes command = owed_command();
-    // Any command makes the index grow, and the index is the epoch.
-    const bool begins_epoch = command.empty() && is_promotion_due() && !has_new_epoch_;
-    if (begins_epoch) replica_->propose(tenure_.note_own(state_.applied_index), [](const ApplyResult&) {});
-    if (begins_epoch) command = create_own_topics(own_, state_, loop());
+    const bool is_mark = command.empty() && tenure && tenure != marked_in_;
+    if (is_mark) {
+      former_host_ = known_.service_host ? std::optional(known_.service_host->node) : std::nullopt;
+      command = tenure_.note_own(options_.place.node, state_.applied_index);
+    }
     if (!command.empty())
-      return replica_->propose(command, guard([this, round, begins_epoch](const ApplyResult& result) {
+      return replica_->propose(command, guard([this, round, is_mark, tenure](const ApplyResult& result) {
                                  if (result.error == Errc::invalid_setting) return end(result.reason);
                                  if (result.error != Errc::none) return;
-                                 has_new_epoch_ |= begins_epoch;
+                                 if (is_mark) marked_in_ = tenure;
                                  go_on(round);
                                }));
-    if ((!is_start_due() && !is_promotion_due()) || login_.is_unknown_to(data_node(), status_.peers)) return;
+    if (!is_start_due() && !tenure) return;
     replica_->load_published(guard([this, round](CatalogContents contents) {
       if (!is_at_work()) return;
-      if (is_start_due()) return hand_over(std::move(contents));
-      if (!is_promotion_due() || !std::exchange(has_new_epoch_, false) || !tenure_.is_own_in(contents.whole)) return;
-      options_.duty = Duty::data;
-      show_and_order();
-      options_.promote({Duty::data, options_.link, std::move(contents)});
+      is_start_due() ? hand_over(std::move(contents)) : start_services(std::move(contents));
     }));
+  }
+
+  void start_services(CatalogContents contents) {
+    const auto tenure = due_tenure();
+    if (!tenure || std::exchange(marked_in_, std::nullopt) != tenure || !tenure_.is_own_in(contents.whole)) return;
+    started_in_ = tenure;
+    options_.start_services({options_.link, std::move(contents), *tenure, former_host_});
+    show_and_order();
   }
 
   void start_anew() {
@@ -459,10 +417,11 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
   }
 
   void hand_over(CatalogContents contents) {
-    options_.duty = Duty::catalog;
-    is_confirmed_ = has_new_epoch_ = false;
+    options_.duty = Duty::member;
+    is_confirmed_ = false;
+    started_in_ = marked_in_ = std::nullopt;
+    first_epoch_ = epoch_of_index(contents.state.applied_index);
     new_start_.note_started(loop().now_ms());
-    relief_.finish();
     order_lanes();  // so that residents do not wait for answers
     former_lanes_ = options_.link->lanes().value_or(cluster::LaneStatus{});
     accounts_ = {};
@@ -473,7 +432,7 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
     options_.link = options_.link->successor();
     connect_link();
     options_.link->carry({std::make_shared<CatalogChange>(), contents.state, *contents.whole.settings}, [] {});
-    options_.hand_over({Duty::catalog, options_.link, std::move(contents)});
+    options_.hand_over({Duty::member, options_.link, std::move(contents)});
   }
 
   void connect_link() {
@@ -506,10 +465,8 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
   void send(NodeId to, cluster::Cargo cargo) override { replica_->send(to, std::move(cargo)); }
   void disconnect(NodeId node, const std::string& sentence) override { replica_->disconnect(node, sentence); }
   void look_at_lanes() override {
-    if (const auto told = options_.link->lanes(); told && told->has_disk_failed) {
-      has_disk_failed_ = true;
+    if (const auto told = options_.link->lanes(); told && told->has_disk_failed)
       report_.note_failed_disk(loop().now_ms());
-    }
     look_soon();
   }
 
@@ -539,19 +496,6 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
     replica_->propose(command, [round](const ApplyResult&) {});
   }
 
-  void name_successor() override {
-    relief_.note_stopped(loop().now_ms());
-    if (options_.ended) return look_soon();
-    makes_way_ = true;
-    look_at_term();
-    propose_successor();
-  }
-  bool propose_successor() {
-    const Bytes command = status_.leader && is_noted_for_data() ? owed_appointment() : Bytes();
-    if (!command.empty()) replica_->propose(command, [](const ApplyResult&) {});
-    return !command.empty();
-  }
-
   void leave(std::function<void()> left) override {
     options_.ended = nullptr;
     left_ = std::move(left);
@@ -559,12 +503,11 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
     make_way(kRoundsToMakeWay);
   }
 
-  /// A node that stops names its successors, for the shards and then for the catalog, so that nobody has to miss it
-  /// first.
+  /// A node that stops passes the catalog's lead on, so that nobody has to miss it first.
   void make_way(int rounds) {
     run_routing();
     const bool is_leaving = status_.leader && routing_.leases().is_awaited();
-    if (rounds == 0 || (!propose_successor() && !is_leaving && !replica_->make_way(absences_.stalled()))) {
+    if (rounds == 0 || (!is_leaving && !replica_->make_way(absences_.stalled()))) {
       next_round_.cancel();
       return replica_->close(guard([this] { quit(); }));
     }
@@ -583,18 +526,19 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
   ClusterSettings settings_;
   cluster::Facts facts_;
   TenureMark tenure_;
-  CommonLogin login_;
   PlacementFacts known_;
-  const std::optional<cluster::DataNode>& noted_ = known_.noted;
+  const std::optional<cluster::DefaultSet>& noted_ = known_.noted;
   cluster::Wishes wishes_;
   bool has_authority_ = false;
   FirstAccounts accounts_;
 
   cluster::LaneStatus former_lanes_;
-  Succession succession_;
-  Relief relief_;
-  bool is_confirmed_ = false;  ///< as the data node, by a majority, since the node that runs now was started
-  bool has_new_epoch_ = false, makes_way_ = false, has_disk_failed_ = false, looks_soon_ = false;
+  LeaderEpoch first_epoch_{0};  ///< See LaneOrder.
+  /// The tenures of shard 0 for which the node that runs has last committed its mark, and last started the services.
+  std::optional<cluster::Tenure> marked_in_, started_in_;
+  std::optional<NodeId> former_host_;  ///< Of the services, before that mark.
+  bool is_confirmed_ = false;          ///< as the founder, by a majority, since the node that runs now was started
+  bool makes_way_ = false, has_waited_ = false, looks_soon_ = false;
   NewStart new_start_;
   RoomWatch rooms_;
   EmptiedNodes emptied_;
@@ -608,9 +552,15 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
   RoutingPart routing_{{loop(), options_.place.node, status_, facts_, std::bind_front(&Member::send_note, this),
                         [this](Bytes command) { replica_->propose(std::move(command), [](const ApplyResult&) {}); }}};
   Timer next_round_, next_refresh_, next_telling_;
-  Errands errands_{*this, options_, replica_, status_, state_, facts_, relief_, [this] { return own_status(); }};
+  Errands errands_{*this,
+                   options_,
+                   replica_,
+                   status_,
+                   state_,
+                   facts_,
+                   [this] { return own_status(); },
+                   std::bind_front(&Member::can_lead, this)};
   NodeReport report_{options_.place.node, options_.setup, {options_.duty, status_, facts_, known_}};
-  PinReport pin_report_;
   Placement placement_{{in_force_, state_, known_, routing_.leases().incarnations()}};
 };
 

@@ -17,6 +17,14 @@ struct Handover {
   CatalogContents contents{};
 };
 
+/// What the cluster's services are started from. The directories of the node at `link` have `contents` already.
+struct ServiceStart {
+  std::shared_ptr<cluster::MemberLink> link{};
+  CatalogContents contents{};
+  cluster::Tenure tenure{};  ///< They start only if this tenure of shard 0 goes on, and end with it.
+  std::optional<NodeId> former_host{};
+};
+
 /// Callbacks run on the member's loop.
 struct MemberOptions {
   cluster::ReplicaOptions place;
@@ -25,20 +33,15 @@ struct MemberOptions {
   std::shared_ptr<cluster::MemberLink> link;
   std::optional<Administrator> reset;  ///< whom `braid user reset` has asked for
 
-  /// The data node is to drain the shards for a planned move, and then to call `name_successor`.
-  std::function<void()> drain;
-  /// The node at that link is to end its shard services. It keeps its connections, and follows the next leader.
-  std::function<void(std::shared_ptr<cluster::MemberLink>)> step_down;
   /// The node that runs is to end, and one to start from this.
   std::function<void(Handover)> hand_over;
-  /// The node at that link leads the shards that are at home, and is to be the data node. Its directories have
-  /// `contents` already.
-  std::function<void(Handover)> promote;
+  std::function<void(ServiceStart)> start_services;
   std::function<void(const Administrator&)> made_administrator;
   /// It is no member and will be none: removed, refused, or broken.
   std::function<void(const std::string& why)> ended;
-  /// It was to be promoted, and goes on as it is.
-  std::function<void()> passed_over = [] {};
+  /// `MemberStatus::awaited` has become empty.
+  std::function<void()> waits_no_more = [] {};
+  LeaderEpoch alone_epoch{0};  ///< A node that has been alone leads all shards in this epoch.
 
   cluster::Setup setup{};
 };

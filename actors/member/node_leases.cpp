@@ -60,20 +60,20 @@ void NodeLeases::look(const Situation& now) {
   const std::int64_t now_ms = member_.loop.now_ms();
   while (!commands_.empty() && now_ms - commands_.front().first >= kProposeLeasesAgainMs) commands_.pop_front();
   const auto output = holder_.tick(
-      {view_, in_contact(), now.has_connections, now.is_running, now.is_stalled, now.data_node == member_.node},
+      {view_, in_contact(), now.has_connections, now.is_running, now.is_stalled, now.service_leader == member_.node},
       now_ms);
   if (output.proposal) submit(*output.proposal);
   if (output.request)
     for (const NodeId voter : view_.voters.nodes) member_.send(voter, *output.request);
   for (const leases::Command& command : grantor_.tick(view_, holder_.incarnation(), now_ms)) submit(command);
-  judge(now.data_node);
+  judge(now.service_leader);
   propose_commands();
 }
 
-void NodeLeases::judge(std::optional<NodeId> data_node) {
+void NodeLeases::judge(std::optional<NodeId> service_leader) {
   if (member_.status.leader != member_.status.replica) return judge_.reset();
   if (!judge_) judge_.emplace(member_.node);
-  if (const auto condemn = judge_->tick(view_, member_.loop.now_ms(), data_node)) submit(*condemn);
+  if (const auto condemn = judge_->tick(view_, member_.loop.now_ms(), service_leader)) submit(*condemn);
 }
 
 void NodeLeases::submit(const leases::Command& command) {
@@ -93,7 +93,7 @@ void NodeLeases::propose_commands() {
   for (const auto& [since_ms, command] : commands_) next.incarnations.apply(command, next.voters);
   if (!notes_voters && next.incarnations.lives() == view_.incarnations.lives()) return commands_.clear();
   propose_at_ms_ = now_ms + kProposeLeasesAgainMs;
-  member_.propose(member_.facts.note(kIncarnationsFact, write_incarnations(next, text_), false));
+  member_.propose(member_.facts.note(kIncarnationsFact, write_incarnations(next, text_)));
 }
 
 bool NodeLeases::hear(NodeId from, const Note& note) {

@@ -33,7 +33,7 @@ class NodeLeases {
   /// As in LeaseHolder::Surroundings.
   struct Situation {
     bool is_running = false, has_connections = false, is_stalled = false;
-    std::optional<NodeId> data_node = {};
+    std::optional<NodeId> service_leader = {};
   };
 
   explicit NodeLeases(const MemberParts& member);
@@ -58,7 +58,7 @@ class NodeLeases {
  private:
   std::set<NodeId> raft_voters() const;
   void follow_status();
-  void judge(std::optional<NodeId> data_node);
+  void judge(std::optional<NodeId> service_leader);
   void submit(const leases::Command& command);
   void propose_commands();
   void log_fences(const leases::Incarnations& before) const;

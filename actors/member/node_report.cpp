@@ -11,14 +11,8 @@ constexpr std::int64_t kDistrustDiskMs = 30'000;
 }  // namespace
 
 void NodeReport::note_endpoints(std::optional<cluster::KafkaEndpoints> endpoints) {
-  // The member may restart a node while that is starting its services, and hear of them afterwards.
-  if (endpoints && endpoints->epoch.value != 0 && member_.duty != cluster::Duty::data) return;
   if (!endpoints) is_stopping_ = false;  // That was the node before the restart.
   endpoints_ = std::move(endpoints);
-}
-
-void NodeReport::note_stepped_down() {
-  if (endpoints_) endpoints_->epoch = LeaderEpoch{0};
 }
 
 void NodeReport::note_failed_disk(std::int64_t now_ms) {
@@ -27,21 +21,14 @@ void NodeReport::note_failed_disk(std::int64_t now_ms) {
 
 Bytes NodeReport::endpoints_command() const {
   const PlacementFacts& known = member_.placement;
-  const bool is_data_node = known.noted && known.noted->replica == member_.catalog.replica;
-  if (is_data_node && serves_as_data_node() && endpoints_ != known.served) return member_.facts.note(*endpoints_);
-  const auto row = std::ranges::find(known.brokers, node_, &cluster::KafkaEndpoints::node);
-  if (member_.duty == cluster::Duty::waiting || (!endpoints_ && row == known.brokers.end())) return {};
-  cluster::KafkaEndpoints own = endpoints_ ? *endpoints_ : *row;
-  // Its row names an epoch that is over, because nothing else tells the others when a data node follows itself.
-  const bool follows_itself = is_data_node && !serves_as_data_node() && known.served && known.served->node == node_;
-  own.epoch = follows_itself ? known.served->epoch : LeaderEpoch{0};
-  if (std::ranges::count(known.brokers, own) > 0) return {};
+  if (member_.duty == cluster::Duty::waiting || !endpoints_ || std::ranges::count(known.brokers, *endpoints_) > 0)
+    return {};
   const auto enrolled = member_.catalog.roster.enrolled();
   auto all = known.brokers;
   std::erase_if(all, [&](const cluster::KafkaEndpoints& each) {
     return each.node == node_ || std::ranges::count(enrolled, each.node, &cluster::ReplicaId::node) == 0;
   });
-  all.push_back(own);
+  all.push_back(*endpoints_);
   return member_.facts.note(all);
 }
 
@@ -53,25 +40,31 @@ bool NodeReport::is_cut_off_from_voters() const {
          2 * std::ranges::count_if(voters, is_reached) <= std::ssize(voters);
 }
 
-Bytes NodeReport::state_command(const std::optional<cluster::LaneStatus>& lanes, bool may_lead,
-                                std::int64_t now_ms) const {
+Bytes NodeReport::state_command(const Own& own, std::int64_t now_ms) const {
+  const std::optional<cluster::LaneStatus>& lanes = own.lanes;
   const PlacementFacts& known = member_.placement;
   if (!known.noted || member_.duty == cluster::Duty::waiting) return {};
-  const bool is_sound = lanes && lanes->ending.empty() && lanes->damaged.empty() && lanes->room > DiskRoom::low &&
-                        now_ms >= disk_trusted_from_ms_;
-  const bool listens = endpoints_ && endpoints_->listens();
-  cluster::Borrower report{node_, may_lead && is_sound && listens && !is_stopping_ && !is_cut_off_from_voters()};
+  cluster::Borrower report{node_};
+  report.is_able =
+      own.may_lead && endpoints_ && !is_stopping_ && lanes && lanes->ending.empty() && !lanes->lacks_assigned_copy;
+  report.is_willing =
+      report.is_able && lanes->damaged.empty() && lanes->room > DiskRoom::low && !is_cut_off_from_voters();
+  report.has_failed_lately = now_ms < disk_trusted_from_ms_;
+  report.generation = known.noted->generation;
+  report.first_epoch = own.first_epoch;
   report.setup = setup_;
   const cluster::Borrower* last = known.report_of(node_);
   if (lanes) {
-    report.followers = lanes->borrowed;
+    report.followers = lanes->followers;
+    report.is_second_behind = lanes->is_second_behind;
     report.has_copies = lanes->has_copies;
-    report.lacks_copies =
-        lanes->without_copy > 0 && known.noted->in_sync.contains(node_) && !known.does_data_node_serve();
+    report.lacks_copies = lanes->without_copy > 0 && known.noted->copies.contains(node_);
     report.apart = lanes->apart;
     report.remains = lanes->remains;
     report.room = lanes->room;
     report.in_memory = lanes->in_memory;
+    for (ShardId shard{0}; shard.value < own.bound_shards; ++shard.value)
+      if (known.assignments->of(shard).leader == node_) report.in_memory.insert(shard);
   } else if (last) {
     report.room = last->room;
   }

@@ -22,17 +22,20 @@ class NodeReport {
 
   /// Without endpoints, the node that listened there ends.
   void note_endpoints(std::optional<cluster::KafkaEndpoints> endpoints);
-  /// The node is no longer the data node.
-  void note_stepped_down();
   void note_failed_disk(std::int64_t now_ms);
   void note_stopping() { is_stopping_ = true; }
 
   bool is_stopping() const { return is_stopping_; }
-  bool serves_as_data_node() const { return endpoints_ && endpoints_->epoch.value != 0; }
 
   Bytes endpoints_command() const;
-  /// `may_lead` says whether the node's roles and the settings allow that.
-  Bytes state_command(const std::optional<cluster::LaneStatus>& lanes, bool may_lead, std::int64_t now_ms) const;
+  /// What the node knows beside the catalog.
+  struct Own {
+    std::optional<cluster::LaneStatus> lanes;
+    bool may_lead = false;  ///< Its roles allow that.
+    LeaderEpoch first_epoch{0};
+    std::uint32_t bound_shards = 0;  ///< A move of the first so many shards would end connections.
+  };
+  Bytes state_command(const Own& own, std::int64_t now_ms) const;
 
  private:
   bool is_cut_off_from_voters() const;

@@ -32,38 +32,45 @@ void Placement::forget_observations() {
   set_watch_ = {};
 }
 
-std::set<NodeId> Placement::find_willing(const Input& input) const {
+Candidates Placement::find_candidates(const Input& input) const {
   const PlacementFacts& facts = member_.facts;
-  const cluster::Borrower* data_node = facts.report_of(input.situation.noted.replica.node);
-  if (!facts.served || !data_node || !member_.settings.cluster.spreads_leaders) return {};
-  std::set<NodeId> willing = find_willing_leaders(facts.reports, facts.brokers, *facts.served, data_node->setup);
-  std::erase_if(willing, [&](NodeId node) {
-    const auto* life = member_.incarnations.find_unfenced(member_.incarnations.current(node));
-    return !life || life->is_condemned || (input.is_stopping && node == input.situation.catalog.replica.node);
-  });
-  return willing;
+  const Situation& now = input.situation;
+  Candidates candidates{{}, find_willing_leaders(facts.reports, facts.brokers, now.noted.copies, now.service_leader)};
+  for (const cluster::Borrower& each : facts.reports) {
+    const auto* life = member_.incarnations.find_unfenced(member_.incarnations.current(each.node));
+    const bool is_stopping = input.is_stopping && each.node == now.catalog.replica.node;
+    if (each.is_able && each.generation == now.noted.generation && life && !life->is_condemned && !is_stopping)
+      candidates.able.insert(each.node);
+    else
+      candidates.willing.erase(each.node);
+    if (each.has_failed_lately && candidates.willing.erase(each.node) > 0) candidates.suspect.insert(each.node);
+  }
+  return candidates;
+}
+
+/// Fewer than three voters tolerate no failure, so nothing is gained by spreading the leaders.
+bool Placement::gathers(const std::set<NodeId>& voters) const {
+  return !member_.settings.cluster.spreads_leaders || voters.size() < 3;
 }
 
 std::optional<cluster::Loans> Placement::next_assignments(const Input& input) {
   const PlacementFacts& facts = member_.facts;
   const Situation& now = input.situation;
-  const cluster::Loans& loans = *facts.assignments;
-  if (!facts.served) return std::nullopt;
-  const std::set<NodeId> willing = find_willing(input);
-  Fitness fitness =
-      fitness_watch_.judge(now, facts.reports, willing, loans, input.now_ms,
-                           std::min(FitnessWatch::kClientsDialWithinMs, member_.settings.cluster.spread_after_ms));
+  cluster::Loans loans = *facts.assignments;
+  loans.shards.resize(member_.state.shards);
+  const Candidates candidates = find_candidates(input);
+  Fitness fitness = fitness_watch_.judge(now, facts.reports, candidates, loans, input.now_ms);
   fitness.state_shards = state_shards_;
+  fitness.gathers = gathers(now.noted.copies);
+  // The leaders of a new cluster spread first, because that takes only a moment.
+  const bool may_set_apart = fitness.is_settled && loans.changes > 0;
   fitness.sets = set_watch_.judge(
-      {now, loans, facts.reports, fitness.reached, willing, fitness.is_settled, input.keeps_apart, state_shards_},
+      {now, loans, facts.reports, fitness.reached, candidates.willing, may_set_apart, input.keeps_apart, state_shards_},
       input.now_ms);
   fitness.sets.coordinators = coordinators_;
-  fitness.sets.does_data_node_serve = fitness.does_data_node_serve;
   fitness.may_even_out = input.now_ms - assignments_changed_ms_ >= kBetweenBatchesMs;
-  cluster::Pins pins = facts.pins;
-  hold_back_pins(pins, loans, facts.reports, fitness, now.noted.replica.node);
-  cluster::Loans next = balance(loans, pins, fitness, epoch_of_index(member_.state.applied_index + 1));
-  if (next.changes == loans.changes) return std::nullopt;
+  cluster::Loans next = balance(loans, fitness, epoch_of_index(member_.state.applied_index + 1));
+  if (next == loans) return std::nullopt;
   return next;
 }
 
@@ -89,12 +96,15 @@ cluster::MovePlan Placement::plan(const Input& input, const cluster::Wishes& wis
   now.wishes = wishes;
   Fitness fitness{.is_settled = true, .state_shards = state_shards_};
   fitness.voters = keepers_in_the_end(now);
-  if (fitness.voters.empty() || fitness.state_shards == 0) return cluster::make_move_plan();
+  if (fitness.voters.empty() || fitness.state_shards == 0 || loans.shards.empty()) return cluster::make_move_plan();
   if (fitness.voters.size() < 3) fitness.voters = now.noted.copies;  // The second of two has no vote.
-  const std::set<NodeId> willing = find_willing(input);
+  const std::set<NodeId> willing = find_candidates(input).willing;
   for (const NodeId node : fitness.voters)
     if (willing.contains(node) && is_welcome_to_lead(now, node)) fitness.may_get.insert(node);
   fitness.may_keep = fitness.may_get;
+  fitness.gathers = gathers(fitness.voters);
+  fitness.keeps_service_shard = fitness.may_keep.contains(now.service_leader);
+  for (const NodeId node : fitness.may_get) fitness.last_resorts.emplace_back(node, 0);
   for (const auto& [shard, order] : wishes.orders) fitness.preferred[shard] = order.front();
   const SetWatch::Seen seen{now,     loans, member_.facts.reports, willing,
                             willing, true,  input.keeps_apart,     state_shards_};
@@ -104,8 +114,7 @@ cluster::MovePlan Placement::plan(const Input& input, const cluster::Wishes& wis
   fitness.sets.stalled.clear();
   fitness.sets.coordinators = coordinators_;
   fitness.sets.keepers = fitness.voters;
-  return cluster::make_move_plan(
-      plan_moves(loans, std::move(fitness), now.noted, static_cast<std::uint32_t>(member_.state.shards)));
+  return cluster::make_move_plan(plan_moves(loans, std::move(fitness), now.noted));
 }
 
 }  // namespace braid::member

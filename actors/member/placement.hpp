@@ -40,12 +40,15 @@ class Placement {
   /// The node does not lead the catalog, so what it has observed will be out of date when it does.
   void forget_observations();
 
+  Candidates find_candidates(const Input& input) const;
+  std::uint32_t state_shards() const { return state_shards_; }
+
   bool is_plan_due(std::int64_t now_ms) const { return is_plan_stale_ && now_ms >= plan_at_ms_; }
   void update_plan(const Input& input);
   void add_plan_to(cluster::MemberStatus& status) const;
 
  private:
-  std::set<NodeId> find_willing(const Input& input) const;
+  bool gathers(const std::set<NodeId>& voters) const;
   /// It takes every node that is willing for fit, and waits for nothing.
   cluster::MovePlan plan(const Input& input, const cluster::Wishes& wishes) const;
 

@@ -4,23 +4,20 @@
 // each change, because every round of the member reads it.
 #pragma once
 
-#include "actors/member/appointment.hpp"
+#include "actors/member/default_set.hpp"
 #include "cluster/member_link.hpp"
 
 namespace braid::member {
 
 struct PlacementFacts {
-  std::optional<cluster::DataNode> noted;
-  std::optional<cluster::KafkaEndpoints> served;  ///< The data node that has served last.
+  std::optional<cluster::DefaultSet> noted;
+  std::optional<cluster::ServiceHost> service_host;
   std::vector<cluster::KafkaEndpoints> brokers;
   std::shared_ptr<const cluster::Loans> assignments = std::make_shared<const cluster::Loans>();
-  cluster::Pins pins;
   std::vector<cluster::Borrower> reports;
-  std::optional<cluster::Followers> followers;  ///< Of the assigned shards that have no replica set of their own.
 
   void follow(const cluster::Facts& facts);
 
-  bool does_data_node_serve() const;
   /// It is null if that node has reported nothing.
   const cluster::Borrower* report_of(NodeId node) const;
 

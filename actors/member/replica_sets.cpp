@@ -26,7 +26,7 @@ class SetPlanner {
   void plan(Kind kind) {
     const auto is_of_kind = [&](ShardId shard) { return kind_of(shard) == kind; };
     for (const ShardId shard : now_.ripe)
-      if (is_of_kind(shard) && loans_.of(shard).borrower) set_apart(shard);
+      if (is_of_kind(shard)) set_apart(shard);
     std::vector<ShardId> line;
     for (auto& [shard, set] : loans_.apart) {
       if (kind == Kind::state && kind_of(shard) == Kind::coordinators) count(shard, set);
@@ -35,7 +35,7 @@ class SetPlanner {
       line.push_back(shard);
       count(shard, set);
       moves_ += set.wanted != set.found.voters;
-      if (!order_of(shard) && !goes_back(set)) may_give_.insert(set.found.in_sync.begin(), set.found.in_sync.end());
+      if (!order_of(shard) && now_.keeps_apart) may_give_.insert(set.found.in_sync.begin(), set.found.in_sync.end());
     }
     std::ranges::sort(line, {}, place_in_line);
     for (const ShardId shard : line) plan(shard, loans_.apart.at(shard));
@@ -56,7 +56,7 @@ class SetPlanner {
   }
   void count(ShardId shard, const cluster::ReplicaSet& set) {
     for (const NodeId node : set.wanted) ++kept_[node];
-    ++led_[*loans_.of(shard).borrower];
+    ++led_[loans_.of(shard).leader];
   }
 
   void set_apart(ShardId shard) {
@@ -65,17 +65,17 @@ class SetPlanner {
 
   void plan(ShardId shard, cluster::ReplicaSet& set) {
     const Nodes& voters = set.found.voters;
-    if (voters.empty() && now_.nodes.contains(*loans_.of(shard).borrower)) return;
+    if (voters.empty() && now_.nodes.contains(loans_.of(shard).leader)) return;
     if (voters.empty() || set.is_given_up([this](NodeId it) { return now_.nodes.contains(it); }))
       return found_anew(shard, set);
     // Each step waits for the borrower's word on the one before, so `found` is never far from what is.
     if (const auto report = now_.reports.find(shard);
         report != now_.reports.end() && report->second.wanted == set.wanted) {
-      if (goes_back(set) && is_with_keepers(set) && now_.does_data_node_serve) return give_back(shard);
+      if (!now_.keeps_apart && is_with_keepers(set)) return void(loans_.apart.erase(shard));
       want(set, next_replicas(shard, set));
     }
-    if (now_.stalled.contains(shard)) set.found.in_sync.erase(*loans_.of(shard).borrower);
-    if (const NodeId next = next_borrower(shard, set); next != loans_.of(shard).borrower) lend(shard, next);
+    if (now_.stalled.contains(shard)) set.found.in_sync.erase(loans_.of(shard).leader);
+    if (const NodeId next = next_borrower(shard, set); next != loans_.of(shard).leader) lend(shard, next);
   }
 
   /// What the longest log has is better than nothing. All other replicas are cleared, so each voter that is left has to
@@ -84,7 +84,7 @@ class SetPlanner {
     const auto has_said = [&](NodeId it) { return node(it).is_reached && node(it).remains.contains(shard); };
     if (!std::ranges::all_of(enrolled(set.found.voters), has_said)) return;
     const Nodes left = enrolled(set.found.members);
-    const NodeId heir = left.empty() ? now_.data_node : std::ranges::max(left, {}, [&](NodeId it) {
+    const NodeId heir = left.empty() ? now_.fallback : std::ranges::max(left, {}, [&](NodeId it) {
       return std::pair(has_said(it) ? node(it).remains.at(shard) : raft::Position{}, set.found.voters.contains(it));
     });
     loans_.generations[shard] = now_.chance;
@@ -95,19 +95,14 @@ class SetPlanner {
     lend(shard, heir);
   }
 
-  bool goes_back(const cluster::ReplicaSet& set) const { return set.is_recalled || !now_.keeps_apart; }
   bool is_with_keepers(const cluster::ReplicaSet& set) const {
-    return set.wanted == now_.keepers && set.found.voters == now_.keepers && set.found.members == now_.keepers &&
-           set.found.in_sync.contains(now_.data_node);
-  }
-  void give_back(ShardId shard) {
-    if (loans_.apart.extract(shard).mapped().is_recalled) loans_.shards[shard.value] = {std::nullopt, epoch_};
+    return set.wanted == now_.keepers && set.found.voters == now_.keepers && set.found.members == now_.keepers;
   }
 
   // -- replicas -------------------------------------------------------------------------------------------------------
 
   Nodes next_replicas(ShardId shard, const cluster::ReplicaSet& set) const {
-    if (goes_back(set)) return now_.keepers.empty() ? set.wanted : now_.keepers;
+    if (!now_.keeps_apart) return now_.keepers.empty() ? set.wanted : now_.keepers;
     if (const auto* order = order_of(shard)) return Nodes(order->begin(), order->end());
     const Nodes& voters = set.found.voters;
     const auto is_coming = [&](NodeId it) { return voters.contains(it) || node(it).is_awaited; };
@@ -125,7 +120,7 @@ class SetPlanner {
     const Nodes& voters = set.found.voters;
     for (const NodeId leaving : worst_first(set, voters)) {
       if (node(leaving).may_stay && set.found.in_sync != voters) break;
-      if (node(leaving).may_stay && leaving == loans_.of(shard).borrower && now_.in_memory.contains(shard)) continue;
+      if (node(leaving).may_stay && leaving == loans_.of(shard).leader && now_.in_memory.contains(shard)) continue;
       Nodes nodes = voters;
       nodes.erase(leaving);
       const auto best = best_beside(set, nodes);
@@ -175,7 +170,7 @@ class SetPlanner {
   // -- borrowers ------------------------------------------------------------------------------------------------------
 
   NodeId next_borrower(ShardId shard, const cluster::ReplicaSet& set) const {
-    const NodeId present = *loans_.of(shard).borrower;
+    const NodeId present = loans_.of(shard).leader;
     Nodes others = set.found.voters;
     // Another leader may have gone on with the move meanwhile.
     if (now_.stalled.contains(shard)) others.insert(set.wanted.begin(), set.wanted.end());
@@ -211,7 +206,7 @@ class SetPlanner {
 
   void lend(ShardId shard, NodeId to) {
     ++led_[to];
-    --led_[*std::exchange(loans_.shards[shard.value], {to, epoch_}).borrower];
+    --led_[std::exchange(loans_.shards[shard.value], {to, epoch_}).leader];
   }
 
   const SetOutlook::Node& node(NodeId id) const {

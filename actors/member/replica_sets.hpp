@@ -26,11 +26,11 @@ struct SetOutlook {
   };
   std::map<NodeId, Node> nodes{};  ///< all of the cluster
   std::size_t replicas = 3;
-  bool keeps_apart = false;  ///< else all go back to the keepers
-  NodeId data_node{};
+  bool keeps_apart = false;    ///< else all go back to the keepers
+  NodeId fallback{};           ///< It creates a shard again of which no replica is left.
   std::set<NodeId> keepers{};  ///< who are to vote in a shard that goes back; none while that is not known
   std::set<NodeId> keepers_in_sync{};
-  std::set<ShardId> ripe{};                         ///< lent, and to be apart from now on
+  std::set<ShardId> ripe{};                         ///< to be apart from now on
   std::set<ShardId> stalled{};                      ///< apart, and their borrowers have had no majority for too long
   cluster::SetReports reports{};                    ///< by the present loans
   std::map<ShardId, std::vector<NodeId>> orders{};  ///< as operators have wished
@@ -38,7 +38,6 @@ struct SetOutlook {
   std::uint32_t state_shards = 0;    ///< The first so many shards are evened separately from the others.
   std::set<ShardId> coordinators{};  ///< These state shards coordinate groups, and are also evened on their own.
   std::set<ShardId> in_memory{};     ///< A move would lose records, so their leaders stay if they can.
-  bool does_data_node_serve = true;  ///< Otherwise no shard returns to it.
 };
 
 /// `epoch` is greater than any that was given out. `Loans::changes` is left as it is.

@@ -14,7 +14,8 @@ void RoutingPart::look(const Situation& now) {
     leases_.look({});  // Each run of the node is an incarnation of its own.
   }
   if (!interest_ && now.link) interest_.emplace(member_, leases_, now.link);
-  leases_.look({now.link != nullptr && !now.gives_up_lease, has_lost_subscribers(), now.is_stalled, now.data_node});
+  leases_.look(
+      {now.link != nullptr && !now.gives_up_lease, has_lost_subscribers(), now.is_stalled, now.service_leader});
   if (interest_) interest_->look();
   changes_.look();
   complain();

@@ -16,7 +16,7 @@ class RoutingPart {
  public:
   struct Situation {
     std::shared_ptr<interest::RoutingLink> link;  ///< It is null unless the node runs.
-    std::optional<NodeId> data_node = {};
+    std::optional<NodeId> service_leader = {};
     bool is_stalled = false;
     bool gives_up_lease = false;
   };
@@ -31,8 +31,6 @@ class RoutingPart {
 
   ChangeBarrier& changes() { return changes_; }
   const NodeLeases& leases() const { return leases_; }
-  /// These two as in InterestExchange.
-  bool is_interest_in_force() const { return interest_ && interest_->is_in_force(); }
   bool has_lost_subscribers() const { return interest_ && interest_->has_lost_subscribers(); }
 
  private:

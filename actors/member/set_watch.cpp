@@ -14,7 +14,7 @@ SetOutlook SetWatch::judge(const Seen& seen, std::int64_t now_ms) {
   const Situation& now = seen.situation;
   SetOutlook outlook{.replicas = now.replicas,
                      .keeps_apart = seen.keeps_apart,
-                     .data_node = now.noted.replica.node,
+                     .fallback = now.service_leader == cluster::kNoLeader ? now.noted.founder.node : now.service_leader,
                      .keepers = choose_keepers(now),
                      .keepers_in_sync = now.noted.in_sync,
                      .orders = now.wishes.orders,
@@ -24,7 +24,7 @@ SetOutlook SetWatch::judge(const Seen& seen, std::int64_t now_ms) {
     std::erase_if(outlook.keepers, [&](NodeId node) { return !now.noted.copies.contains(node); });
   for (const cluster::Borrower& each : seen.borrowers)
     for (const ShardId shard : each.in_memory)
-      if (seen.loans.of(shard).borrower.value_or(outlook.data_node) == each.node) outlook.in_memory.insert(shard);
+      if (seen.loans.of(shard).leader == each.node) outlook.in_memory.insert(shard);
   for (const cluster::Borrower& each : seen.borrowers)
     for (const auto& [shard, report] : each.apart)
       if (seen.loans.set_of(shard) && seen.loans.of(shard) == cluster::Loan{each.node, report.loan})
@@ -46,11 +46,11 @@ void SetWatch::judge_shards(const Seen& seen, SetOutlook& outlook, std::int64_t 
     const bool has_majority =
         report != outlook.reports.end() && 2 * report->second.found.in_sync.size() > report->second.found.voters.size();
     if (std::exchange(times.loan, loan.epoch) != loan.epoch || has_majority || !is_apart) times.well_at_ms = now_ms;
-    if (!loan.borrower) continue;
+    if (!loan.has_leader()) continue;
     if (now_ms - times.well_at_ms >= kStalledAfterMs) {
       outlook.stalled.insert(shard);
-      distrusted_until_ms_[*loan.borrower] = now_ms + kStallCountsForMs;
-    } else if (!is_apart && seen.keeps_apart && seen.are_keepers_settled) {
+      distrusted_until_ms_[loan.leader] = now_ms + kStallCountsForMs;
+    } else if (!is_apart && shard != cluster::kServiceShard && seen.keeps_apart && seen.are_keepers_settled) {
       outlook.ripe.insert(shard);
     }
   }

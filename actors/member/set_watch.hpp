@@ -3,7 +3,7 @@
 // Remembers how long nodes and shards have been as they are, for the rules of replica_sets.hpp.
 #pragma once
 
-#include "actors/member/appointment.hpp"
+#include "actors/member/default_set.hpp"
 #include "actors/member/replica_sets.hpp"
 
 namespace braid::member {

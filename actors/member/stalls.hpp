@@ -1,7 +1,7 @@
 // Braid, Apache-2.0.
 //
 // Which nodes are *stalled*: in reach, and standing still behind another with the catalog, as when a disk hangs or
-// journals are read. Such a node hears of no appointment and no loan, and can say nothing of itself, so others have to
+// journals are read. Such a node hears of no assignment, and can say nothing of itself, so others have to
 // notice. Pure.
 #pragma once
 
@@ -31,7 +31,7 @@ class Stalls {
     for (const auto& [node, behind] : behind_)
       if (now_ms >= behind.stalled_at_ms) stalled_.insert(node);
   }
-  /// The next data node is given longer: should its beginning be what stalls a node, none would ever serve.
+  /// The next leader of shard 0 is given longer: should its beginning be what stalls a node, none would ever serve.
   void note_deposed(NodeId node, std::int64_t now_ms) {
     if (!behind_.contains(node) || now_ms < behind_.at(node).stalled_at_ms - patience_ms_ / 2) return;
     patience_ms_ = std::min(2 * patience_ms_, kMostPatienceMs);

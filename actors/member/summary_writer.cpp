@@ -33,7 +33,7 @@ std::uint64_t SummaryWriter::look() {
   if (!may_be_too_narrow_ && !(proposal_ && proposal_->narrows)) covered_version_ = own_.version();
   if (proposal_ && now_ms >= proposal_->repeat_at_ms && member_.status.leader) {
     proposal_->repeat_at_ms = now_ms + kRepeatSummariesMs;
-    member_.propose(member_.facts.note(kSummariesFact, proposal_->text, true));
+    member_.propose(member_.facts.note(kSummariesFact, proposal_->text));
   }
   return covered_version_;
 }

@@ -2,8 +2,7 @@
 #include "actors/member/tenure_mark.hpp"
 
 #include "actors/member/first_commands.hpp"
-#include "cluster/shards/pinned_shards.hpp"
-#include "config/json.hpp"
+#include "cluster/facts.hpp"
 
 namespace braid::member {
 namespace {
@@ -28,25 +27,15 @@ void TenureMark::follow(const CatalogChange& change) {
   follow_tenure_mark(known_, change);
 }
 
-Bytes TenureMark::note_own(std::uint64_t index) {
+Bytes TenureMark::note_own(NodeId node, std::uint64_t index) {
   own_ = "{\"index\":" + std::to_string(index) + "}";
-  const DefinitionEdit no_pins{known_.kind, Bytes::copy(std::string_view(cluster::kPinsFact)),
-                               Bytes::copy("{\"version\":" + std::to_string(index + 1) + "}")};
-  return encode(AlterDefinitions{{{known_.kind, known_.key, Bytes::copy(own_)}, no_pins}, {known_}});
+  const DefinitionEdit host = cluster::service_host_edit({node, epoch_of_index(index + 1)});
+  return encode(AlterDefinitions{{{known_.kind, known_.key, Bytes::copy(own_)}, host}, {known_}});
 }
 
 bool TenureMark::is_own_in(const CatalogChange& whole) const {
   const DefinitionEdit mark = tenure_mark_in(whole);
   return mark.value && mark.value->view() == own_;
-}
-
-/// A node's epoch is of an index behind its mark's, and before the next one's.
-bool TenureMark::is_anothers_since(LeaderEpoch epoch) const {
-  if (!known_.value || known_.value->view() == own_) return false;
-  const Json mark = parse_json(known_.value->view()).value_or({});
-  const Json* member = mark.find("index");
-  const auto* index = member ? member->get<std::int64_t>() : nullptr;
-  return !index || epoch_of_index(static_cast<std::uint64_t>(*index)) >= epoch;
 }
 
 }  // namespace braid::member

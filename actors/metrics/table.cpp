@@ -107,7 +107,7 @@ const Metric kTable[] = {
     {"cluster_has_leader", kNone, kGauge, "", "1 while this node knows the catalog's leader", &NodeFigures::has_leader},
     {"cluster_term", kNone, kGauge, "", "The catalog's Raft term, which rises with each election",
      &NodeFigures::catalog_term},
-    {"cluster_data_epoch", kNone, kGauge, "", "Rises, by any amount, whenever a node becomes the data node",
+    {"cluster_data_epoch", kNone, kGauge, "", "Rises, by any amount, whenever the cluster's services start on a node",
      &NodeFigures::data_epoch},
 
     {"open_connections", kNone, kGauge, "",

@@ -188,7 +188,7 @@ class Session : public ConnectionActor<SessionActor::base>, public ConnectedClie
   void hear_out(std::int64_t until_ms, int quiet_looks);
   /// The registry knows the connection no more, so there is nothing to finish or to hand over.
   void abandon();
-  /// Then the next data node will take what has failed here, so the connection ends without a refusal.
+  /// Then the next leader will take what has failed here, so the connection ends without a refusal.
   bool has_lost_shards() const {
     return !access_.is_remote() && (extensions_.has_lost_term || !services_.shard_life.is_here());
   }

@@ -152,8 +152,8 @@ void Session::claim_with_will(bool is_rewritten) {
   phase_ = Phase::claiming;
   claimed_ = true;
   timer_ = Timer();
-  // A claim can wait seconds for a data node. If its client has given up meanwhile, it would take over the connection
-  // that the client has made since. So the session watches for the end of the stream.
+  // A claim can wait seconds for its shard's leader. If its client has given up meanwhile, it would take over the
+  // connection that the client has made since. So the session watches for the end of the stream.
   if (access_.is_remote())
     timer_ = after(kWatchForEndAfterMs, [this] {
       if (phase_ == Phase::claiming && !closed_early_) stream().resume_reading();
@@ -193,7 +193,7 @@ void Session::claimed(const ClientClaimed& reply) {
     claimed_ = false;
     if (reply.is_unanswered)
       BRAID_LOG_LIMITED(warning, "mqtt", {{"peer", peer()}, {"client", client_id_}},
-                        "refused: the data node is unreachable");
+                        "refused: the leader of the client's shard is unreachable");
     // Some clients would never come again after a CONNACK that says so.
     if (closed_early_ || reply.is_unanswered) {
       phase_ = Phase::ended;

@@ -105,7 +105,7 @@ void Session::judge_will() {
   if (std::string_view name = said; access_.allow_publish(name) == (will_ != nullptr)) return;
   will_.swap(forbidden_will_);
   if (phase_ != Phase::connected) return;
-  // The log may have it too, for the next start or the next data node.
+  // The log may have it too, for the next start or the next leader.
   ask(
       this, access_.registry(),
       ClaimClient{access_.whole_id(), id(), false, expiry_s_, will_, TakeoverTarget(SessionActor(this))},

@@ -14,25 +14,24 @@ constexpr auto is_bound = [](const auto& each) {
   return each.second.client && each.second.client->is_bound_to_shards();
 };
 
+void await_end_of_bound_connections(Services& services) {
+  if (!services.serves_directly || std::ranges::none_of(services.sessions.all(), is_bound))
+    return services.member->count_bound_connections(false);
+  services.loop.after(until_next_round(services.loop, kCheckEveryMs),
+                      [&services] { await_end_of_bound_connections(services); });
+}
+
 }  // namespace
 
 void end_bound_connections(Services& services) {
+  services.serves_directly = false;
   for (const auto& each : services.sessions.all())
     if (is_bound(each)) tell_from_outside(each.second.session, DrainSession{});
 }
 
-bool pin_for_bound_connections(Services& services) {
-  if (!services.shard_life.is_here() || std::ranges::none_of(services.sessions.all(), is_bound)) return false;
-  for (ShardId shard{0}; shard.value < services.state_shards; ++shard.value) services.lending.pin(shard);
-  return true;
-}
-
 void watch_bound_connections(Services& services) {
-  const std::int64_t every_ms = std::min(kCheckEveryMs, services.settings.cluster.spread_after_ms / 4);
-  services.loop.after(until_next_round(services.loop, every_ms), [&services] {
-    if (!services.is_replicated() || pin_for_bound_connections(services) || !services.settings.extensions.load.empty())
-      watch_bound_connections(services);
-  });
+  services.member->count_bound_connections(true);
+  await_end_of_bound_connections(services);
 }
 
 }  // namespace braid

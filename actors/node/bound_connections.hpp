@@ -1,8 +1,7 @@
 // Braid, Apache-2.0.
 //
-// Connections that talk to their node's shard services directly: those of extensions' protocols, and the MQTT and AMQP
-// connections that a single node accepted before it grew. They end when a state shard leaves the node. So that the
-// balancer does not cause that, they pin the state shards.
+// The MQTT and AMQP connections that a single node has accepted before it grew talk to its shard services directly.
+// They end when a state shard leaves the node, so the balancer does not move those shards only for the sake of balance.
 #pragma once
 
 namespace braid {
@@ -10,9 +9,7 @@ namespace braid {
 struct Services;
 
 void end_bound_connections(Services& services);
-/// Returns whether the loop has such a connection.
-bool pin_for_bound_connections(Services& services);
-/// Repeats that for as long as the loop can have one.
+/// The node has grown. Its member is told for as long as the loop has such a connection.
 void watch_bound_connections(Services& services);
 
 }  // namespace braid

@@ -1,8 +1,9 @@
 // Braid, Apache-2.0.
 //
 // The process's own thread. It runs one node after the other: in a cluster first one that only says whom it waits for,
-// then one that follows the shards and may come to lead them, and another whenever its journals have failed. What
-// blocks, and what must not happen at once (stopping, growing, a new duty), is a chore of this thread.
+// then one that serves, and another whenever its journals have failed. What
+// blocks, and what must not happen at once (stopping, growing, starting the cluster's services), is a chore of this
+// thread.
 #include "actors/node/broker.hpp"
 
 #include <atomic>
@@ -16,6 +17,7 @@
 #include "actors/node/process.hpp"
 #include "config/address.hpp"
 #include "config/check.hpp"
+#include "config/config_list.hpp"
 #include "runtime/log.hpp"
 
 namespace braid {
@@ -186,11 +188,30 @@ class Broker {
                   "a restore or recovery was interrupted; run `braid restore` again, or `braid cluster recover`");
     make_room_to_start(disk, settings_.storage.path, settings_.limits.disk_free_bytes);
     if (!settings_.cluster.seeks_cluster() && !directory_->address()) return true;
+    if (!directory_->address() && disk.open(founder_mark(), Disk::Open::existing)) {
+      if (const auto fit = check_founder(settings_, process_.machine()); !fit)
+        return fail("found a cluster", fit.error());
+      is_founder_ = true;
+      chores_.add([this] { found_cluster(); });
+      return true;
+    }
     if (auto placed = place_member(directory_->address().value_or("")); !placed)
       return fail("be in a cluster", placed.error());
     start_member(Duty::waiting);
     next_ = member::Handover{Duty::waiting, link_};
     return true;
+  }
+
+  std::string founder_mark() const { return settings_.storage.path + "/" + std::string(kFounderMark); }
+
+  /// A restored node starts alone, and grows as it would for a join token.
+  void found_cluster() {
+    if (!is_node_running()) return;
+    if (const auto grown = grow(""); grown.error != Errc::none) return void(fail("found a cluster", grown.text));
+    run_on()(0, [this] {
+      if (const auto removed = running_->loops->first().disk().remove(founder_mark()); !removed)
+        log::warning("broker", "{}", removed.error().what);
+    });
   }
 
   bool start_node() {
@@ -265,39 +286,22 @@ class Broker {
   void tell_readiness() {
     if (member_) announce();
     owes_readiness_ = true;
-    if (const auto status = link_->status(); running_->node->services(0).duty == Duty::catalog) {
-      if (!status->awaited.empty()) return;
-      if (!status->lacks_data)
-        log::info("broker", "node {} is the data node: it has the queues, the sessions and the coordinators",
-                  status->data_node().value_or(NodeId{}).value);
-    }
+    if (const auto status = link_->status();
+        running_->node->services(0).duty == Duty::member && !status->awaited.empty())
+      return;
     owes_readiness_ = false;
     log::info("broker", "data in {}; ready", settings_.storage.path);
   }
 
-  void promote(member::Handover promotion) {
-    if (promotion.link != link_ || !is_node_running()) return;
+  void start_services(member::ServiceStart start) {
+    if (start.link != link_ || !is_node_running()) return;
     const auto run_alone = std::bind_front(&Loops::run_alone, running_->loops.get());
-    if (!running_->node->promote(std::move(promotion.contents), run_on(), run_alone)) return;
-    log::info("broker", "this node is the data node, and serves every protocol");
-    tell_readiness();
+    if (running_->node->start_services(std::move(start), std::bind_front(wait_for, std::ref(process_)), run_alone))
+      log::info("cluster", "this node leads shard 0, and runs the cluster's services");
   }
 
   /// Chores are also done between the end of one node and the start of the next.
   bool is_node_running() const { return !next_ && !is_stopping_; }
-
-  void drain() {
-    if (!is_node_running()) return;
-    log::info("broker", "another node is becoming the data node: this node drains the shards");
-    wait_for(process_, [this](auto drained) { run_on()(0, [&] { running_->node->drain_shards(drained); }); });
-    link_->visit([](cluster::MemberRequests& member) { member.name_successor(); });
-  }
-
-  void step_down(const std::shared_ptr<cluster::MemberLink>& link) {
-    if (link != link_ || !is_node_running()) return;
-    running_->node->step_down(run_on(), std::bind_front(wait_for, std::ref(process_)));
-    if (owes_readiness_) tell_readiness();
-  }
 
   /// All that can fail, before anything is changed.
   Outcome<std::string> place_member(const std::string& known_address) {
@@ -305,6 +309,7 @@ class Broker {
     auto place = member::find_place(settings_, known_address, process_.machine());
     if (!place) return Unexpected{place.error()};
     place->shards = process_.shards_to_form();
+    if (is_founder_) place->seeds.clear();  // The other seeds are new, and come to this node.
     auto thread = std::make_unique<MemberThread>(process_);
     auto network = process_.open_member_network(thread->loops->first());
     if (!network) return Unexpected{network.error()};
@@ -332,18 +337,15 @@ class Broker {
     if (running_->signals) run_on()(0, [this] { running_->signals.reset(); });
     const auto reset = directory_->noted_reset(loop.disk());
     if (!reset) log::error("access", "{}", reset.error());
-    member::MemberOptions options{place, duty, link_, reset.value_or(std::nullopt), {}, {}, {}, {}, {}, {}};
+    member::MemberOptions options{place, duty, link_, reset.value_or(std::nullopt), {}, {}, {}, {}};
     options.setup = member::setup_of(settings_, memory_budget_bytes(settings_));
-    options.drain = [this] { chores_.add([this] { drain(); }); };
-    options.step_down = [this](std::shared_ptr<cluster::MemberLink> link) {
-      chores_.add([this, link = std::move(link)] { step_down(link); });
+    if (duty == Duty::alone) options.alone_epoch = running_->node->services(0).first_epoch;
+    options.start_services = [this](member::ServiceStart start) {
+      chores_.add([this, start = std::move(start)]() mutable { start_services(std::move(start)); });
     };
-    options.promote = [this](member::Handover promotion) {
-      chores_.add([this, promotion = std::move(promotion)]() mutable { promote(std::move(promotion)); });
-    };
-    options.passed_over = [this] {
+    options.waits_no_more = [this] {
       chores_.add([this] {
-        if (owes_readiness_) tell_readiness();
+        if (owes_readiness_ && is_node_running()) tell_readiness();
       });
     };
     options.hand_over = [this](member::Handover next) {
@@ -369,7 +371,7 @@ class Broker {
     if (member_) return {};
     if (auto placed = place_member(wanted); !placed) return {Errc::invalid_setting, placed.error()};
     wait_for(process_, [this](auto closed) { run_on()(0, [&] { running_->node->give_up_store(closed); }); });
-    start_member(Duty::data);
+    start_member(Duty::alone);
     announce();
     return {};
   }
@@ -385,9 +387,8 @@ class Broker {
       return {};
     };
     const KafkaSettings& kafka = settings_.kafka_protocol;
-    const Services& services = running_->node->services(0);
     cluster::KafkaEndpoints own{member_->place.node,
-                                services.shard_life.is_here() ? services.start_epoch : LeaderEpoch{0},
+
                                 endpoint("kafka", kafka.advertised), endpoint("kafka_tls", kafka.advertised_tls)};
     for (const NamedListener& it : settings_.more_listeners)
       if (!it.advertised.empty() && !endpoint(it.name, it.advertised).empty()) own.more[it.name] = it.advertised;
@@ -406,13 +407,27 @@ class Broker {
   NodeCertificates certificates_;  ///< for the next node
   std::atomic<Stage> stage_ = Stage::other;
   bool is_stopping_ = false, has_failed_ = false;
-  bool owes_readiness_ = false;  ///< the node that runs has put off saying so until its promotion
+  bool is_founder_ = false;      ///< It has started from a directory with `kFounderMark`.
+  bool owes_readiness_ = false;  ///< the node that runs has put off saying so until it runs the cluster's services
 };
 
 }  // namespace
 
 int run_broker(const Settings& settings, Process& process) {
   return Broker(settings, process).run();
+}
+
+Outcome<std::string> check_founder(const Settings& settings, const ThisMachine& machine) {
+  if (!settings.cluster.seeks_cluster() || !settings.cluster.join_token.empty())
+    return Unexpected{"a new cluster needs cluster.seeds or cluster.service, and no join token"};
+  if (split_config_list(settings.roles).size() < split_config_list(Settings().roles).size())
+    return Unexpected{"the restored node needs all roles until the others have joined: remove node.roles"};
+  const auto place = member::find_place(settings, "", machine);
+  if (!place) return Unexpected{place.error()};
+  if (const std::string first = std::ranges::min(place->seeds); place->address != first)
+    return Unexpected{
+        fmt::format("restore a new cluster on its first seed, {}; this node is {}", first, place->address)};
+  return ok;
 }
 
 Outcome<std::string> check_named_files(const Settings& settings) {

@@ -8,8 +8,12 @@
 
 namespace braid {
 
+class ThisMachine;
+
 /// While a data directory has a file of this name no broker starts from it.
 inline constexpr std::string_view kUnfinishedRestore = "restore.unfinished";
+/// With a file of this name a restored node founds the cluster of its seeds, and the other seeds join it.
+inline constexpr std::string_view kFounderMark = "restore.founder";
 
 /// The log's levels and format, for the whole process.
 void configure_log(const Settings& settings);
@@ -29,6 +33,9 @@ Outcome<std::string> skip_lost_ids(const Settings& settings);
 /// On a copy of a node's files `catalog.*`, which it changes: whether a broker could start from them, with all changes
 /// up to that index.
 Outcome<std::string> try_catalog(const std::string& directory, std::uint64_t index);
+
+/// Only the first seed may found a cluster from a backup, so that the same command on each node cannot make several.
+Outcome<std::string> check_founder(const Settings& settings, const ThisMachine& machine);
 
 /// Whether certificates and keys are fit for a start.
 Outcome<std::string> check_named_files(const Settings& settings);

@@ -37,13 +37,12 @@ class ConnectionWatch final : public Pinned<WakeTarget::base> {
     if (!services_.is_replicated()) return look_later();
     const std::int64_t limit_ms = services_.settings.cluster.close_connections_after_ms;
     const bool is_cut_off = limit_ms != 0 && services_.cluster_interest.without_lease_ms() >= limit_ms;
-    const bool ends_sessions = is_cut_off || (!services_.shard_life.is_here() &&
-                                              !explain_refusal(*services_.member, has_stopped_accepting_).empty());
-    services_.lacks_quorum = !services_.shard_life.is_here() && !reaches_majority(*services_.member);
+    const bool ends_sessions = is_cut_off || !explain_refusal(*services_.member, has_stopped_accepting_).empty();
+    services_.lacks_quorum = !reaches_majority(*services_.member);
     if (!ends_sessions) kept_sessions_at_ms_ = loop().now_ms();
     services_.abandons_sessions = loop().now_ms() - kept_sessions_at_ms_ > kRoundEveryMs + kAwaitAnswersMs;
     if (!ends_sessions) return look_later();
-    // A session that waits for the data node would not end.
+    // A session that waits for another node would not end.
     if (from == 0 && calls::find_own_shard(services_)) amqp::abandon_sessions_unless_served(services_.queue_stand_in);
     const auto& all = services_.sessions.all();
     std::size_t left = portion(kClosedAtOnce);

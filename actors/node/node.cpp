@@ -32,7 +32,7 @@
 #include "actors/metrics/client_telemetry.hpp"
 #include "actors/mqtt/session.hpp"
 #include "actors/node/connection_watch.hpp"
-#include "actors/node/read_lease.hpp"
+#include "actors/node/stall_guard.hpp"
 #include "actors/queues/host.hpp"
 #include "actors/routing/origin/origin.hpp"
 #include "actors/routing/router.hpp"
@@ -65,7 +65,7 @@ std::uint64_t memory_budget_bytes(const Settings& settings) {
 
 Node::Node(const Settings& settings, std::vector<Loop*> loops, std::unique_ptr<CatalogStore> store,
            std::shared_ptr<cluster::MemberLink> link)
-    : Node(settings, std::move(loops), member::Handover{cluster::Duty::data, std::move(link)}) {
+    : Node(settings, std::move(loops), member::Handover{cluster::Duty::alone, std::move(link)}) {
   store_ = std::move(store);
 }
 
@@ -103,11 +103,11 @@ Outcome<std::string> Node::open(NodeCertificates certificates) {
     services_.push_back(std::make_unique<Services>(*loop, loops_.size(), view.settings, view.routes, budget_));
     services_.back()->expiry_clock.now();  // it knows a jump only by an earlier look
     services_.back()->duty = start_.duty;
-    if (!has_data()) services_.back()->shard_life.end_epoch();
-    services_.back()->shard_life.watch([this, &own = *services_.back()] { follow_shard_life(own); });
-    if (start_.duty == cluster::Duty::catalog) services_.back()->data_elsewhere.emplace();
+    services_.back()->is_in_cluster = !starts_alone();
+    services_.back()->serves_directly = starts_alone();
+    if (!starts_alone()) services_.back()->shard_life.end_epoch();
+    services_.back()->shard_life.watch([&own = *services_.back()] { own.cluster_interest.tell_watchers(); });
     services_.back()->member = start_.link;
-    services_.back()->lending.open(start_.link);
     services_.back()->cluster_interest.open(routing_);
     services_.back()->read_barrier.emplace(*loop, *start_.link);
     services_.back()->read_catalog = [&own = *services_.back()](std::function<void(bool)> done) {
@@ -122,7 +122,8 @@ Outcome<std::string> Node::open(NodeCertificates certificates) {
     services_.back()->follower = follower;
     services_.back()->lasting_sessions = lasting_sessions;
     services_.back()->subscriber_shards = services_.front()->subscriber_shards;
-    mqtt_extensions_.push_back(std::make_unique<mqtt::Extensions>(*services_.back(), connect_counts, has_lost_term_));
+    mqtt_extensions_.push_back(
+        std::make_unique<mqtt::Extensions>(*services_.back(), connect_counts, are_services_ending_));
     mqtt_extensions_.back()->follow_settings();
     fetch_sessions_.push_back(std::make_unique<kafka::FetchSessions>(
         kafka::FetchSessions::share_of(settings_.kafka_protocol, loop->index().value, loops_.size()),
@@ -137,7 +138,7 @@ Outcome<std::string> Node::open(NodeCertificates certificates) {
   if (auto opened = has_journals() ? open_data() : ok; !opened) return opened;
   if (auto opened = open_doors(); !opened) return opened;
   if (auto opened = open_extensions(); !opened) return opened;
-  if (has_journals()) open_read_leases();
+  if (has_journals()) open_stall_guards();
   open_admin_ports();
   open_traces();
   spawn_actors();
@@ -160,7 +161,7 @@ Outcome<std::string> Node::open_data() {
   if (auto placed = place_shards(); !placed) return placed;
   open_shard_runners();
   open_lanes();
-  if (has_data())
+  if (starts_alone())
     for (auto& services : services_) tidy_logs(*services);
   return ok;
 }
@@ -217,7 +218,7 @@ void Node::start_session(Services& services, const std::string& listener, std::u
   if (listener == "http") {
     Caller its = caller("http");
     spawn_http_session(admin_ports_[loop], std::move(its), std::move(stream));
-  } else if (services.shard_life.phase() == ShardLife::Phase::loading) {
+  } else if (services.serves_directly && services.shard_life.phase() == ShardLife::Phase::loading) {
     // Until what it publishes finds all who are to have it.
     const auto waiting =
         std::make_shared<std::pair<std::unique_ptr<Stream>, Admission>>(std::move(stream), std::move(admission));
@@ -260,7 +261,7 @@ void Node::watch_for_failure(std::string name, caf::abstract_actor& actor) {
     if (!reason || reason == caf::exit_reason::kill || reason == caf::exit_reason::normal ||
         reason == caf::exit_reason::user_shutdown)
       return;
-    if (has_lost_term_) return;  // Their writes are refused, and the node is about to step down.
+    if (are_services_ending_ || cannot_commit_) return;  // Their writes are refused, and they are about to end.
     log::error("node", "{} has failed: {}", name, describe(reason));
     if (broken_) broken_(name);
   });
@@ -280,7 +281,7 @@ void Node::spawn_actors() {
     spawn_forwarders();
     spawn_schema_checks();
   }
-  if (has_data()) spawn_residents();
+  if (starts_alone()) spawn_cluster_services();
   HealthWatchActor health;
   std::vector<LogServices*> all;
   for (auto& services : services_) {

@@ -35,8 +35,8 @@ namespace braid {
 
 class NodeAdmin;
 class NodeExtensions;
-class ReadLease;
 class SpanRecorder;
+class StallGuard;
 namespace mqtt {
 class Extensions;
 }
@@ -78,18 +78,12 @@ class Node {
   using RunAlone = std::function<void(const std::function<void()>&)>;
   /// Binds the listeners of all loops: those that its duty and its roles have.
   Result<NodeAddresses, std::string> listen(const RunOn& run_on);
-  /// For a node that has followed the shards, and leads them now: it gets their residents. Its understudies are gone.
-  /// False if it has lost a term meanwhile, of which its member hears. Not from a loop.
-  bool promote(CatalogContents contents, const RunOn& run_on, const RunAlone& run_alone);
-  /// On loop 0, for a planned move: the shard services take nothing new, and commit and answer what they have. Then
-  /// it calls `done` on loop 0.
-  void drain_shards(std::function<void()> done);
   /// Calls its argument with a function, and waits until that function has been called or dropped.
   using WaitFor = std::function<void(const std::function<void(std::function<void()>)>&)>;
-  /// Ends the shard services, and makes this a node that follows the shards. Its clients stay connected, and it can be
-  /// promoted again. Not from a loop.
-  void step_down(const RunOn& run_on, const WaitFor& wait_for);
-  /// On loop 0: stops accepting, lets sessions answer what is in flight, finishes appends, has a successor named,
+  /// Starts the cluster's services (cluster/service_host.hpp). It returns false if that tenure of shard 0 is over, of
+  /// which the member hears. Not from a loop.
+  bool start_services(member::ServiceStart start, const WaitFor& wait_for, const RunAlone& run_alone);
+  /// On loop 0: hands the shards over, stops accepting, lets sessions answer what is in flight, finishes appends,
   /// syncs and closes the journals; then calls `done` on loop 0. Actors still live afterwards; the runtime ends them.
   void stop(std::function<void(bool in_time)> done);
 
@@ -119,9 +113,8 @@ class Node {
     cluster::Facts facts{};
   };
 
-  bool has_data() const { return start_.duty == cluster::Duty::data; }
+  bool starts_alone() const { return start_.duty == cluster::Duty::alone; }
   bool has_journals() const { return start_.duty != cluster::Duty::waiting; }
-  /// Of the partitions, for residents that begin behind this state of the catalog.
   static LeaderEpoch epoch_at(const CatalogState& state);
   Outcome<std::string> open_tls(std::shared_ptr<const tls::LoadedFiles> in_use);
   /// Puts a handshake on that loop in front of `start`.
@@ -129,9 +122,9 @@ class Node {
   Outcome<std::string> read_store();
   Outcome<std::string> open_catalog();
   void follow(std::size_t loop, const CatalogChange& change);
-  /// For a loop that does not serve the shards.
-  void follow_data_node(std::size_t loop);
-  void report_heir();
+  void follow_assignments(std::size_t loop);
+  void follow_service_host(std::size_t loop);
+  void report_heir(const cluster::DefaultSet& set);
   CatalogActor spawn_catalog(DirectoryActor accounts);
   /// Users and rules; an administrator if one is needed and there is none.
   Outcome<std::string> open_doors();
@@ -145,7 +138,7 @@ class Node {
   void open_lanes();
   /// Each shard lives where its records are, and one without any wherever there is room (shard_places.hpp).
   Outcome<std::string> place_shards();
-  /// What belongs to nobody when a loop's residents begin: the spills of those before, topics that were deleted since.
+  /// For the start of a single node: it clears old spills, and skips the offsets of records that were only in memory.
   void tidy_logs(Services& services);
   void spawn_actors();
   void spawn_hosts();
@@ -156,8 +149,10 @@ class Node {
   void spawn_shard_hosts();
   void spawn_session_hosts();
   void spawn_schema_checks();
-  void spawn_residents();
-  /// The actor ends with the present leader epoch, and the node cannot do without it until then.
+  /// With a `former_host`, the nodes may have definitions that the catalog lacks, and are asked for them.
+  void spawn_cluster_services(std::optional<NodeId> former_host = std::nullopt);
+  /// The actor is one of the cluster's services. It ends with their epoch, and the node cannot do without it until
+  /// then.
   template <class Handle>
   void add_shard_service(std::string name, const Handle& actor);
   void open_admin_ports();
@@ -188,18 +183,13 @@ class Node {
 
   /// Makes a step of a Terminator that runs `work` on every loop, and ends on the first when all have called back.
   std::function<void(Terminator::Done)> everywhere(std::function<void(Services&, std::function<void()>)> work);
-  /// For a planned move of all shards, and for a node's stop.
-  void add_step_to_begin_draining(Terminator& steps, ShardRunner::Scope scope);
-  void add_step_to_refuse_requests(Terminator& steps);
   void open_shard_runners();
+  /// The loop of shard 0 calls these two. `done` runs on the first loop.
+  void drain_services(std::function<void()> done);
+  void end_services();
   /// On the loop of a lane that has ended: the clients are disconnected if the node cannot restart.
   void await_new_start(Services& services);
-  void follow_shard_life(Services& services);
-  void open_read_leases();
-  /// Has each loop look, soon. From any thread.
-  void review_read_leases();
-  /// As `LaneOptions::followed`, on that lane's loop.
-  void renew_read_leases(std::size_t loop, std::int64_t followed_at_ms);
+  void open_stall_guards();
   template <class Handle>
   void guard_against_failure(std::string name, const Handle& actor) {
     watch_for_failure(std::move(name), *caf::actor_cast<caf::abstract_actor*>(actor));
@@ -226,7 +216,7 @@ class Node {
   std::vector<std::unique_ptr<kafka::FetchSessions>> fetch_sessions_;  ///< by loop
   std::vector<std::unique_ptr<NodeAdmin>> admins_;                     ///< by loop
   std::vector<AdminPort> admin_ports_;                                 ///< by loop
-  std::vector<std::unique_ptr<ReadLease>> read_leases_;                ///< by loop
+  std::vector<std::unique_ptr<StallGuard>> stall_guards_;              ///< by loop
   std::vector<std::vector<ListenerActor>> listeners_;                  ///< by loop
   caf::actor_addr schema_registry_;
   std::deque<ShardRunner> runners_;                                   ///< by loop, of a node with journals
@@ -240,12 +230,12 @@ class Node {
   std::unique_ptr<NodeExtensions> extensions_;
   std::string first_password_;
   bool first_start_ = false;
-  /// The shards at home take no more changes. It is reset when the node has stepped down, unless a lane has ended.
-  std::atomic<bool> has_lost_term_ = false;
+  /// The cluster's services have lost shard 0. It is reset when they have ended on all loops.
+  std::atomic<bool> are_services_ending_ = false;
   std::atomic<bool> has_lane_ended_ = false;
+  std::atomic<bool> cannot_commit_ = false;  ///< A lane has ended, or the node stops and has lost its links.
   std::atomic<bool> has_stopped_accepting_ = false;
-  std::atomic<std::int64_t> followed_at_ms_ = INT64_MIN;  ///< so long as it has served in no cluster
-  std::unique_ptr<Terminator> terminator_, drainer_;
+  std::unique_ptr<Terminator> terminator_;
   std::function<void(const std::string&)> broken_;
   std::function<void()> has_secrets_ = [] {};
 };

@@ -1,6 +1,6 @@
 // Braid, Apache-2.0.
 //
-// What a node takes from the catalog, at its start and from then on: topics, settings, users, where the data is.
+// What a node takes from the catalog, at its start and from then on: topics, settings, users, the assignments.
 #include "actors/admin/routes.hpp"
 #include "actors/door/follower.hpp"
 #include "actors/log/health/node_health.hpp"
@@ -38,7 +38,7 @@ Outcome<std::string> Node::read_store() {
   return ok;
 }
 
-/// Residents begin behind a command, so this grows each time.
+/// A single node starts after a command, so this grows each time.
 LeaderEpoch Node::epoch_at(const CatalogState& state) {
   return member::epoch_of_index(state.applied_index);
 }
@@ -49,7 +49,10 @@ Outcome<std::string> Node::open_catalog() {
   const CatalogState& state = start_.contents.state;
   for (std::size_t i = 0; i < loops_.size(); ++i) {
     services_[i]->cluster_id = state.cluster_id;
-    services_[i]->start_epoch = services_[i]->first_epoch = epoch_at(state);
+    const cluster::Loan own{NodeId{settings_.node_id}, services_[i]->first_epoch = epoch_at(state)};
+    services_[i]->loans =
+        std::make_shared<const cluster::Loans>(cluster::Loans{.others = starts_alone() ? own : cluster::Loan{}});
+    if (starts_alone()) services_[i]->service_host = {own.leader, own.epoch};
     services_[i]->first_producer_of_era = start_of_era(ProducerId{state.next_producer_id});
     services_[i]->era = services_[i]->first_producer_of_era.value;
     follow(i, whole);
@@ -69,7 +72,6 @@ Outcome<std::string> Node::open_catalog() {
 
 void Node::follow(std::size_t loop, const CatalogChange& change) {
   LoopView& view = views_[loop];
-  Services& services = *services_[loop];
   if (change.settings) {
     put_in_force(change.settings->shared, settings_, view.settings);
     view.routes.replace(view.settings.routes);
@@ -79,35 +81,39 @@ void Node::follow(std::size_t loop, const CatalogChange& change) {
   }
   if (change.facts.empty()) return;
   view.facts.follow(change);
-  if (const auto noted = view.facts.data_node()) services.appointed_node = noted->replica.node;
-  if (cluster::Facts::concerns_loans(change))
-    if (cluster::Loans loans = view.facts.loans(); loans != *services.loans) {
-      const auto before = std::exchange(services.loans, std::make_shared<const cluster::Loans>(std::move(loans)));
-      if (!runners_.empty()) {
-        runners_[loop].follow_assignments(*before);
-        services.cluster_interest.tell_watchers();
-      }
-    }
-  if (services.duty != cluster::Duty::catalog) return;
-  follow_data_node(loop);
-  services.cluster_interest.tell_watchers();
+  if (cluster::Facts::concerns_loans(change)) follow_assignments(loop);
+  follow_service_host(loop);
 }
 
-void Node::follow_data_node(std::size_t loop) {
+void Node::follow_assignments(std::size_t loop) {
   Services& services = *services_[loop];
-  services.data_elsewhere = views_[loop].facts.kafka().value_or(cluster::KafkaEndpoints{});
-  services.start_epoch = services.data_elsewhere->epoch;
-  if (const auto noted = views_[loop].facts.data_node())
-    services.first_producer_of_era = std::max(services.first_producer_of_era, noted->first_producer);
+  const auto set = views_[loop].facts.default_set();
+  if (!set) return;
+  services.first_producer_of_era = std::max(services.first_producer_of_era, set->first_producer);
+  services.era = start_of_era(services.first_producer_of_era).value + set->heirs;
+  if (loop == 0) report_heir(*set);
+  cluster::Loans loans = views_[loop].facts.loans();
+  // A node that grows goes on leading all shards, and its member is about to write that into the catalog.
+  if (loans == *services.loans || (!services.is_in_cluster && loans.shards.empty())) return;
+  // Those assignments are equal to the ones that it has had, so no shard is disturbed.
+  services.is_in_cluster = true;
+  const auto before = std::exchange(services.loans, std::make_shared<const cluster::Loans>(std::move(loans)));
+  if (!runners_.empty()) runners_[loop].follow_assignments(*before);
 }
 
-void Node::report_heir() {
-  const auto noted = views_.front().facts.data_node();
-  if (!noted || !noted->is_heir) return;
+void Node::follow_service_host(std::size_t loop) {
+  Services& services = *services_[loop];
+  if (!services.shard_life.is_here())
+    services.service_host = views_[loop].facts.service_host().value_or(services.service_host);
+  if (!runners_.empty()) services.cluster_interest.tell_watchers();
+}
+
+void Node::report_heir(const cluster::DefaultSet& set) {
+  if (!set.is_heir || set.founder != start_.link->status()->replica.replica) return;
   const std::string text =
       "this node was recovered after quorum was lost: messages, queues, sessions and offsets that are not in its own "
       "journals are lost";
-  if (services_.front()->health->damage.report("heir " + std::to_string(noted->generation),
+  if (services_.front()->health->damage.report("heir " + std::to_string(set.generation),
                                                {.text = text, .since_ms = loops_.front()->now_ms()}))
     log::error("damage", "{}", text);
 }

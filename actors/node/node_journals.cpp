@@ -66,7 +66,7 @@ Outcome<std::string> Node::open_journals() {
         Journal::open(services.loop.disk(),
                       {.directory = journal_directory(settings_, number),
                        .owner = owner,
-                       .term = Term(static_cast<std::uint64_t>(services.start_epoch.value)),
+                       .term = Term(static_cast<std::uint64_t>(services.first_epoch.value)),
                        .is_in_cluster = !store_,
                        .file_bytes = file_bytes,
                        .tail_cache_bytes = std::min(settings_.storage.tail_cache_bytes, memory_bytes),
@@ -168,7 +168,7 @@ void Node::open_lanes() {
     std::vector<cluster::Lane::Shard> shards;
     for (const auto& log : services->shard_logs)
       if (log) shards.push_back({*log, !with_lost_entries_.contains(&log->journal())});
-    services->has_replicating_neighbour = !has_data();
+    services->has_replicating_neighbour = !starts_alone();
     if (shards.empty()) continue;
     cluster::LaneOptions options;
     options.send = [this](NodeId to, cluster::Parcel parcel) { start_.link->send(to, std::move(parcel)); };
@@ -177,17 +177,15 @@ void Node::open_lanes() {
         for (const auto& each : services_)
           each->loop.post([&its = *each] {
             its.has_replicating_neighbour = true;
-            pin_for_bound_connections(its);
+            if (its.serves_directly) watch_bound_connections(its);
           });
       if (std::exchange(waits, status.needs_low_disk) != status.needs_low_disk) own.disk_space->count_low(waits);
       const bool has_ended = !status.ending.empty();
+      if (has_ended) cannot_commit_ = true;
       if (has_ended && !has_lane_ended_.exchange(true)) await_new_start(own);
-      if ((has_ended || !status.lost_lead.empty()) && !has_lost_term_.exchange(true)) review_read_leases();
       start_.link->report(own.lane, std::move(status));
     };
-    options.followed = std::bind_front(&Node::renew_read_leases, this, services->loop.index().value);
-    options.warned = [this] { review_read_leases(); };
-    options.serves = has_data();
+    options.serves = starts_alone();
     if (!all.empty()) options.copies_paid_until_us = all.front()->options().copies_paid_until_us;
     options.history_bytes = std::min<std::uint64_t>(options.history_bytes, budget_.cache_bytes(loops_.size()));
     // A quarter of the budget together, but enough to go on while the disk syncs.
@@ -209,12 +207,11 @@ void Node::open_lanes() {
       // A repair takes the replica out of its shard for a while, so all others have to be well.
       const auto status = start_.link->status();
       const auto is_well = [&](NodeId it) { return status->is_in_sync(it) && status->is_in_reach(it); };
-      const bool can_repair = status->data && status->data->copies.size() >= 3 &&
-                              std::ranges::all_of(status->data->copies, is_well) &&
+      const bool can_repair = status->default_set && status->default_set->copies.size() >= 3 &&
+                              std::ranges::all_of(status->default_set->copies, is_well) &&
                               (status->loans->apart.empty() || status->problems().empty());
       return can_repair ? in_force.copy_bytes_per_second / 16 / loops_.size() : 0;
     };
-    options.has_node_ended = [this] { return has_lost_term_.load(); };
     options.confirm = services->read_catalog;
     options.is_in_reach = [this](NodeId node) { return start_.link->status()->replica.peers.contains(node); };
     options.follows_catalog = [this] { return start_.link->status()->replica.leader.has_value(); };
@@ -233,8 +230,6 @@ void Node::open_lanes() {
 }
 
 void Node::tidy_logs(Services& services) {
-  // The partitions of an assigned shard continue when they are opened.
-  const auto is_assigned = [&](ShardId shard) { return services.loans->of(shard).borrower.has_value(); };
   const auto resume = [&](ShardLog& log, PartitionId partition) {
     const auto place = services.directory.find_partition(partition);
     continue_after_lost_records(log, partition, place && place->topic->settings.durability == Durability::memory,
@@ -243,12 +238,9 @@ void Node::tidy_logs(Services& services) {
   for (const Journal* journal : services.journals)
     for (const PartitionId partition : journal->partitions()) {
       const ShardId shard = journal->state(partition).shard;
-      if (!services.has(shard)) continue;
-      if (!services.find_shard(partition)) {
-        if (services.is_replicated()) services.log_of(shard).drop(partition, nullptr);
-      } else if (const PartitionId owner = owner_of_log(partition); owner != partition && !is_assigned(shard)) {
+      const PartitionId owner = owner_of_log(partition);
+      if (owner != partition && services.has(shard) && services.find_shard(partition))
         resume(services.log_of(shard), owner);
-      }
     }
   services.directory.for_each([&](const TopicRef& topic) {
     const bool is_spill = is_spill_topic(*topic);
@@ -258,7 +250,7 @@ void Node::tidy_logs(Services& services) {
       ShardLog& log = services.log_of(placement.shard);
       if (const auto state = log.state(placement.id); is_spill && state.log_start < state.end)
         log.set_log_start(placement.id, state.end, nullptr);
-      if (!is_spill && !is_assigned(placement.shard)) resume(log, placement.id);
+      if (!is_spill) resume(log, placement.id);
     }
   });
 }

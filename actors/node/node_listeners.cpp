@@ -36,7 +36,7 @@ std::function<bool(const std::string&)> is_among(const std::string& listed) {
 /// It cannot say who leads, and kafkajs comes back to the same seed for as long as that accepts it. Not in the first
 /// seconds without a majority: a group's members find their new coordinator sooner if they are told to look for it.
 bool is_cut_off(const Services& services) {
-  if (!services.data_elsewhere) return false;
+  if (!services.is_in_cluster) return false;
   const auto status = services.member->status();
   return status->lacks_majority || status->cannot_start;
 }
@@ -110,7 +110,7 @@ SessionFactory Node::session_factory(std::size_t loop, const NamedListener& list
 void Node::take_connection(Services& services, const std::string& listener, std::unique_ptr<Stream> stream,
                            Admission admission) {
   const std::string_view refusal = !has_journals() ? "this node has not joined its cluster yet"
-                                   : services.shard_life.is_here()
+                                   : !services.is_in_cluster
                                        ? std::string_view()
                                        : explain_refusal(*services.member, has_stopped_accepting_);
   if (refusal.empty()) return start_session(services, listener, std::move(stream), std::move(admission));
@@ -154,7 +154,7 @@ void Node::spawn_bridges() {
   for (const BridgeSetting& bridge : settings_.mqtt_protocol.bridges) {
     tls::Acceptor* const tls = bridge.ca.empty() ? nullptr : bridge_tls_.at(bridge.name).get();
     const auto dial = [this, tls](const HostPort& to, Network::Connected connected) {
-      // The other broker would take its session away from the bridge of the next data node.
+      // The other broker would take its session away from the bridge of the next leader of shard 0.
       if (!services_.front()->shard_life.is_here())
         return loops_.front()->post([connected] { connected(Unexpected{std::string("this node has no quorum")}); });
       loops_.front()->network().connect(to.host, to.port, kBridgeDialMs, [=, this](auto tcp) {

@@ -1,7 +1,6 @@
 // Braid, Apache-2.0.
 //
-// The hosts of the shard services, which every node has, and the services that a node starts each time that it becomes
-// the data node (actors/core/shard_life.hpp).
+// The hosts of the shard services, which every node has, and the cluster's services (cluster/service_host.hpp).
 #include "actors/access/coordinator_calls.hpp"
 #include "actors/admin/admin_agent.hpp"
 #include "actors/admin/node_admin.hpp"
@@ -35,7 +34,7 @@ void await_bindings(Services& services, bool has_any, const Lifetime& epoch) {
   const auto tell = [&services, epoch] {
     if (epoch.expired()) return;
     for (const auto& registry : services.clients)
-      tell_from_outside(registry, mqtt::SessionsRestored{services.start_epoch});
+      tell_from_outside(registry, mqtt::SessionsRestored{services.service_host.epoch, {}});
   };
   if (!has_any || epoch.expired()) return tell();
   const auto agent = spawn_on<AdminAgent>(services.loop, std::vector<Services*>(), services);
@@ -110,12 +109,10 @@ void Node::spawn_session_hosts() {
   }
 }
 
-void Node::spawn_residents() {
-  const auto served_last = views_.front().facts.kafka();
+void Node::spawn_cluster_services(std::optional<NodeId> former_host) {
   const auto unready_homes = std::make_shared<std::atomic<std::size_t>>(loops_.size());
   std::vector<OfferTaker> homes;
   for (auto& services : services_) {
-    services->lending.begin();
     add_shard_service("the home of shared subscriptions",
                       homes.emplace_back(mqtt::spawn_share_home(*services, unready_homes)));
   }
@@ -126,7 +123,7 @@ void Node::spawn_residents() {
   const bool has_bindings =
       has_bridged_bindings(all.front()->amqp) ||
       std::ranges::count(start_.contents.amqp, DefinitionKind::amqp_binding, &Definition::kind) > 0;
-  const auto amqp_reattachment = served_last ? std::make_shared<calls::Reattachment>(served_last->node) : nullptr;
+  const auto amqp_reattachment = former_host ? std::make_shared<calls::Reattachment>(*former_host) : nullptr;
   const auto feed = amqp::spawn_definition_feed({all.begin(), all.end()}, amqp_reattachment);
   add_shard_service("the feed of AMQP definitions", feed);
   const auto bridge = amqp::spawn_topic_bridge(*all.front());

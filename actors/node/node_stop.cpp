@@ -1,8 +1,6 @@
 // Braid, Apache-2.0.
 //
-// A node's end, in order. It serves until others have its loans, and groups have had notice. From then until a
-// successor leads, a data node's whole cluster takes no write; so there it waits for no client, and closes its journals
-// only behind handing over.
+// A node's end, in order. It serves until other nodes lead its shards, and until groups have had notice.
 #include "actors/admin/admin_agent.hpp"
 #include "actors/core/listener.hpp"
 #include "actors/extensions/node_extensions.hpp"
@@ -21,7 +19,7 @@ namespace {
 
 constexpr std::int64_t kDrainSessionsMs = 5000, kCloseCatalogMs = 10000, kDrainPartitionsMs = 10000,
                        kCloseJournalsMs = 30000;
-constexpr std::int64_t kGiveUpLoansMs = 1500, kLookAtLoansMs = 10;
+constexpr std::int64_t kGiveUpLoansMs = 1500, kLookAtLoansMs = 10, kFinishOwnWorkMs = 2000;
 constexpr std::int64_t kLookAtSessionsMs = 20, kStandstillMs = 200, kNoticeMs = 500, kLastCallMs = 2000;
 /// A session may wait for a shard whose other replicas have stopped. It has promised nothing that depends on that.
 constexpr std::int64_t kStandstillOfFollowerMs = 3000;
@@ -31,8 +29,7 @@ constexpr std::int64_t kStandstillOfFollowerMs = 3000;
 struct SessionsEnding {
   std::atomic<std::size_t> loops_with_sessions;
   std::atomic<std::int64_t> moved_at_ms;
-  bool hurries = false;
-  bool has_own_commits = false;  ///< Otherwise what its replicas commit is written by other nodes.
+  std::atomic<bool> hurries = false;  ///< Shards have no leader until it has restarted, or it can commit nothing.
 };
 
 void await_standstill(Services& services, std::size_t sessions_before, const std::shared_ptr<SessionsEnding>& ending,
@@ -40,8 +37,8 @@ void await_standstill(Services& services, std::size_t sessions_before, const std
   const std::size_t sessions = services.sessions.all().size();
   const std::int64_t now_ms = services.loop.now_ms();
   // Without a lease the sessions answer nothing, whatever is committed.
-  const bool commits = ending->has_own_commits && services.lane && services.lane->serves() &&
-                       services.lane->tail_bytes > 0 && services.cluster_interest.leased_snapshot();
+  const bool commits = services.lane && services.lane->leads_any() && services.lane->tail_bytes > 0 &&
+                       services.cluster_interest.leased_snapshot();
   if (sessions < sessions_before || commits) ending->moved_at_ms = now_ms;
   const std::int64_t longest_ms = ending->hurries ? kStandstillMs : kStandstillOfFollowerMs;
   if (ending->loops_with_sessions == 0 || now_ms - ending->moved_at_ms >= longest_ms) return then();
@@ -55,36 +52,45 @@ void make_last_call(Services& services) {
     if (!entry.client) caf::anon_send(entry.session, DrainSession{});
 }
 
+/// Whether some shard would have a majority without this node.
+bool can_others_lead(const cluster::MemberStatus& status) {
+  if (!status.default_set) return false;
+  const std::set<NodeId>& voters = status.default_set->copies;
+  const auto is_other = [&](NodeId node) { return status.replica.peers.contains(node); };
+  return !status.loans->apart.empty() || 2 * std::ranges::count_if(voters, is_other) > std::ssize(voters);
+}
+
 /// Its member has told the balancer (MemberRequests::hurry), or has stopped, since the catalog has no leader. Who is
 /// left behind takes them without being handed them.
 void await_return_of_loans(Services& services, std::int64_t until_ms, const std::function<void()>& then) {
   const auto status = services.member->status();
   const bool is_heard = status && status->replica.phase == cluster::Phase::member && status->reaches_majority() &&
-                        status->data && status->follows_majority();
-  const bool serves_any = services.lane && !services.lane->has_ending() && services.lane->leads_any_loan();
+                        status->follows_majority() && can_others_lead(*status);
+  const bool serves_any = services.lane && !services.lane->has_ending() && services.lane->leads_any();
   if (!is_heard || !serves_any || services.loop.now_ms() >= until_ms) return then();
   services.loop.after(kLookAtLoansMs, [=, &services] { await_return_of_loans(services, until_ms, then); });
 }
 
 /// The member of a node that stops closes its links as soon as the catalog has no leader. Nothing can be committed from
 /// then on, which the replicas would take seconds to notice.
-void stop_replicas_without_links(Services& services, std::atomic<bool>& has_lost_term) {
-  if (!services.lane || !services.lane->serves()) return;
+void stop_replicas_without_links(Services& services, std::atomic<bool>& cannot_commit) {
+  if (!services.lane || !services.lane->leads_any()) return;
   const auto status = services.member->status();
-  if (status && status->replica.phase == cluster::Phase::stopped && status->data && status->data->copies.size() > 1) {
-    has_lost_term = true;
+  if (status && status->replica.phase == cluster::Phase::stopped && status->default_set &&
+      status->default_set->copies.size() > 1) {
+    cannot_commit = true;
     return services.lane->stop();
   }
-  services.loop.after(kLookAtSessionsMs, [&] { stop_replicas_without_links(services, has_lost_term); });
+  services.loop.after(kLookAtSessionsMs, [&] { stop_replicas_without_links(services, cannot_commit); });
 }
 
 /// Members of groups can only be told that their coordinator goes when they ask something (kafka::Access), as those do
-/// that are reading, or whose partition has just moved. The node serves meanwhile, unless it has lost its term.
-void await_group_members(Services& services, const std::atomic<bool>& has_lost_term, std::int64_t until_ms,
+/// that are reading, or whose partition has just moved. The node serves meanwhile, unless it can commit nothing.
+void await_group_members(Services& services, const std::atomic<bool>& cannot_commit, std::int64_t until_ms,
                          const std::function<void()>& then) {
-  if (has_lost_term || services.metrics.kafka_connections == 0 || services.loop.now_ms() >= until_ms) return then();
+  if (cannot_commit || services.metrics.kafka_connections == 0 || services.loop.now_ms() >= until_ms) return then();
   services.loop.after(kLookAtSessionsMs,
-                      [=, &services, &has_lost_term] { await_group_members(services, has_lost_term, until_ms, then); });
+                      [=, &services, &cannot_commit] { await_group_members(services, cannot_commit, until_ms, then); });
 }
 
 /// A session that is ending makes one request after the other, so this goes on until the node has stopped.
@@ -95,7 +101,7 @@ void abandon_unserved_connections(Services& services) {
   services.loop.after(kLookAtSessionsMs, [&services] { abandon_unserved_connections(services); });
 }
 
-/// The data node would publish the will of a client whose DISCONNECT it has not heard of, and deliver again what
+/// The shards' leaders would publish the will of a client whose DISCONNECT it has not heard of, and deliver again what
 /// an AMQP client has acknowledged.
 void await_settled_connections(Services& services, std::int64_t until_ms, const std::function<void()>& then) {
   const bool has_own = !services.stand_ins.empty() && calls::find_own_shard(services);
@@ -129,14 +135,13 @@ void Node::stop(std::function<void(bool)> done) {
   terminator_ = std::make_unique<Terminator>(home);
   terminator_->add("hand over partition leadership", 2 * kGiveUpLoansMs,
                    everywhere([this](Services& services, std::function<void()> finished) {
-                     stop_replicas_without_links(services, has_lost_term_);
+                     stop_replicas_without_links(services, cannot_commit_);
                      await_return_of_loans(services, services.loop.now_ms() + kGiveUpLoansMs, finished);
                    }));
-  const bool hands_over = services_.front()->shard_life.is_here() && services_.front()->is_replicated();
-  if (hands_over)
+  if (services_.front()->is_replicated())
     terminator_->add("notify groups", kDrainSessionsMs,
                      everywhere([this](Services& services, std::function<void()> finished) {
-                       await_group_members(services, has_lost_term_, services.loop.now_ms() + kNoticeMs, finished);
+                       await_group_members(services, cannot_commit_, services.loop.now_ms() + kNoticeMs, finished);
                      }));
   terminator_->add("stop accepting", 1000, everywhere([this](Services& services, std::function<void()> finished) {
                      for (auto& listener : listeners_[services.loop.index().value])
@@ -150,15 +155,12 @@ void Node::stop(std::function<void(bool)> done) {
                    }));
   const auto ending = std::make_shared<SessionsEnding>();
   ending->loops_with_sessions = loops_.size();
-  // Until it has started anew the cluster lacks it. And a request that the read lease holds back would never come.
-  ending->hurries = hands_over || has_lost_term_;
-  ending->has_own_commits = hands_over && !has_lost_term_;
   terminator_->add("finish sessions", kDrainSessionsMs,
-                   everywhere([ending](Services& services, std::function<void()> finished) {
+                   everywhere([this, ending](Services& services, std::function<void()> finished) {
                      services.loop.after(kLastCallMs, [&services] { make_last_call(services); });
                      services.loop.after(kLastCallMs, [&services] { abandon_unserved_connections(services); });
-                     if (!ending->hurries && !services.is_replicated())
-                       return services.sessions.drain(std::move(finished));
+                     if (!services.is_replicated()) return services.sessions.drain(std::move(finished));
+                     if (cannot_commit_ || (services.lane && services.lane->leads_any())) ending->hurries = true;
                      services.sessions.drain([ending] { --ending->loops_with_sessions; });
                      await_standstill(services, SIZE_MAX, ending, [&services, finished] {
                        make_last_call(services);
@@ -168,7 +170,7 @@ void Node::stop(std::function<void(bool)> done) {
   terminator_->add("settle connections", kDrainSessionsMs,
                    everywhere([this](Services& services, std::function<void()> finished) {
                      constexpr std::int64_t settle_ms = 1000;
-                     if (has_lost_term_ || services.cluster_interest.is_cut_off()) return finished();
+                     if (cannot_commit_ || services.cluster_interest.is_cut_off()) return finished();
                      // The last releases may still be in the stand-in's mailbox.
                      services.loop.after(0, [&services, finished] {
                        await_settled_connections(services, services.loop.now_ms() + settle_ms, finished);
@@ -185,8 +187,14 @@ void Node::stop(std::function<void(bool)> done) {
                        amqp::drain_topic_carrier(carriers_[services.loop.index().value], finished);
                      }));
   } else if (has_journals()) {
-    add_step_to_begin_draining(*terminator_, ShardRunner::Scope::all);
-    add_step_to_refuse_requests(*terminator_);
+    terminator_->add("finish markers, dead letters and streams", 2 * kFinishOwnWorkMs,
+                     everywhere([this](Services& services, const std::function<void()>& finished) {
+                       runners_[services.loop.index().value].begin_draining(kFinishOwnWorkMs, finished);
+                     }));
+    terminator_->add("settle queues and groups", 2 * kFinishOwnWorkMs,
+                     everywhere([this](Services& services, const std::function<void()>& finished) {
+                       runners_[services.loop.index().value].refuse_requests(kFinishOwnWorkMs, finished);
+                     }));
   }
   terminator_->add("close the catalog", kCloseCatalogMs, [this, &home](Terminator::Done finished) {
     start_.link->set_routing(nullptr);  // It applies no more changes, so nobody is to wait for it.
@@ -199,10 +207,11 @@ void Node::stop(std::function<void(bool)> done) {
     });
   });
   if (!has_journals()) return terminator_->run(std::move(done));
-  terminator_->add(
-      "settle queues", kDrainPartitionsMs, everywhere([this](Services& services, std::function<void()> finished) {
-        has_lost_term_ || !services.shard_life.is_here() ? finished() : drain_queues(services, std::move(finished));
-      }));
+  if (is_alone)
+    terminator_->add("settle queues", kDrainPartitionsMs,
+                     everywhere([](Services& services, std::function<void()> finished) {
+                       drain_queues(services, std::move(finished));
+                     }));
   terminator_->add("finish appends", kDrainPartitionsMs,
                    everywhere([](Services& services, std::function<void()> finished) {
                      services.drain_partitions(std::move(finished));
@@ -212,10 +221,6 @@ void Node::stop(std::function<void(bool)> done) {
                      if (services.lane) services.lane->stop();
                      finished();
                    }));
-  terminator_->add("hand over", kDrainPartitionsMs, [this, hands_over](Terminator::Done finished) {
-    if (hands_over) start_.link->visit([](cluster::MemberRequests& member) { member.name_successor(); });
-    finished();
-  });
   terminator_->add("close journals", kCloseJournalsMs,
                    everywhere([](Services& services, std::function<void()> finished) {
                      auto left = std::make_shared<std::size_t>(1);

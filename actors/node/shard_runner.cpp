@@ -16,38 +16,27 @@ constexpr std::int64_t kLookAtDrainMs = 1;
 }  // namespace
 
 void ShardRunner::open() {
-  const bool is_data_node = services_.shard_life.is_here();
-  services_.shard_life.set_leadership(
-      {.epoch = services_.loans->epoch_of(ShardId(0), services_.start_epoch), .is_lost_with = &has_lost_term_});
-  for (const ShardId shard : services_.shard_lives.shards()) {
-    ShardLife& life = services_.shard_lives.of(shard);
-    if (is_data_node && !services_.loans->of(shard).borrower)
-      life.set_leadership(leadership_of(shard));
-    else
-      life.end_epoch();
-  }
+  if (services_.is_in_cluster)
+    for (const ShardId shard : services_.shard_lives.shards()) services_.shard_lives.of(shard).end_epoch();
   services_.cluster_interest.watch([this] { follow_incarnation(); });
   services_.shard_lives.watch([this](ShardId shard) {
-    if (draining_) services_.loop.post([this, shard] { join_drain(shard); });
+    if (draining_ != Draining::none) services_.loop.post([this, shard] { join_drain(shard); });
   });
 }
 
 Leadership ShardRunner::leadership_of(ShardId shard) const {
-  const bool is_assigned = services_.loans->of(shard).borrower.has_value();
   const auto former = former_leaders_.find(shard);
-  return {shard, services_.loans->epoch_of(shard, services_.start_epoch), !is_assigned,
-          former == former_leaders_.end() ? NodeId{-1} : former->second, is_assigned ? nullptr : &has_lost_term_};
+  return {shard, services_.epoch_of(shard), false,
+          former == former_leaders_.end() ? cluster::kNoLeader : former->second};
 }
 
 void ShardRunner::follow_assignments(const cluster::Loans& before) {
   if (!services_.lane) return;
-  const NodeId data_node =
-      services_.data_elsewhere ? services_.data_elsewhere->node : NodeId{services_.settings.node_id};
   if (before.generation != services_.loans->generation) held_.clear();
   for (const ShardId shard : services_.shard_lives.shards()) {
     const cluster::Loan old = before.of(shard);
     if (old == services_.loans->of(shard)) continue;
-    former_leaders_[shard] = old.borrower.value_or(data_node);
+    former_leaders_[shard] = old.leader;
     const ShardLife& life = services_.shard_lives.of(shard);
     const bool can_drain = shard.value < services_.state_shards && before.generation == services_.loans->generation &&
                            life.has_loaded() && !life.leadership()->is_over();
@@ -70,14 +59,17 @@ void ShardRunner::tell_lane() {
 void ShardRunner::drain(ShardId shard) {
   ShardLife& life = services_.shard_lives.of(shard);
   const ShardEpochRef epoch = life.leadership();
-  is_leaving_();
+  const auto unfinished = std::make_shared<int>(shard == cluster::kServiceShard ? 2 : 1);
+  const auto finish = [this, epoch, unfinished] {
+    if (--*unfinished == 0 && !epoch->has_ended() && held_.erase(epoch->shard) != 0) tell_lane();
+  };
+  hooks_.state_shard_leaves();
+  if (shard == cluster::kServiceShard) hooks_.drain_services(finish);
   life.begin_draining();
-  await_drain({epoch}, services_.loop.now_ms() + kEndOwnWorkMs, [this, &life, epoch] {
+  await_drain({epoch}, services_.loop.now_ms() + kEndOwnWorkMs, [this, &life, epoch, finish] {
     if (epoch->has_ended()) return;
     life.refuse_requests();
-    await_drain({epoch}, services_.loop.now_ms() + kAnswerRequestsMs, [this, epoch] {
-      if (!epoch->has_ended() && held_.erase(epoch->shard) != 0) tell_lane();
-    });
+    await_drain({epoch}, services_.loop.now_ms() + kAnswerRequestsMs, finish);
   });
 }
 
@@ -92,10 +84,9 @@ void ShardRunner::await_drain(const std::vector<ShardEpochRef>& epochs, std::int
 
 bool ShardRunner::join_drain(ShardId shard) {
   ShardLife& life = services_.shard_lives.of(shard);
-  if (!draining_ || !life.has_loaded()) return false;
-  if (draining_->scope == Scope::of_data_node && !life.leadership()->is_of_data_node) return false;
+  if (!life.has_loaded()) return false;
   life.begin_draining();
-  if (draining_->refuses_requests) life.refuse_requests();
+  if (draining_ == Draining::requests) life.refuse_requests();
   return true;
 }
 
@@ -106,19 +97,20 @@ void ShardRunner::drain_all(std::int64_t most_ms, const std::function<void()>& d
   await_drain(epochs, services_.loop.now_ms() + most_ms, done);
 }
 
-void ShardRunner::begin_draining(Scope scope, std::int64_t most_ms, const std::function<void()>& done) {
-  if (!draining_ || scope == Scope::all) draining_ = {scope};
+void ShardRunner::begin_draining(std::int64_t most_ms, const std::function<void()>& done) {
+  draining_ = Draining::own_work;
   drain_all(most_ms, done);
 }
 
 void ShardRunner::refuse_requests(std::int64_t most_ms, const std::function<void()>& done) {
-  if (draining_) draining_->refuses_requests = true;
+  draining_ = Draining::requests;
   drain_all(most_ms, done);
 }
 
 void ShardRunner::tenure_changed(ShardId shard) {
   // Each life lies within one tenure.
   if (ShardLife& life = services_.shard_lives.of(shard); life.is_here()) life.note_lost();
+  if (shard == cluster::kServiceShard && !services_.has_partitions_of(shard)) hooks_.service_shard_ended();
   services_.loop.post([this, shard] { reconcile(shard); });
 }
 
@@ -137,29 +129,11 @@ void ShardRunner::begin_if_served(ShardId shard) {
 
 void ShardRunner::end(ShardId shard) {
   ShardLife& life = services_.shard_lives.of(shard);
-  if (shard.value < services_.state_shards && !life.is_draining() && services_.shard_life.is_here()) is_leaving_();
+  if (shard.value < services_.state_shards && !life.is_draining()) hooks_.state_shard_leaves();
   life.end_epoch();
   life.end_services();
   former_leaders_.erase(shard);
   if (held_.erase(shard) != 0) tell_lane();
-}
-
-void ShardRunner::begin_as_data_node(NodeId former) {
-  services_.shard_life.begin_loading(
-      {.epoch = services_.loans->epoch_of(ShardId(0), services_.start_epoch), .is_lost_with = &has_lost_term_});
-  for (const ShardId shard : services_.shard_lives.shards()) {
-    if (services_.loans->of(shard).borrower) continue;
-    former_leaders_[shard] = former;
-    begin_if_served(shard);
-  }
-}
-
-void ShardRunner::end_as_data_node() {
-  if (draining_ && draining_->scope == Scope::of_data_node) draining_.reset();
-  for (const ShardId shard : services_.shard_lives.shards()) {
-    const ShardLife& life = services_.shard_lives.of(shard);
-    if (life.is_here() && life.leadership()->is_of_data_node) end(shard);
-  }
 }
 
 /// The other nodes have forgotten the streams of a fenced node, and resume their consumers only in a new epoch.
@@ -167,7 +141,7 @@ void ShardRunner::follow_incarnation() {
   const std::uint64_t before = std::exchange(incarnation_, services_.cluster_interest.own_incarnation());
   if (before == 0 || before == incarnation_ || !services_.lane || services_.health->is_stopping()) return;
   for (const ShardId shard : services_.shard_lives.shards())
-    if (shard.value < services_.state_shards) services_.lane->end_tenure(shard, "this node was fenced");
+    if (shard.value < services_.state_shards) services_.lane->end_tenure(shard);
 }
 
 }  // namespace braid

@@ -5,7 +5,6 @@
 // shard has drained.
 #pragma once
 
-#include <atomic>
 #include <functional>
 #include <map>
 #include <optional>
@@ -17,9 +16,15 @@ namespace braid {
 
 class ShardRunner {
  public:
-  /// `is_leaving` is called when a state shard moves away on its own.
-  ShardRunner(LogServices& services, const std::atomic<bool>& has_lost_term, const std::function<void()>& is_leaving)
-      : services_(services), has_lost_term_(has_lost_term), is_leaving_(is_leaving) {}
+  /// What concerns all loops of the node.
+  struct Hooks {
+    std::function<void()> state_shard_leaves;
+    /// Shard 0 is about to move. It calls its argument on this loop when the cluster's services have drained.
+    std::function<void(std::function<void()>)> drain_services;
+    std::function<void()> service_shard_ended;  ///< It may be called from an actor.
+  };
+
+  ShardRunner(LogServices& services, Hooks hooks) : services_(services), hooks_(std::move(hooks)) {}
 
   /// Before any actor runs.
   void open();
@@ -28,20 +33,13 @@ class ShardRunner {
   /// It may be called from an actor.
   void tenure_changed(ShardId shard);
 
-  /// The node has become the data node. Its loop stands still.
-  void begin_as_data_node(NodeId former);
-  void end_as_data_node();
-
-  enum class Scope : std::uint8_t { of_data_node, all };
-  /// The two halves of a drain. Each calls `done` when the services are idle, or after `most_ms`.
-  void begin_draining(Scope scope, std::int64_t most_ms, const std::function<void()>& done);
+  /// The two halves of the drain of a node that stops. Each calls `done` when the services are idle, or after
+  /// `most_ms`.
+  void begin_draining(std::int64_t most_ms, const std::function<void()>& done);
   void refuse_requests(std::int64_t most_ms, const std::function<void()>& done);
 
  private:
-  struct Draining {
-    Scope scope = Scope::all;
-    bool refuses_requests = false;
-  };
+  enum class Draining : std::uint8_t { none, own_work, requests };
 
   Leadership leadership_of(ShardId shard) const;
   void reconcile(ShardId shard);
@@ -57,11 +55,10 @@ class ShardRunner {
   void follow_incarnation();
 
   LogServices& services_;
-  const std::atomic<bool>& has_lost_term_;
-  const std::function<void()> is_leaving_;
+  const Hooks hooks_;
   std::map<ShardId, NodeId> former_leaders_;
   std::map<ShardId, cluster::Loan> held_;  ///< The lane keeps these assignments while their shards drain.
-  std::optional<Draining> draining_;
+  Draining draining_ = Draining::none;
   std::uint64_t incarnation_ = 0;
 };
 

@@ -125,8 +125,8 @@ bool QueueHostActor::publish_some(const std::shared_ptr<PublishJob>& job, const 
     if (room < count) refuse(job, *row, request, room);
     if (room == 0) continue;
     const Durability durability = durability_of(*row, request);
-    // Publishers wait only for the data node's disk.
-    if (local_ && durability != Durability::memory && !services_.shard_life.is_here() && services_.disk_space->low()) {
+    // In a cluster, publishers wait only for the disks of replicated queues.
+    if (local_ && durability != Durability::memory && !services_.serves_directly && services_.disk_space->low()) {
       job->reply.error = QueueErrc::storage_failed;
       continue;
     }

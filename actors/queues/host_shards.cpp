@@ -42,8 +42,7 @@ QueueHostActor::Shard* QueueHostActor::attach(ShardId id) {
   };
   shard.next_queue = unspent(false);
   shard.next_session = unspent(true);
-  if (services_.shard_life.phase() == ShardLife::Phase::loading && !std::exchange(is_reading_, true))
-    services_.health->reads("queues");
+  if (life.leadership()->is_initial && !std::exchange(is_reading_, true)) services_.health->reads("queues");
   life.wait_in_drain_for(
       [this, id] {
         bool is_done = true;

@@ -161,10 +161,9 @@ ext::Verdict SchemaChecker::refuse(const std::string& reason, ext::Message& mess
   return ext::Verdict::refuse;
 }
 
-/// A lane has heard of a successor before the catalog's answer comes.
 void SchemaChecker::confirm_lead(ext::Done then) {
   services_.read_catalog([&services = services_, then = std::move(then)](bool is_current) {
-    if (is_current && services.serves_at_home()) return then({});
+    if (is_current && services.runs_services() && services.is_leader_of(ShardId{0})) return then({});
     then({ext::Status::Code::unavailable, "this node may not have the newest schemas"});
   });
 }

@@ -176,7 +176,8 @@ class RegistryKeeper final : public Pinned<SchemaRegistry::base> {
   /// Each record that cannot be read may have given out the next id, and payloads name it. Only at the end is the
   /// highest of the others known: compaction moves them. What a restore has lost is not counted, but of an earlier era.
   void pass_lost_ids() {
-    const auto era = static_cast<std::int64_t>(start_of_era(static_cast<std::uint64_t>(services_.start_epoch.value)));
+    const auto era =
+        static_cast<std::int64_t>(start_of_era(static_cast<std::uint64_t>(services_.service_host.epoch.value)));
     const std::int64_t highest = std::min<std::int64_t>(
         std::max<std::int64_t>(tables_->highest_id(), era) + std::exchange(lost_records_, 0), INT32_MAX);
     if (highest <= tables_->highest_id()) return;

@@ -168,7 +168,7 @@ struct DeliveredNoted {};
 /// The node has founded a cluster, whose other nodes have to know of the subscriptions that it has already.
 struct AnnounceSubscriptions {};
 
-/// The node is the data node no more. The router removes the subscriptions of the common shard, and those of clean
+/// The cluster's services have ended here. The router removes the subscriptions of the common shard, and those of clean
 /// sessions that have ended and left them to the shard services. Then it calls `done`.
 struct DropShardSubscriptions {
   std::function<void()> done;

@@ -10,7 +10,7 @@ namespace braid {
 
 Router::Await Router::awaited_for(const Subscribe& request) const {
   if (!services_.cluster_interest.has_begun() || request.is_resumed) return Await::nothing;
-  // What a data node restores was confirmed before, and its clients wait for it.
+  // What a service host restores was confirmed before, and its clients wait for it.
   if (request.client == kBoundQueuesClient)
     return services_.shard_life.has_loaded() ? Await::common_shard : Await::nothing;
   const bool is_promised = is_lasting(request.session) || request.is_remote || !services_.cluster_interest.is_cut_off();

@@ -26,7 +26,7 @@ struct RoutingServices : QueueServices {
   std::vector<RouterActor> routers;  ///< by loop
   RetainedActor retained;
   std::vector<RetainedActor> retained_fronts;  ///< By loop. `retained` is one of these.
-  std::vector<OfferTaker> share_homes;         ///< By loop, on the data node. See actors/sessions/shares/.
+  std::vector<OfferTaker> share_homes;         ///< By loop, on the leader of shard 0. See actors/sessions/shares/.
 
   /// These watch what goes into the queues of this loop's persistent sessions, by the session's number.
   std::multimap<std::uint64_t, mqtt::OvertakingRetained*> retained_watches;

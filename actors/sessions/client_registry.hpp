@@ -197,7 +197,7 @@ class Registry : public Pinned<ClientRegistry::base> {
     Timer retry;
   };
   using ShardRef = std::shared_ptr<Shard>;
-  /// The start of a single node, or of the data node's epoch.
+  /// The start of a single node, or of the cluster's services.
   struct Start {
     LeaderEpoch epoch{-1};
     bool is_reading = false;  ///< The node is not ready.

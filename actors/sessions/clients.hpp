@@ -182,9 +182,9 @@ struct PublishWill {
   std::shared_ptr<const WillMessage> will;
   std::string client_id;  ///< whole, with its tenant
 };
-/// Among registries, when the node starts or becomes the data node: one of them has subscribed its sessions again.
+/// Among registries, when a single node or the cluster's services start: one of them has subscribed its sessions again.
 struct SessionsRestored {
-  LeaderEpoch epoch{0};              ///< The node's `start_epoch`.
+  LeaderEpoch epoch{0};              ///< Of the cluster's services.
   std::vector<std::uint64_t> names;  ///< PublishNames of its shards
   bool wills_are_out = false;        ///< its second message: it has published the wills that were due
 };

@@ -35,7 +35,7 @@ void Registry::attach_shard(ShardId id) {
   shard.partition = std::ranges::find_if(topic->partitions, is_its)->id;
   shard.epoch = life.leadership();
   shard.serving_since = loop().wall_clock();
-  shard.holds_up_start = shard.epoch->is_of_data_node && start_.is_reading;
+  shard.holds_up_start = shard.epoch->is_initial && start_.is_reading;
   life.wait_in_drain_for(
       [&shard, &life] {
         if (life.takes_requests()) return shard.wills_under_way == 0;

@@ -1,7 +1,7 @@
 // Braid, Apache-2.0.
 //
-// A single node, and a node that becomes the data node, lets clients in when the registries of all loops have opened
-// the shards that it leads as such. So whatever is published from then on finds the sessions.
+// A single node lets clients in when the registries of all loops have opened their shards. So whatever is published
+// from then on finds the sessions. In a cluster, the start of the cluster's services waits only for AMQP's bindings.
 #include <algorithm>
 
 #include "actors/log/health/node_health.hpp"
@@ -19,11 +19,11 @@ void Registry::follow_start() {
     return;
   }
   if (std::exchange(start_.has_begun, true)) return;
-  if (!std::exchange(start_.is_reading, true)) services_.health->reads("MQTT sessions");
-  start_.epoch = services_.start_epoch;
+  if (services_.serves_directly && !std::exchange(start_.is_reading, true)) services_.health->reads("MQTT sessions");
+  start_.epoch = services_.service_host.epoch;
   for (const ShardId shard : services_.shard_lives.shards()) {
-    // The leader of an assigned shard reads its names.
-    if (shard.value < services_.state_shards || services_.loans->of(shard).borrower) continue;
+    // In a cluster, each leader reads its shard's names.
+    if (shard.value < services_.state_shards || !services_.serves_directly) continue;
     ++start_.unread_names;
     load_names(shard, [this, epoch = start_.epoch](const std::vector<std::uint64_t>& names) {
       if (start_.epoch != epoch) return;
@@ -38,7 +38,7 @@ void Registry::look_at_start() {
   constexpr std::int64_t kLookAgainMs = 5;
   if (!start_.has_begun || start_.has_told_restored) return;
   const auto is_done = [this](ShardId id) {
-    return id.value >= services_.state_shards || services_.loans->of(id).borrower ||
+    return id.value >= services_.state_shards || !services_.serves_directly ||
            (shards_[id.value] && shards_[id.value]->opened.is_open());
   };
   if (start_.unread_names != 0 || !std::ranges::all_of(services_.shard_lives.shards(), is_done)) {

@@ -92,7 +92,8 @@ struct SessionState {
   std::uint64_t number = 0;  ///< unique on the node, the session's name towards routers
   std::uint8_t router = 0;   ///< the loop whose router has its subscriptions
   static_assert(max_loops <= 1 + UINT8_MAX);
-  bool is_remote = false;  ///< Its shared subscriptions lie with the data node, and are reached through the stand-in.
+  bool is_remote =
+      false;  ///< Its shared subscriptions lie with the service host, and are reached through the stand-in.
   FilterSet filters;
   Outbound outbound;
   std::shared_ptr<DeliveryQueue> queue;  ///< null while nothing ever waited

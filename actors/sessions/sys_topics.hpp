@@ -2,8 +2,8 @@
 //
 // Publishes the broker's figures under $SYS/broker at an interval: one actor for the node, which asks every loop for a
 // copy of its counters. The values are retained so that a new subscriber gets them at once, but in memory only: they
-// say nothing after a restart. In a cluster the other nodes report their counters to the data node, which publishes the
-// sums.
+// say nothing after a restart. In a cluster the other nodes report their counters to the service host, which publishes
+// the sums.
 #pragma once
 
 #include <vector>

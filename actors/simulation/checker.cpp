@@ -12,7 +12,7 @@ namespace braid::simulation {
 namespace {
 
 constexpr int kMostOfARule = 3;
-/// docs/cluster.md: a data node that is cut off delivers what it has, until it lets its clients go.
+/// docs/cluster.md: a leader that is cut off delivers what it has, until it lets its clients go.
 constexpr std::int64_t kDeposedMs = 6000;
 
 bool takes_part_once(const ClientPlan& client) {
@@ -61,7 +61,7 @@ bool Checker::is_promised(const ClientPlan& writer, const ClientPlan& reader) co
 }
 
 /// docs/kafka.md: who has read from the beginning to the end knows the newest value of each key, or that it has none.
-/// docs/cluster.md: what is in memory goes with the term of its data node.
+/// docs/cluster.md: what is in memory goes with the term of its leader.
 bool Checker::may_be_gone(const Message& message, const Reader& reader) const {
   if (is_in_memory(message)) return message.number <= sent_before_calm_;
   if (message.key.empty()) return false;
@@ -84,7 +84,7 @@ void Checker::see(const Event& event) {
   if (event.kind == leads) {
     sent_before_calm_ = SIZE_MAX;
     former_lease_ends_ms_ = event.ms + leases::kLeaseMs;
-    // The run looks for a new data node only now and then, so that may have acknowledged some already.
+    // The run looks for a new service host only now and then, so that may have acknowledged some already.
     constexpr std::int64_t kNoticedWithinMs = 100;
     for (auto& [_, message] : messages_)
       if (message.writer->protocol != Protocol::amqp)
@@ -178,7 +178,7 @@ void Checker::see_acknowledged(const Event& event) {
   message.acknowledged_ms = event.ms;
   if (event.offset >= 0) {
     see_place(event.value, {event.to, event.partition, event.offset});
-    // Of one writer only: a data node that is cut off still gives out offsets in memory, to others.
+    // Of one writer only: a leader that is cut off still gives out offsets in memory, to others.
     const std::int64_t last = std::exchange(last_offsets_[{message.writer, event.partition}], event.offset);
     if (event.offset < last)
       violate("reordered",
@@ -221,7 +221,7 @@ void Checker::see_received(const Event& event, Reader& reader) {
   if (event.offset >= 0) see_place(event.value, {event.to, event.partition, event.offset});
   if (reader.plan->sharing == Sharing::share) return;  // it is owed until it is accepted, in any order
   reader.owed.erase(event.value);
-  // What is sent again to the next data node is there again, and members may read from both.
+  // What is sent again to the next service host is there again, and members may read from both.
   if (is_in_memory(message)) return void(reader.seen.insert(event.value));
   // Dead letters come in the order of their deaths, and after a crash perhaps twice.
   if (reader.takes_dead_letters && !is_promised(*message.writer, *reader.plan)) {
@@ -265,7 +265,7 @@ void Checker::see_rejected(const Event& event) {
   if (message->second.is_acknowledged && !reader.seen.contains(event.value)) reader.owed.insert(event.value);
 }
 
-/// Not when it is received: a data node that is cut off delivers what it has, but answers no accept. Nor is a second
+/// Not when it is received: a leader that is cut off delivers what it has, but answers no accept. Nor is a second
 /// accept wrong as such: who was too slow for its lock may find the record finished.
 void Checker::see_accepted(const Event& event, Reader& reader) {
   const std::int64_t first_ms =

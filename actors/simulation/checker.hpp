@@ -47,7 +47,7 @@ class Checker {
     std::string key{};  ///< only in a compacted topic
     bool is_tombstone = false;
     bool was_sent_again = false, is_acknowledged = false, is_aborted = false;
-    bool may_be_routed_again = false;  ///< It was open when the data node changed, so its leader sends it to the next.
+    bool may_be_routed_again = false;  ///< It was open when shard 0 moved, so its leader sends it to the next.
     std::int64_t acknowledged_ms = 0;
     std::optional<Place> place{};
   };
@@ -105,8 +105,9 @@ class Checker {
   std::map<Key, std::vector<const Message*>> tombstones_;
   std::map<std::string, Reader> readers_;
   std::map<std::pair<const ClientPlan*, std::int32_t>, std::int64_t> last_offsets_;  ///< by writer and partition
-  std::int64_t former_lease_ends_ms_ = -1;   ///< Until then the former data node may go on routing.
-  std::size_t sent_before_calm_ = SIZE_MAX;  ///< messages; those behind them have had one data node, and no fault
+  std::int64_t former_lease_ends_ms_ = -1;  ///< Until then the former service host may go on routing.
+  std::size_t sent_before_calm_ =
+      SIZE_MAX;  ///< messages; those behind them have had one leader of shard 0, and no fault
   UndisturbedCheck undisturbed_;
   static constexpr std::int64_t kLearnOfLeaderMs = 500;
   std::int64_t formed_at_ms_ = INT64_MAX;

@@ -41,9 +41,10 @@ Machine* Cluster::leader() {
   std::uint64_t newest = 0;
   for (Machine* each : machines()) {
     const auto status = each->status();
-    if (!status || !status->data || status->replica.catalog.applied_index < newest) continue;
+    if (!status || status->service_leader() == cluster::kNoLeader || status->replica.catalog.applied_index < newest)
+      continue;
     newest = status->replica.catalog.applied_index;
-    found = &machine(status->data->replica.node.value);
+    found = &machine(status->service_leader().value);
   }
   return found && !is_retired(*found) ? found : nullptr;
 }
@@ -60,8 +61,8 @@ std::string Cluster::problem() {
     const auto status = each->status();
     const auto problems = status ? status->problems() : std::vector<std::string>{"it does not listen"};
     if (!problems.empty()) return host_of(each->id) + ": " + problems.front();
-    if (!status->data || !leader() || status->data_node() != NodeId{leader()->id})
-      return host_of(each->id) + ": it does not know the data node";
+    if (!leader() || !status->has_services() || status->service_leader() != NodeId{leader()->id})
+      return host_of(each->id) + ": it does not know where the cluster's services run";
     if (status->replica.roster.enrolled().size() != stage_.nodes.size())
       return host_of(each->id) + ": it does not know all nodes";
   }

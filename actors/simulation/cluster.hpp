@@ -20,9 +20,9 @@ class Cluster {
   Machine& machine(std::int32_t id) { return machines_.at(static_cast<std::size_t>(id - 1)); }
   /// Those that are not retired.
   std::vector<Machine*> machines();
-  /// The data node, by the newest catalog of any that runs; or null.
+  /// The service host, by the newest catalog of any that runs; or null.
   Machine* leader();
-  /// Returns how many shards have a replica set without the data node, as that node knows.
+  /// Returns how many shards have a replica set without the service host, as that node knows.
   std::int64_t shards_kept_elsewhere();
   /// What keeps it from being healthy, as `braid cluster status` would say; empty when nothing does.
   std::string problem();

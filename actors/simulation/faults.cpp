@@ -373,8 +373,7 @@ Faults::Undo Faults::move_leader(Machine& machine) {
   std::vector<std::int64_t> movable;
   for (ShardId shard{0}; status && shard.value < status->loans->shards.size(); ++shard.value) {
     const cluster::Assignment now = cluster::assignment_of(status.get(), node, shard);
-    if (status->loans->of(shard).borrower && now.leader != node && now.in_sync.contains(node))
-      movable.push_back(shard.value);
+    if (!status->gathers_leaders() && now.leader != node && now.in_sync.contains(node)) movable.push_back(shard.value);
   }
   const std::int64_t shard = movable.empty() ? stage_.below(stage_.scenario.shards) : stage_.any_of(movable);
   operator_.request(0, fmt::format("PUT /api/v1/shards/{}/leader", shard),
@@ -382,7 +381,7 @@ Faults::Undo Faults::move_leader(Machine& machine) {
   return nullptr;
 }
 
-/// The cluster refuses this for a shard that has to stay with the data node.
+/// The cluster refuses this where all shards follow one node.
 Faults::Undo Faults::move_state(Machine& machine) {
   const auto status = machine.status();
   const std::uint32_t state_shards = member::state_shards_of(status ? static_cast<std::uint32_t>(status->shards) : 0);

@@ -154,7 +154,8 @@ std::shared_ptr<const cluster::MemberStatus> Machine::status() const {
 /// It is empty while the node does not serve, and differs after a restart.
 std::optional<std::int64_t> Machine::term() const {
   const auto own = status();
-  const bool serves = own && own->data && own->data->replica == own->replica.replica && own->awaited.empty();
+  const bool serves =
+      own && own->service_leader() == own->replica.replica.node && own->has_services() && own->awaited.empty();
   return serves ? std::optional(node_starts_) : std::nullopt;
 }
 

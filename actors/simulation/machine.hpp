@@ -42,7 +42,7 @@ class Machine final : Process {
   bool is_running() const { return thread_.joinable(); }
   /// As its member sees things; null unless its node listens.
   std::shared_ptr<const cluster::MemberStatus> status() const;
-  /// While it serves as the data node: a number that is another with each time that it does.
+  /// While it runs the cluster's services: a number that is another with each time that it does.
   std::optional<std::int64_t> term() const;
 
  private:

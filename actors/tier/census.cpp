@@ -33,8 +33,8 @@ std::vector<ShardLeader> find_leaders(Archive& archive) {
     const LogServices& services = tier.services;
     std::vector<ShardLeader> leaders;
     for (ShardId shard{0}; shard.value < services.shard_homes.size(); ++shard.value) {
-      if (!services.knows_leader_of(shard)) return std::vector<ShardLeader>();
-      leaders.push_back({services.leader_of(shard), services.loans->epoch_of(shard, services.start_epoch)});
+      if (services.leader_of(shard) == cluster::kNoLeader) return std::vector<ShardLeader>();
+      leaders.push_back({services.leader_of(shard), services.epoch_of(shard)});
     }
     return leaders;
   });

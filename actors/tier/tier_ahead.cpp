@@ -85,7 +85,7 @@ void Tier::plan_round(const std::string& store) {
 }
 
 LeaderEpoch Tier::ahead_epoch() const {
-  if (!services.is_replicated()) return services.start_epoch;
+  if (!services.is_replicated()) return services.first_epoch;
   // Leader epochs are indexes of the catalog, too.
   return LeaderEpoch{static_cast<std::int32_t>(std::min<std::uint64_t>(services.directory.version(), INT32_MAX))};
 }

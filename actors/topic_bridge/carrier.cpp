@@ -231,7 +231,7 @@ class Carrier : public Pinned<CarrierHandle::base> {
     TopicRef topic = message.own_stream.empty() ? nullptr : services_.directory.find(message.own_stream);
     if (!topic) topic = services_.routes.topic_for(name, services_.directory);
     const LoopSet loops = topic ? LoopSet() : services_.interest.loops(mqtt::first_level(name));
-    if (topic || !loops.empty() || services_.is_wanted_elsewhere(name) || services_.may_be_wanted_on_data_node(name))
+    if (topic || !loops.empty() || services_.is_wanted_elsewhere(name) || services_.may_be_wanted_by_services(name))
       add(groups, {topic, loops, true}, {name, true}, message, arrived, unit);
   }
 

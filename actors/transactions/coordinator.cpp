@@ -40,7 +40,7 @@ struct TransactionCoordinatorActor::Listing {
 TransactionCoordinatorActor::behavior_type TransactionCoordinatorActor::make_behavior() {
   // A single node waits for MQTT's sessions: what a crash has left to commit is for them, too.
   const auto load_all = guard([this] { adopt_partitions(); });
-  epoch_->is_of_data_node ? services_.shard_life.when_not_loading(load_all) : adopt_partitions();
+  epoch_->is_initial ? services_.shard_life.when_not_loading(load_all) : adopt_partitions();
   life_.wait_in_drain_for(
       [this] {
         const auto is_written = [](const auto& each) { return each.second.log->is_idle(); };

@@ -74,7 +74,7 @@ class TransactionDispatcher final : public Pinned<TransactionCoordinator::base> 
   MarkerWriter marker_writer_;
 };
 
-/// A cluster takes no write while its data node stops, and a marker may wait for a store that does not answer.
+/// A shard takes no write while its leader stops, and a marker may wait for a store that does not answer.
 constexpr std::int64_t kLastMarkersMs = 2000, kLookAtMarkersMs = 2;
 
 void await_markers(Loop& loop, const TransactionCoordinator& dispatcher, std::int64_t until_ms,

@@ -38,7 +38,7 @@ void MarkerWriter::write(const MarkerRef& marker, const std::function<void(Errc)
     marker->unpublished = Offset{-1};
   publish_committed(marker, partition->id, [this, marker, id = partition->id, marked](Errc error) {
     if (error != Errc::none) return marked(error);
-    const LeaderEpoch epoch = epoch_ ? epoch_->epoch : services_.start_epoch;
+    const LeaderEpoch epoch = epoch_ ? epoch_->epoch : services_.first_epoch;
     AppendBatch append;
     append.batch = encode_marker(marker->producer, marker->marker, epoch.value, services_.loop.wall_clock());
     append.internal = true;

@@ -5,7 +5,7 @@
 // publish and what topics store goes to the queues that are bound to it.
 //
 // Out of AMQP, a carrier consumes a queue that the broker binds to amq.topic for itself. So a confirmed message reaches
-// its topic whatever happens: it is acknowledged when the topic has it. Into AMQP, the bridge on the data node
+// its topic whatever happens: it is acknowledged when the topic has it. Into AMQP, the bridge on the service host
 // subscribes with the filters of the exchange's bindings, as an MQTT client does at QoS 1. Publishers wait for it as
 // for a stored session.
 //

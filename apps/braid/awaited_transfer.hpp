@@ -1,7 +1,7 @@
 // Braid, Apache-2.0.
 //
-// Whether `braid partition transfer` waits in vain. Its request holds for the data node of its moment, and for eight
-// seconds (actors/member/relief.hpp); nothing in the cluster's status tells of it.
+// Whether `braid partition transfer` waits in vain. The balancer may move shard 0 on, or back, before the command has
+// seen it at the node that it has asked for.
 #pragma once
 
 #include <cstdint>
@@ -14,7 +14,7 @@ class AwaitedTransfer {
   AwaitedTransfer(std::int64_t wished, std::int64_t asked_at_us)
       : wished_(wished), forgotten_at_us_(asked_at_us + 15'000'000) {}
 
-  /// Told each time who is the data node.
+  /// Told each time who leads shard 0.
   bool is_overruled(std::int64_t leader, std::int64_t now_us) {
     if (!former_) former_ = leader;
     return leader != wished_ && (leader != *former_ || now_us >= forgotten_at_us_);

@@ -395,12 +395,13 @@ std::vector<Command> CommandRows::make() const {
        "braid backup backups/braid", with(asking, {progress})},
       {"restore", "[DIR]", restore,
        "Restore a data directory from a backup, or a new cluster from an object store\n"
-       "For a backup, storage.path must be empty. A cluster's backup becomes a standalone node, which others can "
-       "join.\n"
+       "For a backup, storage.path must be empty. The result is a single node, or with --new-cluster the first "
+       "node of a cluster.\n"
        "With --store, the running broker takes over the objects, so the cluster that wrote them must be gone.",
        "braid restore backups/braid --set storage.path=restored",
        with(destroying, {config,
                          set,
+                         {"--new-cluster", "On the first seed: found a cluster that the other, empty nodes join"},
                          {"--store NAME", "Restore from this store in tier.stores, instead of DIR"},
                          {"--folder ID", "If several clusters have written to the store: a prefix of the folder name"},
                          progress,
@@ -437,9 +438,9 @@ std::vector<Command> CommandRows::make() const {
        "Name as many nodes as hold replicas now. Individual partitions cannot be moved.",
        "braid partition move 1 2 4", waiting},
       {"partition transfer", "ID", partition_transfer,
-       "Make an in-sync node the data node\n"
-       "It leads queues, sessions and all partitions that are not assigned to another leader.\n"
-       "Clients stay connected, and wait while it loads the queues and sessions.",
+       "Move shard 0 and the cluster's services to an in-sync node\n"
+       "Other shards follow only if cluster.spread_leaders is off. Clients stay connected.\n"
+       "The request does not last: the shard moves again when that node stops or fails.",
        "braid partition transfer 2", waiting},
       {"shard list", "", shard_list, "List each shard with its leader, replicas and in-sync replicas",
        "braid shard list", listing},
@@ -549,7 +550,7 @@ constexpr Noun kNouns[] = {
     {"debug", "Collect diagnostics for a bug report"},
     {"cluster", "Show the cluster's status, add nodes, and recover from lost quorum"},
     {"node", "List, drain and remove the nodes of a cluster"},
-    {"partition", "Move partitions to other nodes, or change the data node"},
+    {"partition", "Move partitions to other nodes, or move the cluster's services"},
     {"shard", "List the shards, and move their leaders"},
     {"context", "Save broker addresses, and select the one that commands use"},
 };

@@ -29,7 +29,7 @@ struct SharedOptions {
   const Option client_id{"--client-id ID",
                          "The client ID; ends a persistent session with that ID (default: assigned by the broker)"};
   const Option search{"--search TEXT", "Only names that contain this text"};
-  const Option here{"--here", "In a cluster: use the node at --broker instead of the data node"};
+  const Option here{"--here", "In a cluster: only the clients of the node at --broker"};
   const Option dry_run{"--dry-run", "Show what would happen, without changing anything"};
   const Option progress{"--progress", "Report progress on standard error, even if that is not a terminal"};
   const Option partitions{"-p, --partition N...", "Only this partition"};

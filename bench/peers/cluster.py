@@ -291,7 +291,7 @@ def write_to_each(cluster, topic, partitions, payload=100):
 
 def idle(options):
     count = 10000
-    table(f"idle with {count:,} partitions", "of a core: data node, others", "KiB for each partition: data node, others")
+    table(f"idle with {count:,} partitions", "of a core: leader of shard 0, others", "KiB for each partition: leader of shard 0, others")
     with three(BraidNode) as cluster:
         def usage():
             return [measure.usage([pid]) for pid in cluster.pids()]
@@ -310,7 +310,7 @@ def idle(options):
         tell(cluster, "topic", "create", "first", "--partitions", "6")
         time.sleep(5)
         write_to_each(cluster, "first", 6)
-        without = usage()  # the first is the data node
+        without = usage()  # the first leads shard 0
         tell(cluster, "topic", "create", "wide", "--partitions", str(count))
         report("empty", 5)
         write_to_each(cluster, "wide", count)
@@ -369,7 +369,7 @@ def many_partitions(options):
 
 
 def many_wills(options):
-    table("51,000 retained wills, and the data node killed", "s until a device is let in", "CPU of the two others, s")
+    table("51,000 retained wills, and the leader of shard 0 killed", "s until a device is let in", "CPU of the two others, s")
     for has_session in (False, True):
         runs = []
         for _ in range(options.runs):
@@ -386,7 +386,7 @@ def queues_after_kill(options):
             further = {"cluster.spread_leaders": str(is_spread).lower()}
             with three(type("Leading", (BraidNode,), {"further": further})) as braid:
                 runs.append(many_queues.after_kill(braid, 100_000, kills_data_node))
-        row("spread" if is_spread else "on the data node", "the data node" if kills_data_node else "another node",
+        row("spread" if is_spread else "on one node", "the leader of shard 0" if kills_data_node else "another node",
             f"{statistics.median(runs):.1f} ({min(runs):.1f} to {max(runs):.1f})")
 
 
@@ -395,9 +395,9 @@ def bystanders_after_kill(options):
     for kills_data_node in True, False:
         runs = []
         for _ in range(options.runs):
-            with three(type("Moving", (BraidNode,), {"further": {"cluster.spread_after": "1s"}})) as braid:
+            with three(BraidNode) as braid:
                 runs.append(bystanders.after_kill(braid, kills_data_node))
-        row("the data node" if kills_data_node else "another node", *(f"{1000 * max(each):.0f}" for each in zip(*runs)))
+        row("the leader of shard 0" if kills_data_node else "another node", *(f"{1000 * max(each):.0f}" for each in zip(*runs)))
 
 
 PARTS = {"kafka": beside_kafka, "cache": page_cache, "freeing": freeing, "spread": spread, "apart": apart,

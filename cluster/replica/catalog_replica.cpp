@@ -103,13 +103,8 @@ void CatalogReplica::apply(std::vector<Bytes> commands, Answer answer) {
       batch->results[i] = std::move(result);
       if (--batch->missing != 0) return;
       if (is_stopped_) return batch->answer(std::move(batch->results));
-      spreading_.add(context_.published.applied_index, loop_.now_ms(), [batch](bool lacks_data_node) {
-        // Refusals too: "the topic exists" is relied on as "it was made" is.
-        if (lacks_data_node)
-          std::ranges::fill(batch->results, refused_command(Errc::unknown_outcome,
-                                                            "the node that leads the shards is behind on the catalog"));
-        batch->answer(std::move(batch->results));
-      });
+      spreading_.add(context_.published.applied_index, loop_.now_ms(),
+                     [batch] { batch->answer(std::move(batch->results)); });
       wake();
     });
 }
@@ -149,7 +144,7 @@ void CatalogReplica::end_turn() {
   }
   if (!spreading_.is_empty())
     spreading_.answer_due(presence_ && !presence_->ending() ? presence_->peers() : PeerIndexes(),
-                          context_.options.data_node(), is_stopped_ ? INT64_MAX : loop_.now_ms());
+                          is_stopped_ ? INT64_MAX : loop_.now_ms());
   if (!context_.log_worker.is_idle() || !context_.catalog_worker.is_idle()) return;
   if (presence_ && presence_->ending()) conclude(*presence_->ending());
   if (closed_)

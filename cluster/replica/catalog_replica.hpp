@@ -32,10 +32,6 @@ class CatalogReplica final : public CatalogBackend, public std::enable_shared_fr
     if (presence_) presence_->disconnect(node, sentence);
   }
   const LastPulses& pulses() const { return context_.pulses; }
-  /// See `Pulse`. The peers hear of a change at once.
-  void tell_ended_lease(std::optional<NodeId> node) {
-    if (std::exchange(context_.ended_lease, node) != node) wake();
-  }
   /// They may be switched off at any time, so no vote is moved to them.
   void note_drained(const std::set<NodeId>& nodes) { context_.drained = nodes; }
   /// When it is unfit; and before it is closed, so that nobody has to miss a leader first. True while it is passing

@@ -23,10 +23,9 @@ struct ReplicaContext {
   std::vector<Sighting> sightings{};
   std::optional<ReplicaId> late_witness{};  ///< who has told it that it is a copy, when a majority had taken it in
   LastPulses pulses{};
-  std::optional<NodeId> ended_lease{};  ///< for the own pulses
-  std::set<NodeId> drained{};           ///< as the catalog's facts have it, which only the host reads
-  std::set<NodeId> far_clocks{};        ///< over a day from the own, which is more than certificates allow
-  std::string missing_files{};          ///< for its status
+  std::set<NodeId> drained{};     ///< as the catalog's facts have it, which only the host reads
+  std::set<NodeId> far_clocks{};  ///< over a day from the own, which is more than certificates allow
+  std::string missing_files{};    ///< for its status
 };
 
 }  // namespace braid::cluster

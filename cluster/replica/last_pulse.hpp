@@ -1,7 +1,6 @@
 // Braid, Apache-2.0.
 //
-// What a node keeps of each peer's last pulse, for the data node's lease (actors/member/succession.hpp) and to find
-// outsiders (outsiders.hpp there).
+// What a node keeps of each peer's last pulse, to find outsiders (actors/member/outsiders.hpp).
 #pragma once
 
 #include <cstdint>
@@ -13,17 +12,10 @@
 namespace braid::cluster {
 
 struct LastPulse {
-  std::int64_t at_ms = 0;
-  std::optional<NodeId> ended_lease{};  ///< these as `Pulse` has them
-  std::uint32_t reached = 0;
+  std::uint32_t reached = 0;  ///< as `Pulse` has it
 };
 
 /// Only those count that came while their node was in reach.
 using LastPulses = std::map<NodeId, LastPulse>;
-
-inline std::optional<std::int64_t> pulsed_at_ms(const LastPulses& pulses, NodeId node) {
-  const auto last = pulses.find(node);
-  return last == pulses.end() ? std::nullopt : std::optional(last->second.at_ms);
-}
 
 }  // namespace braid::cluster

@@ -70,9 +70,6 @@ struct ReplicaOptions {
   std::function<void(const ReplicaStatus&)> watch{};
   /// Likewise, with what another node has sent.
   std::function<void(NodeId, Cargo)> receive = [](NodeId, const Cargo&) {};
-  /// Likewise: another node that may be serving clients by its copy of the catalog, so that no change is done before it
-  /// has it.
-  std::function<std::optional<NodeId>()> data_node = [] { return std::optional<NodeId>(); };
 
   std::int64_t request_timeout_ms = 10'000;
   std::size_t compact_after_bytes = 8 << 20;  ///< of entries applied since the log's base

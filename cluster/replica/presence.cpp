@@ -80,7 +80,7 @@ void Presence::wait_for(const std::string& sentence) {
 void Presence::end_turn() {
   if (!ending_ && !host_.end_turn())
     end({"the catalog's log has an entry of a newer version of Braid: upgrade this node", true});
-  const decltype(told_) news{context_.published.applied_index, context_.ended_lease};
+  const std::uint64_t news = context_.published.applied_index;
   if (!ending_ && std::exchange(told_, news) != news) mesh_.send_pulses();
 }
 
@@ -102,7 +102,7 @@ Pulse Presence::own_pulse() const {
   const RosterRow* leading = leader() ? host_.roster().find(*leader()) : nullptr;
   const auto is_enrolled = [this](const Hello* peer) { return host_.roster().is_enrolled(peer->card.replica); };
   return {leading ? leading->card.address : "", context_.published.applied_index, loop_.wall_clock().value,
-          context_.ended_lease, static_cast<std::uint32_t>(std::ranges::count_if(mesh_.reached_peers(), is_enrolled))};
+          static_cast<std::uint32_t>(std::ranges::count_if(mesh_.reached_peers(), is_enrolled))};
 }
 
 PeerIndexes Presence::peers() const {
@@ -164,8 +164,7 @@ void Presence::hear_peer(const NodeCard& peer, Frame frame) {
   if (auto* pulse = std::get_if<Pulse>(&frame.body)) {
     if (!leader() && !pulse->leader.empty()) leader_by_hearsay_[peer.replica.node] = std::move(pulse->leader);
     if (std::exchange(in_force_[peer.replica.node], pulse->in_force) != pulse->in_force) wake_();
-    if (mesh_.reaches(peer.replica))
-      context_.pulses[peer.replica.node] = {loop_.now_ms(), pulse->ended_lease, pulse->reached};
+    if (mesh_.reaches(peer.replica)) context_.pulses[peer.replica.node] = {pulse->reached};
     compare_clocks(peer.replica.node, pulse->wall_ms);
     return;
   }

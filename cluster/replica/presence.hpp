@@ -68,8 +68,8 @@ class Presence final : Mesh::Handler {
   RaftHost host_;
   std::map<NodeId, std::string> leader_by_hearsay_;
   PeerIndexes in_force_;
-  std::map<NodeId, std::string_view> other_clocks_;       ///< those that differ from the own, and which way
-  std::pair<std::uint64_t, std::optional<NodeId>> told_;  ///< what is in force, and whose lease has ended
+  std::map<NodeId, std::string_view> other_clocks_;  ///< those that differ from the own, and which way
+  std::uint64_t told_ = 0;                           ///< the applied index in its last pulses
   std::uint64_t ticks_since_mark_ = 0, ticks_since_look_ = 0;
   std::string awaited_;
   bool has_heard_peer_ = false;

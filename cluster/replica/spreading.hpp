@@ -2,8 +2,7 @@
 //
 // A change is committed before every node has applied it, and an MQTT publish or a log-in asks no majority whether it
 // is up to date. So who made a change is answered when each node in reach has it in force. One that takes too long is
-// not waited for again until it has caught up: a hung disk delays one change, not all. But no change is called done
-// without the data node, which would acknowledge messages for a new topic and not store them.
+// not waited for again until it has caught up: a hung disk delays one change, not all.
 #pragma once
 
 #include <algorithm>
@@ -23,21 +22,18 @@ using PeerIndexes = std::map<NodeId, std::uint64_t>;
 
 class Spreading {
  public:
-  static constexpr std::int64_t longest_wait_ms = 1000, longest_wait_for_data_node_ms = 10'000;
-  using Done = std::function<void(bool lacks_data_node)>;
+  static constexpr std::int64_t longest_wait_ms = 1000;
+  using Done = std::function<void()>;
 
   bool is_empty() const { return waiting_.empty(); }
   void add(std::uint64_t index, std::int64_t now_ms, Done done) {
     waiting_.push_back({index, now_ms, std::move(done)});
   }
 
-  /// `data_node`: as `ReplicaOptions` has it; it need not be among the peers.
-  void answer_due(const PeerIndexes& peers, std::optional<NodeId> data_node, std::int64_t now_ms) {
+  void answer_due(const PeerIndexes& peers, std::int64_t now_ms) {
     while (!waiting_.empty()) {
       const std::uint64_t index = waiting_.front().index;
       const std::int64_t since_ms = waiting_.front().since_ms;
-      const bool lacks_data_node = data_node && (!peers.contains(*data_node) || peers.at(*data_node) < index);
-      if (lacks_data_node && now_ms < since_ms + longest_wait_for_data_node_ms) return;
       const auto is_awaited = [&](const auto& peer) { return given_up_ <= peer.second && peer.second < index; };
       if (std::any_of(peers.begin(), peers.end(), is_awaited)) {
         if (now_ms < since_ms + longest_wait_ms) return;
@@ -45,7 +41,7 @@ class Spreading {
       }
       const auto done = std::move(waiting_.front().done);
       waiting_.pop_front();
-      done(lacks_data_node);
+      done();
     }
   }
 

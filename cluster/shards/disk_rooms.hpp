@@ -15,7 +15,7 @@ namespace braid::cluster {
 
 struct DiskRooms {
   std::set<NodeId> low{}, roomy{};      ///< the nodes that are in reach and not stalled, by their word in the catalog
-  Followers keepers{};                  ///< as the data node has noted them
+  Followers keepers{};                  ///< as the catalog has them
   bool are_most_keepers_short = false;  ///< their disks are scarce, or worse
 
   /// Whether the others are a majority that is in sync and has room.

@@ -38,14 +38,14 @@ bool is_heartbeat(const ShardMessage& message) {
 }  // namespace
 
 Lane::Lane(Loop& loop, const std::vector<Shard>& shards, LaneOptions options)
-    : loop_(loop), options_(std::move(options)), serves_(options_.serves) {
+    : loop_(loop), options_(std::move(options)) {
   assert(!shards.empty());
   for (const auto& [log, is_whole] : shards) {
     ShardReplica& replica = *replicas_.emplace_back(std::make_unique<ShardReplica>(*this, log, is_whole));
     by_shard_.resize(std::max<std::size_t>(by_shard_.size(), log.shard().value + 1));
     by_shard_[log.shard().value] = &replica;
     if (std::ranges::count(journals_, &log.journal()) == 0) journals_.push_back(&log.journal());
-    if (!serves_) log.replicate(replica);
+    if (!options_.serves) log.replicate(replica);
   }
   for (const Journal* journal : journals_)
     for (const PartitionId partition : journal->partitions())
@@ -62,21 +62,19 @@ void Lane::follow(const LaneOrder& order) {
     end("the shards are being recreated");
     return stop();
   }
-  const bool is_first = !order_, was_wanted = order_ && is_wanted_as_leader();
+  const bool is_first = !order_;
   order_ = order;
   all_generations_ = order.all_generations();
   stir();
   if (has_halted()) return;
-  if (serves_ && !is_wanted_as_leader()) lose_lead("another node is to lead the shards");
-  if (serves_ && order.is_fenced) lose_lead("this node was fenced");
   if (is_first) pass_on_loans();
   for (const auto& replica : replicas_) {
     if (is_first) replica->log().replicate(*replica);
-    replica->follow_order(is_wanted_as_leader() && !was_wanted);
+    replica->follow_order();
   }
+  loans_changed();
   status_changed();
   if (!is_first) return;
-  if (serves_) options_.followed(loop_.now_ms());
   tick_after(lane_tick_ms);
   read_suspects();
   if (options_.scrub_interval_ms > 0) begin_scrubbing();
@@ -90,7 +88,8 @@ void Lane::follow(std::shared_ptr<const Loans> loans) {
 
 void Lane::pass_on_loans() {
   const Loans none;
-  const Loans& loans = loans_->generation == order_->generation ? *loans_ : none;
+  // Those of a node that has been alone have no generation.
+  const Loans& loans = loans_->generation == order_->generation || loans_->others.has_leader() ? *loans_ : none;
   for (const auto& replica : replicas_) replica->follow_loans(loans);
 }
 
@@ -113,8 +112,8 @@ void Lane::pursue_loans() {
   });
 }
 
-bool Lane::leads_any_loan() const {
-  return std::ranges::any_of(replicas_, [](const auto& replica) { return replica->is_lent() && replica->leads(); });
+bool Lane::leads_any() const {
+  return std::ranges::any_of(replicas_, &ShardReplica::leads);
 }
 
 void Lane::read_suspects() {
@@ -172,24 +171,6 @@ void Lane::hear(NodeId from, const Parcel& parcel) {
       replica.hear(from, message);
   }
   write_shared_of(parcel);
-  count_followers();
-}
-
-void Lane::count_followers() {
-  const auto is_followed = [](const auto& replica) { return !replica->is_lent() && replica->is_followed(); };
-  if (asked_at_ms_ && serves_ && std::ranges::any_of(replicas_, is_followed))
-    options_.followed(*std::exchange(asked_at_ms_, std::nullopt));
-}
-
-bool Lane::serve() {
-  serves_ = !is_stopped_ && order_ && is_wanted_as_leader() && std::ranges::all_of(replicas_, [](const auto& replica) {
-    return replica->is_lent() || replica->is_able();
-  });
-  if (!serves_) lose_lead("a term ended before this node began to serve");
-  for (const auto& replica : replicas_)
-    if (serves_ && !replica->is_lent()) replica->begin_tenure();
-  if (serves_) options_.followed(loop_.now_ms());  // its member has just asked a majority
-  return serves_;
 }
 
 Errc Lane::refusal_of(const Bytes& batch) {
@@ -206,44 +187,21 @@ void Lane::send_remote(NodeId to, ShardMessage message) {
 void Lane::stop() {
   is_stopped_ = true;
   if (!is_replicated()) return;
-  serves_ = false;
   for (const auto& replica : replicas_) replica->stop();
   patcher.stop();
 }
 
 void Lane::end(std::string why) {
   if (ending_.empty()) ending_ = std::move(why);
-  serves_ = false;
   for (const auto& replica : replicas_) replica->lose_term();
   patcher.stop();  // the next lanes go on with it
   report();        // before any resident finds out
 }
 
-void Lane::lose_lead(std::string why) {
-  if (lost_lead_.empty()) lost_lead_ = std::move(why);
-  serves_ = false;
-  for (const auto& replica : replicas_)
-    if (!replica->is_lent()) replica->lose_term();
-  report();  // This comes before any service finds out.
-}
-
-void Lane::stop_serving() {
-  serves_ = false;
-  lost_lead_.clear();
-  std::map<ShardId, std::vector<LogCut>> in_memory_only;
-  for (const Journal* journal : journals_)
-    for (const PartitionId partition : journal->partitions())
-      if (const LogState log = journal->state(partition); std::max(log.disk_end, log.log_start) < log.end)
-        in_memory_only[log.shard].push_back({partition, std::max(log.disk_end, log.log_start)});
-  for (const auto& replica : replicas_)
-    if (!replica->is_lent()) replica->end_tenure_at_home(in_memory_only[replica->shard()]);
-  report();
-}
-
-void Lane::end_tenure(ShardId shard, const std::string& why) {
+void Lane::end_tenure(ShardId shard) {
   ShardReplica& replica = *by_shard_[shard.value];
   if (is_stopped_ || !replica.serves()) return;
-  replica.is_lent() ? replica.lose_term() : lose_lead(why);
+  replica.lose_term();
   loans_changed();
 }
 
@@ -300,10 +258,7 @@ bool Lane::write_ended(std::size_t bytes, Errc error) {
 }
 
 void Lane::term_ended(ShardId shard) {
-  // Residents count on all shards that they have at home. A borrower's partitions simply end.
-  ShardReplica& replica = *by_shard_[shard.value];
-  if (replica.serves() && !replica.is_lent()) lose_lead(fmt::format("this node no longer leads shard {}", shard.value));
-  replica.lose_term();
+  by_shard_[shard.value]->lose_term();
   offers_changed();
   status_changed();
 }
@@ -344,8 +299,6 @@ void Lane::tick() {
   tick_after(quiet_ticks_ == ticks_until_rest ? rest_tick_ms : lane_tick_ms);
   for (const auto& replica : replicas_) replica->tick();
   for (auto& [node, convoy] : convoys_) convoy.tick();
-  if (serves_ && !asked_at_ms_) asked_at_ms_ = loop_.now_ms();
-  count_followers();  // a sole voter has none to wait for
   age_history();
   repair();
   ask_to_leave();
@@ -370,7 +323,7 @@ void Lane::tick_after(std::int64_t delay_ms) {
 
 void Lane::stir() {
   if (std::exchange(quiet_ticks_, 0) < ticks_until_rest || is_stopped_) return;
-  if (next_tick_at_ms_ <= loop_.now_ms() + lane_tick_ms) return;  // never later: the node's lease waits for it
+  if (next_tick_at_ms_ <= loop_.now_ms() + lane_tick_ms) return;
   loop_.cancel(next_tick_);
   tick_after(lane_tick_ms);
 }

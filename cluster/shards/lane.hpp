@@ -34,19 +34,10 @@ struct LaneOptions {
   std::function<DiskRoom()> room = [] { return DiskRoom::ample; };
   /// The tails of the shards that it leads have grown by so many bytes, or shrunk; in whole MiB.
   std::function<void(std::int64_t)> tails_changed = [](std::int64_t) {};
-  /// Some lane of the node, on whatever thread, has reported an ending or a lost lead.
-  std::function<bool()> has_node_ended = [] { return false; };
   /// A copy is made without these records: no voter can read them.
   std::function<void(const DamagedRange&)> lost = [](const DamagedRange&) {};
   std::int64_t scrub_interval_ms = 0;     ///< 0: never
   Scrubber::BytesPerSecond scrub_pace{};  ///< for all journals of the lane
-
-  // For the node's lease (actors/node/read_lease.hpp).
-
-  /// While it serves, about once a tick: a majority of a shard at home has followed it since that time.
-  std::function<void(std::int64_t)> followed = [](std::int64_t) {};
-  /// On one lane of the node, by its link: `may_be_replaced` has become true.
-  std::function<void()> warned = [] {};
 
   // For loans.
 
@@ -76,7 +67,7 @@ class Lane {
 
   Loop& loop() const { return loop_; }
   bool has(ShardId shard) const { return shard.value < by_shard_.size() && by_shard_[shard.value]; }
-  bool is_replicated() const { return order_.has_value() || !serves_; }
+  bool is_replicated() const { return order_.has_value() || !options_.serves; }
   std::size_t memory_bytes() const { return tail_bytes + history_bytes_; }
   LaneFigures figures() const;
   /// A node that has another history of some shard than this one.
@@ -85,14 +76,13 @@ class Lane {
   std::uint64_t copied_bytes() const { return copied_bytes_; }
   /// Whether fewer replicas are in sync than this, and than there are.
   bool lacks_in_sync(std::size_t least) const {
-    if (!reported_) return false;
-    const std::optional<Followers>& led = reported_->own ? reported_->own : reported_->borrowed;
-    return led && led->in_sync.size() < std::min(least, led->voters.size());
+    if (!reported_ || !reported_->followers) return false;
+    return reported_->followers->in_sync.size() < std::min(least, reported_->followers->voters.size());
   }
   bool are_most_keepers_short() const { return order_ && order_->rooms.are_most_keepers_short; }
   const ShardReplica& replica_of(ShardId shard) const { return *by_shard_[shard.value]; }
-  /// It leads a shard that is lent, to this node or to one that has not got it yet.
-  bool leads_any_loan() const;
+  /// It is Raft's leader of a shard, which may be assigned to another node already.
+  bool leads_any() const;
 
   void follow(const LaneOrder& order);
   void follow(std::shared_ptr<const Loans> loans);
@@ -100,13 +90,8 @@ class Lane {
   void post(NodeId from, const std::shared_ptr<const Parcel>& parcel, std::size_t bytes);
   /// Takes what is for its own shards.
   void hear(NodeId from, const Parcel& parcel);
-  /// Lets residents write, for as long as it leads all shards that are at home in these terms. If it does not now, it
-  /// reports a lost lead.
-  bool serve();
-  /// The shard services have ended. The shards at home become a follower's, and the lane may serve again later.
-  void stop_serving();
-  /// The services of this shard have to load again. If the node leads it as the data node, it steps down.
-  void end_tenure(ShardId shard, const std::string& why);
+  /// The services of this shard have to load again.
+  void end_tenure(ShardId shard);
   /// As Journal::append_shared, but the batch is an entry in each of the shards. Answers keep the order of the calls.
   Errc append_shared(const SharedAppendRequest& request, AppendDone done);
   /// To that node's `hear_remote`; it may be lost.
@@ -120,10 +105,7 @@ class Lane {
 
   const LaneOptions& options() const { return options_; }
   const LaneOrder& order() const { return *order_; }
-  bool serves() const { return serves_; }
-  bool is_wanted_as_leader() const { return order_->leader == order_->own.node && !has_ending(); }
   bool has_ending() const { return !ending_.empty(); }
-  bool has_lost_lead() const { return !lost_lead_.empty(); }
   bool is_disk_behind() const { return unsynced_bytes_ > std::min(options_.unsynced_bytes, options_.tail_bytes / 4); }
   bool is_copy_budget_spent() const { return *options_.copies_paid_until_us > loop_.now_us(); }
   void count_copied(std::size_t bytes, bool is_from_budget = true);
@@ -181,7 +163,6 @@ class Lane {
   /// Something happens that ticks may have to see through: the lane does not rest, or no longer.
   void stir();
   void watch_reads();
-  void count_followers();
   void age_history();
   bool has_outdated_history() const { return !history_.empty() && history_.front().at_ms < outdated_before_ms_; }
   /// Returns its bytes.
@@ -209,8 +190,6 @@ class Lane {
   void write_once(std::span<const Sharer> sharers);
   /// The residents' time is over. The replicas go on, so that they can hand over what they have.
   void end(std::string why);
-  /// The same for the shards at home alone, until `stop_serving`.
-  void lose_lead(std::string why);
   void fail_disk(std::string why);
 
   Loop& loop_;
@@ -222,11 +201,10 @@ class Lane {
   std::optional<LaneOrder> order_;
   std::uint64_t all_generations_ = 0;  ///< its
   std::shared_ptr<const Loans> loans_ = std::make_shared<const Loans>();
-  bool serves_;
   bool is_stopped_ = false, is_scheduled_ = false, has_disk_failed_ = false;
   bool are_offers_due_ = false, is_status_due_ = false, are_loans_due_ = false, is_confirming_ = false;
   bool is_clearing_ = false;  ///< its last copy has gone, and not yet all of their files
-  std::string ending_, lost_lead_;
+  std::string ending_;
   std::optional<LaneStatus> reported_;
 
   std::atomic<std::size_t> posted_bytes_ = 0;  ///< and not heard yet
@@ -244,8 +222,6 @@ class Lane {
   std::size_t unsynced_bytes_ = 0, unsynced_writes_ = 0;
   std::uint32_t ticks_without_sync_ = 0, ticks_at_read_ = 0, quiet_ticks_ = 0;
   std::uint64_t oldest_read_ = 0;
-  /// Of the oldest heartbeats that no majority has answered: an answer does not say to which it is.
-  std::optional<std::int64_t> asked_at_ms_;
   std::size_t next_to_leave_ = 0;
   TimerId next_tick_;
   std::int64_t next_tick_at_ms_ = 0;

@@ -62,7 +62,7 @@ class JointEntry {
 Errc Lane::append_shared(const SharedAppendRequest& request, AppendDone done) {
   for (const auto& [partition, base_offset] : request.targets) {
     const ShardId shard = is_queue_partition(partition) ? shard_of(queue_of(partition)) : request.shard;
-    if (!by_shard_[shard.value]->takes_changes()) return Errc::not_leader;
+    if (!by_shard_[shard.value]->serves()) return Errc::not_leader;
   }
   if (request.durability == Durability::memory) {
     Journal& journal = by_shard_[request.shard.value]->log().journal();

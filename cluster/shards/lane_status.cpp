@@ -6,9 +6,9 @@
 namespace braid::cluster {
 
 void LaneStatus::add(const LaneStatus& other) {
-  leads_all &= other.leads_all;
-  for (const auto part : {&LaneStatus::own, &LaneStatus::borrowed})
-    if (other.*part) this->*part ? (this->*part)->add(*(other.*part)) : void(this->*part = other.*part);
+  if (other.service_shard) service_shard = other.service_shard;
+  if (other.followers) followers ? followers->add(*other.followers) : void(followers = other.followers);
+  lacks_assigned_copy |= other.lacks_assigned_copy;
   without_copy += other.without_copy;
   has_copies |= other.has_copies;
   damaged.insert(damaged.end(), other.damaged.begin(), other.damaged.end());
@@ -16,7 +16,6 @@ void LaneStatus::add(const LaneStatus& other) {
   has_disk_failed |= other.has_disk_failed;
   room = std::min(room, other.room);
   if (ending.empty()) ending = other.ending;
-  if (lost_lead.empty()) lost_lead = other.lost_lead;
   is_second_behind |= other.is_second_behind;
   apart.insert(other.apart.begin(), other.apart.end());
   remains.insert(other.remains.begin(), other.remains.end());
@@ -47,7 +46,7 @@ LaneFigures Lane::figures() const {
 
 void Lane::report() {
   if (!order_) return;
-  LaneStatus status{.generation = order_->generation, .leads_all = true, .room = options_.room()};
+  LaneStatus status{.generation = order_->generation, .room = options_.room()};
   for (const auto& replica : replicas_) replica->add_status_to(status);
   // Who is told that a node is drained stops it. A full disk may take no checkpoint, and so keep its files.
   const auto has_dead_files = [](const Journal* it) { return it->statistics().dead_files > 0; };
@@ -61,7 +60,6 @@ void Lane::report() {
     }
   status.has_disk_failed = has_disk_failed_;
   status.ending = ending_;
-  status.lost_lead = lost_lead_;
   if (reported_ != status) options_.report(*(reported_ = std::move(status)));
 }
 

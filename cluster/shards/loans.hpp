@@ -1,8 +1,7 @@
 // Braid, Apache-2.0.
 //
-// Who leads which shard. The data node leads all that are *at home*. The balancer *lends* the others to nodes that have
-// them, the data node among them: that node, the *borrower*, leads the shard and routes its records. A shard stays at
-// home, or returns, while it is pinned (pinned_shards.hpp).
+// The assignments of the shards: which node leads each, in which leader epoch, and which have a replica set of their
+// own. The balancer makes them (actors/member/balancer.hpp).
 #pragma once
 
 #include <algorithm>
@@ -17,40 +16,39 @@
 
 namespace braid::cluster {
 
+/// Its leader runs the cluster's services, and its replicas are always the default replica set.
+inline constexpr ShardId kServiceShard{0};
+
+inline constexpr NodeId kNoLeader{-1};
+
+/// The assignment of one shard.
 struct Loan {
-  std::optional<NodeId> borrower{};  ///< none: it is at home
-  LeaderEpoch epoch{0};              ///< of its last move; 0: it has never been away
+  NodeId leader = kNoLeader;  ///< A shard lacks one only in a new generation, and after an upgrade.
+  LeaderEpoch epoch{0};
+
+  bool has_leader() const { return leader != kNoLeader; }
   friend bool operator==(const Loan&, const Loan&) = default;
 };
 
 /// A fact of the catalog.
 struct Loans {
   std::uint64_t generation = 0;           ///< of the shards; loans of another are void, but for those of shards apart
-  std::uint64_t changes = 0;              ///< so far
-  std::vector<Loan> shards{};             ///< by shard; those behind its end are at home
-  std::map<ShardId, ReplicaSet> apart{};  ///< each of them is lent
+  std::uint64_t changes = 0;              ///< It is 0 until a shard has left the node that began this generation.
+  std::vector<Loan> shards{};             ///< by shard
+  std::map<ShardId, ReplicaSet> apart{};  ///< each of them has a leader
   /// Of shards that were founded anew on their own, or were apart when all others were.
   std::map<ShardId, std::uint64_t> generations{};
+  /// Of the shards after the end of `shards`. A single node leads all in this way. It is not stored.
+  Loan others{};
 
   /// Null: the keepers have it.
   const ReplicaSet* set_of(ShardId shard) const {
     const auto found = apart.find(shard);
     return found == apart.end() ? nullptr : &found->second;
   }
-  Loan of(ShardId shard) const { return shard.value < shards.size() ? shards[shard.value] : Loan{}; }
-  /// As Kafka's clients are told it. A data node that begins does not disturb what is lent.
-  LeaderEpoch epoch_of(ShardId shard, LeaderEpoch of_data_node) const {
-    const Loan loan = of(shard);
-    return loan.borrower ? loan.epoch : std::max(loan.epoch, of_data_node);
-  }
+  Loan of(ShardId shard) const { return shard.value < shards.size() ? shards[shard.value] : others; }
   std::size_t count_of(NodeId node) const {
-    return static_cast<std::size_t>(std::ranges::count(shards, std::optional(node), &Loan::borrower));
-  }
-  std::set<NodeId> borrowers() const {
-    std::set<NodeId> all;
-    for (const Loan& loan : shards)
-      if (loan.borrower) all.insert(*loan.borrower);
-    return all;
+    return static_cast<std::size_t>(std::ranges::count(shards, node, &Loan::leader));
   }
   friend bool operator==(const Loans&, const Loans&) = default;
 };
@@ -61,16 +59,22 @@ using Setup = std::map<std::string, std::uint32_t>;
 /// What a node tells the balancer through the catalog.
 struct Borrower {
   NodeId node;
-  bool is_willing = false;               ///< it serves Kafka's clients, does not stop, and has a sound disk
-  std::optional<Followers> followers{};  ///< of the loans that it leads, but for those apart
+  bool is_willing = false;               ///< It is able, has a sound disk with room, and reaches the voters.
+  std::optional<Followers> followers{};  ///< of the shards that it leads in the default replica set
   bool has_copies = false;               ///< of any shard
   SetReports apart{};
   Remains remains{};
   DiskRoom room = DiskRoom::ample;
   Setup setup{};
-  /// Though it is noted as in sync. Said only while no data node serves, which would correct that.
-  bool lacks_copies = false;
-  std::set<ShardId> in_memory{};  ///< It leads these shards, and a move would lose records with durability `memory`.
+  bool lacks_copies = false;  ///< It votes in the default replica set, and lacks some of those shards.
+  /// It leads these shards, and a move would lose records with durability `memory` or end connections.
+  std::set<ShardId> in_memory{};
+  bool is_able = false;  ///< It runs, does not stop, and has the shards that are assigned to it.
+  bool has_failed_lately =
+      false;                      ///< Its disk has. It gets no shards for a while, unless an operator gives it shard 0.
+  bool is_second_behind = false;  ///< See LaneStatus.
+  std::uint64_t generation = 0;   ///< What it says of shards is about this generation.
+  LeaderEpoch first_epoch{0};     ///< See LaneOrder.
   friend bool operator==(const Borrower&, const Borrower&) = default;
 };
 

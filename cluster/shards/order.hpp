@@ -30,16 +30,18 @@ struct LaneOrder {
   std::uint64_t generation = 0;
   raft::ReplicaId own{};
 
-  std::optional<NodeId> leader{};  ///< who is to lead all shards that are at home
-  bool founds = false;             ///< shards that this node has no replica of begin here, on what its journals have
-  std::set<NodeId> keepers{};      ///< who is to have those that are not apart; none: as it is
+  bool founds = false;         ///< shards that this node has no replica of begin here, on what its journals have
+  std::set<NodeId> keepers{};  ///< who is to have those that are not apart; none: as it is
   std::vector<DamagedRange> suspects{};   ///< what the lanes before these could not read: a journal forgets it
   std::vector<DamagedRange> unpatched{};  ///< likewise, what they had not given up on
   std::uint64_t copy_bytes_per_second = UINT32_MAX;  ///< for all lanes of the node
   std::set<NodeId> enrolled{};  ///< all nodes of the cluster: who is among them and silent may come back
   std::map<ShardId, Founding> foundings{};
   DiskRooms rooms{};
-  bool is_fenced = false;  ///< The other nodes have forgotten this one's subscribers, so their connections have to end.
+  std::set<NodeId> in_sync{};  ///< These voters of the default replica set are, according to the catalog.
+  bool may_serve = true;       ///< A new cluster waits until its first message can be on a majority of nodes.
+  /// This run of the node serves only in later epochs, so that clients find out if it has lost records.
+  LeaderEpoch first_epoch{0};
 
   Founding founding_of(ShardId shard) const {
     return foundings.contains(shard) ? foundings.at(shard) : Founding{generation, founds};
@@ -53,25 +55,30 @@ struct LaneOrder {
   friend bool operator==(const LaneOrder&, const LaneOrder&) = default;
 };
 
+/// One time in which a node serves a shard.
+struct Tenure {
+  LeaderEpoch epoch{0};
+  std::uint32_t number = 0;  ///< See ShardReplica::tenure.
+  friend bool operator==(const Tenure&, const Tenure&) = default;
+};
+
 /// Of a lane, or of all of a node's.
 struct LaneStatus {
   std::uint64_t generation = 0;
-  bool leads_all = false;  ///< that are at home
-  /// Of the shards that it leads, if any: those at home, and those that this node has borrowed.
-  std::optional<Followers> own{}, borrowed{};
-  std::size_t without_copy = 0;         ///< shards that have no whole replica here, but for those apart
-  bool has_copies = false;              ///< whole or not; or still their files
-  std::vector<DamagedRange> damaged{};  ///< beyond patching
+  std::optional<Tenure> service_shard{};  ///< It is set while the node serves that shard.
+  std::optional<Followers> followers{};   ///< Of the shards that it leads in the default replica set, if any.
+  bool lacks_assigned_copy = false;       ///< It is to lead a shard of which it has no whole replica.
+  std::size_t without_copy = 0;           ///< shards that have no whole replica here, but for those apart
+  bool has_copies = false;                ///< whole or not; or still their files
+  std::vector<DamagedRange> damaged{};    ///< beyond patching
   std::vector<DamagedRange> being_patched{};
   bool has_disk_failed = false;
   DiskRoom room = DiskRoom::ample;
   /// Why the node has to restart, as when its journal has halted. It is empty otherwise.
   std::string ending{};
-  /// Why the node has to give up the shards that are at home. It is empty otherwise, and again when it has done so.
-  std::string lost_lead{};
   /// Of two keepers, that which does not vote has not caught up in some shard that this node leads.
   bool is_second_behind = false;
-  SetReports apart{};        ///< these are in neither `own` nor `borrowed`
+  SetReports apart{};        ///< these are not in `followers`
   bool lacks_apart = false;  ///< the catalog counts on a replica of a shard apart that is not whole here
   Remains remains{};
   bool needs_low_disk = false;    ///< of some voter, in a shard that it serves

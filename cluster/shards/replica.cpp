@@ -36,7 +36,7 @@ ShardReplica::Written ShardReplica::Written::of(const ReplicatedEntry& entry, st
 }
 
 ShardReplica::ShardReplica(Lane& lane, ShardLog& log, bool is_whole)
-    : lane_(lane), log_(log), journal_(log.journal()), is_whole_(is_whole), has_tenure_(lane.serves()) {}
+    : lane_(lane), log_(log), journal_(log.journal()), is_whole_(is_whole), has_tenure_(lane.options().serves) {}
 
 raft::ReplicaId ShardReplica::id() const {
   return {lane_.order().own.node, mark_.incarnation};
@@ -48,11 +48,10 @@ void ShardReplica::send(raft::ReplicaId to, ShardMessage::Body body) {
 
 // -- start ------------------------------------------------------------------------------------------------------------
 
-void ShardReplica::follow_order(bool is_newly_wanted) {
+void ShardReplica::follow_order() {
   if (mark_.incarnation == 0) start();
   if (lane_.order().founding_of(shard()).founds && raft_ && mark_.members.voters.empty())
     found(journal_.shard_position(shard()));
-  if (is_newly_wanted && raft_ && !is_lent() && may_lead(id())) raft_->take_over();
   is_steering_due_ = true;
   lane_.wake(*this);
 }
@@ -179,7 +178,6 @@ void ShardReplica::step(raft::ReplicaId from, const RaftFrame& frame) {
     BRAID_LOG_LIMITED(error, "cluster", {{"node", from.node.value}, {"shard", shard().value}},
                       "a message contradicts the shard's log here");
   if (raft_->leader() == from) heard_leader_at_ms_ = lane_.loop().now_ms();
-  if (was_of_older_term && raft_->term() == frame.term) ballot_at_ms_ = lane_.loop().now_ms();
   look_for_forgotten(from, frame);
   if (const auto* confirmed = std::get_if<raft::LeaderConfirmed>(&frame.payload)) note_arrival(from, confirmed->round);
   // Who is to lead lacks entries, and only a leader can give them to it. If it lacks this one's promotion it asks for
@@ -202,28 +200,13 @@ void ShardReplica::tick() {
   ticks_as_candidate_ = raft_->role() == raft::Role::candidate ? ticks_as_candidate_ + 1 : 0;
   ticks_as_leader_ = leads() ? ticks_as_leader_ + 1 : 0;
   ++ticks_of_loan_;
-  const bool hurries = is_wanted() && (!is_lent() || ticks_of_loan_ < fresh_loan_ticks);
+  const bool hurries = is_wanted() && ticks_of_loan_ < fresh_loan_ticks;
   if (hurries && !raft_->leader() && ticks_as_candidate_ % ballot_ticks == 0) raft_->campaign();
-  stand_in();
   if (raft_->leadership()) {
     count_silence();
     count_lags();
   }
   if (mark_.is_copying) tick_copying();
-}
-
-/// The data node may lack a copy, which only a leader can give it, and serves nobody meanwhile. Raft's own time-outs
-/// are for a leader that is wanted.
-void ShardReplica::stand_in() {
-  const std::int64_t now_ms = lane_.loop().now_ms();
-  const auto leader = raft_->leader();
-  if (is_lent() || is_wanted() || !wanted_leader() || (leader && leader->node == wanted_leader())) return;
-  if (raft_->leadership() || raft_->role() == raft::Role::candidate || ballot_at_ms_ == 0) ballot_at_ms_ = now_ms;
-  if (now_ms < std::max(heard_leader_at_ms_, ballot_at_ms_) + 2 * rest_tick_ms || lane_.loop().random() % 2 == 0)
-    return;
-  ballot_at_ms_ = now_ms;
-  raft_->campaign();
-  lane_.wake(*this);
 }
 
 bool ShardReplica::is_in_touch() const {
@@ -232,12 +215,6 @@ bool ShardReplica::is_in_touch() const {
   if (!raft_->leadership()) return lane_.loop().now_ms() - heard_leader_at_ms_ < rest_tick_ms * 5 / 4;
   return std::ranges::all_of(raft_->leadership()->followers(),
                              [](const auto& follower) { return follower.second.is_alive({.election_ticks = 1}); });
-}
-
-bool ShardReplica::is_followed() const {
-  return leads() && raft_->log().members().has_majority([this](raft::ReplicaId voter) {
-    return voter == id() || raft_->leadership()->followers().at(voter).is_alive({.election_ticks = 1});
-  });
 }
 
 // -- outputs ----------------------------------------------------------------------------------------------------------

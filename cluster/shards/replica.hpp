@@ -34,15 +34,13 @@ class ShardReplica final : public Quorum {
 
   // replica.cpp
   /// With the lane's first order, and each later one.
-  void follow_order(bool is_newly_wanted);
+  void follow_order();
   void hear(NodeId from, const ShardMessage& message);
   void send(raft::ReplicaId to, ShardMessage::Body body);
   void tick();
   bool knows_leader() const { return raft_ && raft_->leader(); }
   /// No heartbeat is overdue, nor any answer to one.
   bool is_in_touch() const;
-  /// It leads, and a majority has answered since the last tick.
-  bool is_followed() const;
   std::optional<raft::ReplicaId> contradicted_by() const { return raft_ ? raft_->contradicted_by() : std::nullopt; }
   void end_turn();
   void forget_through(RaftIndex index);
@@ -74,15 +72,10 @@ class ShardReplica final : public Quorum {
 
   // replica_tenure.cpp
   /// A *tenure* is a time in which the shard's partitions are on this node, in one term and by one loan. The number
-  /// changes when one begins or ends. At home one ends when the shard is assigned, or the node steps down.
+  /// changes when one begins or ends.
   std::uint32_t tenure() const { return tenure_; }
-  bool has_tenure() const { return has_tenure_; }
   /// Residents are at work in it, and are answered.
-  bool serves() const;
-  /// They may write. A change of theirs may have parts in several lanes, so at home this ends for all lanes at once:
-  /// else one would take a message away that another has refused to store.
-  bool takes_changes() const;
-  bool is_lent() const { return loan_.borrower.has_value(); }
+  bool serves() const { return has_tenure_; }
   const Loan& assignment() const { return loan_; }
   void follow_loans(const Loans& loans);
   std::size_t wanted_voters() const;
@@ -94,13 +87,8 @@ class ShardReplica final : public Quorum {
   };
   std::optional<Pursuit> pursuit() const;
   void pursue();
-  /// It leads, is not handing over, and has committed all that it has written in its last tenure.
-  bool is_able() const;
-  void begin_tenure();
   /// What waits has an unknown outcome.
   void lose_term();
-  /// The logs lose what they have had in memory only, which no other replica has.
-  void end_tenure_at_home(std::span<const LogCut> in_memory_only);
 
   // replica_leading.cpp
   /// It leads, and has applied all that others committed.
@@ -192,7 +180,6 @@ class ShardReplica final : public Quorum {
 
   raft::ReplicaId id() const;
   void start();
-  void stand_in();
   /// With a new identity, and no entry.
   void begin_empty(std::span<const LogCut> cuts);
   bool recover(const ShardPosition& stored, const std::vector<ReplicatedEntry>& tail);
@@ -224,12 +211,15 @@ class ShardReplica final : public Quorum {
   void answer_in_turn(AppendDone done);
   void forget_applied(const ShardChange& change);
 
-  std::optional<NodeId> wanted_leader() const;
+  NodeId wanted_leader() const { return loan_.leader; }
   bool is_wanted() const;
   /// Those of all shards, unless it is apart.
   const std::set<NodeId>& keepers() const;
   /// A learner is promoted first: as the leader it would wait for that for ever.
   bool may_lead(raft::ReplicaId replica) const;
+  /// It leads, is not handing over, and has committed all that it has written in its last tenure.
+  bool is_able() const;
+  void begin_tenure();
   void end_tenure();
 
   void lead();
@@ -292,7 +282,6 @@ class ShardReplica final : public Quorum {
   std::uint64_t writes_begun_ = 0, writes_ended_ = 0;
   Fifo<std::pair<std::uint64_t, std::function<void()>>> when_written_;
   std::uint32_t ticks_as_candidate_ = 0;
-  std::int64_t ballot_at_ms_ = 0;  ///< the last that it has opened for want of a leader, or has heard of
 
   Loan loan_;
   std::optional<ReplicaSet> set_;

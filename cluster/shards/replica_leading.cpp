@@ -27,7 +27,7 @@ void ShardReplica::lead() {
   // What it has taken is answered first, so that a move leaves no outcome unknown.
   if (is_wanted() || !answers_.empty()) return;
   // Its loans may be old, and the former borrower would hand it back. The present one takes it.
-  if (is_lent() && !lane_.options().follows_catalog()) return;
+  if (!lane_.options().follows_catalog()) return;
   bool is_cut_off = false;
   for (const auto& [follower, progress] : raft_->leadership()->followers()) {
     if (follower.node != wanted_leader()) continue;
@@ -258,7 +258,9 @@ bool ShardReplica::is_in_sync(raft::ReplicaId voter) const {
   if (const auto said = incarnations_.find(voter.node);
       said != incarnations_.end() && said->second != voter.incarnation)
     return false;
-  const bool is_too_soon = loan_.epoch.value != 0 && ticks_as_leader_ < first_ticks;
+  // A new leader's credit is only for those that were in sync before: its successor is chosen by this.
+  const std::set<NodeId>& known = set_ ? set_->found.in_sync : lane_.order().in_sync;
+  const bool is_too_soon = ticks_as_leader_ < first_ticks && known.contains(voter.node);
   return is_too_soon && raft_->leadership()->followers().contains(voter) ? !offers_.contains(voter)
                                                                          : has_caught_up(voter);
 }
@@ -288,9 +290,7 @@ void ShardReplica::add_status_of_set_to(LaneStatus& all) const {
   for (const auto member : mark_.members.everybody()) report.found.members.insert(member.node);
   for (const auto voter : mark_.members.voters) {
     report.found.voters.insert(voter.node);
-    // A new leader's credit is only for those that were in sync before: its successor is chosen by this.
-    if (is_in_sync(voter) && (set_->found.in_sync.contains(voter.node) || has_caught_up(voter)))
-      report.found.in_sync.insert(voter.node);
+    if (is_in_sync(voter)) report.found.in_sync.insert(voter.node);
   }
 }
 
@@ -298,12 +298,13 @@ void ShardReplica::add_status_to(LaneStatus& all) const {
   all.has_copies |= has_copy();
   all.needs_low_disk |= needs_low_disk();
   if (has_tenure_ && log_.has_records_in_memory()) all.in_memory.insert(shard());
+  if (has_tenure_ && shard() == kServiceShard) all.service_shard = {loan_.epoch, tenure_};
+  all.lacks_assigned_copy |= is_wanted() && lacks_copy();
   if (set_) return add_status_of_set_to(all);
   all.without_copy += lacks_copy();
-  all.leads_all &= is_lent() || is_able();
-  if (!leads() || (is_lent() && !is_wanted())) return;
+  if (!leads() || !is_wanted()) return;
   const auto& voters = mark_.members.voters;
-  std::optional<Followers>& led = is_lent() ? all.borrowed : all.own;
+  std::optional<Followers>& led = all.followers;
   if (!led) {
     led.emplace();
     for (const auto voter : voters) led->voters.insert(voter.node);

@@ -13,8 +13,8 @@ bool ShardReplica::is_kept_here() const {
 }
 
 bool ShardReplica::ask_to_leave() {
-  if (!is_to_leave() || !wanted_leader()) return false;
-  send({*wanted_leader(), 0}, LeaveWanted{});
+  if (!is_to_leave() || !loan_.has_leader()) return false;
+  send({wanted_leader(), 0}, LeaveWanted{});
   return true;
 }
 

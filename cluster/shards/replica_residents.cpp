@@ -48,14 +48,12 @@ ReadResult ShardReplica::judge(const ReadRequest& request, ReadResult result) {
     if (!serves() || mark_.members.voters.size() > 1) result.error = Errc::storage_failed;
   }
   // The journal follows a successor by now, who drops logs and cuts tails that the residents here still count on.
-  if ((lane_.has_ending() || (lane_.has_lost_lead() && !is_lent())) && request.from < request.limit &&
-      result.batches.empty())
-    result.error = Errc::storage_failed;
+  if (!serves() && request.from < request.limit && result.batches.empty()) result.error = Errc::storage_failed;
   return result;
 }
 
 Errc ShardReplica::append(AppendRequest request, AppendDone done) {
-  if (!takes_changes()) return Errc::not_leader;
+  if (!serves()) return Errc::not_leader;
   if (dropping_.contains(request.partition)) return Errc::unknown_partition;
   if (request.durability == Durability::memory) {
     // Never answered by the journal: earlier answers may wait here or in the lane.
@@ -96,7 +94,7 @@ std::optional<raft::Entry> ShardReplica::propose_batch(ShardBatch batch, std::sh
 }
 
 Errc ShardReplica::set_log_starts(std::span<const LogStart> starts, AppendDone done) {
-  if (!takes_changes()) return Errc::not_leader;
+  if (!serves()) return Errc::not_leader;
   for (const LogStart& start : starts) {
     if (!knows(start.partition)) return Errc::unknown_partition;
     if (start.offset.value < 0 || start.offset > journal_.state(start.partition).end) return Errc::offset_out_of_range;
@@ -116,7 +114,7 @@ Errc ShardReplica::set_log_starts(std::span<const LogStart> starts, AppendDone d
 }
 
 Errc ShardReplica::drop(PartitionId partition, AppendDone done) {
-  if (!takes_changes()) return Errc::not_leader;
+  if (!serves()) return Errc::not_leader;
   dropping_.insert(partition).second ? propose(DropLog{partition}, std::move(done)) : answer_in_turn(std::move(done));
   return Errc::none;
 }

@@ -7,9 +7,8 @@
 
 namespace braid::cluster {
 
-/// Never the data node in a shard that may come home: nobody else would lead it then, not even to delete.
 bool ShardReplica::may_fall_behind(NodeId node) const {
-  return node != wanted_leader() && (set_ || node != lane_.order().leader.value_or(node));
+  return node != wanted_leader();
 }
 
 bool ShardReplica::can_spare(NodeId node) const {
@@ -29,7 +28,6 @@ bool ShardReplica::needs_low_disk() const {
 }
 
 bool ShardReplica::lacks_room_for_copy() const {
-  if (lane_.serves() && !is_lent()) return false;  // it has come home; publishers have waited, so it lacks little
   const bool is_newcomer = set_ && !set_->found.voters.contains(id().node);
   return lane_.options().room() <= (is_newcomer ? DiskRoom::low : DiskRoom::exhausted) || is_spared();
 }

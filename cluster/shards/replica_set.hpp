@@ -1,8 +1,7 @@
 // Braid, Apache-2.0.
 //
-// A shard that is lent (loans.hpp) may be kept *apart*: by a replica set of its own instead of the keepers. That is how
-// a cluster stores more than one node can. The data node need not have such a shard, so it stays lent until the keepers
-// have it again; all that is said of shards at home holds without a thought of these.
+// A shard may be kept *apart*: by a replica set of its own instead of the default one. That is how a cluster stores
+// more than one node can.
 #pragma once
 
 #include <algorithm>
@@ -35,7 +34,6 @@ struct ReplicaSet {
   std::set<NodeId> wanted{};  ///< all are to vote
   /// As a borrower has said last. No voters: a majority was given up, and the borrower founds the shard anew.
   Followers found{};
-  bool is_recalled = false;  ///< it is pinned, and on its way home
 
   /// An operator has removed its majority, unless `is_enrolled(node)` for most voters.
   bool is_given_up(const auto& is_enrolled) const {

@@ -18,18 +18,6 @@ constexpr std::uint32_t stand_again_ticks = 8;
 
 }  // namespace
 
-bool ShardReplica::serves() const {
-  return has_tenure_ && (is_lent() || lane_.serves());
-}
-
-bool ShardReplica::takes_changes() const {
-  return serves() && (is_lent() || !lane_.options().has_node_ended());
-}
-
-std::optional<NodeId> ShardReplica::wanted_leader() const {
-  return is_lent() ? loan_.borrower : lane_.order().leader;
-}
-
 bool ShardReplica::is_wanted() const {
   return wanted_leader() == lane_.order().own.node && !lane_.has_ending();
 }
@@ -57,10 +45,11 @@ void ShardReplica::follow_loans(const Loans& loans) {
   const ReplicaSet* set = loans.set_of(shard());
   if (loan == loan_ && (set ? *set == set_ : !set_)) return;
   set_ = set ? std::optional(*set) : std::nullopt;
-  if (std::exchange(loan_, loan) != loan) {
+  if (const Loan before = std::exchange(loan_, loan); before != loan) {
     ticks_of_loan_ = 0;
     has_stood_for_loan_ = false;
-    end_tenure();
+    // A node that has been alone goes on with its first assignment.
+    if (before.has_leader() || !is_wanted()) end_tenure();
   }
   is_steering_due_ = true;
   lane_.wake(*this);
@@ -69,9 +58,11 @@ void ShardReplica::follow_loans(const Loans& loans) {
 }
 
 std::optional<ShardReplica::Pursuit> ShardReplica::pursuit() const {
-  if (loan_.epoch.value == 0 || has_tenure_ || !raft_ || !is_wanted()) return std::nullopt;
-  if (raft_->leadership())  // one that is at home before the residents are there begins with them
-    return is_able() && (is_lent() || lane_.serves()) ? std::optional(Pursuit{loan_, led_term_}) : std::nullopt;
+  if (has_tenure_ || !raft_ || !is_wanted()) return std::nullopt;
+  if (raft_->leadership()) {
+    const bool may_serve = lane_.order().may_serve && loan_.epoch > lane_.order().first_epoch;
+    return may_serve && is_able() ? std::optional(Pursuit{loan_, led_term_}) : std::nullopt;
+  }
   const auto leader = raft_->leader();
   const bool is_gone = leader && !lane_.options().is_in_reach(leader->node);
   const bool is_catching_up = leader && raft_->log().last().term < raft_->term();
@@ -94,6 +85,7 @@ void ShardReplica::begin_tenure() {
   if (std::exchange(has_tenure_, true)) return;
   ++tenure_;
   lane_.options().tenure_changed(shard());
+  if (shard() == kServiceShard) lane_.status_changed();
 }
 
 void ShardReplica::end_tenure() {
@@ -102,18 +94,11 @@ void ShardReplica::end_tenure() {
   last_of_tenure_ = last_written();
   lane_.wake(*this);  // The end of its turn takes the records out that were only in memory.
   lane_.options().tenure_changed(shard());
-}
-
-void ShardReplica::end_tenure_at_home(std::span<const LogCut> in_memory_only) {
-  if (!has_tenure_) return;
-  end_tenure();
-  lose_term();
-  if (raft_ && !in_memory_only.empty()) save(last_written(), applied_, in_memory_only, nullptr);
+  if (shard() == kServiceShard) lane_.status_changed();
 }
 
 void ShardReplica::lose_term() {
   while (!answers_.empty()) lane_.answer(answers_.pop_front().done, Errc::unknown_outcome);
-  if (has_tenure_ && !is_lent()) return;
   end_tenure();
   moving_starts_.clear();
   dropping_.clear();

@@ -34,7 +34,6 @@ struct Call {
   PartitionId partition{0};     ///< For kinds that concern one partition.
   CallBody body{};
   ShardId sender_shard{0};
-  bool is_from_data_node = true;  ///< The sender leads that shard as the data node.
 };
 
 struct CallReply {

@@ -189,8 +189,7 @@ class Unpacker {
             LeaderEpoch(it.sender_epoch()),
             PartitionId(it.partition()),
             {bytes(it.fields()), list(it.payloads(), SIZE_MAX)},
-            ShardId(it.sender_shard()),
-            it.is_from_data_node()};
+            ShardId(it.sender_shard())};
   }
   CallReply unpack(const wire::CallReply& it) {
     return {
@@ -236,8 +235,7 @@ class Unpacker {
     if (const auto* it = frame.body_as_Parcel()) return unpack(*it);
     if (const auto* it = frame.body_as_Raft()) return RaftFrame{Term{it->term()}, unpack(*it)};
     if (const auto* it = frame.body_as_Pulse())
-      return Pulse{text(it->leader()), it->in_force(), it->wall_ms(),
-                   it->ended_lease() < 0 ? std::nullopt : std::optional(NodeId{it->ended_lease()}), it->reached()};
+      return Pulse{text(it->leader()), it->in_force(), it->wall_ms(), it->reached()};
     if (const auto* it = frame.body_as_Forward()) return Forward{list(it->proposals(), SIZE_MAX)};
     if (const auto* it = frame.body_as_SnapshotPiece())
       return SnapshotPiece{Term{it->term()}, it->offset(), it->is_last(), bytes(it->bytes())};

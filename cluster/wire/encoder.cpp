@@ -191,8 +191,7 @@ class Packer {
     return wire::CreateRefusal(out_, pack(it.sentence), static_cast<std::uint8_t>(it.standing));
   }
   Offset<wire::Pulse> pack(const Pulse& it) {
-    return wire::CreatePulse(out_, pack(it.leader), it.in_force, it.wall_ms, it.ended_lease.value_or(NodeId{-1}).value,
-                             it.reached);
+    return wire::CreatePulse(out_, pack(it.leader), it.in_force, it.wall_ms, it.reached);
   }
   Offset<wire::Raft> pack(const RaftFrame& frame) {
     const RaftFields it = std::visit(FieldsOf{}, frame.payload);
@@ -246,8 +245,7 @@ class Packer {
   }
   Offset<wire::Call> pack(const Call& it) {
     return wire::CreateCall(out_, it.kind, it.sender, it.id, it.attempt, it.epoch.value, it.sender_epoch.value,
-                            it.partition.value, pack(it.body.fields), payloads(it.body), it.sender_shard.value,
-                            it.is_from_data_node);
+                            it.partition.value, pack(it.body.fields), payloads(it.body), it.sender_shard.value);
   }
   Offset<wire::CallReply> pack(const CallReply& it) {
     return wire::CreateCallReply(out_, it.sender, it.id, static_cast<std::uint8_t>(it.error), pack(it.body.fields),

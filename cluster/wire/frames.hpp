@@ -37,9 +37,7 @@ struct Pulse {
   std::string leader{};
   std::uint64_t in_force = 0;  ///< the last entry that the sender's loops have; 0: none, or it does not say
   std::int64_t wall_ms = 0;    ///< the sender's time of day; 0: it does not say
-  /// A data node whose lease is over, as far as the sender has renewed it; or the sender, which has given up its own.
-  std::optional<NodeId> ended_lease{};
-  std::uint32_t reached = 0;  ///< how many other nodes the sender reaches; 0: it does not say
+  std::uint32_t reached = 0;   ///< how many other nodes the sender reaches; 0: it does not say
 };
 /// For the leader to append, in their order.
 struct Forward {

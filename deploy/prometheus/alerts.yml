@@ -60,7 +60,7 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "There is no data node, so nothing is acknowledged. See `braid cluster status`."
+          summary: "No shard has a leader, so nothing is acknowledged. See `braid cluster status`."
       - alert: BraidDropsMessages
         expr: rate(braid_messages_dropped_total{reason="queue_full"}[5m]) > 0
         for: 5m

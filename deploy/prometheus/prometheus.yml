@@ -7,7 +7,7 @@ scrape_configs:
   - job_name: braid
     static_configs: &nodes
       - targets: ["127.0.0.1:8080"]
-  # Two series for each partition that a group reads. Of a cluster only the data node has them: the others answer
+  # Two series for each partition that a group reads. Of a cluster only the leader of shard 0 has them: the others answer
   # 503, and are shown as down in this job.
   - job_name: braid-groups
     metrics_path: /metrics/detail

@@ -273,6 +273,8 @@ TopicOutcome Applier::grow(const catalog_wire::MorePartitions& wanted) {
   if (auto problem = placement_problem(placement, added, state_.shards); !problem.empty())
     return refused(std::move(outcome), Errc::invalid_partitions, std::move(problem));
   auto after = std::make_shared<Topic>(*before);
+  if (wanted.leaves_gap() && before->partitions.back().id.value + 1 == state_.next_partition_id)
+    ++state_.next_partition_id;
   add_partitions(*after, static_cast<std::size_t>(added), placement, after->partitions.front().epoch);
   topics_.update(target->number, *before, *after);
   outcome.event = TopicEvent::altered;

@@ -97,7 +97,7 @@ Bytes encode(const CreatePartitions& command) {
   for (const auto& topic : command.topics) {
     const auto name = text(builder, topic.name);
     const auto placement = shards(builder, topic.placement);
-    topics.push_back(catalog_wire::CreateMorePartitions(builder, name, topic.partitions, placement));
+    topics.push_back(catalog_wire::CreateMorePartitions(builder, name, topic.partitions, placement, true));
   }
   const auto list = builder.CreateVector(topics);
   return finish(builder, catalog_wire::Payload::CreatePartitions,

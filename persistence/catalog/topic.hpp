@@ -36,6 +36,14 @@ struct Topic {
     if (index.value < 0 || static_cast<std::size_t>(index.value) >= partitions.size()) return nullptr;
     return &partitions[static_cast<std::size_t>(index.value)];
   }
+
+  /// The numbers of partitions that it had before, ascending. Each growth leaves a gap in the partitions' ids.
+  std::vector<std::int32_t> earlier_partition_counts() const {
+    std::vector<std::int32_t> counts;
+    for (std::size_t i = 1; i < partitions.size(); ++i)
+      if (partitions[i].id.value != partitions[i - 1].id.value + 1) counts.push_back(static_cast<std::int32_t>(i));
+    return counts;
+  }
 };
 
 using TopicRef = std::shared_ptr<const Topic>;

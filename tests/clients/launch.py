@@ -170,7 +170,7 @@ class Entrance(Broker):
 
     def is_whole(self):
         leader = self.leader()
-        return leader and self.status()["state"] == "healthy" and "serves every protocol" in leader.text()[leader.logged:]
+        return leader and self.status()["state"] == "healthy" and "and runs the cluster's services" in leader.text()[leader.logged:]
 
     def start(self):
         for node in self.keepers:

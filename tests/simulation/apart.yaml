@@ -11,7 +11,6 @@ settings:
   storage.file_bytes: 1MiB
   topic_defaults.max_message_bytes: 512KiB
   kafka.group_consumer_session_timeout: 3s
-  cluster.spread_after: 1s
   cluster.spread_replicas: true
 vary:
   node.loops: [1, 1, 2]

@@ -10,7 +10,6 @@ settings:
   node.loops: 1
   storage.file_bytes: 1MiB
   topic_defaults.max_message_bytes: 512KiB
-  cluster.spread_after: 1s
 topics: {orders: 32}
 clients:
   - {name: shop, protocol: kafka, publish: orders, every: 100ms, burst: 2, size: [100, 2000]}

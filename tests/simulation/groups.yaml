@@ -16,7 +16,6 @@ settings:
 vary:
   kafka.share_record_lock_duration: [500ms, 2s]
   kafka.share_max_record_locks: [50, 2000]
-  cluster.spread_after: [1s, 5m]
   node.loops: [1, 2]
   storage.checkpoint_interval: [2s, 1m]
   storage.tail_cache_bytes: [0, 64MiB]

@@ -11,7 +11,6 @@ portion: [0, 0, 0, 2]
 settings:
   storage.file_bytes: 1MiB
   topic_defaults.max_message_bytes: 512KiB
-  cluster.spread_after: 1s
 vary:
   node.loops: [1, 2]
   storage.checkpoint_interval: [2s, 1m]

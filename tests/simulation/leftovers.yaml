@@ -10,7 +10,6 @@ portion: [0, 0, 0, 2, 3, 8]
 settings:
   storage.file_bytes: 1MiB
   topic_defaults.max_message_bytes: 512KiB
-  cluster.spread_after: 1s
 vary:
   storage.retention_check_interval: [100ms, 200ms]
   node.loops: [1, 2]

@@ -13,7 +13,6 @@ settings:
   kafka.group_initial_rebalance_delay: 200ms
   kafka.share_delivery_count_limit: 1000
   kafka.share_record_lock_duration: 2s
-  cluster.spread_after: 1s
 vary:
   node.loops: [1, 2]
 topics: {plant: 2, ledger: 2, orders: 3}

@@ -11,7 +11,6 @@ settings:
   topic_defaults.max_message_bytes: 512KiB
 vary:
   node.loops: [1, 2]
-  cluster.spread_after: [1s, 1m]
   storage.idle_partition_timeout: [1s, 1m]
 topics: {orders: 3, plant: 1}
 teams: [1, 1, 2]

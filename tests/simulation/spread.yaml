@@ -10,7 +10,6 @@ settings:
   storage.file_bytes: 1MiB
   topic_defaults.max_message_bytes: 512KiB
   kafka.group_consumer_session_timeout: 3s
-  cluster.spread_after: 1s
 vary:
   node.loops: [1, 2]
   storage.checkpoint_interval: [2s, 1m]

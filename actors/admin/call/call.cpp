@@ -35,9 +35,9 @@ AdminCall::AdminCall(caf::actor_config& config, Loop& loop, const std::vector<Se
 void AdminCall::begin(AdminTask task, bool changes_data) {
   enter([&] {
     timer_ = after(kLongestCallMs, [this] { fail(504, "timed_out", "the broker did not answer in time"); });
-    if (task.needs_data) services.shard_life.watch(guard([this] { fail_if_shards_are_gone(); }), lifetime_);
+    if (task.needs_services) services.shard_life.watch(guard([this] { fail_if_shards_are_gone(); }), lifetime_);
     if (task.calls_leaders) end_with_incarnation();
-    needs_data_ = task.needs_data;
+    needs_services_ = task.needs_services;
     changes_data ? when_clients_may_come(task.begin) : task.begin(*this);
   });
 }
@@ -45,7 +45,7 @@ void AdminCall::begin(AdminTask task, bool changes_data) {
 void AdminCall::when_clients_may_come(void (*work)(AdminCall&)) {
   if (services.shard_life.has_loaded()) return work(*this);
   const auto begin = guard([this, work] { work(*this); });
-  needs_data_ ? services.shard_life.when_loaded(begin) : services.shard_life.when_not_loading(begin);
+  needs_services_ ? services.shard_life.when_loaded(begin) : services.shard_life.when_not_loading(begin);
 }
 
 /// The other nodes forget the subscriptions of a fenced node, and refuse its calls.

@@ -128,7 +128,7 @@ class AdminCall final : public AdminAgent {
   void fail_if_shards_are_gone();
   void end_with_incarnation();
 
-  bool needs_data_ = true;
+  bool needs_services_ = true;
   std::uint64_t incarnation_ = 0;
 
   std::shared_ptr<const void> lifetime_ = std::make_shared<char>();

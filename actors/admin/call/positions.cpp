@@ -61,7 +61,6 @@ void locate(AdminCall& call, std::vector<TopicPlace>& places, LogPosition positi
   std::vector<AdminAgent::LogFigures> wanted;
   for (const TopicPlace& place : places)
     wanted.push_back({place.topic->partition(PartitionIndex{place.partition})->shard, place.id()});
-  for (AdminAgent::LogFigures& log : wanted) log.asks_leader = true;
   const auto find_time = [&call, &places, position](std::size_t i, const AdminAgent::Then& next) {
     TopicPlace& place = places[i];
     if (place.start == place.end) return next();

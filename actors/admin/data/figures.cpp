@@ -128,7 +128,7 @@ constexpr Family kKafkaExporter[] = {
     {"kafka_topic_partition_oldest_offset", "Offset of the oldest record", kOfPartition,
      BRAID_FIGURE(it.partitions[i].log.start.value)},
     {"kafka_topic_partition_leader", "ID of the leader node", kOfPartition,
-     BRAID_FIGURE(it.loans->of(it.partitions[i].log.shard).borrower.value_or(it.node_id).value)},
+     BRAID_FIGURE(it.loans->of(it.partitions[i].log.shard).leader.value)},
     {"kafka_topic_partition_replicas", "Replicas of the partition", kOfPartition, BRAID_FIGURE(it.replicas_of(i))},
     {"kafka_topic_partition_in_sync_replica", "In-sync replicas of the partition", kOfPartition,
      BRAID_FIGURE(it.in_sync_of(i))},
@@ -322,10 +322,12 @@ void compatible_figures(AdminCall& call) {
     it->least_disk_bytes = services.disk_space->limit_bytes();
     it->memory_is_short = services.budget.exceeded();
     it->disk_is_low = services.disk_space->low();
-    if (const auto status = services.member->status(); status && status->data && !status->data->copies.empty()) {
+    if (const auto status = services.member->status();
+        status && status->default_set && !status->default_set->copies.empty()) {
       // Also a keeper that is being filled, which does not vote yet.
-      it->replicas = std::max(status->data->copies.size(), status->wanted_copies() >= 3 ? status->wanted_copies() : 0);
-      it->in_sync = status->data->in_sync.size();
+      it->replicas =
+          std::max(status->default_set->copies.size(), status->wanted_copies() >= 3 ? status->wanted_copies() : 0);
+      it->in_sync = status->default_set->in_sync.size();
     }
     if (call.given.text("as") == "kafka_exporter")
       return gather_partitions(
@@ -350,7 +352,7 @@ std::string figures_reference() {
       "\n"
       "## Compatible metric names\n\n"
       "These names let existing dashboards and alerts work. They cover the whole cluster, like the details of\n"
-      "groups and queues above. Only the data node serves them, so that a scraper of all nodes counts nothing "
+      "groups and queues above. Only the leader of shard 0 serves them, so that a scraper of all nodes counts nothing "
       "twice.\n\n"
       "`GET /metrics/compat?as=kafka_exporter`:\n";
   add_families(page, kKafkaExporter);

@@ -140,7 +140,7 @@ class TopicReader {
     };
     call_.at_end([this] {
       for (const TopicPlace& place : scan_->places)
-        call_.services.kept_partitions.tell(&call_, place.id(), Unpark{call_.id()});
+        call_.services.own_partitions.tell(&call_, place.id(), Unpark{call_.id()});
     });
     call_.open_events([this] { return call_.caller.may(Verb::read, {Kind::topic, call_.names[0]}); });
     follow_on();

@@ -240,7 +240,8 @@ constexpr CallText kQueuesCalls[] = {
 constexpr CallText kClusterCalls[] = {
     {"GET /api/v1/cluster", "The cluster's status",
      "{cluster_id:text state:text version:int to_upgrade:[int] wished:[int] asked:int leader:int|null term:int|null "
-     "leaders_to_move:int replica_sets_to_move:int has_majority:bool nodes:[Node] problems:[text] own_problems:[text] "
+     "service_host:int|null leaders_to_move:int replica_sets_to_move:int has_majority:bool nodes:[Node] "
+     "problems:[text] own_problems:[text] "
      "differences:[text]}"},
     {"GET /api/v1/nodes", "The cluster's nodes", "{nodes:[Node]}"},
     {"GET /api/v1/nodes/{node}", "A node, by its ID or as self", "Node"},
@@ -250,7 +251,7 @@ constexpr CallText kClusterCalls[] = {
     {"PUT /api/v1/cluster/replicas", "Starts moving all partitions and queues to these nodes", "{wished:[int]}", "",
      "{nodes:[int(0..2147483647)]}"},
     {"DELETE /api/v1/cluster/replicas", "Restores automatic placement", "{wished:[int]}"},
-    {"PUT /api/v1/cluster/leader", "Makes an in-sync node the data node", "{appointed:int}", "",
+    {"PUT /api/v1/cluster/leader", "Moves the leadership of shard 0 to an in-sync node", "{appointed:int}", "",
      "{node:int(0..2147483647)}"},
     {"GET /api/v1/cluster/moves", "The moves that the balancer has yet to make, or would make after a rebalance",
      "{moves:[{shard:int leader:int next_leader:int replicas:[int] next_replicas:[int]}]}", "{rebalance?:bool}"},

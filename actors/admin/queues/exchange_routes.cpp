@@ -184,7 +184,7 @@ void ask_whether_reached(AdminCall& call, std::string_view key, Sending& sending
                                    });
   };
   for (const RouterActor& router : call.services.routers) ask_for_subscribers(router);
-  if (call.services.may_be_wanted_on_data_node(*name)) ask_for_subscribers(call.services.queue_stand_in);
+  if (call.services.may_be_wanted_by_services(*name)) ask_for_subscribers(call.services.queue_stand_in);
 }
 
 void send_routed(AdminCall& call, amqp::Access& access, amqp::VhostView& vhost, const amqp::Routed& routed,

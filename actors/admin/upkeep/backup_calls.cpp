@@ -20,7 +20,7 @@ void list_served_shards(AdminAgent& agent, const std::shared_ptr<WritePause>& pa
         for (const ShardId shard : there.shard_lives.shards())
           if (there.leader_of(shard) == NodeId{there.settings.node_id} && there.has_partitions_of(shard) &&
               there.serves(shard))
-            reply->shards[shard] = there.loans->epoch_of(shard, there.start_epoch);
+            reply->shards[shard] = there.epoch_of(shard);
         return false;
       },
       [reply, done] { done(*reply); });

@@ -114,7 +114,7 @@ class BackupAttempt {
       const NodeId leader = services_.leader_of(shard);
       const auto reply = replies_.find(leader);
       if (reply == replies_.end() || !reply->second.shards.contains(shard) ||
-          reply->second.shards.at(shard) != services_.loans->epoch_of(shard, services_.start_epoch)) {
+          reply->second.shards.at(shard) != services_.epoch_of(shard)) {
         retry(fmt::format("shard {} is moving to node {}, or has no quorum", shard.value, leader.value));
         return false;
       }

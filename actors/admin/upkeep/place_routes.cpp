@@ -27,17 +27,13 @@ void place_replicas(AdminCall& call) {
   direct_cluster(call, std::move(direction), Json::Object{{"wished", Json::Array(given.begin(), given.end())}});
 }
 
-void make_data_node(AdminCall& call, NodeId node, Json answer) {
-  // The shards would come back at once, with a second break for every client.
+void appoint_leader(AdminCall& call) {
+  const NodeId node{static_cast<std::int32_t>(call.given.number("node", 0))};
+  // The balancer would move shard 0 back at once.
   if (const auto status = call.services.member->status();
       status && !status->wishes.replicas.empty() && std::ranges::count(status->wishes.replicas, node) == 0)
     return call.invalid("the partitions were moved to other nodes", "`braid cluster rebalance` undoes the move");
-  direct_cluster(call, {cluster::Direction::Kind::lead, {node}}, std::move(answer));
-}
-
-void appoint_leader(AdminCall& call) {
-  const NodeId node{static_cast<std::int32_t>(call.given.number("node", 0))};
-  make_data_node(call, node, Json::Object{{"appointed", node.value}});
+  direct_cluster(call, {cluster::Direction::Kind::lead, {node}}, Json::Object{{"appointed", node.value}});
 }
 
 /// State shards hold queues, sessions and the broker's own topics. The others hold only clients' topics.
@@ -69,7 +65,6 @@ void move_shard_leader(AdminCall& call) {
   const ShardId shard{static_cast<std::uint32_t>(*number)};
   const NodeId node{static_cast<std::int32_t>(call.given.number("node", 0))};
   Json answer = Json::Object{{"shard", *number}, {"preferred_leader", node.value}};
-  if (shard.value == 0) return make_data_node(call, node, std::move(answer));
   direct_cluster(call, {.kind = cluster::Direction::Kind::lead_shard, .nodes = {node}, .shard = shard},
                  std::move(answer));
 }

@@ -50,13 +50,6 @@ struct Reassignment {
   }
 };
 
-/// Also while all shards are at home for a time, as behind a backup.
-bool are_leaders_spread(const Brokers& brokers, const Settings& settings) {
-  if (!brokers.status) return false;
-  return brokers.status->keeps_apart() || !brokers.loans->borrowers().empty() ||
-         (!brokers.loans->shards.empty() && settings.cluster.spreads_leaders && brokers.replicas.size() >= 3);
-}
-
 /// What is wrong with one partition's wish, whatever the others are.
 ErrorCode own_error(const Brokers& brokers, const PartitionPlacement* partition, const Reassignment::Wish& wish,
                     bool may_change_factor) {
@@ -127,7 +120,7 @@ void alter_partition_reassignments(Session& session, const Call& call, AlterPart
   if (!session.access().allow(Verb::alter, kCluster))
     work->response.error_code = ErrorCode::cluster_authorization_failed;
   const auto brokers = std::make_shared<const Brokers>(session);
-  work->are_leaders_spread = are_leaders_spread(*brokers, session.services().settings);
+  work->are_leaders_spread = brokers->status && (brokers->are_leaders_spread() || brokers->status->keeps_apart());
   visit_partitions(
       session, std::move(request.topics), &Asked::Topic::partitions,
       [work, &session](std::size_t, const Asked::Topic& asked) {

@@ -1,8 +1,9 @@
 // Braid, Apache-2.0.
 //
-// ElectLeaders: the preferred leader is the first replica, which is another only after a reassignment. A shard that is
-// lent goes to its own by itself, so that is only waited for. Behind a move of all replicas the first one becomes the
-// data node, if a partition at home is asked for. An unclean election is never needed, or never safe.
+// ElectLeaders: the preferred leader is the first replica, which is another only after a reassignment. The balancer
+// moves a shard to its preferred leader by itself, so that is only waited for. Where all shards follow one node, an
+// election after a move of all replicas makes the first one that node. An unclean election is never needed, or never
+// safe.
 #include <algorithm>
 
 #include "actors/kafka/brokers.hpp"
@@ -14,13 +15,13 @@ namespace braid::kafka {
 namespace {
 constexpr std::int8_t kPreferred = 0, kUnclean = 1;
 constexpr std::int16_t kFirstElectLeadersWithError = 1;
-/// Longer than the data node waits behind a node's return before it moves a shard for no need.
+/// Longer than the balancer waits behind a node's return before it moves a shard for no need.
 constexpr std::int64_t kAwaitPreferredMs = 4000;
 
-/// Who is to be the data node: behind a move, whom the first partition at home prefers. A name with a slip in it moves
+/// Which node all shards are to follow: after a move, the one that the first partition prefers. A misspelt name moves
 /// nothing. Of very many only the first ones count.
-std::int32_t preferred_at_home(Session& session, const Brokers& brokers, const ElectLeadersRequest& request) {
-  if (!brokers.status || brokers.status->wishes.replicas.empty()) return brokers.leader;
+std::int32_t preferred_for_all(Session& session, const Brokers& brokers, const ElectLeadersRequest& request) {
+  if (!brokers.status || brokers.are_leaders_spread() || brokers.status->wishes.replicas.empty()) return brokers.leader;
   if (!request.topic_partitions) return brokers.replicas.front();
   auto left = static_cast<std::ptrdiff_t>(kStepsPerSlice);
   for (const auto& asked : *request.topic_partitions) {
@@ -28,8 +29,7 @@ std::int32_t preferred_at_home(Session& session, const Brokers& brokers, const E
     const OpenTopic known = session.access().open_topic(Verb::describe, asked.topic.view());
     for (const std::int32_t index : asked.partitions) {
       if (known.is_denied()) return brokers.replicas.front();
-      if (const auto partition = known.partition(index); partition && !brokers.loans->of(partition->shard).borrower)
-        return brokers.replicas_of(partition->shard).front();
+      if (const auto partition = known.partition(index)) return brokers.replicas_of(partition->shard).front();
       if (--left < 0) break;
     }
   }
@@ -43,14 +43,12 @@ Outcomes always(ErrorCode outcome) {
   return [outcome](const OpenPartition*) { return outcome; };
 }
 
-/// It has done nothing for what is lent, or prefers yet another node.
+/// It has done nothing for a partition that prefers yet another node.
 Outcomes behind_transfer(const Brokers& before, std::int32_t elected, const cluster::MemberAnswer& done) {
   return [=, outcome = error_of(done, ErrorCode::preferred_leader_not_available)](const OpenPartition* partition) {
     if (!partition) return outcome;
     const std::int32_t preferred = before.replicas_of(partition->shard).front();
-    const auto borrower = before.loans->of(partition->shard).borrower;
-    if (preferred != borrower.value_or(NodeId{elected}).value) return ErrorCode::preferred_leader_not_available;
-    return borrower ? ErrorCode::election_not_needed : outcome;
+    return preferred == elected ? outcome : ErrorCode::preferred_leader_not_available;
   };
 }
 
@@ -96,18 +94,18 @@ void answer_election(Session& session, const Call& call, ElectLeadersRequest req
 bool is_any_on_its_way(const Brokers& brokers) {
   return std::ranges::any_of(brokers.status->wishes.orders, [&](const auto& wish) {
     const auto& [shard, order] = wish;
-    return brokers.loans->of(shard).borrower && brokers.leader_of(shard) != order.front().value &&
+    return brokers.are_leaders_spread() && brokers.leader_of(shard) != order.front().value &&
            std::ranges::count(brokers.in_sync_of(shard), order.front().value) > 0;
   });
 }
 
-/// Or has not got its shard in time. One that is there waits for no election while its shard is at home.
+/// Or has not got its shard in time. One that is there waits for no election while all shards follow one node.
 bool is_any_preferred_missing(const Brokers& brokers) {
   return brokers.status && std::ranges::any_of(brokers.status->wishes.orders, [&](const auto& wish) {
            const ShardId shard = wish.first;
            const std::int32_t preferred = brokers.replicas_of(shard).front();
            return brokers.leader_of(shard) != preferred &&
-                  (brokers.loans->of(shard).borrower || std::ranges::count(brokers.in_sync_of(shard), preferred) == 0);
+                  (brokers.are_leaders_spread() || std::ranges::count(brokers.in_sync_of(shard), preferred) == 0);
          });
 }
 
@@ -135,7 +133,7 @@ void await_preferred(Session& session, const Call& call, ElectLeadersRequest req
 void elect_leaders(Session& session, const Call& call, ElectLeadersRequest request) {
   const Brokers brokers(session);
   const bool is_preferred = request.election_type == kPreferred;
-  const std::int32_t elected = is_preferred ? preferred_at_home(session, brokers, request) : brokers.leader;
+  const std::int32_t elected = is_preferred ? preferred_for_all(session, brokers, request) : brokers.leader;
   if (elected != brokers.leader)
     return session.access().direct(
         {cluster::Direction::Kind::lead, {NodeId{elected}}},

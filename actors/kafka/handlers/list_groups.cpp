@@ -73,7 +73,6 @@ struct ListGroupsWork {
 
 void list_groups(Session& session, const Call& call, ListGroupsRequest request) {
   const auto work = std::make_shared<ListGroupsWork>(session, call, request);
-  if (session.access().misses_coordinator()) work->response.error_code = ErrorCode::coordinator_load_in_progress;
   work->left += session.access().list_groups(&session, [work](const GroupsListed& listed) {
     work->add(listed);
     work->one_done();

@@ -68,7 +68,6 @@ void list_transactions(Session& session, const Call& call, ListTransactionsReque
     // Always on another thread: neither the list nor the pattern has a size that is known to be small.
     if (--work->left == 0) respond_with(session, work->call, SIZE_MAX, [work] { return work->response(); });
   };
-  if (session.access().misses_coordinator()) work->lists.push_back({ErrorCode::coordinator_load_in_progress});
   work->left += session.access().list_transactions(&session, [work, one_done](TransactionsListed listed) {
     work->lists.push_back(std::move(listed));
     one_done();

@@ -203,7 +203,7 @@ class Appender {
                                            : "the tenant has reached its limit max_disk_bytes";
     }
     if (refused_ != ErrorCode::none || !work_->session.services().disk_space->low()) return;
-    if (lacks_residents_ && !work_->session.borrows()) return;
+    if (!work_->session.leads_any()) return;
     // Every client tries this one again, for as long as it was told to (delivery.timeout.ms).
     refused_ = ErrorCode::kafka_storage_error;
     reason_ = "the broker is low on disk space";
@@ -285,7 +285,7 @@ class Appender {
     if (refused_ != ErrorCode::none) return fail(refused_, reason_);
     if (!known_.partition(data.index)) return fail(known_.error());
     if (known_->internal) return fail(ErrorCode::invalid_topic_exception, "the topic belongs to the broker");
-    if (lacks_residents_ && !work_->session.access().has_borrowed(*known_, *known_.partition(data.index)))
+    if (is_in_cluster_ && !work_->session.access().leads(known_.partition(data.index)->shard))
       return refuse(Errc::not_leader);
     if (request_.acks == kAllAcks &&
         work_->session.access().has_fewer_in_sync(*known_, known_.partition(data.index)->shard))
@@ -456,7 +456,7 @@ class Appender {
   }
 
   std::shared_ptr<ProduceWork> work_;
-  const bool lacks_residents_ = work_->session.services().data_elsewhere.has_value();
+  const bool is_in_cluster_ = work_->session.services().is_in_cluster;
   ErrorCode refused_;
   std::string_view reason_;
   ProduceRequest request_;

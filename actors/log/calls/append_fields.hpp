@@ -11,7 +11,7 @@ template <>
 inline constexpr std::optional<Durability> last_value<Durability> = Durability::sync;
 
 BRAID_FIELDS(delivery::AddressedShard, &S::shard, &S::life);
-BRAID_FIELDS(OnceNames, &S::names, &S::again);
+BRAID_FIELDS(OnceNames, &S::names, &S::again, &S::is_probe);
 BRAID_FIELDS(AppendBatch, &S::batch, &S::trusted, &S::internal, &S::begins_at_zero, &S::durability, &S::publish_flags,
              &S::publisher, &S::once, &S::routed_at, &S::is_routed_by_sender, &S::expected_offset);
 BRAID_FIELDS(RecordFault, &S::index, &S::reason);

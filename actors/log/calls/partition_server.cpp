@@ -137,10 +137,8 @@ class PartitionServer final : public Pinned<WakeTarget::base> {
   }
 
   void append(const Caller& caller, AppendBatch& request, const Responder<AppendBatch>& responder) {
-    // A node whose disk is low is about to lose the shard, or makes its MQTT publishers wait.
-    if (services_.disk_space->low() && !request.internal &&
-        (services_.has_borrowed(caller.shard) ||
-         (request.is_routed_by_sender && caller.node.value != services_.settings.node_id)))
+    // A node whose disk is low is about to lose the shard. A single node makes its publishers wait instead.
+    if (services_.disk_space->low() && !request.internal && services_.is_replicated())
       return responder.refuse(Errc::storage_failed);
     request.batch = Bytes::copy(request.batch.view());  // The partition writes into it.
     request.publish_flags = request.publish_flags.compact();
@@ -159,7 +157,7 @@ class PartitionServer final : public Pinned<WakeTarget::base> {
     });
   }
 
-  /// Makes the partition know all names that earlier data nodes have sent.
+  /// Makes the partition know all names that were sent to earlier leaders.
   void when_names_are_known(const Caller& caller, std::function<void(bool)> then) {
     const ShardId shard = caller.shard;
     std::shared_ptr<Names>& kept = names_[shard];

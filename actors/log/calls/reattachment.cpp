@@ -14,11 +14,11 @@ void Reattachment::note_report(leases::Incarnation from, std::uint32_t stand_ins
 
 Reattachment::Progress Reattachment::look(LogServices& services) {
   const auto membership = services.cluster_interest.membership();
-  const auto status = services.lending.member()->status();
+  const auto status = services.member->status();
   const std::int64_t now_ms = services.loop.now_ms();
   const std::lock_guard lock(mutex_);
   if (!began_at_ms_) began_at_ms_ = now_ms;
-  // An incarnation that joins later cannot have been granted anything by the former data node.
+  // An incarnation that joins later cannot have been granted anything by the former leader.
   if (!awaited_ && membership) awaited_ = membership->all.unfenced();
   if (!awaited_ || !membership) return Progress::none;
   std::erase_if(*awaited_, [&](leases::Incarnation each) {

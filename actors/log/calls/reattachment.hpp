@@ -1,7 +1,7 @@
 // Braid, Apache-2.0.
 //
-// Which nodes a new data node still waits for. Each of them attaches its connections again, and then says so. All
-// loops of the data node share one of these for each protocol.
+// Which nodes a new leader still waits for. Each of them attaches its connections again, and then says so. Any
+// loop may call.
 #pragma once
 
 #include <map>
@@ -22,7 +22,7 @@ class Reattachment {
     all,        ///< Each node has reported, or is fenced.
   };
 
-  /// `former` was the data node before. Nobody waits for it if its port refuses, because its process has ended then.
+  /// `former` was the leader before. Nobody waits for it if its port refuses, because its process has ended then.
   explicit Reattachment(NodeId former) : former_(former) {}
 
   /// One of the node's `stand_ins` has attached all its connections.

@@ -2,6 +2,8 @@
 #include "actors/log/calls/remote_partition.hpp"
 
 #include "actors/log/calls/append_merging.hpp"
+#include "model/batch_walker.hpp"
+#include "model/murmur2.hpp"
 #include "model/portion.hpp"
 #include "runtime/turn_time.hpp"
 
@@ -22,6 +24,19 @@ constexpr Patience kMergedAppendPatience{Patience::kForever};
 /// At its end the parked readers read again, so one that has gone is forgotten.
 constexpr Patience kAwaitPatience{30'000, 5000};
 
+/// The other partitions that the key of the batch's first record belonged to while the topic had fewer.
+std::vector<PartitionId> former_partitions(const Topic& topic, const Bytes& batch, PartitionId present) {
+  std::vector<PartitionId> former;
+  auto walker = BatchWalker::open(batch, batch.size());
+  RecordView record;
+  if (!walker || !walker->next(record) || !record.key) return former;
+  for (const std::int32_t count : topic.earlier_partition_counts()) {
+    const PartitionId id = topic.partition(partition_for_key(*record.key, count))->id;
+    if (id != present && std::ranges::count(former, id) == 0) former.push_back(id);
+  }
+  return former;
+}
+
 }  // namespace
 
 RemotePartition::behavior_type RemotePartition::make_behavior() {
@@ -32,7 +47,7 @@ RemotePartition::behavior_type RemotePartition::make_behavior() {
       [this](const ReadBatches& request) { return read(request); },
       [this](const Unpark& request) {
         parked_.erase(request.reader);
-        services_.home_partitions.tell(this, partition_, request);
+        services_.own_partitions.tell(this, partition_, request);
       },
       [this](const FindOffset& request) { return forward(request); },
       [this](const DeleteRecords& request) { return forward(request); },
@@ -49,9 +64,9 @@ RemotePartition::behavior_type RemotePartition::make_behavior() {
   };
 }
 
-bool RemotePartition::needs_data_node() const {
+bool RemotePartition::is_direct() const {
   const auto place = services_.directory.find_partition(partition_);
-  return place && all_->needs_data_node(*place);
+  return place && all_->is_direct(*place);
 }
 
 template <class Request>
@@ -66,8 +81,8 @@ caf::result<PartitionReply<Request>> RemotePartition::forward(const Request& req
     promise->deliver(reply);
   };
   const Patience patience = std::is_same_v<Request, PublishCommitted> ? kPublishPatience : kRequestPatience;
-  if (!needs_data_node()) return call_partition(this, services_, partition_, request, patience, deliver), later;
-  services_.home_partitions.request(this, partition_, request, deliver);
+  if (!is_direct()) return call_partition(this, services_, partition_, request, patience, deliver), later;
+  services_.own_partitions.request(this, partition_, request, deliver);
   return later;
 }
 
@@ -87,10 +102,12 @@ caf::result<Appended> RemotePartition::append(const AppendBatch& request) {
   const ProducerId producer = header->has_producer() ? header->producer_id : kNoProducer;
   lines_[producer].waiting.push_back({request, *header, std::move(promise), bytes, turn_began_us});
   Waiting& waiting = lines_[producer].waiting.back();
+  if (request.once.again && producer == kNoProducer)
+    if (const auto place = services_.directory.find_partition(partition_))
+      waiting.to_probe = former_partitions(*place->topic, request.batch, partition_);
   const bool is_of_connection = request.is_routed_by_sender && request.source;
   // A node that has just grown into a cluster has no incarnation yet. Its connections end with its leader epoch.
-  const bool has_just_grown =
-      services_.start_epoch == services_.first_epoch && services_.cluster_interest.own_incarnation() == 0;
+  const bool has_just_grown = services_.serves_directly && services_.cluster_interest.own_incarnation() == 0;
   if (services_.is_replicated() && services_.shard_life.is_here() && (!is_of_connection || has_just_grown) &&
       !request.sender)
     waiting.request.sender = services_.shard_life.leadership();
@@ -113,7 +130,7 @@ void RemotePartition::advance(ProducerId producer) {
   for (; !line.waiting.empty() && is_fenced(line.waiting.front()); line.waiting.pop_front())
     answer(line.waiting.front(), {Errc::unknown_outcome, Offset{-1}, Timestamp{-1}, Offset{0}, {}, {}});
   if (line.waiting.empty()) return line.direct == 0 ? void(lines_.erase(found)) : void();
-  if (needs_data_node()) return append_directly(producer, line);
+  if (is_direct()) return append_directly(producer, line);
   if (line.direct > 0) return;
   if (producer == kNoProducer) return append_merged(line);
   line.in_call = 1;
@@ -132,12 +149,12 @@ void RemotePartition::append_directly(ProducerId producer, Line& line) {
   line.direct += line.waiting.size();
   for (Waiting& each : std::exchange(line.waiting, {})) {
     const auto waiting = std::make_shared<Waiting>(std::move(each));
-    services_.home_partitions.request(this, partition_, waiting->request,
-                                      [this, producer, waiting](const Appended& appended) {
-                                        answer(*waiting, appended);
-                                        --lines_.at(producer).direct;
-                                        advance(producer);
-                                      });
+    services_.own_partitions.request(this, partition_, waiting->request,
+                                     [this, producer, waiting](const Appended& appended) {
+                                       answer(*waiting, appended);
+                                       --lines_.at(producer).direct;
+                                       advance(producer);
+                                     });
   }
 }
 
@@ -145,6 +162,7 @@ void RemotePartition::append_merged(Line& line) {
   if (!next_batch_)
     if (const auto identity = all_->next_identity()) next_batch_ = BatchProducer{identity->id, identity->epoch, 0};
   if (!next_batch_) return take_producer_id();
+  if (!line.waiting.front().to_probe.empty()) return probe(line);
   const auto place = services_.directory.find_partition(partition_);
   const std::size_t most_bytes =
       std::min<std::size_t>(kMergedBytes, place ? place->topic->settings.max_message_bytes / 2 : 0);
@@ -164,6 +182,24 @@ void RemotePartition::append_merged(Line& line) {
   Patience patience = kMergedAppendPatience;
   patience.incarnation = first.incarnation.value_or(0);
   call_append(kNoProducer, line, merge_appends(parts, *next_batch_), patience);
+}
+
+void RemotePartition::probe(Line& line) {
+  const Waiting& first = line.waiting.front();
+  AppendBatch request = first.request;
+  request.once.is_probe = true;
+  line.in_call = 1;
+  line.routes_here = !services_.is_replicated();
+  if (line.routes_here) request.routed_at = NodeId{services_.settings.node_id};
+  Patience patience = kRequestPatience;
+  patience.incarnation = first.incarnation.value_or(0);
+  call_partition(this, services_, first.to_probe.back(), request, patience, [this](const Appended& appended) {
+    if (appended.error != Errc::offset_out_of_range) return finish_call(kNoProducer, appended);
+    Line& own = lines_.at(kNoProducer);
+    own.in_call = 0;
+    own.waiting.front().to_probe.pop_back();
+    advance(kNoProducer);
+  });
 }
 
 void RemotePartition::take_producer_id() {
@@ -233,7 +269,7 @@ void RemotePartition::answer(Waiting& waiting, const Appended& appended) {
 // -- reads ------------------------------------------------------------------------------------------------------------
 
 caf::result<BatchesRead> RemotePartition::read(const ReadBatches& request) {
-  if (!request.park || needs_data_node()) return forward(request);
+  if (!request.park || is_direct()) return forward(request);
   was_used_ = true;
   ++open_requests_;
   const auto promise = std::make_shared<Promise<BatchesRead>>(this);

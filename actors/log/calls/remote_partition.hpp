@@ -1,8 +1,8 @@
 // Braid, Apache-2.0.
 //
 // A stand-in for a partition that any node may lead. It lives on the loop of its users, has a partition's interface,
-// and turns their requests into calls. They see no change of the leader. On the data node it also routes what the
-// leader has stored to that node's subscribers, which spares each batch the way back.
+// and turns their requests into calls. They see no change of the leader. On a single node that makes calls for a
+// test, it also routes what was stored to the subscribers.
 #pragma once
 
 #include <deque>
@@ -35,6 +35,7 @@ class RemotePartition final : public Pinned<PartitionActor::base> {
     std::size_t counted_bytes = 0;
     std::int64_t arrived_us = 0;
     std::optional<std::uint64_t> incarnation = {};  ///< If it is set, the append is given up when that one ends.
+    std::vector<PartitionId> to_probe = {};         ///< These may have stored it before the topic got more partitions.
   };
   /// The appends of one producer, or all those without one, in their order.
   struct Line {
@@ -49,7 +50,7 @@ class RemotePartition final : public Pinned<PartitionActor::base> {
   };
 
   /// Returns false for a partition that is deleted.
-  bool needs_data_node() const;
+  bool is_direct() const;
   template <class Request>
   caf::result<PartitionReply<Request>> forward(const Request& request);
 
@@ -57,6 +58,7 @@ class RemotePartition final : public Pinned<PartitionActor::base> {
   void advance(ProducerId producer);
   void append_directly(ProducerId producer, Line& line);
   void append_merged(Line& line);
+  void probe(Line& line);
   void take_producer_id();
   void finish_call(ProducerId producer, const Appended& appended);
   void call_append(ProducerId producer, Line& line, AppendBatch request, Patience patience);

@@ -2,18 +2,14 @@
 #include "actors/log/calls/remote_partitions.hpp"
 
 #include "actors/log/calls/remote_partition.hpp"
+#include "actors/log/spill/partition_pool.hpp"
 #include "model/internal_topics.hpp"
 #include "model/portion.hpp"
 
 namespace braid::calls {
 
-bool RemotePartitions::needs_data_node(const PartitionPlace& place) const {
-  if (!services_.is_replicated() && !encodes_local_calls()) return true;
-  // Clients outlive the shards' stay on this node, so they use calls, which follow a move.
-  const Topic& topic = *place.topic;
-  const bool is_for_services = (topic.internal && topic.name != kAuditTopic) || topic.name == kSchemasTopic;
-  return services_.shard_life.is_here() && services_.lending.is_bound(topic) &&
-         (is_for_services || !services_.is_replicated());
+bool RemotePartitions::is_direct(const PartitionPlace& place) const {
+  return !services_.is_replicated() && (!encodes_local_calls() || is_spill_topic(*place.topic));
 }
 
 PartitionActor RemotePartitions::open(PartitionId partition) {

@@ -14,8 +14,8 @@ class RemotePartitions : public std::enable_shared_from_this<RemotePartitions> {
  public:
   explicit RemotePartitions(LogServices& services) : services_(services) {}
 
-  /// Whether requests to this partition must go straight to it, on the data node.
-  bool needs_data_node(const PartitionPlace& place) const;
+  /// Whether requests to this partition go straight to it, as on a single node.
+  bool is_direct(const PartitionPlace& place) const;
   /// While a stand-in exists all requests go through it, so that none overtakes another.
   bool has(PartitionId partition) const { return actors_.contains(partition); }
   PartitionActor open(PartitionId partition);

@@ -43,15 +43,12 @@ cluster::ShardMessage through_frame(cluster::ShardMessage message) {
 
 void disconnect_for_malformed_call(LogServices& services, NodeId from) {
   if (!services.is_replicated()) return;
-  services.lending.member()->visit(
+  services.member->visit(
       [from](cluster::MemberRequests& member) { member.disconnect(from, "it sent a call that cannot be read"); });
 }
 
 ShardCalls::Address ShardCalls::address_of(ShardId shard) const {
-  const bool is_data_node = services_.shard_life.is_here() || !services_.data_elsewhere;
-  const NodeId data_node = is_data_node ? NodeId{services_.settings.node_id} : services_.data_elsewhere->node;
-  return {services_.loans->of(shard).borrower.value_or(data_node),
-          services_.loans->epoch_of(shard, services_.start_epoch)};
+  return {services_.leader_of(shard), services_.epoch_of(shard)};
 }
 
 void ShardCalls::send(NodeId to, cluster::ShardMessage message) {
@@ -108,10 +105,9 @@ void ShardCalls::send_attempt(std::uint64_t id, Open& open) {
     return set_due(id, open, host_.loop().now_ms() + kCallTickMs);
 
   const Leadership sender = target.sender ? Leadership(*target.sender) : Leadership{};
-  send(address.node,
-       {target.shard, 0, 0,
-        cluster::Call{static_cast<std::uint8_t>(kind), sender_, id, ++last_number_, address.epoch, sender.epoch,
-                      target.partition.value_or(PartitionId{0}), body, sender.shard, sender.is_of_data_node}});
+  send(address.node, {target.shard, 0, 0,
+                      cluster::Call{static_cast<std::uint8_t>(kind), sender_, id, ++last_number_, address.epoch,
+                                    sender.epoch, target.partition.value_or(PartitionId{0}), body, sender.shard}});
 }
 
 void ShardCalls::set_due(std::uint64_t id, Open& open, std::int64_t at_ms) {
@@ -134,9 +130,8 @@ void ShardCalls::tick_later() {
 }
 
 void ShardCalls::follow_leaders() {
-  if (followed_loans_ == services_.loans && followed_epoch_ == services_.start_epoch) return;
+  if (followed_loans_ == services_.loans) return;
   followed_loans_ = services_.loans;
-  followed_epoch_ = services_.start_epoch;
   std::vector<std::uint64_t> unanswerable;
   for (auto& [id, open] : open_) {
     const CallShard& request = open.request;
@@ -187,11 +182,9 @@ void ShardCalls::take_reply(NodeId from, const cluster::CallReply& reply) {
 
 /// What an earlier leader of `shard` has seen was assigned before this tenure began. Later assignments fence a sender
 /// only when its successor has called, so that it can still finish its work while it drains.
-bool ShardCalls::is_fenced(NodeId from, ShardId shard, const cluster::Call& call) {
+bool ShardCalls::is_fenced(ShardId shard, const cluster::Call& call) {
   if (call.sender_epoch.value == 0 || !services_.is_replicated()) return false;
   if (call.sender_shard.value >= services_.shard_homes.size()) return true;
-  const auto status = services_.lending.member()->status();
-  if (call.is_from_data_node && (!status || status->data_node() != from)) return true;
   auto& [tenure, known] = known_in_tenure_[shard];
   if (std::exchange(tenure, services_.tenure_of(shard)) != services_.tenure_of(shard) || !known)
     known = services_.loans;
@@ -212,7 +205,7 @@ void ShardCalls::take_call(NodeId from, ShardId shard, const cluster::Call& call
   if (!handler || (is_for_leader && address_of(shard) != Address{NodeId{services_.settings.node_id}, call.epoch}))
     return respond(Errc::not_leader, {});
   if (carries_records(static_cast<Kind>(call.kind))) {
-    if (is_fenced(from, shard, call)) return respond(Errc::fenced_leader_epoch, {});
+    if (is_fenced(shard, call)) return respond(Errc::fenced_leader_epoch, {});
     Seen& seen = seen_[{from, shard}];
     if (seen.sender == call.sender && call.attempt <= seen.attempt) return respond(Errc::unknown_outcome, {});
     seen = {call.sender, call.attempt};

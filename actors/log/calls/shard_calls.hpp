@@ -58,7 +58,7 @@ class ShardCalls {
   void take_reply(NodeId from, const cluster::CallReply& reply);
 
   void take_call(NodeId from, ShardId shard, const cluster::Call& call);
-  bool is_fenced(NodeId from, ShardId shard, const cluster::Call& call);
+  bool is_fenced(ShardId shard, const cluster::Call& call);
 
   PinnedBase& host_;
   LogServices& services_;
@@ -69,7 +69,6 @@ class ShardCalls {
   std::map<ShardId, Credit> credits_;
   std::map<ShardId, std::int64_t> fails_until_ms_;
   std::shared_ptr<const cluster::Loans> followed_loans_;
-  LeaderEpoch followed_epoch_{0};
   Timer timer_;
 
   std::map<std::pair<NodeId, ShardId>, Seen> seen_;

@@ -28,12 +28,11 @@ std::optional<ShardId> find_own_shard(const LogServices& services) {
   return std::nullopt;
 }
 
-std::optional<StreamEnds> find_ends_to_data_node(LogServices& services, ShardId shard) {
+std::optional<StreamEnds> find_ends_to_services(LogServices& services, ShardId shard) {
   const std::uint64_t own = services.cluster_interest.own_incarnation();
-  if (own == 0 || (!services.shard_life.is_here() && !services.data_elsewhere) || services.start_epoch.value <= 0)
-    return std::nullopt;
-  const NodeId node = services.shard_life.is_here() ? NodeId{services.settings.node_id} : services.data_elsewhere->node;
-  return StreamEnds{node, shard, own, static_cast<std::uint64_t>(services.start_epoch.value)};
+  const cluster::ServiceHost& host = services.service_host;
+  if (own == 0 || host.epoch.value <= 0) return std::nullopt;
+  return StreamEnds{host.node, shard, own, static_cast<std::uint64_t>(host.epoch.value)};
 }
 
 void StreamSender::send(cluster::CallBody frame) {

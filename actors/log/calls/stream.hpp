@@ -31,8 +31,8 @@ struct PushFrames {
 /// Returns a shard of this loop, if it has any. An actor that owns streams must live on such a loop.
 std::optional<ShardId> find_own_shard(const LogServices& services);
 
-/// The ends of a stream from this node's incarnation to the data node's leader epoch, if there are both.
-std::optional<StreamEnds> find_ends_to_data_node(LogServices& services, ShardId shard);
+/// The ends of a stream from this node's incarnation to the epoch of the cluster's services, if there are both.
+std::optional<StreamEnds> find_ends_to_services(LogServices& services, ShardId shard);
 
 /// It keeps each frame until the peer has confirmed it. Any actor of the owner's loop may call it.
 class StreamSender {

@@ -11,7 +11,7 @@ inline bool may_answer(LogServices& services, NodeId node) {
   if (node.value == services.settings.node_id) return true;
   const auto& membership = services.cluster_interest.membership();
   return membership && membership->all.find_unfenced(membership->all.current(node)) &&
-         services.lending.member()->status()->replica.peers.contains(node);
+         services.member->status()->replica.peers.contains(node);
 }
 
 }  // namespace braid::delivery

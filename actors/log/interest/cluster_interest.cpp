@@ -56,7 +56,7 @@ void ClusterInterest::flush_soon() {
 
 void ClusterInterest::flush() {
   is_flush_due_ = false;
-  cluster::MemberLink& member = *services_.lending.member();
+  cluster::MemberLink& member = *services_.member;
   RoutingLink::Changes changes = std::exchange(changes_, {});
   if (const std::size_t count = std::exchange(unsent_, 0); count != 0) {
     const auto back = member.back_to(services_.loop, [this, count](const cluster::MemberAnswer&) {

@@ -72,7 +72,7 @@ void PartitionClient::set_keeper(Loop& loop, Keeps keeps) {
 }
 
 bool PartitionClient::ask_keeper(PartitionId partition, Slot& slot) {
-  constexpr std::int64_t kHoldsMs = 250;  // a quarter of the shortest cluster.spread_after
+  constexpr std::int64_t kHoldsMs = 250;
   if (!keeps_(partition, slot.shard)) return false;
   slot.kept_until_ms = loop_->now_ms() + kHoldsMs;
   return true;

@@ -51,14 +51,9 @@ PartitionHostActor::PartitionHostActor(caf::actor_config& config, Loop& loop, Lo
 
 PartitionHostActor::behavior_type PartitionHostActor::make_behavior() {
   set_down_handler([this](const caf::down_msg& down) { ended(down); });
-  services_.partitions.set_keeper(
-      loop(), [this](PartitionId partition, ShardId shard) { return keeps_handle(partition, shard); });
-  services_.home_partitions.set_keeper(
-      loop(), [&lending = services_.lending](PartitionId, ShardId shard) { return lending.pin(shard); });
+  services_.partitions.set_keeper(loop(), [this](PartitionId partition, ShardId) { return keeps_handle(partition); });
   serve(services_.partitions, Reach::any);
-  serve(services_.home_partitions, Reach::home);
   serve(services_.led_partitions, Reach::led);
-  serve(services_.kept_partitions, Reach::kept);
   serve(services_.own_partitions, Reach::own);
   services_.tenure_changed = [&own = loop(), changed = guard([this](ShardId shard) { tenure_changed(shard); })](
                                  ShardId shard) { own.post([changed, shard]() mutable { changed(shard); }); };
@@ -94,8 +89,7 @@ PartitionHostActor::behavior_type PartitionHostActor::make_behavior() {
 }
 
 void PartitionHostActor::forget(PartitionId partition) {
-  for (auto* client : {&services_.partitions, &services_.home_partitions, &services_.led_partitions,
-                       &services_.kept_partitions, &services_.own_partitions})
+  for (auto* client : {&services_.partitions, &services_.led_partitions, &services_.own_partitions})
     client->forget(partition);
 }
 
@@ -230,8 +224,7 @@ void PartitionHostActor::count_memory_regularly() {
     if (services_.lane) bytes += services_.lane->memory_bytes();
     if (loop().index().value == 0) bytes += services_.cluster_interest.memory_bytes();
     journal_memory_.set(bytes);
-    // On the data node the registry of MQTT clients does this.
-    if (!services_.shard_life.is_here()) services_.publish_names.trim(services_.expiry_clock.now());
+    services_.publish_names.trim(services_.expiry_clock.now());
     count_memory_regularly();
   });
 }
@@ -336,8 +329,7 @@ void PartitionHostActor::retain(PartitionId partition, Timestamp now,
 /// too new to be known.
 void PartitionHostActor::drop_if_deleted(const Journal& journal, PartitionId partition) {
   const ShardId shard = journal.state(partition).shard;
-  if (services_.loans->of(shard).epoch.value != 0 && services_.has(shard) && services_.serves(shard) &&
-      !active_.contains(partition))
+  if (services_.is_in_cluster && services_.has(shard) && services_.serves(shard) && !active_.contains(partition))
     services_.log_of(shard).drop(partition, nullptr);
 }
 

@@ -85,14 +85,15 @@ class PartitionHostActor : public Pinned<PartitionHost::base> {
   /// Returns false while the shard's notes of QoS 2 messages are being validated, which has to precede any append.
   bool has_read_names(ShardId shard);
   /// Whether a handle of Reach::any is still the right one.
-  bool keeps_handle(PartitionId partition, ShardId shard);
+  bool keeps_handle(PartitionId partition);
   PartitionOpened start(const PartitionPlace& place);
   /// Calls `is_done` now, and again and again until it is.
   void await(std::function<bool()> is_done);
   void look_at_awaited();
   void tenure_changed(ShardId shard);
-  /// Those from `first` on that are of another tenure; then it is told to the lending.
-  void end_old_partitions(PartitionId first, std::set<ShardId> shards);
+  /// Those from `first` on that are of another tenure.
+  void end_old_partitions(PartitionId first);
+  void clear_spills(ShardId shard);
 
   void forget(PartitionId partition);
   void rest(PartitionId partition);
@@ -133,7 +134,7 @@ class PartitionHostActor : public Pinned<PartitionHost::base> {
     bool is_done = false;
   };
   std::map<ShardId, NamesRead> names_read_;
-  std::set<ShardId> changed_shards_;
+  bool are_old_partitions_due_ = false;
   std::int64_t tenure_changed_at_ms_ = INT64_MIN;
   const std::shared_ptr<ReadersOfResting> resting_readers_ = std::make_shared<ReadersOfResting>();
   Timer awaited_timer_, readers_timer_, sweep_timer_, sync_timer_, memory_timer_, checkpoint_timer_;

@@ -6,13 +6,14 @@
 #include "actors/log/partition/host.hpp"
 #include "actors/log/partition/partition.hpp"
 #include "actors/log/reserved_offsets.hpp"
-#include "cluster/shards/loans.hpp"
+#include "model/internal_topics.hpp"
 #include "model/portion.hpp"
 
 namespace braid {
 
 namespace {
 constexpr std::size_t kLeastAwake = 64;
+constexpr std::int64_t kLookAtAwaitedMs = 5;
 }  // namespace
 
 // -- on the loop of who asks ------------------------------------------------------------------------------------------
@@ -28,40 +29,28 @@ void PartitionHostActor::ask_owner(PartitionClient& client, OpenPartition wish) 
   if (!place) return client.opened(wish.partition, {Errc::unknown_partition, {}});
   const ShardId shard = place->topic->partition(place->index)->shard;
   if (wish.reach == Reach::any) {
-    if (remote_partitions_->has(wish.partition) || !remote_partitions_->needs_data_node(*place))
+    if (remote_partitions_->has(wish.partition) || !remote_partitions_->is_direct(*place))
       return client.opened(wish.partition, {Errc::none, remote_partitions_->open(wish.partition), shard});
-    wish.reach = Reach::home;
+    wish.reach = Reach::own;
   }
-  // It is about to come home anyway, and the client need not go round.
-  if (wish.reach == Reach::led && services_.shard_life.is_here() && services_.is_replicated() &&
-      !services_.loans->set_of(shard) && services_.lending.is_bound(*place->topic))
-    wish.reach = Reach::home;
-  await([this, &client, wish, shard, until_ms = loop().now_ms() + Lending::kAwaitHomecomingMs] {
-    if (wish.reach == Reach::home && !services_.lending.pin(shard)) {
-      if (loop().now_ms() < until_ms) return false;
-      client.opened(wish.partition, {Errc::not_leader, {}});
-      return true;
-    }
-    ask(
-        this, services_.hosts[services_.loop_of(shard)], wish,
-        [&client, wish](const PartitionOpened& opened) { client.opened(wish.partition, opened); },
-        [&client, wish](const caf::error&) {
-          client.opened(wish.partition, {Errc::shutting_down, {}});
-        });
-    return true;
-  });
+  ask(
+      this, services_.hosts[services_.loop_of(shard)], wish,
+      [&client, wish](const PartitionOpened& opened) { client.opened(wish.partition, opened); },
+      [&client, wish](const caf::error&) {
+        client.opened(wish.partition, {Errc::shutting_down, {}});
+      });
 }
 
-bool PartitionHostActor::keeps_handle(PartitionId partition, ShardId shard) {
+bool PartitionHostActor::keeps_handle(PartitionId partition) {
   if (remote_partitions_->has(partition)) return true;
   const auto place = services_.directory.find_partition(partition);
-  return place && remote_partitions_->needs_data_node(*place) && services_.lending.pin(shard);
+  return place && remote_partitions_->is_direct(*place);
 }
 
 void PartitionHostActor::await(std::function<bool()> is_done) {
   if (is_done()) return;
   awaited_.push_back(std::move(is_done));
-  if (!awaited_timer_.running()) awaited_timer_ = after(Lending::kAskAgainMs, [this] { look_at_awaited(); });
+  if (!awaited_timer_.running()) awaited_timer_ = after(kLookAtAwaitedMs, [this] { look_at_awaited(); });
 }
 
 void PartitionHostActor::look_at_awaited() {
@@ -74,7 +63,7 @@ void PartitionHostActor::look_at_awaited() {
     else
       awaited_.push_back(std::move(is_done));
   }
-  if (!awaited_.empty()) awaited_timer_ = after(is_any_done ? 0 : Lending::kAskAgainMs, [this] { look_at_awaited(); });
+  if (!awaited_.empty()) awaited_timer_ = after(is_any_done ? 0 : kLookAtAwaitedMs, [this] { look_at_awaited(); });
 }
 
 // -- on the owner's loop ----------------------------------------------------------------------------------------------
@@ -91,21 +80,13 @@ bool PartitionHostActor::try_to_open(const OpeningRef& opening) {
   const ShardId shard = place->topic->partition(place->index)->shard;
   if (!services_.has(shard)) return refuse(Errc::not_leader);
   // A reader that is told of the local start for the log's would go on from there.
-  if (services_.cold && !services_.cold->is_loaded(shard) && !place->topic->internal) {
-    if (services_.has_partitions_of(shard)) return false;
-    if (reach == Reach::kept) return refuse(Errc::not_leader);
-  }
-
-  const bool is_lent = services_.loans->of(shard).borrower.has_value();
-  const bool is_as_borrower = reach == Reach::led && is_lent;
+  if (services_.cold && !services_.cold->is_loaded(shard) && !place->topic->internal &&
+      services_.has_partitions_of(shard))
+    return false;
   // While a shard drains, the catalog names its next leader already.
-  const bool is_here = reach == Reach::own ? services_.has_partitions_of(shard)
-                       : is_as_borrower    ? services_.has_borrowed(shard)
-                                           : services_.shard_life.is_here();
-  if (!is_here) return refuse(Errc::not_leader);
-  const bool is_ready = is_as_borrower ? Lending::may_be_lent(*place->topic) : !is_lent;
-  if (reach != Reach::kept && reach != Reach::own &&
-      !(is_ready && services_.has_partitions_of(shard) && has_read_names(shard)))
+  if (!(reach == Reach::own ? services_.has_partitions_of(shard) : services_.is_leader_of(shard)))
+    return refuse(Errc::not_leader);
+  if (reach == Reach::led && !(services_.has_partitions_of(shard) && has_read_names(shard)))
     return loop().now_ms() >= opening->until_ms && refuse(Errc::not_leader);
 
   const auto at = active_.find(partition);
@@ -121,9 +102,8 @@ bool PartitionHostActor::try_to_open(const OpeningRef& opening) {
 
 bool PartitionHostActor::has_read_names(ShardId shard) {
   constexpr std::int64_t kReadAgainMs = 1000;
-  // The data node has read those of a shard that was never assigned when it began.
-  if (services_.loans->of(shard).epoch.value == 0) return true;
   const std::uint32_t tenure = services_.tenure_of(shard);
+  if (tenure == 0) return true;  // A single node has read them at its start.
   if (const auto known = names_read_.find(shard); known != names_read_.end() && known->second.tenure == tenure)
     return known->second.is_done;
   if (!services_.serves(shard)) return false;
@@ -144,8 +124,8 @@ PartitionOpened PartitionHostActor::start(const PartitionPlace& place) {
   if (services_.has_partitions_of(shard)) {
     ShardLog& log = services_.log_of(shard);
     log.create(partition);
-    // The data node has done this for a shard that was never assigned.
-    if (services_.loans->of(shard).epoch.value != 0 && !place.topic->internal)
+    // A single node has done this at its start.
+    if (services_.tenure_of(shard) != 0 && !place.topic->internal)
       continue_after_lost_records(log, partition, place.topic->settings.durability == Durability::memory,
                                   loop().wall_clock(), services_.expiry_clock.now());
   }
@@ -166,22 +146,34 @@ PartitionOpened PartitionHostActor::start(const PartitionPlace& place) {
 // -- shards that come and go ------------------------------------------------------------------------------------------
 
 void PartitionHostActor::tenure_changed(ShardId shard) {
-  if (changed_shards_.empty())
-    loop().post(guard([this] { end_old_partitions(PartitionId{0}, std::exchange(changed_shards_, {})); }));
-  changed_shards_.insert(shard);
+  if (!std::exchange(are_old_partitions_due_, true))
+    loop().post(guard([this] {
+      are_old_partitions_due_ = false;
+      end_old_partitions(PartitionId{0});
+    }));
+  if (shard.value < services_.state_shards && services_.has_partitions_of(shard)) clear_spills(shard);
   if (!services_.has_partitions_of(shard)) services_.publish_names.forget_marks(shard);
   tenure_changed_at_ms_ = loop().now_ms();
   wake_old_readers();
 }
 
-void PartitionHostActor::end_old_partitions(PartitionId first, std::set<ShardId> shards) {
+/// They are left from connections that a single node had accepted before it grew.
+void PartitionHostActor::clear_spills(ShardId shard) {
+  ShardLog& log = services_.log_of(shard);
+  TopicRef topic = services_.directory.find(kSpillTopic);
+  for (int next = 1; topic; topic = services_.directory.find(std::string(kSpillTopic) + "-" + std::to_string(next++)))
+    for (const PartitionPlacement& partition : topic->partitions)
+      if (const LogState state = log.state(partition.id); partition.shard == shard && state.log_start < state.end)
+        log.set_log_start(partition.id, state.end, nullptr);
+}
+
+void PartitionHostActor::end_old_partitions(PartitionId first) {
   std::size_t looked_at = 0;
   for (auto at = active_.lower_bound(first); at != active_.end(); ++at) {
     if (++looked_at > portion(kToldAtOnce))
-      return loop().post(guard([this, next = at->first, shards] { end_old_partitions(next, shards); }));
+      return loop().post(guard([this, next = at->first] { end_old_partitions(next); }));
     if (at->second.tenure != services_.tenure_of(at->second.shard)) rest(at->first);
   }
-  for (const ShardId shard : shards) services_.lending.tenure_changed(shard);
 }
 
 }  // namespace braid

@@ -223,19 +223,17 @@ struct PartitionReplyOf<DescribeProducers> : std::type_identity<ProducersDescrib
 template <class Request>
 using PartitionReply = typename PartitionReplyOf<Request>::type;
 
-/// What somebody asks of a partition whose shard may be lent (actors/log/lending.hpp).
+/// How somebody wants to reach a partition that any node may lead.
 enum class Reach : std::uint8_t {
-  any,   ///< as `home` if its topic needs the data node, or else through a stand-in (actors/log/calls/)
-  home,  ///< a resident: the shard comes home to the data node, and stays while it is used
-  led,   ///< a Kafka client: not_leader, unless this node leads it or is about to
-  kept,  ///< who only looks (look_at.hpp): if another node leads it, what is known here to be committed
-  own,   ///< A service of the partition's own shard: not_leader, unless that shard is served here.
+  any,  ///< In a cluster it gets a stand-in (actors/log/calls/). On a single node this is `own`.
+  led,  ///< A Kafka client: not_leader, unless this node leads it or is about to.
+  own,  ///< A service of the partition's own shard: not_leader, unless that shard is served here.
 };
 
 /// Starts partition actors on the loop that owns them; one per loop.
 struct OpenPartition {
   PartitionId partition;
-  Reach reach = Reach::home;
+  Reach reach = Reach::own;
 };
 struct PartitionOpened {
   Errc error = Errc::none;  ///< unknown_partition, not_leader, shutting_down

@@ -29,8 +29,6 @@ Partition::Partition(caf::actor_config& config, Loop& loop, LogServices& service
       placement_(*topic_->partition(index)),
       epoch_(services.leader_epoch(placement_)),
       tenure_(services.tenure_of(placement_.shard)),
-      is_lent_(services.loans->of(placement_.shard).borrower.has_value()),
-      home_epoch_(services.shard_life.epoch()),
       high_watermark_(log_.committed_end(placement_.id)),
       put_off_(services.budget) {
   if (guest_of_)
@@ -53,9 +51,7 @@ Partition::behavior_type Partition::make_behavior() {
         ++uses_;
         catch_up();
         const auto state = log_.state(placement_.id);
-        return LogDescription{
-            Errc::none, log_start(), services_.is_led_elsewhere(placement_.shard) ? state.end : high_watermark_,
-            state.end,  state.bytes, epoch_};
+        return LogDescription{Errc::none, log_start(), high_watermark_, state.end, state.bytes, epoch_};
       },
       [this](const FindEpochEnd& request) { return epoch_end(request); },
       [this](const DescribeProducers&) { return describe_producers(); },
@@ -81,11 +77,7 @@ Offset Partition::log_start() const {
 Errc Partition::check_epoch(const std::optional<LeaderEpoch>& epoch) const {
   // Once the shard has moved, its logs here are a follower's, which may be cut or dropped. A consumer that was told of
   // their ends would start over, or skip records.
-  if (services_.is_replicated() &&
-      (has_outlived_epoch() ||
-       !(services_.shard_life.is_here() ? services_.lane->serves() || (is_lent_ && !has_lost_lead())
-                                        : services_.has_partitions_of(placement_.shard))))
-    return Errc::not_leader;
+  if (services_.is_replicated() && !services_.has_partitions_of(placement_.shard)) return Errc::not_leader;
   // The records that were only in memory leave the log before this actor ends.
   if (tenure_ != services_.tenure_of(placement_.shard) && log_.knows(reservations_of(placement_.id)))
     return Errc::not_leader;
@@ -160,7 +152,10 @@ bool Partition::answer_unless_new(const AppendBatch& request, const BatchHeader&
     return refuse(promise, request.once.again ? Errc::unknown_outcome : Errc::invalid_record,
                   "another copy of the message has come first"),
            true;
-  if (!request.once.again || !is_stored(request)) return false;
+  if (!request.once.again || !is_stored(request)) {
+    if (request.once.is_probe) refuse(promise, Errc::offset_out_of_range, {});
+    return request.once.is_probe;
+  }
   route(request, 0, promise, {Errc::none, Offset{-1}, Timestamp{-1}, log_start(), {}, {}});
   return true;
 }
@@ -382,8 +377,8 @@ void Partition::rest() {
   // of a guest would do so without end.
   if (!guest_of_ || tenure_ != services_.tenure_of(placement_.shard))
     for (auto& [id, parked] : std::exchange(parked_, {})) send(parked.target, Wake{parked.token});
-  // The object store and the retained store are shard services, and do not answer after their epoch.
-  const bool awaits_services = !has_outlived_epoch() && (!staged_.empty() || reading_ != 0 || !retaining_.empty());
+  // The retained store of a node that has grown does not answer once its shard has left.
+  const bool awaits_services = !staged_.empty() || reading_ != 0 || (!retaining_.empty() && services_.serves_directly);
   if (!pending_.empty() || !storing_.empty() || awaits_services) {
     idle_timer_ = after(5, [this] { rest(); });
     return;

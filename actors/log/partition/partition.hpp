@@ -172,8 +172,6 @@ class Partition : public Pinned<PartitionActor::base> {
   /// Reads where the reader's last record is of an earlier epoch, if the two logs agree so far.
   caf::result<BatchesRead> read_after_epoch(const ReadBatches& request);
   void park(const ReadBatches& request);
-  /// For readers that are parked at a replica: nothing tells it of commits.
-  void follow_leader();
   void wake_readers();
   void forget_ended_readers();
   caf::result<OffsetFound> find(const FindOffset& request);
@@ -193,8 +191,6 @@ class Partition : public Pinned<PartitionActor::base> {
   caf::result<RecordsDeleted> delete_records(const DeleteRecords& request);
   void removed();
   void rest();
-  /// Whether it has served the data node's shards in a leader epoch that is over.
-  bool has_outlived_epoch() const { return !is_lent_ && home_epoch_.expired(); }
   void watch_idleness();
   Offset log_start() const;
   BatchesRead watermarks(Errc error) const;
@@ -208,8 +204,6 @@ class Partition : public Pinned<PartitionActor::base> {
   PartitionPlacement placement_;
   const LeaderEpoch epoch_;
   const std::uint32_t tenure_;
-  const bool is_lent_;  ///< Its subscribers may be on any node. Otherwise all are on this one.
-  const Lifetime home_epoch_;
   Offset high_watermark_;
   Offset routed_from_ = high_watermark_;  ///< of batches before it nobody knows whether the sessions have them
   std::optional<Offset> first_unstable_;  ///< as the log has it
@@ -223,7 +217,7 @@ class Partition : public Pinned<PartitionActor::base> {
   std::size_t parked_before_next_look_ = 0;                 ///< with more, those that have ended are looked for
   std::uint64_t uses_ = 0;  ///< messages handled; tells whether somebody came since the last look
   std::uint64_t uses_at_last_look_ = 0;
-  Timer idle_timer_, following_timer_;
+  Timer idle_timer_;
   std::uint32_t reading_ = 0;  ///< journal reads under way
   std::unordered_map<std::uint64_t, Storing> storing_;
   std::unordered_map<std::uint64_t, Retaining> retaining_;

@@ -145,7 +145,6 @@ void Partition::park(const ReadBatches& request) {
   parked_.insert_or_assign(request.park.id(), ParkedReader{request.park, request.token, request.from,
                                                            request.committed_only, loop().now_ms()});
   if (parked_.size() > parked_before_next_look_) forget_ended_readers();
-  if (services_.is_led_elsewhere(placement_.shard)) follow_leader();
 }
 
 /// One that ends before it has heard that it is parked sends no Unpark. Its handle keeps it, and all that it is counted
@@ -155,22 +154,6 @@ void Partition::forget_ended_readers() {
     return caf::actor_cast<caf::abstract_actor*>(it.second.target)->getf(caf::abstract_actor::is_cleaned_up_flag);
   });
   parked_before_next_look_ = 2 * parked_.size();
-}
-
-void Partition::follow_leader() {
-  constexpr std::int64_t kLookEveryMs = 100;
-  if (parked_.empty() || following_timer_.running()) return;
-  following_timer_ = after(kLookEveryMs, [this] {
-    if (services_.loans->set_of(placement_.shard) || topic_->settings.durability == Durability::memory ||
-        has_lost_manifest()) {
-      // They have to read at the leader now.
-      for (auto& [id, parked] : std::exchange(parked_, {})) send(parked.target, Wake{parked.token});
-      return;
-    }
-    catch_up();
-    wake_readers();
-    follow_leader();
-  });
 }
 
 void Partition::wake_readers() {

@@ -52,7 +52,7 @@ void Partition::take_staged(std::size_t room, std::vector<Bytes>& to) {
 /// `before`: its producer's last one in this round.
 bool Partition::looks_new(const Staged& staged, const BatchHeader* before) {
   const BatchHeader& header = staged.header;
-  if (staged.request.once.again && is_stored(staged.request)) return false;
+  if (staged.request.once.is_probe || (staged.request.once.again && is_stored(staged.request))) return false;
   if (!header.has_producer()) return true;
   if (before)
     return header.producer_epoch == before->producer_epoch && header.is_transactional() == before->is_transactional() &&

@@ -32,7 +32,7 @@ class Extensions {
   void follow_hooks();
 
   const std::shared_ptr<ConnectCounts> counts;
-  /// True before any write fails for that reason. The next data node will take what this one cannot, so it is not
+  /// True before any write fails for that reason. The next leader will take what this one cannot, so it is not
   /// refused: the connection ends without an answer, and the client tries again.
   const std::atomic<bool>& has_lost_term;
   BanList bans;

@@ -237,7 +237,7 @@ class Origin final : public Pinned<PublishOrigin::extend<Takes<MessagesStored>>:
   void carry_out(const BatchRef& batch, bool is_for_connections, const calls::PublishParts& frame) {
     PublishBatch local = batch->published;
     local.once.again |= frame.once.again;
-    // While the data node drains, only its own services may add to it. What clients publish waits for the next one.
+    // While a shard drains, only its own services may add to it. What clients publish waits for the next one.
     const bool is_of_own_service = local.publisher == 0 || local.publisher == kBoundQueuesClient;
     const std::uint64_t part = frame.for_retained_store != 0 ? frame.for_retained_store : frame.for_sessions;
     const auto admission = part != 0 ? services_.subscriber_shards->admit(frame.shards, is_of_own_service) : nullptr;

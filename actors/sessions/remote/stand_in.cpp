@@ -7,7 +7,6 @@
 #include "actors/sessions/remote/remote_connection.hpp"
 #include "actors/sessions/services.hpp"
 #include "cluster/member_link.hpp"
-#include "cluster/still_serves.hpp"
 #include "runtime/pinned.hpp"
 
 namespace braid::mqtt {
@@ -105,9 +104,7 @@ class StandIn final : public Pinned<SessionStandIn::base> {
       return false;
     const NodeId leader = shard->second.leader.node;
     if (leader.value == services_.settings.node_id) return services_.shard_lives.of(id).is_here();
-    const auto status = services_.lending.member()->status();
-    if (services_.loans->of(id).borrower) return status->replica.peers.contains(leader);
-    return services_.shard_life.is_here() || cluster::still_serves(*status, *services_.data_elsewhere);
+    return services_.member->status()->replica.peers.contains(leader);
   }
 
   /// Their wills are published when the incarnation is fenced, and other nodes then accept their clients.

@@ -1,6 +1,7 @@
 // Braid, Apache-2.0.
 //
-// What travels between a link and its home. The streams run between a shard's life and the data node's leader epoch.
+// What travels between a link and its home. The streams run between a shard's life and the epoch of the cluster's
+// services.
 #pragma once
 
 #include <variant>

@@ -1,7 +1,7 @@
 // Braid, Apache-2.0.
 //
-// The data node's end of the links. To the routers it is every member of the shards of its loop. When all shards that
-// may have members have reported them, the homes open the common shard.
+// The service host's end of the links. To the routers it is every member of the shards of its loop. When all shards
+// that may have members have reported them, the homes open the common shard.
 #include <deque>
 #include <map>
 #include <set>
@@ -91,7 +91,8 @@ class Home final : public Pinned<HomeHandle::base> {
 
   void open_common_shard() {
     const ShardEpochRef epoch = services_.shard_life.leadership();
-    const interest::ShardLoad load{services_.common_shard(), epoch->epoch, services_.cluster_interest.draw_life()};
+    const interest::ShardLoad load{services_.common_shard(), services_.service_host.epoch,
+                                   services_.cluster_interest.draw_life()};
     const auto shard = services_.subscriber_shards->open({load.shard, load.life}, epoch);
     ShardLife& life = services_.shard_life;
     const auto follow_drain = [shard, &life] {
@@ -125,9 +126,9 @@ class Home final : public Pinned<HomeHandle::base> {
 
   bool accepts(const calls::StreamEnds& ends) {
     const auto& leaders = services_.cluster_interest.leaders();
-    if (!leaders || ends.shard.value >= services_.state_shards || !services_.serves_at_home()) return false;
+    if (!leaders || ends.shard.value >= services_.state_shards || !services_.runs_services()) return false;
     const auto& leader = leaders->loaded[ends.shard.value];
-    return ends.own_life == static_cast<std::uint64_t>(services_.start_epoch.value) && leader &&
+    return ends.own_life == static_cast<std::uint64_t>(services_.service_host.epoch.value) && leader &&
            leader->node == ends.peer && leader->life == ends.peer_life;
   }
 
@@ -336,7 +337,7 @@ class Home final : public Pinned<HomeHandle::base> {
   bool is_ready_ = false, is_open_ = false;
   Timer timer_;
   /// They lie above those of all earlier homes.
-  std::uint64_t last_offer_ = static_cast<std::uint64_t>(services_.start_epoch.value) << 33;
+  std::uint64_t last_offer_ = static_cast<std::uint64_t>(services_.service_host.epoch.value) << 33;
 };
 
 }  // namespace

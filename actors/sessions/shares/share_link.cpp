@@ -147,7 +147,7 @@ class Link final : public Pinned<ShareLink::base> {
   }
 
   void follow_home(LinkedShard& shard) {
-    auto ends = shard.life != 0 ? calls::find_ends_to_data_node(services_, shard.epoch->shard) : std::nullopt;
+    auto ends = shard.life != 0 ? calls::find_ends_to_services(services_, shard.epoch->shard) : std::nullopt;
     if (!ends || (shard.stream && shard.stream->ends().peer_life >= ends->peer_life)) return;
     ends->own_life = shard.life;
     shard.stream = std::make_unique<calls::StreamSender>(*this, services_, calls::Kind::share_requests, *ends);

@@ -1,6 +1,6 @@
 // Braid, Apache-2.0.
 //
-// In a cluster, the routers of the data node have all members of shared subscriptions. A shard's registry and agents
+// In a cluster, the routers of the service host have all members of shared subscriptions. A shard's registry and agents
 // reach them through their loop's link, which has a part of a router's interface. README.md has the rules.
 #pragma once
 
@@ -55,7 +55,7 @@ using ShareLink = SubscriptionRouter::extend<Takes<MemberBusy>, Takes<LinkShard>
 
 ShareLink spawn_share_link(SessionServices& services);
 
-/// The data node's end, for the shards of one loop. All loops share `unready`, which begins as their number.
+/// The service host's end, for the shards of one loop. All loops share `unready`, which begins as their number.
 OfferTaker spawn_share_home(SessionServices& services, std::shared_ptr<std::atomic<std::size_t>> unready);
 
 }  // namespace braid::mqtt

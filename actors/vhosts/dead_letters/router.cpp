@@ -175,7 +175,7 @@ class DeadLetterRouter : public Pinned<QueueListener::base> {
     const auto name = to_topic_name(routing_key);
     if (!name || !mqtt::is_open_to_clients(*name)) return false;
     if (services_.routes.topic_for(*name, services_.directory) || services_.is_wanted_elsewhere(*name)) return true;
-    if (services_.may_be_wanted_on_data_node(*name)) return true;
+    if (services_.may_be_wanted_by_services(*name)) return true;
     if (services_.interest.loops(mqtt::first_level(*name)).empty()) return false;
     return routing.subscribed[*name];
   }

@@ -15,7 +15,7 @@ struct FollowerFenced {
 };
 using DefinitionsLeader = DefinitionsActor::extend<Takes<FollowerJoined>, Takes<FollowerFenced>>;
 
-/// What a new data node finds neither in the catalog nor in the shards.
+/// What a new service host finds neither in the catalog nor in the shards.
 struct NodeReport {
   std::vector<QueueDescription> queues = {};   ///< The node's local ones.
   std::vector<DefineExchange> exchanges = {};  ///< Those that are not durable.

@@ -58,8 +58,8 @@ class Feed final : public Pinned<DefinitionFeed::base> {
     return membership && membership->all.is_over({ends.peer, ends.peer_life});
   }
   bool accepts(const calls::StreamEnds& ends) const {
-    return leader_ && services_.serves_at_home() && services_.cluster_interest.membership() &&
-           ends.own_life == static_cast<std::uint64_t>(services_.start_epoch.value) && !is_over(ends);
+    return leader_ && services_.runs_services() && services_.cluster_interest.membership() &&
+           ends.own_life == static_cast<std::uint64_t>(services_.service_host.epoch.value) && !is_over(ends);
   }
 
   static void append(NodeReport& whole, NodeReport& part) {

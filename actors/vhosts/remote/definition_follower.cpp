@@ -1,7 +1,7 @@
 // Braid, Apache-2.0.
 //
-// Keeps the definitions of a node's loops equal to the data node's, and tells a new data node those that only this
-// node can know.
+// Keeps the definitions of a node's loops equal to the service host's, and tells a new service host those that only
+// this node can know.
 #include "actors/log/partition/interface.hpp"
 #include "actors/vhosts/dead_letters/router.hpp"
 #include "actors/vhosts/definitions/policy.hpp"
@@ -57,7 +57,7 @@ class DefinitionFollower final : public Pinned<WakeTarget::base> {
     if (const std::uint64_t before = std::exchange(incarnation_, own); before != 0 && before != own)
       send(services_.local_queues, DeleteQueuesNamed{});
     if (services_.shard_life.is_here()) memory_.set(0);
-    const auto ends = calls::find_ends_to_data_node(services_, kDefinitionShard);
+    const auto ends = calls::find_ends_to_services(services_, kDefinitionShard);
     if (ends == (stream_ ? std::optional(stream_->ends()) : std::nullopt)) return;
     ++stream_number_;
     stream_.reset();

@@ -1,6 +1,6 @@
 // Braid, Apache-2.0.
 //
-// The data node's end of the stand-ins' requests for definitions, for one leader epoch.
+// The service host's end of the stand-ins' requests for definitions, for one leader epoch.
 #include <map>
 
 #include "actors/log/calls/stream.hpp"
@@ -49,9 +49,9 @@ class DefinitionServer final : public Pinned<WakeTarget::base> {
     return membership && membership->all.is_over({ends.peer, ends.peer_life});
   }
   bool accepts(const calls::StreamEnds& ends) const {
-    return services_.serves_at_home() && !services_.shard_life.is_draining() &&
+    return services_.runs_services() && !services_.shard_life.is_draining() &&
            services_.cluster_interest.membership() &&
-           ends.own_life == static_cast<std::uint64_t>(services_.start_epoch.value) && !is_over(ends);
+           ends.own_life == static_cast<std::uint64_t>(services_.service_host.epoch.value) && !is_over(ends);
   }
 
   bool take(const calls::StreamEnds& from, const cluster::CallBody& frame) {
@@ -61,7 +61,7 @@ class DefinitionServer final : public Pinned<WakeTarget::base> {
     const Answer answer = [this, from, number = request->number](QueueEvent::Body body) {
       --open_requests_;
       const bool is_leaving = services_.health->is_stopping() || services_.shard_life.is_draining();
-      if (is_over(from) || !services_.serves_at_home() || (is_leaving && reports_failure(body))) return;
+      if (is_over(from) || !services_.runs_services() || (is_leaving && reports_failure(body))) return;
       answers_.try_emplace(from, *this, services_, calls::Kind::definition_events, from)
           .first->second.send(calls::encode(QueueEvent{0, number, std::move(body)}));
     };

@@ -55,7 +55,7 @@ struct QueueRequest {
   /// They ascend, and there are none for local queues and definitions. Only PublishToQueues, SyncSettlements and
   /// DeleteQueuesNamed have several.
   std::vector<ShardId> shards = {};
-  /// Unless it is 0, a data node of this epoch has decided it. It is refused when a later one is known.
+  /// Unless it is 0, the store of definitions of this epoch has decided it. It is refused when a later one is known.
   LeaderEpoch decided_in{0};
 };
 

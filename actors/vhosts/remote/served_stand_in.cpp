@@ -130,8 +130,9 @@ void ServedStandIn::take(QueueRequest request) {
 
 void ServedStandIn::serve(QueueRequest& request, std::vector<AttachmentRef> attachments) {
   const auto job = std::make_shared<const Job>(request, std::move(attachments));
-  // A data node that has been replaced might delete the queues of a virtual host that it does not know.
-  if (request.decided_in.value != 0 && request.decided_in < services_.start_epoch) return answer(*job, RequestFailed{});
+  // A service host that has been replaced might delete the queues of a virtual host that it does not know.
+  if (request.decided_in.value != 0 && request.decided_in < services_.service_host.epoch)
+    return answer(*job, RequestFailed{});
   std::visit([&](auto& body) { this->handle(job, body); }, request.body);
 }
 

@@ -18,7 +18,7 @@ QueueServer spawn_queue_server(VhostServices& services);
 caf::actor spawn_shard_opener(VhostServices& services, std::vector<QueueServer> servers);
 caf::actor spawn_definition_follower(const std::vector<VhostServices*>& services);
 
-// The data node has these. `reattachment` is null unless an earlier data node has served.
+// These are among the cluster's services. `reattachment` is null unless those have run before.
 caf::actor spawn_definition_server(VhostServices& services);
 DefinitionFeed spawn_definition_feed(const std::vector<VhostServices*>& services,
                                      std::shared_ptr<calls::Reattachment> reattachment);

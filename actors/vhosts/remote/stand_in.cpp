@@ -12,7 +12,6 @@
 #include "actors/vhosts/remote/shard_requests.hpp"
 #include "actors/vhosts/services.hpp"
 #include "cluster/member_link.hpp"
-#include "cluster/still_serves.hpp"
 #include "model/portion.hpp"
 
 namespace braid::amqp {
@@ -40,16 +39,15 @@ class StandIn final : public Pinned<QueueStandIn::base> {
   }
 
   bool is_served() const {
-    return data_node_.ends() && !services_.cluster_interest.is_cut_off() && !services_.abandons_sessions &&
-           (services_.shard_life.is_here() ||
-            cluster::still_serves(*services_.lending.member()->status(), *services_.data_elsewhere));
+    return service_host_.ends() && !services_.cluster_interest.is_cut_off() && !services_.abandons_sessions &&
+           (services_.shard_life.is_here() || services_.member->status()->has_services());
   }
 
   /// The requests of the store of definitions and of the admin API do not end with the connections.
   void lose_sessions(bool fails_all) {
     for (const auto& [id, session] : sessions_)
       if (session.is_connection) send(caf::actor_cast<DrainTarget>(session.handle), DrainSession{});
-    data_node_.fail_all({});
+    service_host_.fail_all({});
     for (auto& [node, its] : nodes_) its.link.fail_all({});
     requests_.fail_if([fails_all](const QueueRequest& each) {
       return fails_all || each.session != 0 || std::holds_alternative<PublishToQueues>(each.body) ||
@@ -60,10 +58,10 @@ class StandIn final : public Pinned<QueueStandIn::base> {
  protected:
   behavior_type make_behavior() override {
     calls::receive_streams(*this, services_, calls::Kind::definition_events,
-                           {[this](const calls::StreamEnds& ends) { return data_node_.ends() == ends; },
+                           {[this](const calls::StreamEnds& ends) { return service_host_.ends() == ends; },
                             [this](const calls::StreamEnds&, const cluster::CallBody& frame) {
                               auto event = calls::decode<QueueEvent>(frame);
-                              return event && data_node_.take_answer(*event);
+                              return event && service_host_.take_answer(*event);
                             }});
     calls::receive_streams(*this, services_, calls::Kind::queue_events,
                            {[this](const calls::StreamEnds& ends) {
@@ -87,7 +85,7 @@ class StandIn final : public Pinned<QueueStandIn::base> {
         },
         [this](const PurgeQueue& it) { return decide<QueueEmptied>(place_of(it.queue), it); },
         [this](const DeleteQueuesNamed& it) {
-          ask_shards<Defined>({0, 0, it, all_shards(), services_.start_epoch}, [](auto&&...) {});
+          ask_shards<Defined>({0, 0, it, all_shards(), services_.service_host.epoch}, [](auto&&...) {});
         },
         [this](const DescribeQueues& it) { return describe(it); },
         [this](PublishToQueues& it) { return publish(it); },
@@ -126,7 +124,7 @@ class StandIn final : public Pinned<QueueStandIn::base> {
   void on_exit() override {
     sessions_.clear();
     openings_.clear();
-    data_node_.close();
+    service_host_.close();
     for (auto& [node, its] : nodes_) its.link.close();
     lose_sessions(true);
     nodes_.clear();
@@ -134,7 +132,7 @@ class StandIn final : public Pinned<QueueStandIn::base> {
   }
 
  private:
-  /// Who answers a request: the data node, the node of a local queue, or the leader of a shard.
+  /// Who answers a request: the service host, the node of a local queue, or the leader of a shard.
   using Place = std::variant<std::monostate, NodeId, ShardId>;
   /// It gets null if the outcome is unknown.
   template <class Reply>
@@ -218,7 +216,7 @@ class StandIn final : public Pinned<QueueStandIn::base> {
     };
     request.number = ++last_request_;
     const auto* const home = std::get_if<NodeId>(&place);
-    if (!home) return data_node_.request(request, std::move(answer));
+    if (!home) return service_host_.request(request, std::move(answer));
     const auto [at, is_new] = nodes_.try_emplace(*home);
     at->second.link.request(request, std::move(answer));
     if (is_new) follow_node(at);
@@ -249,11 +247,11 @@ class StandIn final : public Pinned<QueueStandIn::base> {
   template <class Reply>
   caf::result<Reply> decide(Place place, QueueRequest::Body body) {
     auto [later, answer] = promise_answer<Reply>();
-    request<Reply>(place, {0, 0, std::move(body), {}, services_.start_epoch}, std::move(answer));
+    request<Reply>(place, {0, 0, std::move(body), {}, services_.service_host.epoch}, std::move(answer));
     return std::move(later);  // NOLINT(clang-analyzer-cplusplus.NewDeleteLeaks): the request owns the callback.
   }
 
-  /// It reaches the queue by way of the data node, and must not overtake what was sent to the queue before.
+  /// It reaches the queue by way of the service host, and must not overtake what was sent to the queue before.
   template <class Reply, class Request>
   caf::result<Reply> forward_by_name(const Request& named, std::uint64_t session = 0) {
     const ShardId shard = queue_shard(services_, host_name(named.vhost, named.name));
@@ -301,7 +299,7 @@ class StandIn final : public Pinned<QueueStandIn::base> {
     std::erase_if(openings_, [id](const Opening& each) { return each.session == id; });
     for (const ShardId shard : session.shards)
       if (const auto its = consumers_.find(shard); its != consumers_.end()) its->second.records.end_session(id);
-    data_node_.forget_requests_of(id);
+    service_host_.forget_requests_of(id);
     requests_.forget_requests_of(id);
     // A node that no longer leads its shards may still have an agent for it.
     for (auto& [node, its] : nodes_) {
@@ -322,7 +320,7 @@ class StandIn final : public Pinned<QueueStandIn::base> {
     return std::move(later);
   }
 
-  /// A session routes by its node's definitions, so the data node must be feeding those.
+  /// A session routes by its node's definitions, so the service host must be feeding those.
   void look_at_openings() {
     if (openings_.empty()) return;
     if (!services_.cluster_interest.leased_snapshot() ||
@@ -567,11 +565,11 @@ class StandIn final : public Pinned<QueueStandIn::base> {
     return send(session->second.handle, std::move(*delivery)), true;
   }
 
-  /// Publishers wait while any node that leads queues is short. A session looks at the data node itself if it is there.
+  /// Publishers wait while any node that leads queues is short. A session of a single node looks at that itself.
   void note_shortages() {
     ShortageChanged any;
     for (const auto& [node, its] : nodes_) {
-      const bool is_seen = node.value == services_.settings.node_id && services_.shard_life.is_here();
+      const bool is_seen = node.value == services_.settings.node_id && services_.serves_directly;
       if (its.shortage == ShortageChanged{} || is_seen || !requests_.leads_any(node)) continue;
       any = {any.of_memory || its.shortage.of_memory, any.of_disk || its.shortage.of_disk};
     }
@@ -595,12 +593,12 @@ class StandIn final : public Pinned<QueueStandIn::base> {
       for (const leases::Incarnation each : services_.cluster_interest.membership()->all.unfenced())
         if (const auto [at, is_new] = nodes_.try_emplace(each.node); is_new) follow_node(at);
     note_shortages();
-    const auto ends = calls::find_ends_to_data_node(services_, stream_shard_);
-    if (ends == data_node_.ends()) return;
-    data_node_.close();
+    const auto ends = calls::find_ends_to_services(services_, stream_shard_);
+    if (ends == service_host_.ends()) return;
+    service_host_.close();
     if (!ends) return;
-    data_node_.open(*this, services_, calls::Kind::definition_requests, *ends);
-    data_node_.resend();
+    service_host_.open(*this, services_, calls::Kind::definition_requests, *ends);
+    service_host_.resend();
   }
 
   void follow_node(std::map<NodeId, Peer>::iterator at) {
@@ -662,7 +660,7 @@ class StandIn final : public Pinned<QueueStandIn::base> {
   const ShardId stream_shard_;
   const std::uint32_t count_;
   std::uint64_t incarnation_ = 0;
-  RequestLink data_node_;
+  RequestLink service_host_;
   std::map<NodeId, Peer> nodes_;
   ShardRequests requests_;
   std::uint64_t last_request_ = 0;

@@ -28,7 +28,8 @@ QueueStandIn spawn_queue_stand_in(VhostServices& services, ShardId shard, std::u
 
 // Call these on the stand-in's loop.
 
-/// Fails all open requests and ends their sessions, unless a data node serves this node. Returns whether it did.
+/// Fails all open requests and ends their sessions, unless the cluster's services are reachable. Returns whether it
+/// did.
 bool abandon_sessions_unless_served(const QueueStandIn& stand_in);
 /// Whether the leaders have made durable all that was settled here.
 bool has_settled_all(const QueueStandIn& stand_in);

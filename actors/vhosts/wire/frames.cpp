@@ -28,7 +28,7 @@ struct WireForm<SubscriptionFilter> {
   }
 };
 
-/// Only the data node counts a user's queues. The other nodes learn whose they are, for the user's disk quota.
+/// Only the service host counts a user's queues. The other nodes learn whose they are, for the user's disk quota.
 template <>
 struct WireForm<usage::Charge> {
   using Form = std::string;

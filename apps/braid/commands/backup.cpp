@@ -16,6 +16,7 @@
 #include "apps/braid/rebuild/source_files.hpp"
 #include "objects/backup_mark.hpp"
 #include "persistence/journal/journal.hpp"
+#include "runtime/this_machine.hpp"
 
 namespace braid::cli {
 namespace {
@@ -259,7 +260,8 @@ void backup(Call& call) {
 
 void restore(Call& call) {
   if (call.has("store") != call.operands.empty()) fail("expected either DIR or --store", exit_code::usage);
-  if (call.has("store") && call.has("progress")) fail("--progress requires DIR", exit_code::usage);
+  if (call.has("store") && (call.has("progress") || call.has("new-cluster")))
+    fail("--progress and --new-cluster require DIR", exit_code::usage);
   if (call.has("store")) return restore_from_store(call);
   if (call.has("folder") || call.has("dry-run")) fail("--folder and --dry-run require --store", exit_code::usage);
   const Settings settings = load_named_settings(call).settings;
@@ -267,6 +269,8 @@ void restore(Call& call) {
   const BackupDirectory directory(call.operands[0]);
   const Json manifest = directory.read_manifest();
   if (!manifest.find("files")) fail("there is no finished backup in '" + call.operands[0] + "'", exit_code::not_found);
+  if (call.has("new-cluster"))
+    if (const auto fit = check_founder(settings, {}); !fit) fail(fit.error());
   NewDataDirectory restored(settings, call.operands);
   if (find_leaders_file(manifest))
     restore_shards(call, directory, manifest, restored);
@@ -274,10 +278,13 @@ void restore(Call& call) {
     restore_files(call, directory, manifest, data);
   const bool was_in_cluster = restored.make_standalone();
   NewFile(data + "/" + std::string(objects::kBackupMark)).sync();
+  if (call.has("new-cluster")) NewFile(data + "/" + std::string(kFounderMark)).sync();
   restored.finish();
+  const char* next = call.has("new-cluster") ? "; start the other nodes with empty data directories"
+                     : was_in_cluster        ? ", without seeds; others join it by `braid cluster join-token`"
+                                             : "";
   call.say(Json::Object{{"directory", data}, {"time", member_of(manifest, "time")}, {"was_in_cluster", was_in_cluster}},
-           "restored " + data + ": `braid serve` with the same settings starts from it" +
-               (was_in_cluster ? ", without seeds; others join it by `braid cluster join-token`" : ""));
+           "restored " + data + ": `braid serve` with the same settings starts from it" + next);
 }
 
 }  // namespace braid::cli

@@ -58,7 +58,8 @@ void ban_change(Call& call) {
   if (whom(ban) == BanSetting{}) fail_usage("expected --client, --of-user, --from, --client-pattern or --user-pattern");
 
   for (int tries = 1;; ++tries) {
-    // With any If-Match the data node answers, whose tag counts: another node may have other settings of its own.
+    // With any If-Match the leader of shard 0 answers, whose tag counts: another node may have other settings of its
+    // own.
     const AdminClient::Answer before = call.admin().exchange("GET", api_settings, {}, "*");
     const auto listed = parse_json(before.body);
     if (before.status != 200 || !listed) fail_refused(before);

@@ -189,7 +189,7 @@ void partition_move(Call& call) {
 void partition_transfer(Call& call) {
   const std::int64_t id = node_named(call.operands[0]);
   const std::string node = "node " + call.operands[0];
-  call.confirm("Make " + node + " the data node? Clients wait while it takes over.");
+  call.confirm("Move shard 0 and the cluster's services to " + node + "? Their clients wait meanwhile.");
   const Json begun = call.ask("PUT", "/api/v1/cluster/leader", Json::Object{{"node", id}});
   if (call.has("no-wait")) return call.say(begun, node + " is appointed");
   AwaitedTransfer transfer(id, monotonic_us());
@@ -198,13 +198,11 @@ void partition_transfer(Call& call) {
     if (leaders.empty() || !is_up_to_date(cluster)) return false;
     const std::int64_t leader = *leaders.begin();
     if (transfer.is_overruled(leader, monotonic_us()))
-      fail("node " + std::to_string(leader) + " is the data node: another request or a failure replaced this transfer");
-    // A drained node is never ready.
-    return leader == id && (node_in_cluster(cluster, number_of(cluster, "asked")).text("drain") != "no" ||
-                            call.admin().exchange("GET", "/readyz").status == 200);
+      fail("node " + std::to_string(leader) + " leads shard 0: another request or a failure replaced this transfer");
+    return leader == id && (!cluster.find("service_host") || member_of(cluster, "service_host") == Json(id));
   };
   call.say(await_cluster(call, leads, node + " does not lead yet; `braid cluster status` says why"),
-           node + " is the data node");
+           node + " leads shard 0");
 }
 
 void shard_list(Call& call) {
@@ -227,7 +225,7 @@ void shard_move(Call& call) {
     return rows[static_cast<std::size_t>(*shard)];
   };
   const auto has_moved = [&](const Json& list) {
-    // Shard 0 has no preferred leader: it goes with the data node.
+    // Where all shards follow shard 0, that has no preferred leader.
     if (*shard != 0 && member_of(row_in(list), "preferred_leader") != Json(id))
       fail("the move was cancelled or replaced, or a replica of the shard was drained or removed");
     return number_of(row_in(list), "leader") == id;

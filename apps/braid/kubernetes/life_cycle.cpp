@@ -135,7 +135,7 @@ class Decision {
     return step(Action::none, id, "ScalingDown", "is being drained");
   }
 
-  /// The data node goes last, so that its clients have to reconnect only once.
+  /// The leader of shard 0 goes last, so that the cluster's services move only once.
   std::optional<Step> roll() const {
     auto id = find(size_, [](const NodeState& each) { return each.pod.is_outdated && each.member.shards != "leader"; });
     if (!id) id = find(size_, [](const NodeState& each) { return each.pod.is_outdated; });

@@ -197,7 +197,7 @@ class Access(ClusterCase):
             successor.braid("user", "delete", "eve")
             channel._impl.exchange_delete("orders")  # which waits for no answer
             connection.process_data_events(0.01)
-        one.says("is no longer the leader")
+        one.says("no longer runs the cluster's services")
         self.whole(one, *others)
         # Only the next data node reads the definitions again.
         successor.braid("partition", "transfer", one.id, "-y")

@@ -75,6 +75,11 @@ class Load:
         return dict(self.acknowledged)
 
 
+def restore_as_founder(node, backup):
+    settings = (*node.settings, f"listeners.cluster.port={node.ports['cluster']}")
+    return node.on_data("restore", backup, "--new-cluster", *(word for each in settings for word in ("--set", each)))
+
+
 class Backup(ApartCase):
     def setUp(self):
         super().setUp()
@@ -142,13 +147,19 @@ class Backup(ApartCase):
                 node.stop()
 
         backup, acknowledged = backups[0]
-        first = self.restored(backup)
-        token = "cluster.join_token=" + first.braid("cluster", "join-token")["token"]
-        others = self.start(self.node(7, token), self.node(8, token))
+        first, *others = self.seeds()
+        self.assertIn("on its first seed", restore_as_founder(others[0], backup).stderr)
+        self.assertIn("needs cluster.seeds", first.on_data("restore", backup, "--new-cluster").stderr)
+        others[0].launch()
+        done = restore_as_founder(first, backup)
+        self.assertEqual((done.returncode, done.stderr), (0, ""))
+        others[0].says("waiting for")
+        self.start(first, others[1])
         self.whole(first, *others)
         first.kill()
         self.serving(*others)
         self.check_whole(others[0], acknowledged)
+        self.whole(*self.start(first), *others)
 
     def test_logs_keep_their_starts_their_age_and_their_shared_bodies(self):
         one, two, three = nodes = self.formed()

@@ -51,7 +51,7 @@ class Balancer(StateShardsCase):
         eventually(lambda: leaders(nodes[0]) == usual)
 
     def test_a_rolling_restart_disconnects_only_the_clients_of_the_node_that_stops(self):
-        nodes = self.formed("cluster.spread_after=2s")
+        nodes = self.formed()
         names = self.bound_queues(self.channel(nodes[0]), 6)
         for stopping in nodes:
             self.await_even(nodes)

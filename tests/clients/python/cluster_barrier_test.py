@@ -18,7 +18,7 @@ import paho.mqtt.client as paho
 from broker import eventually
 from cluster_clients import AMQP_ENDS, amqp_channel, drained, kafka_settings
 from cluster_cuts_test import CutsCase
-from cluster_spread_test import PARTITIONS, SOON, SpreadCase
+from cluster_spread_test import PARTITIONS, SpreadCase
 from cluster_witnesses import LONG
 from namespaces import enter_namespaces
 from tls_case import PATIENCE_S
@@ -125,7 +125,7 @@ class Barrier(CutsCase, SpreadCase):
         return is_bound and self.produce(number)
 
     def begin(self):
-        self.nodes = nodes = self.formed(SOON)
+        self.nodes = nodes = self.formed()
         self.created(nodes, "feed")
         amqp_channel(*nodes).queue_declare("tap", durable=True)
         # It has to leave a paused leader by itself.

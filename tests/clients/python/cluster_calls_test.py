@@ -214,7 +214,7 @@ class Storm(CallsCase):
         self.start(node) if is_killed else node.process.send_signal(signal.SIGCONT)
 
     def test_kills_and_pauses_of_the_leaders_lose_and_repeat_nothing(self):
-        voters, others = self.six("kafka.group_share_heartbeat_interval=200ms", "cluster.spread_after=2s",
+        voters, others = self.six("kafka.group_share_heartbeat_interval=200ms",
                                   "kafka.share_record_lock_duration=15s")
         data_node = voters[0]
         topics = feed, events, left, right = [self.elsewhere(data_node, each, others)

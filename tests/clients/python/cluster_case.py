@@ -46,7 +46,7 @@ class Node(launch.Broker):
         return json.loads(done.stdout)
 
     def tells(self, *words):
-        """Its first answer to a question. While it starts anew, or misses the data node, it gives none."""
+        """Its first answer to a question. While it starts anew, or misses a leader, it gives none."""
         return json.loads(eventually(lambda: self.tries(*words, "-o", "json").stdout, lambda: self.tries(*words).stderr))
 
     def on_data(self, *words):
@@ -92,9 +92,9 @@ class Node(launch.Broker):
             return json.load(self.open(path))
 
     def leads(self):
-        """And has its residents."""
+        """Whether it leads shard 0, and runs the cluster's services."""
         said = self.text()[self.logged:]
-        began, ended = said.rfind("serves every protocol"), max(map(said.rfind, ("starts again from its journals", "is no longer the leader")))
+        began, ended = said.rfind("and runs the cluster's services"), max(map(said.rfind, ("starts again from its journals", "no longer runs the cluster's services")))
         has_grown = 0 <= said.find("; ready") < said.find("cluster on")
         return self.runs() and (began > ended if began != ended else has_grown)
 

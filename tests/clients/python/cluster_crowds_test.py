@@ -31,7 +31,7 @@ class Crowds(FloodCase):
         self.data, self.other, _ = self.formed("cluster.spread_leaders=false", "node.loops=1")
 
     def tearDown(self):
-        self.assertFalse("is no longer the leader" in self.data.text(), "the data node was deposed")
+        self.assertFalse("no longer runs the cluster's services" in self.data.text(), "the data node was deposed")
         turns = dict(re.findall(r'loop_turn_seconds_bucket{clock="cpu",le="(.*)"} (.*)', self.data.metrics()))
         if os.environ["BRAID_OPTIMIZED"] == "1":
             self.assertEqual(turns["0.262144"], turns["+Inf"], "a turn has worked for over a quarter of a second")

@@ -163,7 +163,7 @@ class NarrowLinks(CutsCase):
         except subprocess.CalledProcessError:
             self.skipTest("this machine narrows no link")
         channel.basic_publish("", "bulky", bytes(8 << 20), PERSISTENT)  # eight seconds for the two copies
-        self.assertNotIn("leads shard", data.text())
+        self.assertNotIn("no longer runs the cluster's services", data.text())
 
 
 class Healing(CutsCase):
@@ -186,7 +186,7 @@ class Healing(CutsCase):
         leader, data, lonely = sorted(nodes, key=lambda node, leader=nodes[0].status()["leader"]: node.id != leader)
         if (before := self.serving(*nodes)) is not data:
             data.braid("partition", "transfer", data.id, "-y")
-            before.says("is no longer the leader")
+            before.says("no longer runs the cluster's services")
         self.spread(*self.whole(*nodes))
         connection, member = (self.enterContext(socket.create_connection((lonely.host, lonely.ports["kafka"]), PATIENCE_S)) for _ in range(2))
         self.assertTrue(ask(connection, "ApiVersions", 0) and ask(member, "ApiVersions", 0))
@@ -237,7 +237,7 @@ class Healing(CutsCase):
         leader, asked, other = sorted(nodes, key=lambda node, leader=nodes[0].status()["leader"]: node.id != leader)
         if (before := self.serving(*nodes)) is not leader:
             leader.braid("partition", "transfer", leader.id, "-y")
-            before.says("is no longer the leader")
+            before.says("no longer runs the cluster's services")
         self.spread(*self.whole(*nodes))
         leader.braid("topic", "create", "orders", "--partitions", 24)
         self.cut(list(itertools.permutations([asked, other])))

@@ -158,7 +158,7 @@ class Deposed(ShardsCase):
         for node in others:
             node.freeze()
         one.process.send_signal(signal.SIGCONT)
-        one.says("is no longer the leader")
+        one.says("no longer runs the cluster's services")
         for node in others:
             node.process.send_signal(signal.SIGCONT)
         ends = set()
@@ -190,7 +190,7 @@ class Deposed(ShardsCase):
         one, *others = self.formed("cluster.spread_leaders=false")
         for node in others:
             node.freeze()
-        one.says("is no longer the leader")
+        one.says("no longer runs the cluster's services")
         with socket.create_connection((HOST, one.ports["http"]), PATIENCE_S):
             self.assertEqual(one.probe("/livez"), 200)  # so the one before it is accepted
             for node in others:

@@ -83,7 +83,7 @@ class Kafka(FloodCase):
                 for client in clients:
                     client.sendall(request(METADATA, 1, struct.pack(">i", 1) + text("wide")) * each)
                 self.assertGreater(min(len(next_answer(client)) for _ in range(each) for client in clients), 20_000)
-        self.assertNotIn("is no longer the leader", one.text())
+        self.assertNotIn("no longer runs the cluster's services", one.text())
 
     def test_what_one_read_asks_of_a_node_alone_is_answered_in_portions(self):
         node, = self.start(self.node(1))

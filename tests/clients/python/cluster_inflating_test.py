@@ -57,7 +57,7 @@ class BoundedCase(InflatingCase):
 
     def tearDown(self):
         self.data.braid("topic", "create", "other")
-        self.assertNotIn("is no longer the leader", self.data.text())
+        self.assertNotIn("no longer runs the cluster's services", self.data.text())
         if os.environ["BRAID_OPTIMIZED"] == "1":  # sanitizers keep what is freed
             self.assertLess(self.data.peak_mib(), BUDGET_MIB)
 

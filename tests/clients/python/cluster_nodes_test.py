@@ -120,8 +120,7 @@ class Forming(ClusterCase):
             node.launch()
         for node in others:
             node.says("waiting for a majority")
-        # It says "no majority" only until it starts anew, and for most of that time its lease lets it answer nobody.
-        eventually(lambda: one.tells("cluster", "status")["state"] == "waiting")
+        eventually(lambda: one.tells("cluster", "status")["state"] == "no majority")
         self.assertIsNone(one.tells("cluster", "status")["leader"])
         self.assertIn("in use by another process", one.on_data("cluster", "recover", "--force").stderr)
         self.assertEqual(one.stop(), 0)
@@ -329,7 +328,7 @@ class GoingOn(ShardsCase):
         self.whole(*self.start(one), two, three)
         self.assertEqual(self.records(one, "kept"), ["before", "meanwhile"])
 
-    def test_a_majority_of_the_copies_is_given_up_only_by_force_and_loudly(self):
+    def test_either_of_the_last_two_voters_is_removed_without_a_loss(self):
         one, two, three = self.formed()
         self.kcat(one, "-P", "-t", "kept", input="before")
         one.kill()
@@ -338,11 +337,10 @@ class GoingOn(ShardsCase):
         heir, = {two, three} - {leader}
         eventually(lambda: heir.probe("/healthz") == 200, lambda: heir.tries("health").stderr)
         self.kcat(heir, "-P", "-t", "kept", input="later")
-        self.assertIn("--force", heir.tries("node", "remove", leader.id).stderr)
-        heir.braid("node", "remove", leader.id, "--force")
+        heir.braid("node", "remove", leader.id)
         leader.ends_with("was removed from the cluster")
         self.serving(heir)
-        eventually(lambda: "lost" in heir.tries("health").stderr)
+        eventually(lambda: heir.probe("/healthz") == 200, lambda: heir.tries("health").stderr)
         self.assertEqual(self.records(heir, "kept"), ["before", "later"])
 
     def test_the_last_node_is_not_told_that_another_would_go_on(self):

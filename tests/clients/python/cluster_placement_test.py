@@ -14,7 +14,7 @@ import confluent_kafka.admin
 from broker import eventually
 from cluster_apart_test import ApartCase
 from cluster_clients import kafka_settings
-from cluster_spread_test import PARTITIONS, SOON, SpreadCase
+from cluster_spread_test import PARTITIONS, SpreadCase
 from cluster_state_shards_test import coordinator
 from secured import Mqtt
 from shares_test import HOLDER
@@ -149,7 +149,7 @@ class InMemory(SpreadCase):
         self.assertEqual(self.places(nodes[0], topic), places)
 
     def test_a_failure_loses_only_its_leaders_records_and_no_offset_comes_again(self):
-        nodes = self.formed(SOON)
+        nodes = self.formed()
         topic = self.spread_topic(nodes)
         victim, *others = random.sample(nodes, 3)
         before = self.leaders(victim, topic)

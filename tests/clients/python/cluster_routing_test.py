@@ -10,14 +10,14 @@ import confluent_kafka
 from broker import eventually
 from cluster_apart_test import ApartCase
 from cluster_clients import amqp_channel, drained, kafka_settings
-from cluster_spread_test import PARTITIONS, SOON, SpreadCase
+from cluster_spread_test import PARTITIONS, SpreadCase
 from secured import Mqtt
 from tls_case import PATIENCE_S
 
 
 class Routing(SpreadCase):
     def test_a_persistent_subscriber_and_a_binding_get_everything_once_and_move_no_leader(self):
-        one, two, three = nodes = self.formed(SOON, "mqtt.max_queued_messages=1000000")
+        one, two, three = nodes = self.formed("mqtt.max_queued_messages=1000000")
         topic = self.created(nodes, "orders")
         places = self.places(one, topic)
         self.assertEqual(collections.Counter(leader for leader, _ in places), {node.id: 2 for node in nodes})
@@ -56,7 +56,7 @@ class Routing(SpreadCase):
         self.assertEqual(self.places(one, topic), places)
 
     def test_the_subscribers_of_a_single_node_miss_nothing_when_it_grows(self):
-        one = self.start(self.node(1, SOON))[0]
+        one = self.start(self.node(1))[0]
         topic = self.created([one], "orders")
         device = Mqtt(one.ports["mqtt"])
         device.subscribe("orders/#")

@@ -444,7 +444,7 @@ class Copies(ShardsCase):
         self.start(three)
         self.whole(*nodes)
         one.braid("partition", "transfer", three.id, "-y")
-        one.says("is no longer the leader")
+        one.says("no longer runs the cluster's services")
         send("next")
         self.assertEqual(answers, [None] * 3)
 

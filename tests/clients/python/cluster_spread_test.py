@@ -20,7 +20,6 @@ from secured import Mqtt
 from tls_case import PATIENCE_S, run
 
 PARTITIONS = 6
-SOON = "cluster.spread_after=2s"
 INVALID_FACTOR, INVALID_ASSIGNMENT, NOT_AVAILABLE, NOT_NEEDED, NONE_IN_PROGRESS = 38, 39, 80, 84, 85
 
 
@@ -236,7 +235,7 @@ class Lending(SpreadCase):
 
 class ComingHome(SpreadCase):
     def test_a_subscriber_gets_all_that_is_sent_behind_its_suback(self):
-        one, two, three = nodes = self.formed(SOON)
+        one, two, three = nodes = self.formed()
         topic = self.created(nodes, "feed")
         with self.load(nodes, topic, enable_idempotence=True) as sent:
             for names in ("feed/#", "#"):
@@ -273,7 +272,7 @@ class ComingHome(SpreadCase):
             self.assertEqual(device.next()[1], "first")
 
     def test_other_protocols_transactions_and_share_groups_move_no_leader(self):
-        one, two, three = nodes = self.formed(SOON, "kafka.group_share_heartbeat_interval=200ms")
+        one, two, three = nodes = self.formed("kafka.group_share_heartbeat_interval=200ms")
 
         def publish(topic):
             device = Mqtt(two.ports["mqtt"])

@@ -47,7 +47,7 @@ def coordinator(node, key, is_transaction=False):
 class StateShardsCase(QueuesCase):
     def spread_cluster(self, *settings):
         """Returns the data node first."""
-        nodes = self.formed("cluster.spread_leaders=true", "cluster.spread_after=1s",
+        nodes = self.formed("cluster.spread_leaders=true",
                             "kafka.group_initial_rebalance_delay=0ms", *settings)
         self.spread(*nodes)
         return sorted(nodes, key=lambda node: not node.leads())

@@ -73,7 +73,7 @@ class Stranded(ClusterCase):
         reader.basic_consume("in use", print)
         for other in others:
             other.kill()
-        one.says("is no longer the leader")
+        one.says("no longer runs the cluster's services")
         eventually(lambda: four.figure_of_shards("leaderless") == 256)
         for other in others:
             eventually(lambda: four.tries("node", "remove", other.id, "--force", "-y").returncode == 0)
@@ -242,7 +242,7 @@ class StrandedCoordinator(ClusterCase):
         beating, committing = self.connect(one, "Heartbeat"), self.connect(one, "OffsetCommit")
         for other in others:
             other.freeze()
-        one.says("is no longer the leader")
+        one.says("no longer runs the cluster's services")
         self.assertEqual(getattr(ask(beating, "Heartbeat", 2, group_id="any"), "error_code", None), NOT_COORDINATOR)
         brokers = getattr(ask(committing, "Metadata", 6, topics=[]), "brokers", [])
         self.assertCountEqual([each.node_id for each in brokers], [node.id for node in nodes])

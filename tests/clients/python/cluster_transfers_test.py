@@ -172,7 +172,7 @@ class Transfers(QueuesCase):
         held = channel.basic_get("jobs")[0]
         for other in others:
             other.freeze()
-        leader.says("is no longer the leader")
+        leader.says("no longer runs the cluster's services")
         late = sender.client.publish("news", "late", 2)
         time.sleep(0.5)
         self.assertFalse(late.is_published())

@@ -359,7 +359,7 @@ class Cluster(MqttCase):
         self.subscriber("later", "away", lasting=True).close()
         self.assertEqual(self.paho().publish("$delayed/2/later", "kept"), 0)
         leader.kill()
-        eventually(lambda: any("serves every protocol" in it.text() for it in cluster.keepers if it is not leader), "another leader")
+        eventually(lambda: any("and runs the cluster's services" in it.text() for it in cluster.keepers if it is not leader), "another leader")
         self.assertEqual(self.paho("away", lasting=True).next(), ("later", "kept"))
         self.assertEqual(self.paho(source="127.0.4.1").code, BANNED)
 
@@ -386,6 +386,6 @@ class Cluster(MqttCase):
             self.assertEqual(set(self.paho().publish_all(("up", it) for it in numbers)), {0})
             leader.kill()
         self.assertEqual(set(far.publish_all(("down", it) for it in numbers)), {0})
-        eventually(lambda: any("serves every protocol" in it.text() for it in cluster.keepers if it is not leader), "another leader")
+        eventually(lambda: any("and runs the cluster's services" in it.text() for it in cluster.keepers if it is not leader), "another leader")
         for reader in far, self.paho("near", lasting=True):
             self.assertEqual(list(dict.fromkeys(["first", *reader.until(numbers[-1])])), ["first", *numbers[:-1]])

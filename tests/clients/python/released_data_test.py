@@ -152,7 +152,7 @@ class Opening(ReleasedCase):
 
         eventually(lambda: len({node for each in shards() for node in each["replicas"]}) == 3, shards, pause_s=0.2)
         replicas = shards()[0]["replicas"]
-        self.assertEqual({each["leader"] for each in shards()}, set(replicas))
+        eventually(lambda: {each["leader"] for each in shards()} == set(replicas), shards, pause_s=0.2)
         for node in site.nodes:
             if node.id not in replicas:
                 eventually(lambda node=node: node.figure_of_shards("followed") + node.figure_of_shards("led") == 0)

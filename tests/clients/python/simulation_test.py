@@ -275,7 +275,6 @@ shards: 8
 duration: 24s
 disk_delay: [3ms, 30ms, 150ms]
 delay: [2ms, 20ms]
-settings: {cluster.spread_after: 1s}
 topics: {a: 1, b: 1, c: 1, d: 1}
 clients:
 """ + "".join(f"  - {{name: {name}, protocol: kafka, publish: {name}}}\n" for name in "abcd")
@@ -347,7 +346,6 @@ faults: [{{at: 4s, do: stop, node: 1, for: 6s}}]
             said = self.log(f"""
 shards: 8
 duration: 9s
-settings: {{cluster.spread_after: 1s}}
 topics: {{orders: 8}}
 clients: [{{name: shop, protocol: kafka, publish: orders, count: 10}}]
 faults:

@@ -293,13 +293,13 @@ TEST_CASE("a node that is being filled is missing for min.insync.replicas") {
   auto& client = world.client();
   const auto produced_with = [&](std::int32_t voters, const std::string& topic) {
     cluster::MemberStatus status;
-    status.data = cluster::DataNode{};
+    status.default_set = cluster::DefaultSet{};
     for (std::int32_t id = 1; id <= 3; ++id) {
       cluster::NodeCard& card = status.replica.roster.rows.emplace_back().card;
       card.replica.node = NodeId{id};
-      (id <= voters ? status.data->copies : status.data->moving).insert(NodeId{id});
+      (id <= voters ? status.default_set->copies : status.default_set->moving).insert(NodeId{id});
     }
-    status.data->in_sync = status.data->copies;
+    status.default_set->in_sync = status.default_set->copies;
     world.node().services(0).member->show(status);
     return produce_one(client, produce_to(topic, 0, make_batch({"a"}))).error_code;
   };
@@ -317,23 +317,21 @@ TEST_CASE("what other leaders miss does not count for min.insync.replicas") {
   cluster::MemberStatus status;
   status.replica.replica.node = one;
   status.replica.peers.try_emplace(two);
-  status.data = cluster::DataNode{};
-  status.data->copies = {one, two, three};
-  status.data->in_sync.insert(one);
+  status.default_set = cluster::DefaultSet{};
+  status.default_set->copies = {one, two, three};
+  status.default_set->in_sync.insert(one);
   cluster::MemberLink& link = *world.node().services(0).member;
   link.show(status);
-  const auto produced_with = [&](auto part, NodeId follower) {
+  const auto produced_with = [&](NodeId follower) {
     cluster::LaneStatus told;
-    told.*part = cluster::Followers{status.data->copies, {one, follower}, status.data->copies};
+    told.followers = cluster::Followers{status.default_set->copies, {one, follower}, status.default_set->copies};
     for (std::size_t loop = 0; loop < world.node().loops(); ++loop)
       if (const cluster::Lane* lane = world.node().services(loop).lane) link.report(lane, told);
     return produce_one(client, produce_to("two", 0, make_batch({"a"}))).error_code;
   };
-  for (const auto part : {&cluster::LaneStatus::own, &cluster::LaneStatus::borrowed}) {
-    CHECK(produced_with(part, two) == ErrorCode::none);
-    CHECK(produced_with(part, one) == ErrorCode::not_enough_replicas);
-    CHECK(produced_with(part, three) == ErrorCode::not_enough_replicas);  // out of reach
-  }
+  CHECK(produced_with(two) == ErrorCode::none);
+  CHECK(produced_with(one) == ErrorCode::not_enough_replicas);
+  CHECK(produced_with(three) == ErrorCode::not_enough_replicas);  // out of reach
 }
 
 }  // namespace braid::test

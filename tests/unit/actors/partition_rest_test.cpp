@@ -62,7 +62,7 @@ class Pesterer : public Pinned<WakeTarget::base> {
   behavior_type make_behavior() override {
     client_.set_opener([this](PartitionId id) {
       ++answers_.openings;
-      request(services_.hosts[*services_.loop_of(id)], caf::infinite, braid::OpenPartition{id, Reach::home})
+      request(services_.hosts[*services_.loop_of(id)], caf::infinite, braid::OpenPartition{id, Reach::own})
           .then([this, id](const PartitionOpened& opened) { client_.opened(id, opened); });
     });
     while (asked_ < kAtFirst) ask_next();

@@ -45,7 +45,7 @@ TEST_CASE("The operator leaves a healthy cluster alone") {
   CHECK(next_step(healthy_cluster(5)).reason.empty());
 }
 
-TEST_CASE("The operator restarts the data node last") {
+TEST_CASE("The operator restarts the leader of shard 0 last") {
   ClusterState state = outdated_cluster();
   for (const int id : {1, 0, 2}) {
     CHECK(takes(state, Action::evict_pod, id));

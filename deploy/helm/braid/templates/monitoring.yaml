@@ -25,7 +25,7 @@ spec:
   selector:
     matchLabels: {{- include "braid.labels" . | nindent 6 }}
       operator.braid/service: nodes
-  # The alerts and dashboards expect these two jobs. Only the data node answers the second one.
+  # The alerts and dashboards expect these two jobs. Only the leader of shard 0 answers the second one.
   endpoints:
     {{- range $job, $path := dict "braid" "/metrics" "braid-groups" "/metrics/detail" }}
     - path: {{ $path }}

@@ -16,17 +16,16 @@ struct BalancedVoters {
   explicit BalancedVoters(std::int32_t count) {
     for (NodeId node{1}; node.value <= count; ++node.value) fitness.voters.insert(node);
     fitness.may_keep = fitness.may_get = noted.copies = fitness.voters;
-    cluster::Pins wanted;
-    for (ShardId shard{1}; shard.value < kAllShards; ++shard.value) wanted.released.insert(shard);
-    loans = balance({}, wanted, fitness, LeaderEpoch{1});
+    loans.shards.assign(kAllShards, {NodeId{1}, LeaderEpoch{1}});
+    loans = balance(loans, fitness, LeaderEpoch{1});
   }
 
   /// Returns whether anything has moved, and checks what holds for every step.
   bool step() {
-    const cluster::Loans before = std::exchange(loans, balance(loans, {}, fitness, LeaderEpoch{++epoch}));
+    const cluster::Loans before = std::exchange(loans, balance(loans, fitness, LeaderEpoch{++epoch}));
     std::size_t for_balance = 0;
     for (ShardId shard{1}; shard.value < kAllShards; ++shard.value) {
-      const NodeId was = before.of(shard).borrower.value_or(NodeId{}), is = loans.of(shard).borrower.value_or(NodeId{});
+      const NodeId was = before.of(shard).leader, is = loans.of(shard).leader;
       REQUIRE(fitness.may_keep.contains(is));
       REQUIRE(loans.of(shard).epoch == (was == is ? before.of(shard).epoch : LeaderEpoch{epoch}));
       if (was == is) continue;
@@ -38,7 +37,8 @@ struct BalancedVoters {
       ++for_balance;
     }
     REQUIRE(for_balance <= kLeadersOfBatch);
-    REQUIRE_FALSE(loans.of(ShardId{0}).borrower);
+    // Shard 0 moves only if its leader cannot keep it.
+    REQUIRE(loans.of(cluster::kServiceShard) == before.of(cluster::kServiceShard));
     return before != loans;
   }
   void settle() {
@@ -64,21 +64,22 @@ struct BalancedVoters {
                .may_get = fitness.voters,
                .is_settled = true,
                .state_shards = kStateShards,
-               .voters = fitness.voters};
+               .voters = fitness.voters,
+               .keeps_service_shard = true};
   }
 
   /// The difference between the most and the fewest of these shards that a fit node leads.
   std::size_t spread(std::uint32_t first, std::uint32_t end) const {
     std::map<NodeId, std::size_t> led;
     for (const NodeId node : fitness.may_get) led[node] = 0;
-    for (ShardId shard{first}; shard.value < end; ++shard.value) ++led[loans.of(shard).borrower.value_or(NodeId{1})];
+    for (ShardId shard{first}; shard.value < end; ++shard.value) ++led[loans.of(shard).leader];
     std::set<std::size_t> counts;
     for (const auto& [node, count] : led) counts.insert(count);
     return *counts.rbegin() - *counts.begin();
   }
 
-  Fitness fitness{.is_settled = true, .state_shards = kStateShards};
-  cluster::DataNode noted{{NodeId{1}, 1}};
+  Fitness fitness{.is_settled = true, .state_shards = kStateShards, .keeps_service_shard = true};
+  cluster::DefaultSet noted{{NodeId{1}, 1}};
   cluster::Loans loans;
   std::int32_t epoch = 1;
 };
@@ -95,7 +96,7 @@ TEST_CASE("after any history the balancer comes to rest, with even leaders of ea
     }
     cluster.settle();
     for (const auto& [shard, node] : cluster.fitness.preferred) {
-      const NodeId leader = cluster.loans.of(shard).borrower.value_or(NodeId{});
+      const NodeId leader = cluster.loans.of(shard).leader;
       const auto& fit = cluster.fitness.may_get;
       if (cluster.fitness.is_settled && fit.contains(node) && fit.contains(leader)) CHECK(leader == node);
     }
@@ -116,7 +117,7 @@ TEST_CASE("a failed node's shards are shared evenly, and no others move", "[memb
   cluster.fitness.may_get = cluster.fitness.may_keep;
   cluster.settle();
   for (ShardId shard{1}; shard.value < kAllShards; ++shard.value)
-    CHECK((cluster.loans.of(shard) == before.of(shard)) == (before.of(shard).borrower != NodeId{2}));
+    CHECK((cluster.loans.of(shard) == before.of(shard)) == (before.of(shard).leader != NodeId{2}));
   CHECK(cluster.spread(1, kStateShards) <= 1);
   CHECK(cluster.spread(kStateShards, kAllShards) <= 1);
 }
@@ -124,9 +125,9 @@ TEST_CASE("a failed node's shards are shared evenly, and no others move", "[memb
 TEST_CASE("a shard with records in memory moves only for a failure or an operator", "[member]") {
   constexpr ShardId kShard{200};
   BalancedVoters cluster(3);
-  const auto leader = [&] { return cluster.loans.of(kShard).borrower.value_or(NodeId{}); };
+  const auto leader = [&] { return cluster.loans.of(kShard).leader; };
   const NodeId usual = leader();
-  cluster.fitness.sets.in_memory = {kShard, ShardId{0}};
+  cluster.fitness.sets.in_memory = {kShard};
   cluster.fitness.may_keep.erase(usual);
   cluster.fitness.may_get.erase(usual);
   cluster.settle();
@@ -135,7 +136,6 @@ TEST_CASE("a shard with records in memory moves only for a failure or an operato
   cluster.fitness.may_keep = cluster.fitness.may_get = cluster.fitness.voters;
   cluster.settle();
   CHECK(leader() == next);
-  CHECK(balance(cluster.loans, {.released = {ShardId{0}}}, cluster.fitness, LeaderEpoch{99}) == cluster.loans);
   cluster.fitness.preferred[kShard] = usual;
   cluster.settle();
   CHECK(leader() == usual);
@@ -150,14 +150,14 @@ TEST_CASE("the plan names exactly the moves that the balancer then makes", "[mem
   }
   cluster.calm_down();
   cluster::Loans expected = cluster.loans;
-  for (const cluster::ShardMove& move : plan_moves(cluster.loans, cluster.fitness, cluster.noted, kAllShards)) {
-    CHECK(std::exchange(expected.shards.at(move.shard.value).borrower, move.next_leader) == move.leader);
+  for (const cluster::ShardMove& move : plan_moves(cluster.loans, cluster.fitness, cluster.noted)) {
+    CHECK(std::exchange(expected.shards.at(move.shard.value).leader, move.next_leader) == move.leader);
     CHECK((move.leader != move.next_leader && move.replicas == move.next_replicas));
   }
   cluster.settle();
   for (ShardId shard{0}; shard.value < kAllShards; ++shard.value)
-    CHECK(cluster.loans.of(shard).borrower == expected.of(shard).borrower);
-  CHECK(plan_moves(cluster.loans, cluster.fitness, cluster.noted, kAllShards).empty());
+    CHECK(cluster.loans.of(shard).leader == expected.of(shard).leader);
+  CHECK(plan_moves(cluster.loans, cluster.fitness, cluster.noted).empty());
 }
 
 }  // namespace

@@ -7,7 +7,7 @@ namespace braid::member {
 
 TEST_CASE("what was noted of a node before it was emptied does not count", "[member]") {
   const NodeId own{1}, other{2};
-  cluster::MemberStatus noted{{.replica = {own, 1}, .peers = {{other, 7}}}, "", cluster::DataNode{{own, 1}}, ""};
+  cluster::MemberStatus noted{{.replica = {own, 1}, .peers = {{other, 7}}}, "", cluster::DefaultSet{{own, 1}}, ""};
   for (const NodeId node : {own, other}) noted.replica.roster.enrol({{node, 1}, "", {}, {.is_journal = true}});
   auto loans = std::make_shared<cluster::Loans>();
   noted.loans = loans;
@@ -15,9 +15,9 @@ TEST_CASE("what was noted of a node before it was emptied does not count", "[mem
   const auto note = [&](bool is_in_sync) {
     const std::set<NodeId> both{own, other}, in_sync = is_in_sync ? both : std::set{own};
     if (kept_as == "apart") loans->apart[ShardId{200}].found = {both, in_sync, both};
-    if (kept_as == "keeper") noted.data = cluster::DataNode{{own, 1}, false, 1, both, in_sync};
+    if (kept_as == "keeper") noted.default_set = cluster::DefaultSet{{own, 1}, false, 1, both, in_sync};
     if (kept_as == "second of two")
-      noted.data = cluster::DataNode{{own, 1}, false, 1, {own}, {own}, {other}, !is_in_sync};
+      noted.default_set = cluster::DefaultSet{{own, 1}, false, 1, {own}, {own}, {other}, !is_in_sync};
   };
   EmptiedNodes emptied;
   const auto passes_at = [&](std::int64_t now_ms) {

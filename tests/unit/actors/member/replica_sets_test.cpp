@@ -18,7 +18,7 @@ struct ShardsApart {
   /// A letter for the rack of each node.
   explicit ShardsApart(std::string_view racks, std::uint32_t state_shards = 0) {
     now = {
-        .keeps_apart = true, .data_node = NodeId{1}, .keepers = fitness.may_keep, .keepers_in_sync = fitness.may_keep};
+        .keeps_apart = true, .fallback = NodeId{1}, .keepers = fitness.may_keep, .keepers_in_sync = fitness.may_keep};
     now.state_shards = state_shards;
     for (const char rack : racks) join(rack);
     for (ShardId shard{0}; shard.value < kShards; ++shard.value) now.ripe.insert(shard);
@@ -31,8 +31,8 @@ struct ShardsApart {
   void fall_silent(NodeId node) { now.nodes.at(node) = {now.nodes.at(node).rack, false, true}; }
 
   /// Whether anything has changed.
-  bool step(const cluster::Pins& asked = {}) {
-    const cluster::Loans before = std::exchange(loans, balance(loans, asked, fitness, LeaderEpoch{2}));
+  bool step() {
+    const cluster::Loans before = std::exchange(loans, balance(loans, fitness, LeaderEpoch{2}));
     now.ripe.clear();
     now.reports.clear();
     return before != loans;
@@ -40,7 +40,7 @@ struct ShardsApart {
   void report() {
     for (const auto& [shard, set] : loans.apart) {
       cluster::Followers found{set.wanted};
-      found.voters.insert(*loans.of(shard).borrower);
+      found.voters.insert(loans.of(shard).leader);
       for (const NodeId node : found.members = found.voters) {
         copies += !set.found.voters.contains(node);
         if (now.nodes.contains(node) && now.nodes.at(node).is_reached) found.in_sync.insert(node);
@@ -63,7 +63,7 @@ struct ShardsApart {
       CHECK(loans.count_of(id) + 1 - kShards / nodes <= 3);
     }
   }
-  /// One that the data node does not have.
+  /// One that node 1 does not have.
   ShardId far_shard() const {
     return std::ranges::find_if(loans.apart, [](auto& it) { return !it.second.involves(NodeId{1}); })->first;
   }
@@ -89,7 +89,7 @@ TEST_CASE("state shards and topic shards are evened separately", "[member]") {
     for (const auto& [shard, set] : it.loans.apart) {
       if ((shard.value < state_shards) != of_state) continue;
       for (const NodeId node : set.wanted) ++kept[node];
-      ++led[*it.loans.of(shard).borrower];
+      ++led[it.loans.of(shard).leader];
     }
     const auto shards = static_cast<int>(of_state ? state_shards : ShardsApart::kShards - state_shards);
     for (const auto& [id, node] : it.now.nodes) {
@@ -129,8 +129,8 @@ TEST_CASE("every node coordinates groups, however few of the state shards do", "
     it.join('a');
     it.settle();
     it.is_even(nodes);
-    std::set<std::optional<NodeId>> leaders;
-    for (const ShardId shard : it.now.coordinators) leaders.insert(it.loans.of(shard).borrower);
+    std::set<NodeId> leaders;
+    for (const ShardId shard : it.now.coordinators) leaders.insert(it.loans.of(shard).leader);
     CHECK(leaders.size() == nodes);
   }
 }
@@ -145,40 +145,6 @@ TEST_CASE("a new node takes neither the lead nor the leader's replica of records
   CHECK(it.loans.shards == before.shards);
 }
 
-TEST_CASE("a shard apart that is pinned is at home only when the keepers have it", "[member]") {
-  ShardsApart it("aaaaaa");
-  const ShardId shard = it.far_shard();
-  const cluster::Pins asked{.pinned = {shard}};
-  it.report();
-  REQUIRE(it.step(asked));
-  CHECK_FALSE(it.step(asked));
-  CHECK(it.loans.of(shard).borrower);
-
-  // A leader that has not heard of that may be about to take the data node's vote again.
-  it.now.reports[shard] = {{}, {}, {it.now.keepers, it.now.keepers, it.now.keepers}};
-  it.step();
-  CHECK(it.loans.set_of(shard));
-  it.settle();
-  CHECK_FALSE(it.loans.set_of(shard));
-  CHECK_FALSE(it.loans.of(shard).borrower);
-}
-
-TEST_CASE("the copy for a pin that is released is given up", "[member]") {
-  ShardsApart it("aaaaaa");
-  const ShardId shard = it.far_shard();
-  const cluster::ReplicaSet before = *it.loans.set_of(shard);
-  cluster::PinnedShards pins;
-  CHECK_FALSE(pins.pin(shard, 300'000));
-  it.report();
-  it.step(pins.wanted());
-  CHECK(it.loans.set_of(shard)->wanted == it.now.keepers);
-  CHECK_FALSE(pins.release(shard, 299'999));
-  CHECK(pins.release(shard, 300'000));
-  it.step(pins.wanted());
-  CHECK(*it.loans.set_of(shard) == before);
-  CHECK_FALSE(it.step(pins.wanted()));
-}
-
 TEST_CASE("the heir of a shard has its longest log, and is chosen when all that are left have spoken", "[member]") {
   ShardsApart it("aaaaaaa");
   const ShardId shard{0};
@@ -190,10 +156,10 @@ TEST_CASE("the heir of a shard has its longest log, and is chosen when all that 
   CHECK(it.loans.generations.empty());
   it.now.nodes.at(NodeId{4}).remains[shard] = {Term{2}, RaftIndex{9}};
   it.step();
-  CHECK(it.loans.of(shard).borrower == NodeId{4});
+  CHECK(it.loans.of(shard).leader == NodeId{4});
   it.now.nodes.erase(NodeId{4});
   it.step();
-  CHECK(it.loans.of(shard).borrower == NodeId{3});
+  CHECK(it.loans.of(shard).leader == NodeId{3});
 }
 
 TEST_CASE("the loan of a stalled shard goes round its voters", "[member]") {
@@ -206,7 +172,7 @@ TEST_CASE("the loan of a stalled shard goes round its voters", "[member]") {
       it.step();
       it.now.stalled.clear();
       CHECK_FALSE(it.step());
-      tried.insert(*it.loans.of(shard).borrower);
+      tried.insert(it.loans.of(shard).leader);
     }
     CHECK(tried == it.loans.set_of(shard)->wanted);
   }
@@ -216,14 +182,14 @@ TEST_CASE("the only voter that stays leads a move, unless it declines as one wit
   const bool declines = GENERATE(false, true);
   ShardsApart it("aaaaa");
   const ShardId shard{0};
-  const NodeId stays = *it.loans.of(shard).borrower;
+  const NodeId stays = it.loans.of(shard).leader;
   cluster::ReplicaSet& set = it.loans.apart.at(shard);
   set.wanted = {stays};
   for (auto& [id, node] : it.now.nodes)
     set.found.voters.contains(id) ? void(node.is_fit = false) : void(set.wanted.insert(id));
   it.now.nodes.at(stays).declines = declines;
   it.step();
-  CHECK((it.loans.of(shard).borrower == stays) == !declines);
+  CHECK((it.loans.of(shard).leader == stays) == !declines);
 }
 
 TEST_CASE("only shards whose majority was removed are founded anew, by the replica that is left", "[member]") {
@@ -241,7 +207,7 @@ TEST_CASE("only shards whose majority was removed are founded anew, by the repli
   CHECK_FALSE(it.loans.generations.empty());
   for (const auto& [shard, set] : before.apart) {
     CHECK(it.loans.generations.contains(shard) == (set.involves(NodeId{4}) && set.involves(NodeId{5})));
-    CHECK(set.involves(*it.loans.of(shard).borrower));
+    CHECK(set.involves(it.loans.of(shard).leader));
   }
   it.settle();
   it.is_even(4);

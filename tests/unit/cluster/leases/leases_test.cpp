@@ -178,15 +178,15 @@ TEST_CASE("one cut link between two of three nodes hangs no change, and fences o
   CHECK(world.run_until([&] { return world.acknowledges(from) && world.acknowledges(to); }, 2000));
 }
 
-TEST_CASE("The first node to miss a silent data node is condemned only if the voters do not fence that one") {
+TEST_CASE("The first node to miss a silent leader of shard 0 is condemned only if the voters do not fence that one") {
   const CatalogView view = three_joined_voters();
-  const Incarnation data_node = view.incarnations.current(NodeId{2}), other = view.incarnations.current(NodeId{3});
+  const Incarnation needed = view.incarnations.current(NodeId{2}), other = view.incarnations.current(NodeId{3});
   FenceJudge judge(NodeId{1});
-  REQUIRE_FALSE(judge.tick(view, 0, data_node.node));
-  judge.hear({other, data_node, true, kSilentForMs + 500}, 10'000);
-  CHECK_FALSE(judge.tick(view, 10'000, data_node.node));
-  judge.hear({other, data_node, true, kSilentForMs + 1000}, 10'500);
-  const auto condemned = judge.tick(view, 10'500, data_node.node);
+  REQUIRE_FALSE(judge.tick(view, 0, needed.node));
+  judge.hear({other, needed, true, kSilentForMs + 500}, 10'000);
+  CHECK_FALSE(judge.tick(view, 10'000, needed.node));
+  judge.hear({other, needed, true, kSilentForMs + 1000}, 10'500);
+  const auto condemned = judge.tick(view, 10'500, needed.node);
   REQUIRE(condemned);
   CHECK(condemned->incarnation == other);
 }

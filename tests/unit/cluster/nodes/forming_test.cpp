@@ -204,26 +204,6 @@ TEST_CASE_METHOD(ThreeNodes, "a change is answered when all in reach have it, an
   CHECK(world.now_us() - began_us < 2'000'000);
 }
 
-TEST_CASE_METHOD(ThreeNodes, "no change is called done that the data node has not in force", "[nodes]") {
-  const auto data_node = std::make_shared<std::optional<NodeId>>();
-  for (Machine& each : machines) each.options.data_node = [data_node] { return *data_node; };
-  const auto [head, asked, slow] = form();
-  run_for(1000);
-  *data_node = slow->options.node;
-  REQUIRE(await(create_topic(*asked)) == Errc::none);
-  hang_disk(slow->node, true);
-  for (int i = 0; i < 2; ++i) CHECK(await(create_topic(*asked)) == Errc::unknown_outcome);
-
-  const auto answer = create_topic(*asked);
-  run_for(3000);
-  REQUIRE(!answer->has_value());
-  const Machine* serving = GENERATE(false, true) ? head : slow;  // it is replaced, or its disk answers
-  *data_node = serving->options.node;
-  hang_disk(slow->node, serving != slow);
-  REQUIRE(await(answer) == Errc::none);
-  CHECK(serving->directory->find(history.created.back()));
-}
-
 TEST_CASE_METHOD(ThreeNodes, "all nodes follow the catalog and three or five vote", "[nodes]") {
   form();
   for (const std::size_t voters : {3, 5, 5, 5}) {

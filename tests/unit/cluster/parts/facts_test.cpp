@@ -42,7 +42,7 @@ TEST_CASE_METHOD(NotingNodes, "Nodes that note their own rows at once do not ref
   std::vector<Bytes> commands;
   for (std::int32_t node = 1; node <= 64; ++node) {
     commands.push_back(word_of(node, true));
-    commands.push_back(facts.note(std::vector{KafkaEndpoints{NodeId{node}, {}, "host:9092"}}));
+    commands.push_back(facts.note(std::vector{KafkaEndpoints{NodeId{node}, "host:9092"}}));
   }
   CHECK(taken(commands) == 128);
   CHECK(words().size() == 64);
@@ -59,17 +59,17 @@ TEST_CASE_METHOD(NotingNodes, "Nodes that note their own rows at once do not ref
 TEST_CASE_METHOD(NotingNodes, "Only shards that are apart outlive a new generation, and keep their own", "[nodes]") {
   const NodeId one{1}, two{2}, three{3};
   const Loan lent{two, LeaderEpoch{5}};
-  const ReplicaSet set{{two, three}, {{one, two}, {two}, {one, two, three}}, true};
+  const ReplicaSet set{{two, three}, {{one, two}, {two}, {one, two, three}}};
   const Loans loans{7,
                     1,
                     {lent, lent, lent},
                     {{ShardId{1}, set}, {ShardId{2}, {{two}}}},
                     {{ShardId{0}, 70}, {ShardId{2}, UINT64_MAX}}};
-  REQUIRE(taken({facts.note(DataNode{{one, 1}, false, 7})}) == 1);
+  REQUIRE(taken({facts.note(DefaultSet{{one, 1}, false, 7})}) == 1);
   REQUIRE(taken({facts.note(loans)}) == 1);
   CHECK(facts.loans() == loans);
   for (const std::uint64_t generation : {8u, 9u}) {
-    REQUIRE(taken({facts.note(DataNode{{one, 1}, true, generation})}) == 1);
+    REQUIRE(taken({facts.note(DefaultSet{{one, 1}, true, generation})}) == 1);
     CHECK(facts.loans() ==
           Loans{generation, 0, {{}, lent, lent}, loans.apart, {{ShardId{1}, 7}, {ShardId{2}, UINT64_MAX}}});
   }

@@ -113,11 +113,9 @@ TEST_CASE("frames and records are read as they were written, by this version and
 TEST_CASE("a call names the shard of its sender", "[nodes]") {
   Call call{};
   call.sender_shard = ShardId{54};
-  call.is_from_data_node = false;
   const Frame frame = decode_frame(encode_frame({1, Parcel{2, {{ShardId{3}, 0, 0, call}}}})).value();
   const Call& read = std::get<Call>(std::get<Parcel>(frame.body).messages.at(0).body);
   CHECK(read.sender_shard == ShardId{54});
-  CHECK_FALSE(read.is_from_data_node);
 }
 
 TEST_CASE("a pulse says how many nodes its sender reaches", "[nodes]") {

@@ -78,10 +78,10 @@ class ShardChaos {
     }
   }
   void make_way_for_repair() {
-    if (!shards_.order.leader) return;
+    if (!shards_.assigned.has_leader()) return;
     const LaneStatus& led = shards_.appointed().status;
     if (Keeper* other = led.damaged.empty() ? nullptr : &any_keeper();
-        other && led.own && led.own->in_sync.contains(other->id))
+        other && led.followers && led.followers->in_sync.contains(other->id))
       shards_.appoint(*other);
   }
 
@@ -146,7 +146,7 @@ class ShardChaos {
   }
   void move_copies() {
     const NodeId goes = any_keeper().id, comes = anybody().id;
-    if (goes == shards_.order.leader || shards_.order.keepers.contains(comes)) return;
+    if (goes == shards_.assigned.leader || shards_.order.keepers.contains(comes)) return;
     ++shards_.tally["moved"];
     shards_.order.keepers.erase(goes);
     shards_.order.keepers.insert(comes);

@@ -37,9 +37,9 @@ struct Joining {
     }
   }
   void join() {
-    shards.order = {.generation = 7, .leader = leader.id, .founds = true};
+    shards.found(7);
     shards.tell_order();
-    REQUIRE(shards.run_until([&] { return leader.status.leads_all; }));
+    REQUIRE(shards.run_until([&] { return leader.status.followers.has_value(); }));
     shards.order.founds = false;
     shards.order.keepers = {leader.id, joining.id};
     shards.tell_order();
@@ -100,7 +100,7 @@ TEST_CASE_METHOD(Copying, "a reader is not sent past damage while the other vote
   append(120);  // out of the cache
   damage_stored_batch(leader, records_as_one(Offset(5), 1));
   shards.isolate(leader);
-  REQUIRE(shards.run_until([&] { return leader.status.own && leader.status.own->in_sync.size() == 1; }));
+  REQUIRE(shards.run_until([&] { return leader.status.followers && leader.status.followers->in_sync.size() == 1; }));
   std::optional<Errc> error;
   shards.on(leader, [&] {
     leader.logs.at(0).read({partition, Offset(5), Offset(6)}, [&](const ReadResult& read) { error = read.error; });
@@ -197,9 +197,9 @@ TEST_CASE("a copy leaves nothing out for reads that fail now and then", "[shards
     shards.on(leader, [=, &leader] { submit_record(leader, PartitionId(id), bytes, Durability::sync, [](Errc) {}); });
     shards.run_for(100);
   }
-  shards.order = {.generation = 7, .leader = leader.id, .founds = true};
+  shards.found(7);
   shards.tell_order();
-  REQUIRE(shards.run_until([&] { return leader.status.leads_all; }));
+  REQUIRE(shards.run_until([&] { return leader.status.followers.has_value(); }));
   shards.order.founds = false;
   shards.order.keepers = {leader.id, joining.id};
   shards.tell_order();

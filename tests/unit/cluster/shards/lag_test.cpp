@@ -15,7 +15,7 @@ struct Lagging {
   Keeper& far = shards.keepers.back();
 
   Lagging() { REQUIRE(shards.form()); }
-  bool is_in_sync(const Keeper& keeper) { return shards.appointed().status.own->in_sync.contains(keeper.id); }
+  bool is_in_sync(const Keeper& keeper) { return shards.appointed().status.followers->in_sync.contains(keeper.id); }
   /// Ten batches a second, until then.
   bool write_until(const std::function<bool()>& condition, std::int64_t at_most_ms) {
     for (std::int64_t ms = 0; ms < at_most_ms; ms += 100) {

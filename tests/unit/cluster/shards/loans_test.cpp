@@ -26,13 +26,13 @@ TEST_CASE("a borrower gets its shards though the former, or the third, has not h
     const auto gets_all = [&](Keeper& borrower) {
       const auto has_all = [&] {
         for (std::uint32_t shard = 0; shard < world_shards; ++shard)
-          if (!borrower.lane->replica_of(ShardId(shard)).has_tenure()) return false;
+          if (!borrower.lane->replica_of(ShardId(shard)).serves()) return false;
         return true;
       };
       return shards.run_until(has_all, 10'000);
     };
     REQUIRE(shards.form());
-    lend_to(former, LeaderEpoch(1));
+    lend_to(former, LeaderEpoch(2));
     REQUIRE(gets_all(former));
 
     shards.keepers[unaware].hears_catalog = false;
@@ -41,7 +41,7 @@ TEST_CASE("a borrower gets its shards though the former, or the third, has not h
     for (std::uint32_t shard = 0; shard < world_shards; ++shard)  // the next one's log is too short to win
       shards.on(former, [&, shard] { ledger.append(former, shard); });
     shards.run_for(1000 + static_cast<std::int64_t>(seed % 250));
-    lend_to(next, LeaderEpoch(2));
+    lend_to(next, LeaderEpoch(3));
     shards.loss_per_million = seed % 2 == 0 ? 1'000'000 : 0;  // its first ballot comes to nothing
     shards.run_for(500);
     shards.loss_per_million = 0;

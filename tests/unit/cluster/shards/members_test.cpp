@@ -23,11 +23,11 @@ TEST_CASE("a shard outlives a lost disk while a keeper's successor is missing", 
   shards.order.keepers = {leader.id, staying.id, coming.id};
   shards.tell_order();
   if (has_successor_answered) {
-    REQUIRE(shards.run_until([&] { return leader.status.own->members.contains(coming.id); }));
+    REQUIRE(shards.run_until([&] { return leader.status.followers->members.contains(coming.id); }));
     shards.crash(coming);
   }
   shards.run_for(3000);
-  CHECK(leader.status.own->voters == std::set{leader.id, staying.id, going.id});
+  CHECK(leader.status.followers->voters == std::set{leader.id, staying.id, going.id});
 
   shards.wipe(staying);
   shards.crash(leader);  // in its term it could still remove the other of two voters; now it needs an election
@@ -45,7 +45,7 @@ TEST_CASE("a keeper that has left the cluster loses its vote before its successo
   shards.crash(coming);
   shards.order.enrolled = shards.order.keepers = {leader.id, staying.id, coming.id};
   shards.tell_order();
-  CHECK(shards.run_until([&] { return leader.status.own->members == std::set{leader.id, staying.id}; }));
+  CHECK(shards.run_until([&] { return leader.status.followers->members == std::set{leader.id, staying.id}; }));
 }
 
 }  // namespace braid::cluster::test

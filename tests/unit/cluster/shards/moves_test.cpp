@@ -16,22 +16,22 @@ struct FourNodes {
   ShardWorld shards{{.seed = test_seed()}, 4, 2000};
   Ledger ledger{shards};
   Keeper &one = shards.keepers[0], &two = shards.keepers[1], &three = shards.keepers[2], &four = shards.keepers[3];
-  std::int32_t epoch = 0;
+  std::int32_t epoch = 1;
 
   FourNodes() {
     REQUIRE(shards.form());
     for (int i = 0; i < 100; ++i) REQUIRE(is_acknowledged_at(one));  // more than the history has
   }
-  void tell(Keeper& keeper, Keeper* borrower) {
-    Loans loans{.generation = shards.order.generation, .shards = std::vector<Loan>(world_shards)};
-    loans.shards[kLent.value] = {borrower ? std::optional(borrower->id) : std::nullopt, LeaderEpoch(epoch)};
+  void tell(Keeper& keeper, const Keeper& borrower) {
+    Loans loans = shards.loans();
+    loans.shards[kLent.value] = {borrower.id, LeaderEpoch(epoch)};
     shards.on(keeper, [&keeper, loans] { keeper.lane->follow(std::make_shared<const Loans>(loans)); });
   }
   bool lend(Keeper& borrower) {
     ++epoch;
-    for (Keeper& keeper : shards.keepers) tell(keeper, &borrower);
+    for (Keeper& keeper : shards.keepers) tell(keeper, borrower);
     shards.run_for(1);
-    return shards.run_until([&] { return borrower.lane->replica_of(kLent).has_tenure(); }, 3000);
+    return shards.run_until([&] { return borrower.lane->replica_of(kLent).serves(); }, 3000);
   }
   bool is_acknowledged_at(Keeper& leader) {
     const std::size_t before = ledger.acknowledged;
@@ -45,9 +45,10 @@ struct FourNodes {
 TEST_CASE_METHOD(FourNodes, "a voter of a shard apart goes when the catalog knows of its successor", "[shards]") {
   const std::set wanted{two.id, three.id, four.id};
   const auto voters_when_told = [&](const std::set<NodeId>& found) {
-    const auto loans = std::make_shared<const Loans>(Loans{.generation = shards.order.generation,
-                                                           .shards = {{}, {two.id, LeaderEpoch{1}}},
-                                                           .apart = {{kLent, {wanted, {found, found, found}}}}});
+    const auto loans =
+        std::make_shared<const Loans>(Loans{.generation = shards.order.generation,
+                                            .shards = {shards.assigned, {two.id, LeaderEpoch{2}}, shards.assigned},
+                                            .apart = {{kLent, {wanted, {found, found, found}}}}});
     for (Keeper& keeper : shards.keepers) shards.on(keeper, [&keeper, loans] { keeper.lane->follow(loans); });
     shards.run_for(10'000);
     return two.status.apart.at(kLent).found.voters;
@@ -64,13 +65,14 @@ TEST_CASE_METHOD(FourNodes, "a borrower that has missed a move is led by the vot
   shards.isolate(two);
   shards.order.keepers = {two.id, three.id, four.id};
   shards.tell_order();
+  shards.run_for(1);
   REQUIRE(lend(three));
-  REQUIRE(
-      shards.run_until([&] { return three.status.borrowed && three.status.borrowed->voters == shards.order.keepers; }));
+  REQUIRE(shards.run_until(
+      [&] { return three.status.followers && three.status.followers->voters == shards.order.keepers; }));
   one.deaf_to = three.deaf_to = {one.id, two.id, three.id, four.id};
   two.deaf_to = four.deaf_to = {one.id, three.id};
   lend(two);
-  CHECK(shards.run_until([&] { return two.lane->replica_of(kLent).has_tenure(); }));
+  CHECK(shards.run_until([&] { return two.lane->replica_of(kLent).serves(); }));
 }
 
 TEST_CASE_METHOD(FourNodes, "logs of an earlier generation go from a node that is given nothing any more", "[shards]") {
@@ -79,7 +81,7 @@ TEST_CASE_METHOD(FourNodes, "logs of an earlier generation go from a node that i
   REQUIRE(shards.run_until([&] { return shards.is_whole() && four.journal->knows(kItsTopic); }));
   shards.run_for(100);
   for (Keeper& keeper : shards.keepers) shards.crash(keeper, false);
-  shards.order = {.generation = shards.order.generation + 1, .leader = one.id, .founds = true};
+  shards.found(shards.order.generation + 1);
   shards.start(four);
   shards.run_for(1000);
   shards.crash(four, false);  // its new replica is on the disk, and says nothing of the logs

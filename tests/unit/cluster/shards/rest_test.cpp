@@ -27,7 +27,7 @@ struct Resting {
   void append() {
     shards.on(shards.appointed(), [this] { ledger.append(shards.appointed(), 0); });
   }
-  bool is_in_sync(const Keeper& keeper) { return shards.appointed().status.own->in_sync.contains(keeper.id); }
+  bool is_in_sync(const Keeper& keeper) { return shards.appointed().status.followers->in_sync.contains(keeper.id); }
 };
 
 }  // namespace
@@ -47,21 +47,6 @@ TEST_CASE_METHOD(Resting, "an append ends the rest, so one that is lost is sent 
     shards.run_for(20);
     shards.loss_per_million = 0;
     CHECK(shards.run_until([&] { return ledger.acknowledged == appends; }, 750));
-    come_to_rest();
-  }
-}
-
-TEST_CASE_METHOD(Resting, "the end of the rest does not put off the beat that renews the lease", "[shards]") {
-  const auto next_renewal_after_ms = [&] {
-    const std::int64_t before = shards.appointed().followed_at_ms;
-    REQUIRE(shards.run_until([&] { return shards.appointed().followed_at_ms != before; }));
-    return shards.appointed().followed_at_ms - before;
-  };
-  for (int round = 0; round < 3; ++round) {  // a parcel that is late keeps it from resting
-    next_renewal_after_ms();
-    shards.run_for(rest_tick_ms - 50);
-    append();
-    CHECK(next_renewal_after_ms() < rest_tick_ms + 100);
     come_to_rest();
   }
 }
@@ -126,24 +111,6 @@ TEST_CASE_METHOD(Resting, "a leader that falls silent during the rest is replace
   CHECK(shards.run_until([&] { return terms_won() > before; }, 9000));
 }
 
-TEST_CASE("others mostly stand before Raft's three seconds for an appointed node that has no copy", "[shards]") {
-  int soon = 0;
-  for (std::uint64_t run = 0, seed = test_seed(); run < 10; ++run) {
-    ShardWorld shards({.seed = seed + run}, 3, 1 << 20);
-    REQUIRE(shards.form());
-    Keeper &former = shards.keepers[0], &next = shards.keepers[1], &third = shards.keepers[2];
-    shards.run_for(1000);
-    shards.wipe(next);
-    shards.crash(former);
-    shards.appoint(next);
-    shards.start(former);
-    shards.start(next);
-    soon += shards.run_until([&] { return former.lane->figures().led + third.lane->figures().led > 0; }, 2700);
-    CHECK(shards.run_until([&] { return next.serves(); }));
-  }
-  CHECK(soon >= 4);
-}
-
 TEST_CASE_METHOD(Resting, "a leader takes no batch once its journal has halted over a write of its own", "[shards]") {
   Keeper& leader = shards.appointed();
   append();
@@ -188,7 +155,7 @@ TEST_CASE_METHOD(Resting, "a journal that has halted answers a rewrite, for whic
 TEST_CASE_METHOD(Resting, "what a deposed leader does not find is not called gone", "[shards]") {
   Keeper& leader = shards.appointed();
   shards.isolate(leader);
-  REQUIRE(shards.run_until([&] { return leader.lane->has_lost_lead(); }));
+  REQUIRE(shards.run_until([&] { return !leader.lane->replica_of(ShardId(0)).serves(); }));
 
   // As if its successor had taken away a queue's log, or the end of it.
   std::optional<Errc> error;

@@ -47,13 +47,15 @@ void ShardWorld::open(Keeper& keeper, bool is_alone) {
           .serves = is_alone,
           .history_bytes = history_bytes_,
           .tail_bytes = 256 << 10,
-          .has_node_ended = [&keeper] { return keeper.has_other_lane_ended; },
           .scrub_interval_ms = scrub_interval_ms,
           .scrub_pace = [] { return std::uint64_t{4} << 20; },
-          .followed = [&keeper](std::int64_t at_ms) { keeper.followed_at_ms = at_ms; },
           .confirm = [&keeper](auto done) { keeper.node.loop().after(1, std::bind_front(done, keeper.hears_catalog)); },
           .is_in_reach = [&keeper](NodeId other) { return !keeper.deaf_to.contains(other); },
-          .follows_catalog = [&keeper] { return keeper.hears_catalog; }});
+          .follows_catalog = [&keeper] { return keeper.hears_catalog; },
+          .tenure_changed =
+              [this, &keeper](ShardId shard) {
+                ++tally[keeper.lane->replica_of(shard).serves() ? "promotions" : "lost terms"];
+              }});
 }
 
 void ShardWorld::carry(Keeper& from, NodeId to, Parcel parcel) {
@@ -93,11 +95,14 @@ void ShardWorld::carry_in_order(Keeper& from, Keeper& receiver, Channel channel,
 }
 
 void ShardWorld::tell_order(Keeper& keeper) {
-  if (!order.leader || !keeper.node.running()) return;
+  if (!assigned.has_leader() || !keeper.node.running()) return;
   LaneOrder own = order;
   own.own = {keeper.id, 1};
-  own.founds &= order.leader == keeper.id;
-  keeper.node.loop().post([&keeper, own] { keeper.lane->follow(own); });
+  own.founds &= assigned.leader == keeper.id;
+  keeper.node.loop().post([&keeper, own, all = std::make_shared<const Loans>(loans())] {
+    keeper.lane->follow(all);
+    keeper.lane->follow(own);
+  });
 }
 
 void ShardWorld::tell_order(std::int64_t within_ms) {
@@ -107,11 +112,16 @@ void ShardWorld::tell_order(std::int64_t within_ms) {
   }
 }
 
+void ShardWorld::found(std::uint64_t generation) {
+  order = {.generation = generation, .founds = true};
+  assigned = {NodeId{1}, LeaderEpoch{assigned.epoch.value + 1}};
+}
+
 bool ShardWorld::form() {
-  order = {.generation = 7, .leader = NodeId{1}, .founds = true};
+  found(7);
   for (const Keeper& keeper : keepers) order.enrolled.insert(keeper.id);
   tell_order();
-  if (!run_until([&] { return keepers.front().status.leads_all; })) return false;
+  if (!run_until([&] { return keepers.front().status.followers.has_value(); })) return false;
   order.founds = false;
   order.keepers = {NodeId{1}, NodeId{2}, NodeId{3}};
   tell_order();
@@ -119,7 +129,7 @@ bool ShardWorld::form() {
 }
 
 void ShardWorld::appoint(Keeper& leader, std::int64_t within_ms) {
-  order.leader = leader.id;
+  if (assigned.leader != leader.id) assigned = {leader.id, LeaderEpoch{assigned.epoch.value + 1}};
   tell_order(within_ms);
 }
 
@@ -170,19 +180,11 @@ void ShardWorld::on(Keeper& keeper, const std::function<void()>& work) {
 }
 
 void ShardWorld::attend(Keeper& keeper) {
-  if (!keeper.node.running()) return;
-  if (keeper.status.ending.empty() && keeper.status.lost_lead.empty()) {
-    if (!keeper.status.leads_all || keeper.lane->serves() || !keeper.lane->is_wanted_as_leader()) return;
-    world.on(keeper.node.loop(), [&] { tally["promotions"] += keeper.lane->serve(); });
-    keeper.status.leads_all = keeper.lane->serves();
-  } else if (keeper.ended_at_us == 0) {
+  if (!keeper.node.running() || keeper.status.ending.empty()) return;
+  if (keeper.ended_at_us == 0) {
     keeper.ended_at_us = world.now_us();
-    ++tally[keeper.status.has_disk_failed ? "failed disks" : "lost terms"];
+    ++tally[keeper.status.has_disk_failed ? "failed disks" : "other endings"];
   } else if (world.now_us() > keeper.ended_at_us + 100'000) {
-    if (keeper.status.ending.empty()) {
-      keeper.ended_at_us = 0;
-      return world.on(keeper.node.loop(), [&] { keeper.lane->stop_serving(); });
-    }
     crash(keeper, false);
     start(keeper);
   }
@@ -202,8 +204,8 @@ void ShardWorld::run_for(std::int64_t ms) {
 
 bool ShardWorld::is_whole() {
   const LaneStatus& led = appointed().status;
-  return appointed().serves() && led.leads_all && led.own->voters == order.keepers &&
-         led.own->in_sync == order.keepers && std::ranges::all_of(keepers, [&](const Keeper& it) {
+  return appointed().serves() && led.followers && led.followers->voters == order.keepers &&
+         led.followers->in_sync == order.keepers && std::ranges::all_of(keepers, [&](const Keeper& it) {
            return !order.keepers.contains(it.id) ||
                   (it.node.running() && it.status.generation != 0 && it.status.without_copy == 0 &&
                    it.status.damaged.empty() && it.status.being_patched.empty());
@@ -244,15 +246,15 @@ std::optional<LogContent> ShardWorld::read(Keeper& keeper, PartitionId partition
 }
 
 std::string ShardWorld::describe() {
-  std::string text = fmt::format("node {} is to lead\n", order.leader->value);
+  std::string text = fmt::format("node {} is to lead\n", assigned.leader.value);
   for (Keeper& keeper : keepers) {
     const LaneStatus& it = keeper.status;
     text += fmt::format("{}: {} voters {} in sync {} without copy {} damaged {} {}\n", keeper.node.name(),
                         !keeper.node.running() ? "down"
-                        : it.leads_all         ? "leads"
+                        : keeper.serves()      ? "leads"
                                                : "follows",
-                        it.own ? it.own->voters.size() : 0, it.own ? it.own->in_sync.size() : 0, it.without_copy,
-                        it.damaged.size(), it.ending);
+                        it.followers ? it.followers->voters.size() : 0, it.followers ? it.followers->in_sync.size() : 0,
+                        it.without_copy, it.damaged.size(), it.ending);
     for (std::uint32_t shard = 0; keeper.journal && shard < world_shards; ++shard) {
       const ShardPosition at = keeper.journal->shard_position(ShardId(shard));
       const ReplicaMark mark = decode_mark(at.mark).value_or(ReplicaMark{});

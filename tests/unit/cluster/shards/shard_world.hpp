@@ -2,7 +2,7 @@
 //
 // Simulated machines with a journal and a lane each, between which parcels go as frames do: encoded, in their order, or
 // not at all. The test stands for the catalog, and a machine does on its own what a node and its member would: it
-// serves when it leads all shards, steps down when it loses one, and restarts when its lane has an ending.
+// restarts when its lane has an ending.
 // BRAID_TEST_LOG=1 shows what they say.
 #pragma once
 
@@ -27,11 +27,12 @@ struct Keeper {
   std::int64_t hears_late_ms = 0;        ///< as behind a narrow link
   std::int64_t has_entries_late_ms = 0;  ///< on top of that, while heartbeats overtake them
   bool hears_catalog = true;
-  bool has_other_lane_ended = false;
   std::int64_t ended_at_us = 0;
-  std::int64_t followed_at_ms = 0;  ///< what a lease would count from
 
-  bool serves() const { return node.running() && lane->serves(); }
+  bool serves() const {
+    const auto is_served = [this](const ShardLog& log) { return lane->replica_of(log.shard()).serves(); };
+    return node.running() && std::ranges::all_of(logs, is_served);
+  }
 };
 
 /// A log as a reader finds it.
@@ -53,16 +54,20 @@ class ShardWorld {
   SimWorld world;
   std::deque<Keeper> keepers;
   LaneOrder order;  ///< `own` is filled in
+  Loan assigned;    ///< of all shards
   std::uint32_t loss_per_million = 0;
   std::int64_t scrub_interval_ms = 0;  ///< from a machine's next start on
   std::map<std::string, std::size_t> tally;
 
-  /// Each machine hears of `order` in its own time.
+  /// Each machine hears of `order` and `assigned` in its own time.
   void tell_order(std::int64_t within_ms = 0);
   /// Makes three of them keep the shards.
   bool form();
   void appoint(Keeper& leader, std::int64_t within_ms = 0);
-  Keeper& appointed() { return keepers[static_cast<std::size_t>(order.leader->value - 1)]; }
+  Keeper& appointed() { return keepers[static_cast<std::size_t>(assigned.leader.value - 1)]; }
+  Loans loans() const { return {.generation = order.generation, .shards = std::vector(world_shards, assigned)}; }
+  /// The first machine is to create the shards.
+  void found(std::uint64_t generation);
 
   void start(Keeper& keeper);
   void crash(Keeper& keeper, bool loses_cache = true);
