@@ -24,9 +24,13 @@ constexpr std::size_t kFlushSlice = 1000;
 constexpr std::size_t kSnapshotStep = 10'000;
 
 /// As they go to the log. A session's messages are delivered behind their sync, and need no more than the truth.
-std::vector<Queue::Change> changes_to_keep(QueueId id, Queue& queue, bool everything, bool hands_over) {
+/// While the consumers of an earlier leader are awaited, the position goes on showing them. Otherwise a further leader
+/// would never delete an auto-delete queue whose consumers are gone.
+std::vector<Queue::Change> changes_to_keep(QueueId id, Queue& queue, bool everything, bool hands_over,
+                                           bool awaits_consumers) {
   auto changes = queue.changes(everything);
-  if (queue.consumers() == 0 || is_session_queue(id)) return changes;
+  if ((queue.consumers() == 0 && !awaits_consumers) || is_session_queue(id)) return changes;
+  hands_over |= queue.consumers() == 0;
   for (Queue::Change& change : changes)
     if (!change.page) change.value = hands_over ? as_handed_over(*change.value) : with_all_delivered(*change.value);
   return changes;
@@ -262,7 +266,8 @@ void QueueHostActor::flush() {
     if (!row || !row->active) continue;
     Active& active = *row->active;
     active.dirty = false;
-    const auto changes = changes_to_keep(id, active.queue, std::exchange(active.rewrite, false), hands_over(*row));
+    const auto changes = changes_to_keep(id, active.queue, std::exchange(active.rewrite, false), hands_over(*row),
+                                         row->had_consumers && row->shard->awaits_consumers);
     if (row->amended_bytes > 0) count_amendments(*row, active.queue.amended_bytes());
     if (!row->is_stored() || changes.empty() || row->shard->is_lost()) continue;
     Batch& batch = batches[row->shard->id];
@@ -381,7 +386,8 @@ bool QueueHostActor::add_live(Shard& shard, SnapshotPlace& place, StateSlice& sl
     if (!is_session_queue(id)) slice.add({encode_key({'D', id}), encode_definition(row.queue)});
     if (place.only_definitions) continue;
     if (row.active) {
-      for (const Queue::Change& change : changes_to_keep(id, row.active->queue, true, hands_over(row)))
+      for (const Queue::Change& change : changes_to_keep(id, row.active->queue, true, hands_over(row),
+                                                         row.had_consumers && row.shard->awaits_consumers))
         slice.add(to_state(id, change));
     } else {
       for (const Queue::Change& change : row.saved) slice.add(to_state(id, change));
