@@ -55,14 +55,14 @@ clients: [{name: boss, protocol: amqp, publish: jobs, node: 1, every: 300ms}]
         self.assertTrue(30 < max(latencies) < 190, latencies)
 
     def test_single_leaders_move_to_where_they_are_asked_for(self):
-        """Node 3 leads two of the seven shards that can move."""
-        faults = [{"at": f"{6 + second}s", "do": "move_leader", "node": 3} for second in range(5)]
+        """Node 3 leads at least two of the eight shards."""
+        faults = [{"at": f"{6 + second}s", "do": "move_leader", "node": 3} for second in range(6)]
         faults += [{"at": at, "do": "request", "node": 2, "line": "GET /api/v1/shards"} for at in ("5s", "15s")]
         for seed in range(1, 5):
             events = self.events(f"{ORDERS}faults: {json.dumps(faults)}", f"--seed={seed}")
             before, after = ([each["leader"] for each in json.loads(event["value"])["shards"]] for event in events
                              if event.get("to") == "GET /api/v1/shards")
-            self.assertEqual((set(before[1:]), after), ({1, 2, 3}, [1] + [3] * 7), seed)
+            self.assertEqual((set(before), after), ({1, 2, 3}, [3] * 8), seed)
 
     def test_a_broken_connection_is_noticed_and_made_again(self):
         """Most breaks are repaired before anything is logged, so this takes some seeds."""

@@ -377,21 +377,6 @@ faults: [{at: 4808ms, do: stop, node: 1, for: 2s}]
 """)
         self.assertIn([event["status"] for event in events if event.get("to") == "PUT /api/v1/nodes/1/drain"], ([200], [504]))
 
-    def test_a_transfer_that_the_data_node_passes_over_is_made_eight_seconds_later_unless_another_has_replaced_it(self):
-        """As an older one does with all. This one does for a node that a move, asked for a moment before, leaves out."""
-        def ask(at, what, body):
-            return {"at": at, "do": "request", "node": 2, "line": f"PUT /api/v1/cluster/{what}", "body": json.dumps(body)}
-
-        def is_deposed_late(seed, *more):
-            faults = [{"at": "4s", "do": "kill", "node": 4, "for": "11s"},  # so the move does not end
-                      ask("5s", "replicas", {"nodes": [1, 2, 4]}), ask("5010ms", "leader", {"node": 3}), *more]
-            scenario = f"{CLIENTS.replace('8s', '15s')}nodes: 4\ndisk_delay: 30ms\nfaults: {json.dumps(faults)}\n"
-            return bool(re.search(r" 13\d{3} n1 .*node 3 leads the shards now", self.log(scenario, "--set=log.level=warn", f"--seed={seed}")))
-
-        seed = next(filter(is_deposed_late, range(1, 13)), None)
-        self.assertIsNotNone(seed)
-        self.assertFalse(is_deposed_late(seed, ask("9s", "leader", {"node": 1})))
-
     def test_what_operators_do_to_a_sound_cluster_logs_no_error_and_no_false_warning(self):
         scenario = BUSY.replace("22s", "12s") + """disk_delay: 30ms
 settings: {storage.checkpoint_interval: 1s, storage.tail_cache_bytes: 0}

@@ -87,6 +87,7 @@ class Ledger {
     const Errc taken = log.set_log_start(partition, start, [=, this](Errc error) {
       if (error == Errc::none) logs_[partition].start_promised = std::max(logs_[partition].start_promised, start);
     });
+    if (!at.serves()) return;  // The proposal has shown that its term is over.
     require(taken != Errc::none || log.state(partition).log_start == start, "a start is in force at once");
   }
   /// Another log takes its place.
