@@ -4,7 +4,7 @@
 // of a path gives the tag of what can be changed there; a change with If-Match asks that GET again first.
 //
 // Such changes take turns, and in a cluster all are forwarded to the leader of shard 0. As a change is answered when it
-// is in force on every loop, of two with the same tag one is refused.
+// is applied on every loop, of two with the same tag one is refused.
 #pragma once
 
 #include "actors/admin/routes.hpp"

@@ -1,7 +1,7 @@
 // Braid, Apache-2.0.
 //
 // The leader of shard 0 reads AMQP's definitions once, and keeps them from then on. A change that its predecessor has
-// proposed may be committed seconds later, and would be in force only behind the next failover. So each notes a mark of
+// proposed may be committed seconds later, and would be applied only after the next failover. So each notes a mark of
 // its own before it reads them, and its changes are taken only while that stands: a fencing token. So are its deletions
 // of streams' topics.
 #pragma once

@@ -46,7 +46,7 @@ class Node(launch.Broker):
         return json.loads(done.stdout)
 
     def tells(self, *words):
-        """Its first answer to a question. While it starts anew, or misses a leader, it gives none."""
+        """Its first answer to a question. While it restarts, or misses a leader, it gives none."""
         return json.loads(eventually(lambda: self.tries(*words, "-o", "json").stdout, lambda: self.tries(*words).stderr))
 
     def on_data(self, *words):
