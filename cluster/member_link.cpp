@@ -7,6 +7,7 @@
 
 #include "cluster/lacks_keepers.hpp"
 #include "cluster/lacks_listeners.hpp"
+#include "cluster/rpc/loop_links.hpp"
 #include "cluster/shards/lane.hpp"
 
 namespace braid::cluster {
@@ -183,6 +184,7 @@ void MemberLink::lead_to(Loop* home) {
   home_ = home;
   if (home) return;
   lanes_.clear();
+  loop_links_.clear();
 }
 
 void MemberLink::count_bound_connections(bool has_any) {
@@ -214,10 +216,24 @@ std::weak_ptr<void> MemberLink::ask_loops() {
   return question;
 }
 
-void MemberLink::open_lanes(std::vector<Lane*> lanes) {
+void MemberLink::open_lanes(std::vector<Lane*> lanes, std::vector<LoopLinks*> links) {
   const std::lock_guard lock(mutex_);
   lanes_ = std::move(lanes);
+  loop_links_ = std::move(links);
+  if (visitor_) visitor_([](MemberRequests& member) { member.look_at_lanes(); });
   post_order();
+}
+
+std::size_t MemberLink::count_data_loops() const {
+  const std::lock_guard lock(mutex_);
+  return loop_links_.size();
+}
+
+void MemberLink::post_to_data_loop(std::size_t loop, std::function<void(LoopLinks&)> work) {
+  const std::lock_guard lock(mutex_);
+  if (loop >= loop_links_.size()) return;
+  LoopLinks& links = *loop_links_[loop];
+  links.loop().post([&links, work = std::move(work)] { work(links); });
 }
 
 void MemberLink::order_lanes(const LaneOrder& order) {

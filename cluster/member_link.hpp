@@ -175,8 +175,8 @@ class MemberLink final : public CatalogBackend, public std::enable_shared_from_t
   void await_all_nodes(Answer answer) override;
   void close(std::function<void()> closed) override;
   /// Once, before the node's loops turn. They are reached as long as the home is.
-  void open_lanes(std::vector<Lane*> lanes);
-  /// From any thread.
+  void open_lanes(std::vector<Lane*> lanes, std::vector<LoopLinks*> links);
+  /// Sends over the control connection. From any thread.
   void send(NodeId to, Cargo cargo);
   /// From that lane's loop.
   void report(const Lane* lane, LaneStatus status);
@@ -209,6 +209,9 @@ class MemberLink final : public CatalogBackend, public std::enable_shared_from_t
   /// The last one waits for lanes that are not open yet.
   void order_lanes(const LaneOrder& order);
   void deliver(NodeId from, Parcel parcel);
+  /// These two implement `DataLoops`.
+  std::size_t count_data_loops() const;
+  void post_to_data_loop(std::size_t loop, std::function<void(LoopLinks&)> work);
   /// It expires when the loops of all lanes have turned.
   std::weak_ptr<void> ask_loops();
   /// Nothing until each has said something.
@@ -241,6 +244,7 @@ class MemberLink final : public CatalogBackend, public std::enable_shared_from_t
   std::vector<CatalogUpdate> carried_;
   std::shared_ptr<const MemberStatus> status_;
   std::vector<Lane*> lanes_;
+  std::vector<LoopLinks*> loop_links_;  ///< One for each lane.
   std::shared_ptr<interest::RoutingLink> routing_;
   std::optional<LaneOrder> order_;
   std::map<const Lane*, LaneStatus> reports_;

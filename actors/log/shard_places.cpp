@@ -12,9 +12,14 @@ std::vector<std::size_t> place_shards(const std::vector<std::optional<std::size_
   std::vector<std::int64_t> missing(loops, static_cast<std::int64_t>(share)), credit(loops);
   for (const auto& journal : found)
     if (journal && missing[*journal % loops] > 0) --missing[*journal % loops];
+  // Nodes with equally many loops should agree, so that a data link joins the two loops of a shard.
+  std::vector<std::optional<std::size_t>> chosen = found;
+  for (std::size_t shard = 0; shard < chosen.size(); ++shard)
+    if (!chosen[shard] && missing[shard % loops] > 0) --missing[chosen[shard].emplace(shard % loops)];
   const std::int64_t all = std::accumulate(missing.begin(), missing.end(), std::int64_t{0});
+
   std::vector<std::size_t> places;
-  for (const auto& journal : found) {
+  for (const auto& journal : chosen) {
     if (journal) {
       places.push_back(*journal);
       continue;

@@ -52,6 +52,10 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
       const auto note = decode_note(std::get<cluster::MemberNote>(cargo));
       note ? hear_note(from, *note) : replica_->disconnect(from, "it sent a note that cannot be read");
     };
+    options_.place.data_loops = {[this] { return options_.link->count_data_loops(); },
+                                 [this](std::size_t index, std::function<void(cluster::LoopLinks&)> work) {
+                                   options_.link->post_to_data_loop(index, std::move(work));
+                                 }};
     if (options_.duty == Duty::alone) started_in_ = cluster::Tenure{options_.alone_epoch};
     replica_ = std::make_shared<cluster::CatalogReplica>(loop(), options_.place);
     connect_link();
@@ -430,6 +434,7 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
     has_given_up_lease_ = false;
     options_.link->release();
     options_.link = options_.link->successor();
+    replica_->follow_data_loops();
     connect_link();
     options_.link->carry({std::make_shared<CatalogChange>(), contents.state, *contents.whole.settings}, [] {});
     options_.hand_over({Duty::member, options_.link, std::move(contents)});
@@ -465,6 +470,7 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
   void send(NodeId to, cluster::Cargo cargo) override { replica_->send(to, std::move(cargo)); }
   void disconnect(NodeId node, const std::string& sentence) override { replica_->disconnect(node, sentence); }
   void look_at_lanes() override {
+    replica_->follow_data_loops();
     if (const auto told = options_.link->lanes(); told && told->has_disk_failed)
       report_.note_failed_disk(loop().now_ms());
     look_soon();

@@ -27,6 +27,7 @@ BRAID_FIELDS(interest::PieceId, &S::from, &S::to, &S::stream, &S::number);
 BRAID_FIELDS(interest::Piece, &S::id, &S::loaded, &S::opened, &S::added, &S::removed, &S::completed);
 BRAID_FIELDS(member::AppliedQuery, &S::index);
 BRAID_FIELDS(member::AppliedEverywhere, &S::index);
+BRAID_REGISTER_FORM(member::Note);
 
 }  // namespace braid::calls
 

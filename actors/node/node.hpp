@@ -136,6 +136,7 @@ class Node {
   std::uint64_t journal_file_bytes(std::size_t journals) const;
   Outcome<std::string> forget_deleted_partitions();
   void open_lanes();
+  cluster::LoopLinks& open_loop_links(Loop& loop);
   /// Each shard lives where its records are, and one without any wherever there is room (shard_places.hpp).
   Outcome<std::string> place_shards();
   /// For the start of a single node: it clears old spills, and skips the offsets of records that were only in memory.
@@ -210,7 +211,8 @@ class Node {
   std::vector<std::unique_ptr<Journal>> journals_;   ///< number i is on loop i modulo the number of loops
   std::vector<std::unique_ptr<Services>> services_;  ///< by loop
   std::set<const Journal*> with_lost_entries_;
-  std::vector<std::shared_ptr<cluster::Lane>> lanes_;  ///< of the loops that have shards
+  std::vector<std::shared_ptr<cluster::Lane>> lanes_;            ///< of the loops that have shards
+  std::vector<std::shared_ptr<cluster::LoopLinks>> loop_links_;  ///< One for each lane.
   Gatehouse gatehouse_{settings_};
   std::vector<std::unique_ptr<Door>> doors_;                           ///< by loop
   std::vector<std::unique_ptr<kafka::FetchSessions>> fetch_sessions_;  ///< by loop

@@ -9,6 +9,7 @@
 #include "actors/log/spill/partition_pool.hpp"
 #include "actors/node/bound_connections.hpp"
 #include "actors/node/node.hpp"
+#include "cluster/rpc/loop_links.hpp"
 #include "cluster/shards/lane.hpp"
 #include "model/crc32c.hpp"
 #include "model/max_loops.hpp"
@@ -161,9 +162,26 @@ Outcome<std::string> Node::place_shards() {
   return ok;
 }
 
+/// They belong to the lane that is opened next.
+cluster::LoopLinks& Node::open_loop_links(Loop& loop) {
+  const std::size_t index = lanes_.size();
+  const auto send_control = [this](NodeId to, cluster::Parcel parcel) { start_.link->send(to, std::move(parcel)); };
+  const auto receive = [this, index](NodeId from, cluster::Parcel parcel) {
+    cluster::Lane& own = *lanes_[index];
+    if (std::ranges::all_of(parcel.messages, [&](const auto& message) { return own.has(message.shard); }))
+      return own.hear(from, parcel);
+    // The peer has its shards on other loops than this node. Each loop still gets its messages in their order.
+    const auto shared = std::make_shared<const cluster::Parcel>(std::move(parcel));
+    const std::size_t bytes = bytes_of(*shared);
+    for (const auto& lane : lanes_) lane.get() == &own ? own.hear(from, *shared) : lane->post(from, shared, bytes);
+  };
+  return *loop_links_.emplace_back(std::make_shared<cluster::LoopLinks>(loop, index, send_control, receive));
+}
+
 /// On a node alone too, since it may grow while it runs.
 void Node::open_lanes() {
   std::vector<cluster::Lane*> all;
+  std::vector<cluster::LoopLinks*> all_links;
   for (auto& services : services_) {
     std::vector<cluster::Lane::Shard> shards;
     for (const auto& log : services->shard_logs)
@@ -171,7 +189,8 @@ void Node::open_lanes() {
     services->has_replicating_neighbour = !starts_alone();
     if (shards.empty()) continue;
     cluster::LaneOptions options;
-    options.send = [this](NodeId to, cluster::Parcel parcel) { start_.link->send(to, std::move(parcel)); };
+    all_links.push_back(&open_loop_links(services->loop));
+    options.send = std::bind_front(&cluster::LoopLinks::send, all_links.back());
     options.report = [this, &own = *services, waits = false, has_grown = false](cluster::LaneStatus status) mutable {
       if (own.is_replicated() && !std::exchange(has_grown, true))
         for (const auto& each : services_)
@@ -226,7 +245,7 @@ void Node::open_lanes() {
     services->when_disk_is_low.add([lane = services->lane] { lane->status_changed(); });
     all.push_back(services->lane);
   }
-  start_.link->open_lanes(std::move(all));
+  start_.link->open_lanes(std::move(all), std::move(all_links));
 }
 
 void Node::tidy_logs(Services& services) {

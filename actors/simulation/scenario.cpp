@@ -287,9 +287,9 @@ LinkPlan read_link(const YamlNode& node, const Scenario& scenario, Random& chanc
 }
 
 Scenario read_whole(const YamlNode& root, const Choices& choices) {
-  const Members given =
-      members_in(root, {"nodes", "shards", "duration", "delay", "disk_delay", "loss", "portion", "settings", "vary",
-                        "topics", "in_memory", "teams", "clients", "faults", "ignore", "link_delay", "links", "check"});
+  const Members given = members_in(
+      root, {"nodes", "shards", "duration", "delay", "disk_delay", "loss", "portion", "settings", "vary", "topics",
+             "in_memory", "teams", "clients", "faults", "ignore", "link_delay", "links", "check", "count_from"});
   Random chance(~choices.seed);
   const auto draw = [&](const YamlNode* node) -> const YamlNode& { return drawn_from(*node, chance); };
   Scenario scenario{.seed = choices.seed, .settings_flags = choices.settings, .extensions = choices.extensions};
@@ -302,6 +302,7 @@ Scenario read_whole(const YamlNode& root, const Choices& choices) {
     if (name == "nodes") scenario.nodes = static_cast<std::int32_t>(number_in(draw(value), 1, kMostNodes));
     if (name == "shards") scenario.shards = static_cast<std::uint32_t>(number_in(draw(value), 1, 256));
     if (name == "duration") scenario.duration_ms = duration_in(draw(value), 1);
+    if (name == "count_from") scenario.count_from_ms = duration_in(*value);
     if (name == "delay") scenario.delay_ms = duration_in(draw(value));
     if (name == "link_delay") scenario.link_delay_ms = duration_in(draw(value));
     if (name == "disk_delay") scenario.disk_delay_ms = duration_in(draw(value));
@@ -324,6 +325,8 @@ Scenario read_whole(const YamlNode& root, const Choices& choices) {
       expect(scenario.topics.contains(text_in(item)), item, "'" + item.text + "' among the topics");
       scenario.in_memory.insert(item.text);
     }
+  if (scenario.count_from_ms)
+    expect(*scenario.count_from_ms < scenario.duration_ms, *given.at("count_from"), "a time within the duration");
   if (choices.nodes != 0) scenario.nodes = choices.nodes;
   if (given.contains("links"))
     for (const YamlNode& item : items_in(*given.at("links")))

@@ -6,6 +6,7 @@
 
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
 #include <vector>
@@ -86,6 +87,7 @@ struct Scenario {
   std::int32_t nodes = 3;
   std::uint32_t shards = 256;
   std::int64_t duration_ms = 10'000;
+  std::optional<std::int64_t> count_from_ms{};   ///< The verdict has the costs from then until the end of the duration.
   std::int64_t delay_ms = 2, disk_delay_ms = 3;  ///< at most
   std::int64_t link_delay_ms = 0;                ///< the most that the seed adds to a link that `links` does not name
   std::vector<LinkPlan> links{};

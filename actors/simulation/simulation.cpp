@@ -3,6 +3,7 @@
 
 #include "actors/node/broker.hpp"
 #include "actors/simulation/client.hpp"
+#include "actors/simulation/costs.hpp"
 #include "actors/simulation/faults.hpp"
 #include "model/portion.hpp"
 #include "runtime/log_control.hpp"
@@ -44,7 +45,12 @@ class Run {
     create_topics(scenario.topics.begin());
     faults_.begin();
     stage_.before_receipt = [this] { look_for_leader(); };
-    while (stage_.loop.now_ms() < scenario.duration_ms) go_on();
+    go_on_until(scenario.count_from_ms.value_or(scenario.duration_ms));
+    if (scenario.count_from_ms) {
+      const Costs costs(stage_);
+      go_on_until(scenario.duration_ms);
+      costs_ = costs.to_json();
+    }
     faults_.heal();
     const std::int64_t healed_ms = stage_.loop.now_ms();
     if (recover()) {
@@ -83,6 +89,10 @@ class Run {
     look_for_leader();
     if (cluster_.problem().empty()) faults_.note_whole();
     most_kept_elsewhere_ = std::max(most_kept_elsewhere_, cluster_.shards_kept_elsewhere());
+  }
+
+  void go_on_until(std::int64_t ms) {
+    while (stage_.loop.now_ms() < ms) go_on();
   }
 
   void look_for_leader() {
@@ -145,6 +155,7 @@ class Run {
       told.emplace_back("rejected", count);
     if (const std::int64_t count = stage_.count_of(Event::Kind::accepted); count > 0)
       told.emplace_back("accepted", count);
+    if (costs_) told.emplace_back("costs", *costs_);
     return told;
   }
 
@@ -156,6 +167,7 @@ class Run {
   const Machine* leader_ = nullptr;
   std::optional<std::int64_t> term_;  ///< in which that has served last, since it was appointed
   bool has_stepped_down_ = false;
+  std::optional<Json> costs_;
   std::int64_t recovery_ms_ = -1, most_kept_elsewhere_ = 0;
 };
 

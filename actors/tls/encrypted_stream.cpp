@@ -11,6 +11,7 @@
 #include "model/receive_buffer.hpp"
 #include "runtime/backlog.hpp"
 #include "runtime/log.hpp"
+#include "runtime/movable_stream.hpp"
 #include "runtime/overdue_turn.hpp"
 #include "runtime/take_over.hpp"
 
@@ -40,11 +41,25 @@ void seal(Outbox& outbox, Engine& engine) {
   }
 }
 
+class DetachedConnection final : public DetachedStream {
+ public:
+  DetachedConnection(std::unique_ptr<DetachedStream> tcp, std::unique_ptr<Engine> engine, std::string_view decrypted)
+      : tcp_(std::move(tcp)), engine_(std::move(engine)), decrypted_(decrypted) {}
+
+  std::unique_ptr<Stream> attach(Loop& loop) override;
+
+ private:
+  const std::unique_ptr<DetachedStream> tcp_;
+  std::unique_ptr<Engine> engine_;
+  const std::string decrypted_;
+};
+
 /// Both the handler of the TCP stream and the body of the one that the session holds. The session may let go of it
 /// inside any callback, so each keeps it alive to its own end.
 class Connection final : public StreamHandler, public std::enable_shared_from_this<Connection> {
  public:
-  Connection(Loop& loop, LoopMetrics& metrics, std::unique_ptr<Stream> tcp, std::unique_ptr<Engine> engine,
+  /// A connection that has moved from another loop has no `metrics`, which belong to that loop.
+  Connection(Loop& loop, LoopMetrics* metrics, std::unique_ptr<Stream> tcp, std::unique_ptr<Engine> engine,
              std::size_t handshake_bytes)
       : loop_(loop),
         metrics_(metrics),
@@ -56,9 +71,11 @@ class Connection final : public StreamHandler, public std::enable_shared_from_th
     tcp_->set_marks(0, 0);
     tcp_->pause_reading();
     tcp_->start(*this);
-    ++metrics_.tls_connections;
+    if (metrics_) ++metrics_->tls_connections;
   }
-  virtual ~Connection() { --metrics_.tls_connections; }
+  virtual ~Connection() {
+    if (metrics_) --metrics_->tls_connections;
+  }
 
   const Stream& tcp() const { return *tcp_; }
   const TlsFacts& facts() const { return facts_; }
@@ -118,6 +135,19 @@ class Connection final : public StreamHandler, public std::enable_shared_from_th
     tcp_->abort();
     end(reason);
   }
+  std::unique_ptr<DetachedStream> detach() {
+    if (phase_ != Phase::open || engine_->state() != Engine::State::open || outbox_.bytes() != 0) return nullptr;
+    auto tcp = braid::detach(*tcp_);
+    if (!tcp) return nullptr;
+    let_go();
+    return std::make_unique<DetachedConnection>(std::move(tcp), std::move(engine_), plain_.readable());
+  }
+
+  void resume_detached(std::string_view decrypted) {
+    has_priority_ = true;
+    append_received(plain_, decrypted);
+  }
+
   /// The session's stream is destroyed.
   void let_go() {
     handler_ = nullptr;
@@ -175,7 +205,7 @@ class Connection final : public StreamHandler, public std::enable_shared_from_th
     if (turn_requested_) return;
     loop_.at_turn_end([self = shared_from_this()] {
       const bool has_much_to_do = self->offer_again_ || self->above_mark_ || self->outbox_.bytes() > kModestWriteBytes;
-      if (has_much_to_do && is_turn_overdue()) return self->stand_in_line();
+      if (has_much_to_do && !self->has_priority_ && is_turn_overdue()) return self->stand_in_line();
       self->take_turn();
     });
     turn_requested_ = true;
@@ -224,7 +254,7 @@ class Connection final : public StreamHandler, public std::enable_shared_from_th
 
   void end_if_over() {
     if (engine_->state() == Engine::State::failed) {
-      ++metrics_.protocol_errors;
+      if (metrics_) ++metrics_->protocol_errors;
       log_end(engine_->failure());
       return hang_up({CloseReason::Kind::failed, EPROTO});
     }
@@ -269,9 +299,9 @@ class Connection final : public StreamHandler, public std::enable_shared_from_th
   }
 
   Loop& loop_;
-  LoopMetrics& metrics_;
+  LoopMetrics* const metrics_;
   const std::unique_ptr<Stream> tcp_;
-  const std::unique_ptr<Engine> engine_;
+  std::unique_ptr<Engine> engine_;  ///< It is null after `detach`.
   const TlsFacts facts_;
   const std::size_t engine_bytes_;
   StreamHandler* handler_ = nullptr;
@@ -284,11 +314,12 @@ class Connection final : public StreamHandler, public std::enable_shared_from_th
   std::int64_t close_by_ms_ = 0;
   Phase phase_ = Phase::open;
   bool paused_ = false, above_mark_ = false, turn_requested_ = false, is_in_line_ = false, forgotten_ = false;
-  bool offer_again_ = false;  ///< what was left at a pause
-  bool backed_up_ = false;    ///< the outbox waits for the peer, not just for the turn's end
+  bool has_priority_ = false;  ///< See DetachedStream::attach.
+  bool offer_again_ = false;   ///< what was left at a pause
+  bool backed_up_ = false;     ///< the outbox waits for the peer, not just for the turn's end
 };
 
-class EncryptedStream final : public TransferableStream {
+class EncryptedStream final : public TransferableStream, public MovableStream {
  public:
   explicit EncryptedStream(std::shared_ptr<Connection> connection) : connection_(std::move(connection)) {}
   ~EncryptedStream() override {
@@ -301,6 +332,12 @@ class EncryptedStream final : public TransferableStream {
     connection_->set_handler(nullptr);
     return next;
   }
+  std::unique_ptr<DetachedStream> detach() override {
+    auto detached = ours_ ? connection_->detach() : nullptr;
+    if (detached) ours_ = false;
+    return detached;
+  }
+
   void start(StreamHandler& handler) override {
     if (ours_) connection_->set_handler(&handler);
   }
@@ -344,12 +381,20 @@ class EncryptedStream final : public TransferableStream {
   bool ours_ = true;  ///< neither taken over nor forgotten
 };
 
+std::unique_ptr<Stream> DetachedConnection::attach(Loop& loop) {
+  auto tcp = tcp_->attach(loop);
+  if (!tcp) return nullptr;
+  const auto connection = std::make_shared<Connection>(loop, nullptr, std::move(tcp), std::move(engine_), 0);
+  connection->resume_detached(decrypted_);
+  return std::make_unique<EncryptedStream>(connection);
+}
+
 }  // namespace
 
 std::unique_ptr<Stream> open_encrypted_stream(Loop& loop, LoopMetrics& metrics, std::unique_ptr<Stream> tcp,
                                               std::unique_ptr<Engine> engine, std::size_t handshake_bytes) {
   return std::make_unique<EncryptedStream>(
-      std::make_shared<Connection>(loop, metrics, std::move(tcp), std::move(engine), handshake_bytes));
+      std::make_shared<Connection>(loop, &metrics, std::move(tcp), std::move(engine), handshake_bytes));
 }
 
 }  // namespace braid::tls

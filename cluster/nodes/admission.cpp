@@ -23,6 +23,14 @@ std::optional<Refusal> refusal_of_stranger(const Identity& own, const std::strin
   return std::nullopt;
 }
 
+std::optional<Refusal> refusal_of_version(const Roster& roster, const NodeCard& card) {
+  if (!roster.is_too_old(card)) return std::nullopt;
+  return Refusal{
+      fmt::format("node {} speaks version {} of the cluster protocol, and the cluster has been upgraded to version {}: "
+                  "upgrade that node",
+                  card.replica.node.value, card.traits.version, roster.version())};
+}
+
 std::optional<Refusal> refusal_by_roster(const Roster& roster, const raft::Membership& committed, ReplicaId replica) {
   const auto* row = roster.find(replica);
   if (!row || row->standing == Standing::enrolled || committed.is_member(replica)) return std::nullopt;

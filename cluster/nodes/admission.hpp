@@ -12,6 +12,9 @@ namespace braid::cluster {
 /// Why `peer` is none of ours. `cluster_id`: the one that this node was told to be in, or empty.
 std::optional<Refusal> refusal_of_stranger(const Identity& own, const std::string& cluster_id, const Hello& peer);
 
+/// Once all nodes speak a version, the cluster may use it, so it admits no older node.
+std::optional<Refusal> refusal_of_version(const Roster& roster, const NodeCard& card);
+
 /// Why a replica has no place. A retired one is told only when Raft no longer counts on it.
 std::optional<Refusal> refusal_by_roster(const Roster& roster, const raft::Membership& committed, ReplicaId replica);
 

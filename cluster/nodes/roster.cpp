@@ -55,6 +55,7 @@ bool Roster::has_room_for(NodeId node) const {
 }
 
 bool Roster::is_news(const NodeCard& card) const {
+  if (is_too_old(card)) return false;
   const auto* row = find(card.replica);
   if (!row) return has_room_for(card.replica.node);
   // A node that founds a cluster alone is first enrolled without its traits.

@@ -50,6 +50,10 @@ struct Roster {
   std::vector<NodeId> with_role(bool Traits::*role) const;
   /// Returns the oldest protocol version with which an enrolled node last started, or 0 if there is no node.
   std::uint16_t version() const;
+  /// Whether enrolling that card would lower the version. Only the logs of earlier designs contain such a step.
+  bool is_too_old(const NodeCard& card) const {
+    return card.traits.version >= first_rolling_version && card.traits.version < version();
+  }
   bool has_room_for(NodeId node) const;
   /// Whether enrolling would change anything: a new node, a new replica of a node, a later start, or other traits.
   bool is_news(const NodeCard& card) const;

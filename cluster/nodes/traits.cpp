@@ -7,10 +7,13 @@
 
 namespace braid::cluster {
 
-std::uint16_t protocol_version() {
+ProtocolVersions protocol_versions() {
   // The compiler cannot fold this text, so the upgrade test can make a binary of another version by changing it.
-  static const volatile char text[] = "17 is the version of the protocol between Braid's nodes";
-  return static_cast<std::uint16_t>((text[0] - '0') * 10 + (text[1] - '0'));
+  static const volatile char text[] = "18 to 18 are the versions of the protocol between Braid's nodes";
+  const auto number_at = [](int at) {
+    return static_cast<std::uint16_t>((text[at] - '0') * 10 + (text[at + 1] - '0'));
+  };
+  return {number_at(0), number_at(6)};
 }
 
 Traits traits_of(const Settings& settings) {

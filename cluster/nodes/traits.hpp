@@ -10,8 +10,20 @@
 
 namespace braid::cluster {
 
-/// Returns the version of the protocol between nodes. A node talks only to nodes of the same version.
-std::uint16_t protocol_version();
+struct ProtocolVersions {
+  std::uint16_t oldest = 0, newest = 0;
+};
+
+/// Returns the versions of the protocol between nodes that this build speaks. cluster/wire/README.md says when they
+/// change.
+ProtocolVersions protocol_versions();
+
+inline std::uint16_t protocol_version() {
+  return protocol_versions().newest;
+}
+
+/// From this version on, a cluster is upgraded one node at a time.
+inline constexpr std::uint16_t first_rolling_version = 18;
 
 /// The version of a stored card that has no traits.
 inline constexpr std::uint16_t version_without_traits = 2;
@@ -21,7 +33,7 @@ struct Traits {
   bool is_journal = true;  ///< may keep and lead the shards
   bool is_meta = true;     ///< may vote on the catalog
   std::string rack{};
-  std::uint16_t version = version_without_traits;  ///< of the protocol between nodes
+  std::uint16_t version = version_without_traits;  ///< the newest of the protocol between nodes
   friend bool operator==(const Traits&, const Traits&) = default;
 };
 Traits traits_of(const Settings& settings);

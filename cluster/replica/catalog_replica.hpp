@@ -23,13 +23,16 @@ class CatalogReplica final : public CatalogBackend, public std::enable_shared_fr
   void read(Requests::Done done);
   /// The catalog as of the last update that was published before `done`. If that cannot be had now, `done` is dropped.
   void load_published(std::function<void(CatalogContents)> done);
-  /// Over this replica's connections. Dropped when that node is not reached; a parcel also when it has too much to
-  /// take.
+  /// Over this replica's connections. It is dropped when that node is not reached, or has too much to take.
   void send(NodeId to, Cargo cargo) {
     if (presence_) presence_->send(to, std::move(cargo));
   }
   void disconnect(NodeId node, const std::string& sentence) {
     if (presence_) presence_->disconnect(node, sentence);
+  }
+  /// Call it when `ReplicaOptions::data_loops` may have started or stopped.
+  void follow_data_loops() {
+    if (presence_) presence_->follow_data_loops();
   }
   const LastPulses& pulses() const { return context_.pulses; }
   /// They may be switched off at any time, so no vote is moved to them.

@@ -9,6 +9,7 @@
 #include "cluster/nodes/roster.hpp"
 #include "cluster/raft/membership.hpp"
 #include "cluster/replica/spreading.hpp"
+#include "cluster/rpc/data_loops.hpp"
 #include "cluster/wire/member_note.hpp"
 #include "cluster/wire/parcel.hpp"
 #include "config/topic_settings.hpp"
@@ -20,7 +21,8 @@ namespace braid::cluster {
 /// Fixed at the first start, whatever the number of loops is then: enough to keep many cores and nodes busy.
 inline constexpr std::uint32_t default_shards = 256;
 
-/// What travels on the replica's connections and is not its own: the shards' and the members'.
+/// What travels on the replica's connections and is not its own: the shards' heartbeats and votes, and the members'
+/// notes.
 using Cargo = std::variant<Parcel, MemberNote>;
 
 enum class Phase {
@@ -71,6 +73,7 @@ struct ReplicaOptions {
   /// Likewise, with what another node has sent.
   std::function<void(NodeId, Cargo)> receive = [](NodeId, const Cargo&) {};
 
+  DataLoops data_loops{};
   std::int64_t request_timeout_ms = 10'000;
   std::size_t compact_after_bytes = 8 << 20;  ///< of entries applied since the log's base
   std::size_t snapshot_piece_bytes = 256 << 10;

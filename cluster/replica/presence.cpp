@@ -16,11 +16,6 @@ namespace {
 
 constexpr std::uint64_t ticks_between_marks = 10, ticks_between_looks_for_log = 50;
 
-bool accepts_entries(const ShardMessage& message) {
-  const auto* frame = std::get_if<RaftFrame>(&message.body);
-  return frame && std::holds_alternative<raft::AppendAccepted>(frame->payload);
-}
-
 }  // namespace
 
 Charter draft_charter(Loop& loop, const ReplicaOptions& options) {
@@ -33,7 +28,8 @@ Presence::Presence(Loop& loop, ReplicaContext& context, const Recovered& found, 
       context_(context),
       own_(context.own),
       wake_(std::move(wake)),
-      mesh_(context.options.network ? *context.options.network : loop.network(), own_, *this),
+      mesh_(loop, context.options.network ? *context.options.network : loop.network(), own_, *this,
+            context.options.data_loops),
       host_(context, mesh_, found) {
   const std::uint16_t port = context.options.port != 0 ? context.options.port : parse_host_port(own_.address)->port;
   if (auto listening = mesh_.listen(context.options.bind, port); !listening) end({listening.error(), true});
@@ -42,6 +38,7 @@ Presence::Presence(Loop& loop, ReplicaContext& context, const Recovered& found, 
 void Presence::end(Ending ending) {
   if (ending_) return;
   ending_ = std::move(ending);
+  mesh_.stop_data_links();
   context_.log_worker.suspend();
   context_.catalog_worker.suspend();
   wake_();
@@ -122,6 +119,7 @@ std::optional<Refusal> Presence::judge_peer(const Hello& peer) {
     end({.sentence = fmt::format("{} is joining cluster \"{}\"", own_.address, peer.charter->cluster_id),
          .charter = peer.charter});
   if (ending_) return Refusal{ending_->is_good_news() ? "" : ending_->sentence};
+  if (auto refusal = refusal_of_version(host_.roster(), peer.card)) return refusal;
   // Only a leader's roster is sure to be new.
   if (leader() == own_.replica && !committed_members().is_member(peer.card.replica) &&
       !host_.roster().has_room_for(peer.card.replica.node))
@@ -170,10 +168,8 @@ void Presence::hear_peer(const NodeCard& peer, Frame frame) {
   }
   // A new node shows no certificate, whose dates would keep it out. As a member it would soon delete by its clock.
   if (context_.far_clocks.contains(peer.replica.node) && !committed_members().is_member(own_.replica)) return;
-  if (auto* parcel = std::get_if<Parcel>(&frame.body)) {
-    note_parcel(*parcel);
+  if (auto* parcel = std::get_if<Parcel>(&frame.body))
     return context_.options.receive(peer.replica.node, std::move(*parcel));
-  }
   if (auto* note = std::get_if<MemberNote>(&frame.body))
     return context_.options.receive(peer.replica.node, std::move(*note));
   host_.hear(peer.replica, std::move(frame.body));
@@ -182,24 +178,20 @@ void Presence::hear_peer(const NodeCard& peer, Frame frame) {
 
 void Presence::send(NodeId to, Cargo cargo) {
   if (ending_) return;
-  if (const auto* parcel = std::get_if<Parcel>(&cargo)) note_parcel(*parcel);
   std::visit([&](auto& body) { mesh_.send(to, std::move(body)); }, cargo);
-}
-
-/// A follower says that it has entries, and its leader hears it: a commit may count on both from now on.
-void Presence::note_parcel(const Parcel& parcel) {
-  have_shards_written_ = have_shards_written_ || std::ranges::any_of(parcel.messages, accepts_entries);
 }
 
 /// Sightings alone advance no mark, or two nodes would keep each other writing.
 void Presence::save_mark() {
   if (++ticks_since_mark_ < ticks_between_marks || !context_.log_worker.is_idle()) return;
-  if (!have_shards_written_ && !has_new_sightings_) return;
-  context_.log_worker.run_unawaited([files = context_.files, advances = have_shards_written_,
+  // A follower has said that it has entries, and its leader has heard it: a commit may count on both from now on.
+  const bool have_shards_written = mesh_.take_shards_written();
+  if (!have_shards_written && !has_new_sightings_) return;
+  context_.log_worker.run_unawaited([files = context_.files, advances = have_shards_written,
                                      seen = context_.sightings] { return files->save_mark(advances, seen); },
                                     [this](Mark mark) { context_.own.starts.back() = mark; });
   ticks_since_mark_ = 0;
-  have_shards_written_ = has_new_sightings_ = false;
+  has_new_sightings_ = false;
 }
 
 void Presence::look_for_log() {

@@ -30,6 +30,7 @@ class Presence final : Mesh::Handler {
   void end_turn();
   void send(NodeId to, Cargo cargo);
   void disconnect(NodeId node, const std::string& sentence) { mesh_.disconnect(node, sentence); }
+  void follow_data_loops() { mesh_.follow_data_loops(); }
   bool make_way(const std::set<NodeId>& not_for) { return !ending_ && host_.make_way(not_for); }
   /// From now on nothing is heard, said or written. The first reason counts.
   void end(Ending ending);
@@ -52,7 +53,6 @@ class Presence final : Mesh::Handler {
   void notice_copy(const Hello& witness, const Mark& forgotten);
   void note_sighting(Sighting seen, Source source);
   void note_hearsay(const Hello& peer);
-  void note_parcel(const Parcel& parcel);
   void save_mark();
   void look_for_log();
   void compare_clocks(NodeId peer, std::int64_t its_wall_ms);
@@ -73,7 +73,7 @@ class Presence final : Mesh::Handler {
   std::uint64_t ticks_since_mark_ = 0, ticks_since_look_ = 0;
   std::string awaited_;
   bool has_heard_peer_ = false;
-  bool have_shards_written_ = false, has_new_sightings_ = false;  ///< since `save_mark` has written last
+  bool has_new_sightings_ = false;  ///< since `save_mark` has written last
   std::optional<Ending> ending_;
 };
 

@@ -21,12 +21,10 @@ UpgradeGate::UpgradeGate(Network& network, const ReplicaOptions& options, const 
       own_address_(options.address),
       cluster_nonce_(found.votes.identity.charter.value_or(Charter{}).nonce),
       peers_(options.seeds.begin(), options.seeds.end()) {
-  Roster roster = found.log.base.roster;
+  const Roster roster = latest_roster(found.log);
   raft::Membership members = found.log.base.snapshot.members;
-  for (const raft::Entry& entry : found.log.entries) {
+  for (const raft::Entry& entry : found.log.entries)
     if (entry.members) members = *entry.members;
-    if (const auto proposal = decode_proposal(entry.body)) roster.apply(*proposal);
-  }
   for (const RosterRow& row : roster.rows) {
     const bool is_voter = members.is_voter(row.card.replica);
     if (is_voter) voters_.insert(row.card.address);
@@ -49,7 +47,7 @@ Outcome<std::string> UpgradeGate::listen(const std::string& bind, std::uint16_t 
 
 void UpgradeGate::tick() {
   for (const auto& link : links_) {
-    if (link->was_dialled() && link->greeting() == own_greeting()) {
+    if (link->was_dialled() && link->greeting() && greeting_problem(*link->greeting()).empty()) {
       round_->upgraded.insert(link->address());
       link->close();
     }
@@ -132,8 +130,8 @@ void UpgradeGate::on_frame(Link& link, Frame frame) {
 
 void UpgradeGate::on_violation(Link& link, const std::string& sentence) {
   if (!round_ || !link.was_dialled()) return;
-  const std::uint16_t version = link.greeting().value_or(Greeting{}).version;
-  if (version != 0 && version < protocol_version())
+  const std::uint16_t version = link.greeting().value_or(Greeting{}).newest;
+  if (version != 0 && version < protocol_versions().oldest)
     round_->older[link.address()] = version;
   else
     round_->problems[link.address()] = sentence;

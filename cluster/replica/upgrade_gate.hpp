@@ -1,7 +1,8 @@
 // Braid, Apache-2.0.
 //
-// Holds back a node whose data directory an older version used last, until the cluster is being upgraded as a whole.
-// Meanwhile the node writes nothing and only exchanges greetings, so an operator can still go back to the old binary.
+// Holds back a node whose data directory was last used by a version that it does not speak, until the cluster is being
+// upgraded as a whole. Meanwhile the node writes nothing and only exchanges greetings, so an operator can still go back
+// to the old binary.
 //
 // The gate asks all known nodes in rounds. It opens when, in two rounds in a row, no older node has answered and a
 // majority of the catalog's voters runs this build. It also opens when a node of the upgraded cluster connects.

@@ -6,9 +6,13 @@
 
 #include "cluster/wire/frames.hpp"
 #include "cluster/wire/greeting.hpp"
-#include "runtime/stream.hpp"
+#include "runtime/movable_stream.hpp"
 
 namespace braid::cluster {
+
+/// Frames for a peer that has this many bytes left to take are dropped. It applies to each connection but the control
+/// one.
+inline constexpr std::size_t max_unsent_bulk_bytes = 2 * raft::Limits{}.window_bytes;
 
 class Link final : StreamHandler {
  public:
@@ -24,9 +28,11 @@ class Link final : StreamHandler {
   };
   /// Also the deadline of the handshake.
   static constexpr std::uint32_t max_silent_ticks = 15;
+  /// The control connection shows whether the peer lives, so a bulk connection that is up may be silent for longer.
+  static constexpr std::uint32_t max_silent_bulk_ticks = 50;
 
   /// `dialled`: the address, or empty if the connection was accepted; then the peer will name the channel.
-  Link(Owner& owner, std::unique_ptr<Stream> stream, std::string dialled, Channel channel);
+  Link(Owner& owner, std::unique_ptr<Stream> stream, std::string dialled, Channel channel, std::uint16_t data_link = 0);
   Link(const Link&) = delete;
   Link& operator=(const Link&) = delete;
 
@@ -37,7 +43,8 @@ class Link final : StreamHandler {
   /// Of the peer; empty for an accepted connection until the peer is admitted.
   const std::string& address() const { return address_; }
   Channel channel() const { return channel_; }
-  /// The peer's greeting, once it has arrived. The link is closed unless it equals this node's.
+  std::uint16_t data_link() const { return data_link_; }
+  /// The peer's greeting, once it has arrived. The link is closed unless the two have a version in common.
   const std::optional<Greeting>& greeting() const { return greeting_; }
   const std::optional<Hello>& peer() const { return peer_; }
   const Stream& stream() const { return *stream_; }
@@ -48,6 +55,14 @@ class Link final : StreamHandler {
   /// What can wait is sent only while there is room; `on_room` says when there is again.
   bool has_room();
   void count_tick();
+  std::uint32_t silent_ticks() const { return silent_ticks_; }
+  /// Whether the peer needs a sign of life. Any frame is one.
+  bool is_pulse_due() const;
+  /// Whether the pulse says more than the last one that was sent.
+  bool is_news(Pulse pulse) const;
+  /// Gives up the connection of an admitted data link, and closes this object. Returns null if the connection has
+  /// ended.
+  std::unique_ptr<DetachedStream> detach();
   /// What was sent still goes out.
   void close();
 
@@ -61,10 +76,12 @@ class Link final : StreamHandler {
   std::unique_ptr<Stream> stream_;
   std::string address_;
   Channel channel_;
+  std::uint16_t data_link_;
   const bool was_dialled_;
   std::optional<Greeting> greeting_;
   std::optional<Hello> peer_;
-  std::uint32_t silent_ticks_ = 0;
+  Pulse last_pulse_;
+  std::uint32_t silent_ticks_ = 0, ticks_since_frame_ = 0, ticks_since_pulse_ = 0;
   bool is_open_ = true, is_up_ = false;
 };
 

@@ -3,19 +3,19 @@
 // Who dials says hello first; who accepts answers with its own, or with a refusal. A pulse then says "admitted".
 #include "cluster/rpc/mesh.hpp"
 
-#include "cluster/rpc/overtaking.hpp"
 #include "config/address.hpp"
 #include "runtime/log.hpp"
 
 namespace braid::cluster {
 namespace {
 
-constexpr std::uint64_t pulse_ticks = 4;  ///< dialling is tried as often
+constexpr std::uint64_t round_ticks = 4;  ///< So often peers are judged again, told what has changed, and dialled.
 constexpr std::int64_t dial_timeout_ms = 1000;
-constexpr std::size_t max_links = 8 * max_nodes;
+constexpr std::size_t max_links = 16 * max_nodes;
+constexpr std::size_t most_data_links_dialled = 4;  ///< At a time, to one peer.
 
 Channel channel_for(const FrameBody& body) {
-  if (std::holds_alternative<Pulse>(body)) return Channel::control;
+  if (std::holds_alternative<Pulse>(body) || std::holds_alternative<Parcel>(body)) return Channel::control;
   if (const auto* note = std::get_if<MemberNote>(&body)) return note->is_bulk ? Channel::bulk : Channel::control;
   const auto* message = std::get_if<RaftFrame>(&body);
   return message && !std::holds_alternative<raft::Append>(message->payload) ? Channel::control : Channel::bulk;
@@ -37,18 +37,32 @@ Outcome<std::string> Mesh::listen(const std::string& bind, std::uint16_t port) {
 void Mesh::tick(const std::set<std::string>& wanted) {
   for (const auto& link : links_) link->count_tick();
   std::erase_if(links_, [](const auto& link) { return !link->is_open(); });
-  if (ticks_++ % pulse_ticks != 0) return;
-
+  follow_data_loops();
+  hand_over_data_links();
+  const std::vector<const Link*> connected = connected_peers();
+  std::vector<NodeId> nodes;
+  for (const Link* control : connected) nodes.push_back(control->peer()->card.replica.node);
+  data_links_.tick(nodes);
+  for (const Link* control : connected) dial_data_links(*control);
+  const bool is_round = ticks_++ % round_ticks == 0;
   const Pulse pulse = handler_.own_pulse();
   for (const auto& link : links_) {
     if (!link->is_up()) continue;
-    if (const auto refusal = handler_.judge_peer(*link->peer()))
+    const bool is_control = link->channel() == Channel::control;
+    if (!is_control && link->silent_ticks() > Link::max_silent_ticks &&
+        !find_link(link->peer()->card.replica, Channel::control))
+      link->close();
+    else if (const auto refusal = is_round ? handler_.judge_peer(*link->peer()) : std::nullopt)
       refuse(*link, *refusal);
-    else
-      send_on(*link, pulse);
+    else if (link->is_pulse_due() || (is_round && is_control && link->is_news(pulse_for(*link, pulse))))
+      send_on(*link, pulse_for(*link, pulse));
   }
+  if (!is_round) return;
   std::erase_if(problems_, [&](const auto& problem) { return !wanted.contains(problem.first); });
   for (const auto* peer : reached_peers()) problems_.erase(peer->card.address);
+  for (const Link* control : connected)
+    if (data_links_.is_stuck(control->peer()->card.replica.node))
+      problems_.try_emplace(control->address(), "the connections between the event loops cannot be made");
   for (const auto& address : wanted) {
     for (const auto channel : {Channel::control, Channel::bulk}) {
       const auto serves = [&](const auto& link) { return link->channel() == channel && link->address() == address; };
@@ -58,7 +72,7 @@ void Mesh::tick(const std::set<std::string>& wanted) {
 }
 
 void Mesh::dial(const Route& route) {
-  const auto target = parse_host_port(route.first);
+  const auto target = parse_host_port(route.address);
   if (!target || !dialling_->insert(route).second) return;
   auto connected = [this, route,
                     alive = std::weak_ptr(dialling_)](Result<std::unique_ptr<Stream>, std::string> stream) {
@@ -66,21 +80,65 @@ void Mesh::dial(const Route& route) {
     dialling_->erase(route);
     Link::Owner& owner = *this;
     if (stream)
-      say_hello(*links_.emplace_back(std::make_unique<Link>(owner, std::move(*stream), route.first, route.second)));
+      say_hello(*links_.emplace_back(
+          std::make_unique<Link>(owner, std::move(*stream), route.address, route.channel, route.data_link)));
     else
-      problems_[route.first] = stream.error();
+      problems_[route.address] = stream.error();
   };
   network_.connect(target->host, target->port, dial_timeout_ms, std::move(connected));
+}
+
+/// The node that has dialled the control connection dials these too, because the other may not be able to.
+void Mesh::dial_data_links(const Link& control) {
+  const ReplicaId peer = control.peer()->card.replica;
+  std::vector<std::uint16_t> missing = data_links_.missing(peer.node);
+  if (missing.empty() || !control.was_dialled() || !is_connected(peer)) return;
+  missing.resize(std::min(missing.size(), most_data_links_dialled));
+  for (const std::uint16_t number : missing) {
+    const auto is_under_way = [&](const auto& link) {
+      return link->is_open() && link->channel() == Channel::data && link->data_link() == number &&
+             link->address() == control.address();
+    };
+    if (std::ranges::none_of(links_, is_under_way)) dial({control.address(), Channel::data, number});
+  }
+}
+
+void Mesh::hand_over_data_links() {
+  for (const auto& link : links_) {
+    if (!link->is_open() || link->channel() != Channel::data || !link->peer()) continue;
+    if (link->stream().unsent_bytes() != 0) continue;  // Its hello is not out yet.
+    const NodeCard& peer = link->peer()->card;
+    data_links_.hand_over(peer, link->data_link(), link->detach());
+    if (const Link* control = find_link(peer.replica, Channel::control)) dial_data_links(*control);
+  }
+}
+
+void Mesh::follow_data_loops() {
+  if (!data_links_.follow_own_loops()) return;
+  send_pulses();
+  for (const Link* control : connected_peers()) dial_data_links(*control);
+}
+
+Pulse Mesh::pulse_for(const Link& link, Pulse pulse) const {
+  pulse.loops = data_links_.own_loops();
+  if (link.channel() == Channel::control && !link.was_dialled())
+    pulse.missing_data_links = data_links_.missing(link.peer()->card.replica.node);
+  return pulse;
 }
 
 void Mesh::say_hello(Link& link) {
   Hello hello = handler_.own_hello();
   hello.channel = link.channel();
+  hello.data_link = link.data_link();
   send_on(link, std::move(hello));
 }
 
 void Mesh::on_frame(Link& link, Frame frame) {
   if (auto* hello = std::get_if<Hello>(&frame.body)) return hear_hello(link, std::move(*hello));
+  if (const auto* pulse = std::get_if<Pulse>(&frame.body)) {
+    if (link.channel() == Channel::control) data_links_.hear_pulse(link.peer()->card, *pulse);
+    if (const Link* control = find_link(link.peer()->card.replica, Channel::control)) dial_data_links(*control);
+  }
   const auto* refusal = std::get_if<Refusal>(&frame.body);
   if (!refusal) return handler_.hear_peer(link.peer()->card, std::move(frame));
   on_violation(link, refusal->sentence);
@@ -95,10 +153,19 @@ void Mesh::hear_hello(Link& link, Hello hello) {
                          ": write the address the same way on both nodes"});
   auto refusal = refusal_of_double(hello.card);
   if (!refusal) refusal = handler_.judge_peer(hello);
+  if (!refusal && hello.channel == Channel::data &&
+      !(is_connected(hello.card.replica) && data_links_.admits(hello.card)))
+    refusal.emplace();
   if (refusal) return refuse(link, *refusal);
   link.admit(std::move(hello));
   if (!link.was_dialled()) say_hello(link);
-  send_on(link, handler_.own_pulse());
+  if (link.channel() == Channel::data) {
+    // A stream cannot be detached in its own callback, nor before the end of the turn has sent the hello.
+    return loop_.post([this, alive = std::weak_ptr(dialling_)] {
+      if (!alive.expired()) hand_over_data_links();
+    });
+  }
+  send_on(link, pulse_for(link, handler_.own_pulse()));
   close_duplicate_of(link);
 }
 
@@ -147,16 +214,23 @@ Link* Mesh::find_link(ReplicaId peer, Channel channel) const {
   return nullptr;
 }
 
-std::vector<const Hello*> Mesh::reached_peers() const {
+std::vector<const Link*> Mesh::connected_peers() const {
   std::vector<ReplicaId> with_bulk;
   for (const auto& link : links_)
     if (link->is_up() && link->channel() == Channel::bulk) with_bulk.push_back(link->peer()->card.replica);
   std::sort(with_bulk.begin(), with_bulk.end());
-  std::vector<const Hello*> peers;
+  std::vector<const Link*> peers;
   for (const auto& link : links_)
     if (link->is_up() && link->channel() == Channel::control &&
         std::binary_search(with_bulk.begin(), with_bulk.end(), link->peer()->card.replica))
-      peers.push_back(&*link->peer());
+      peers.push_back(link.get());
+  return peers;
+}
+
+std::vector<const Hello*> Mesh::reached_peers() const {
+  std::vector<const Hello*> peers;
+  for (const Link* control : connected_peers())
+    if (!data_links_.is_stuck(control->peer()->card.replica.node)) peers.push_back(&*control->peer());
   return peers;
 }
 
@@ -168,6 +242,7 @@ bool Mesh::send(NodeId to, FrameBody body) {
 }
 
 void Mesh::disconnect(NodeId node, const std::string& sentence) {
+  data_links_.forget(node);
   for (const auto& link : links_) {
     if (!link->is_up() || link->peer()->card.replica.node != node) continue;
     on_violation(*link, sentence);
@@ -178,17 +253,12 @@ void Mesh::disconnect(NodeId node, const std::string& sentence) {
 void Mesh::send_pulses() {
   const Pulse pulse = handler_.own_pulse();
   for (const auto& link : links_)
-    if (link->is_up() && link->channel() == Channel::control) send_on(*link, pulse);
+    if (link->is_up() && link->channel() == Channel::control) send_on(*link, pulse_for(*link, pulse));
 }
 
 bool Mesh::send(ReplicaId to, FrameBody body) {
   if (!reaches(to)) return false;
   Link& link = *find_link(to, channel_for(body));
-  // Also where no backlog is seen: the system's buffer alone may hold seconds of a narrow link.
-  if (auto* parcel = std::get_if<Parcel>(&body)) {
-    for (Parcel& ahead : take_overtaking(*parcel)) send_on(*find_link(to, Channel::control), std::move(ahead));
-    if (parcel->messages.empty()) return true;
-  }
   return send_on(link, std::move(body));
 }
 

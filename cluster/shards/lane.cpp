@@ -15,7 +15,7 @@ ShardMessage with_own_entries(ShardMessage message) {
   return message;
 }
 
-constexpr std::int64_t lane_tick_ms = 250;
+constexpr std::int64_t lane_tick_ms = 250, most_deferred_ms = 25;
 /// A lane that has sent nothing but heartbeats for so long, and missed none, rests: its ticks are `rest_tick_ms` apart.
 constexpr std::uint32_t ticks_until_rest = 8;
 /// Without a sync. Where all disks are as slow, or nobody waits for this one, nothing is won by giving up soon.
@@ -181,7 +181,20 @@ Errc Lane::refusal_of(const Bytes& batch) {
 }
 
 void Lane::send_remote(NodeId to, ShardMessage message) {
-  if (order_) options_.send(to, {all_generations_, {std::move(message)}});
+  if (!order_) return;
+  outboxes_[to].add(std::move(message));
+  schedule();
+}
+
+void Lane::send_remote_later(NodeId to, ShardMessage message) {
+  if (!order_) return;
+  Deferred& deferred = deferred_[to];
+  deferred.messages.push_back(std::move(message));
+  if (deferred.messages.size() > 1) return;
+  deferred.deadline = loop_.after(most_deferred_ms, [this, to] {
+    outboxes_.try_emplace(to);
+    schedule();
+  });
 }
 
 void Lane::stop() {
@@ -403,16 +416,26 @@ void Lane::end_turn() {
   }
   if (std::exchange(are_offers_due_, false)) make_offers();
   if (are_loans_due_) pursue_loans();
-  for (auto& [node, outbox] : outboxes_)
-    outbox.empty_into([this, to = node](auto messages) { options_.send(to, {all_generations_, std::move(messages)}); });
+  send_outboxes();
   if (std::exchange(is_status_due_, false)) report();
   for (std::size_t left = std::min(answers_.size(), portion(answers_at_once)); left > 0; --left) {
     const auto [done, error] = answers_.pop_front();
     done(error);
   }
+  send_outboxes();
   is_scheduled_ = false;
   if (!awake_.empty() || is_status_due_ || are_offers_due_ || !answers_.empty() || has_outdated_history())
     post_ahead(loop_, [this] { schedule(); });
+}
+
+void Lane::send_outboxes() {
+  for (auto& [node, outbox] : std::exchange(outboxes_, {})) {
+    if (auto deferred = deferred_.extract(node)) {
+      loop_.cancel(deferred.mapped().deadline);
+      for (ShardMessage& message : deferred.mapped().messages) outbox.add(std::move(message));
+    }
+    outbox.empty_into([this, to = node](auto messages) { options_.send(to, {all_generations_, std::move(messages)}); });
+  }
 }
 
 /// Not those of shards that have lost their leader: they may stay for long, and would hold up all others.

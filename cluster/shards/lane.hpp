@@ -96,6 +96,8 @@ class Lane {
   Errc append_shared(const SharedAppendRequest& request, AppendDone done);
   /// To that node's `hear_remote`; it may be lost.
   void send_remote(NodeId to, ShardMessage message);
+  /// Likewise, but it waits up to 25 ms for another message to that node, which may overtake it.
+  void send_remote_later(NodeId to, ShardMessage message);
   /// The disk takes writes, but is of little use. The node makes way if the other keepers can do without it.
   void distrust_disk(std::string why);
   /// Before the journals are closed.
@@ -151,6 +153,10 @@ class Lane {
     Errc error;
     AppendDone done;
   };
+  struct Deferred {
+    std::vector<ShardMessage> messages;
+    TimerId deadline;
+  };
   struct Sharer {
     ShardReplica* replica;
     raft::Entry entry;
@@ -169,6 +175,7 @@ class Lane {
   std::size_t forget_oldest();
   void end_turn();
   void end_turns_of_replicas();
+  void send_outboxes();
   void tell_of_tails();
   void make_offers();
   void pass_on_loans();
@@ -209,7 +216,8 @@ class Lane {
 
   std::atomic<std::size_t> posted_bytes_ = 0;  ///< and not heard yet
   std::vector<ShardReplica*> awake_;
-  std::map<NodeId, Outbox> outboxes_;
+  std::map<NodeId, Outbox> outboxes_;  ///< Only those that have messages.
+  std::map<NodeId, Deferred> deferred_;
   std::map<NodeId, Convoy> convoys_;
   Fifo<std::pair<AppendDone, Errc>> answers_;
   std::deque<SharedAppend> shared_;

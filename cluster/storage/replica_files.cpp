@@ -90,6 +90,17 @@ IoResult<RemovedFiles> ReplicaFiles::put_back_removed() {
 }
 
 /// Yields the refusal, if there is one; so does `take_charter`.
+Roster latest_roster(const LogContent& log) {
+  Roster roster = log.base.roster;
+  for (const raft::Entry& entry : log.entries)
+    if (const auto proposal = decode_proposal(entry.body)) roster.apply(*proposal);
+  return roster;
+}
+
+std::uint16_t needed_version(const VoteRecord& votes, const LogContent& log) {
+  return std::max(votes.version, latest_roster(log).version());
+}
+
 IoResult<std::string> ReplicaFiles::read_votes(const StartOrder& order) {
   const WholeFile& place = votes_.place();
   if (auto made = place.disk.make_directories(place.directory); !made) return Unexpected{made.error()};
@@ -106,11 +117,13 @@ IoResult<std::string> ReplicaFiles::read_votes(const StartOrder& order) {
     return place.path() +
            " is missing or damaged, so this node does not know how it has voted: remove the files catalog.* there, and "
            "it joins the cluster as a new replica";
-  if (record->version > protocol_version())
+  const auto log = log_.place().read();
+  if (!log) return Unexpected{log.error()};
+  if (const std::uint16_t needed = needed_version(*record, LogFile::parse(*log)); needed > protocol_version())
     return fmt::format(
-        "{} was last used by a newer release (cluster protocol version {}, here {}): start that release, or restore "
-        "a backup",
-        place.directory, record->version, protocol_version());
+        "{} has been upgraded by a newer release (cluster protocol version {}, here {}): start that release, or "
+        "restore a backup",
+        place.directory, needed, protocol_version());
   record_ = std::move(*record);
   const Identity& own = record_.identity;
   if (own.replica.node != order.node || own.address != order.address) {
@@ -234,10 +247,10 @@ IoResult<Recovered> ReplicaFiles::recover(const StartOrder& order) {
   catalog_.close();
   had_votes_ = true;
   auto refusal = read_votes(order);
-  if (refusal && refusal->empty() && record_.identity.charter && record_.version < protocol_version() &&
+  if (refusal && refusal->empty() && record_.identity.charter && record_.version < protocol_versions().oldest &&
       !order.may_upgrade)
     return recover_copy(order);
-  record_.version = protocol_version();
+  record_.version = std::max(record_.version, protocol_versions().oldest);
   if (refusal && refusal->empty() && !record_.identity.charter) refusal = take_charter(order);
   if (!refusal) return Unexpected{refusal.error()};
   if (!refusal->empty()) return Recovered{*refusal};

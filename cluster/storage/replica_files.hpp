@@ -42,6 +42,12 @@ struct RemovedFiles {
   bool is_mended = false;
 };
 
+/// Returns the roster after all entries of the log, committed or not.
+Roster latest_roster(const LogContent& log);
+
+/// Returns the protocol version that a build needs to use a directory. It rises when the last node has been upgraded.
+std::uint16_t needed_version(const VoteRecord& votes, const LogContent& log);
+
 class ReplicaFiles {
  public:
   ReplicaFiles(Disk& disk, const std::string& directory, TopicDefaults defaults)

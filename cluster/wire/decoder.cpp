@@ -155,12 +155,20 @@ class Unpacker {
     return {};
   }
   Hello unpack(const wire::Hello& it) {
-    return {up_to(Channel::bulk, it.channel()),
+    return {up_to(Channel::data, it.channel()),
             needed(it.card()),
             maybe(it.charter()),
             text(it.cluster_id()),
             list(it.seeds(), max_seeds),
-            list(it.sightings(), max_sightings + Roster::max_rows)};
+            list(it.sightings(), max_sightings + Roster::max_rows),
+            require(it.data_link() < max_data_links) ? it.data_link() : std::uint16_t{0}};
+  }
+  Pulse unpack(const wire::Pulse& it) {
+    Pulse pulse{text(it.leader()), it.in_force(), it.wall_ms(), it.reached(), it.loops()};
+    const auto* missing = it.missing_data_links();
+    if (require(it.loops() <= max_data_links) && missing && require(missing->size() <= max_data_links))
+      pulse.missing_data_links.assign(missing->begin(), missing->end());
+    return pulse;
   }
   /// Far enough from an overflow for any batch to follow.
   Offset offset(std::int64_t value) { return Offset(require(value >= 0 && value < INT64_MAX / 2) ? value : 0); }
@@ -189,7 +197,8 @@ class Unpacker {
             LeaderEpoch(it.sender_epoch()),
             PartitionId(it.partition()),
             {bytes(it.fields()), list(it.payloads(), SIZE_MAX)},
-            ShardId(it.sender_shard())};
+            ShardId(it.sender_shard()),
+            it.reply_may_wait()};
   }
   CallReply unpack(const wire::CallReply& it) {
     return {
@@ -234,8 +243,7 @@ class Unpacker {
     if (const auto* it = frame.body_as_MemberNote()) return MemberNote{it->kind(), it->is_bulk(), bytes(it->fields())};
     if (const auto* it = frame.body_as_Parcel()) return unpack(*it);
     if (const auto* it = frame.body_as_Raft()) return RaftFrame{Term{it->term()}, unpack(*it)};
-    if (const auto* it = frame.body_as_Pulse())
-      return Pulse{text(it->leader()), it->in_force(), it->wall_ms(), it->reached()};
+    if (const auto* it = frame.body_as_Pulse()) return unpack(*it);
     if (const auto* it = frame.body_as_Forward()) return Forward{list(it->proposals(), SIZE_MAX)};
     if (const auto* it = frame.body_as_SnapshotPiece())
       return SnapshotPiece{Term{it->term()}, it->offset(), it->is_last(), bytes(it->bytes())};

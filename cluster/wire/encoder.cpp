@@ -185,13 +185,14 @@ class Packer {
 
   Offset<wire::Hello> pack(const Hello& it) {
     return wire::CreateHello(out_, static_cast<std::uint8_t>(it.channel), pack(it.card), pack(it.charter),
-                             pack(it.cluster_id), tables(it.seeds), structs(it.sightings));
+                             pack(it.cluster_id), tables(it.seeds), structs(it.sightings), it.data_link);
   }
   Offset<wire::Refusal> pack(const Refusal& it) {
     return wire::CreateRefusal(out_, pack(it.sentence), static_cast<std::uint8_t>(it.standing));
   }
   Offset<wire::Pulse> pack(const Pulse& it) {
-    return wire::CreatePulse(out_, pack(it.leader), it.in_force, it.wall_ms, it.reached);
+    return wire::CreatePulse(out_, pack(it.leader), it.in_force, it.wall_ms, it.reached, it.loops,
+                             it.missing_data_links.empty() ? 0 : out_.CreateVector(it.missing_data_links));
   }
   Offset<wire::Raft> pack(const RaftFrame& frame) {
     const RaftFields it = std::visit(FieldsOf{}, frame.payload);
@@ -241,11 +242,12 @@ class Packer {
   auto payloads(const CallBody& body) {
     std::vector<Offset<wire::Payload>> offsets;
     for (const Bytes& payload : body.payloads) offsets.push_back(wire::CreatePayload(out_, pack(payload)));
-    return out_.CreateVector(offsets);
+    return offsets.empty() ? 0 : out_.CreateVector(offsets);
   }
   Offset<wire::Call> pack(const Call& it) {
     return wire::CreateCall(out_, it.kind, it.sender, it.id, it.attempt, it.epoch.value, it.sender_epoch.value,
-                            it.partition.value, pack(it.body.fields), payloads(it.body), it.sender_shard.value);
+                            it.partition.value, pack(it.body.fields), payloads(it.body), it.sender_shard.value,
+                            it.reply_may_wait);
   }
   Offset<wire::CallReply> pack(const CallReply& it) {
     return wire::CreateCallReply(out_, it.sender, it.id, static_cast<std::uint8_t>(it.error), pack(it.body.fields),

@@ -11,8 +11,12 @@
 
 namespace braid::cluster {
 
-/// A pair of nodes has a connection for each, so that no heartbeat or vote waits behind an entry.
-enum class Channel : std::uint8_t { control = 0, bulk = 1 };
+/// A pair of nodes has one control connection for heartbeats and votes, one bulk connection for the catalog's entries
+/// and the tables of interest, and a data link for each event loop (cluster/rpc/README.md).
+enum class Channel : std::uint8_t { control = 0, bulk = 1, data = 2 };
+
+/// A loop without a shard has no data link, so there are no more of them than shards.
+inline constexpr std::uint16_t max_data_links = 256;
 
 inline constexpr std::size_t max_command_bytes = 64 << 20;
 inline constexpr std::size_t max_control_frame_bytes = 64 << 10;  ///< also of any frame before the peer is admitted
@@ -26,6 +30,7 @@ struct Hello {
   std::string cluster_id{};  ///< that the sender was told to be in, or empty
   std::vector<std::string> seeds{};
   std::vector<Sighting> sightings{};
+  std::uint16_t data_link = 0;  ///< The number of the link, if the channel is `data`.
 };
 /// The last one.
 struct Refusal {
@@ -38,6 +43,9 @@ struct Pulse {
   std::uint64_t in_force = 0;  ///< the last entry that the sender's loops have; 0: none, or it does not say
   std::int64_t wall_ms = 0;    ///< the sender's time of day; 0: it does not say
   std::uint32_t reached = 0;   ///< how many other nodes the sender reaches; 0: it does not say
+  std::uint16_t loops = 0;     ///< The sender's event loops that have shards. It is 0 while they do not run.
+  std::vector<std::uint16_t> missing_data_links{};  ///< Those to the receiver that the sender lacks.
+  friend bool operator==(const Pulse&, const Pulse&) = default;
 };
 /// For the leader to append, in their order.
 struct Forward {

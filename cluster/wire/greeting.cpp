@@ -3,55 +3,42 @@
 
 #include <fmt/core.h>
 
-#include "cluster/nodes/traits.hpp"
-#include "cluster/wire/wire_checksum.h"
 #include "model/byte_io.hpp"
 
 namespace braid::cluster {
 namespace {
 
 constexpr std::string_view greeting_magic = "BRDN";
-constexpr std::size_t bytes_before_checksum = 8;
+
+std::string describe_versions(Greeting versions) {
+  return versions.oldest == versions.newest ? fmt::format("version {}", versions.newest)
+                                            : fmt::format("versions {} to {}", versions.oldest, versions.newest);
+}
 
 }  // namespace
-
-Greeting own_greeting() {
-  return {protocol_version(), BRAID_WIRE_CHECKSUM};
-}
 
 Bytes encode_greeting(Greeting greeting) {
   ByteWriter out(greeting_bytes);
   out.raw(greeting_magic);
-  out.u16(greeting.version);
-  out.u16(greeting.version);
-  out.u32(greeting.wire_checksum);
+  out.u16(greeting.oldest);
+  out.u16(greeting.newest);
   return out.finish();
 }
 
 std::optional<Greeting> decode_greeting(const Bytes& received) {
-  if (received.size() < bytes_before_checksum) return std::nullopt;
+  if (received.size() < greeting_bytes) return std::nullopt;
   ByteReader in(received);
   if (in.take_view(greeting_magic.size()) != greeting_magic) return Greeting{};
-  (void)in.u16();
-  const std::uint16_t version = in.u16();
-  if (version != protocol_version()) return Greeting{version};
-  if (received.size() < greeting_bytes) return std::nullopt;
-  return Greeting{version, in.u32()};
+  return Greeting{in.u16(), in.u16()};
 }
 
 std::string greeting_problem(Greeting theirs) {
-  const Greeting ours = own_greeting();
-  if (theirs == ours) return {};
-  if (theirs.version == 0) return "it does not speak the protocol of Braid's nodes";
-  if (theirs.version != ours.version)
-    return fmt::format(
-        "it speaks version {} of the cluster protocol, and this node speaks version {}: all nodes must run the same "
-        "release",
-        theirs.version, ours.version);
+  const Greeting ours = protocol_versions();
+  if (theirs.newest == 0) return "it does not speak the protocol of Braid's nodes";
+  if (std::max(theirs.oldest, ours.oldest) <= std::min(theirs.newest, ours.newest)) return {};
   return fmt::format(
-      "it is another build of Braid, whose messages differ (checksum {:08x}, here {:08x}): all nodes must run the same "
-      "build",
-      theirs.wire_checksum, ours.wire_checksum);
+      "it speaks {} of the cluster protocol, and this node speaks {}: only neighbouring releases work together",
+      describe_versions(theirs), describe_versions(ours));
 }
 
 }  // namespace braid::cluster

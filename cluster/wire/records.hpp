@@ -29,7 +29,7 @@ struct VoteRecord {
   raft::Vote vote{};
   std::uint64_t log_record = 0;  ///< the last that may have been acknowledged; 0: this replica has no log yet
   std::vector<Sighting> sightings{};
-  std::uint16_t version = 0;  ///< of the protocol between nodes, at the last start; versions up to 16 stored none
+  std::uint16_t version = 0;  ///< the oldest that the builds which used it speak; those up to 16 stored none
 };
 
 Bytes encode_proposal(const Proposal& proposal);

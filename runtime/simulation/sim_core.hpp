@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "runtime/random.hpp"
+#include "runtime/simulation/sim_observer.hpp"
 #include "runtime/simulation/sim_world.hpp"
 
 namespace braid {
@@ -38,6 +39,7 @@ class SimCore {
 
   const SimOptions options;
   Random random;
+  SimObserver observer;
   std::int64_t now_us = 0;
   SimLoop* current = nullptr;   ///< whose turn it is
   std::vector<SimLoop*> loops;  ///< the living ones, in the order of their making

@@ -43,4 +43,9 @@ inline void lag(SimNode& node, std::int64_t most_ms) {
   static_cast<SimLoop&>(node.loop()).lag(most_ms);
 }
 
+/// Replaces the observer of the world that this node is in.
+inline void observe_world(SimNode& node, SimObserver observer) {
+  static_cast<SimLoop&>(node.loop()).network_switch().core().observer = std::move(observer);
+}
+
 }  // namespace braid

@@ -16,6 +16,8 @@
 namespace braid {
 namespace {
 constexpr std::uint64_t kMostMessagesPerResume = 32;
+/// The observer is not told of these, because the seed cuts what is read into pieces.
+constexpr const char* kEventHandler = "read or completion";
 
 std::int64_t thread_cpu_us() {
   timespec now{};
@@ -101,6 +103,7 @@ void SimLoop::offload(std::function<void()> work, std::function<void()> done) {
 }
 
 void SimLoop::complete_later(SimEvent kind, std::function<void()> task) {
+  if (core_.observer.handler) core_.observer.handler(host_.name, "disk completion");
   if (host_.disk_hangs || own_disk_hangs_)
     hung_.push_back(std::move(task));
   else
@@ -154,6 +157,7 @@ void SimLoop::call(const std::function<void()>& work) {
 
 template <class Work>
 void SimLoop::measure(const char* name, Work&& work) {
+  if (core_.observer.handler && name != kEventHandler) core_.observer.handler(host_.name, name);
   if (!host_.measures) return work();
   host_.offloaded_us = 0;
   const std::int64_t before_us = thread_cpu_us();
@@ -171,7 +175,7 @@ void SimLoop::turn() {
       caf::resumable* const job = *chosen;
       jobs_.erase(chosen);
       auto result = caf::resumable::done;
-      measure(host_.measures ? name_of(job) : "",
+      measure(host_.measures || core_.observer.handler ? name_of(job) : "",
               [&] { result = job->resume(this, 1 + core_.random.below(kMostMessagesPerResume)); });
       switch (result) {
         case caf::resumable::resume_later:
@@ -194,7 +198,7 @@ void SimLoop::fire_timers() {
 }
 
 void SimLoop::happen(const std::function<void()>& event) {
-  run_turn([&] { measure("read or completion", event); });
+  run_turn([&] { measure(kEventHandler, event); });
 }
 
 void SimLoop::run_turn(const std::function<void()>& work) {

@@ -39,11 +39,21 @@ std::size_t SimConnection::random_piece() {
   return 1 + static_cast<std::size_t>(random.below(most));
 }
 
+std::function<void()> SimConnection::at_end(int end, std::function<void(SimConnection&)> work) {
+  return [self = shared_from_this(), end, work = std::move(work)] {
+    SimLoop& loop = self->loop(end);
+    if (loop.is_current()) return work(*self);
+    self->switch_.core().in(0, loop, SimEvent::control, self->number_, self->at_end(end, work));
+  };
+}
+
 void SimConnection::write(int end, Bytes bytes) {
   End& self = ends_[end];
   if (self.closing || self.finished || bytes.empty()) return;
   self.queue_bytes += bytes.size();
   self.written_bytes += bytes.size();
+  if (const auto& observe = switch_.core().observer.write)
+    observe(self.loop->host().name, loop(other(end)).host().name, bytes);
   self.queue.push_back(std::move(bytes));
   if (self.queue_bytes > self.high_mark) self.above_mark = true;
   request_flush(end);
@@ -102,9 +112,9 @@ void SimConnection::send_piece(int end, Bytes piece) {
   const std::uint64_t number = ends_[end].next_sent++;
   switch_.sent_bytes_[ends_[end].loop->host().node] += piece.size();
   switch_.send(ends_[end].loop->host().node, *ends_[other(end)].loop, SimEvent::packet, number_ << 24 ^ piece.size(),
-               [self = shared_from_this(), to = other(end), number, piece = std::move(piece)]() mutable {
-                 self->arrive(to, number, std::move(piece));
-               });
+               at_end(other(end), [to = other(end), number, piece = std::move(piece)](SimConnection& connection) {
+                 connection.arrive(to, number, piece);
+               }));
 }
 
 void SimConnection::arrive(int end, std::uint64_t number, Bytes piece) {
@@ -124,7 +134,7 @@ void SimConnection::arrive(int end, std::uint64_t number, Bytes piece) {
 
 bool SimConnection::hold_back(int end) {
   auto& network = static_cast<SimNetwork&>(ends_[end].loop->network());
-  if (!network.holds_back()) return false;
+  if (ends_[end].has_priority || !network.holds_back()) return false;
   if (!std::exchange(ends_[end].is_held, true))
     network.when_read_on([self = shared_from_this(), end] {
       self->ends_[end].is_held = false;
@@ -143,7 +153,7 @@ void SimConnection::deliver(int end, bool again) {
     const Bytes& piece = self.arrived.front();
     // What has piled up comes a block at a time, as from a socket.
     if (taken > 0 && taken + piece.size() > ReceiveBuffer::kMaxBlockBytes && !self.closing) {
-      self.loop->post([connection = shared_from_this(), end] { connection->deliver(end); });
+      self.loop->post(at_end(end, [end](SimConnection& connection) { connection.deliver(end); }));
       break;
     }
     taken += piece.size();
@@ -155,10 +165,10 @@ void SimConnection::deliver(int end, bool again) {
   if (taken > 0) {
     // The sender learns that there is room again.
     switch_.send(self.loop->host().node, *ends_[other(end)].loop, SimEvent::control, number_,
-                 [connection = shared_from_this(), from = other(end), taken] {
-                   connection->ends_[from].under_way -= taken;
-                   connection->flush(from);
-                 });
+                 at_end(other(end), [from = other(end), taken](SimConnection& connection) {
+                   connection.ends_[from].under_way -= taken;
+                   connection.flush(from);
+                 }));
   }
   if ((taken > 0 || (again && !self.received.empty())) && !self.closing && self.handler)
     self.handler->on_read(self.received);
@@ -214,9 +224,9 @@ void SimConnection::drop(int end) {
 
 void SimConnection::reset_other(int end) {
   switch_.send(ends_[end].loop->host().node, *ends_[other(end)].loop, SimEvent::control, number_,
-               [self = shared_from_this(), to = other(end)] {
-                 self->finish(to, {CloseReason::Kind::failed, ECONNRESET});
-               });
+               at_end(other(end), [to = other(end)](SimConnection& connection) {
+                 connection.finish(to, {CloseReason::Kind::failed, ECONNRESET});
+               }));
 }
 
 void SimConnection::finish(int end, CloseReason reason) {
@@ -236,9 +246,9 @@ void SimConnection::break_off() {
   for (const int end : {0, 1}) {
     if (ends_[end].finished || !ends_[end].loop->alive()) continue;
     switch_.core().in(switch_.core().random.between(0, kNoticeMostUs), *ends_[end].loop, SimEvent::fault, number_,
-                      [self = shared_from_this(), end] {
-                        self->finish(end, {CloseReason::Kind::failed, ECONNRESET});
-                      });
+                      at_end(end, [end](SimConnection& connection) {
+                        connection.finish(end, {CloseReason::Kind::failed, ECONNRESET});
+                      }));
   }
 }
 
@@ -265,6 +275,32 @@ std::unique_ptr<Stream> SimStream::take_over() {
   end().handler = nullptr;
   end().started = false;
   return std::exchange(connection_, nullptr)->open(end_);
+}
+
+/// The end stays with its former loop until it is attached, and reads nothing.
+class SimStream::Detached final : public DetachedStream {
+ public:
+  explicit Detached(std::unique_ptr<Stream> stream) : stream_(std::move(stream)) {}
+
+  std::unique_ptr<Stream> attach(Loop& loop) override {
+    return static_cast<SimStream&>(*stream_).move_to(static_cast<SimLoop&>(loop)) ? std::move(stream_) : nullptr;
+  }
+
+ private:
+  std::unique_ptr<Stream> stream_;
+};
+
+std::unique_ptr<DetachedStream> SimStream::detach() {
+  if (!connection_ || end().finished || end().closing || end().queue_bytes != 0) return nullptr;
+  return std::make_unique<Detached>(take_over());
+}
+
+bool SimStream::move_to(SimLoop& loop) {
+  if (end().finished) return false;
+  end().loop = &loop;
+  end().paused = false;
+  end().has_priority = true;
+  return true;
 }
 
 void SimStream::write(Bytes bytes) {
@@ -308,7 +344,8 @@ void SimStream::resume_reading() {
   end().paused = false;
   // What has arrived meanwhile, or was left in the buffer, is told in a later turn, never inside this call.
   if (end().started && (!end().arrived.empty() || end().end_arrived || !end().received.empty()))
-    end().loop->post([connection = connection_, end = end_] { connection->deliver(end, true); });
+    end().loop->post(
+        connection_->at_end(end_, [end = end_](SimConnection& connection) { connection.deliver(end, true); }));
 }
 
 void SimStream::close(std::int64_t deadline_ms) {

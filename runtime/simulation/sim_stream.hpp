@@ -11,6 +11,7 @@
 
 #include "model/receive_buffer.hpp"
 #include "runtime/backlog.hpp"
+#include "runtime/movable_stream.hpp"
 #include "runtime/simulation/sim_network.hpp"
 #include "runtime/take_over.hpp"
 
@@ -56,12 +57,15 @@ class SimConnection : public std::enable_shared_from_this<SimConnection> {
     std::deque<Bytes> arrived;
     ReceiveBuffer received;
     bool end_arrived = false, started = false, paused = false, is_held = false;
-    bool finished = false;  ///< nothing is told to this end any more
+    bool has_priority = false;  ///< See DetachedStream::attach.
+    bool finished = false;      ///< nothing is told to this end any more
     std::uint64_t written_bytes = 0;
     std::unique_ptr<Backlog> backlog;
   };
 
   static int other(int end) { return 1 - end; }
+  /// Returns work for that end, which follows it if it has moved to another loop meanwhile.
+  std::function<void()> at_end(int end, std::function<void(SimConnection&)> work);
   void write(int end, Bytes bytes);
   void request_flush(int end);
   void flush(int end);
@@ -86,7 +90,7 @@ class SimConnection : public std::enable_shared_from_this<SimConnection> {
   bool broken_ = false;
 };
 
-class SimStream final : public TransferableStream {
+class SimStream final : public TransferableStream, public MovableStream {
  public:
   SimStream(std::shared_ptr<SimConnection> connection, int end, Address peer, Address local)
       : connection_(std::move(connection)), end_(end), peer_(std::move(peer)), local_(std::move(local)) {}
@@ -104,10 +108,14 @@ class SimStream final : public TransferableStream {
   void close_and_forget(std::int64_t deadline_ms) override;
   void abort() override;
   std::unique_ptr<Stream> take_over() override;
+  std::unique_ptr<DetachedStream> detach() override;
   const Address& peer() const override { return peer_; }
   const Address& local_address() const override { return local_; }
 
  private:
+  class Detached;
+
+  bool move_to(SimLoop& loop);
   SimConnection::End& end() const { return connection_->ends_[end_]; }
   std::shared_ptr<SimConnection> connection_;  ///< null when it is not ours any more
   const int end_;

@@ -103,7 +103,7 @@ void UvConnection::read_start() {
       [](uv_handle_t* uv, std::size_t, uv_buf_t* buffer) {
         auto& self = owner(uv->data);
         self.loop_.woke();
-        if (self.state_ == State::open && self.network().has_had_its_share()) {
+        if (self.state_ == State::open && self.reads_in_line()) {
           *buffer = uv_buf_init(nullptr, 0);  // nothing is read, and it is told ENOBUFS
         } else if (self.state_ == State::open) {
           try {
@@ -137,6 +137,14 @@ UvNetwork& UvConnection::network() const {
   return static_cast<UvNetwork&>(loop_.network());
 }
 
+bool UvConnection::reads_in_line() const {
+  return !has_priority_ && network().has_had_its_share();
+}
+
+bool UvConnection::writes_in_line() const {
+  return !has_priority_ && is_turn_overdue();
+}
+
 int UvConnection::descriptor() const {
   uv_os_fd_t number = -1;
   uv_fileno(reinterpret_cast<const uv_handle_t*>(&tcp_), &number);
@@ -162,7 +170,7 @@ bool UvConnection::read_now() {
 
 void UvConnection::on_read(std::ptrdiff_t count) {
   if (state_ == State::open) {
-    if (count == UV_ENOBUFS && network().has_had_its_share()) return network().read_when_due(*this);
+    if (count == UV_ENOBUFS && reads_in_line()) return network().read_when_due(*this);
     received_.commit(count > 0 ? static_cast<std::size_t>(count) : 0);
     if (count > 0) {
       if (handler_) {
@@ -235,7 +243,7 @@ void UvConnection::flush() {
   // What is queued may still be wanted by a peer that only says no more.
   if (lost_ != 0 && (lost_ != UV_EOF || state_ != State::draining)) return end_lost();
   if (std::exchange(offer_, false) && is_read() && !received_.empty()) network().offer(*this);
-  if (!writing_ && queue_bytes_ > kModestWriteBytes && is_turn_overdue()) return network().put_off_writing(*this);
+  if (!writing_ && queue_bytes_ > kModestWriteBytes && writes_in_line()) return network().put_off_writing(*this);
   send_or_compact();
 }
 
@@ -384,7 +392,7 @@ void UvConnection::on_written(int status) {
   write_request_.reset();
   if (state_ == State::closing) return;
   if (status != 0) return give_up_writing(status);
-  if (is_turn_overdue()) return network().put_off_writing(*this);  // however little is left: its handler may have more
+  if (writes_in_line()) return network().put_off_writing(*this);  // however little is left: its handler may have more
   send_queued();
 }
 

@@ -13,6 +13,7 @@
 #include "model/receive_buffer.hpp"
 #include "runtime/backlog.hpp"
 #include "runtime/loop.hpp"
+#include "runtime/movable_stream.hpp"
 #include "runtime/stream.hpp"
 #include "runtime/take_over.hpp"
 
@@ -73,6 +74,8 @@ class UvConnection final : public UvHandleOwner {
   /// A peer that does not read shall not pin more than what it is shown: small slices get blocks of their own.
   void compact_queue(std::size_t from);
   void send_or_compact();
+  bool reads_in_line() const;
+  bool writes_in_line() const;
   bool waits_for_peer() const { return writing_ && !aside_; }
   std::uint64_t own_unsent() const;
   void note_backlog();
@@ -139,6 +142,7 @@ class UvConnection final : public UvHandleOwner {
   bool writing_ = false;
   bool writes_late_ = false;  ///< what is queued stands in line
   bool gives_way_ = false;
+  bool has_priority_ = false;  ///< See DetachedStream::attach.
   bool flush_requested_ = false;
   bool above_mark_ = false;
   bool paused_ = false;
@@ -148,7 +152,7 @@ class UvConnection final : public UvHandleOwner {
   bool dead_ = false;           ///< closed by libuv, but still in the list of what is to be flushed
 };
 
-class UvStream final : public ProxiedStream {
+class UvStream final : public ProxiedStream, public MovableStream {
  public:
   UvStream(UvConnection& connection, Address peer);
   ~UvStream() override;
@@ -156,6 +160,7 @@ class UvStream final : public ProxiedStream {
   void start(StreamHandler& handler) override;
   /// Lets go of the connection for another stream.
   std::unique_ptr<Stream> take_over() override;
+  std::unique_ptr<DetachedStream> detach() override;
   void stand_for(Address peer, Address local) override;
   void write(Bytes bytes) override;
   void write(std::vector<Bytes> chunks) override;
@@ -173,6 +178,9 @@ class UvStream final : public ProxiedStream {
 
  private:
   friend class UvConnection;
+  class Detached;
+
+  void resume_detached(std::string_view received);
   UvConnection* connection_;  ///< null when it is gone or not ours any more
   Address peer_;
   mutable std::unique_ptr<const Address> local_;  ///< once somebody has asked for it

@@ -272,6 +272,7 @@ bool UvNetwork::has_had_its_share() const {
 }
 
 void UvNetwork::offer(UvConnection& connection) {
+  if (connection.has_priority_) return connection.handler_->on_read(connection.received_);
   if (has_had_its_share()) return put_off(connection, Due::offer);
   const std::int64_t began_us = coarse_now_us();
   offer_unless_held(connection);

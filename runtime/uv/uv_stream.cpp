@@ -1,6 +1,9 @@
 // Braid, Apache-2.0.
 //
 // What a session holds of a TCP connection. Each call does nothing once the connection is gone, or another stream's.
+#include <fcntl.h>
+#include <unistd.h>
+
 #include <algorithm>
 #include <cassert>
 
@@ -39,6 +42,46 @@ std::unique_ptr<Stream> UvStream::take_over() {
   if (local_) next->local_ = std::make_unique<const Address>(*local_);
   connection->facade_ = next.get();
   return next;
+}
+
+class UvStream::Detached final : public DetachedStream {
+ public:
+  explicit Detached(std::string_view received) : received_(received) {}
+  Detached(const Detached&) = delete;
+  Detached& operator=(const Detached&) = delete;
+  ~Detached() override {
+    if (socket >= 0) ::close(socket);
+  }
+
+  std::unique_ptr<Stream> attach(Loop& loop) override {
+    auto stream = UvConnection::adopt(static_cast<UvLoop&>(loop), std::exchange(socket, -1));
+    if (stream) static_cast<UvStream&>(*stream).resume_detached(received_);
+    return stream;
+  }
+
+  int socket = -1;
+
+ private:
+  const std::string received_;
+};
+
+/// libuv closes its descriptor, and the connection lives on in a duplicate.
+std::unique_ptr<DetachedStream> UvStream::detach() {
+  if (!connection_ || connection_->state_ != UvConnection::State::open || connection_->lost_ != 0 ||
+      connection_->writing_ || connection_->unsent() != 0)
+    return nullptr;
+  auto detached = std::make_unique<Detached>(connection_->received_.readable());
+  detached->socket = ::fcntl(connection_->descriptor(), F_DUPFD_CLOEXEC, 0);
+  if (detached->socket < 0) return nullptr;
+  connection_->facade_ = nullptr;
+  connection_->handler_ = nullptr;
+  std::exchange(connection_, nullptr)->release(false);
+  return detached;
+}
+
+void UvStream::resume_detached(std::string_view received) {
+  connection_->has_priority_ = true;
+  append_received(connection_->received_, received);
 }
 
 void UvStream::stand_for(Address peer, Address local) {

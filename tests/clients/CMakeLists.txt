@@ -162,7 +162,7 @@ foreach(part nodes_test.Forming nodes_test.GoingOn refusing_test settings_test a
     state_shards_test.StateShards session_shards_test.SessionShards balancer_test.Balancer
     admin_test.Totals admin_test.Stalled equal_nodes_test.EqualNodes
     placement_test.WithoutDataNode placement_test.AdminOnAnyNode placement_test.InMemory
-    placement_test.SharedRecords backup_test recover_test)
+    placement_test.SharedRecords backup_test recover_test confinement_test scale_test.DataLinks scale_test.Crowd)
   string(REGEX REPLACE "^[a-z_]*_test\\.|_test" "" name ${part})
   braid_python_suite("cluster ${name}" PACKAGES ${CMAKE_CURRENT_SOURCE_DIR}:${BRAID_CLIENTS_CACHE}/python/packages
     MODULES cluster_${part} ENVIRONMENT BRAID_CLIENTS_CACHE=${BRAID_CLIENTS_CACHE} BRAID_OPTIMIZED=$<CONFIG:Release>)
@@ -175,7 +175,7 @@ set_tests_properties("clients: python cluster cuts" "clients: python cluster tra
   "clients: python cluster Transfers" PROPERTIES LABELS "clients;long" TIMEOUT 9000)
 # It writes gigabytes, and a leader whose sync takes a second makes way: here, or in a test beside it.
 set_tests_properties("clients: python cluster inflating" "clients: python cluster floods" "clients: python cluster crowds"
-  PROPERTIES RUN_SERIAL ON)
+  "clients: python cluster confinement" "clients: python cluster Crowd" PROPERTIES RUN_SERIAL ON)
 if(BRAID_SANITIZE)  # five such nodes need both cores
   set_tests_properties("clients: python cluster Sharing" "clients: python cluster Gathering"
     "clients: python cluster Losing" "clients: python cluster Features" "clients: python cluster Storm"
@@ -187,7 +187,7 @@ foreach(name Faults Upgrades cuts transactions)
 endforeach()
 # Whole nodes in virtual time; `./dev test long simulation` takes 10,000 seeds, or BRAID_SEEDS.
 add_test(NAME "simulation of whole clusters" COMMAND ${python} -B -m unittest -v simulation_test simulation_apart_test
-  simulation_lasting_test simulation_links_test
+  simulation_lasting_test simulation_links_test simulation_scale_test
   WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR}/python)
 # No run depends on the allocator, and none is asked for its memory: with these it takes about a tenth less.
 set(allocator glibc.malloc.hugetlb=1:glibc.malloc.tcache_count=4000:glibc.malloc.top_pad=67108864)
@@ -402,7 +402,8 @@ endforeach()
 file(GLOB unnamed RELATIVE ${CMAKE_CURRENT_SOURCE_DIR}/python CONFIGURE_DEPENDS python/*_test.py)
 list(TRANSFORM unnamed REPLACE "\\.py$" "")
 get_directory_property(named BRAID_PYTHON_MODULES)
-list(REMOVE_ITEM unnamed simulation_test simulation_apart_test simulation_lasting_test simulation_links_test ${named})
+list(REMOVE_ITEM unnamed simulation_test simulation_apart_test simulation_lasting_test simulation_links_test
+  simulation_scale_test ${named})
 if(unnamed)
   message(SEND_ERROR "no suite of tests/clients/CMakeLists.txt runs: ${unnamed}")
 endif()

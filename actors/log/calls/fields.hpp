@@ -14,30 +14,10 @@
 #include <vector>
 
 #include "actors/log/calls/call.hpp"
+#include "actors/log/calls/form_describer.hpp"
 #include "model/byte_io.hpp"
 
 namespace braid::calls {
-
-/// Specialize it with a tuple of pointers to the members that travel.
-template <class Struct>
-inline constexpr std::nullptr_t field_list = nullptr;
-/// Specialize it with the last value of an enum that begins at 0. Other enums take any number.
-template <class Enum>
-inline constexpr std::optional<Enum> last_value = std::nullopt;
-template <>
-inline constexpr std::optional<Errc> last_value<Errc> = Errc::over_quota;
-
-template <class T>
-concept HasFields = !std::is_null_pointer_v<decltype(field_list<T>)>;
-
-/// Specialize it for a type that travels as another one: with that `Form`, and the functions `pack` and `unpack`.
-template <class T>
-struct WireForm;
-
-template <class T>
-concept HasWireForm = requires {
-  typename WireForm<T>::Form;
-};
 
 class FieldWriter {
  public:
@@ -231,14 +211,17 @@ std::optional<T> decode(const cluster::CallBody& body) {
 }  // namespace braid::calls
 
 /// Declares the fields of a struct that is part of a request or a reply. Use it in the namespace `braid::calls`.
-#define BRAID_FIELDS(Struct, ...)                 \
-  template <>                                     \
-  inline constexpr auto field_list<Struct> = [] { \
-    using S [[maybe_unused]] = Struct;            \
-    return std::make_tuple(__VA_ARGS__);          \
+#define BRAID_FIELDS(Struct, ...)                                         \
+  template <>                                                             \
+  inline constexpr FieldTexts field_texts<Struct>{#Struct, #__VA_ARGS__}; \
+  template <>                                                             \
+  inline constexpr auto field_list<Struct> = [] {                         \
+    using S [[maybe_unused]] = Struct;                                    \
+    return std::make_tuple(__VA_ARGS__);                                  \
   }()
 /// Compiles `encode` and `decode` for a request or a reply whose fields are declared.
 #define BRAID_CALL_BODY(Struct)                     \
+  BRAID_REGISTER_FORM(Struct);                      \
   template cluster::CallBody encode(const Struct&); \
   template std::optional<Struct> decode(const cluster::CallBody&)
 /// Does both.

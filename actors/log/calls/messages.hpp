@@ -95,6 +95,8 @@ struct Patience {
   bool fails_fast = false;
   /// Unless it is 0, the call is sent only while this incarnation of the caller holds a lease, and ends with that.
   std::uint64_t incarnation = 0;
+  /// Nothing waits for the reply, so it may wait for a frame that the callee sends anyway.
+  bool reply_may_wait = false;
 };
 
 struct CallShard {

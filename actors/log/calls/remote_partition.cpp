@@ -12,8 +12,8 @@ namespace {
 
 constexpr ProducerId kNoProducer{-1};
 constexpr std::size_t kMergedBytes = 512u << 10, kMostMergedAppends = 1000;
-/// What an append takes while it waits, beside its batch.
-constexpr std::size_t kWaitingAppendBytes = 1024;
+constexpr std::size_t kRefusedAtOnce = 2000;
+constexpr const char* kTooMuchWaits = "the partition has no leader, and too much waits for it";
 constexpr std::int64_t kTakeIdAgainMs = 100;
 
 /// A batch with a producer of its own may be given up, because that producer or its coordinator resends it.
@@ -93,10 +93,9 @@ caf::result<Appended> RemotePartition::append(const AppendBatch& request) {
   const auto header = read_batch_header(request.batch);
   Appended refused;
   if (!header) return refused.error = to_errc(header.error()), refused.reason = to_string(header.error()), refused;
-  const std::size_t bytes = request.batch.size() + kWaitingAppendBytes;
+  const std::size_t bytes = request.batch.size() + StalledPublishes::kBytesBesideBatch;
   if (!all_->admit(shard_, bytes, request.source))
-    return refused.error = Errc::overloaded, refused.reason = "the partition has no leader, and too much waits for it",
-           refused;
+    return refused.error = Errc::overloaded, refused.reason = kTooMuchWaits, refused;
   Promise<Appended> promise(this);
   auto later = promise.later();
   const ProducerId producer = header->has_producer() ? header->producer_id : kNoProducer;
@@ -114,8 +113,35 @@ caf::result<Appended> RemotePartition::append(const AppendBatch& request) {
   else if (services_.is_replicated() && request.is_routed_by_sender)
     // Once this node is fenced, others publish the client's will and accept its next connection.
     waiting.incarnation = services_.cluster_interest.own_incarnation();
+  if (is_of_connection && !stalls_timer_.running()) look_at_stalls_later();
   advance(producer);
   return later;
+}
+
+/// Refuses the clients' appends that were admitted before the shard was known to be stalled, newest first.
+void RemotePartition::look_at_stalls_later() {
+  stalls_timer_ = after(all_->look_at_stalls_ms(), [this] {
+    const auto line = lines_.find(kNoProducer);
+    if (line == lines_.end()) return;
+    std::deque<Waiting>& waiting = line->second.waiting;
+    std::vector<Waiting> of_services;
+    for (std::size_t left = kRefusedAtOnce;
+         left > 0 && waiting.size() > std::max<std::size_t>(line->second.in_call, 1) &&
+         all_->must_refuse_waiting(shard_);
+         --left, waiting.pop_back()) {
+      if (!waiting.back().request.is_routed_by_sender || !waiting.back().request.source) {
+        of_services.push_back(std::move(waiting.back()));
+        continue;
+      }
+      StalledPublishes::log_refusal();
+      Appended refused;
+      refused.error = Errc::overloaded;
+      refused.reason = kTooMuchWaits;
+      answer(waiting.back(), refused);
+    }
+    std::move(of_services.rbegin(), of_services.rend(), std::back_inserter(waiting));
+    look_at_stalls_later();
+  });
 }
 
 void RemotePartition::advance(ProducerId producer) {
@@ -262,7 +288,7 @@ void RemotePartition::routed(std::uint64_t token, Errc error) {
 }
 
 void RemotePartition::answer(Waiting& waiting, const Appended& appended) {
-  all_->release(shard_, waiting.counted_bytes);
+  all_->release(shard_, waiting.counted_bytes, appended.error == Errc::none);
   waiting.promise.deliver(appended);
 }
 
@@ -327,8 +353,8 @@ void RemotePartition::on_exit() {
   for (const bool committed_only : {false, true}) wake(committed_only);
   if (all_) {
     for (const auto& [producer, line] : lines_)
-      for (const Waiting& waiting : line.waiting) all_->release(shard_, waiting.counted_bytes);
-    for (const auto& [token, each] : routing_) all_->release(shard_, each.append.counted_bytes);
+      for (const Waiting& waiting : line.waiting) all_->release(shard_, waiting.counted_bytes, false);
+    for (const auto& [token, each] : routing_) all_->release(shard_, each.append.counted_bytes, false);
     all_->forget(partition_);
   }
   all_.reset();

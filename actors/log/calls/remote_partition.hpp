@@ -58,6 +58,7 @@ class RemotePartition final : public Pinned<PartitionActor::base> {
   void advance(ProducerId producer);
   void append_directly(ProducerId producer, Line& line);
   void append_merged(Line& line);
+  void look_at_stalls_later();
   void probe(Line& line);
   void take_producer_id();
   void finish_call(ProducerId producer, const Appended& appended);
@@ -89,7 +90,7 @@ class RemotePartition final : public Pinned<PartitionActor::base> {
   std::array<std::optional<Offset>, 2> awaited_;  ///< The offset of the open AwaitRecords, by `committed_only`.
   std::size_t open_requests_ = 0;
   bool was_used_ = false;
-  Timer idle_timer_, id_timer_;
+  Timer idle_timer_, id_timer_, stalls_timer_;
 };
 
 }  // namespace braid::calls

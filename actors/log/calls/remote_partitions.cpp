@@ -45,11 +45,20 @@ bool RemotePartitions::admit(ShardId shard, std::size_t bytes, const PublishingA
   return true;
 }
 
-void RemotePartitions::release(ShardId shard, std::size_t bytes) {
+bool RemotePartitions::must_refuse_waiting(ShardId shard) const {
+  const auto own = backlogs_.find(shard);
+  if (own == backlogs_.end() || !stalls_.is_overdue(own->second.moved_at_ms)) return false;
+  std::uint64_t stalled_bytes = 0;
+  for (const auto& [id, backlog] : backlogs_)
+    if (backlog.bytes != 0 && stalls_.is_overdue(backlog.moved_at_ms)) stalled_bytes += backlog.bytes;
+  return stalls_.is_too_much(stalled_bytes);
+}
+
+void RemotePartitions::release(ShardId shard, std::size_t bytes, bool is_progress) {
   Backlog& backlog = backlogs_[shard];
   backlog.bytes -= bytes;
   backlog_bytes_ -= bytes;
-  backlog.moved_at_ms = services_.loop.now_ms();
+  if (is_progress) backlog.moved_at_ms = services_.loop.now_ms();
   if (backlog.bytes > most_bytes_of_shard() / 2) return;
   for (const auto& [id, source] : std::exchange(backlog.paused, {}))
     tell_from_outside(source, RoutingDelayed{true, true});

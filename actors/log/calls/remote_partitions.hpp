@@ -6,6 +6,7 @@
 
 #include <map>
 
+#include "actors/log/calls/stalled_publishes.hpp"
 #include "actors/log/services.hpp"
 
 namespace braid::calls {
@@ -30,7 +31,11 @@ class RemotePartitions : public std::enable_shared_from_this<RemotePartitions> {
   /// Counts an append that begins to wait, and pauses its publisher if the shard has too many. Returns false, and
   /// counts nothing, if the shard is stalled and memory is short.
   [[nodiscard]] bool admit(ShardId shard, std::size_t bytes, const PublishingActor& source);
-  void release(ShardId shard, std::size_t bytes);
+  /// `is_progress` is false if the append has failed.
+  void release(ShardId shard, std::size_t bytes, bool is_progress);
+  /// Whether appends that wait for the shard have to be refused (stalled_publishes.hpp).
+  bool must_refuse_waiting(ShardId shard) const;
+  std::int64_t look_at_stalls_ms() const { return stalls_.look_again_ms(); }
 
  private:
   struct Entry {
@@ -45,6 +50,7 @@ class RemotePartitions : public std::enable_shared_from_this<RemotePartitions> {
   std::uint64_t most_bytes_of_shard() const;
 
   LogServices& services_;
+  const StalledPublishes stalls_{services_.loop, services_.budget, services_.loops};
   std::map<PartitionId, Entry> actors_;
   ProducerIdentity last_identity_;
   std::map<ShardId, Backlog> backlogs_;

@@ -51,12 +51,13 @@ ShardCalls::Address ShardCalls::address_of(ShardId shard) const {
   return {services_.leader_of(shard), services_.epoch_of(shard)};
 }
 
-void ShardCalls::send(NodeId to, cluster::ShardMessage message) {
+void ShardCalls::send(NodeId to, cluster::ShardMessage message, bool may_wait) {
   if (to.value != services_.settings.node_id) {
     if (auto* call = std::get_if<cluster::Call>(&message.body); call && is_damaged_for_test(*call))
       call->body.payloads.emplace_back();
-    if (services_.lane) services_.lane->send_remote(to, std::move(message));
-    return;
+    if (!services_.lane) return;
+    return may_wait ? services_.lane->send_remote_later(to, std::move(message))
+                    : services_.lane->send_remote(to, std::move(message));
   }
   if (encodes_local_calls()) message = through_frame(std::move(message));
   host_.loop().post(host_.guard([this, to, message = std::move(message)] { hear(to, message); }));
@@ -105,9 +106,10 @@ void ShardCalls::send_attempt(std::uint64_t id, Open& open) {
     return set_due(id, open, host_.loop().now_ms() + kCallTickMs);
 
   const Leadership sender = target.sender ? Leadership(*target.sender) : Leadership{};
-  send(address.node, {target.shard, 0, 0,
-                      cluster::Call{static_cast<std::uint8_t>(kind), sender_, id, ++last_number_, address.epoch,
-                                    sender.epoch, target.partition.value_or(PartitionId{0}), body, sender.shard}});
+  send(address.node,
+       {target.shard, 0, 0,
+        cluster::Call{static_cast<std::uint8_t>(kind), sender_, id, ++last_number_, address.epoch, sender.epoch,
+                      target.partition.value_or(PartitionId{0}), body, sender.shard, patience.reply_may_wait}});
 }
 
 void ShardCalls::set_due(std::uint64_t id, Open& open, std::int64_t at_ms) {
@@ -196,10 +198,10 @@ bool ShardCalls::is_fenced(ShardId shard, const cluster::Call& call) {
 
 void ShardCalls::take_call(NodeId from, ShardId shard, const cluster::Call& call) {
   if (call.kind >= kKinds) return disconnect_for_malformed_call(services_, from);
-  const Respond respond =
-      host_.guard([this, from, shard, sender = call.sender, id = call.id](Errc error, cluster::CallBody body) {
-        send(from, {shard, 0, 0, cluster::CallReply{sender, id, error, std::move(body)}});
-      });
+  const Respond respond = host_.guard([this, from, shard, sender = call.sender, id = call.id,
+                                       may_wait = call.reply_may_wait](Errc error, cluster::CallBody body) {
+    send(from, {shard, 0, 0, cluster::CallReply{sender, id, error, std::move(body)}}, may_wait && error == Errc::none);
+  });
   Handler& handler = services_.call_handlers[call.kind];
   const bool is_for_leader = !is_for_node(static_cast<Kind>(call.kind));
   if (!handler || (is_for_leader && address_of(shard) != Address{NodeId{services_.settings.node_id}, call.epoch}))

@@ -47,7 +47,7 @@ class ShardCalls {
   };
 
   Address address_of(ShardId shard) const;
-  void send(NodeId to, cluster::ShardMessage message);
+  void send(NodeId to, cluster::ShardMessage message, bool may_wait = false);
   void send_attempt(std::uint64_t id, Open& open);
   void spend_credit(ShardId shard);
   void set_due(std::uint64_t id, Open& open, std::int64_t at_ms);

@@ -11,6 +11,7 @@ BRAID_CALL_FIELDS(PushFrames, &S::from_life, &S::to_life, &S::first, &S::frames)
 namespace {
 
 constexpr std::size_t kPushedBytes = 1u << 20, kPushedFrames = 256, kKeptFrameBytes = 128;
+constexpr std::size_t kSmallPushBytes = 16u << 10;
 constexpr std::int64_t kShortestPushMs = 500, kPushAgainMs = 10;
 /// A push gets time for a link of this speed.
 constexpr std::size_t kPushedBytesPerMs = 1000;
@@ -38,44 +39,57 @@ std::optional<StreamEnds> find_ends_to_services(LogServices& services, ShardId s
 void StreamSender::send(cluster::CallBody frame) {
   memory_.set(memory_.bytes() + frame.bytes() + kKeptFrameBytes);
   unconfirmed_.push_back(std::move(frame));
-  if (unconfirmed_.size() > 1) return;
-  moved_at_ms_ = services_.loop.now_ms();
+  if (unconfirmed_.size() == 1) moved_at_ms_ = services_.loop.now_ms();
+  if (awaited_ > confirmed_ || std::exchange(is_push_due_, true)) return;
   services_.loop.at_turn_end(push_later());
 }
 
 std::function<void()> StreamSender::push_later() {
   return owner_.guard([weak = std::weak_ptr(self_)] {
-    if (const auto self = weak.lock()) (*self)->push();
+    const auto self = weak.lock();
+    if (!self) return;
+    (*self)->is_push_due_ = false;
+    (*self)->push(true);
   });
 }
 
-void StreamSender::push() {
-  PushFrames request{ends_.own_life, ends_.peer_life, confirmed_, {}};
+void StreamSender::push(bool may_have_been_idle) {
+  if (pushed_ == sent() || awaited_ > confirmed_) return;
+  PushFrames request{ends_.own_life, ends_.peer_life, pushed_, {}};
   std::size_t bytes = 0;
-  for (const cluster::CallBody& frame : unconfirmed_) {
+  for (; pushed_ < sent(); ++pushed_) {
     if (bytes >= portion(kPushedBytes, 1024) || request.frames.size() == portion(kPushedFrames)) break;
-    bytes += request.frames.emplace_back(frame).bytes();
+    bytes += request.frames.emplace_back(unconfirmed_[pushed_ - confirmed_]).bytes();
   }
-  const Patience once{kShortestPushMs + static_cast<std::int64_t>(bytes / kPushedBytesPerMs), 0};
+  Patience once{kShortestPushMs + static_cast<std::int64_t>(bytes / kPushedBytesPerMs), 0};
+  once.reply_may_wait =
+      may_have_been_idle && request.first == confirmed_ && pushed_ == sent() && bytes <= kSmallPushBytes;
+  if (!once.reply_may_wait) awaited_ = pushed_;
   send_call(&owner_, services_, {{ends_.shard, std::nullopt, ends_.peer}, kind_, encode(request), once},
-            [weak = std::weak_ptr(self_), frames = request.frames.size()](const ShardAnswered& answer) {
-              if (const auto self = weak.lock()) (*self)->take_answer(frames, answer.error);
+            [weak = std::weak_ptr(self_), attempt = attempt_, pushed = pushed_](const ShardAnswered& answer) {
+              if (const auto self = weak.lock(); self && (*self)->attempt_ == attempt)
+                (*self)->take_answer(pushed, answer.error);
               return true;
             });
 }
 
-void StreamSender::take_answer(std::size_t frames, Errc error) {
+/// The peer takes frames only in their order, so an answer confirms the earlier push too.
+void StreamSender::take_answer(std::uint64_t pushed, Errc error) {
+  if (pushed <= confirmed_) return;
   if (error != Errc::none) {
+    ++attempt_;
+    pushed_ = awaited_ = confirmed_;
+    is_push_due_ = true;
     services_.cluster_interest.note_unanswered(ends_.peer, moved_at_ms_);
     services_.loop.after(kPushAgainMs, push_later());
     return;
   }
-  confirmed_ += frames;
   moved_at_ms_ = services_.loop.now_ms();
   std::uint64_t bytes = 0;
-  for (; frames > 0; --frames, unconfirmed_.pop_front()) bytes += unconfirmed_.front().bytes() + kKeptFrameBytes;
+  for (; confirmed_ < pushed; ++confirmed_, unconfirmed_.pop_front())
+    bytes += unconfirmed_.front().bytes() + kKeptFrameBytes;
   memory_.set(memory_.bytes() - bytes);
-  if (!unconfirmed_.empty()) push();
+  push(false);
 }
 
 void receive_streams(PinnedBase& owner, LogServices& services, Kind kind, StreamReceiver receiver) {

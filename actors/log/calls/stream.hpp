@@ -51,8 +51,10 @@ class StreamSender {
   std::uint64_t unconfirmed_bytes() const { return memory_.bytes(); }
 
  private:
-  void push();
-  void take_answer(std::size_t frames, Errc error);
+  /// One push is open at a time, so the frames that come meanwhile share the next. But the reply to the first push of
+  /// an idle stream may wait for other traffic, so a second push does not wait for that one.
+  void push(bool may_have_been_idle);
+  void take_answer(std::uint64_t pushed, Errc error);
   /// Returns a callback that pushes, unless the stream or its owner has ended.
   std::function<void()> push_later();
 
@@ -61,7 +63,10 @@ class StreamSender {
   const Kind kind_;
   const StreamEnds ends_;
   std::deque<cluster::CallBody> unconfirmed_;
-  std::uint64_t confirmed_ = 0;
+  std::uint64_t confirmed_ = 0, pushed_ = 0;
+  std::uint64_t attempt_ = 0;  ///< It grows with each failure, after which the open pushes no longer count.
+  std::uint64_t awaited_ = 0;  ///< No further push is made until so many frames are confirmed.
+  bool is_push_due_ = false;
   std::int64_t moved_at_ms_ = 0;
   BudgetShare memory_;
   const std::shared_ptr<StreamSender*> self_ = std::make_shared<StreamSender*>(this);

@@ -12,6 +12,7 @@
 #include <set>
 #include <unordered_map>
 
+#include "actors/log/calls/stalled_publishes.hpp"
 #include "actors/log/delivery/may_answer.hpp"
 #include "actors/log/health/node_health.hpp"
 #include "actors/log/interest/table.hpp"
@@ -90,6 +91,10 @@ class Origin final : public Pinned<PublishOrigin::extend<Takes<MessagesStored>>:
 
   NodeId own_node() const { return NodeId{services_.settings.node_id}; }
 
+  static bool is_of_own_service(const PublishBatch& batch) {
+    return batch.publisher == 0 || batch.publisher == kBoundQueuesClient;
+  }
+
   caf::result<PublishRouted> publish(const Retain& request) {
     const PublishBatch& published = request.published;
     const auto is_promised = [](std::uint8_t flags) {
@@ -102,6 +107,7 @@ class Origin final : public Pinned<PublishOrigin::extend<Takes<MessagesStored>>:
     follow_cluster_if_changed();
     // The clients of a fenced node are being disconnected, and their wills may be out already.
     if (was_fenced_) return fail(*batch), later;
+    if (!stalls_timer_.running()) look_at_stalls_later();
     const bool may_overtake = batch->may_be_dropped && services_.cluster_interest.is_cut_off();
     if (!batch->retained.waiter && (may_overtake || !storing_.contains(batch->flow))) return route(batch), later;
     storing_[batch->flow].push_back(batch);
@@ -238,9 +244,9 @@ class Origin final : public Pinned<PublishOrigin::extend<Takes<MessagesStored>>:
     PublishBatch local = batch->published;
     local.once.again |= frame.once.again;
     // While a shard drains, only its own services may add to it. What clients publish waits for the next one.
-    const bool is_of_own_service = local.publisher == 0 || local.publisher == kBoundQueuesClient;
     const std::uint64_t part = frame.for_retained_store != 0 ? frame.for_retained_store : frame.for_sessions;
-    const auto admission = part != 0 ? services_.subscriber_shards->admit(frame.shards, is_of_own_service) : nullptr;
+    const auto admission =
+        part != 0 ? services_.subscriber_shards->admit(frame.shards, is_of_own_service(local)) : nullptr;
     batch->missing += is_for_connections;
     const auto answered = [this, batch, is_for_connections, part, admission, shards = frame.shards](Errc error) {
       if (admission && (error == Errc::none || !services_.health->is_stopping()))
@@ -310,6 +316,48 @@ class Origin final : public Pinned<PublishOrigin::extend<Takes<MessagesStored>>:
       if (is_late) finish_part(number, Errc::none);
     }
     if (is_any_left) late_timer_ = after(kLookForLateMs, [this] { drop_late(); });
+  }
+
+  // -- shards that take nothing --------------------------------------------------------------------------------------
+
+  void look_at_stalls_later() {
+    stalls_timer_ = after(stalls_.look_again_ms(), [this] {
+      if (stalls_.is_memory_short()) refuse_stalled();
+      if (!parts_.empty() || !storing_.empty() || !addressing_.empty()) look_at_stalls_later();
+    });
+  }
+
+  /// It refuses only what no leader can still store, or a message could arrive after its publisher's will.
+  void refuse_stalled() {
+    stalls_.begin_pass();
+    std::vector<std::pair<std::uint64_t, Errc>> refused_parts;
+    for (const auto& [number, part] : parts_) {
+      const Batch& batch = *part.batch;
+      const auto is_stalled = [&](const Owed& owed) {
+        return (!owed.sent_to || owed.is_refused || membership_->all.is_over(owed.sent_to->node)) &&
+               stalls_.is_stalled(owed.shard, batch.since_ms);
+      };
+      if (!part.shards.empty() && std::ranges::all_of(part.shards, is_stalled) && must_refuse(batch))
+        refused_parts.emplace_back(number, batch.may_be_dropped ? Errc::none : Errc::unknown_outcome);
+    }
+    for (auto* stage : {&addressing_, &storing_})
+      for (auto& [flow, batches] : *stage) refuse_unsent(batches);
+    for (const auto& [number, error] : refused_parts) finish_part(number, error);
+  }
+
+  /// The first batch stays, and a retained message is refused as a part.
+  void refuse_unsent(std::deque<BatchRef>& batches) {
+    const BatchRef first = batches.front();
+    if (!stalls_.is_overdue(first->since_ms)) return;
+    std::erase_if(batches, [&](const BatchRef& batch) {
+      if (batch == first || batch->retained.waiter || !must_refuse(*batch)) return false;
+      finish(*batch, batch->may_be_dropped ? Errc::none : Errc::unknown_outcome);
+      return true;
+    });
+  }
+
+  bool must_refuse(const Batch& batch) {
+    return !is_of_own_service(batch.published) && stalls_.must_refuse(batch.flow, batch.published.batch.size());
   }
 
   // -- changes of the cluster -----------------------------------------------------------------------------------------
@@ -418,7 +466,8 @@ class Origin final : public Pinned<PublishOrigin::extend<Takes<MessagesStored>>:
   ShardTargets targets_;
   ShardSet moving_;  ///< Their new leaders lack earlier parts, so `follow_moves` sends the new ones too.
   bool follows_moves_soon_ = false;
-  Timer address_timer_, late_timer_, moves_timer_;
+  calls::StalledPublishes stalls_{loop(), services_.budget, services_.loops};
+  Timer address_timer_, late_timer_, moves_timer_, stalls_timer_;
 };
 
 }  // namespace

@@ -14,10 +14,11 @@ bool ShardRequests::has_open_requests(ShardId shard) const {
       open_, [shard](const auto& each) { return std::ranges::binary_search(each.second.request.shards, shard); });
 }
 
-void ShardRequests::request(QueueRequest request, Answer answer) {
+void ShardRequests::request(QueueRequest request, Answer answer, ClientPublish publish) {
   const std::uint64_t number = request.number;
   const QueueRequest& whole =
-      open_.emplace_hint(open_.end(), number, OpenRequest{std::move(request), std::move(answer)})->second.request;
+      open_.emplace_hint(open_.end(), number, OpenRequest{std::move(request), std::move(answer), publish})
+          ->second.request;
   const Leader& first = leader_of(whole.shards.front());
   const auto goes_with_first = [&](ShardId shard) {
     return leader_of(shard).is_ready && leader_of(shard).node == first.node;
@@ -66,6 +67,7 @@ bool ShardRequests::take_answer(NodeId from, QueueEvent& event) {
   if (event.shards.empty()) return true;
   if (!std::ranges::is_sorted(event.shards)) return false;
   const auto is_answered = [&](ShardId shard) { return std::ranges::binary_search(event.shards, shard); };
+  for (const ShardId shard : event.shards) progress_[shard.value].has_answered = true;
   std::erase_if(request.shards, is_answered);
   if (request.shards.empty()) return open_.extract(found).mapped().answer(event, true);
   if (auto* publish = std::get_if<PublishToQueues>(&request.body))
@@ -100,6 +102,28 @@ void ShardRequests::fail_if(const std::function<bool(const QueueRequest&)>& fail
     QueueEvent event{0, each.request.number, RequestFailed{}, each.request.shards};
     each.answer(event, true);
   }
+}
+
+std::map<std::uint64_t, std::uint64_t> ShardRequests::refuse_stalled(calls::StalledPublishes& stalls,
+                                                                     std::int64_t now_ms) {
+  for (Progress& each : progress_)
+    if (std::exchange(each.has_answered, false)) each.answered_ms = now_ms;
+  stalls.begin_pass();
+  std::set<std::uint64_t> refused;
+  std::map<std::uint64_t, std::uint64_t> waiting_bytes;
+  for (const auto& [number, open] : open_) {
+    if (open.publish.session == 0) continue;
+    const auto is_stalled = [&, since_ms = open.publish.since_ms](ShardId shard) {
+      return stalls.is_stalled(shard, std::max(since_ms, progress_[shard.value].answered_ms));
+    };
+    const std::uint64_t bytes = std::get<PublishToQueues>(open.request.body).batch.size();
+    if (std::ranges::all_of(open.request.shards, is_stalled) && stalls.must_refuse(open.publish.session, bytes))
+      refused.insert(number);
+    else
+      waiting_bytes[open.publish.session] += bytes + calls::StalledPublishes::kBytesBesideBatch;
+  }
+  if (!refused.empty()) fail_if([&](const QueueRequest& each) { return refused.contains(each.number); });
+  return waiting_bytes;
 }
 
 void ShardRequests::forget_requests_of(std::uint64_t session) {

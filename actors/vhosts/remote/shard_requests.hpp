@@ -9,9 +9,16 @@
 #include <set>
 #include <vector>
 
+#include "actors/log/calls/stalled_publishes.hpp"
 #include "actors/vhosts/remote/frames.hpp"
 
 namespace braid::amqp {
+
+/// Marks a request as the publish of a client's connection, unless the session is 0.
+struct ClientPublish {
+  std::uint64_t session = 0;
+  std::int64_t since_ms = 0;
+};
 
 class ShardRequests {
  public:
@@ -26,14 +33,14 @@ class ShardRequests {
     std::uint64_t last_frame = 0;  ///< The number of the last one that was sent for the shard.
   };
 
-  ShardRequests(std::size_t shards, Send send) : leaders_(shards), send_(std::move(send)) {}
+  ShardRequests(std::size_t shards, Send send) : leaders_(shards), progress_(shards), send_(std::move(send)) {}
 
   bool has(ShardId shard) const { return shard.value < leaders_.size(); }
   const Leader& leader_of(ShardId shard) const { return leaders_[shard.value]; }
   bool leads_any(NodeId node) const;
   bool has_open_requests(ShardId shard) const;
 
-  void request(QueueRequest request, Answer answer);
+  void request(QueueRequest request, Answer answer, ClientPublish publish = {});
   /// The frame is dropped while the shard has no leader.
   void tell(ShardId shard, std::uint64_t session, QueueRequest::Body body);
   /// It ignores what a former leader says.
@@ -48,17 +55,25 @@ class ShardRequests {
 
   void fail_if(const std::function<bool(const QueueRequest&)>& fails);
   void forget_requests_of(std::uint64_t session);
+  /// Fails the clients' publishes that `stalls` refuses, and returns the bytes of the others by their sessions.
+  std::map<std::uint64_t, std::uint64_t> refuse_stalled(calls::StalledPublishes& stalls, std::int64_t now_ms);
 
  private:
   struct OpenRequest {
     QueueRequest request;  ///< It names the shards that have not answered.
     Answer answer;
+    ClientPublish publish;
+  };
+  struct Progress {
+    bool has_answered = false;  ///< Since the last call of `refuse_stalled`.
+    std::int64_t answered_ms = 0;
   };
 
   /// All of `shards` have the same leader.
   void send_part(const QueueRequest& whole, const std::vector<ShardId>& shards);
 
   std::vector<Leader> leaders_;
+  std::vector<Progress> progress_;
   const Send send_;
   std::map<std::uint64_t, OpenRequest> open_;
 };

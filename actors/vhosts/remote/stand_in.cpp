@@ -185,13 +185,17 @@ class StandIn final : public Pinned<QueueStandIn::base> {
 
   /// `take_part` gets each part of the answer, which is null if it has failed, with its shards.
   template <class Reply>
-  void ask_shards(QueueRequest request, std::function<void(Reply*, const std::vector<ShardId>&, bool)> take_part) {
+  void ask_shards(QueueRequest request, std::function<void(Reply*, const std::vector<ShardId>&, bool)> take_part,
+                  ClientPublish publish = {}) {
     request.number = ++last_request_;
-    requests_.request(std::move(request), [take_part = std::move(take_part)](QueueEvent& event, bool is_last) {
-      Reply* const reply = std::get_if<Reply>(&event.body);
-      take_part(reply, event.shards, is_last);
-      return reply || std::holds_alternative<RequestFailed>(event.body);
-    });
+    requests_.request(
+        std::move(request),
+        [take_part = std::move(take_part)](QueueEvent& event, bool is_last) {
+          Reply* const reply = std::get_if<Reply>(&event.body);
+          take_part(reply, event.shards, is_last);
+          return reply || std::holds_alternative<RequestFailed>(event.body);
+        },
+        publish);
   }
 
   /// A request with a session is dropped when that ends.
@@ -378,10 +382,28 @@ class StandIn final : public Pinned<QueueStandIn::base> {
                             [take_part](Published* part, const std::vector<ShardId>& of, bool is_last) {
                               if (part) keep_only(*part, of);
                               take_part(part, is_last);
-                            });
+                            },
+                            {find_connection(), loop().now_ms()});
+      if (!stalls_timer_.running()) look_at_stalls_later();
     }
     all->finish_part();
     return std::move(later);  // NOLINT(clang-analyzer-cplusplus.NewDeleteLeaks): the request owns the callback.
+  }
+
+  /// Returns the session that has sent the current message if it is a client's, or else 0.
+  std::uint64_t find_connection() {
+    const auto session = sessions_.find(current_sender() ? current_sender()->id() : 0);
+    return session != sessions_.end() && session->second.is_connection ? session->first : 0;
+  }
+
+  void look_at_stalls_later() {
+    stalls_timer_ = after(stalls_.look_again_ms(), [this] {
+      const auto waiting_bytes = requests_.refuse_stalled(stalls_, loop().now_ms());
+      std::uint64_t without_session = 0;
+      for (const auto& [session, bytes] : waiting_bytes) without_session += sessions_.contains(session) ? 0 : bytes;
+      of_ended_sessions_.set(without_session);
+      if (!waiting_bytes.empty()) look_at_stalls_later();
+    });
   }
 
   /// Without any queue it describes all replicated ones. It fails unless every shard has answered.
@@ -665,6 +687,9 @@ class StandIn final : public Pinned<QueueStandIn::base> {
   ShardRequests requests_;
   std::uint64_t last_request_ = 0;
   std::vector<Announcement> announcements_;
+  calls::StalledPublishes stalls_{loop(), services_.budget, services_.loops};
+  BudgetShare of_ended_sessions_{services_.budget};  ///< Their publishes still wait, and nobody else counts them.
+  Timer stalls_timer_;
 
   std::map<std::uint64_t, Session> sessions_;
   std::vector<Opening> openings_;

@@ -9,6 +9,7 @@
 #include "apps/braid/rebuild/new_data_directory.hpp"
 #include "apps/braid/rebuild/source_files.hpp"
 #include "cluster/storage/log_file.hpp"
+#include "cluster/storage/replica_files.hpp"
 #include "cluster/storage/vote_file.hpp"
 
 namespace braid::cli {
@@ -41,9 +42,9 @@ Survivor open_survivor(const std::string& directory) {
   const auto votes = cluster::VoteFile::parse(read_if_present(directory + "/catalog.votes"));
   if (!votes || !votes->identity.charter)
     fail("'" + directory + "' is not the data directory of a cluster's node, or its catalog.votes is damaged");
-  if (votes->version > cluster::protocol_version())
-    fail("'" + directory + "' was last used by a newer release of Braid; recover it with that release");
   const cluster::LogContent log = cluster::LogFile::parse(read_if_present(directory + "/catalog.log"));
+  if (cluster::needed_version(*votes, log) > cluster::protocol_version())
+    fail("'" + directory + "' has been upgraded by a newer release of Braid; recover it with that release");
   const NodeId node = votes->identity.replica.node;
   return {directory,
           std::move(lock),

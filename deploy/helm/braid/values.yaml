@@ -33,7 +33,7 @@ podAnnotations: {}
 nodeSelector: {}
 tolerations: []
 priorityClassName: ""
-# Rolling or Recreate. Recreate stops all nodes for a new image, as a new cluster protocol requires. Operator only.
+# Rolling or Recreate. Recreate stops all nodes for a new image, as some upgrades require. Operator only.
 updateStrategy: Rolling
 # Retain or Delete: what happens to the volumes when the cluster is deleted.
 deletionPolicy: Retain

@@ -40,11 +40,11 @@ class ApartCase(SpreadCase):
     def replicas(self, node, topic):
         return [each.replica_nodes for each in self.ask(node, "Metadata", 9, name=topic).topics[0].partitions]
 
-    def reassign(self, node, topic, *wishes):
+    def reassign(self, node, topic, *wishes, first=0):
         Request = kafka_requests.MESSAGES["AlterPartitionReassignmentsRequest"]
         Topic = Request.fields["topics"].data_class
         places = [Topic.fields["partitions"].data_class(partition_index=at, replicas=wish and [each.id for each in wish])
-                  for at, wish in enumerate(wishes)]
+                  for at, wish in enumerate(wishes, first)]
         with socket.create_connection((HOST, node.ports["kafka"]), PATIENCE_S) as connection:
             answer = kafka_requests.exchange(connection, "AlterPartitionReassignments", 1, Request(topics=[Topic(name=topic, partitions=places)]))
         return {each.error_code for each in answer.responses[0].partitions}

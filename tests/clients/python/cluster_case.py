@@ -114,13 +114,13 @@ class Node(launch.Broker):
         self.says(words)
         self.case.assertEqual(self.process.wait(PATIENCE_S), 1)
 
-    def binary_of(self, version):
-        """Returns a copy of the binary that greets with another protocol version (cluster/nodes/traits.cpp)."""
-        words = b" is the version of the protocol between Braid's nodes"
+    def binary_of(self, oldest, newest):
+        """Returns a copy of the binary that speaks these versions of the cluster protocol (cluster/nodes/traits.cpp)."""
+        words = b" are the versions of the protocol between Braid's nodes"
         with open(self.binary, "rb") as own:
             before, _, behind = own.read().partition(words)
-        copy = self.directory / f"braid-{version}"
-        copy.write_bytes(before[:-2] + b"%02d" % version + words + behind)
+        copy, versions = self.directory / f"braid-{newest}", b"%02d to %02d" % (oldest, newest)
+        copy.write_bytes(before[:-len(versions)] + versions + words + behind)
         shutil.copymode(self.binary, copy)
         return copy
 

@@ -12,7 +12,7 @@ from broker import eventually
 from cluster_case import SECRET, ClusterCase
 from tls_case import PATIENCE_S
 
-PROTOCOL_VERSION = 17
+PROTOCOL_VERSION = 18
 
 
 def values_of(records):
@@ -217,7 +217,7 @@ class Upgrade(ReleasedCase):
         super().setUp()
         self.site = self.site_of("three-nodes-killed")
         self.new = self.site.nodes[0].binary
-        self.old = os.environ.get("BRAID_OLD_BINARY") or self.site.nodes[0].binary_of(PROTOCOL_VERSION - 1)
+        self.old = os.environ.get("BRAID_OLD_BINARY") or self.site.nodes[0].binary_of(2, 16)
 
     def launch(self, binary, *nodes):
         for node in nodes:

@@ -90,7 +90,7 @@ std::set<std::size_t> loops_of(KafkaWorld& world, const std::string& topic) {
 
 TEST_CASE("shards live where their records are, and those without any where some are missing") {
   CHECK(place_shards({{}, {}, {}, {}}, 2) == Places{0, 1, 0, 1});
-  CHECK(place_shards({0, {}, 0, {}, {}, {}}, 2) == Places{0, 1, 0, 0, 1, 1});
+  CHECK(place_shards({0, {}, 0, {}, {}, {}}, 2) == Places{0, 1, 0, 1, 0, 1});
   CHECK(place_shards({3, {}, 1, {}}, 2) == Places{3, 0, 1, 0});
   CHECK(place_shards({0, 1, 2}, 1) == Places{0, 1, 2});
 }

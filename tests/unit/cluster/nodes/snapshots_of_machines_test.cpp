@@ -2,19 +2,35 @@
 //
 // A node is put back to a moment at which it ran, and only its shards have written since.
 #include "cluster/replica/catalog_replica.hpp"
+#include "cluster/rpc/loop_links.hpp"
 #include "story.hpp"
 
 namespace braid::cluster::test {
 namespace {
 
 struct NodesWithShards : ThreeNodes {
+  /// Each start of a machine has another loop, which uses the data links too.
+  using LinksByLoop = std::map<Loop*, LoopLinks>;
+
+  NodesWithShards() {
+    for (Machine& machine : machines)
+      machine.options.data_loops = {[] { return std::size_t{1}; },
+                                    [all = links, &machine](std::size_t, const std::function<void(LoopLinks&)>& work) {
+                                      post_to_links(*all, machine, work);
+                                    }};
+  }
+  static void post_to_links(LinksByLoop& all, Machine& machine, const std::function<void(LoopLinks&)>& work) {
+    if (!machine.node.running()) return;
+    Loop& loop = machine.node.loop();
+    const auto send_control = [&machine](NodeId to, const Parcel& parcel) {
+      if (const auto replica = machine.actors.carrier.lock()) replica->send(to, parcel);
+    };
+    LoopLinks& own = all.try_emplace(&loop, loop, 0, send_control, [](NodeId, const Parcel&) {}).first->second;
+    loop.post([&own, work] { work(own); });
+  }
   void tell(Machine& from, Machine& to, const raft::Payload& payload) {
-    if (!from.node.running()) return;
-    Parcel parcel{1, {}};
-    parcel.messages.push_back({ShardId{0}, 1, 1, RaftFrame{Term{1}, payload}});
-    from.node.loop().post([carrier = from.actors.carrier, node = to.options.node, parcel] {
-      if (const auto replica = carrier.lock()) replica->send(node, parcel);
-    });
+    const Parcel parcel{1, {{ShardId{0}, 1, 1, RaftFrame{Term{1}, payload}}}};
+    post_to_links(*links, from, [node = to.options.node, parcel](LoopLinks& own) { own.send(node, parcel); });
   }
   void acknowledge_for(std::int64_t ms, Machine& follower, Machine& leading) {
     for (; ms > 0; ms -= 50, run_for(50)) tell(follower, leading, raft::AppendAccepted{});
@@ -24,6 +40,8 @@ struct NodesWithShards : ThreeNodes {
     return card ? card->mark.start : 0;
   }
   static std::uint64_t syncs_of(Machine& machine) { return machine.node.disk().count(SimDisk::Operation::sync); }
+
+  const std::shared_ptr<LinksByLoop> links = std::make_shared<LinksByLoop>();
 };
 
 }  // namespace

@@ -62,9 +62,8 @@ TEST_CASE("a link ends with a sentence when its peer breaks the protocol", "[nod
   const Bytes versions = encode_greeting(), hello = hello_for(Channel::control);
   const Bytes long_announcement = encode_frame(large_frame()).slice(0, seal_bytes);
   ends_with("does not speak the protocol", {Bytes::literal("GET / HTTP/1.1\r\n")});
-  ends_with("it speaks version 99", {encode_greeting({99})});
-  ends_with("it speaks version 16", {Bytes::copy(std::string_view("BRDN\0\2\0\20", 8))});  // as 45a63ad7 greets
-  ends_with("another build", {encode_greeting({own_greeting().version, ~own_greeting().wire_checksum})});
+  ends_with("it speaks version 99", {encode_greeting({99, 99})});
+  ends_with("it speaks versions 2 to 16", {Bytes::copy(std::string_view("BRDN\0\2\0\20", 8))});  // as 45a63ad7 greets
   ends_with("too long", {versions, long_announcement});
   ends_with("too long", {versions, hello, long_announcement});
   ends_with("too long", {versions, hello_for(Channel::bulk), Bytes::literal("\x7f.......")});
@@ -97,7 +96,7 @@ TEST_CASE("trickling bytes keep a link alive, but not its handshake", "[nodes]")
     it.world.on(it.loop, [&] { it.link->count_tick(); });
   }
   CHECK(it.link->is_open() == is_up);
-  for (std::size_t i = 0; i < Link::max_silent_ticks; ++i) it.world.on(it.loop, [&] { it.link->count_tick(); });
+  for (std::size_t i = 0; i < Link::max_silent_bulk_ticks; ++i) it.world.on(it.loop, [&] { it.link->count_tick(); });
   CHECK(!it.link->is_open());
 }
 

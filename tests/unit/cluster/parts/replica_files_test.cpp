@@ -48,7 +48,7 @@ TEST_CASE("a directory of another protocol version is not written without leave"
   const auto disk = platter.attach({}, {});
   StartOrder order{NodeId{1}, "n1:7000", {}, 7, Charter{"ours", 1, 4}};
   VoteRecord record = ReplicaFiles(*disk, "/data", {}).recover(order)->votes;
-  CHECK(record.version == protocol_version());
+  CHECK(record.version == protocol_versions().oldest);
   const auto contents = [&] {
     std::map<std::string, std::string> all;
     for (const std::string& path : platter.paths()) all[path] = platter.content(path);

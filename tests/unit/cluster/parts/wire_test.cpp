@@ -118,9 +118,11 @@ TEST_CASE("a call names the shard of its sender", "[nodes]") {
   CHECK(read.sender_shard == ShardId{54});
 }
 
-TEST_CASE("a pulse says how many nodes its sender reaches", "[nodes]") {
-  const Frame frame = decode_frame(encode_frame({1, Pulse{.reached = 3}})).value();
-  CHECK(std::get<Pulse>(frame.body).reached == 3);
+TEST_CASE("a pulse says how many nodes its sender reaches, and which data links it lacks", "[nodes]") {
+  const Pulse pulse{.reached = 3, .loops = 4, .missing_data_links = {0, 255}};
+  CHECK(std::get<Pulse>(decode_frame(encode_frame({1, pulse})).value().body) == pulse);
+  CHECK_FALSE(decode_frame(encode_frame({1, Pulse{.loops = max_data_links + 1}})));
+  CHECK_FALSE(decode_frame(encode_frame({1, Hello{.channel = Channel::data, .data_link = max_data_links}})));
 }
 
 TEST_CASE("however many messages of shards overtake, each parcel of them fits a control frame", "[nodes]") {
