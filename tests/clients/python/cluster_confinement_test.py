@@ -183,7 +183,9 @@ class Confinement(ApartCase, SessionsCase):
         self.start(four, five)
         eventually(lambda: patient.acknowledged == set(waiting), lambda: patient.acknowledged)
         self.assertEqual(reader.awaits(1), ["patient"])
-        self.assertEqual(self.kcat(one, "-C", "-q", "-c", 1, "-t", "stalled"), "patient\n")
+        # Flooders' messages that waited on other nodes may come first.
+        keys = self.kcat(one, "-C", "-q", "-e", "-t", "stalled", "-f", "%k\n").split()
+        self.assertEqual(keys.count("stalled/patient"), 1)
         self.whole(*nodes, voters=5)
 
     @staticmethod
