@@ -8,8 +8,10 @@
 #include "actors/vhosts/definitions/stored.hpp"
 #include "actors/vhosts/remote/consumer_records.hpp"
 #include "actors/vhosts/remote/partial_answers.hpp"
+#include "actors/vhosts/remote/peek_reservations.hpp"
 #include "actors/vhosts/remote/request_link.hpp"
 #include "actors/vhosts/remote/shard_requests.hpp"
+#include "actors/vhosts/remote/stall_watch.hpp"
 #include "actors/vhosts/services.hpp"
 #include "cluster/member_link.hpp"
 #include "model/portion.hpp"
@@ -164,7 +166,7 @@ class StandIn final : public Pinned<QueueStandIn::base> {
     ShardOpened opened;
   };
 
-  static constexpr std::int64_t kSyncEveryMs = 100, kLookAtOpeningsMs = 10, kLookAtReservationMs = 5;
+  static constexpr std::int64_t kSyncEveryMs = 100, kLookAtOpeningsMs = 10;
   static constexpr std::size_t kResumedInFrame = 4096;
 
   // -- requests -------------------------------------------------------------------------------------------------------
@@ -378,32 +380,17 @@ class StandIn final : public Pinned<QueueStandIn::base> {
       shards.erase(std::unique(shards.begin(), shards.end()), shards.end());
       mark(whole.batch);
       ++all->missing;
+      const std::uint64_t session = find_sender();
       ask_shards<Published>({0, 0, std::move(whole), std::move(shards)},
                             [take_part](Published* part, const std::vector<ShardId>& of, bool is_last) {
                               if (part) keep_only(*part, of);
                               take_part(part, is_last);
                             },
-                            {find_connection(), loop().now_ms()});
-      if (!stalls_timer_.running()) look_at_stalls_later();
+                            {session != 0 && sessions_.at(session).is_connection ? session : 0, loop().now_ms()});
+      stalls_.note_publish();
     }
     all->finish_part();
     return std::move(later);  // NOLINT(clang-analyzer-cplusplus.NewDeleteLeaks): the request owns the callback.
-  }
-
-  /// Returns the session that has sent the current message if it is a client's, or else 0.
-  std::uint64_t find_connection() {
-    const auto session = sessions_.find(current_sender() ? current_sender()->id() : 0);
-    return session != sessions_.end() && session->second.is_connection ? session->first : 0;
-  }
-
-  void look_at_stalls_later() {
-    stalls_timer_ = after(stalls_.look_again_ms(), [this] {
-      const auto waiting_bytes = requests_.refuse_stalled(stalls_, loop().now_ms());
-      std::uint64_t without_session = 0;
-      for (const auto& [session, bytes] : waiting_bytes) without_session += sessions_.contains(session) ? 0 : bytes;
-      of_ended_sessions_.set(without_session);
-      if (!waiting_bytes.empty()) look_at_stalls_later();
-    });
   }
 
   /// Without any queue it describes all replicated ones. It fails unless every shard has answered.
@@ -430,16 +417,8 @@ class StandIn final : public Pinned<QueueStandIn::base> {
 
   caf::result<QueuePeeked> peek(const PeekQueue& wanted) {
     if (wanted.reservation.expired()) return forward<QueuePeeked>(place_of(wanted.queue), wanted);
-    if (reservations_.insert_or_assign(wanted.queue, wanted.reservation).second) watch_reservation(wanted.queue);
+    reservations_.add(wanted.queue, wanted.reservation);
     return forward<QueuePeeked>(place_of(wanted.queue), ReservingPeek{wanted});
-  }
-
-  void watch_reservation(QueueId queue) {
-    loop().after(kLookAtReservationMs, guard([this, queue] {
-                   if (!reservations_.at(queue).expired()) return watch_reservation(queue);
-                   reservations_.erase(queue);
-                   tell(queue, 0, EndReservation{queue});
-                 }));
   }
 
   // -- consuming ------------------------------------------------------------------------------------------------------
@@ -687,16 +666,14 @@ class StandIn final : public Pinned<QueueStandIn::base> {
   ShardRequests requests_;
   std::uint64_t last_request_ = 0;
   std::vector<Announcement> announcements_;
-  calls::StalledPublishes stalls_{loop(), services_.budget, services_.loops};
-  BudgetShare of_ended_sessions_{services_.budget};  ///< Their publishes still wait, and nobody else counts them.
-  Timer stalls_timer_;
+  StallWatch stalls_{*this, services_, requests_, [this](std::uint64_t id) { return sessions_.contains(id); }};
 
   std::map<std::uint64_t, Session> sessions_;
   std::vector<Opening> openings_;
   Timer openings_timer_;
   std::map<ShardId, ShardConsumers> consumers_;
   Timer sync_timer_;
-  std::map<QueueId, std::weak_ptr<const void>> reservations_;
+  PeekReservations reservations_{*this, [this](QueueId queue) { tell(queue, 0, EndReservation{queue}); }};
 };
 
 StandIn& actor_of(const QueueStandIn& stand_in) {
