@@ -16,6 +16,7 @@ import { data } from './views/data.js';
 import { diagnosis } from './views/diagnosis.js';
 import { exchanges } from './views/exchanges.js';
 import { groups } from './views/groups.js';
+import { links } from './views/links.js';
 import { login } from './views/login.js';
 import { overview } from './views/overview.js';
 import { queues } from './views/queues.js';
@@ -33,6 +34,7 @@ const SECTIONS = [
   { name: 'exchanges', title: 'Exchanges', view: exchanges },
   { name: 'connectors', title: 'Connectors', view: connectors, isOfCluster: true },
   { name: 'rules', title: 'Rules', view: rules, isOfCluster: true },
+  { name: 'links', title: 'Links', view: links, isOfCluster: true },
   { name: 'clients', title: 'Clients', view: clients, isOfCluster: true },
   { name: 'cluster', title: 'Cluster', view: cluster, isOfCluster: true },
   { name: 'access', title: 'Access', view: access, isOfCluster: true },

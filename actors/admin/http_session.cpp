@@ -99,6 +99,8 @@ bool HttpSession::is_http(std::string_view start) {
   if (start.size() < 4) return false;
   if (port_.take_mqtt && mqtt.starts_with(start)) return false;
   if (port_.take_mqtt && websocket::is_for_mqtt(start)) return give_to(port_.take_mqtt);
+  if (port_.take_link && std::string_view("GET /link").starts_with(start)) return false;
+  if (port_.take_link && websocket::is_for_link(start)) return give_to(port_.take_link);
   return known_ = true;
 }
 

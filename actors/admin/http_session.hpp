@@ -34,9 +34,10 @@ struct AdminPort {
   /// Takes a connection that asks for /mqtt, which is nobody's yet and has everything still to be read; without it
   /// there is no such path.
   std::function<void(std::unique_ptr<Stream>)> take_mqtt = {};
-  std::shared_ptr<RequestForwarder> forwarder = {};  ///< Without it, every route runs on this node.
-  bool knows_users = true;                           ///< not while the node waits for its cluster
-  std::int64_t request_ms = 10'000;                  ///< from a request's first byte to its last; more for a long body
+  std::function<void(std::unique_ptr<Stream>)> take_link = {};  ///< The same for /link.
+  std::shared_ptr<RequestForwarder> forwarder = {};             ///< Without it, every route runs on this node.
+  bool knows_users = true;                                      ///< not while the node waits for its cluster
+  std::int64_t request_ms = 10'000;  ///< from a request's first byte to its last; more for a long body
   std::int64_t answer_ms = 60'000;
   std::int64_t idle_ms = 60'000;  ///< between requests
 };

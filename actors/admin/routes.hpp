@@ -180,6 +180,7 @@ std::span<const AdminRoute> trace_routes();
 std::span<const AdminRoute> passage_routes();
 std::span<const AdminRoute> place_routes();
 std::span<const AdminRoute> extension_routes();
+std::span<const AdminRoute> link_routes();
 /// The same for each path under /ext/ and /in/, whose rest they get as their one name; their body is any text. Null:
 /// not that method.
 const AdminRoute* route_to_extension(std::string_view method, std::string_view path);

@@ -25,6 +25,12 @@ class WebSocket final : public StreamHandler, public std::enable_shared_from_thi
 
   Stream* tcp() const { return tcp_.get(); }
 
+  void become_client() {
+    is_client_ = true;
+    phase_ = Phase::open;
+    frames_.emplace([this] { return static_cast<std::uint32_t>(loop_.random()); });
+  }
+
   void start(StreamHandler& handler) {
     handler_ = &handler;
     if (!std::exchange(is_started_, true)) return tcp_->start(*this);
@@ -37,6 +43,11 @@ class WebSocket final : public StreamHandler, public std::enable_shared_from_thi
     std::size_t bytes = 0;
     for (const auto& chunk : chunks) bytes += chunk.size();
     if (phase_ != Phase::open || bytes == 0) return;
+    if (is_client_) {
+      std::string frame = websocket::binary_header(bytes);
+      for (const auto& chunk : chunks) frame += chunk.view();
+      return tcp_->write(as_sent(std::move(frame)));
+    }
     chunks.insert(chunks.begin(), Bytes::copy(websocket::binary_header(bytes)));
     tcp_->write(std::move(chunks));
   }
@@ -68,7 +79,7 @@ class WebSocket final : public StreamHandler, public std::enable_shared_from_thi
   /// The session ends the connection.
   void say_goodbye() {
     if (std::exchange(phase_, Phase::ended) == Phase::open)
-      tcp_->write(closing_.empty() ? Bytes::copy(websocket::close_frame(websocket::status_normal)) : closing_);
+      tcp_->write(closing_.empty() ? as_sent(websocket::close_frame(websocket::status_normal)) : closing_);
   }
   void abort() {
     phase_ = Phase::ended;
@@ -111,6 +122,13 @@ class WebSocket final : public StreamHandler, public std::enable_shared_from_thi
 
  private:
   enum class Phase : std::uint8_t { handshake, open, ended };
+
+  std::string_view component() const { return policy_.carries_link ? "link" : policy_.carries_amqp ? "amqp" : "mqtt"; }
+
+  Bytes as_sent(std::string frame) {
+    if (is_client_) frame = websocket::masked(std::move(frame), static_cast<std::uint32_t>(loop_.random()));
+    return Bytes::copy(frame);
+  }
 
   template <class Work>
   void later(Work work) {
@@ -162,15 +180,14 @@ class WebSocket final : public StreamHandler, public std::enable_shared_from_thi
     if (!kept_) return;
     kept_->set(loop_, head_.size() + (payload_.empty() ? 0 : payload_.memory_bytes()), [this] {
       if (!tcp_ || phase_ == Phase::ended) return;
-      BRAID_LOG_LIMITED(warning, policy_.carries_amqp ? "amqp" : "mqtt", {{"peer", tcp_->peer().text()}}, "closed: {}",
+      BRAID_LOG_LIMITED(warning, component(), {{"peer", tcp_->peer().text()}}, "closed: {}",
                         CloseReason{CloseReason::Kind::over_budget, 0}.text());
       abort();
     });
   }
 
   void refuse(std::string_view reason) {
-    BRAID_LOG_LIMITED(warning, policy_.carries_amqp ? "amqp" : "mqtt", {{"peer", tcp_->peer().text()}}, "closed: {}",
-                      reason);
+    BRAID_LOG_LIMITED(warning, component(), {{"peer", tcp_->peer().text()}}, "closed: {}", reason);
     end();
   }
   void end() {
@@ -202,7 +219,7 @@ class WebSocket final : public StreamHandler, public std::enable_shared_from_thi
   std::optional<KeptMemory> kept_;
   std::optional<CloseReason> reason_;
   std::size_t high_mark_ = 256 << 10;
-  bool is_started_ = false;
+  bool is_started_ = false, is_client_ = false;
   bool paused_ = false;  ///< by the session
   bool choked_ = false;  ///< too much is unsent
   bool is_offer_due_ = false;
@@ -259,6 +276,12 @@ class WebSocketStream final : public TransferableStream {
 
 std::unique_ptr<Stream> open_websocket(Loop& loop, std::unique_ptr<Stream> tcp, websocket::Policy policy) {
   return std::make_unique<WebSocketStream>(std::make_shared<WebSocket>(loop, std::move(tcp), policy));
+}
+
+std::unique_ptr<Stream> open_client_websocket(Loop& loop, std::unique_ptr<Stream> upgraded) {
+  const auto socket = std::make_shared<WebSocket>(loop, std::move(upgraded), websocket::Policy{.carries_link = true});
+  socket->become_client();
+  return std::make_unique<WebSocketStream>(socket);
 }
 
 }  // namespace braid

@@ -16,4 +16,7 @@ namespace braid {
 /// What `policy` refers to outlives the stream.
 std::unique_ptr<Stream> open_websocket(Loop& loop, std::unique_ptr<Stream> tcp, websocket::Policy policy);
 
+/// The client's side of a link's connection, after the server has accepted the upgrade.
+std::unique_ptr<Stream> open_client_websocket(Loop& loop, std::unique_ptr<Stream> upgraded);
+
 }  // namespace braid

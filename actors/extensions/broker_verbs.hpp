@@ -15,6 +15,9 @@ class BrokerVerbs final : public ext::BuiltInBroker {
  public:
   explicit BrokerVerbs(ExtensionInstance& instance) : it_(instance), memory_(instance.services.budget, true) {}
   virtual ~BrokerVerbs() = default;
+  /// Returns the actor behind a host, for the broker's own extensions that work with its internals.
+  static ExtensionInstance& instance_of(ext::Host& host) { return static_cast<BrokerVerbs&>(host.broker()).it_; }
+
   /// With its instance, on the loop.
   void end();
 

@@ -27,6 +27,11 @@ bool is_plain_word(std::string_view name) {
          name.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789_") == std::string_view::npos;
 }
 
+/// These are the extensions of connect/, and the one in which actors/links/ keeps its state.
+bool runs_by_default(std::string_view name) {
+  return is_built_in_extension(name) || name == "links";
+}
+
 Result<const ext::Entry*, std::string> open_file(const std::string& file) {
   // Without a slash the system would look among its libraries.
   void* const library = ::dlopen((file.find('/') == std::string::npos ? "./" + file : file).c_str(), RTLD_NOW);
@@ -170,7 +175,7 @@ class ExtensionLoader {
     if (!mistakes_.empty()) return Unexpected{mistakes_};
     for (const ExtensionValue& each : settings_.extensions.values) add(each.extension, each.origin);
     for (const ext::Entry* each : compiled_in())
-      if (settings_.extensions.loads_built_ins && is_built_in_extension(each->name)) add(each->name, {});
+      if (settings_.extensions.loads_built_ins && runs_by_default(each->name)) add(each->name, {});
     if (std::ranges::count_if(loaded_, [](const auto& each) { return each->assign != nullptr; }) > 1)
       mistakes_.push_back({{}, "extensions: more than one has an assignor"});
     for (const NamedListener& each : settings_.more_listeners)
@@ -208,7 +213,7 @@ class ExtensionLoader {
     const std::optional<bool> fails_closed = it.fails_closed();
     if (is_lua) extension.origin = "lua";
     if (entry) extension.version = entry->version;
-    extension.is_built_in = is_built_in_extension(name) && std::ranges::count(compiled_in(), entry) != 0;
+    extension.is_built_in = runs_by_default(name) && std::ranges::count(compiled_in(), entry) != 0;
     if (extension.is_built_in)
       extension.is_disabled = !it.flag("enabled", true, "If false, nothing of it runs, not even what is stored.");
     const auto define = [&] { is_lua ? define_lua(it, it.take("lua"), fails_closed == true) : entry->define(it); };

@@ -17,7 +17,7 @@ constexpr std::size_t kStateEntryBytes = 128;
 }  // namespace
 
 /// A transaction of which nothing has left the instance yet.
-class ShardState::Draft final : public ext::Transaction {
+class ShardState::Draft final : public BatchTransaction {
  public:
   explicit Draft(ShardState& shard) : shard_(shard) {}
   virtual ~Draft() = default;
@@ -53,6 +53,19 @@ class ShardState::Draft final : public ext::Transaction {
                          : (record.partition < 0 ? shard_.partition_ : record.partition) % count,
         record.has_key() ? std::optional(record.key) : std::nullopt,
         record.has_value() ? std::optional(record.value) : std::nullopt, headers, record.time_ms);
+  }
+
+  void append_batch(const TopicRef& topic, std::int32_t partition, Bytes batch) override {
+    auto header = read_batch_header(batch);
+    if (!header || header->size() != batch.size()) return void(status = status_from(Errc::corrupt_batch));
+    Part& part = part_of(topic, partition);
+    close(part);
+    header->producer_id = shard_.producer_.identity.id;
+    header->producer_epoch = shard_.producer_.identity.epoch;
+    header->base_sequence = std::exchange(part.sequence, part.sequence + header->record_count);
+    header->attributes |= BatchHeader::kTransactionalBit;
+    write_batch_header(batch.stamp(), *header);
+    add_finished(part, std::move(batch));
   }
 
   /// A record that is for a topic with schemas gets its place in a batch only when it has passed.
@@ -112,21 +125,28 @@ class ShardState::Draft final : public ext::Transaction {
 
   void add_to_batch(const TopicRef& topic, std::int32_t partition, std::optional<std::string_view> key,
                     std::optional<std::string_view> value, std::span<const HeaderView> headers, Timestamp now) {
-    BatchBuilder empty(static_cast<std::size_t>(topic->settings.max_message_bytes));
-    Part& part =
-        parts_.try_emplace(topic->partition(PartitionIndex{partition})->id, Part{topic, partition, std::move(empty)})
-            .first->second;
+    Part& part = part_of(topic, partition);
     if (part.builder.add(now, key, value, headers)) return;
     close(part);
     if (!part.builder.add(now, key, value, headers)) status = status_from(Errc::batch_too_large);
+  }
+
+  Part& part_of(const TopicRef& topic, std::int32_t partition) {
+    BatchBuilder empty(static_cast<std::size_t>(topic->settings.max_message_bytes));
+    return parts_.try_emplace(topic->partition(PartitionIndex{partition})->id, Part{topic, partition, std::move(empty)})
+        .first->second;
   }
 
   void close(Part& part) {
     if (part.builder.empty()) return;
     const ProducerIdentity& producer = shard_.producer_.identity;
     const std::int32_t sequence = std::exchange(part.sequence, part.sequence + part.builder.count());
+    add_finished(part, part.builder.finish(Compression::none, {producer.id, producer.epoch, sequence, true}));
+  }
+
+  void add_finished(const Part& part, Bytes records) {
     AppendBatch batch;
-    batch.batch = part.builder.finish(Compression::none, {producer.id, producer.epoch, sequence, true});
+    batch.batch = std::move(records);
     batch.trusted = batch.begins_at_zero = true;
     batches.push_back({shard_.producer_, part.topic, part.partition, std::move(batch)});
   }

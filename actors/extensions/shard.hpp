@@ -16,6 +16,18 @@ namespace braid {
 /// The first letter of the key of a record there.
 inline constexpr char kOfValue = 'v', kOfPosition = 'p';
 
+/// What the broker's own extensions can do in a transaction beyond the public interface.
+class BatchTransaction : public ext::Transaction {
+ public:
+  static BatchTransaction& of(ext::Transaction& transaction) { return static_cast<BatchTransaction&>(transaction); }
+
+  /// Appends a finished batch. The caller has checked its records, the topic's schemas and the writer's rights.
+  virtual void append_batch(const TopicRef& topic, std::int32_t partition, Bytes batch) = 0;
+
+ protected:
+  ~BatchTransaction() = default;
+};
+
 /// Part of its instance, in whose context all of it runs.
 class ShardState {
  public:

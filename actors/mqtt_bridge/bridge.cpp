@@ -3,8 +3,10 @@
 
 #include "actors/sessions/session_calls.hpp"
 
+#include "actors/mqtt_bridge/catch_up.hpp"
 #include "actors/mqtt_bridge/side.hpp"
 #include "actors/routing/broker_names.hpp"
+#include "actors/routing/mapping.hpp"
 #include "actors/sessions/only_subscribes.hpp"
 #include "config/config_list.hpp"
 #include "runtime/backoff.hpp"
@@ -61,7 +63,8 @@ class Bridge : public Pinned<caf::event_based_actor> {
         addresses_(split_config_list(settings.address)),
         state_topic_("$SYS/broker/connection/" + settings.name + "/state"),
         out_(settings.name, services.settings.mqtt_protocol.bridge_topics, BridgeDirection::out),
-        in_(settings.name, services.settings.mqtt_protocol.bridge_topics, BridgeDirection::in) {}
+        in_(settings.name, services.settings.mqtt_protocol.bridge_topics, BridgeDirection::in),
+        catch_up_(*this, services, settings.name, out_, ways_.store, [this] { send_logged_soon(); }) {}
 
   const char* name() const override { return "mqtt-bridge"; }
   void on_exit() override { hang_up(); }
@@ -89,6 +92,7 @@ class Bridge : public Pinned<caf::event_based_actor> {
       phase_ = Phase::subscribing;
       return compare_filters();
     }
+    if (!std::exchange(has_started_catch_up_, true)) return catch_up_.start([this] { begin(); });
     phase_ = Phase::connecting;
     ways_.dial(*parse_host_port(address()), guard([this](Result<std::unique_ptr<Stream>, std::string> stream) {
       stream ? connect_remote(std::move(*stream)) : fail(stream.error());
@@ -151,6 +155,7 @@ class Bridge : public Pinned<caf::event_based_actor> {
     };
     const auto has_room = [this, &side] {
       if (const Side& other = opposite(side)) other->read_on();
+      enter([this] { send_logged_soon(); });
     };
     side = std::make_unique<BridgeSide>(
         std::move(stream), connect,
@@ -162,6 +167,7 @@ class Bridge : public Pinned<caf::event_based_actor> {
 
   void accepted(Side& side, bool has_session) {
     const BridgedNames& names = &side == &local_ ? out_ : in_;
+    if (&side == &remote_) catch_up_.note_connected(true);
     if (&side == &remote_) connect_local(remote_->window());
     if (&side == &local_ && remote_) remote_->read_on();
     if (&side == &remote_) plan_subscribing(has_session);
@@ -209,6 +215,7 @@ class Bridge : public Pinned<caf::event_based_actor> {
     state.payload = "1";
     state.retain = true;
     local_->publish(state_topic_, state, PacketId(0));
+    send_logged_soon();
   }
 
   void tick() {
@@ -244,6 +251,7 @@ class Bridge : public Pinned<caf::event_based_actor> {
     remote_.reset();
     answers_ = 0;
     put_off_.reset();
+    catch_up_.note_connected(false);
     refused_here_.note_hung_up();
     refused_there_.note_hung_up();
   }
@@ -280,21 +288,65 @@ class Bridge : public Pinned<caf::event_based_actor> {
   bool pass_on(Side& from, const Publish& message) {
     const Side& to = opposite(from);
     if (!to || !to->has_room(message.qos)) return false;
+    const bool is_queued = message.qos != QoS::at_most_once;
+    const std::size_t bytes = message.topic.size() + message.payload.size() + message.properties.block.size();
+    if (&from == &local_ && catch_up_.replaces(message.topic, bytes, is_queued)) {
+      if (is_queued) acknowledge(*from, message.packet_id);
+      send_logged_soon();
+      return true;
+    }
     if (message.qos == QoS::exactly_once) return fail("a message of QoS 2, which was not subscribed to"), true;
     const bool is_out = &from == &local_;
-    // The other broker does not say its limit, and would hang up at a name beyond it.
-    const std::uint32_t most_levels =
-        std::max(default_max_topic_levels, services_.settings.mqtt_protocol.max_topic_levels);
-    const auto name = (is_out ? out_ : in_).name_there(message.topic, most_levels);
+    const auto name = (is_out ? out_ : in_).name_there(message.topic, most_levels());
     if (name && (is_out || is_taken_here(*name, message)) && to->publish(*name, message, message.packet_id)) {
       ++(is_out ? services_.metrics.bridge_out : services_.metrics.bridge_in);
       if (is_out && put_off_) ++put_off_->sent;
+      if (!is_out) catch_up_.reader().note_inbound(*name, message.payload);
     } else {
       drop(name ? "it is too large" : "mqtt.bridge_topics has no mapping for its MQTT topic");
       to->pass_over(message.packet_id);
     }
     acknowledge_finished(*to, *from);
     return true;
+  }
+
+  /// The other broker does not say its limit, and would hang up at a name beyond it.
+  std::uint32_t most_levels() const {
+    return std::max(default_max_topic_levels, services_.settings.mqtt_protocol.max_topic_levels);
+  }
+
+  void send_logged_soon() {
+    if (std::exchange(sends_logged_soon_, true)) return;
+    loop().post(guard([this] {
+      sends_logged_soon_ = false;
+      while (phase_ == Phase::carrying && remote_->has_room_for_logged()) {
+        const auto message = catch_up_.take_next();
+        if (!message) break;
+        send_logged(*message);
+      }
+    }));
+  }
+
+  void send_logged(const BridgeLogReader::Message& logged) {
+    const Publication& publication = *logged.publication;
+    Publish message;
+    message.payload = publication.payload.view();
+    message.qos = QoS::at_least_once;
+    message.retain = logged.is_retained;
+    PropertyWriter properties;
+    properties.encoded(publication.properties.view());
+    const auto expiry_s = remaining_expiry_s(publication, loop().wall_clock());
+    if (expiry_s) properties.number(PropertyId::message_expiry_interval, *expiry_s);
+    const bool is_sendable = expiry_s != 0u && !parse_properties(properties.view(), place(PacketType::publish),
+                                                                 Sender::client, UINT16_MAX, message.properties);
+    const auto name = is_sendable ? out_.name_there(publication.topic.view(), most_levels()) : std::nullopt;
+    if (remote_->publish_logged(name, message)) {
+      ++services_.metrics.bridge_out;
+      if (put_off_) ++put_off_->sent;
+    } else if (expiry_s != 0u) {
+      drop(name ? "it is too large" : "mqtt.bridge_topics has no mapping for its MQTT topic");
+    }
+    acknowledge_finished(*remote_, *local_);
   }
 
   /// Else the session here would end the connection, and the message come again for ever.
@@ -320,9 +372,21 @@ class Bridge : public Pinned<caf::event_based_actor> {
     if (const Side& source = opposite(by)) acknowledge_finished(*by, *source);
   }
 
-  static void acknowledge_finished(BridgeSide& receiver, BridgeSide& source) {
-    while (const auto id = receiver.take_finished()) source.acknowledge(*id);
+  void acknowledge_finished(BridgeSide& receiver, BridgeSide& source) {
+    while (const auto id = receiver.take_finished()) {
+      if (*id != PacketId(0)) {
+        acknowledge(source, *id);
+      } else {
+        catch_up_.reader().note_finished();
+      }
+    }
     source.read_on();
+    if (catch_up_.reads_logs()) send_logged_soon();
+  }
+
+  void acknowledge(BridgeSide& source, PacketId id) {
+    source.acknowledge(id);
+    if (&source == local_.get()) catch_up_.note_acknowledged();
   }
 
   void drop(std::string_view why) {
@@ -336,6 +400,8 @@ class Bridge : public Pinned<caf::event_based_actor> {
   const std::vector<std::string> addresses_;
   const std::string state_topic_;
   const BridgedNames out_, in_;
+  BridgeCatchUp catch_up_;
+  bool has_started_catch_up_ = false, sends_logged_soon_ = false;
   Phase phase_ = Phase::resting;
   Side local_, remote_;
   bool is_subscribed_ = false;  ///< here, since the start

@@ -15,16 +15,21 @@ BridgedNames::BridgedNames(const std::string& bridge, const std::vector<BridgeTo
   }
 }
 
-std::optional<std::string> BridgedNames::name_there(std::string_view name, std::uint32_t most_levels) const {
+const BridgedNames::Line* BridgedNames::line_of(std::string_view name) const {
   for (const Line& line : lines_) {
     const auto shared = split_shared(line.filter);
-    if (!matches(shared ? shared->filter : line.filter, name)) continue;
-    // "site/#" matches "site" too, and the prefix of a shared subscription is in no name.
-    const std::string there =
-        line.to_prefix + std::string(name.substr(name.starts_with(line.from_prefix) ? line.from_prefix.size() : 0));
-    return check_topic_name(there, most_levels) == TopicFault::none ? std::optional(there) : std::nullopt;
+    if (matches(shared ? shared->filter : line.filter, name)) return &line;
   }
-  return std::nullopt;
+  return nullptr;
+}
+
+std::optional<std::string> BridgedNames::name_there(std::string_view name, std::uint32_t most_levels) const {
+  const Line* const line = line_of(name);
+  if (!line) return std::nullopt;
+  // "site/#" matches "site" too, and the prefix of a shared subscription is in no name.
+  const std::string there =
+      line->to_prefix + std::string(name.substr(name.starts_with(line->from_prefix) ? line->from_prefix.size() : 0));
+  return check_topic_name(there, most_levels) == TopicFault::none ? std::optional(there) : std::nullopt;
 }
 
 FilterChanges::FilterChanges(const BridgedNames& out, const BridgedNames& in, std::set<std::string> here) {

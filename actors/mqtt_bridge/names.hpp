@@ -25,6 +25,8 @@ class BridgedNames {
   BridgedNames(const std::string& bridge, const std::vector<BridgeTopic>& topics, BridgeDirection direction);
 
   const std::vector<Line>& lines() const { return lines_; }
+  /// Returns the first line that matches, or null.
+  const Line* line_of(std::string_view name) const;
   /// By the first line that matches. Nothing when none does (the subscription is from a time with other settings), or
   /// when what comes out is no name of at most `most_levels`.
   std::optional<std::string> name_there(std::string_view name, std::uint32_t most_levels) const;

@@ -148,6 +148,16 @@ bool BridgeSide::publish(std::string_view name, const Publish& message, PacketId
   return true;
 }
 
+bool BridgeSide::has_room_for_logged() const {
+  return has_room(QoS::at_least_once) && in_flight_.size() <= window() / 2u;
+}
+
+bool BridgeSide::publish_logged(const std::optional<std::string>& name, const Publish& message) {
+  const bool is_sent = name && publish(*name, message, PacketId(0));
+  in_flight_.push_back({PacketId(is_sent && takes_.maximum_qos != 0 ? last_id_ : 0), PacketId(0)});
+  return is_sent;
+}
+
 void BridgeSide::pass_over(PacketId source) {
   if (source != PacketId(0)) in_flight_.push_back({PacketId(0), source});
 }

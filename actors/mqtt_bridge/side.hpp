@@ -51,6 +51,10 @@ class BridgeSide final : private StreamHandler {
   bool publish(std::string_view name, const Publish& message, PacketId source);
   /// One that is not sent is acknowledged in its turn all the same.
   void pass_over(PacketId source);
+  /// A message from a log takes only half of the window, so that those from the other connection seldom wait.
+  bool has_room_for_logged() const;
+  /// Like `publish`, but `take_finished` returns the source 0 for the message, also if it is not sent.
+  bool publish_logged(const std::optional<std::string>& name, const Publish& message);
   void note_acknowledged(PacketId id);
   /// The next source that may be acknowledged, in the order in which they came.
   std::optional<PacketId> take_finished();

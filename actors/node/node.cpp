@@ -21,6 +21,7 @@
 #include "actors/extensions/loader.hpp"
 #include "actors/extensions/node_extensions.hpp"
 #include "actors/kafka/session.hpp"
+#include "actors/links/site_session.hpp"
 #include "actors/log/calls/partition_server.hpp"
 #include "actors/log/calls/stream.hpp"
 #include "actors/log/delivery/route_server.hpp"
@@ -235,6 +236,12 @@ void Node::start_session(Services& services, const std::string& listener, std::u
     amqp::Access access(caller("amqp"), services);
     amqp::spawn_session(std::move(access), std::move(stream),
                         [this, &services](auto... handed) { start_amqp10(services, std::move(handed)...); });
+  } else if (listener == "link") {
+    websocket::Policy policy{.local_hosts = is_loopback(stream->local_address().ip), .carries_link = true};
+    stream = open_websocket(services.loop, std::move(stream), policy);
+    stream->limit_backlog(budget_, services.settings.limits.send_timeout_ms);
+    Caller its = caller("link");
+    links::spawn_site_session(services, std::move(its), std::move(stream));
   } else if (listener.ends_with("@extension")) {
     const std::string name = listener.substr(0, listener.rfind('@'));
     if (const char* protocol = extensions_ ? extensions_->protocol_name(loop, name) : nullptr) {
@@ -385,6 +392,8 @@ void Node::open_admin_ports() {
     port.knows_users = start_.duty != cluster::Duty::waiting;
     if (settings_.mqtt.enabled && has_journals() && cluster::traits_of(settings_).is_broker)
       port.take_mqtt = std::bind_front(&Node::take_from_admin_port, this, std::ref(*services), "mqtt_websocket");
+    if (has_journals() && cluster::traits_of(settings_).is_broker)
+      port.take_link = std::bind_front(&Node::take_from_admin_port, this, std::ref(*services), "link");
     if (has_journals()) {
       port.forwarder = std::make_shared<RequestForwarder>(*services);
       serve_forwarded_requests(*services, *doors_[services->loop.index().value], port.api);

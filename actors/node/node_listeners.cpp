@@ -7,6 +7,8 @@
 // be.
 #include "actors/admin/node_admin.hpp"
 #include "actors/extensions/node_extensions.hpp"
+#include "actors/links/position_store.hpp"
+#include "actors/links/state_client.hpp"
 #include "actors/log/health/node_health.hpp"
 #include "actors/mqtt/session.hpp"
 #include "actors/mqtt_bridge/bridge.hpp"
@@ -39,6 +41,21 @@ bool is_cut_off(const Services& services) {
   if (!services.is_in_cluster) return false;
   const auto status = services.member->status();
   return status->lacks_majority || status->cannot_start;
+}
+
+/// A bridge keeps its offsets where links keep their positions.
+mqtt::BridgeStore store_of_bridge(Services& services, const std::string& bridge) {
+  const std::string scope = links::scope_of_bridge(bridge);
+  const auto load = [&services, scope](const std::function<void(const std::optional<std::string>&)>& done) {
+    links::store(services, scope, {{"offsets"}}, [done](const std::vector<links::StoreResult>& results) {
+      done(results.front().error.empty() ? std::optional(results.front().value) : std::nullopt);
+    });
+  };
+  const auto save = [&services, scope](const std::string& text, const std::function<void(bool)>& done) {
+    links::store(services, scope, {{"offsets", text, links::StoreEntry::kAnySerial}},
+                 [done](const std::vector<links::StoreResult>& results) { done(results.front().error.empty()); });
+  };
+  return {load, save};
 }
 
 }  // namespace
@@ -114,7 +131,10 @@ void Node::take_connection(Services& services, const std::string& listener, std:
                                        ? std::string_view()
                                        : explain_refusal(*services.member, has_stopped_accepting_);
   if (refusal.empty()) return start_session(services, listener, std::move(stream), std::move(admission));
-  const char* const protocol = listener == "amqp" ? "amqp" : listener.ends_with("@extension") ? "extension" : "mqtt";
+  const bool is_own_component = listener == "amqp" || listener == "link";
+  const char* const protocol = is_own_component                   ? listener.c_str()
+                               : listener.ends_with("@extension") ? "extension"
+                                                                  : "mqtt";
   BRAID_LOG_LIMITED(warning, protocol, {{"peer", stream->peer().text()}}, "refused: {}", refusal);
 }
 
@@ -163,7 +183,9 @@ void Node::spawn_bridges() {
         tls->greet(std::move(*tcp), {.host = to.host}, "no TLS handshake", connected);
       });
     };
-    mqtt::spawn_bridge(*services_.front(), bridge, {std::bind_front(&Node::connect_to_itself, this), dial});
+    mqtt::spawn_bridge(
+        *services_.front(), bridge,
+        {std::bind_front(&Node::connect_to_itself, this), dial, store_of_bridge(*services_.front(), bridge.name)});
   }
 }
 

@@ -29,6 +29,7 @@
 #include <unordered_set>
 #include <vector>
 
+#include "actors/routing/filter_watch.hpp"
 #include "actors/routing/interface.hpp"
 #include "actors/routing/services.hpp"
 #include "actors/routing/shared_groups.hpp"
@@ -45,6 +46,7 @@ class Router : public Pinned<RouterActor::base> {
   Router(caf::actor_config& config, Loop& loop, RoutingServices& services);
   static constexpr std::size_t steps_per_turn = 8192;
   const char* name() const override { return "router"; }
+  void set_filter_watcher(FilterWatcher watcher);
   caf::resumable::resume_result resume(caf::execution_unit* unit, std::size_t throughput) override {
     steps_ = portion(steps_per_turn, 8);
     return Pinned::resume(unit, throughput);
@@ -261,6 +263,8 @@ class Router : public Pinned<RouterActor::base> {
   /// The filter is whole, also if it is shared.
   void announce_to_nodes(const Subscriber& subscriber, std::string_view filter, bool is_added);
   void announce_subscriptions();
+  void tell_filter_watcher(const Subscriber& subscriber, std::string_view filter, bool is_added) const;
+  void each_subscription(const std::function<void(const Subscriber&, std::string_view filter)>& visit) const;
   void tell_interest(const InterestChanged& news, const std::function<void()>& noted);
   /// Nobody, when the session has no subscriptions here.
   std::uint32_t slot_of(std::uint64_t session) const { return slots_.find(high_half(session), low_half(session)); }
@@ -308,6 +312,7 @@ class Router : public Pinned<RouterActor::base> {
   bool is_inflating_ = false, has_routed_inflated_ = false;  ///< the second: since `next_look_` was set
   Timer next_look_;                                          ///< while inflations wait for room
   BudgetShare budget_;
+  FilterWatcher filter_watcher_;
   std::shared_ptr<Changes> changing_;  ///< null: what comes is in force at once
   std::shared_ptr<Changes> waiting_;   ///< behind those
 };

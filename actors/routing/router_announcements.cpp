@@ -32,15 +32,35 @@ void Router::announce_to_nodes(const Subscriber& subscriber, std::string_view fi
   services_.cluster_interest.announce(owner, shared ? shared->filter : filter, is_added);
 }
 
-void Router::announce_subscriptions() {
-  services_.cluster_interest.begin();
-  const auto announce = [this](std::string_view filter, std::span<const routing::Posting> postings) {
+void Router::each_subscription(const std::function<void(const Subscriber&, std::string_view)>& visit) const {
+  const auto visit_all = [&](std::string_view filter, std::span<const routing::Posting> postings) {
     for (const routing::Posting& posting : postings)
       if ((posting.subscriber() & routing::SharedGroups::group_bit) == 0)
-        announce_to_nodes(subscribers_[posting.subscriber()], filter, true);
+        visit(subscribers_[posting.subscriber()], filter);
   };
-  index_.each_filter(announce);
-  groups_.each(announce);
+  index_.each_filter(visit_all);
+  groups_.each(visit_all);
+}
+
+void Router::announce_subscriptions() {
+  services_.cluster_interest.begin();
+  each_subscription([this](const Subscriber& it, std::string_view filter) { announce_to_nodes(it, filter, true); });
+}
+
+void Router::tell_filter_watcher(const Subscriber& subscriber, std::string_view filter, bool is_added) const {
+  if (!filter_watcher_) return;
+  const auto shared = mqtt::split_shared(filter);
+  filter_watcher_({shared ? shared->filter : filter, subscriber.client, subscriber.tenant, is_added});
+}
+
+void Router::set_filter_watcher(FilterWatcher watcher) {
+  filter_watcher_ = std::move(watcher);
+  each_subscription([this](const Subscriber& it, std::string_view filter) { tell_filter_watcher(it, filter, true); });
+}
+
+void watch_filters(const RouterActor& router, FilterWatcher watcher) {
+  Router& it = *static_cast<Router*>(caf::actor_cast<caf::abstract_actor*>(router));
+  it.loop().post(it.guard([&it, watcher = std::move(watcher)] { it.set_filter_watcher(watcher); }));
 }
 
 void Router::drop_shard_subscriptions(const std::function<void()>& dropped) {

@@ -6,6 +6,7 @@
 #include "actors/hooks/hooks.hpp"
 #include "actors/routing/broker_names.hpp"
 #include "actors/routing/mapping.hpp"
+#include "actors/routing/preview_flag.hpp"
 #include "actors/routing/router.hpp"
 #include "codecs/mqtt/topic.hpp"
 #include "model/portion.hpp"
@@ -199,7 +200,8 @@ bool Router::match(Routing& routing) {
 [[gnu::flatten]] void Router::deliver(Routing& routing, std::span<const routing::Posting> postings) {
   auto& publication = routing.publication;
   const std::uint64_t publisher = routing.batch->publisher;
-  const bool is_selective = routing.batch->audience != Audience::all || routing.batch->shards || routing.name != 0;
+  const bool is_selective = routing.batch->audience != Audience::all || routing.batch->shards || routing.name != 0 ||
+                            (routing.flags & kPreviewFlag) != 0;
   for (const auto& posting : postings) {
     if (is_selective && !is_addressed(routing, posting)) continue;
     const bool shared = posting.subscriber() & routing::SharedGroups::group_bit;

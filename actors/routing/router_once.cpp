@@ -4,6 +4,7 @@
 // who store it for sessions. With slow commits that is long enough for its sender to come again, and for its first
 // notes to grow old.
 #include "actors/routing/offer.hpp"
+#include "actors/routing/preview_flag.hpp"
 #include "actors/routing/router.hpp"
 
 namespace braid {
@@ -45,6 +46,7 @@ void Router::end_being_stored(const Storing& storing) {
   const Audience audience = routing.batch->audience;
   const Subscriber* one =
       posting.subscriber() & routing::SharedGroups::group_bit ? nullptr : &subscribers_[posting.subscriber()];
+  if ((routing.flags & kPreviewFlag) && (!one || !one->connected || one->client == kBoundQueuesClient)) return false;
   if (!one || is_lasting(one->session) || one->client == kBoundQueuesClient) {
     if (audience == Audience::connections || !routing.batch->shards) return audience != Audience::connections;
     const ShardId shard =

@@ -156,6 +156,7 @@ Subscribed Router::put(const Subscribe& request, std::uint64_t as_of) {
                                             options.subscription_identifier));
     if (!replaced) {
       announce_to_nodes(subscribers_[slot], filter.view(), true);
+      tell_filter_watcher(subscribers_[slot], filter.view(), true);
       ++subscribers_[slot].subscriptions;
       ++services_.metrics.mqtt_subscriptions;
     }
@@ -195,6 +196,7 @@ Unsubscribed Router::unsubscribe(std::uint64_t session, const std::vector<Bytes>
     const auto change = remove(filter.view(), slot);
     if (change.existed) {
       announce_to_nodes(subscribers_[slot], filter.view(), false);
+      tell_filter_watcher(subscribers_[slot], filter.view(), false);
       --subscribers_[slot].subscriptions;
       --services_.metrics.mqtt_subscriptions;
     }

@@ -13,22 +13,6 @@ namespace {
 
 constexpr std::uintmax_t kMaxPemBytes = 16 << 20;
 
-Result<PemFile, std::string> read_pem(const std::string& setting, const std::string& path) {
-  PemFile file{setting + " '" + path + "'", {}};
-  const auto unreadable = [&](const std::string& why) { return Unexpected{file.name + " cannot be read: " + why}; };
-  // At a pipe the thread would wait for ever.
-  if (std::error_code error; !std::filesystem::is_regular_file(path, error))
-    return unreadable(error ? error.message() : "it is not a regular file");
-  std::ifstream in(path, std::ios::binary | std::ios::ate);
-  if (!in) return unreadable(std::generic_category().message(errno));
-  // Of what was opened: the path may lead to its replacement by now.
-  const auto size = static_cast<std::uintmax_t>(in.tellg());
-  if (size > kMaxPemBytes) return unreadable("it is larger than 16MiB");
-  file.text.resize(size);
-  if (!in.seekg(0).read(file.text.data(), static_cast<std::streamsize>(size))) return unreadable("it ends early");
-  return file;
-}
-
 Result<Credentials, std::string> read_credentials(const TlsSettings& settings) {
   std::string first_error;
   const auto read = [&](const std::string& setting, const std::string& path) {
@@ -56,6 +40,22 @@ Result<Credentials, std::string> read_credentials(const TlsSettings& settings) {
 }
 
 }  // namespace
+
+Result<PemFile, std::string> read_pem(const std::string& setting, const std::string& path) {
+  PemFile file{setting + " '" + path + "'", {}};
+  const auto unreadable = [&](const std::string& why) { return Unexpected{file.name + " cannot be read: " + why}; };
+  // At a pipe the thread would wait for ever.
+  if (std::error_code error; !std::filesystem::is_regular_file(path, error))
+    return unreadable(error ? error.message() : "it is not a regular file");
+  std::ifstream in(path, std::ios::binary | std::ios::ate);
+  if (!in) return unreadable(std::generic_category().message(errno));
+  // Of what was opened: the path may lead to its replacement by now.
+  const auto size = static_cast<std::uintmax_t>(in.tellg());
+  if (size > kMaxPemBytes) return unreadable("it is larger than 16MiB");
+  file.text.resize(size);
+  if (!in.seekg(0).read(file.text.data(), static_cast<std::streamsize>(size))) return unreadable("it ends early");
+  return file;
+}
 
 TlsSettings node_certificate_files(const Settings& settings) {
   TlsSettings files;

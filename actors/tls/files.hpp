@@ -17,6 +17,9 @@ struct LoadedFiles {
   std::shared_ptr<const Context> context;
 };
 
+/// `setting` is what an error calls the file.
+Result<PemFile, std::string> read_pem(const std::string& setting, const std::string& path);
+
 /// Of `cluster.tls`. Not set when the cluster makes its own certificates.
 TlsSettings node_certificate_files(const Settings& settings);
 

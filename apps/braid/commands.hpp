@@ -68,12 +68,19 @@ Run user_put, user_enable, user_disconnect, user_password, user_list, user_delet
 /// The rows of connect.cpp and rule.cpp, with the options that all such commands have.
 std::vector<Command> connect_commands(const Options& asking, const Options& listing, const Options& destroying);
 std::vector<Command> iceberg_table_commands(const Options& asking, const Options& listing, const Options& destroying);
+std::vector<Command> link_commands(const Options& asking, const Options& listing, const Options& destroying);
 std::vector<Command> rule_commands(const Options& asking, const Options& listing, const Options& destroying);
 
 /// By `--config`, the environment and `--set`. Mistakes in them are printed.
 LoadedSettings load_named_settings(Call& call);
 /// Runs a broker in a temporary directory; `beside(settings)` is called before it starts.
 void run_passing_broker(Call& call, Settings settings, const std::function<void(const Settings&)>& beside);
+/// Returns the first line of the file, which must not be empty.
+std::string read_password(const std::string& file);
+/// `braid demo --edge`, whose cloud has these settings.
+void edge_demo(Call& call, const Settings& named);
+/// Returns whether the broker that the call asks is ready, and is the one with these settings.
+bool is_own_broker_ready(Call& call, const Settings& settings);
 /// A position in a partition as the admin port takes it: "@-1h" becomes a time.
 std::string broker_position(const std::string& text);
 /// Of an option that takes NAME=VALUE, with numbers where AMQP wants them.

@@ -31,7 +31,7 @@ constexpr HelpSubject kHelpSubjects[] = {
     {"Send and read messages", "produce consume tail mqtt amqp"},
     {"Topics and queues", "topic group queue exchange binding policy vhost"},
     {"Clients and security", "client session user acl quota ban"},
-    {"Integration", "connect table rule extension migrate"},
+    {"Integration", "connect table rule link extension migrate"},
     {"Settings and data", "settings backup restore storage"},
     {"Monitoring and troubleshooting", "health check doctor trace log metrics debug"},
     {"Cluster", "cluster node shard partition"},

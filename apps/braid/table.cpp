@@ -36,7 +36,8 @@ std::vector<Command> CommandRows::make() const {
       {"demo", "", demo,
        "Run a temporary broker with sample traffic on all three protocols\n"
        "Use it to try the console and the commands.",
-       "braid demo", of_node},
+       "braid demo",
+       with(of_node, {{"--edge", "Run an edge and a cloud instead, with a link whose line is cut and restored"}})},
       {"produce", "TOPIC [VALUE...]", produce,
        "Write records to a topic over the Kafka protocol\n"
        "Without values, each line of standard input is one record.",
@@ -517,6 +518,7 @@ std::vector<Command> CommandRows::make() const {
   insert_before("user", connect_commands(asking, listing, destroying), all);
   insert_before("user", iceberg_table_commands(asking, listing, destroying), all);
   insert_before("user", rule_commands(asking, listing, destroying), all);
+  insert_before("user", link_commands(asking, listing, destroying), all);
   return all;
 }
 
@@ -535,6 +537,7 @@ constexpr Noun kNouns[] = {
     {"connect", "Manage connectors to and from other systems"},
     {"table", "Keep topics as Iceberg tables, to query them with SQL"},
     {"rule", "Manage SQL rules that filter, transform and forward messages"},
+    {"link", "Link an edge to a cloud, and list the sites of a cloud"},
     {"user", "Create, change, list and delete the users of all protocols"},
     {"acl", "Manage the ACLs of all protocols"},
     {"quota", "Limit what tenants, users and clients use"},

@@ -33,6 +33,12 @@ struct Frames::Callbacks {
     self(user).output_.append(reinterpret_cast<const char*>(bytes), size);
     return static_cast<ssize_t>(size);
   }
+  static int draw_mask(wslay_event_context_ptr, std::uint8_t* into, std::size_t size, void* user) {
+    const std::uint32_t mask = self(user).draw_mask_();
+    std::memcpy(into, &mask, std::min(size, sizeof mask));
+    return 0;
+  }
+
   static void frame_begins(wslay_event_context_ptr, const wslay_event_on_frame_recv_start_arg* frame, void* user) {
     self(user).in_control_ = wslay_is_ctrl_frame(frame->opcode);
     if (frame->opcode == WSLAY_TEXT_FRAME)
@@ -47,10 +53,16 @@ struct Frames::Callbacks {
   }
 };
 
-Frames::Frames() {
-  static const wslay_event_callbacks callbacks = {Callbacks::receive, Callbacks::send, nullptr, Callbacks::frame_begins,
-                                                  Callbacks::payload, nullptr,         nullptr};
-  if (wslay_event_context_server_init(&context_, &callbacks, this) != 0) throw std::bad_alloc();
+Frames::Frames(std::function<std::uint32_t()> draw_mask) : draw_mask_(std::move(draw_mask)) {
+  static const wslay_event_callbacks callbacks = {Callbacks::receive,
+                                                  Callbacks::send,
+                                                  Callbacks::draw_mask,
+                                                  Callbacks::frame_begins,
+                                                  Callbacks::payload,
+                                                  nullptr,
+                                                  nullptr};
+  const auto open = draw_mask_ ? wslay_event_context_client_init : wslay_event_context_server_init;
+  if (open(&context_, &callbacks, this) != 0) throw std::bad_alloc();
   wslay_event_config_set_no_buffering(context_, 1);
 }
 
@@ -100,6 +112,15 @@ std::string binary_header(std::size_t payload_bytes) {
     number(8);
   }
   return header;
+}
+
+std::string masked(std::string frame, std::uint32_t mask) {
+  const std::size_t header_bytes = frame[1] == 127 ? 10 : frame[1] == 126 ? 4 : 2;
+  char key[sizeof mask];
+  std::memcpy(key, &mask, sizeof mask);
+  for (std::size_t i = header_bytes; i < frame.size(); ++i) frame[i] ^= key[(i - header_bytes) % sizeof mask];
+  frame[1] |= '\x80';
+  return std::move(frame.insert(header_bytes, key, sizeof mask));
 }
 
 std::string close_frame(std::uint16_t status) {

@@ -7,6 +7,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -19,7 +20,8 @@ namespace braid::websocket {
 
 class Frames {
  public:
-  Frames();
+  /// With a source of masks, it is the client's side.
+  explicit Frames(std::function<std::uint32_t()> draw_mask = {});
   ~Frames();
   Frames(const Frames&) = delete;
   Frames& operator=(const Frames&) = delete;
@@ -43,6 +45,7 @@ class Frames {
   struct Callbacks;
   void refuse(std::uint16_t status, std::string_view reason);
 
+  std::function<std::uint32_t()> draw_mask_;
   wslay_event_context* context_ = nullptr;
   std::string_view input_;
   ReceiveBuffer* payload_ = nullptr;
@@ -54,6 +57,9 @@ class Frames {
 
 /// The header of a binary frame with `payload_bytes` behind it, as a server sends it.
 std::string binary_header(std::size_t payload_bytes);
+/// Turns a whole frame, as a server sends it, into the same frame as a client sends it.
+std::string masked(std::string frame, std::uint32_t mask);
+
 /// A closing frame, as a server sends it.
 std::string close_frame(std::uint16_t status);
 

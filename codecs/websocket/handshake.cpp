@@ -143,6 +143,7 @@ struct Refusal {
 /// The one of those offered that is spoken; empty: none. The second names are those of Azure's clients and of MQTT 3.1
 /// clients of old, who want them back.
 std::string_view subprotocol(const Request& request, const Policy& policy) {
+  if (policy.carries_link) return has_item(request.protocols, kLinkSubprotocol) ? kLinkSubprotocol : "";
   using Names = std::array<std::string_view, 2>;
   for (const auto name : policy.carries_amqp ? Names{"amqp", "AMQPWSB10"} : Names{"mqtt", "mqttv3.1"})
     if (has_item(request.protocols, name)) return name;
@@ -152,7 +153,7 @@ std::string_view subprotocol(const Request& request, const Policy& policy) {
 Refusal check(const Request& request, const Policy& policy) {
   if (request.version != "HTTP/1.1") return {"505 HTTP Version Not Supported", "a WebSocket is opened by HTTP/1.1"};
   const auto asked = request.target.substr(0, request.target.find('?'));
-  if (!policy.carries_amqp && asked != path && !(policy.root_path && asked == "/"))
+  if (!policy.carries_amqp && !policy.carries_link && asked != path && !(policy.root_path && asked == "/"))
     return {"404 Not Found", "MQTT is at /mqtt"};
   if (request.method != "GET") return {"405 Method Not Allowed", "a WebSocket is opened by GET", "Allow: GET\r\n"};
   if (request.has_body) return {"400 Bad Request", "the request that opens a WebSocket has no body"};
@@ -166,6 +167,8 @@ Refusal check(const Request& request, const Policy& policy) {
   if (!request.key || !is_key(*request.key)) return {"400 Bad Request", "Sec-WebSocket-Key is not 16 bytes in base64"};
   if (request.origin && !origin_allowed(*request.origin, *request.host, policy))
     return {"403 Forbidden", "cross-site connections are not allowed; add the origin to mqtt.websocket_origins"};
+  if (policy.carries_link && subprotocol(request, policy).empty())
+    return {"400 Bad Request", "this path is for links between brokers, which offer the subprotocol braid-link"};
   if (subprotocol(request, policy).empty())
     return {"400 Bad Request", policy.carries_amqp ? "the client has to offer the subprotocol amqp"
                                                    : "the client has to offer the subprotocol mqtt [MQTT-6.0.0-3]"};
@@ -201,6 +204,10 @@ bool is_for_mqtt(std::string_view received) {
   constexpr std::string_view start = "GET /mqtt";
   return received.starts_with(start) && received.size() > start.size() &&
          (received[start.size()] == ' ' || received[start.size()] == '?');
+}
+
+bool is_for_link(std::string_view received) {
+  return received.starts_with("GET /link ") || received.starts_with("GET /link?");
 }
 
 Handshake shake_hands(std::string_view received, const Policy& policy) {

@@ -21,6 +21,7 @@ struct Policy {
   std::string_view origins = {};  ///< comma between them; "*" for all
   std::size_t max_bytes = 8192;   ///< of the request
   bool carries_amqp = false;      ///< AMQP 1.0 (its WebSocket Binding, 2.1), at any path, instead of MQTT
+  bool carries_link = false;      ///< It is a link between two brokers, at /link.
 };
 
 struct Handshake {
@@ -40,5 +41,10 @@ std::string accept_key(std::string_view key);
 /// Whether the request at the front is for MQTT's path, so that another server of the port need not look further: "GET
 /// /mqtt" with a query or without.
 bool is_for_mqtt(std::string_view received);
+
+inline constexpr std::string_view kLinkPath = "/link", kLinkSubprotocol = "braid-link";
+
+/// The same for the path of links.
+bool is_for_link(std::string_view received);
 
 }  // namespace braid::websocket

@@ -98,6 +98,24 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The connector {{ $labels.connector }} may have missed messages. See `braid connect logs`."
+      - alert: BraidLinkLagging
+        expr: max by (link) (braid_extension_links_lag_seconds) > 900
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The link {{ $labels.link }} is {{ $value | humanizeDuration }} behind. See `braid link describe`."
+      - alert: BraidLinkLostRecords
+        expr: >-
+          increase(braid_extension_links_lost_records_total[15m]) > 0
+          or increase(braid_extension_links_rejected_records_total[15m]) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "The link {{ $labels.link }} has missed records. See `braid link describe`."
+      - alert: BraidSiteLostRecords
+        expr: increase(braid_extension_links_site_lost_records_total[15m]) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "Retention has deleted records of the site {{ $labels.site }} before they were sent. See `braid link sites`."
       - alert: BraidRuleFailing
         expr: braid_extension_rules_failing > 0
         for: 5m

@@ -187,7 +187,7 @@ foreach(name Faults Upgrades cuts transactions)
 endforeach()
 # Whole nodes in virtual time; `./dev test long simulation` takes 10,000 seeds, or BRAID_SEEDS.
 add_test(NAME "simulation of whole clusters" COMMAND ${python} -B -m unittest -v simulation_test simulation_apart_test
-  simulation_lasting_test simulation_links_test simulation_scale_test
+  simulation_lasting_test simulation_links_test simulation_scale_test simulation_edge_test
   WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR}/python)
 # No run depends on the allocator, and none is asked for its memory: with these it takes about a tenth less.
 set(allocator glibc.malloc.hugetlb=1:glibc.malloc.tcache_count=4000:glibc.malloc.top_pad=67108864)
@@ -249,6 +249,12 @@ braid_python_suite("rabbitmq client" PACKAGES ${BRAID_CLIENTS_CACHE}/rabbitmq/pa
 set_property(TEST "clients: python rabbitmq differences" "clients: python rabbitmq client"
   APPEND PROPERTY FIXTURES_REQUIRED clients_rabbitmq)
 braid_python_suite("amqp10 subscriptions" MODULES amqp10_subscriptions_test SETTINGS amqp.bare_addresses=true)
+# Links, each between brokers of its own.
+set(link_packages PACKAGES ${CMAKE_CURRENT_SOURCE_DIR}:${BRAID_CLIENTS_CACHE}/python/packages)
+braid_python_suite("link records" ${link_packages} MODULES link_test.Records link_test.Clusters)
+braid_python_suite("link options" ${link_packages} MODULES link_test.ThinLines link_test.Fleets link_test.LiveMessages)
+braid_python_suite("link access" ${link_packages} MODULES link_access_test)
+braid_python_suite("link cuts" ${link_packages} MODULES link_cuts_test)
 # MQTT beyond the specification, on brokers of their own.
 foreach(part every_client extensions admission bridge workers)
   braid_python_suite("mqtt ${part}" PACKAGES ${CMAKE_CURRENT_SOURCE_DIR}:${BRAID_CLIENTS_CACHE}/python/packages
@@ -403,7 +409,7 @@ file(GLOB unnamed RELATIVE ${CMAKE_CURRENT_SOURCE_DIR}/python CONFIGURE_DEPENDS 
 list(TRANSFORM unnamed REPLACE "\\.py$" "")
 get_directory_property(named BRAID_PYTHON_MODULES)
 list(REMOVE_ITEM unnamed simulation_test simulation_apart_test simulation_lasting_test simulation_links_test
-  simulation_scale_test ${named})
+  simulation_scale_test simulation_edge_test ${named})
 if(unnamed)
   message(SEND_ERROR "no suite of tests/clients/CMakeLists.txt runs: ${unnamed}")
 endif()

@@ -43,6 +43,9 @@ HOURS = {
     "BraidConnectorDeadLetters": {'braid_extension_connect_dead_letters_total{connector="a"}': ("7x60", "0+1x60")},
     "BraidConnectorNearRetention": {'braid_extension_connect_expiring{connector="a"}': ("0x60", "9x60")},
     "BraidConnectorMissedMessages": {'braid_extension_connect_gaps_total{connector="a"}': ("1x60", "_x55 1x5")},
+    "BraidLinkLagging": {'braid_extension_links_lag_seconds{link="a"}': ("60x60", "0+60x60")},
+    "BraidLinkLostRecords": {'braid_extension_links_lost_records_total{link="a"}': ("7x60", "0+1x60")},
+    "BraidSiteLostRecords": {'braid_extension_links_site_lost_records_total{site="a"}': ("7x60", "0+1x60")},
     "BraidRuleFailing": {"braid_extension_rules_failing": ("0x60", "1x60")},
     "BraidCertificateRunsOut": {"braid_tls_expiry_timestamp_seconds": ("0x60", "86400x60")},
 }
@@ -55,6 +58,9 @@ class Monitoring(unittest.TestCase):
         for path, text in (("connect", "{name: archive, type: file, from: {topics: [orders]}}"), ("rules", rule)):
             urllib.request.urlopen(urllib.request.Request(
                 f"http://{HOST}:{HTTP}/ext/{path}/v1/apply", json.dumps({"text": text}).encode(), {"Content-Type": "application/json"})).close()
+        link = {"name": "loop", "to": f"http://{HOST}:{HTTP}", "push": ["readings"], "prefix": "loop."}
+        urllib.request.urlopen(urllib.request.Request(
+            f"http://{HOST}:{HTTP}/api/v1/links", json.dumps(link).encode(), {"Content-Type": "application/json"})).close()
         producer = kafka.KafkaProducer(bootstrap_servers=BOOTSTRAP)
         producer.send("orders", b"1").get(30)
         producer.close()
@@ -75,7 +81,7 @@ class Monitoring(unittest.TestCase):
             # All is asked as of one moment that is over: a later scrape may take too long, and then no series has a value.
             cls.moment = time.time() - 1
             try:
-                return len(cls.query("sum_over_time(up[1m]) >= 2 and up == 1")) == 2
+                return len(cls.query("sum_over_time(up[1m]) >= 2 and up == 1")) == 2 and cls.query("braid_extension_links_site_lost_records_total")
             except OSError:
                 return False
 

@@ -86,6 +86,16 @@ async function plant() {
       value: `{"id":${at},"total":${at * 7}.50}`,
     })),
   });
+  // The broker is its own cloud, so that it has a link and a site.
+  await api('POST', '/api/v1/links', {
+    name: 'loop',
+    to: `http://${host}:${port('HTTP')}`,
+    site: 'plant-7',
+    user: login.username,
+    password: PASSWORD,
+    pull: ['archived-orders'],
+    rename: { 'archived-orders': 'orders' },
+  });
   await admin.setOffsets({ groupId: 'billing', topic: 'orders', partitions: [{ partition: 0, offset: '20' }] });
 
   await channel.assertExchange('images', 'direct');

@@ -75,6 +75,23 @@ constexpr NamedShape kNamedShapes[] = {
      "dead_letter_exchange?:text topic?:text}",
      "A queue. arrived: the total number of messages ever received. A stream's messages are those of its topic. "
      "A queue in the state down has no counts"},
+    {"LinkDefinition",
+     "{name?:text to:text user?:text password?:text site?:text ca?:text certificate?:text key?:text proxy?:text "
+     "push?:[text] pull?:[text] live?:[text] prefix?:text rename?:map(text) priority?:map(int) rate?:text "
+     "latest_first?:bool free_forwarded?:bool keep_alive?:text max_lag?:text paused?:bool}",
+     "What defines a link. password and key are never shown, and are kept if a change omits them"},
+    {"Lag", "{lag_records:int lag_bytes:int lag_seconds:int lost:int rejected:int resets:int error:text|null}",
+     "What a link has yet to forward. lost: deleted before it was sent. rejected: refused by a hook or a schema. "
+     "resets: how often a source partition was found recreated or restored"},
+    {"Link",
+     "{name:text state:'connecting'|'connected'|'paused' error:text|null site:text|null last_contact:int|null "
+     "sent_bytes:int received_bytes:int live_dropped:int push:Lag pull:Lag "
+     "topics:[{topic:text direction:'push'|'pull' remote_topic:text ..Lag}] definition:LinkDefinition}",
+     "A link from this cluster to another"},
+    {"Site",
+     "{site:text tenant:text connected:bool user:text address:text cluster_id:text link:text last_contact:int push:Lag "
+     "pull:Lag}",
+     "An edge that links to this cluster, as it has last reported"},
     {"Exchange",
      "{name:text vhost:text type:text durable:bool auto_delete:bool internal:bool arguments:object bindings:int}",
      "An exchange. In paths, the default exchange is amq.default"},
@@ -297,6 +314,22 @@ constexpr CallText kAccessCalls[] = {
      "{passwords?:text acl?:text}"},
 };
 
+constexpr CallText kLinksCalls[] = {
+    {"GET /api/v1/links", "The links of this cluster", "{links:[Link]}"},
+    {"POST /api/v1/links", "Creates a link, and the topics that it pushes if they are missing", "Link", "",
+     "{..LinkDefinition}", "201"},
+    {"GET /api/v1/links/{link}", "A link, with the lag of each of its topics", "Link"},
+    {"PUT /api/v1/links/{link}", "Creates or replaces a link", "Link", "", "{..LinkDefinition}", "200 201"},
+    {"DELETE /api/v1/links/{link}", "Deletes a link. Both sides keep their positions", "{deleted:text}"},
+    {"POST /api/v1/links/{link}/check", "Validates a definition, and compares its secrets with the stored ones",
+     "{secrets_differ:bool}", "", "{..LinkDefinition}"},
+    {"POST /api/v1/links/{link}/pause", "Disconnects a link until it is resumed", "Link"},
+    {"POST /api/v1/links/{link}/resume", "Resumes a paused link", "Link"},
+    {"GET /api/v1/sites", "A page of the sites that link to this cluster", "{sites:[Site] ..Page}", "{..Paging}"},
+    {"DELETE /api/v1/sites/{site}", "Deletes a disconnected site and its positions", "{deleted:text}",
+     "{tenant?:text}"},
+};
+
 constexpr CallText kRabbitmqQueuesExchangesCalls[] = {
     {"GET /api/queues /api/queues/{vhost}", "Queues", "[Queue]|ListingPage", "{..Listing}"},
     {"GET /api/queues/{vhost}/{queue}", "A queue and its consumers",
@@ -496,6 +529,7 @@ constexpr CallSection kCallSections[] = {
     {"Queues", kQueuesCalls},
     {"Cluster", kClusterCalls},
     {"Access", kAccessCalls},
+    {"Links", kLinksCalls},
     {"RabbitMQ: queues and exchanges", kRabbitmqQueuesExchangesCalls},
     {"RabbitMQ: the broker", kRabbitmqBrokerCalls},
     {"RabbitMQ: users", kRabbitmqUsersCalls},

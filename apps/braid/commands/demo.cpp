@@ -17,18 +17,6 @@ namespace {
 
 constexpr auto kBeat = std::chrono::milliseconds(250);
 
-/// Another broker may have the port, and must get nothing of this.
-bool is_own_broker_ready(Call& call, const Settings& settings) try {
-  const Json answer = call.ask("GET", "/api/v1/node/settings");
-  return call.admin().exchange("GET", "/readyz").status == 200 &&
-         std::ranges::any_of(answer.items("settings"), [&](const Json& each) {
-           return each.text("setting") == "storage.path" &&
-                  each.text("value").find(settings.storage.path) != std::string::npos;
-         });
-} catch (const Failure&) {
-  return false;
-}
-
 constexpr std::string_view kDemoRule = R"(name: warm-rooms
 about: Reports rooms that are warmer than 21 degrees
 sql: SELECT topic, payload.celsius AS celsius FROM "sensors/+/temperature" WHERE payload.celsius > 21
@@ -107,6 +95,18 @@ void run_plant(Call& call, const std::stop_token& stop) {
 
 }  // namespace
 
+/// Another broker may have the port, and must get nothing of this.
+bool is_own_broker_ready(Call& call, const Settings& settings) try {
+  const Json answer = call.ask("GET", "/api/v1/node/settings");
+  return call.admin().exchange("GET", "/readyz").status == 200 &&
+         std::ranges::any_of(answer.items("settings"), [&](const Json& each) {
+           return each.text("setting") == "storage.path" &&
+                  each.text("value").find(settings.storage.path) != std::string::npos;
+         });
+} catch (const Failure&) {
+  return false;
+}
+
 void demo(Call& call) {
   const Settings named = load_named_settings(call).settings;
   for (const ListenerSettings* listener : {&named.mqtt, &named.kafka, &named.amqp, &named.http})
@@ -115,6 +115,7 @@ void demo(Call& call) {
   call.options.emplace("broker", Address{named.http.bind, static_cast<std::uint16_t>(named.http.port)}.text());
   // Its clients are nobody, whoever the user is elsewhere.
   for (const char* name : {"BRAID_USER", "BRAID_TOKEN"}) ::unsetenv(name);
+  if (call.has("edge")) return edge_demo(call, named);
   std::jthread plant;
   run_passing_broker(call, named, [&](const Settings& settings) {
     plant = std::jthread([&call, settings](const std::stop_token& stop) {

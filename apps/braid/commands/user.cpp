@@ -15,6 +15,8 @@ std::string path_of_user(const Call& call) {
   return api_users + "/" + escape_path(call.operands[0]);
 }
 
+}  // namespace
+
 /// The first line of the file.
 std::string read_password(const std::string& file) {
   std::string text = read_input(file);
@@ -23,8 +25,6 @@ std::string read_password(const std::string& file) {
   if (text.empty() || !is_mqtt_utf8(text)) fail("the first line of '" + file + "' is empty or not valid UTF-8");
   return text;
 }
-
-}  // namespace
 
 void user_put(Call& call) {
   call.exclude("no-password", "password-file");

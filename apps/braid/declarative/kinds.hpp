@@ -24,6 +24,8 @@ const Kind& quota_kind();
 const Kind& setting_kind();
 const Kind& connector_kind();
 const Kind& rule_kind();
+// link_kind.cpp
+const Kind& link_kind();
 
 /// The topic in which `braid apply` records what it has created.
 inline constexpr std::string_view kInventoryTopic = "_braid_apply";

@@ -141,7 +141,7 @@ std::span<const Kind* const> kinds() {
   static const std::vector<const Kind*> all{&setting_kind(), &vhost_kind(),  &user_kind(),     &quota_kind(),
                                             &topic_kind(),   &schema_kind(), &exchange_kind(), &queue_kind(),
                                             &binding_kind(), &policy_kind(), &acl_kind(),      &connector_kind(),
-                                            &rule_kind()};
+                                            &rule_kind(),    &link_kind()};
   return all;
 }
 

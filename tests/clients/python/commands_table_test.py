@@ -44,6 +44,9 @@ PRINTS = {
     "rule apply": "hot +created", "rule list": "hot +enabled +sensors/#", "rule show": "WHERE payload.t > 30", "rule test": r"hot +\d+ +true",
     ("rule test", 1): "says no: payload.t is 21", ("rule test", 2): '"loud":"HELLO"', "rule explain": "hot +true +1 row; then publish",
     "rule disable": "disabled", "rule enable": "enabled", "rule delete": "deleted",
+    "link create": "created the link cloud", ("link create", 1): "stored the link cloud", "link list": "cloud +connecting",
+    "link describe": "\nalarms +push +alarms", "link pause": "paused", "link resume": "resumed", "link delete": "deleted",
+    "link sites": "^SITE",
     "user create": "created", "user set": "changed", "user list": "ada +set +none +operators", "user import": "took 1",
     "user disable": "disabled", "user enable": "enabled", "user disconnect": "pump-7", "user password": "changed",
     "user delete": "deleted", "user reset": "administrator", "acl allow": "added", "acl deny": "added", "acl test": "^allowed",
@@ -66,7 +69,7 @@ REFUSED = {"cluster recover": (1, "is not in a cluster"), "node drain": (4, "no 
            "node remove": (4, "no node 3"), "cluster rebalance": (1, "not in a cluster"),
            "partition move": (1, "not formed|replicas"), "partition transfer": (1, "not formed|no node 2"),
            "operator": (1, "runs in a Kubernetes pod"), "pod-zone": (1, "runs in a Kubernetes pod"),
-           "shard move": (1, "not formed|no node 2")}
+           "link forget": (4, "no such site"), "shard move": (1, "not formed|no node 2")}
 
 
 def shown_by_terminal(ours, theirs):

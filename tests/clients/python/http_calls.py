@@ -22,6 +22,8 @@ def example(request, name):
                r"GET /metrics/detail": f"?topic={name}", r"GET /metrics/compat": "?as=rabbitmq"}
     bodies = {
         r"POST /api/v1/topics": {"name": name},
+        r"POST /api/v1/links": {"name": name + "-new", "to": "http://127.0.0.1:1", "live": ["a"], "paused": True},
+        r"PUT /api/v1/links/\*|.*/links/\*/check": {"to": "http://127.0.0.1:1", "push": [name], "paused": True},
         r"PATCH /api/v1/topics/\*": {"config": {"retention.ms": 100000}},
         r".*/trim": {"before": "end"},
         r"POST /api/v1/topics/\*/messages": {"value": "v"},

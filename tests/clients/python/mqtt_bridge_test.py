@@ -78,6 +78,67 @@ listener {{port}} {HOST}
         near = self.paho("near", lasting=True)
         self.assertEqual([near.next()[1] for _ in numbers], numbers)
 
+    def overflowed(self, limit, payloads):
+        """The other broker is away while a topic takes more than the bridge's queue does."""
+        hq = self.mosquitto()
+        self.subscriber("site/#", "far", port=hq.port, lasting=True).close()
+        hq.stop()
+        self.bridge_to(f"{HOST}:{hq.port}", limit)
+        self.sh("braid topic create up")
+        self.state_is("0")
+        self.paho().publish_all(("up/n", it) for it in payloads)
+        return hq
+
+    def test_it_catches_up_from_the_topic_when_its_queue_has_overflowed(self):
+        numbers = [str(number) for number in range(3000)]
+        hq = self.overflowed({"mqtt.max_queued_messages": 100}, numbers)
+        self.paho().publish("up/state", "on", retain=True, UserProperty=("a", "b"))
+        eventually(lambda: "will catch up from the topics" in self.broker.text())
+        self.broker.restart(by_force=True)
+        hq.start()
+        far = self.paho("far", port=hq.port, lasting=True)
+        self.assertEqual(far.until("on"), numbers)
+        self.assertEqual(far.last.properties.UserProperty, [("a", "b")])
+        self.assertEqual(self.subscriber("site/#", port=hq.port).next(), ("site/7/state", "on"))
+        eventually(lambda: "it has caught up" in self.broker.text())
+        self.paho().publish("up/n", "last")
+        self.assertEqual(far.until("last"), [])
+
+    def test_it_catches_up_when_the_bytes_of_its_queue_have_overflowed(self):
+        payloads = [f"{number:1000}" for number in range(1000)]
+        hq = self.overflowed({"mqtt.max_queued_bytes": 100_000}, payloads)
+        hq.start()
+        far = self.paho("far", port=hq.port, lasting=True)
+        self.assertEqual(sorted(set(far.until(payloads[-1]))), payloads[:-1])
+
+    def test_what_only_its_queue_still_has_goes_before_the_rest_of_the_topic(self):
+        numbers = [str(number) for number in range(300)]
+        hq = self.overflowed({"mqtt.max_queued_messages": 100}, numbers)
+        eventually(lambda: "will catch up from the topics" in self.broker.text())
+        self.sh("braid topic trim up --before 200 --yes")
+        self.broker.restart(by_force=False)
+        hq.start()
+        far = self.paho("far", port=hq.port, lasting=True)
+        self.assertEqual(far.until("299"), numbers[:100] + numbers[200:299])
+
+    def test_catching_up_does_not_send_back_what_came_over_the_bridge(self):
+        hq = self.mosquitto()
+        self.bridge_to(f"{HOST}:{hq.port}", {"mqtt.max_queued_messages": 100})
+        self.sh("braid topic create both")
+        self.broker.restart(by_force=False)  # so that the bridge knows the topic from its start
+        self.state_is("1")
+        far, near = self.subscriber("both/#", "far", port=hq.port, lasting=True), self.subscriber("both/#")
+        near.publish("both/x", "first")
+        far.until("first")
+        far.publish("both/x", "from there")
+        near.until("from there")
+        far.until("from there")
+        numbers = [str(number) for number in range(500)]
+        with standing_still(hq.process):
+            self.paho().publish_all(("both/x", it) for it in numbers)
+            eventually(lambda: "will catch up from the topics" in self.broker.text())
+        self.assertEqual(set(far.until("499")) - {"first"}, set(numbers[:-1]))
+
     def test_a_new_one_brings_all_retained_messages_though_the_broker_ends_meanwhile(self):
         hq = self.mosquitto()
         hq.stop()

@@ -1,0 +1,214 @@
+// Braid, Apache-2.0.
+#include "actors/links/batches.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <map>
+
+#include "actors/log/partition/batch_check.hpp"
+#include "model/batch_builder.hpp"
+#include "model/crc32c.hpp"
+#include "model/murmur2.hpp"
+#include "model/recompression.hpp"
+#include "model/transaction_marker.hpp"
+
+namespace braid::links {
+namespace {
+
+/// A header takes 2 bytes in a record and 40 when it is decoded.
+constexpr std::int32_t kMaxHeaders = 100'000;
+/// A cut ends after this much, even if it has skipped all of it.
+constexpr std::size_t kEnoughInflatedBytes = 4 << 20;
+
+std::string via_token(const TopicId& topic) {
+  return fmt::format("{:016x}", load_big<std::uint64_t>(topic.bytes.data()));
+}
+
+bool has_been_in(HeaderReader headers, std::string_view token) {
+  for (HeaderView each; headers.next(each);)
+    if (each.key == kViaHeader && each.value && each.value->find(token) != std::string_view::npos) return true;
+  return false;
+}
+
+/// Removes all headers of that name, and returns the value of the last.
+std::string_view take_header(std::vector<HeaderView>& headers, std::string_view name) {
+  std::string_view value;
+  for (const HeaderView& each : headers)
+    if (each.key == name) value = each.value.value_or("");
+  std::erase_if(headers, [&](const HeaderView& each) { return each.key == name; });
+  return value;
+}
+
+class BatchCutter {
+ public:
+  explicit BatchCutter(const CutTerms& terms) : terms_(terms), cut_{.next = terms.from} {}
+
+  Cut cut(const BatchesRead& read) {
+    bool has_room = true;
+    for (const Bytes& some : read.batches)
+      for (BatchSequence batches(some); has_room && batches.next();) {
+        const BatchHeader& header = batches.header();
+        if (header.next_offset().value <= cut_.next) continue;
+        const bool is_visible = !header.is_control() && !is_aborted(read.aborted, header);
+        has_room = !is_visible || take_records(batches.batch(), header);
+        if (has_room) move_to(header.next_offset().value, header);
+      }
+    if (!builder_.empty()) cut_.records = builder_.finish();
+    return std::move(cut_);
+  }
+
+ private:
+  void move_to(std::int64_t next, const BatchHeader& header) {
+    cut_.next = next;
+    cut_.epoch = header.partition_leader_epoch.value;
+  }
+
+  /// Returns false if the cut ends before the end of this batch.
+  bool take_records(const Bytes& batch, const BatchHeader& header) {
+    if (inflated_bytes_ >= kEnoughInflatedBytes || cut_.marks.size() >= kMaxMarks / 2) return false;
+    const auto records = batch_records(batch, header, terms_.max_inflated_bytes);
+    if (!records && records.error() == BatchError::inflates_too_large) {
+      if (cut_.next == terms_.from)
+        cut_.error =
+            fmt::format("the batch at offset {} inflates to over {} bytes; raise the source's max.message.bytes",
+                        header.base_offset.value, terms_.max_inflated_bytes);
+      return false;
+    }
+    const Bytes inflated = records.value_or(Bytes());
+    inflated_bytes_ += inflated.size();
+    BatchWalker walker(header, inflated);
+    std::optional<RecordView> last;
+    bool is_full = false;
+    for (RecordView record; !is_full && walker.next(record);) {
+      if (record.offset.value < cut_.next) continue;
+      is_full = !take_record(record);
+      if (is_full) break;
+      if (cut_.marks.empty() || cut_.marks.back().epoch != header.partition_leader_epoch.value) mark(record, header);
+      move_to(record.offset.value + 1, header);
+      last = record;
+    }
+    if (last) mark(*last, header);
+    if (!is_full && (!records || walker.failed()))
+      cut_.unreadable += header.next_offset().value - std::max(cut_.next, header.base_offset.value);
+    return !is_full;
+  }
+
+  bool take_record(const RecordView& record) {
+    if (record.headers.left() > kMaxHeaders - 2) return ++cut_.unreadable, true;
+    if (has_been_in(record.headers, token_)) return true;
+    const std::vector<HeaderView> headers = read_headers(record.headers);
+    std::size_t bytes = record.key.value_or("").size() + record.value.value_or("").size();
+    for (const HeaderView& each : headers) bytes += each.key.size() + each.value.value_or("").size() + 2;
+    if (!builder_.empty() && (builder_.bytes() + bytes > terms_.max_bytes || builder_.count() == kMaxBatchRecords))
+      return false;
+    return builder_.add(record.timestamp, record.key, record.value, headers);
+  }
+
+  /// Keeps the first and the last record of each epoch.
+  void mark(const RecordView& record, const BatchHeader& header) {
+    std::vector<Mark>& marks = cut_.marks;
+    const Mark next{record.offset.value, header.partition_leader_epoch.value, fingerprint_of(record)};
+    if (!marks.empty() && marks.back().offset == next.offset) return;
+    if (marks.size() >= 2 && marks[marks.size() - 2].epoch == next.epoch) marks.pop_back();
+    marks.push_back(next);
+  }
+
+  const CutTerms terms_;
+  const std::string token_ = via_token(terms_.target);
+  Cut cut_;
+  BatchBuilder builder_;
+  std::size_t inflated_bytes_ = 0;
+};
+
+}  // namespace
+
+std::uint32_t fingerprint_of(const RecordView& record) {
+  std::uint8_t time[sizeof record.timestamp.value];
+  store_big(time, record.timestamp.value);
+  return crc32c(record.value.value_or(""), crc32c(record.key.value_or(""), crc32c(time)));
+}
+
+std::vector<HeaderView> read_headers(HeaderReader reader) {
+  std::vector<HeaderView> headers;
+  for (HeaderView each; reader.next(each);) headers.push_back(each);
+  return headers;
+}
+
+std::string site_path(std::string_view site, std::string_view earlier) {
+  return earlier.empty() ? std::string(site) : fmt::format("{}/{}", site, earlier);
+}
+
+Cut cut_batch(const BatchesRead& read, const CutTerms& terms) {
+  return BatchCutter(terms).cut(read);
+}
+
+Bytes compress_batch(const Bytes& plain) {
+  const auto header = read_batch_header(plain);
+  if (!header || header->record_count == 0) return {};
+  const Bytes compressed = recompress(plain, *header, Compression::zstd, std::nullopt, SIZE_MAX).value_or(plain);
+  return compressed.size() < plain.size() ? compressed : plain;
+}
+
+Result<Bytes, BatchError> add_origin(const Bytes& received, const TopicId& source, std::string_view site,
+                                     std::size_t max_inflated_bytes) {
+  // Hooks may have taken records out, which leaves gaps as compaction does.
+  const auto header = validate_batch(received, {.max_bytes = SIZE_MAX, .from_client = false});
+  if (!header) return Unexpected{header.error()};
+  if (header->is_control() || header->record_count > kMaxBatchRecords) return Unexpected{BatchError::invalid_header};
+  auto walker = BatchWalker::open(received, max_inflated_bytes);
+  if (!walker) return Unexpected{walker.error()};
+  const std::string token = via_token(source);
+  BatchBuilder builder;
+  for (RecordView record; walker->next(record);) {
+    if (record.headers.left() > kMaxHeaders) return Unexpected{BatchError::invalid_record};
+    std::vector<HeaderView> headers = read_headers(record.headers);
+    const std::string path = site.empty() ? "" : site_path(site, take_header(headers, kSiteHeader));
+    if (!site.empty()) headers.push_back({kSiteHeader, path});
+    std::string via(take_header(headers, kViaHeader));
+    via.append(via.empty() ? "" : ",").append(token);
+    headers.push_back({kViaHeader, via});
+    const Timestamp time(std::max<std::int64_t>(record.timestamp.value, -1));
+    if (!builder.add(time, record.key, record.value, headers)) return Unexpected{BatchError::too_large};
+  }
+  if (walker->failed()) return Unexpected{BatchError::invalid_record};
+  return builder.finish();
+}
+
+Result<std::vector<PlacedBatch>, std::string> place_records(const Bytes& plain, const Topic& topic,
+                                                            SourcePartition source, Timestamp now) {
+  const auto count = static_cast<std::int32_t>(topic.partitions.size());
+  const auto max_bytes = static_cast<std::size_t>(topic.settings.max_message_bytes);
+  const Compression codec = topic.settings.compression.value_or(Compression::none);
+  std::vector<PlacedBatch> placed;
+  std::map<std::int32_t, BatchBuilder> builders;
+  auto walker = BatchWalker::open(plain, plain.size());
+  if (!walker) return Unexpected{std::string(to_string(walker.error()))};
+  for (RecordView record; walker->next(record);) {
+    if (!record.key && topic.settings.compacts())
+      return Unexpected{std::string("a record has no key, and the target is compacted; change its cleanup.policy")};
+    const std::int32_t partition =
+        record.key && source.count != count ? partition_for_key(*record.key, count).value : source.index % count;
+    const Timestamp time = time_for_topic(topic.settings, record.timestamp, now);
+    const std::vector<HeaderView> headers = read_headers(record.headers);
+    BatchBuilder& builder = builders.try_emplace(partition, max_bytes).first->second;
+    if (builder.add(time, record.key, record.value, headers)) continue;
+    if (!builder.empty()) placed.push_back({topic.id, partition, builder.finish(codec)});
+    if (builder.add(time, record.key, record.value, headers)) continue;
+
+    // The source may have accepted this record only because it was compressed.
+    BatchBuilder alone;
+    alone.add(time, record.key, record.value, headers);
+    const bool fits = alone.bytes() <= max_bytes + kHeaderAllowanceBytes;
+    Bytes batch = alone.finish(fits ? codec : topic.settings.compression.value_or(Compression::zstd));
+    if (batch.size() > max_bytes + kHeaderAllowanceBytes)
+      return Unexpected{fmt::format("a record has {} bytes; raise the target's max.message.bytes, which is {}",
+                                    batch.size(), max_bytes)};
+    placed.push_back({topic.id, partition, std::move(batch)});
+  }
+  for (auto& [partition, builder] : builders)
+    if (!builder.empty()) placed.push_back({topic.id, partition, builder.finish(codec)});
+  return placed;
+}
+
+}  // namespace braid::links

@@ -1,0 +1,313 @@
+// Braid, Apache-2.0.
+#include "actors/links/record_receiver.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "actors/core/inflation.hpp"
+#include "actors/hooks/hooks.hpp"
+#include "actors/links/send_window.hpp"
+#include "actors/links/subscribed_filters.hpp"
+#include "actors/links/topic_creation.hpp"
+#include "actors/routing/preview_flag.hpp"
+#include "actors/routing/record_name.hpp"
+#include "model/names.hpp"
+#include "runtime/log.hpp"
+
+namespace braid::links {
+namespace {
+
+constexpr std::size_t kBytesBesideFrame = 1024, kEnoughPreparedBytes = 1 << 20, kPreparedHereBytes = 8 << 10;
+/// A source that is recreated and then restored has an earlier id again.
+constexpr std::size_t kMaxIdsOfPartition = 3;
+constexpr std::int64_t kAwaitMemoryMs = 50;
+
+}  // namespace
+
+RecordReceiver::Stream* RecordReceiver::find(std::uint32_t number) {
+  const auto found = streams_.find(number);
+  return found == streams_.end() ? nullptr : &found->second;
+}
+
+void RecordReceiver::take(Open frame) {
+  if (!is_valid_topic_name(frame.source) || !is_valid_topic_name(frame.target) || frame.partition < 0 ||
+      frame.partition >= frame.partitions || frame.topic.is_zero())
+    return connection_.end("protocol error: a stream has an invalid topic or partition");
+  waiting_.push_back({std::move(frame), kBytesBesideFrame});
+  waiting_bytes_ += kBytesBesideFrame;
+  prepare_next();
+}
+
+void RecordReceiver::take(Batch frame) {
+  if (frame.from < 0 || frame.next < frame.from || frame.marks.size() > kMaxMarks)
+    return connection_.end("protocol error: a batch has an invalid position");
+  frame.records = frame.records.compact();
+  const std::size_t bytes = kBytesBesideFrame + frame.records.size();
+  waiting_.push_back({std::move(frame), bytes});
+  waiting_bytes_ += bytes;
+  prepare_next();
+}
+
+bool RecordReceiver::has_enough() const {
+  return waiting_bytes_ > SendWindow::kMaxBytes || memory_.should_wait();
+}
+
+void RecordReceiver::count_memory() {
+  // A request is in memory as batches, in its encoded form, and at the shard.
+  memory_.set(waiting_bytes_ + prepared_bytes_ + 3 * committing_bytes_);
+}
+
+void RecordReceiver::refuse(std::uint32_t stream, const std::string& reason) {
+  connection_.send_frame(Refuse{stream, reason});
+  if (const auto gone = streams_.extract(stream)) numbers_.erase(gone.mapped().key);
+}
+
+void RecordReceiver::refuse_current(const std::string& reason) {
+  refuse(std::visit([](const auto& frame) { return frame.stream; }, waiting_.front().frame), reason);
+  finish_preparing();
+}
+
+// -- the first stage --------------------------------------------------------------------------------------------------
+
+void RecordReceiver::prepare_next() {
+  count_memory();
+  if (is_preparing_ || next_step_.running()) return;
+  if (waiting_.empty() || prepared_bytes_ >= kEnoughPreparedBytes) return commit_prepared();
+  // A batch grows when it is inflated. Waiting frames are counted too, so one that waits with nothing prepared or
+  // committing could wait for itself.
+  if (connection_.services.budget.exceeded() && (!prepared_.empty() || is_committing_)) {
+    next_step_ = connection_.after(kAwaitMemoryMs, [this] { prepare_next(); });
+    return commit_prepared();
+  }
+  is_preparing_ = true;
+  if (const auto* open = std::get_if<Open>(&waiting_.front().frame))
+    return prepare_open(*open, connection_.may_create_topics());
+  prepare_batch(current_batch());
+}
+
+void RecordReceiver::finish_preparing(std::optional<Prepared> prepared) {
+  waiting_bytes_ -= waiting_.front().bytes;
+  waiting_.pop_front();
+  hooks_.reset();
+  if (prepared) prepared_bytes_ += prepared_.emplace_back(std::move(*prepared)).bytes;
+  // The next frame has its turn later, so that many small frames make neither a long handler nor a deep stack.
+  connection_.loop().post(connection_.guard([this] {
+    is_preparing_ = false;
+    prepare_next();
+    connection_.reconsider_flow();
+  }));
+}
+
+void RecordReceiver::prepare_open(const Open& frame, bool may_create) {
+  const auto& accepted = connection_.terms().accepted;
+  const auto is_this = [&](const Flow& flow) { return flow.source == frame.source && flow.target == frame.target; };
+  if (accepted && std::ranges::none_of(*accepted, is_this)) return refuse_current("the link does not pull this topic");
+  const kafka::OpenTopic topic = connection_.topics().open_topic(Verb::write, frame.target);
+  if (topic.is_denied()) return refuse_current(fmt::format("no ACL allows writing to the topic '{}'", frame.target));
+  if (!topic && may_create)
+    return create_topic(connection_, connection_.topics(), frame.target, frame.partitions, frame.is_compacted,
+                        [this, frame](const std::string& error) {
+                          error.empty() ? prepare_open(frame, false) : refuse_current(error);
+                        });
+  if (!topic) return refuse_current(fmt::format("the topic '{}' does not exist at the receiver", frame.target));
+  if (topic->internal) return refuse_current(fmt::format("the topic '{}' is internal", frame.target));
+
+  const std::string key = fmt::format("{} {} {}", frame.source, frame.target, frame.partition);
+  if (const auto replaced = numbers_.extract(key)) streams_.erase(replaced.mapped());
+  if (streams_.contains(frame.stream)) return connection_.end("protocol error: a stream is opened twice");
+  // The streams of deleted topics stay until the connection ends.
+  if (streams_.size() >= 2 * kMaxStreams) return connection_.end("the link has opened too many streams");
+  numbers_[key] = frame.stream;
+  streams_[frame.stream] = {frame, key, topic->id};
+  finish_preparing(Prepared{frame.stream, StoreEntry{key}, kBytesBesideFrame});
+}
+
+void RecordReceiver::prepare_batch(const Batch& frame) {
+  const Stream* const stream = find(frame.stream);
+  if (!stream) return finish_preparing();
+  if (!stream->is_open) return connection_.end("protocol error: a batch has come before its stream's position");
+  const kafka::OpenTopic topic = connection_.topics().open_topic(Verb::write, stream->source.target);
+  if (!topic || topic->id != stream->target)
+    return refuse_current(topic.is_denied()
+                              ? fmt::format("no ACL allows writing to the topic '{}'", stream->source.target)
+                              : "the target topic was deleted");
+  if (const auto excess = connection_.caller().check_disk()) return refuse_current(excess->text());
+  if (frame.records.empty())
+    return frame.is_preview ? finish_preparing(Prepared{frame.stream, {}, kBytesBesideFrame}) : prepare_entry({}, 0);
+
+  const auto header = read_batch_header(frame.records);
+  const bool is_small =
+      !header || (frame.records.size() <= kPreparedHereBytes && is_quickly_opened(frame.records, *header));
+  const auto result = std::make_shared<Result<Bytes, BatchError>>(Bytes());
+  const auto work = [result, records = frame.records, source = stream->source.topic, site = connection_.terms().site,
+                     max_bytes = max_inflated_bytes(topic->settings, connection_.services.budget)] {
+    *result = add_origin(records, source, site, max_bytes);
+  };
+  connection_.compute(is_small, work, [this, result, target = topic.ref()] {
+    if (*result) return pass_hooks(target, **result);
+    if (result->error() == BatchError::inflates_too_large)
+      return refuse_current("a record is too large when it is inflated; raise the target's max.message.bytes");
+    connection_.end(fmt::format("protocol error: a record batch is malformed: {}", to_string(result->error())));
+  });
+}
+
+void RecordReceiver::pass_hooks(const TopicRef& topic, const Bytes& plain) {
+  const Hooks* const hooks = connection_.services.store_hooks;
+  const bool is_hooked = hooks && hooks->looks_at(topic->name);
+  const std::uint32_t stream = current_batch().stream;
+  // Hooks must see each record once, and subscribers must get none that hooks have not seen.
+  if (current_batch().is_preview && is_hooked) return finish_preparing(Prepared{stream, {}, kBytesBesideFrame});
+  if (current_batch().is_preview) return publish_preview(*topic, plain);
+  if (!is_hooked) return place(topic, {plain});
+  hooks_ = HookPass::begin(connection_, connection_.caller(), Gate::Way::in,
+                           std::string(connection_.topics().name_of(*topic)), plain,
+                           [this, topic](HookedRecords records) { place(topic, std::move(records)); });
+}
+
+void RecordReceiver::place(const TopicRef& topic, HookedRecords records) {
+  const Stream* const stream = find(current_batch().stream);
+  if (!stream) return finish_preparing();
+  if (records.must_retry) return refuse_current("a hook cannot check a record now");
+  struct Part {
+    TopicRef topic;
+    Bytes records;
+    SourcePartition source;
+  };
+  std::vector<Part> parts{{topic, records.records, {stream->source.partition, stream->source.partitions}}};
+  std::size_t bytes = records.records.size();
+  for (const auto& [name, routed] : records.routed) {
+    const kafka::OpenTopic other = connection_.topics().open_topic(Verb::write, name);
+    bytes += routed.size();
+    if (other && !other->internal) {
+      parts.push_back({other.ref(), routed, {stream->source.partition, 0}});
+    } else {
+      records.refused += read_batch_header(routed)->record_count;
+      records.reason = "a hook routed it to a topic that does not accept it";
+    }
+  }
+  if (records.refused != 0)
+    BRAID_LOG_LIMITED(warning, "link", {{"link", connection_.terms().name}, {"topic", topic->name}},
+                      "{} records are rejected: {}", records.refused, records.reason);
+
+  const auto result = std::make_shared<Result<std::vector<PlacedBatch>, std::string>>(std::vector<PlacedBatch>());
+  const auto work = [result, parts, now = connection_.loop().wall_clock()] {
+    for (const Part& part : parts) {
+      auto placed = place_records(part.records, *part.topic, part.source, now);
+      if (!placed) return void(*result = std::move(placed));
+      std::ranges::move(*placed, std::back_inserter(**result));
+    }
+  };
+  connection_.compute(bytes <= kPreparedHereBytes, work, [this, result, rejected = records.refused] {
+    *result ? prepare_entry(std::move(**result), rejected) : refuse_current(result->error());
+  });
+}
+
+void RecordReceiver::prepare_entry(std::vector<PlacedBatch> batches, std::int64_t rejected) {
+  const Batch& frame = current_batch();
+  Stream* const stream = find(frame.stream);
+  if (!stream) return finish_preparing();
+  Position& position = stream->positions.front();
+  advance(position, frame);
+  position.rejected += rejected;
+  std::size_t bytes = kBytesBesideFrame;
+  for (const PlacedBatch& each : batches) bytes += each.batch.pinned();
+  StoreEntry entry{stream->key, encode_positions(stream->positions), stream->serial++, std::move(batches)};
+  finish_preparing(Prepared{frame.stream, std::move(entry), bytes, position.rejected});
+}
+
+void RecordReceiver::publish_preview(const Topic& topic, const Bytes& plain) {
+  Services& services = connection_.services;
+  BatchBuilder live;
+  auto walker = BatchWalker::open(plain, plain.size());
+  for (RecordView record; plain.size() <= 4 * kMaxPlainBytes && walker && walker->next(record);) {
+    std::vector<HeaderView> headers = read_headers(record.headers);
+    headers.push_back({kPreviewHeader, "true"});
+    live.add(record.timestamp, mqtt::name_of_record(record.key, topic, services), record.value, headers);
+  }
+  const auto done = [this, stream = current_batch().stream](const auto&) {
+    finish_preparing(Prepared{stream, {}, kBytesBesideFrame});
+  };
+  if (live.empty()) return done(0);
+  const std::string flags(static_cast<std::size_t>(live.count()), kPreviewFlag);
+  const PublishBatch batch{nullptr, live.finish(), Bytes::copy(flags),
+                           link_client_number(connection_.terms().peer_cluster_id), connection_.source()};
+  if (services.routes_across_nodes())
+    return ask(
+        &connection_, services.origin, Retain{batch, {}}, [done](const PublishRouted& it) { done(it); },
+        [done](const caf::error& it) { done(it); });
+  services.interested_loops(topic).each([&](std::size_t loop) { connection_.send(services.routers[loop], batch); });
+  done(0);
+}
+
+// -- the second stage -------------------------------------------------------------------------------------------------
+
+void RecordReceiver::commit_prepared() {
+  if (is_committing_ || prepared_.empty()) return;
+  is_committing_ = true;
+  committing_bytes_ = std::exchange(prepared_bytes_, 0);
+  std::vector<Prepared> committed = std::exchange(prepared_, {});
+  std::vector<StoreEntry> entries;
+  for (Prepared& each : committed)
+    if (each.entry) entries.push_back(std::exchange(*each.entry, {}));
+  count_memory();
+  store(connection_.services, connection_.terms().scope, entries,
+        connection_.guard([this, committed = std::move(committed)](const std::vector<StoreResult>& results) {
+          is_committing_ = false;
+          committing_bytes_ = 0;
+          take_results(committed, results);
+          commit_prepared();
+          prepare_next();
+          connection_.reconsider_flow();
+        }));
+  if (!waiting_.empty()) connection_.loop().post(connection_.guard([this] { prepare_next(); }));
+}
+
+void RecordReceiver::take_results(const std::vector<Prepared>& committed, const std::vector<StoreResult>& results) {
+  std::map<std::uint32_t, Ack> acks;
+  auto next_result = results.begin();
+  for (const Prepared& each : committed) {
+    const StoreResult* const result = each.entry ? &*next_result++ : nullptr;
+    Stream* const stream = find(each.stream);
+    if (!stream) continue;
+    if (result && !result->error.empty()) {
+      refuse(each.stream, result->error);
+    } else if (!stream->is_open) {
+      resume(*stream, *result);
+    } else {
+      if (result) stream->committed_rejected = each.rejected;
+      Ack& ack = acks[each.stream];
+      ack = {each.stream, ack.batches + 1, stream->committed_rejected};
+    }
+  }
+  for (const auto& [stream, ack] : acks) connection_.send_frame(ack);
+}
+
+void RecordReceiver::resume(Stream& stream, const StoreResult& result) {
+  auto positions = decode_positions(result.value);
+  const kafka::OpenTopic topic = connection_.topics().open_topic(Verb::write, stream.source.target);
+  if (!positions) return refuse(stream.source.stream, "the stored position cannot be read");
+  if (!topic) return refuse(stream.source.stream, "the target topic was deleted");
+
+  // The counts go on when the source is recreated. The sender notices that by the id of the position that it gets.
+  const Position newest = positions->empty() ? Position() : positions->front();
+  const auto known = std::ranges::find(*positions, stream.source.topic, &Position::topic);
+  const bool is_known = known != positions->end();
+  Position own = is_known ? *known : Position{stream.source.topic};
+  own.lost = newest.lost;
+  own.rejected = stream.committed_rejected = newest.rejected;
+  if (is_known) positions->erase(known);
+  positions->insert(positions->begin(), own);
+  positions->resize(std::min(positions->size(), kMaxIdsOfPartition));
+
+  stream.positions = std::move(*positions);
+  stream.serial = result.serial;
+  stream.is_open = true;
+  const std::size_t max_bytes =
+      std::min(static_cast<std::size_t>(topic->settings.max_message_bytes) + kHeaderAllowanceBytes,
+               connection_.max_frame_bytes() - kBytesBesideFrame);
+  connection_.send_frame(
+      Resume{stream.source.stream, is_known ? own : newest, stream.target, static_cast<std::int64_t>(max_bytes)});
+}
+
+}  // namespace braid::links

@@ -1,0 +1,111 @@
+// Braid, Apache-2.0.
+#include "actors/links/resume_search.hpp"
+
+#include <algorithm>
+
+#include "actors/core/work_elsewhere.hpp"
+#include "actors/links/batches.hpp"
+
+namespace braid::links {
+namespace {
+
+/// Returns nothing if the batch has no record at that offset, as after compaction.
+std::optional<std::uint32_t> fingerprint_at(const Bytes& batches, std::int64_t offset, std::size_t max_bytes) {
+  BatchSequence first(batches);
+  if (!first.next()) return std::nullopt;
+  auto walker = BatchWalker::open(first.batch(), max_bytes);
+  for (RecordView record; walker && walker->next(record);) {
+    if (record.offset.value != offset) continue;
+    // A read ends a log that has no record at its end with a marker of no producer.
+    if (first.header().is_control() && !first.header().has_producer()) break;
+    return fingerprint_of(record);
+  }
+  return std::nullopt;
+}
+
+class ResumeSearch : public std::enable_shared_from_this<ResumeSearch> {
+ public:
+  ResumeSearch(PinnedBase& actor, const kafka::OpenPartition& partition, std::size_t max_inflated_bytes,
+               Position position, std::function<void(const ResumePoint&)> done)
+      : actor_(actor),
+        partition_(partition),
+        max_inflated_bytes_(max_inflated_bytes),
+        position_(std::move(position)),
+        done_(std::move(done)) {}
+
+  void begin() {
+    partition_.request(&actor_, DescribeLog{}, [self = shared_from_this()](const LogDescription& log) {
+      if (log.error != Errc::none) return self->done_({log.error});
+      self->log_ = log;
+      if (self->position_.marks.empty())
+        return self->done_({.offset = std::min(self->position_.next, log.log_start.value)});
+      self->check_newest_mark();
+    });
+  }
+
+ private:
+  void check_newest_mark() {
+    while (!position_.marks.empty() && position_.marks.back().offset >= log_.high_watermark.value) drop_newest_mark();
+    if (position_.marks.empty()) return done_({.offset = log_.log_start.value, .has_diverged = true});
+    const ReadBatches request{.from = Offset(position_.marks.back().offset), .max_bytes = 1};
+    partition_.request(&actor_, request, [self = shared_from_this()](const BatchesRead& read) { self->compare(read); });
+  }
+
+  void drop_newest_mark() {
+    first_differing_ = position_.marks.back().offset;
+    position_.marks.pop_back();
+  }
+
+  void compare(const BatchesRead& read) {
+    const bool is_gone = read.error == Errc::offset_out_of_range || read.error == Errc::damaged;
+    if (read.error != Errc::none && !is_gone) return done_({read.error});
+    if (read.batches.empty()) return judge(std::nullopt);
+    const auto found = std::make_shared<std::optional<std::uint32_t>>();
+    work_elsewhere(
+        &actor_,
+        [found, batches = read.batches.front(), offset = position_.marks.back().offset, max = max_inflated_bytes_] {
+          *found = fingerprint_at(batches, offset, max);
+        },
+        [self = shared_from_this(), found] { self->judge(*found); });
+  }
+
+  void judge(std::optional<std::uint32_t> fingerprint) {
+    const Mark mark = position_.marks.back();
+    if (fingerprint && *fingerprint != mark.fingerprint) return drop_newest_mark(), check_newest_mark();
+    // Markers and aborted records of a later epoch may lie between the newest mark and the position.
+    const bool looks_past_mark = fingerprint && !first_differing_;
+    const LeaderEpoch epoch{looks_past_mark ? std::max(mark.epoch, position_.epoch) : mark.epoch};
+    partition_.request(&actor_, FindEpochEnd{epoch},
+                       [self = shared_from_this(), is_present = fingerprint.has_value()](const EpochEndFound& reply) {
+                         reply.error == Errc::none ? self->conclude(reply.found.end.value, is_present)
+                                                   : self->done_({reply.error});
+                       });
+  }
+
+  void conclude(std::int64_t epoch_end, bool is_present) {
+    const std::int64_t after_mark = position_.marks.back().offset + 1;
+    if (!is_present && epoch_end < after_mark) return drop_newest_mark(), check_newest_mark();
+    if (!first_differing_) return done_({.offset = std::max(after_mark, std::min(epoch_end, position_.next))});
+    // If the logs differ within one epoch, only the mark itself is known to be common. Some records may then be sent
+    // twice, and none is skipped.
+    const std::int64_t common_end = epoch_end <= *first_differing_ ? std::max(epoch_end, after_mark) : after_mark;
+    done_({.offset = std::max(common_end, log_.log_start.value), .has_diverged = true});
+  }
+
+  PinnedBase& actor_;
+  const kafka::OpenPartition partition_;
+  const std::size_t max_inflated_bytes_;
+  Position position_;
+  const std::function<void(const ResumePoint&)> done_;
+  LogDescription log_;
+  std::optional<std::int64_t> first_differing_;  ///< The offset of the oldest mark that the log does not have.
+};
+
+}  // namespace
+
+void find_resume_point(PinnedBase& self, const kafka::OpenPartition& partition, std::size_t max_inflated_bytes,
+                       Position position, std::function<void(const ResumePoint&)> done) {
+  std::make_shared<ResumeSearch>(self, partition, max_inflated_bytes, std::move(position), std::move(done))->begin();
+}
+
+}  // namespace braid::links

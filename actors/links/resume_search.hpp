@@ -1,0 +1,28 @@
+// Braid, Apache-2.0.
+//
+// Finds where a sender continues in its log, given what the receiver has.
+//
+// Usually that is the receiver's position. But the log may have lost its end and grown again, after a restore or a
+// power cut, so that the same offsets hold other records. The search compares the position's marks with the log, from
+// the newest to the oldest. The two agree until the leader epoch of the first matching mark ends in the log, because
+// the run that wrote the other records had a later epoch.
+#pragma once
+
+#include <functional>
+
+#include "actors/access/kafka_access.hpp"
+#include "codecs/link/frames.hpp"
+
+namespace braid::links {
+
+struct ResumePoint {
+  Errc error = Errc::none;
+  std::int64_t offset = 0;    ///< It is before the log's start if retention has deleted records that were not sent.
+  bool has_diverged = false;  ///< The receiver has records that the log no longer has.
+};
+
+/// `done` runs in the context of `self`.
+void find_resume_point(PinnedBase& self, const kafka::OpenPartition& partition, std::size_t max_inflated_bytes,
+                       Position position, std::function<void(const ResumePoint&)> done);
+
+}  // namespace braid::links

@@ -1,0 +1,185 @@
+// Braid, Apache-2.0.
+#include "actors/mqtt_bridge/log_reader.hpp"
+
+#include <algorithm>
+#include <set>
+
+#include "actors/core/inflation.hpp"
+#include "actors/routing/mapping.hpp"
+#include "actors/routing/record_name.hpp"
+#include "model/transaction_marker.hpp"
+#include "runtime/log.hpp"
+
+namespace braid::mqtt {
+namespace {
+
+constexpr std::uint32_t kLogReadBytes = 64 << 10;
+constexpr std::size_t kRecordsOfRead = 1000, kEnoughInflatedLogBytes = 1 << 20, kMaxRememberedInbound = 20'000;
+/// An inbound message is stored within this time.
+constexpr std::int64_t kInboundDelayMs = 2000;
+
+std::size_t hash_of_message(std::string_view name, std::string_view payload) {
+  return 31 * std::hash<std::string_view>{}(name) + std::hash<std::string_view>{}(payload);
+}
+
+}  // namespace
+
+void BridgeLogReader::note_inbound(std::string_view name, std::string_view payload) {
+  if (!logs_.log_of(name)) return;
+  inbound_.insert(inbound_by_age_.emplace_back(hash_of_message(name, payload), bridge_.loop().wall_clock().value));
+  if (inbound_by_age_.size() <= kMaxRememberedInbound) return;
+  const auto [hash, time_ms] = inbound_by_age_.front();
+  const auto [first, last] = inbound_.equal_range(hash);
+  inbound_.erase(std::find_if(first, last, [at = time_ms](const auto& each) { return each.second == at; }));
+  inbound_by_age_.pop_front();
+}
+
+bool BridgeLogReader::is_inbound(const Publication& publication) {
+  const auto [first, last] =
+      inbound_.equal_range(hash_of_message(publication.topic.view(), publication.payload.view()));
+  return std::any_of(first, last, [&](const auto& each) {
+    return publication.published.value >= each.second && publication.published.value <= each.second + kInboundDelayMs;
+  });
+}
+
+std::optional<BridgeLogReader::Message> BridgeLogReader::take_next() {
+  while (taken_ < entries_.size() && !entries_[taken_].message.publication) ++taken_;
+  finish_skipped();
+  if (taken_ < entries_.size()) return entries_[taken_++].message;
+  if (!is_reading_) read_next();
+  return std::nullopt;
+}
+
+void BridgeLogReader::note_finished() {
+  if (taken_ != 0) entries_.front().message = {};
+  finish_skipped();
+}
+
+void BridgeLogReader::finish_skipped() {
+  for (; taken_ != 0 && !entries_.front().message.publication; --taken_, entries_.pop_front())
+    if (const auto log = logs_.all().find(entries_.front().partition); log != logs_.all().end())
+      log->second.forwarded = entries_.front().next;
+}
+
+void BridgeLogReader::rewind() {
+  ++generation_;
+  is_reading_ = false;
+  entries_.clear();
+  taken_ = 0;
+  for (auto& [id, log] : logs_.all()) {
+    log.next = log.forwarded;
+    log.may_have_more = true;
+  }
+}
+
+void BridgeLogReader::read_next() {
+  auto& all = logs_.all();
+  const auto is_due = [](const auto& each) { return each.second.may_have_more && each.second.next >= 0; };
+  auto log = std::find_if(all.upper_bound(last_read_), all.end(), is_due);
+  if (log == all.end()) log = std::ranges::find_if(all, is_due);
+  if (log == all.end()) return;
+  is_reading_ = true;
+  last_read_ = log->first;
+  log->second.may_have_more = false;
+  const ReadBatches request{.from = Offset(log->second.next), .max_bytes = kLogReadBytes, .committed_only = true};
+  services_.partitions.request(&bridge_, log->first, request,
+                               [this, partition = log->first, generation = generation_](const BatchesRead& read) {
+                                 if (generation == generation_) take_read(partition, read);
+                               });
+}
+
+void BridgeLogReader::take_read(PartitionId partition, const BatchesRead& read) {
+  const auto found = logs_.all().find(partition);
+  if (found == logs_.all().end()) return finish_reading({});
+  const BridgedLogs::Log& log = found->second;
+  if (read.error == Errc::offset_out_of_range || read.error == Errc::damaged) {
+    const Offset next = read.error == Errc::damaged       ? read.readable_from
+                        : log.next < read.log_start.value ? read.log_start
+                                                          : read.last_stable;
+    BRAID_LOG_LIMITED(warning, "mqtt", {{"topic", log.topic->name}},
+                      "a bridge cannot read offset {} of partition {} any more, and continues at {}", log.next,
+                      log.index, next.value);
+    return finish_reading({{partition, next.value}});
+  }
+  // After an error, the next measurement finds that there is more.
+  if (read.batches.empty()) return finish_reading({});
+
+  const auto batches = std::make_shared<Inflated>();
+  const auto inflate = [batches, read, max_bytes = max_inflated_bytes(log.topic->settings, services_.budget)] {
+    std::size_t bytes = 0;
+    for (const Bytes& some : read.batches)
+      for (BatchSequence each(some); bytes < kEnoughInflatedLogBytes && each.next();) {
+        const bool is_visible = !each.header().is_control() && !is_aborted(read.aborted, each.header());
+        Bytes records = is_visible ? batch_records(each.batch(), each.header(), max_bytes).value_or({}) : Bytes();
+        bytes += batches->emplace_back(each.header(), std::move(records)).second.size();
+      }
+  };
+  work_elsewhere(&bridge_, inflate, [this, batches, partition, generation = generation_] {
+    if (generation != generation_) return;
+    const auto it = logs_.all().find(partition);
+    if (it == logs_.all().end()) return finish_reading({});
+    const auto entries = std::make_shared<std::vector<Entry>>(entries_of(partition, it->second, *batches));
+    std::set<std::string_view> names;
+    FindRetained request;
+    for (const Entry& each : *entries)
+      if (each.message.publication && names.insert(each.message.publication->topic.view()).second)
+        request.names.push_back(each.message.publication->topic);
+    request.limit = static_cast<std::uint32_t>(names.size());
+    names.empty() ? finish_reading(std::move(*entries)) : find_retained(entries, std::move(request));
+  });
+}
+
+std::vector<BridgeLogReader::Entry> BridgeLogReader::entries_of(PartitionId partition, const BridgedLogs::Log& log,
+                                                                const Inflated& batches) {
+  std::vector<Entry> entries;
+  std::size_t records = 0;
+  std::int64_t next = log.next;
+  for (const auto& [header, inflated] : batches) {
+    BatchWalker walker(header, inflated);
+    for (RecordView record; records < kRecordsOfRead && walker.next(record);) {
+      if (record.offset.value < next) continue;
+      ++records;
+      next = record.offset.value + 1;
+      const std::string name = name_of_record(record.key, *log.topic, services_);
+      if (!logs_.is_forwarded_reliably(name)) continue;
+      auto publication = to_publication(Bytes::copy(name), walker, record, 1, 0);
+      // An empty message clears a retained one, unless the name still has one.
+      const bool clears = publication->payload.empty();
+      if (!is_inbound(*publication)) entries.push_back({partition, next, {std::move(publication), clears}});
+    }
+    if (records >= kRecordsOfRead) break;
+    next = std::max(next, header.next_offset().value);
+  }
+  entries.push_back({partition, next});
+  return entries;
+}
+
+void BridgeLogReader::find_retained(const std::shared_ptr<std::vector<Entry>>& entries, FindRetained request) {
+  const auto take = [this, entries, request, generation = generation_](const RetainedFound& found) {
+    if (generation != generation_) return;
+    std::map<std::string_view, std::string_view> retained;
+    for (const auto& each : found.messages) retained[each->topic.view()] = each->payload.view();
+    for (Entry& each : *entries)
+      if (const auto& it = each.message.publication; it && retained.contains(it->topic.view()))
+        each.message.is_retained = retained[it->topic.view()] == it->payload.view();
+    FindRetained rest = request;
+    rest.position = found.position;
+    found.more ? find_retained(entries, std::move(rest)) : finish_reading(std::move(*entries));
+  };
+  ask(bridge_.caf_actor(), services_.retained, request, take, [this, generation = generation_](const caf::error&) {
+    if (generation == generation_) finish_reading({});
+  });
+}
+
+void BridgeLogReader::finish_reading(std::vector<Entry> entries) {
+  is_reading_ = false;
+  if (const auto log = entries.empty() ? logs_.all().end() : logs_.all().find(entries.back().partition);
+      log != logs_.all().end()) {
+    log->second.may_have_more |= log->second.next != entries.back().next;
+    log->second.next = entries.back().next;
+  }
+  std::ranges::move(entries, std::back_inserter(entries_));
+  has_messages_();
+}
+
+}  // namespace braid::mqtt
