@@ -22,7 +22,13 @@ bool takes_part_once(const ClientPlan& client) {
 /// Not from Kafka to a session (docs/mqtt.md). A member begins where another has committed, not where that was.
 bool is_promised_once(const ClientPlan& writer, const ClientPlan& reader) {
   return takes_part_once(writer) && takes_part_once(reader) && !reader.member &&
-         (reader.protocol == Protocol::kafka || writer.protocol == Protocol::mqtt);
+         (reader.protocol == Protocol::kafka ||
+          (writer.protocol == Protocol::mqtt && writer.is_at_edge == reader.is_at_edge));
+}
+
+/// A topic has other offsets on each side of a link.
+std::string topic_as_seen(const std::string& topic, const ClientPlan& client) {
+  return client.is_at_edge ? topic + " at the edge" : topic;
 }
 
 std::string reader_of_queue(const std::string& queue) {
@@ -51,6 +57,7 @@ Checker::Reader& Checker::reader_of(const ClientPlan& client) {
 }
 
 bool Checker::is_promised(const ClientPlan& writer, const ClientPlan& reader) const {
+  if (!scenario_.can_reach(writer, reader)) return false;
   if (reader.is_bound_to_topics() && writer.protocol != Protocol::amqp) return true;
   if (writer.protocol == Protocol::amqp || reader.protocol == Protocol::amqp)
     return writer.protocol == reader.protocol &&
@@ -177,7 +184,7 @@ void Checker::see_acknowledged(const Event& event) {
   message.is_acknowledged = true;
   message.acknowledged_ms = event.ms;
   if (event.offset >= 0) {
-    see_place(event.value, {event.to, event.partition, event.offset});
+    see_place(event.value, {topic_as_seen(event.to, *message.writer), event.partition, event.offset});
     // Of one writer only: a leader that is cut off still gives out offsets in memory, to others.
     const std::int64_t last = std::exchange(last_offsets_[{message.writer, event.partition}], event.offset);
     if (event.offset < last)
@@ -218,7 +225,7 @@ void Checker::see_received(const Event& event, Reader& reader) {
   if (message.is_aborted) wrong("aborted", "whose transaction was");
   if (event.key != message.key || event.is_tombstone != message.is_tombstone) wrong("invented", "not as it was sent");
   if (!message.key.empty()) reader.newest[Key{message.partition, message.key}] = &message;
-  if (event.offset >= 0) see_place(event.value, {event.to, event.partition, event.offset});
+  if (event.offset >= 0) see_place(event.value, {topic_as_seen(event.to, *reader.plan), event.partition, event.offset});
   if (reader.plan->sharing == Sharing::share) return;  // it is owed until it is accepted, in any order
   reader.owed.erase(event.value);
   // What is sent again to the next service host is there again, and members may read from both.

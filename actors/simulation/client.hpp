@@ -10,7 +10,9 @@ namespace braid::simulation {
 
 class Client : public Dialler {
  public:
-  Client(Stage& stage, const ClientPlan& planned, std::uint16_t port) : Dialler(stage), plan(planned), port_(port) {}
+  Client(Stage& stage, const ClientPlan& planned, std::uint16_t port) : Dialler(stage), plan(planned), port_(port) {
+    is_at_edge_ = plan.is_at_edge;
+  }
 
   const ClientPlan& plan;
 

@@ -6,12 +6,12 @@
 namespace braid::simulation {
 
 Machine& Cluster::add_machine() {
-  Machine& added = machines_.emplace_back(stage_, static_cast<std::int32_t>(machines_.size() + 1));
+  Machine& added = machines_.emplace_back(stage_, first_id_ + static_cast<std::int32_t>(machines_.size()));
   for (Machine* other : machines()) {
     connect(added, *other);
     connect(*other, added);
   }
-  stage_.nodes.push_back(added.id);
+  nodes_.push_back(added.id);
   return added;
 }
 
@@ -27,12 +27,12 @@ void Cluster::connect(Machine& from, Machine& to) {
 
 void Cluster::retire(Machine& machine) {
   machine.cut_power();
-  std::erase(stage_.nodes, machine.id);
+  std::erase(nodes_, machine.id);
 }
 
 std::vector<Machine*> Cluster::machines() {
   std::vector<Machine*> all;
-  for (const std::int32_t id : stage_.nodes) all.push_back(&machine(id));
+  for (const std::int32_t id : nodes_) all.push_back(&machine(id));
   return all;
 }
 
@@ -63,7 +63,7 @@ std::string Cluster::problem() {
     if (!problems.empty()) return host_of(each->id) + ": " + problems.front();
     if (!leader() || !status->has_services() || status->service_leader() != NodeId{leader()->id})
       return host_of(each->id) + ": it does not know where the cluster's services run";
-    if (status->replica.roster.enrolled().size() != stage_.nodes.size())
+    if (status->replica.roster.enrolled().size() != nodes_.size())
       return host_of(each->id) + ": it does not know all nodes";
   }
   return {};

@@ -9,15 +9,20 @@ namespace braid::simulation {
 
 class Cluster {
  public:
-  explicit Cluster(Stage& stage) : stage_(stage) {}
+  explicit Cluster(Stage& stage, bool is_edge = false)
+      : stage_(stage),
+        nodes_(is_edge ? stage.edge_nodes : stage.nodes),
+        first_id_(is_edge ? EdgePlan::kFirstNode : 1) {}
+
+  bool is_edge() const { return first_id_ != 1; }
 
   /// With the next id; it is not started.
   Machine& add_machine();
   /// For good: it is switched off, and clients are not sent there.
   void retire(Machine& machine);
-  bool is_retired(const Machine& machine) const { return std::ranges::count(stage_.nodes, machine.id) == 0; }
+  bool is_retired(const Machine& machine) const { return std::ranges::count(nodes_, machine.id) == 0; }
 
-  Machine& machine(std::int32_t id) { return machines_.at(static_cast<std::size_t>(id - 1)); }
+  Machine& machine(std::int32_t id) { return machines_.at(static_cast<std::size_t>(id - first_id_)); }
   /// Those that are not retired.
   std::vector<Machine*> machines();
   /// The service host, by the newest catalog of any that runs; or null.
@@ -32,6 +37,8 @@ class Cluster {
   void connect(Machine& from, Machine& to);
 
   Stage& stage_;
+  std::vector<std::int32_t>& nodes_;
+  const std::int32_t first_id_;
   std::deque<Machine> machines_;
 };
 

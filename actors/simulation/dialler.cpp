@@ -7,7 +7,7 @@ constexpr std::int64_t kDialMs = 1000, kKeepAliveMs = 1000;
 }
 
 void Dialler::dial(std::int32_t node, std::uint16_t port, std::int64_t patience_ms) {
-  dialled_ = node != 0 ? node : stage_.any_of(stage_.nodes);
+  dialled_ = node != 0 ? node : stage_.any_of(is_at_edge_ ? stage_.edge_nodes : stage_.nodes);
   patience_ms_ = patience_ms;
   stage_.loop.network().connect(host_of(dialled_), port, kDialMs, [this](auto connected) {
     if (!connected) return on_hung_up(connected.error(), false);

@@ -38,6 +38,7 @@ class Dialler : StreamHandler {
   virtual void on_hung_up(const std::string& why, bool was_connected) = 0;
 
   Stage& stage_;
+  bool is_at_edge_ = false;  ///< Which cluster "any node" is of.
 
  private:
   void on_read(ReceiveBuffer& received) override;

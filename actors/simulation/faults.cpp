@@ -49,6 +49,7 @@ const Faults::Kind Faults::kinds[] = {
     {"move", &Faults::move},
     {"move_leader", &Faults::move_leader},
     {"drain", &Faults::drain},
+    {"cut_link", &Faults::cut_link},
 };
 
 std::vector<std::string_view> fault_names() {
@@ -57,11 +58,16 @@ std::vector<std::string_view> fault_names() {
   return names;
 }
 
+bool needs_operator(std::string_view fault) {
+  return fault == "replace" || fault == "join" || fault == "transfer" || fault == "drain" || fault.starts_with("move");
+}
+
 // -- when, and to whom ------------------------------------------------------------------------------------------------
 
 void Faults::begin() {
   unlucky_ = stage_.any_of(cluster_.machines());
   for (const FaultPlan& plan : stage_.scenario.faults) {
+    if (plan.is_at_edge != cluster_.is_edge()) continue;
     // Each seed has its own mixture, without some kinds: all at once would hide what only a few of them bring about.
     std::vector<std::string> weighted{stage_.any_of(plan.kinds)};
     for (const std::string& kind : plan.kinds)
@@ -86,7 +92,7 @@ void Faults::strike_drawn(const FaultPlan& plan, const std::vector<std::string>&
   const std::int64_t for_ms = stage_.below(stage_.below(3) == 0 ? plan.for_ms / 10 : plan.for_ms);
   if (!kind.destroys_data)
     strike(kind, find_victim(stage_.below(2) == 0 ? FaultPlan::leader : FaultPlan::any_node), for_ms);
-  else if (times_whole_ > 0 && stage_.scenario.nodes >= 3)
+  else if (times_whole_ > 0 && (cluster_.is_edge() ? stage_.scenario.edge->nodes : stage_.scenario.nodes) >= 3)
     strike(kind, *unlucky_, for_ms);
 }
 
@@ -213,6 +219,10 @@ Faults::Undo Faults::cut(Machine& machine) {
   if (others.empty()) return nullptr;
   Machine* const other = stage_.any_of(others);
   return affect({other}, block({&machine}, {other}, stage_.below(3) == 0));
+}
+
+Faults::Undo Faults::cut_link(Machine&) {
+  return block(cluster_.machines(), other_side_.machines(), stage_.below(4) == 0);
 }
 
 Faults::Undo Faults::split(Machine& machine) {

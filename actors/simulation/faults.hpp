@@ -10,10 +10,14 @@
 namespace braid::simulation {
 
 std::vector<std::string_view> fault_names();
+/// Such a fault changes the members or the leaders of a cluster, which only the cloud's operator does.
+bool needs_operator(std::string_view fault);
 
 class Faults {
  public:
-  Faults(Stage& stage, Cluster& cluster, Operator& steering) : stage_(stage), cluster_(cluster), operator_(steering) {}
+  /// It strikes `cluster`. `other_side` is the cluster at the other end of the link, which may have no machines.
+  Faults(Stage& stage, Cluster& cluster, Cluster& other_side, Operator& steering)
+      : stage_(stage), cluster_(cluster), other_side_(other_side), operator_(steering) {}
 
   void begin();
   /// The cluster is healthy.
@@ -53,10 +57,10 @@ class Faults {
   Undo hang_disk(Machine&), hang_reads(Machine&), fail_disk(Machine&), fill_disk(Machine&), crowd_disk(Machine&),
       damage(Machine&), rot(Machine&), wipe(Machine&), put_back(Machine&);
   Undo replace(Machine&), join(Machine&), transfer(Machine&), move(Machine&), move_leader(Machine&), drain(Machine&);
-  Undo move_state(Machine&);
+  Undo move_state(Machine&), cut_link(Machine&);
 
   Stage& stage_;
-  Cluster& cluster_;
+  Cluster &cluster_, &other_side_;
   Operator& operator_;
   std::map<std::uint64_t, std::pair<Event, Undo>> lasting_;
   std::uint64_t numbers_ = 0;

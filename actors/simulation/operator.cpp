@@ -55,7 +55,7 @@ void Operator::request(std::int32_t node, std::string line, std::string body, st
     done(status);
   };
   auto made = std::make_unique<AdminRequest>(stage_, std::move(line), std::move(body), ended);
-  made->dial(node, port_, kAdminPatienceMs);
+  made->dial(node == 0 && is_at_edge_ ? stage_.any_of(stage_.edge_nodes) : node, port_, kAdminPatienceMs);
   requests_.push_back(std::move(made));
 }
 

@@ -9,7 +9,8 @@ namespace braid::simulation {
 
 class Operator {
  public:
-  Operator(Stage& stage, std::uint16_t port) : stage_(stage), port_(port) {}
+  Operator(Stage& stage, std::uint16_t port, bool is_at_edge = false)
+      : stage_(stage), port_(port), is_at_edge_(is_at_edge) {}
 
   /// `node` 0: any. `line` is "GET /path". `done` gets the status, or 0 without an answer; not in a turn.
   void request(
@@ -23,6 +24,7 @@ class Operator {
  private:
   Stage& stage_;
   const std::uint16_t port_;
+  const bool is_at_edge_;
   std::vector<std::unique_ptr<Dialler>> requests_;
   std::multiset<std::string> open_;
 };

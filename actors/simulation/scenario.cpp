@@ -3,6 +3,7 @@
 
 #include <fmt/format.h>
 
+#include "actors/links/definition.hpp"
 #include "actors/simulation/checker.hpp"
 #include "actors/simulation/faults.hpp"
 #include "codecs/mqtt/topic.hpp"
@@ -92,8 +93,14 @@ void replace_each(std::string& text, std::string_view word, const std::string& b
     text.replace(at, word.size(), by);
 }
 
+bool is_edge_in(const YamlNode& node, const Scenario& scenario) {
+  const bool is_edge = choice_in(node, {"cloud", "edge"}) == 1;
+  expect(!is_edge || scenario.edge, node, "the side edge only in a scenario with an edge");
+  return is_edge;
+}
+
 Names names_for_client(Protocol protocol, bool publishes) {
-  Names names{"name", "protocol", publishes ? "publish" : "subscribe", "times", "node", "away"};
+  Names names{"name", "protocol", publishes ? "publish" : "subscribe", "times", "node", "away", "side"};
   if (publishes) names.insert(names.end(), {"every", "burst", "count", "value", "size"});
   if (protocol != Protocol::kafka) names.emplace_back("from");
   if (protocol == Protocol::mqtt) names.insert(names.end(), {"qos", "retain"});
@@ -144,7 +151,10 @@ ClientPlan read_client(const YamlNode& node, std::int64_t number, const Scenario
     if (name == "version") plan.speaks_amqp10 = choice_in(drawn_from(*value, chance), {"0-9-1", "1.0"}) == 1;
     if (name == "from") plan.from_ms = duration_in(drawn_from(*value, chance), 1);
     if (name == "away") plan.away_ms = duration_in(*value, 1);
+    if (name == "side") plan.is_at_edge = is_edge_in(*value, scenario);
   }
+  expect(!plan.is_at_edge || (plan.node == 0 && plan.protocol != Protocol::amqp), node,
+         "at the edge only MQTT and Kafka clients, and without node");
   for (std::string* each : {&plan.name, &plan.address, &plan.group, &plan.dead_letters})
     replace_each(*each, "$i", std::to_string(number));
   expect(!plan.member || !plan.group.empty(), node, "a member with its group");
@@ -250,8 +260,13 @@ FaultPlan read_fault(const YamlNode& node, const Scenario& scenario, Random& cha
   expect(given.contains("do") && (is_drawn || given.contains("at")), node, "a fault with do, and at or every");
   FaultPlan plan;
   const YamlNode& what = *given.at("do");
-  Names kinds = fault_names(), known{"at", "do", "node", "for"};
-  if (is_drawn) known = {"every", "at", "do", "for"};
+  Names kinds = fault_names(), known{"at", "do", "node", "for", "side"};
+  if (is_drawn) known = {"every", "at", "do", "for", "side"};
+  plan.is_at_edge = given.contains("side") && is_edge_in(*given.at("side"), scenario);
+  std::erase_if(kinds, [&](std::string_view kind) {
+    return (kind == "cut_link" && !scenario.edge) || (plan.is_at_edge && needs_operator(kind));
+  });
+  expect(!plan.is_at_edge || !given.contains("node"), node, "a fault at the edge without node");
   if (is_drawn && what.text == "any") {
     plan.kinds.assign(kinds.begin(), kinds.end());
   } else if (!is_drawn && what.text == "request") {
@@ -286,10 +301,38 @@ LinkPlan read_link(const YamlNode& node, const Scenario& scenario, Random& chanc
   return link;
 }
 
+EdgePlan read_edge(const YamlNode& node, const Scenario& scenario, Random& chance) {
+  EdgePlan edge;
+  std::string to;
+  for (std::int32_t each = 1; each <= scenario.nodes; ++each)
+    to += (each == 1 ? "http://" : ",http://") + host_of(each) + ":8080";
+  Json::Object link{{"name", "cloud"}, {"to", to}};
+  for (const auto& [name, value] :
+       members_in(node, {"nodes", "delay", "push", "pull", "rate", "keep_alive", "latest_first"})) {
+    if (name == "nodes") edge.nodes = static_cast<std::int32_t>(number_in(drawn_from(*value, chance), 1, 16));
+    if (name == "delay") edge.delay_ms = duration_in(drawn_from(*value, chance));
+    if (name == "rate" || name == "keep_alive") link.emplace_back(name, text_in(drawn_from(*value, chance)));
+    if (name == "latest_first") link.emplace_back(name, choice_in(drawn_from(*value, chance), {"false", "true"}) == 1);
+    if (name != "push" && name != "pull") continue;
+    std::set<std::string>& topics = name == "push" ? edge.push : edge.pull;
+    for (const YamlNode& item : items_in(*value)) {
+      expect(scenario.topics.contains(text_in(item)) && !scenario.in_memory.contains(item.text), item,
+             "'" + item.text + "' among the topics, and not in memory");
+      topics.insert(item.text);
+    }
+    link.emplace_back(name, Json::Array(topics.begin(), topics.end()));
+  }
+  if (const auto definition = links::read_definition(link); !definition)
+    throw ScenarioMistake{node.line, definition.error().field + ": " + definition.error().reason};
+  edge.link = to_json(link);
+  return edge;
+}
+
 Scenario read_whole(const YamlNode& root, const Choices& choices) {
-  const Members given = members_in(
-      root, {"nodes", "shards", "duration", "delay", "disk_delay", "loss", "portion", "settings", "vary", "topics",
-             "in_memory", "teams", "clients", "faults", "ignore", "link_delay", "links", "check", "count_from"});
+  const Members given =
+      members_in(root, {"nodes",    "shards",     "duration", "delay",     "disk_delay", "loss",    "portion",
+                        "settings", "vary",       "topics",   "in_memory", "teams",      "clients", "faults",
+                        "ignore",   "link_delay", "links",    "check",     "count_from", "edge"});
   Random chance(~choices.seed);
   const auto draw = [&](const YamlNode* node) -> const YamlNode& { return drawn_from(*node, chance); };
   Scenario scenario{.seed = choices.seed, .settings_flags = choices.settings, .extensions = choices.extensions};
@@ -328,6 +371,7 @@ Scenario read_whole(const YamlNode& root, const Choices& choices) {
   if (scenario.count_from_ms)
     expect(*scenario.count_from_ms < scenario.duration_ms, *given.at("count_from"), "a time within the duration");
   if (choices.nodes != 0) scenario.nodes = choices.nodes;
+  if (given.contains("edge")) scenario.edge = read_edge(*given.at("edge"), scenario, chance);
   if (given.contains("links"))
     for (const YamlNode& item : items_in(*given.at("links")))
       scenario.links.push_back(read_link(item, scenario, chance));
@@ -336,6 +380,7 @@ Scenario read_whole(const YamlNode& root, const Choices& choices) {
       choice_in(item, {kUndisturbed});
       expect(scenario.loss_per_million == 0, item,
              "no loss with this check, since loss also ends clients' connections");
+      expect(!scenario.edge, item, "no edge with this check");
       scenario.checks_undisturbed = true;
     }
   scenario.settings_file = to_json(Json::Object(settings.begin(), settings.end()));
@@ -369,6 +414,14 @@ bool Scenario::has_single_active_consumer(std::string_view queue) const {
       clients, [&](const ClientPlan& it) { return it.queue == QueueKind::single_active && it.address == queue; });
 }
 
+bool Scenario::can_reach(const ClientPlan& writer, const ClientPlan& reader) const {
+  if (writer.is_at_edge == reader.is_at_edge) return true;
+  const std::string topic = writer.address.substr(0, writer.address.find('/'));
+  // The retain flag is not in a topic, so it does not cross a link.
+  return writer.protocol != Protocol::amqp && !reader.retain &&
+         (writer.is_at_edge ? edge->push : edge->pull).contains(topic);
+}
+
 const ClientPlan* Scenario::rejecter_of(std::string_view queue) const {
   for (const ClientPlan& client : clients)
     if (!client.dead_letters.empty() && client.address == queue) return &client;
@@ -376,9 +429,12 @@ const ClientPlan* Scenario::rejecter_of(std::string_view queue) const {
 }
 
 Result<Settings, std::string> Scenario::settings_of(std::int32_t node) const {
-  std::string seeds = host_of(1) + ":7400";
-  for (std::int32_t each = 2; each <= std::min<std::int32_t>(nodes, cluster::max_seeds); ++each)
-    seeds += ',' + host_of(each) + ":7400";
+  const bool is_at_edge = edge && node >= EdgePlan::kFirstNode;
+  const std::int32_t first = is_at_edge ? EdgePlan::kFirstNode : 1;
+  std::string seeds = host_of(first) + ":7400";
+  for (std::int32_t each = 1; each < std::min<std::int32_t>(is_at_edge ? edge->nodes : nodes, cluster::max_seeds);
+       ++each)
+    seeds += ',' + host_of(first + each) + ":7400";
   SettingsSources sources{SettingsFile{"the scenario", settings_file}, {}, settings_flags, {}};
   sources.read_file = [](const std::string&) -> Result<std::string, std::string> {
     return Unexpected{std::string("a simulation reads no files")};
@@ -388,12 +444,14 @@ Result<Settings, std::string> Scenario::settings_of(std::int32_t node) const {
                         "cluster.advertised=" + host_of(node) + ":7400", "listeners.cluster.bind=0.0.0.0"});
   for (const std::string listener : {"mqtt", "kafka", "amqp", "http"})
     sources.flags.push_back("listeners." + listener + ".bind=0.0.0.0");
+  if (edge) sources.flags.emplace_back("listeners.http.port=8080");
   auto loaded = load_settings(sources);
   if (!loaded) return Unexpected{"settings: " + loaded.error().front().text};
   if (loaded->settings.loops == 0) return Unexpected{std::string("settings: node.loops has to be a number")};
   if (const auto racks = split_config_list(loaded->settings.rack); !racks.empty())
     loaded->settings.rack = racks[static_cast<std::size_t>(node - 1) % racks.size()];
   loaded->settings.extensions.loads_built_ins = false;
+  if (edge) loaded->settings.extensions.load.emplace_back("links");
   std::ranges::copy(extensions, std::back_inserter(loaded->settings.extensions.load));
   return std::move(loaded->settings);
 }

@@ -51,6 +51,7 @@ struct ClientPlan {
   Sharing sharing = Sharing::consumer;
   QueueKind queue = QueueKind::durable;
   bool speaks_amqp10 = false;
+  bool is_at_edge = false;
 
   std::string value_of(std::int64_t number) const;
   /// Under which MQTT's subscribers get a publisher's messages; also their key in Kafka.
@@ -74,12 +75,22 @@ struct FaultPlan {
   std::int64_t for_ms = 3000;
   std::int32_t node = any_node;
   std::string line{}, body{};  ///< of a request
+  bool is_at_edge = false;
 };
 
 /// The extra delay of all packets in one direction between two nodes.
 struct LinkPlan {
   std::int32_t from = 0, to = 0;
   std::int64_t delay_ms = 0;
+};
+
+/// A second cluster, which has a link to the first.
+struct EdgePlan {
+  static constexpr std::int32_t kFirstNode = 101;
+  std::int32_t nodes = 1;
+  std::int64_t delay_ms = 0;  ///< The further delay between the two clusters, in each direction.
+  std::set<std::string> push{}, pull{};
+  std::string link{};  ///< The link's definition as JSON.
 };
 
 struct Scenario {
@@ -98,6 +109,7 @@ struct Scenario {
   std::map<std::string, std::int64_t> topics{};  ///< and their partitions
   std::set<std::string> compacted{};             ///< of these
   std::set<std::string> in_memory{};             ///< likewise
+  std::optional<EdgePlan> edge{};
   std::vector<ClientPlan> clients{};
   std::vector<FaultPlan> faults{};
   std::set<std::string, std::less<>> ignored{};  ///< rules of the checker
@@ -108,6 +120,8 @@ struct Scenario {
   /// The first client that names dead letters for it, whom all others of that queue follow; or null.
   const ClientPlan* rejecter_of(std::string_view queue) const;
   bool has_single_active_consumer(std::string_view queue) const;
+  /// Whether the two are on one side, or the link carries the writer's topic to the reader's side.
+  bool can_reach(const ClientPlan& writer, const ClientPlan& reader) const;
   /// The error is a sentence.
   Result<Settings, std::string> settings_of(std::int32_t node) const;
 };

@@ -7,6 +7,7 @@
 #include "actors/simulation/faults.hpp"
 #include "model/portion.hpp"
 #include "runtime/log_control.hpp"
+#include "runtime/simulation/sim_faults.hpp"
 
 namespace braid::simulation {
 namespace {
@@ -20,7 +21,9 @@ constexpr std::int64_t kTombstonesStayMs = 2000;
 class Run {
  public:
   Run(const Scenario& scenario, const Settings& settings, std::ostream* history)
-      : stage_(scenario, history), operator_(stage_, static_cast<std::uint16_t>(settings.http.port)) {
+      : stage_(scenario, history),
+        operator_(stage_, static_cast<std::uint16_t>(settings.http.port)),
+        edge_operator_(stage_, static_cast<std::uint16_t>(settings.http.port), true) {
     log::stamp_lines([this] {
       const std::string_view turn = stage_.world.whose_turn();
       return fmt::format("{:6} {:3}", stage_.loop.now_ms(), turn.empty() ? stage_.thread_at_work : turn);
@@ -42,7 +45,8 @@ class Run {
     const Scenario& scenario = stage_.scenario;
     for (std::int32_t i = 0; i < scenario.nodes; ++i) cluster_.add_machine();
     for (Machine* machine : cluster_.machines()) machine->start();
-    create_topics(scenario.topics.begin());
+    if (scenario.edge) start_edge();
+    create_topics(operator_, scenario.topics.begin(), [this] { stage_.scenario.edge ? link_edge() : begin_clients(); });
     faults_.begin();
     stage_.before_receipt = [this] { look_for_leader(); };
     go_on_until(scenario.count_from_ms.value_or(scenario.duration_ms));
@@ -52,6 +56,7 @@ class Run {
       costs_ = costs.to_json();
     }
     faults_.heal();
+    edge_faults_.heal();
     const std::int64_t healed_ms = stage_.loop.now_ms();
     if (recover()) {
       recovery_ms_ = stage_.loop.now_ms() - healed_ms;
@@ -66,11 +71,32 @@ class Run {
   }
 
  private:
-  void create_topics(std::map<std::string, std::int64_t>::const_iterator next) {
-    if (next == stage_.scenario.topics.end()) {
-      for (const auto& client : clients_) client->begin();
-      return;
+  void start_edge() {
+    const EdgePlan& plan = *stage_.scenario.edge;
+    for (std::int32_t i = 0; i < plan.nodes; ++i) edge_.add_machine();
+    for (Machine* near : edge_.machines()) {
+      for (Machine* far : cluster_.machines()) {
+        delay_link(near->node, far->node, 1000 * plan.delay_ms);
+        delay_link(far->node, near->node, 1000 * plan.delay_ms);
+      }
+      near->start();
     }
+    edge_faults_.begin();
+  }
+
+  void link_edge() {
+    create_topics(edge_operator_, stage_.scenario.topics.begin(), [this] {
+      edge_operator_.insist("POST /api/v1/links", stage_.scenario.edge->link, 409, [this] { begin_clients(); });
+    });
+  }
+
+  void begin_clients() {
+    for (const auto& client : clients_) client->begin();
+  }
+
+  void create_topics(Operator& steering, std::map<std::string, std::int64_t>::const_iterator next,
+                     const std::function<void()>& done) {
+    if (next == stage_.scenario.topics.end()) return done();
     Json::Object topic{{"name", next->first}, {"partitions", next->second}};
     if (stage_.scenario.compacted.contains(next->first))
       topic.emplace_back("config", Json::Object{{"cleanup.policy", "compact"},
@@ -79,7 +105,8 @@ class Run {
                                                 {"delete.retention.ms", kTombstonesStayMs}});
     if (stage_.scenario.in_memory.contains(next->first))
       topic.emplace_back("config", Json::Object{{"durability", "memory"}});
-    operator_.insist("POST /api/v1/topics", to_json(topic), 409, [this, next] { create_topics(std::next(next)); });
+    steering.insist("POST /api/v1/topics", to_json(topic), 409,
+                    [this, &steering, next, done] { create_topics(steering, std::next(next), done); });
   }
 
   void go_on() {
@@ -88,6 +115,7 @@ class Run {
         std::ranges::all_of(clients_, [](const auto& it) { return it->is_ready() || it->plan.from_ms != 0; });
     look_for_leader();
     if (cluster_.problem().empty()) faults_.note_whole();
+    if (edge_.problem().empty()) edge_faults_.note_whole();
     most_kept_elsewhere_ = std::max(most_kept_elsewhere_, cluster_.shards_kept_elsewhere());
   }
 
@@ -112,6 +140,9 @@ class Run {
   std::string still_awaited() {
     if (const std::string problem = cluster_.problem(); !problem.empty()) return problem;
     if (const std::string line = operator_.unfinished(); !line.empty()) return line + " does not succeed";
+    if (const std::string problem = edge_.problem(); !problem.empty()) return problem;
+    if (const std::string line = edge_operator_.unfinished(); !line.empty())
+      return line + " does not succeed at the edge";
     for (const auto& client : clients_)
       if (!client->is_finished()) return client->plan.name + " is not served";
     return {};
@@ -155,14 +186,16 @@ class Run {
       told.emplace_back("rejected", count);
     if (const std::int64_t count = stage_.count_of(Event::Kind::accepted); count > 0)
       told.emplace_back("accepted", count);
+    if (stage_.scenario.edge)
+      told.emplace_back("edge_faults", Json::Object(edge_faults_.struck().begin(), edge_faults_.struck().end()));
     if (costs_) told.emplace_back("costs", *costs_);
     return told;
   }
 
   Stage stage_;
-  Cluster cluster_{stage_};
-  Operator operator_;
-  Faults faults_{stage_, cluster_, operator_};
+  Cluster cluster_{stage_}, edge_{stage_, true};
+  Operator operator_, edge_operator_;
+  Faults faults_{stage_, cluster_, edge_, operator_}, edge_faults_{stage_, edge_, cluster_, edge_operator_};
   std::vector<std::unique_ptr<Client>> clients_;
   const Machine* leader_ = nullptr;
   std::optional<std::int64_t> term_;  ///< in which that has served last, since it was appointed

@@ -24,6 +24,7 @@ class Stage {
   Checker checker{scenario};
 
   std::vector<std::int32_t> nodes;  ///< that a client may dial
+  std::vector<std::int32_t> edge_nodes;
   bool may_publish = false, is_healed = false;
   std::string_view thread_at_work;  ///< the machine whose broker has its own thread running, for the log
 
