@@ -1,5 +1,6 @@
 # Braid, Apache-2.0.
 """Measures links: the use of a thin line, the bytes for each reading beside Mosquitto's bridge, and memory."""
+
 import argparse
 import contextlib
 import json
@@ -28,9 +29,17 @@ LINKS_OF_AN_EDGE = 50
 def reading(number: int, dice: random.Random) -> tuple[str, str]:
     """Returns an MQTT topic, and about 100 bytes of JSON."""
     machine = f"press-{dice.randrange(50):02}"
-    return f"sensors/{machine}", json.dumps({
-        "id": machine, "time": 1_800_000_000_000 + 10 * number + dice.randrange(10), "celsius": round(dice.gauss(60, 5), 2),
-        "bar": round(dice.gauss(4, 0.3), 3), "rpm": dice.randrange(900, 1500), "state": "running"}, separators=(",", ":"))
+    return f"sensors/{machine}", json.dumps(
+        {
+            "id": machine,
+            "time": 1_800_000_000_000 + 10 * number + dice.randrange(10),
+            "celsius": round(dice.gauss(60, 5), 2),
+            "bar": round(dice.gauss(4, 0.3), 3),
+            "rpm": dice.randrange(900, 1500),
+            "state": "running",
+        },
+        separators=(",", ":"),
+    )
 
 
 def wait(condition: Callable[[], object], timeout_s: float = 300) -> None:
@@ -42,14 +51,21 @@ def wait(condition: Callable[[], object], timeout_s: float = 300) -> None:
 
 
 def api(broker: launch.Broker, path: str, body: object = None) -> Any:
-    request = urllib.request.Request(f"http://{HOST}:{broker.ports['http']}/api/v1/{path}",
-                                     None if body is None else json.dumps(body).encode(), {"Content-Type": "application/json"})
+    request = urllib.request.Request(
+        f"http://{HOST}:{broker.ports['http']}/api/v1/{path}",
+        None if body is None else json.dumps(body).encode(),
+        {"Content-Type": "application/json"},
+    )
     with urllib.request.urlopen(request) as answer:
         return json.load(answer)
 
 
 def resident_kb(broker: launch.Broker) -> int:
-    return int(re.findall(r"VmRSS:\s+(\d+)", pathlib.Path(f"/proc/{broker.process.pid}/status").read_text())[0]) * 1024 // 1000
+    return (
+        int(re.findall(r"VmRSS:\s+(\d+)", pathlib.Path(f"/proc/{broker.process.pid}/status").read_text())[0])
+        * 1024
+        // 1000
+    )
 
 
 class Bench(contextlib.ExitStack):
@@ -68,14 +84,20 @@ class Bench(contextlib.ExitStack):
         return self.enter_context(contextlib.closing(Line(port, bytes_per_s, delay_s)))
 
     def link(self, edge: launch.Broker, port: int, name: str = "cloud", site: str = "plant7") -> None:
-        api(edge, "links", {"name": name, "to": f"http://{HOST}:{port}", "site": site, "push": ["sensors"], "pull": ["commands"]})
+        api(
+            edge,
+            "links",
+            {"name": name, "to": f"http://{HOST}:{port}", "site": site, "push": ["sensors"], "pull": ["commands"]},
+        )
 
     def mosquitto(self, more: str = "") -> int:
         with socket.create_server((HOST, 0)) as probe:
             port: int = probe.getsockname()[1]
         settings = pathlib.Path(self.enter_context(tempfile.TemporaryDirectory())) / "mosquitto.conf"
-        settings.write_text(f"listener {port} {HOST}\nallow_anonymous true\nmax_queued_messages 0\n"
-                            f"max_inflight_messages 1000\nlog_dest none\n{more}")
+        settings.write_text(
+            f"listener {port} {HOST}\nallow_anonymous true\nmax_queued_messages 0\n"
+            f"max_inflight_messages 1000\nlog_dest none\n{more}"
+        )
         process = self.enter_context(subprocess.Popen([brokers.debian("mosquitto", "mosquitto"), "-c", settings]))
         self.callback(process.terminate)
         wait(lambda: brokers.accepts(port))
@@ -102,7 +124,11 @@ class Bench(contextlib.ExitStack):
     def mosquitto_pair(self, delay_s: float) -> tuple[int, Line, int]:
         cloud = self.mosquitto()
         line = self.line(cloud, delay_s)
-        return self.mosquitto(f"connection cloud\naddress {HOST}:{line.port}\nrestart_timeout 1\ntopic sensors/# out 1\n"), line, cloud
+        return (
+            self.mosquitto(f"connection cloud\naddress {HOST}:{line.port}\nrestart_timeout 1\ntopic sensors/# out 1\n"),
+            line,
+            cloud,
+        )
 
     def publish(self, port: int, count: int, per_s: float = 0) -> None:
         client, dice, began = self.client(port), random.Random(1), time.monotonic()
@@ -131,10 +157,17 @@ class Bench(contextlib.ExitStack):
 
 
 def wire_bytes(binary: str) -> Iterator[str]:
-    for name, count, per_s, delay_s in (("a backlog", 20_000, 0, 0), ("100 a second, 600 ms", 1500, 100, DELAY_S),
-                                        ("100 a second, no delay", 1500, 100, 0), ("1 a second", 15, 1, DELAY_S)):
+    for name, count, per_s, delay_s in (
+        ("a backlog", 20_000, 0, 0),
+        ("100 a second, 600 ms", 1500, 100, DELAY_S),
+        ("100 a second, no delay", 1500, 100, 0),
+        ("1 a second", 15, 1, DELAY_S),
+    ):
         with Bench(binary) as bench:
-            ours, theirs = (bench.bytes_per_reading(pair(delay_s), count, per_s) for pair in (bench.braid_pair, bench.mosquitto_pair))
+            ours, theirs = (
+                bench.bytes_per_reading(pair(delay_s), count, per_s)
+                for pair in (bench.braid_pair, bench.mosquitto_pair)
+            )
         yield f"bytes for a reading, {name}: {ours:.0f}; Mosquitto's bridge {theirs:.0f}"
 
 
@@ -178,7 +211,11 @@ def main() -> None:
     parser.add_argument("--sites", type=int, default=1000)
     parser.add_argument("--only", choices=("bytes", "line", "memory"))
     options = parser.parse_args()
-    parts = {"bytes": wire_bytes(options.binary), "line": line_use(options.binary), "memory": memory(options.binary, options.sites)}
+    parts = {
+        "bytes": wire_bytes(options.binary),
+        "line": line_use(options.binary),
+        "memory": memory(options.binary, options.sites),
+    }
     for name, results in parts.items():
         for result in results if options.only in (None, name) else ():
             print(result, flush=True)

@@ -10,17 +10,41 @@ import { live } from '../lib/live.js';
 import { adminAction, code, facts, heading, headingOf, panel, state, table } from '../lib/parts.js';
 import { ago, bytes, duration, number } from '../lib/words.js';
 
+/**
+ * @typedef {{ lag_records: number, lag_bytes: number, lag_seconds: number, lost: number, rejected: number,
+ *   error: ?string }} Lag
+ * @typedef {{ push: Lag, pull: Lag, last_contact: ?number, error?: ?string }} Progress
+ * @typedef {Lag & { topic: string, direction: string, remote_topic: string }} TopicLag
+ * @typedef {Progress & { name: string, state: string, site: ?string, sent_bytes: number, received_bytes: number,
+ *   definition: { to: string, live?: string[] }, topics: TopicLag[] }} Link
+ * @typedef {Progress & { site: string, tenant: string, connected: boolean }} Site
+ */
+
+/**
+ * @template Row
+ * @typedef {[title: string, cell: (row: Row) => unknown, classes?: string][]} Columns
+ */
+
+/** @param {string} name */
 const pathOf = (name) => path`api/v1/links/${name}`;
+/** @param {Progress} it */
 const errorOf = (it) => it.error ?? it.push.error ?? it.pull.error;
+/** @param {Lag} lag */
 const lagOf = ({ lag_records, lag_bytes, lag_seconds }) =>
   lag_records ? `${number(lag_records)} (${bytes(lag_bytes)}, ${duration(lag_seconds)})` : '0';
+/** @param {Progress} it */
 const contactOf = ({ last_contact }) => (last_contact ? ago(last_contact) : 'never');
 
-function stateOf(it, word = it.state) {
+/**
+ * @param {Progress} it
+ * @param {string} word
+ */
+function stateOf(it, word) {
   if (word !== 'connected') return state(word, word !== 'paused' && 'warn');
   return errorOf(it) ? state('stalled', 'bad') : state(word, 'good');
 }
 
+/** @type {Columns<Progress>} */
 const LAG_COLUMNS = [
   ['To push', ({ push }) => lagOf(push)],
   ['To pull', ({ pull }) => lagOf(pull), 'minor'],
@@ -28,13 +52,46 @@ const LAG_COLUMNS = [
   ['Last contact', contactOf, 'minor'],
 ];
 
+/** @type {Columns<TopicLag>} */
+const TOPIC_COLUMNS = [
+  ['Topic', ({ topic }) => link(topic, 'topics', { name: topic })],
+  ['Direction', ({ direction }) => direction, 'narrow minor'],
+  ['Name there', ({ remote_topic }) => remote_topic, 'minor'],
+  ['Lag', lagOf],
+  ['Lost', ({ lost }) => number(lost), 'figure minor'],
+  ['Rejected', ({ rejected }) => number(rejected), 'figure minor'],
+];
+
+/** @type {Columns<Link>} */
+const LINK_COLUMNS = [
+  ['Name', ({ name }) => link(name, 'links', { name })],
+  ['State', (it) => stateOf(it, it.state), 'narrow'],
+  ...LAG_COLUMNS,
+];
+
+/** @type {Columns<Site>} */
+const SITE_COLUMNS = [
+  ['Site', ({ site, tenant }) => (tenant ? `${site} (${tenant})` : site)],
+  ['State', (it) => stateOf(it, it.connected ? 'connected' : 'offline'), 'narrow'],
+  ...LAG_COLUMNS,
+];
+
+/**
+ * @param {string} name
+ * @param {'Pause' | 'Resume'} verb
+ */
 const turn = (name, verb) =>
   ask({
     title: `${verb} ${name}?`,
+    text: verb === 'Pause' ? 'Its records wait in their topics, until retention deletes them.' : undefined,
+    fields: undefined,
+    preview: undefined,
     verb,
+    isDestructive: false,
     run: async () => `The link ${name} is ${(await post(`${pathOf(name)}/${verb.toLowerCase()}`)).state}.`,
   });
 
+/** @param {string} name */
 const destroy = (name) =>
   askToDestroy('Delete', name, 'Its topics stay, and both sides keep their positions.', async () => {
     await remove(pathOf(name));
@@ -42,9 +99,10 @@ const destroy = (name) =>
     return `Deleted ${name}.`;
   });
 
+/** @param {Link} it */
 const describe = (it) => [
   facts({
-    State: stateOf(it),
+    State: stateOf(it, it.state),
     Error: errorOf(it),
     To: it.definition.to,
     'Known there as': it.site,
@@ -53,18 +111,7 @@ const describe = (it) => [
     Received: bytes(it.received_bytes),
     'Live filters': it.definition.live?.join(', '),
   }),
-  table(
-    [
-      ['Topic', ({ topic }) => link(topic, 'topics', { name: topic })],
-      ['Direction', ({ direction }) => direction, 'narrow minor'],
-      ['Name there', ({ remote_topic }) => remote_topic, 'minor'],
-      ['Lag', lagOf],
-      ['Lost', ({ lost }) => number(lost), 'figure minor'],
-      ['Rejected', ({ rejected }) => number(rejected), 'figure minor'],
-    ],
-    it.topics,
-    'This link carries only live messages.',
-  ),
+  table(TOPIC_COLUMNS, it.topics, 'This link carries only live messages.'),
   h(
     'div.actions',
     it.state === 'paused'
@@ -73,17 +120,15 @@ const describe = (it) => [
   ),
 ];
 
+/** @param {string} name */
 const oneLink = (name) => [
   headingOf('links', name, adminAction('Delete', () => destroy(name))),
   panel('Link', null, live(() => get(pathOf(name)), describe)),
 ];
 
+/** @param {{ links: Link[] }} answer */
 const linkTable = ({ links: all }) =>
-  table(
-    [['Name', ({ name }) => link(name, 'links', { name })], ['State', (it) => stateOf(it), 'narrow'], ...LAG_COLUMNS],
-    all,
-    ['This broker has no links. Create one with ', code('braid link create'), '.'],
-  );
+  table(LINK_COLUMNS, all, ['This broker has no links. Create one with ', code('braid link create'), '.']);
 
 const allLinks = () => [
   heading('Links', 'A link forwards topics between an edge and a cloud, and catches up after any outage.'),
@@ -91,14 +136,13 @@ const allLinks = () => [
   list({
     things: 'sites',
     title: 'Sites that link to this broker',
-    load: (query) => get('api/v1/sites', query),
-    shape: [
-      ['Site', ({ site, tenant }) => (tenant ? `${site} (${tenant})` : site)],
-      ['State', (it) => stateOf(it, it.connected ? 'connected' : 'offline'), 'narrow'],
-      ...LAG_COLUMNS,
-    ],
+    load: (/** @type {object} */ query) => get('api/v1/sites', query),
+    shape: SITE_COLUMNS,
+    orders: undefined,
+    aside: undefined,
     whenEmpty: 'No site has connected.',
   }),
 ];
 
+/** @param {{ name?: string }} address */
 export const links = ({ name }) => (name ? oneLink(name) : allLinks());

@@ -77,9 +77,9 @@ class RouteServer final : public Pinned<LocalRouting::Waiter::base> {
       return void(call->reply.errors[place] = Errc::corrupt_batch);
     History& history = history_of(partition);
     const bool to_connections = !history.to_connections.contains(part.offset);
-    const ShardSet done = history.to_sessions.at(part.offset);
+    const ShardSet reached = history.to_sessions.at(part.offset);
     std::erase_if(part.shards,
-                  [&](ShardId it) { return done.contains(it) || !call->admission->shards().contains(it); });
+                  [&](ShardId it) { return reached.contains(it) || !call->admission->shards().contains(it); });
     if (!to_connections && part.shards.empty()) return;
     if (const auto open = history.open.find(part.offset); open != history.open.end()) {
       OpenBatch& earlier = open_.at(open->second);

@@ -1,5 +1,6 @@
 # Braid, Apache-2.0.
 """Shards without a majority are flooded, and the clients that do not need them go on."""
+
 import itertools
 import os
 import queue
@@ -67,8 +68,11 @@ class Confinement(ApartCase, SessionsCase):
     def await_rest(self, node):
         def is_at_rest():
             status = node.status()
-            return (all(each["keeps"] for each in status["nodes"]) and status["replica_sets_to_move"] == 0
-                    and not node.get("/api/v1/cluster/moves")["moves"])
+            return (
+                all(each["keeps"] for each in status["nodes"])
+                and status["replica_sets_to_move"] == 0
+                and not node.get("/api/v1/cluster/moves")["moves"]
+            )
 
         eventually(is_at_rest, node.status, 4 * PATIENCE_S, 0.3)
 
@@ -113,9 +117,11 @@ class Confinement(ApartCase, SessionsCase):
         self.placed(one, "healthy", [one, two, three])
         round_trips = {
             "MQTT, clean session": self.mqtt_round_trip(
-                self.device(one, next(names)), self.device(two, next(names)), "live/clean"),
+                self.device(one, next(names)), self.device(two, next(names)), "live/clean"
+            ),
             "MQTT, topic and persistent session": self.mqtt_round_trip(
-                self.device(two, next(names)), self.device(three, next(names), True), "healthy/persistent"),
+                self.device(two, next(names)), self.device(three, next(names), True), "healthy/persistent"
+            ),
             "AMQP": self.amqp_round_trip(three, next(names_in(lambda shard: shard != down_shard, "jobs", QUEUES))),
             "Kafka": self.kafka_round_trip(nodes, "healthy"),
         }
@@ -171,7 +177,9 @@ class Confinement(ApartCase, SessionsCase):
         for each in bystanders:
             self.assertTrue(each.is_alive(), each.name)
             ends = [began + took for began, took in each.trips] + [time.monotonic()]
-            self.assertLess(max(later - earlier for earlier, later in itertools.pairwise(ends)), LONGEST_PAUSE_S, each.name)
+            self.assertLess(
+                max(later - earlier for earlier, later in itertools.pairwise(ends)), LONGEST_PAUSE_S, each.name
+            )
         self.assertEqual((patient.acknowledged, patient.has_ended, reader.has_ended), (set(), False, False))
         for node in staying:
             self.assertNotRegex(node.text(), "node [123] is fenced")
@@ -200,5 +208,7 @@ class Confinement(ApartCase, SessionsCase):
         print(f"\nThe flood sent {flood.sent_bytes >> 20} MiB. The nodes grew by at most {growth_mib} MiB.")
         for each, (phase, times) in itertools.product(bystanders, phases.items()):
             took = each.took_s(*times) or [float("inf")]
-            print(f"{each.name}, {phase}: {len(took)} round trips, median {1000 * took[len(took) // 2]:.1f} ms, "
-                  f"p99 {1000 * took[len(took) * 99 // 100]:.1f} ms, longest {1000 * took[-1]:.0f} ms")
+            print(
+                f"{each.name}, {phase}: {len(took)} round trips, median {1000 * took[len(took) // 2]:.1f} ms, "
+                f"p99 {1000 * took[len(took) * 99 // 100]:.1f} ms, longest {1000 * took[-1]:.0f} ms"
+            )

@@ -1,5 +1,6 @@
 # Braid, Apache-2.0.
 """Who may open a link and what it may carry; how links are declared; and what a broken peer can do."""
+
 import base64
 import json
 import os
@@ -26,7 +27,10 @@ class Access(LinkCase):
         self.secret = self.edge.directory / "password"
         self.secret.write_text(PASSWORD + "\n")
         self.start(self.cloud, self.edge)
-        self.login = {"BRAID_USER": "admin", "BRAID_PASSWORD": re.search(r"admin has the password (\w+)", self.cloud.text())[1]}
+        self.login = {
+            "BRAID_USER": "admin",
+            "BRAID_PASSWORD": re.search(r"admin has the password (\w+)", self.cloud.text())[1],
+        }
         self.cloud.braid("user", "set", "admin", "--password-file", self.secret)
         self.login["BRAID_PASSWORD"] = PASSWORD
         self.edge.braid("user", "create", "admin", "--password-file", self.secret, "--role", "administrator")
@@ -105,8 +109,19 @@ class Access(LinkCase):
                 self.allow(user, "all", resource)
         self.produce(self.cloud, "commands", ["not for the tenant"])
         self.produce(self.cloud, "red.commands", ["open"])
-        self.link("--push", "sensors", "--pull", "commands", "--live", "#", "--user", "plant", "--password-file",
-                  self.secret, *self.ca)
+        self.link(
+            "--push",
+            "sensors",
+            "--pull",
+            "commands",
+            "--live",
+            "#",
+            "--user",
+            "plant",
+            "--password-file",
+            self.secret,
+            *self.ca,
+        )
         self.produce(self.edge, "sensors", ["21"])
         self.assert_values(self.cloud, "red.sensors", ["21"])
         self.assert_values(self.edge, "commands", ["open"])
@@ -124,14 +139,22 @@ class Access(LinkCase):
         self.user("plant")
         self.allow("plant", "all", "topic:*")
         file = self.edge.directory / "links.yaml"
-        declared = {"name": "cloud", "to": self.url, "user": "plant", "password": f"${{file:{self.secret}}}",
-                    "ca": f"${{file:{self.cloud.authority.certificate}}}", "push": ["sensors", "alarms"],
-                    "priority": {"alarms": 5}, "rate": "1MB"}
+        declared = {
+            "name": "cloud",
+            "to": self.url,
+            "user": "plant",
+            "password": f"${{file:{self.secret}}}",
+            "ca": f"${{file:{self.cloud.authority.certificate}}}",
+            "push": ["sensors", "alarms"],
+            "priority": {"alarms": 5},
+            "rate": "1MB",
+        }
 
         def apply(links, *options):
             file.write_text(json.dumps({"links": links}))
             done = self.edge.tries("apply", "-f", file, *options)
             return done.stdout + done.stderr
+
         self.assertIn("created link cloud", apply([declared]))
         self.connected()
         self.assertNotIn("link cloud", apply([declared]))
@@ -161,16 +184,20 @@ def frame(kind, body):
     return bytes([kind]) + text(body)
 
 
-HELLO = frame(0, b"\2" + text(b"cluster") + text(b"link") + text(b"broken") + b"\0\0" + varint(2 * 15_000) + b"\0\0\0\0")
+HELLO = frame(
+    0, b"\2" + text(b"cluster") + text(b"link") + text(b"broken") + b"\0\0" + varint(2 * 15_000) + b"\0\0\0\0"
+)
 OPEN = frame(4, b"\1" + text(b"sensors") * 2 + b"i" * 16 + b"\0\2\0")
 
 
 class BrokenPeers(LinkCase):
     def websocket(self):
         connection = self.enterContext(socket.create_connection((HOST, self.cloud.ports["http"]), PATIENCE_S))
-        connection.sendall(b"GET /link HTTP/1.1\r\nHost: localhost\r\nUpgrade: websocket\r\nConnection: Upgrade\r\n"
-                           b"Sec-WebSocket-Version: 13\r\nSec-WebSocket-Protocol: braid-link\r\n"
-                           b"Sec-WebSocket-Key: " + base64.b64encode(os.urandom(16)) + b"\r\n\r\n")
+        connection.sendall(
+            b"GET /link HTTP/1.1\r\nHost: localhost\r\nUpgrade: websocket\r\nConnection: Upgrade\r\n"
+            b"Sec-WebSocket-Version: 13\r\nSec-WebSocket-Protocol: braid-link\r\n"
+            b"Sec-WebSocket-Key: " + base64.b64encode(os.urandom(16)) + b"\r\n\r\n"
+        )
         head = b""
         while not head.endswith(b"\r\n\r\n"):
             head += receive(connection, 1)
@@ -178,8 +205,11 @@ class BrokenPeers(LinkCase):
         return connection
 
     def exchange(self, connection, payload, awaited_kind):
-        connection.sendall(b"\x82\xfe" + len(payload).to_bytes(2, "big") + bytes(4) + payload if len(payload) > 125
-                           else bytes([0x82, 128 | len(payload)]) + bytes(4) + payload)
+        connection.sendall(
+            b"\x82\xfe" + len(payload).to_bytes(2, "big") + bytes(4) + payload
+            if len(payload) > 125
+            else bytes([0x82, 128 | len(payload)]) + bytes(4) + payload
+        )
         while True:
             size = receive(connection, 2)[1]
             answer = receive(connection, int.from_bytes(receive(connection, 2), "big") if size == 126 else size)
@@ -193,11 +223,15 @@ class BrokenPeers(LinkCase):
         self.assert_values(self.cloud, "sensors", numbers(0, 10))
         batch = frame(7, b"\1\0\0\2\0\0\0" + text(b"not a record batch" * 5))
         for steps, sent, error in [
-                (0, b"\x63\0", "unknown frame type 99"), (0, b"\0\xff\xff\xff\x7f", "and the limit is 65536"),
-                (0, frame(0, b"\2\x7f"), "a frame of type 0 is malformed"), (0, OPEN, "the first frame is no greeting"),
-                (1, HELLO, "a frame of type 0 is not expected now"),
-                (1, frame(4, b"\1" + text(b"a/b") * 2 + b"i" * 16 + b"\0\2\0"), "an invalid topic or partition"),
-                (1, OPEN + batch, "before its stream's position"), (2, batch, "a record batch is malformed")]:
+            (0, b"\x63\0", "unknown frame type 99"),
+            (0, b"\0\xff\xff\xff\x7f", "and the limit is 65536"),
+            (0, frame(0, b"\2\x7f"), "a frame of type 0 is malformed"),
+            (0, OPEN, "the first frame is no greeting"),
+            (1, HELLO, "a frame of type 0 is not expected now"),
+            (1, frame(4, b"\1" + text(b"a/b") * 2 + b"i" * 16 + b"\0\2\0"), "an invalid topic or partition"),
+            (1, OPEN + batch, "before its stream's position"),
+            (2, batch, "a record batch is malformed"),
+        ]:
             with self.subTest(error):
                 connection = self.websocket()
                 for request, answer in [(HELLO, 1), (OPEN, 5)][:steps]:
@@ -221,28 +255,42 @@ class BrokenPeers(LinkCase):
 
     def test_invalid_definitions_and_disabled_links_are_explained(self):
         self.pair(cloud=["extensions.links.enabled=false"])
-        for options, error in [(["--to", "ftp://x", "--push", "a"], "to: expected https://HOST"),
-                               (["--to", "http://x"], "a link requires push, pull or live"),
-                               (["--to", "http://x", "--push", "a/b"], "push: 'a/b'"),
-                               (["--to", "http://x", "--live", "$SYS/#"], "do not cross links"),
-                               (["--to", "http://x", "--push", "a", "--rate", "fast"], "rate: expected"),
-                               (["--to", "https://x", "--push", "a", "--remote-ca", self.edge.log], "ca ")]:
+        for options, error in [
+            (["--to", "ftp://x", "--push", "a"], "to: expected https://HOST"),
+            (["--to", "http://x"], "a link requires push, pull or live"),
+            (["--to", "http://x", "--push", "a/b"], "push: 'a/b'"),
+            (["--to", "http://x", "--live", "$SYS/#"], "do not cross links"),
+            (["--to", "http://x", "--push", "a", "--rate", "fast"], "rate: expected"),
+            (["--to", "https://x", "--push", "a", "--remote-ca", self.edge.log], "ca "),
+        ]:
             with self.subTest(error):
                 self.assertIn(error, self.edge.tries("link", "create", "cloud", *options).stderr)
         self.assertEqual(self.edge.topics(), set())
         self.link("--push", "sensors")
-        self.assertIn("exists already", self.edge.tries("link", "create", "cloud", "--to", "http://x", "--push", "a").stderr)
+        self.assertIn(
+            "exists already", self.edge.tries("link", "create", "cloud", "--to", "http://x", "--push", "a").stderr
+        )
         self.state(lambda link: "extensions.links.enabled" in (link["error"] or ""))
 
 
 class Demo(LinkCase):
     def test_the_demo_shows_a_cut_and_the_catch_up(self):
         # The edge's ports are those of the cloud plus 100.
-        ports = eventually(lambda: (it := launch.Ports()) and all(launch.is_free(port + 100) for port in it.numbers) and it)
-        settings = [f"--set=listeners.{name}.port={port}"
-                    for name, port in zip(("mqtt", "kafka", "amqp", "http"), ports.numbers, strict=True)]
-        demo = self.enterContext(subprocess.Popen([os.environ["BRAID_BINARY"], "demo", "--edge", *settings],
-                                                  stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True))
+        ports = eventually(
+            lambda: (it := launch.Ports()) and all(launch.is_free(port + 100) for port in it.numbers) and it
+        )
+        settings = [
+            f"--set=listeners.{name}.port={port}"
+            for name, port in zip(("mqtt", "kafka", "amqp", "http"), ports.numbers, strict=True)
+        ]
+        demo = self.enterContext(
+            subprocess.Popen(
+                [os.environ["BRAID_BINARY"], "demo", "--edge", *settings],
+                stdout=subprocess.PIPE,
+                stderr=subprocess.STDOUT,
+                text=True,
+            )
+        )
         self.addCleanup(demo.kill)
         said = ""
         for line in demo.stdout:
@@ -252,4 +300,6 @@ class Demo(LinkCase):
         demo.send_signal(signal.SIGINT)
         self.assertRegex(said, "(?s)link: connected.*line is cut.*link: connecting.*line is back.*caught up, with 0 ")
         self.assertEqual(demo.wait(PATIENCE_S), 0)
-        self.assertTrue(launch.is_free(ports.numbers[0] + 100) or socket.socket().connect_ex((HOST, ports.numbers[0] + 100)))
+        self.assertTrue(
+            launch.is_free(ports.numbers[0] + 100) or socket.socket().connect_ex((HOST, ports.numbers[0] + 100))
+        )

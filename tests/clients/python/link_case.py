@@ -1,5 +1,6 @@
 # Braid, Apache-2.0.
 """What the tests of links share: an edge, a cloud, and the clients that look at both."""
+
 import re
 
 import confluent_kafka
@@ -32,8 +33,10 @@ class LinkCase(ClusterCase):
 
     def state(self, condition, edge=None, name="cloud"):
         """Waits until the link's description meets the condition, and returns it."""
+
         def describe():
             return (edge or self.edge).get(f"/api/v1/links/{name}")
+
         return eventually(lambda: (link := describe()) and condition(link) and link, describe, pause_s=0.05)
 
     def connected(self, edge=None, name="cloud"):
@@ -42,6 +45,7 @@ class LinkCase(ClusterCase):
     def sites(self, condition, cloud=None):
         def listed():
             return ((cloud or self.cloud).get("/api/v1/sites") or {}).get("sites", [])
+
         return eventually(lambda: (sites := listed()) and condition(sites) and sites, listed, pause_s=0.05)
 
     def metric(self, node, name):
@@ -65,8 +69,12 @@ class LinkCase(ClusterCase):
     def kafka(self, node, **more):
         settings = {"bootstrap.servers": f"{node.host}:{node.ports['kafka']}", "log_level": 0, **more}
         if self.login:
-            settings |= {"security.protocol": "SASL_PLAINTEXT", "sasl.mechanism": "PLAIN",
-                         "sasl.username": self.login["BRAID_USER"], "sasl.password": self.login["BRAID_PASSWORD"]}
+            settings |= {
+                "security.protocol": "SASL_PLAINTEXT",
+                "sasl.mechanism": "PLAIN",
+                "sasl.username": self.login["BRAID_USER"],
+                "sasl.password": self.login["BRAID_PASSWORD"],
+            }
         return settings
 
     def produce(self, node, topic, values, settings=None, **fields):
@@ -74,18 +82,33 @@ class LinkCase(ClusterCase):
         failures = []
         producer = confluent_kafka.Producer(self.kafka(node, **{"enable.idempotence": True, **(settings or {})}))
         for value in values:
-            producer.produce(topic, on_delivery=lambda error, _: error and failures.append(error),
-                             **(value if isinstance(value, dict) else {"value": value}), **fields)
+            producer.produce(
+                topic,
+                on_delivery=lambda error, _: error and failures.append(error),
+                **(value if isinstance(value, dict) else {"value": value}),
+                **fields,
+            )
         self.assertEqual((producer.flush(PATIENCE_S), failures), (0, []))
 
     def read(self, node, topic):
         """All committed records, by partition and offset."""
-        consumer = confluent_kafka.Consumer(self.kafka(node, **{
-            "group.id": "none", "enable.auto.commit": False, "enable.partition.eof": True, "fetch.wait.max.ms": 10}))
+        consumer = confluent_kafka.Consumer(
+            self.kafka(
+                node,
+                **{
+                    "group.id": "none",
+                    "enable.auto.commit": False,
+                    "enable.partition.eof": True,
+                    "fetch.wait.max.ms": 10,
+                },
+            )
+        )
         try:
             known = consumer.list_topics(timeout=PATIENCE_S).topics.get(topic)
             left = set(known.partitions) if known else set()
-            consumer.assign([confluent_kafka.TopicPartition(topic, it, confluent_kafka.OFFSET_BEGINNING) for it in left])
+            consumer.assign(
+                [confluent_kafka.TopicPartition(topic, it, confluent_kafka.OFFSET_BEGINNING) for it in left]
+            )
             records = []
             while left:
                 record = consumer.poll(PATIENCE_S)
@@ -100,9 +123,12 @@ class LinkCase(ClusterCase):
 
     def awaited(self, node, topic, count):
         """The records, once there are at least so many."""
-        return eventually(lambda: len(records := self.read(node, topic)) >= count and records,
-                          lambda: f"{len(self.read(node, topic))} of {count} records\n{node.text()[-2000:]}",
-                          timeout_s=90, pause_s=0.1)
+        return eventually(
+            lambda: len(records := self.read(node, topic)) >= count and records,
+            lambda: f"{len(self.read(node, topic))} of {count} records\n{node.text()[-2000:]}",
+            timeout_s=90,
+            pause_s=0.1,
+        )
 
     def assert_values(self, node, topic, expected):
         self.assertEqual([it.value().decode() for it in self.awaited(node, topic, len(expected))], expected)

@@ -1,5 +1,6 @@
 # Braid, Apache-2.0.
-"""Fifty cuts and kills between two real brokers in network namespaces, while both write and neither may lose or repeat."""
+"""Fifty cuts and kills between two real brokers in network namespaces, while both write."""
+
 import collections
 import random
 import socket
@@ -23,8 +24,9 @@ class Writer(threading.Thread):
 
     def __init__(self, settings, topic):
         super().__init__(daemon=True)
-        self.producer = confluent_kafka.Producer(settings | {
-            "enable.idempotence": True, "reconnect.backoff.max.ms": 200, "message.timeout.ms": 0})
+        self.producer = confluent_kafka.Producer(
+            settings | {"enable.idempotence": True, "reconnect.backoff.max.ms": 200, "message.timeout.ms": 0}
+        )
         self.topic, self.count, self.is_finishing = topic, 0, False
         self.start()
 
@@ -43,8 +45,11 @@ class Writer(threading.Thread):
 
 class Cuts(LinkCase):
     def in_namespace(self, number):
-        node = self.node(1, "security.authentication=off",
-                         *(f"listeners.{name}.bind=0.0.0.0" for name in ("mqtt", "kafka", "amqp", "http")))
+        node = self.node(
+            1,
+            "security.authentication=off",
+            *(f"listeners.{name}.bind=0.0.0.0" for name in ("mqtt", "kafka", "amqp", "http")),
+        )
         node.host, node.before_command = f"10.78.{number}.2", ["/sbin/ip", "netns", "exec", f"n{number}"]
         shell(f"""ip netns add n{number}
                   ip link add to{number} type veth peer name out netns n{number}
@@ -68,8 +73,19 @@ class Cuts(LinkCase):
         socket.create_connection((edge.host, edge.ports["http"])).close()
         edge.braid("topic", "create", "sensors", "--partitions", PARTITIONS)
         cloud.braid("topic", "create", "commands", "--partitions", PARTITIONS)
-        edge.braid("link", "create", "cloud", "--to", f"http://{cloud.host}:{cloud.ports['http']}", "--push", "sensors",
-                   "--pull", "commands", "--keep-alive", "250ms")
+        edge.braid(
+            "link",
+            "create",
+            "cloud",
+            "--to",
+            f"http://{cloud.host}:{cloud.ports['http']}",
+            "--push",
+            "sensors",
+            "--pull",
+            "commands",
+            "--keep-alive",
+            "250ms",
+        )
         up, down = Writer(self.kafka(edge), "sensors"), Writer(self.kafka(cloud), "commands")
 
         struck = collections.Counter()

@@ -1,5 +1,6 @@
 # Braid, Apache-2.0.
 """Links carry each record once and in order, whatever happens to the line and to the logs at its ends."""
+
 import os
 import shutil
 import time
@@ -30,16 +31,26 @@ class Records(LinkCase):
         self.pair()
         self.edge.braid("topic", "create", "orders", "--partitions", "3")
         hour_ago = int(time.time() * 1000) - 3_600_000
-        self.produce(self.edge, "orders", [
-            {"key": b"k", "value": b"v", "headers": [("a", b"1"), ("a", None), ("b", b"")], "partition": 2},
-            {"key": b"k", "value": None, "partition": 0}, {"key": b"", "value": b"", "partition": 1},
-            {"value": os.urandom(900_000), "partition": 1}], timestamp=hour_ago)
-        self.produce(self.edge, "orders", [b"z" * 3_000_000], {"compression.type": "gzip", "message.max.bytes": 9_000_000})
+        self.produce(
+            self.edge,
+            "orders",
+            [
+                {"key": b"k", "value": b"v", "headers": [("a", b"1"), ("a", None), ("b", b"")], "partition": 2},
+                {"key": b"k", "value": None, "partition": 0},
+                {"key": b"", "value": b"", "partition": 1},
+                {"value": os.urandom(900_000), "partition": 1},
+            ],
+            timestamp=hour_ago,
+        )
+        self.produce(
+            self.edge, "orders", [b"z" * 3_000_000], {"compression.type": "gzip", "message.max.bytes": 9_000_000}
+        )
         self.link("--push", "orders", "--site", "plant")
 
         def fields(record, added=0):
             headers = record.headers() or []
-            return record.partition(), record.key(), record.value(), record.timestamp(), headers[:len(headers) - added]
+            return record.partition(), record.key(), record.value(), record.timestamp(), headers[: len(headers) - added]
+
         arrived = self.awaited(self.cloud, "orders", 5)
         self.assertEqual([fields(it, 2) for it in arrived], [fields(it) for it in self.read(self.edge, "orders")])
         self.assertEqual({it.headers()[-2] for it in arrived}, {("braid-site", b"plant")})
@@ -48,21 +59,38 @@ class Records(LinkCase):
         self.pair()
         self.link("--push", "sensors", "--site", "plant")
         panel = self.subscriber(self.cloud, "sensors/#")
-        channels = [self.enterContext(pika.BlockingConnection(pika.ConnectionParameters(HOST, it.ports["amqp"]))).channel()
-                    for it in (self.edge, self.cloud)]
-        self.paho(self.edge).publish("sensors/oven", "21", ContentType="text/plain", ResponseTopic="answers/7",
-                                     CorrelationData=b"\0\1", MessageExpiryInterval=3600, UserProperty=("unit", "C"))
+        channels = [
+            self.enterContext(pika.BlockingConnection(pika.ConnectionParameters(HOST, it.ports["amqp"]))).channel()
+            for it in (self.edge, self.cloud)
+        ]
+        self.paho(self.edge).publish(
+            "sensors/oven",
+            "21",
+            ContentType="text/plain",
+            ResponseTopic="answers/7",
+            CorrelationData=b"\0\1",
+            MessageExpiryInterval=3600,
+            UserProperty=("unit", "C"),
+        )
         self.assertEqual(panel.next(), ("sensors/oven", "21"))
         got = panel.last.properties
-        self.assertEqual((got.ContentType, got.ResponseTopic, got.CorrelationData, got.UserProperty),
-                         ("text/plain", "answers/7", b"\0\1", [("unit", "C"), ("braid-site", "plant")]))
+        self.assertEqual(
+            (got.ContentType, got.ResponseTopic, got.CorrelationData, got.UserProperty),
+            ("text/plain", "answers/7", b"\0\1", [("unit", "C"), ("braid-site", "plant")]),
+        )
         self.assertIn(got.MessageExpiryInterval, range(3500, 3601))
-        channels[0].basic_publish("amq.topic", "sensors.scale", b"5", pika.BasicProperties(
-            message_id="m1", priority=3, app_id="scale", headers={"grams": 5}))
+        channels[0].basic_publish(
+            "amq.topic",
+            "sensors.scale",
+            b"5",
+            pika.BasicProperties(message_id="m1", priority=3, app_id="scale", headers={"grams": 5}),
+        )
         channels[1].basic_qos(prefetch_count=10)
         _, properties, _ = next(channels[1].consume("sensors", arguments={"x-stream-offset": 1}, inactivity_timeout=60))
-        self.assertEqual((properties.message_id, properties.priority, properties.app_id, properties.headers["grams"]),
-                         ("m1", 3, "scale", 5))
+        self.assertEqual(
+            (properties.message_id, properties.priority, properties.app_id, properties.headers["grams"]),
+            ("m1", 3, "scale", 5),
+        )
 
     def test_only_committed_records_cross(self):
         self.pair()
@@ -90,7 +118,9 @@ class Records(LinkCase):
         self.assertEqual(lag["lag_records"], 20_000)
         self.assertIn(lag["lag_bytes"], range(900_000, 1_400_000))
         self.assertEqual(self.metric(self.edge, 'lag_records{link="cloud",direction="push"}'), 20_000)
-        self.assertRegex(self.health(self.edge), r"the link cloud has 20000 records \(\d+ bytes\) to push, .* \d+ s old")
+        self.assertRegex(
+            self.health(self.edge), r"the link cloud has 20000 records \(\d+ bytes\) to push, .* \d+ s old"
+        )
         line.restore()
         for victim in self.cloud, self.edge:
             before = line.up_bytes
@@ -111,6 +141,7 @@ class Records(LinkCase):
         def assert_both(end):
             self.assert_values(self.cloud, "up", numbers(0, end))
             self.assert_values(self.edge, "down", numbers(0, end))
+
         self.link(*both)
         produce_both(0, 5)
         assert_both(5)
@@ -175,6 +206,7 @@ class Records(LinkCase):
             done = self.edge.on_data("restore", self.edge.directory / "backup")
             self.assertEqual(done.returncode, 0, done.stderr)
             yield
+
         for regrown in 5, 50:
             with self.subTest(regrown):
                 self.pair()
@@ -188,13 +220,23 @@ class Records(LinkCase):
             yield
             shutil.move(self.edge.directory / "copy", self.edge.data)
             yield
+
         self.pair()
         self.restored(put_back, 20)
 
     def test_compaction_of_what_was_sent_is_not_taken_for_a_restore(self):
         self.pair(edge=["storage.retention_check_interval=100ms"])
-        self.edge.braid("topic", "create", "states", "--config", "cleanup.policy=compact", "--config", "segment.ms=1",
-                        "--config", "min.cleanable.dirty.ratio=0.01")
+        self.edge.braid(
+            "topic",
+            "create",
+            "states",
+            "--config",
+            "cleanup.policy=compact",
+            "--config",
+            "segment.ms=1",
+            "--config",
+            "min.cleanable.dirty.ratio=0.01",
+        )
         self.cloud.braid("topic", "create", "states")
         self.link("--push", "states")
         self.produce(self.edge, "states", [{"key": "still", "value": "0"}, {"key": "busy", "value": "1"}])
@@ -241,7 +283,11 @@ class Records(LinkCase):
 
     def test_rules_of_the_receiver_see_each_record_with_its_site(self):
         self.pair()
-        self.cloud.braid("rule", "apply", "-", input="""
+        self.cloud.braid(
+            "rule",
+            "apply",
+            "-",
+            input="""
 name: odd
 sql: SELECT * FROM "sensors/#" WHERE payload.n % 2 = 1 AND headers."braid-site" = 'plant'
 actions: [drop]
@@ -249,7 +295,8 @@ actions: [drop]
 name: four
 sql: SELECT 'four' * 2 AS impossible FROM "sensors/#" WHERE payload.n = 4
 on_failure: refuse
-""")
+""",
+        )
         self.link("--push", "sensors", "--site", "plant")
         self.produce(self.edge, "sensors", [f'{{"n":{n}}}' for n in range(7)], key="sensors/a")
         self.assert_values(self.cloud, "sensors", [f'{{"n":{n}}}' for n in (0, 2, 6)])
@@ -262,8 +309,10 @@ class ThinLines(LinkCase):
         self.pair()
         line = self.line()
         self.link("--push", "sensors", "--paused", port=line.port)
-        values = [f'{{"device":"oven-{n % 9}","sequence":{n},"celsius":{180 + n * 7 % 23},"state":"heating"}}'
-                  for n in range(5000)]
+        values = [
+            f'{{"device":"oven-{n % 9}","sequence":{n},"celsius":{180 + n * 7 % 23},"state":"heating"}}'
+            for n in range(5000)
+        ]
         self.produce(self.edge, "sensors", values)
         self.edge.braid("link", "resume", "cloud")
         self.assert_values(self.cloud, "sensors", values)
@@ -272,8 +321,20 @@ class ThinLines(LinkCase):
     def test_the_rate_is_limited_and_a_topic_of_higher_priority_goes_first(self):
         self.pair()
         line = self.line()
-        self.link("--push", "alarms,bulk", "--priority", "alarms=1", "--rename", "alarms=all", "--rename", "bulk=all",
-                  "--rate", "50KB", "--paused", port=line.port)
+        self.link(
+            "--push",
+            "alarms,bulk",
+            "--priority",
+            "alarms=1",
+            "--rename",
+            "alarms=all",
+            "--rename",
+            "bulk=all",
+            "--rate",
+            "50KB",
+            "--paused",
+            port=line.port,
+        )
         for topic in "bulk", "alarms":
             self.produce(self.edge, topic, [os.urandom(1000) for _ in range(100)], key=topic)
         began = time.monotonic()
@@ -323,8 +384,9 @@ class Fleets(LinkCase):
             self.produce(edge, "sensors", numbers(0, 50), key="sensors/oven", headers={"braid-site": "x"})
         merged = self.awaited(self.cloud, "sensors", 100)
         for site in b"a/x", b"b/x":
-            self.assertEqual([it.value().decode() for it in merged if dict(it.headers())["braid-site"] == site],
-                             numbers(0, 50))
+            self.assertEqual(
+                [it.value().decode() for it in merged if dict(it.headers())["braid-site"] == site], numbers(0, 50)
+            )
         self.assert_values(self.cloud, "c.sensors", numbers(0, 50))
         panel = self.subscriber(self.cloud, "c.sensors/#")
         self.paho(others[1]).publish("sensors/oven", "hot")
@@ -334,7 +396,7 @@ class Fleets(LinkCase):
         self.pair()
         self.link("--push", "sensors", "--site", "plant", "--rate", "1KB")
         self.produce(self.edge, "sensors", [os.urandom(500) for _ in range(500)])
-        site, = self.sites(lambda sites: sites[0]["push"]["lag_records"] > 400)
+        (site,) = self.sites(lambda sites: sites[0]["push"]["lag_records"] > 400)
         self.assertEqual((site["site"], site["connected"], site["address"]), ("plant", True, HOST))
         self.assertAlmostEqual(site["last_contact"] / 1000, time.time(), delta=30)
         self.assertEqual(self.metric(self.cloud, 'site_connected{site="plant",tenant=""}'), 1)
@@ -348,7 +410,7 @@ class Fleets(LinkCase):
         self.edge.kill()
         self.sites(lambda sites: not sites[0]["connected"])
         self.cloud.restart(by_force=False)
-        site, = self.sites(lambda sites: not sites[0]["connected"])
+        (site,) = self.sites(lambda sites: not sites[0]["connected"])
         self.assertRegex(self.cloud.tries("link", "sites").stdout, r"\nplant +offline +127.0.0.1 +20\d\d-")
         self.cloud.braid("link", "forget", "plant")
         self.assertEqual(self.cloud.braid("link", "sites"), {"sites": []})
@@ -433,8 +495,21 @@ class Clusters(LinkCase):
         self.cloud, self.edge = clouds[0], edges[0]
         self.edge.braid("topic", "create", "sensors", "--partitions", "4")
         self.cloud.braid("topic", "create", "commands")
-        self.edge.braid("link", "create", "cloud", "--to", ",".join(f"http://{HOST}:{it.ports['http']}" for it in clouds),
-                        "--push", "sensors", "--pull", "commands", "--live", "chat/#", "--keep-alive", "1s")
+        self.edge.braid(
+            "link",
+            "create",
+            "cloud",
+            "--to",
+            ",".join(f"http://{HOST}:{it.ports['http']}" for it in clouds),
+            "--push",
+            "sensors",
+            "--pull",
+            "commands",
+            "--live",
+            "chat/#",
+            "--keep-alive",
+            "1s",
+        )
         self.until_it_crosses(self.paho(edges[1]), "chat/a", self.subscriber(clouds[2], "chat/#"))
         for turn in range(3):
             self.cloud, self.edge = clouds[(turn + 1) % 3], edges[(turn + 1) % 3]

@@ -1,5 +1,6 @@
 # Braid, Apache-2.0.
 """What simulated clusters cost as they grow, and a crowd that subscribes at once."""
+
 import os
 import pathlib
 import subprocess
@@ -46,15 +47,34 @@ class Scale(unittest.TestCase):
         for measure in ("messages", "bytes"):
             totals = [sum(each[measure] for each in costs[part].values()) for part in ("nodes", "kinds")]
             self.assertEqual(*totals)
-        self.assertEqual(sum(each["handler_calls"] for each in costs["nodes"].values()), sum(costs["handlers"].values()))
+        self.assertEqual(
+            sum(each["handler_calls"] for each in costs["nodes"].values()), sum(costs["handlers"].values())
+        )
         # The session's shard sends each message to its two followers.
         self.assertTrue(2000 < costs["kinds"]["shard append"]["bytes"] / costs["delivered"] < 4000, costs)
         self.assertIn("within the duration", self.simulate(COUNTED + "count_from: 8s", code=2))
 
     def test_the_benchmark_writes_its_report_and_plot(self):
         out = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
-        subprocess.run([sys.executable, "-B", simulation_test.ROOT / "bench/peers/scale.py", "--nodes", "3", "4",
-                        "--settle", "20", "--count", "1", "--binary", simulation_test.BINARY, "--out", out],
-                       check=True, capture_output=True)
+        subprocess.run(
+            [
+                sys.executable,
+                "-B",
+                simulation_test.ROOT / "bench/peers/scale.py",
+                "--nodes",
+                "3",
+                "4",
+                "--settle",
+                "20",
+                "--count",
+                "1",
+                "--binary",
+                simulation_test.BINARY,
+                "--out",
+                out,
+            ],
+            check=True,
+            capture_output=True,
+        )
         self.assertRegex((out / "report.md").read_text(), r"\| bytes between nodes, all nodes \| [\d,]+ \| [\d,]+ \|")
         self.assertEqual((out / "scale.svg").read_text().count("<polyline"), 3)
