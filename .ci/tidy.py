@@ -11,7 +11,7 @@ ROOT = pathlib.Path(__file__).resolve().parent.parent
 
 # Bottom up: a room may include itself and what stands before it.
 ROOMS = ["model", "config", "codecs", "clients", "security", "schemas", "objects", "connect", "persistence", "runtime", "cluster", "actors", "apps"]
-PROTOCOLS = ["mqtt", "kafka", "amqp", "amqp10"]
+PROTOCOLS = ["mqtt", "kafka", "amqp", "amqp10", "rocketmq"]
 MAX_LINES = 700
 MAX_COLUMNS = 120
 

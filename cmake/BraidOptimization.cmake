@@ -14,6 +14,7 @@ set(BRAID_COLD_SOURCES
   codecs/kafka/messages/ actors/kafka/handlers actors/groups/ actors/transactions/
   # These spend their time in libraries, or wait for other systems.
   connect/ objects/ codecs/otlp/ actors/extensions/ actors/links/ actors/mqtt_bridge/ actors/registry/ actors/tier/
+  actors/rocketmq_state/ actors/rocketmq/admin/
   # These are for tests.
   actors/simulation/ .*/testing/)
 set(BRAID_HOT_SOURCES

@@ -1,6 +1,7 @@
 find_package(OpenSSL REQUIRED)
 find_package(wslay REQUIRED)
 find_library(HTTP_PARSER http_parser REQUIRED)
+find_package(ZLIB REQUIRED)
 braid_room(codecs DEPENDS model rules)
 braid_use_standard_headers(codecs)
-target_link_libraries(braid_codecs PRIVATE OpenSSL::SSL OpenSSL::Crypto wslay ${HTTP_PARSER})
+target_link_libraries(braid_codecs PRIVATE OpenSSL::SSL OpenSSL::Crypto wslay ${HTTP_PARSER} ZLIB::ZLIB)

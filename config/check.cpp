@@ -7,6 +7,7 @@
 #include "config/address.hpp"
 #include "config/check_mqtt.hpp"
 #include "config/config_list.hpp"
+#include "config/delay_levels.hpp"
 #include "config/log_components.hpp"
 #include "config/ports.hpp"
 #include "config/units.hpp"
@@ -20,11 +21,12 @@ struct OwnListener {
   const ListenerSettings& listener;
 };
 
-std::array<OwnListener, 5> listeners_of(const Settings& settings) {
+std::array<OwnListener, 6> listeners_of(const Settings& settings) {
   return {{{"mqtt", settings.mqtt},
            {"mqtt_websocket", settings.mqtt_websocket},
            {"kafka", settings.kafka},
            {"amqp", settings.amqp},
+           {"rocketmq", settings.rocketmq},
            {"http", settings.http}}};
 }
 
@@ -42,6 +44,15 @@ void check_log_and_traces(const Settings& settings, std::vector<SettingsConflict
     conflicts.push_back({"traces.authorization", "requires traces.endpoint"});
   if (!traces.collector_ca.empty() && !traces.endpoint.starts_with("https://"))
     conflicts.push_back({"traces.ca", "requires a traces.endpoint with https://"});
+}
+
+void check_rocketmq(const RocketMqSettings& settings, std::vector<SettingsConflict>& conflicts) {
+  if (!settings.advertised.empty() && !parse_host_port(settings.advertised))
+    conflicts.push_back({"rocketmq.advertised", "expected HOST:PORT"});
+  if (!settings.advertised_tls.empty() && !parse_host_port(settings.advertised_tls))
+    conflicts.push_back({"rocketmq.advertised_tls", "expected HOST:PORT"});
+  if (parse_delay_levels(settings.delay_levels).empty())
+    conflicts.push_back({"rocketmq.delay_levels", "expected durations with commas between them, such as 1s,5s,1m"});
 }
 
 void check_security(const SecuritySettings& security, std::vector<SettingsConflict>& conflicts) {
@@ -85,7 +96,7 @@ void check_ports(const Settings& settings, std::vector<SettingsConflict>& confli
   };
   for (const auto& [name, listener] : listeners_of(settings)) {
     const auto ports = ports_of(listener, settings.tls);
-    if (listener.enabled && ports.empty())
+    if (listener.enabled && ports.empty() && name != "rocketmq")
       conflicts.push_back({setting_name(name, "port"),
                            "the listener has no TLS port either; give it one, with tls.certificate, or set " +
                                setting_name(name, "enabled") + " to false"});
@@ -100,7 +111,10 @@ void check_more_listeners(const Settings& settings, std::vector<SettingsConflict
   constexpr std::size_t longest_socket_path = 107;
   const NamedListener usual;
   std::set<std::string> names;
-  for (const std::string_view own : kListenerProtocols) names.insert({std::string(own), std::string(own) + "_tls"});
+  // Earlier releases allowed the name "rocketmq" here.
+  for (const std::string_view own : kListenerProtocols)
+    if (own != "rocketmq" || !ports_of(settings.rocketmq, settings.tls).empty())
+      names.insert({std::string(own), std::string(own) + "_tls"});
   for (const NamedListener& it : settings.more_listeners) {
     const auto refuse = [&](bool is_wrong, const std::string& text) {
       if (is_wrong) conflicts.push_back({"listeners.more", "'" + it.name + "' " + text});
@@ -174,6 +188,8 @@ void check_tls(const Settings& settings, std::vector<SettingsConflict>& conflict
         tls.client_ca);
   needs("tls.chain", !tls.chain.empty(), "tls.certificate", tls.certificate);
   needs("tls.crl", !tls.crl.empty(), "tls.client_ca", tls.client_ca);
+  needs("rocketmq.advertised_tls", !settings.rocketmq_protocol.advertised_tls.empty() && !tls.is_set(),
+        "tls.certificate", tls.certificate);
   needs("kafka.advertised_tls", !settings.kafka_protocol.advertised_tls.empty() && !tls.is_set(), "tls.certificate",
         tls.certificate);
   const Settings defaults;
@@ -311,6 +327,7 @@ std::vector<SettingsConflict> check_settings(const Settings& settings) {
   check_mqtt(settings.mqtt_protocol, conflicts);
   check_routes(settings, conflicts);
   check_log_and_traces(settings, conflicts);
+  check_rocketmq(settings.rocketmq_protocol, conflicts);
   return conflicts;
 }
 

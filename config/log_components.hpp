@@ -14,10 +14,11 @@
 namespace braid {
 
 inline constexpr std::string_view kLogComponents[] = {
-    "access",   "admin",      "amqp",      "audit",  "broker", "catalog",  "cluster",   "compaction", "damage",
-    "disk",     "extension",  "group",     "health", "http",   "journal",  "kafka",     "link",       "mqtt",
-    "network",  "node",       "partition", "queues", "relay",  "retained", "retention", "runtime",    "schemas",
-    "settings", "simulation", "spill",     "state",  "tier",   "tls",      "topics",    "traces",     "transactions"};
+    "access",    "admin",    "amqp",      "audit",   "broker",      "catalog",    "cluster", "compaction",
+    "damage",    "disk",     "extension", "group",   "health",      "http",       "journal", "kafka",
+    "link",      "mqtt",     "network",   "node",    "partition",   "queues",     "relay",   "retained",
+    "retention", "rocketmq", "runtime",   "schemas", "settings",    "simulation", "spill",   "state",
+    "tier",      "tls",      "topics",    "traces",  "transactions"};
 
 /// These two: nothing, or a sentence.
 std::optional<std::string> check_log_component(std::string_view name);

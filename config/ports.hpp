@@ -13,8 +13,8 @@
 namespace braid {
 
 /// In the order of ListenerProtocol.
-inline constexpr std::array<std::string_view, 6> kListenerProtocols{"mqtt", "mqtt_websocket", "kafka",
-                                                                    "amqp", "http",           "extension"};
+inline constexpr std::array<std::string_view, 7> kListenerProtocols{"mqtt", "mqtt_websocket", "kafka",   "amqp",
+                                                                    "http", "extension",      "rocketmq"};
 
 constexpr std::string_view to_string(ListenerProtocol protocol) {
   return kListenerProtocols[static_cast<std::size_t>(protocol)];
@@ -40,17 +40,20 @@ inline std::vector<ListenerPort> ports_of(const ListenerSettings& listener, cons
 
 /// All ports and sockets that the settings ask for. A protocol's own are called "mqtt" and "mqtt_tls", and so on.
 inline std::vector<NamedListener> all_listeners(const Settings& settings) {
-  const ListenerSettings* const own[] = {&settings.mqtt, &settings.mqtt_websocket, &settings.kafka, &settings.amqp,
-                                         &settings.http};
+  using enum ListenerProtocol;
+  const std::pair<ListenerProtocol, const ListenerSettings&> own[] = {
+      {mqtt, settings.mqtt},         {mqtt_websocket, settings.mqtt_websocket},
+      {kafka, settings.kafka},       {amqp, settings.amqp},
+      {rocketmq, settings.rocketmq}, {http, settings.http}};
   std::vector<NamedListener> all;
-  for (std::size_t i = 0; i < std::size(own); ++i)
-    for (const ListenerPort port : ports_of(*own[i], settings.tls))
-      all.push_back({.name = std::string(kListenerProtocols[i]) + (port.encrypted ? "_tls" : ""),
-                     .protocol = static_cast<ListenerProtocol>(i),
-                     .bind = own[i]->bind,
+  for (const auto& [protocol, listener] : own)
+    for (const ListenerPort port : ports_of(listener, settings.tls))
+      all.push_back({.name = std::string(to_string(protocol)) + (port.encrypted ? "_tls" : ""),
+                     .protocol = protocol,
+                     .bind = listener.bind,
                      .port = port.number,
                      .tls = port.encrypted,
-                     .proxy_protocol = own[i]->proxy_protocol});
+                     .proxy_protocol = listener.proxy_protocol});
   all.insert(all.end(), settings.more_listeners.begin(), settings.more_listeners.end());
   return all;
 }

@@ -23,7 +23,7 @@ struct ListenerSettings {
   bool proxy_protocol = false;
 };
 
-enum class ListenerProtocol : std::uint8_t { mqtt, mqtt_websocket, kafka, amqp, http, extension };
+enum class ListenerProtocol : std::uint8_t { mqtt, mqtt_websocket, kafka, amqp, http, extension, rocketmq };
 /// Who may open a Unix socket.
 enum class SocketUsers : std::uint8_t { owner, group, all };
 
@@ -231,6 +231,15 @@ struct AmqpSettings {
   bool bare_addresses = false;                       ///< of AMQP 1.0
 };
 
+struct RocketMqSettings {
+  std::string advertised,
+      advertised_tls;  ///< These are "host:port", or empty for the address that the client has used.
+  bool auto_create_topics = true;
+  std::string delay_levels = "1s,5s,10s,30s,1m,2m,3m,4m,5m,6m,7m,8m,9m,10m,20m,30m,1h,2h";
+  std::int64_t transaction_timeout_ms = 6000, transaction_check_interval_ms = 30'000;
+  std::int32_t transaction_max_checks = 15;
+};
+
 struct LimitSettings {
   std::uint32_t max_connections = 100000;
   std::uint32_t tenant_share_percent = 50;
@@ -424,6 +433,7 @@ struct Settings {
   ListenerSettings mqtt_websocket{.port = 8083, .tls_port = 8084, .enabled = false};
   ListenerSettings kafka{.port = 9092, .tls_port = 9093};
   ListenerSettings amqp{.port = 5672, .tls_port = 5671};
+  ListenerSettings rocketmq{.port = kPortOff, .tls_port = kPortOff};
   ListenerSettings http{.port = 8080, .tls_port = 8443};
   std::vector<NamedListener> more_listeners;
   std::string proxies = "127.0.0.0/8,::1";  ///< whose PROXY headers are believed
@@ -431,6 +441,7 @@ struct Settings {
   KafkaSettings kafka_protocol;
   MqttSettings mqtt_protocol;
   AmqpSettings amqp_protocol;
+  RocketMqSettings rocketmq_protocol;
   LimitSettings limits;
   SecuritySettings security;
   TlsSettings tls;

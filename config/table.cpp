@@ -50,9 +50,10 @@ void add_node(std::vector<Setting>& t) {
       row<std::string>("node.rack", SettingKind::text, BRAID_FIELD(rack),
                        "This node's rack or zone. Shard replicas and catalog voters are spread across racks."),
       "none"));
-  t.push_back(row<std::string>("node.roles", SettingKind::text, BRAID_FIELD(roles),
-                               "This node's roles in a cluster: `broker` opens the MQTT and AMQP ports, `journal` "
-                               "stores shards and may lead them, and `meta` votes on the catalog."));
+  t.push_back(
+      row<std::string>("node.roles", SettingKind::text, BRAID_FIELD(roles),
+                       "This node's roles in a cluster: `broker` opens the MQTT, AMQP and RocketMQ ports, `journal` "
+                       "stores shards and may lead them, and `meta` votes on the catalog."));
 }
 
 void add_listeners(std::vector<Setting>& t) {
@@ -74,6 +75,11 @@ void add_listeners(std::vector<Setting>& t) {
                {"listeners.amqp.enabled", "listeners.amqp.bind", "listeners.amqp.port", "listeners.amqp.tls_port",
                 "listeners.amqp.proxy_protocol"},
                BRAID_FIELD(amqp), "The port for AMQP 0-9-1 and AMQP 1.0 clients. 0 picks a free port and logs it.");
+  add_listener(t,
+               {"listeners.rocketmq.enabled", "listeners.rocketmq.bind", "listeners.rocketmq.port",
+                "listeners.rocketmq.tls_port", "listeners.rocketmq.proxy_protocol"},
+               BRAID_FIELD(rocketmq),
+               "The port for RocketMQ clients, which is both their name server and their broker. RocketMQ uses 9876.");
   add_listener(
       t,
       {"listeners.http.enabled", "listeners.http.bind", "listeners.http.port", "listeners.http.tls_port",
@@ -323,8 +329,9 @@ bool must_not_differ(std::string_view name) {
 
 std::vector<Setting> make_table() {
   std::vector<Setting> table;
-  for (auto add : {add_node, add_listeners, add_cluster, add_security, add_tls, add_storage, add_tier,
-                   add_topic_defaults, add_kafka, add_mqtt, add_mqtt_extensions, add_amqp, add_limits, add_rest})
+  for (auto add :
+       {add_node, add_listeners, add_cluster, add_security, add_tls, add_storage, add_tier, add_topic_defaults,
+        add_kafka, add_mqtt, add_mqtt_extensions, add_amqp, add_rocketmq, add_limits, add_rest})
     add(table);
   for (Setting& setting : table) setting.is_shared = must_not_differ(setting.name);
   return table;

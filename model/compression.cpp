@@ -86,9 +86,9 @@ Done gzip_compress(std::string_view input, ByteWriter& output, std::optional<int
   return ok;
 }
 
-InflateResult gzip_decompress(std::string_view input, std::size_t max_bytes) {
+InflateResult gzip_decompress(std::string_view input, std::size_t max_bytes, int window_bits = kGzipWindowBits) {
   z_stream stream{};
-  if (inflateInit2(&stream, kGzipWindowBits) != Z_OK) return error(CompressionError::out_of_memory);
+  if (inflateInit2(&stream, window_bits) != Z_OK) return error(CompressionError::out_of_memory);
   std::unique_ptr<z_stream, int (*)(z_stream*)> guard(&stream, inflateEnd);
   stream.next_in = reinterpret_cast<Bytef*>(const_cast<char*>(input.data()));
   stream.avail_in = static_cast<uInt>(input.size());
@@ -281,6 +281,10 @@ Outcome<CompressionError> compress(Compression codec, std::string_view input, By
       return zstd_compress(input, output, level);
   }
   return error(CompressionError::unknown_codec);
+}
+
+Result<Bytes, CompressionError> decompress_zlib(std::string_view input, std::size_t max_bytes) {
+  return gzip_decompress(input, max_bytes, MAX_WBITS);
 }
 
 Result<Bytes, CompressionError> decompress(Compression codec, const Bytes& input, std::size_t max_bytes) {

@@ -41,5 +41,7 @@ Outcome<CompressionError> compress(Compression codec, std::string_view input, By
 
 /// Inflates a whole stream of at most `max_bytes`; Compression::none yields the input itself, shared.
 Result<Bytes, CompressionError> decompress(Compression codec, const Bytes& input, std::size_t max_bytes);
+/// The same for zlib's own format (RFC 1950), which no record batch uses.
+Result<Bytes, CompressionError> decompress_zlib(std::string_view input, std::size_t max_bytes);
 
 }  // namespace braid

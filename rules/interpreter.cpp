@@ -191,6 +191,10 @@ Value Interpreter::binary(const Term& term, Value left, Value right) {
   if (!left.is(Kind::text) || !right.is(Kind::text)) return undecided();
   const std::string_view text = left.text(), wanted = right.text();
   if (term.op == Op::like) return Value::of_boolean(is_like(text, wanted, term.number, evaluation_));
+  if (term.op == Op::contains) {
+    evaluation_.spend(text.size() / 8 * (1 + wanted.size() / 64));
+    return Value::of_boolean(text.find(wanted) != std::string_view::npos);
+  }
   evaluation_.spend(term.op == Op::matches_filter ? text.size() / 8 + 8 * wanted.size() : wanted.size() / 8);
   if (term.op == Op::matches_filter) return Value::of_boolean(filter_matches(wanted, text));
   return Value::of_boolean(term.op == Op::starts_with ? text.starts_with(wanted) : text.ends_with(wanted));

@@ -22,7 +22,28 @@ Parser::Parser(std::string_view source, std::size_t from, Scope scope_at_first, 
 Ref Parser::add(Op op, std::span<const Ref> of, std::uint32_t begin) {
   const Ref ref = to_.add(op, of, in.since(begin));
   if (to_.terms[ref].depth > kMostDepth || ref > kMostTerms) throw Problem{"it has too many terms", in.since(begin)};
+  if (scope.dialect == Dialect::rocketmq && op >= Op::equal && op <= Op::less_or_equal) {
+    note_comparison(op, of[0], of[1]);
+    note_comparison(op, of[1], of[0]);
+  }
   return ref;
+}
+
+void Parser::note_comparison(Op op, Ref left, Ref right) {
+  if (to_.terms[left].op != Op::property) return;
+  const Term& other = to_.terms[right];
+  const bool is_text = other.op == Op::property || other.value.is(Value::Kind::text);
+  const ComparedWith kind = other.value.is(Value::Kind::boolean) ? ComparedWith::boolean
+                            : is_text && op <= Op::unequal       ? ComparedWith::text
+                                                                 : ComparedWith::number;
+  to_.properties[static_cast<std::size_t>(to_.terms[left].number)].number = static_cast<std::int32_t>(kind);
+}
+
+std::optional<Op> Parser::take_text_operator() {
+  if (scope.dialect != Dialect::rocketmq) return std::nullopt;
+  if (in.take_word("CONTAINS")) return Op::contains;
+  if (in.take_word("STARTSWITH")) return Op::starts_with;
+  return in.take_word("ENDSWITH") ? std::optional(Op::ends_with) : std::nullopt;
 }
 
 void Parser::expect_end() {
@@ -72,6 +93,8 @@ Ref Parser::comparison() {
     term = between(left, begin);
   } else if (in.take_word("LIKE")) {
     term = like(left, begin);
+  } else if (const auto op = take_text_operator()) {
+    term = add(*op, {left, primary()}, begin);
   } else if (in.take_word("IN")) {
     in.expect("(");
     std::vector<Ref> terms{left, expression()};

@@ -1,6 +1,6 @@
 // Braid, Apache-2.0.
 //
-// Expressions of all three dialects, by recursive descent from the weakest operator to the strongest. The dialects
+// Expressions of all dialects, by recursive descent from the weakest operator to the strongest. The dialects
 // differ in their terms only: parser.cpp has the operators, parser_terms.cpp literals, names, paths and calls.
 #pragma once
 
@@ -42,6 +42,8 @@ class Parser {
   Ref chain(Op op);
   Ref negation();
   Ref comparison();
+  std::optional<Op> take_text_operator();
+  void note_comparison(Op op, Ref left, Ref right);
   Ref between(Ref value, std::uint32_t begin);
   Ref like(Ref value, std::uint32_t begin);
   Ref sum();

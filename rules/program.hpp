@@ -59,6 +59,7 @@ enum class Op : std::uint8_t {
   remainder,
   starts_with,
   ends_with,
+  contains,
   like,  ///< `number` is its escape character, or -1
   matches_filter,
 };

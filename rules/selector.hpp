@@ -12,7 +12,11 @@ namespace braid::rules {
 
 struct Program;
 
-enum class Dialect : std::uint8_t { rules, jms, amqp };
+enum class Dialect : std::uint8_t { rules, jms, amqp, rocketmq };
+
+/// RocketMQ's properties are all texts. In its dialect, the parser sets a Property's number to what the text is
+/// compared with, and the Message converts it.
+enum class ComparedWith : std::int32_t { text, number, boolean };
 
 /// What a name stands for, or what was expected in its place: "a field of the properties". `section` is what stands
 /// before the dot of `header.priority`, `p.subject` or `m.[x-opt]`; only the dialect `amqp` has any.

@@ -34,6 +34,7 @@ struct User {
   std::string tenant = {};
   std::string token_digest = {};  ///< SHA-256 of its bearer token; empty: it has none
   bool is_disabled = false;
+  std::string secret_key = {};  ///< RocketMQ clients sign with it. Checking a signature takes the key itself.
 
   bool administers_all() const { return !is_disabled && tenant.empty() && roles.contains(kAdministrator); }
   friend bool operator==(const User&, const User&) = default;

@@ -56,6 +56,15 @@ std::string hmac_of(Hash hash, std::string_view key, std::string_view data) {
   return result;
 }
 
+std::string hmac_sha1_of(std::string_view key, std::string_view first, std::string_view second) {
+  std::string result(SHA1_DIGEST_SIZE, '\0');
+  hmac_sha1_ctx state;
+  hmac_sha1_set_key(&state, key.size(), read_from(key));
+  for (const std::string_view part : {first, second}) hmac_sha1_update(&state, part.size(), read_from(part));
+  hmac_sha1_digest(&state, result.size(), write_to(result));
+  return result;
+}
+
 std::string stretch(Hash hash, std::string_view password, std::string_view salt, std::uint32_t iterations) {
   assert(hash != Hash::md5 && iterations > 0);
   std::string result(digest_bytes(hash), '\0');

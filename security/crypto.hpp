@@ -17,6 +17,8 @@ enum class Hash : std::uint8_t { sha256, sha512, md5 };
 std::size_t digest_bytes(Hash hash);
 std::string digest(Hash hash, std::string_view data);
 std::string hmac_of(Hash hash, std::string_view key, std::string_view data);
+/// HMAC-SHA1 of both texts in a row, with which RocketMQ signs requests.
+std::string hmac_sha1_of(std::string_view key, std::string_view first, std::string_view second);
 /// PBKDF2 (RFC 8018), one block. A millisecond and more: not for a loop.
 std::string stretch(Hash hash, std::string_view password, std::string_view salt, std::uint32_t iterations);
 

@@ -25,6 +25,7 @@ std::string user_sentence(const std::string& subject, const std::optional<User>&
   if (!is.tenant.empty()) sentence += ", tenant " + is.tenant;
   if (was && was->password != is.password) sentence += ", another password";
   if (was && was->token_digest != is.token_digest) sentence += ", another token";
+  if (was && was->secret_key != is.secret_key) sentence += ", another secret key";
   if (is.is_disabled != (was && was->is_disabled)) sentence += is.is_disabled ? ", disabled" : ", enabled";
   if (was && was->serial != is.serial) sentence += ", disconnected";
   return sentence;
@@ -40,6 +41,7 @@ Json stored_user(const User& user) {
   if (!user.password.foreign_hash.empty()) object.emplace_back("foreign_hash", user.password.foreign_hash);
   if (!user.tenant.empty()) object.emplace_back("tenant", user.tenant);
   if (!user.token_digest.empty()) object.emplace_back("token_digest", to_base64(user.token_digest));
+  if (!user.secret_key.empty()) object.emplace_back("secret_key", user.secret_key);
   if (user.is_disabled) object.emplace_back("disabled", true);
   return object;
 }
@@ -58,6 +60,7 @@ std::optional<User> read_stored_user(const Json& object) {
     if (object.find(kKeyFields[i]) && !user.password.keys[i]) return std::nullopt;
   }
   user.password.keys_apart = object.find("keys_apart") != nullptr;
+  user.secret_key = object.text("secret_key");
   user.is_disabled = object.find("disabled") != nullptr;
   return user;
 }

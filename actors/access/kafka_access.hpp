@@ -97,6 +97,11 @@ class Access final : public ConnectionAccess {
     return is_unlimited() ? opened(ClientTopics(services_.directory).find(name)) : open_limited(verb, name);
   }
   OpenTopic open_topic(Verb verb, const TopicId& id);
+  /// For a topic that belongs to a group, as RocketMQ's retry topics do. Whoever may read the group may use it.
+  OpenTopic open_topic_of_group(std::string_view group, std::string_view name) {
+    if (!allow(Verb::read, {Kind::group, group})) return opened(nullptr, ErrorCode::topic_authorization_failed);
+    return opened(ClientTopics(services_.directory).find(whole_topic(name)));
+  }
   TopicList list_topics() const;
   /// Where the records wait that are delayed on their way to a topic that was opened for writing.
   const DelayActor& delays(const OpenTopic&) const { return services_.reach_delays(); }

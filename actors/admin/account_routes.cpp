@@ -37,6 +37,7 @@ Json user_object(std::string_view name, const User& user) {
                       {"tenant", user.tenant},
                       {"password", password},
                       {"token", !user.token_digest.empty()},
+                      {"secret_key", !user.secret_key.empty()},
                       {"disabled", user.is_disabled}};
 }
 
@@ -125,6 +126,7 @@ void show_user(AdminApi&, const AdminRequest& request, AdminAnswer reply) {
   const Json shown = user_object(request.names[0], *user);
   // A new password has a new salt.
   std::string state = to_json(shown) + user->serial + user->token_digest + user->password.foreign_hash;
+  state += security::hmac_of(security::Hash::sha256, request.accounts->secret, user->secret_key);
   for (const auto& keys : user->password.keys) state += keys ? keys->salt : "";
   reply({.body = shown, .allow = {}, .tag = entity_tag(state)});
 }
@@ -150,6 +152,27 @@ void set_token(AdminApi&, const AdminRequest& request, AdminAnswer reply) {
         if (wanted) token = make_token(name, user);
         const auto put = accounts.put_user(name, std::move(user));
         return put ? AdminResponse{200, Json::Object{{"token", token}}, {}} : invalid(put.error());
+      },
+      std::move(reply));
+}
+
+template <bool wanted>
+void set_secret_key(AdminApi&, const AdminRequest& request, AdminAnswer reply) {
+  constexpr std::size_t kMinBytes = 7, kMaxBytes = 256;
+  const Json* const given = wanted && request.body ? request.body->find("secret_key") : nullptr;
+  std::string key = given ? request.body->text("secret_key") : "";
+  if (given && (key.size() < kMinBytes || key.size() > kMaxBytes))
+    return reply(invalid("secret_key: expected a text of 7 to 256 bytes"));
+  if (wanted && !given) key = security::random_word();
+  request.change_accounts(
+      [name = request.names[0], tenant = request.own_tenant(), key](Accounts& accounts) {
+        if (!find_user(accounts, name, tenant)) return unknown_user(name);
+        User user = *accounts.find_user(name);
+        user.secret_key = key;
+        Json::Object answer{{"access_key", name}, {"secret_key", Json()}};
+        if (wanted) answer.back().second = key;
+        const auto put = accounts.put_user(name, std::move(user));
+        return put ? AdminResponse{200, std::move(answer), {}} : invalid(put.error());
       },
       std::move(reply));
 }
@@ -323,6 +346,8 @@ constexpr AdminRoute kAccountRoutes[] = {
     {"DELETE", "/api/v1/users/*", kAdministerTenant, delete_user},
     {"POST", "/api/v1/users/*/token", kAdministerTenant, set_token<true>, AdminRoute::Body::optional},
     {"DELETE", "/api/v1/users/*/token", kAdministerTenant, set_token<false>},
+    {"POST", "/api/v1/users/*/secret-key", kAdministerTenant, set_secret_key<true>, AdminRoute::Body::optional},
+    {"DELETE", "/api/v1/users/*/secret-key", kAdministerTenant, set_secret_key<false>},
     {"POST", "/api/v1/users/*/disconnect", kAdministerTenant, disconnect_user, AdminRoute::Body::optional},
     {"GET", "/api/v1/rules", kLookAtTenant, list_rules},
     {"POST", "/api/v1/rules", kAdministerTenant, change_rules, AdminRoute::Body::needed, kFileBytes},

@@ -56,6 +56,11 @@ struct LoopMetrics {
   std::uint64_t schema_passed = 0, schema_refused = 0, schema_dropped = 0, schema_dead_letters = 0;
   std::uint64_t proxy_headers = 0, proxy_headers_refused = 0;
 
+  std::uint64_t rocketmq_connections = 0, rocketmq_bytes_received = 0, rocketmq_bytes_sent = 0;
+  std::uint64_t rocketmq_produced = 0, rocketmq_pulled = 0, rocketmq_retried = 0, rocketmq_dead_letters = 0;
+  std::uint64_t rocketmq_unsupported = 0;
+  DurationHistogram rocketmq_send;  ///< It is the time from a request to its answer.
+
   std::uint64_t kafka_connections = 0;
   std::uint64_t kafka_requests = 0;
   std::uint64_t kafka_bytes_received = 0;

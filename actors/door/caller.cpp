@@ -91,6 +91,15 @@ bool Caller::can_judge(const security::Claim& claim) const {
   return door_.house().verifier.load()->can_judge(claim, *door_.accounts());
 }
 
+bool Caller::is_signed_by(std::string_view user, std::string_view fields, std::string_view body,
+                          std::string_view signature) const {
+  const security::User* const known = door_.accounts()->find_user(user);
+  const std::string_view key = known ? std::string_view(known->secret_key) : std::string_view();
+  // The work is the same whether or not there is a key.
+  return security::same_secret(security::to_base64(security::hmac_sha1_of(key, fields, body)), signature) &&
+         !key.empty();
+}
+
 bool Caller::enter_unnamed() {
   const security::Claim proved{security::Claim::By::transport, std::string(transport_user())};
   if (!proved.user.empty() && (needs_login() || can_judge(proved)) &&

@@ -71,6 +71,9 @@ class Caller {
     verify(std::move(claim),
            self->guard([this, done](const security::Verdict& verdict) mutable { done(adopt(verdict)); }));
   }
+  /// Whether `signature` is the HMAC-SHA1 of both texts with that user's present secret key, in base64.
+  bool is_signed_by(std::string_view user, std::string_view fields, std::string_view body,
+                    std::string_view signature) const;
   bool is_logging_in() const { return attempt_ != nullptr; }
   std::unique_ptr<security::SaslExchange> begin_sasl(security::Mechanism mechanism) const;
   security::SaslExchange::Step step_sasl(security::SaslExchange& exchange, std::string_view message) const;

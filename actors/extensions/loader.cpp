@@ -27,9 +27,9 @@ bool is_plain_word(std::string_view name) {
          name.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789_") == std::string_view::npos;
 }
 
-/// These are the extensions of connect/, and the one in which actors/links/ keeps its state.
+/// These are the extensions of connect/, and those in which links and RocketMQ keep their state.
 bool runs_by_default(std::string_view name) {
-  return is_built_in_extension(name) || name == "links";
+  return is_built_in_extension(name) || name == "links" || name == "rocketmq_state";
 }
 
 Result<const ext::Entry*, std::string> open_file(const std::string& file) {

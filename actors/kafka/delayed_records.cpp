@@ -4,6 +4,7 @@
 #include <map>
 
 #include "actors/core/record_headers.hpp"
+#include "actors/queues/delayed_batch.hpp"
 #include "config/config_list.hpp"
 #include "config/units.hpp"
 #include "model/batch_builder.hpp"
@@ -26,10 +27,7 @@ std::int64_t delay_of(const RawRecord& record, std::vector<HeaderView>& others) 
 DelayedRecords wrap_for_queue(const DelayTerms& terms, std::int64_t delay_ms, BatchBuilder& records,
                               Compression codec) {
   const auto count = static_cast<std::uint64_t>(records.count());
-  BatchBuilder wrapped;
-  wrapped.add(terms.now, std::to_string(terms.partition), records.finish(codec).view());
-  const auto& id = terms.topic.id.bytes;
-  return {{{}, std::string(id.begin(), id.end()), delay_ms, wrapped.finish(), true, QueueOwner::topics}, count};
+  return {delay_for_partition(terms.topic.id, terms.partition, delay_ms, records.finish(codec), terms.now), count};
 }
 
 }  // namespace

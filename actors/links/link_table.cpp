@@ -5,7 +5,7 @@
 
 #include <algorithm>
 
-#include "actors/links/topic_creation.hpp"
+#include "actors/access/topic_creation.hpp"
 
 namespace braid::links {
 namespace {

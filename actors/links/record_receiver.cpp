@@ -5,11 +5,11 @@
 
 #include <algorithm>
 
+#include "actors/access/topic_creation.hpp"
 #include "actors/core/inflation.hpp"
 #include "actors/hooks/hooks.hpp"
 #include "actors/links/send_window.hpp"
 #include "actors/links/subscribed_filters.hpp"
-#include "actors/links/topic_creation.hpp"
 #include "actors/routing/preview_flag.hpp"
 #include "actors/routing/record_name.hpp"
 #include "model/names.hpp"

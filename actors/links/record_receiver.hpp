@@ -10,8 +10,8 @@
 #include <memory>
 #include <variant>
 
+#include "actors/access/hook_pass.hpp"
 #include "actors/links/connection.hpp"
-#include "actors/links/hook_pass.hpp"
 #include "actors/links/position_store.hpp"
 
 namespace braid::links {

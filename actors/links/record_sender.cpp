@@ -6,8 +6,8 @@
 #include <algorithm>
 #include <tuple>
 
+#include "actors/access/topic_creation.hpp"
 #include "actors/core/inflation.hpp"
-#include "actors/links/topic_creation.hpp"
 #include "runtime/log.hpp"
 
 namespace braid::links {

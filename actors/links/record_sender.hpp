@@ -11,8 +11,8 @@
 #include <map>
 #include <memory>
 
+#include "actors/access/hook_pass.hpp"
 #include "actors/links/connection.hpp"
-#include "actors/links/hook_pass.hpp"
 #include "actors/links/latest_values.hpp"
 #include "actors/links/resume_search.hpp"
 #include "actors/links/send_window.hpp"

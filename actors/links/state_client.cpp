@@ -1,116 +1,26 @@
 // Braid, Apache-2.0.
 #include "actors/links/state_client.hpp"
 
-#include "actors/access/extension_calls.hpp"
-#include "actors/hooks/hooks.hpp"
+#include "actors/access/built_in_shards.hpp"
 #include "model/murmur2.hpp"
-#include "runtime/pinned.hpp"
 
 namespace braid::links {
-namespace {
-
-using StateAnswer = std::function<void(ext::Response)>;
-
-ext::Response state_unavailable() {
-  return {503, "the state of links is not available now; try again"};
-}
-
-/// A request to a shard that may not exist or run yet.
-class WaitingRequest final : public Pinned<WakeTarget::base> {
- public:
-  WaitingRequest(caf::actor_config& config, Loop& loop, LogServices& services, std::uint32_t selector,
-                 ext::Request request, StateAnswer answer)
-      : Pinned(config, loop),
-        services_(services),
-        extension_(*find_extension(services)),
-        selector_(selector),
-        request_(std::move(request)),
-        done_(std::move(answer)),
-        until_ms_(loop.now_ms() + kPatienceMs) {}
-  const char* name() const override { return "link-request"; }
-
- protected:
-  behavior_type make_behavior() override {
-    count_shards(services_) == 0 ? create_shards() : send_request();
-    return {[](const Wake&) {}};
-  }
-
-  void on_exit() override {
-    done_ = nullptr;
-    Pinned::on_exit();
-  }
-
- private:
-  static constexpr std::int64_t kPatienceMs = 10'000, kRetryMs = 20;
-
-  void create_shards() {
-    CreateTopics request;
-    NewTopic& topic = request.topics.emplace_back();
-    topic.name = state_topic_of(extension_);
-    topic.partitions = static_cast<std::int32_t>(extension_.shards);
-    topic.internal = true;
-    topic.config = {{"cleanup.policy", "compact"}, {"durability", "sync"}};
-    ask(
-        this, services_.catalog, std::move(request), [this](const TopicsApplied&) { send_request(); },
-        [this](const caf::error&) { finish(state_unavailable()); });
-  }
-
-  void send_request() {
-    const std::size_t shards = count_shards(services_);
-    if (shards == 0) return retry();
-    const auto take =
-        guard([this](std::optional<ext::Response> response) { response ? finish(std::move(*response)) : retry(); });
-    ask_extension_shard(services_, extension_, selector_ % shards, request_,
-                        [&home = loop(), take](std::optional<ext::Response> response) {
-                          home.post([then = take, response = std::move(response)]() mutable { then(response); });
-                        });
-  }
-
-  void retry() {
-    if (loop().now_ms() >= until_ms_) return finish(state_unavailable());
-    pause_ = after(kRetryMs, [this, alive = WakeTarget(this)] { send_request(); });
-  }
-
-  void finish(ext::Response response) {
-    loop().post([done = std::move(done_), response = std::move(response)] { done(response); });
-    quit();
-  }
-
-  LogServices& services_;
-  const Extension& extension_;
-  const std::uint32_t selector_;
-  const ext::Request request_;
-  StateAnswer done_;
-  const std::int64_t until_ms_;
-  Timer pause_;
-};
-
-}  // namespace
 
 Extension* find_extension(LoopServices& services) {
-  for (const auto& each : Hooks::of(services).extensions())
-    if (each->name == kExtensionName && each->is_built_in && !each->is_disabled) return each.get();
-  return nullptr;
+  return find_built_in(services, kExtensionName);
 }
 
 std::size_t count_shards(LogServices& services) {
   const Extension* const extension = find_extension(services);
-  const TopicRef topic = extension ? services.directory.find(state_topic_of(*extension)) : nullptr;
-  return topic ? topic->partitions.size() : 0;
+  return extension ? count_built_in_shards(services, *extension) : 0;
 }
 
-void ask_state(LogServices& services, std::uint32_t selector, std::string path, std::string body, StateAnswer done) {
+void ask_state(LogServices& services, std::uint32_t selector, std::string path, std::string body,
+               std::function<void(ext::Response)> done) {
   const Extension* const extension = find_extension(services);
   if (!extension) return services.loop.post([done = std::move(done)] { done({503, kDisabledText}); });
-  ext::Request request{kInternalMethod, std::move(path), {}, std::move(body), {}};
-  const std::size_t shards = count_shards(services);
-  if (shards == 0 || !extension->find_responder(0, selector % shards))
-    return void(spawn_on<WaitingRequest>(services.loop, services, selector, std::move(request), std::move(done)));
-  ask_extension_shard(
-      services, *extension, selector % shards, std::move(request),
-      [&home = services.loop, done = std::move(done)](std::optional<ext::Response> response) {
-        home.post([done, response = std::move(response)] { done(response.value_or(state_unavailable())); });
-      });
+  ask_built_in_shard(services, *extension, selector, {kInternalMethod, std::move(path), {}, std::move(body), {}},
+                     std::move(done));
 }
 
 std::string scope_of_site(std::string_view tenant, std::string_view site) {

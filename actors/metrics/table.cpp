@@ -17,6 +17,7 @@ constexpr auto kNone = MetricUnit::none;
 constexpr auto kBytes = MetricUnit::bytes;
 constexpr auto kSeconds = MetricUnit::seconds;
 constexpr std::string_view kMqtt = "protocol=\"mqtt\"", kKafka = "protocol=\"kafka\"", kAmqp = "protocol=\"amqp\"";
+constexpr std::string_view kRocketMq = "protocol=\"rocketmq\"";
 constexpr std::string_view kTieredLabel = "topic=\"orders\"", kStoreLabel = "store=\"cold\"";
 constexpr std::string_view kFilterLabel = "filter=\"plant/#\"";
 constexpr std::string_view kPushedLabels =
@@ -116,6 +117,7 @@ const Metric kTable[] = {
     {"connections", kNone, kGauge, kMqtt, "Connected clients", &LoopMetrics::mqtt_connections, "clients/connected"},
     {"connections", kNone, kGauge, kKafka, "", &LoopMetrics::kafka_connections},
     {"connections", kNone, kGauge, kAmqp, "", &LoopMetrics::amqp_connections, "amqp/connections"},
+    {"connections", kNone, kGauge, kRocketMq, "", &LoopMetrics::rocketmq_connections},
     {"connections_accepted", kNone, kCounter, "", "Accepted connections", &LoopMetrics::connections_accepted,
      "connections/accepted"},
     {"connections_refused", kNone, kCounter, "",
@@ -173,10 +175,12 @@ const Metric kTable[] = {
      "publish/messages/received", "publish/received"},
     {"messages_received", kNone, kCounter, kKafka, "", &LoopMetrics::kafka_produced, "kafka/messages/received"},
     {"messages_received", kNone, kCounter, kAmqp, "", &LoopMetrics::amqp_published, "amqp/messages/received"},
+    {"messages_received", kNone, kCounter, kRocketMq, "", &LoopMetrics::rocketmq_produced},
     {"messages_sent", kNone, kCounter, kMqtt, "Messages that were sent to subscribers and consumers",
      &LoopMetrics::mqtt_delivered, "publish/messages/sent", "publish/sent"},
     {"messages_sent", kNone, kCounter, kKafka, "", &LoopMetrics::kafka_fetched, "kafka/messages/sent"},
     {"messages_sent", kNone, kCounter, kAmqp, "", &LoopMetrics::amqp_delivered, "amqp/messages/sent"},
+    {"messages_sent", kNone, kCounter, kRocketMq, "", &LoopMetrics::rocketmq_pulled},
     {"messages_dropped", kNone, kCounter, "protocol=\"mqtt\",reason=\"queue_full\"",
      "Dropped messages. queue_full: the subscriber's queue was full, or the broker could not store the message because "
      "it was too large or the disk was full; expired; too_large: for the subscriber; unroutable: no queue was bound",
@@ -201,10 +205,12 @@ const Metric kTable[] = {
      &LoopMetrics::mqtt_bytes_received, "bytes/received", "bytes/received"},
     {"received", kBytes, kCounter, kKafka, "", &LoopMetrics::kafka_bytes_received},
     {"received", kBytes, kCounter, kAmqp, "", &LoopMetrics::amqp_bytes_received},
+    {"received", kBytes, kCounter, kRocketMq, "", &LoopMetrics::rocketmq_bytes_received},
     {"sent", kBytes, kCounter, kMqtt, "Bytes sent to clients, without transport overhead",
      &LoopMetrics::mqtt_bytes_sent, "bytes/sent", "bytes/sent"},
     {"sent", kBytes, kCounter, kKafka, "", &LoopMetrics::kafka_bytes_sent},
     {"sent", kBytes, kCounter, kAmqp, "", &LoopMetrics::amqp_bytes_sent},
+    {"sent", kBytes, kCounter, kRocketMq, "", &LoopMetrics::rocketmq_bytes_sent},
 
     {"mqtt_packets_received", kNone, kCounter, "", "MQTT control packets", &LoopMetrics::mqtt_packets_received,
      "messages/received", "messages/received"},
@@ -303,6 +309,12 @@ const Metric kTable[] = {
      "Samples from Kafka clients that were dropped because of a capacity limit", write_not_kept},
     {"amqp_channels", kNone, kGauge, "", "Open AMQP channels", &LoopMetrics::amqp_channels, "amqp/channels"},
     {"amqp_consumers", kNone, kGauge, "", "Consumers of queues and streams", &LoopMetrics::amqp_consumers},
+    {"rocketmq_retries", kNone, kCounter, "", "Messages that RocketMQ consumers have sent back for a retry",
+     &LoopMetrics::rocketmq_retried},
+    {"rocketmq_dead_letters", kNone, kCounter, "", "Messages that went to the dead-letter topic of a RocketMQ group",
+     &LoopMetrics::rocketmq_dead_letters},
+    {"rocketmq_unsupported_requests", kNone, kCounter, "", "RocketMQ requests whose code is not supported",
+     &LoopMetrics::rocketmq_unsupported},
 
     {"request", kSeconds, kHistogram, "protocol=\"mqtt\",operation=\"publish\"",
      "Request latency. A fetch that waited for records counts from their arrival. MQTT and AMQP publishes that arrived "
@@ -313,6 +325,7 @@ const Metric kTable[] = {
     {"request", kSeconds, kHistogram, "protocol=\"kafka\",operation=\"other\"", "", &LoopMetrics::kafka_other},
     {"request", kSeconds, kHistogram, "protocol=\"amqp\",operation=\"publish\"", "", &LoopMetrics::amqp_publish},
     {"request", kSeconds, kHistogram, "protocol=\"amqp\",operation=\"other\"", "", &LoopMetrics::amqp_other},
+    {"request", kSeconds, kHistogram, "protocol=\"rocketmq\",operation=\"send\"", "", &LoopMetrics::rocketmq_send},
     {"append", kSeconds, kHistogram, "",
      "Time from a batch's arrival at its partition until it has the topic's durability", &LoopMetrics::append},
     {"delivery", kSeconds, kHistogram, kMqtt,

@@ -35,6 +35,7 @@
 #include "actors/node/connection_watch.hpp"
 #include "actors/node/stall_guard.hpp"
 #include "actors/queues/host.hpp"
+#include "actors/rocketmq/spawn.hpp"
 #include "actors/routing/origin/origin.hpp"
 #include "actors/routing/router.hpp"
 #include "actors/sessions/events.hpp"
@@ -236,6 +237,9 @@ void Node::start_session(Services& services, const std::string& listener, std::u
     amqp::Access access(caller("amqp"), services);
     amqp::spawn_session(std::move(access), std::move(stream),
                         [this, &services](auto... handed) { start_amqp10(services, std::move(handed)...); });
+  } else if (listener == "rocketmq") {
+    rocketmq::Access access(caller("rocketmq"), services);
+    rocketmq::spawn_session(std::move(access), std::move(stream));
   } else if (listener == "link") {
     websocket::Policy policy{.local_hosts = is_loopback(stream->local_address().ip), .carries_link = true};
     stream = open_websocket(services.loop, std::move(stream), policy);

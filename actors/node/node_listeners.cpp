@@ -131,7 +131,7 @@ void Node::take_connection(Services& services, const std::string& listener, std:
                                        ? std::string_view()
                                        : explain_refusal(*services.member, has_stopped_accepting_);
   if (refusal.empty()) return start_session(services, listener, std::move(stream), std::move(admission));
-  const bool is_own_component = listener == "amqp" || listener == "link";
+  const bool is_own_component = listener == "amqp" || listener == "link" || listener == "rocketmq";
   const char* const protocol = is_own_component                   ? listener.c_str()
                                : listener.ends_with("@extension") ? "extension"
                                                                   : "mqtt";

@@ -63,7 +63,8 @@ Run simulate;
 Run topic_create, topic_alter, topic_list, topic_describe, topic_partitions, topic_trim, topic_delete, group_list,
     group_describe, group_seek, group_delete;
 // user.cpp
-Run user_put, user_enable, user_disconnect, user_password, user_list, user_delete, user_token, user_reset;
+Run user_put, user_enable, user_disconnect, user_password, user_list, user_delete, user_token, user_secret_key,
+    user_reset;
 
 /// The rows of connect.cpp and rule.cpp, with the options that all such commands have.
 std::vector<Command> connect_commands(const Options& asking, const Options& listing, const Options& destroying);

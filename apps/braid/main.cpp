@@ -7,6 +7,7 @@
 
 #include "actors/extensions/own_thread.hpp"
 #include "actors/links/extension.hpp"
+#include "actors/rocketmq_state/extension.hpp"
 #include "apps/braid/run.hpp"
 #include "apps/braid/terminal_filter.hpp"
 #include "connect/built_in.hpp"
@@ -14,6 +15,7 @@
 int main(int count, char** words) {
   braid::connect::compile_in_extensions();
   braid::links::compile_in_extension();
+  braid::rocketmq::compile_in_state_extension();
   const bool has_terminal = ::isatty(STDIN_FILENO) && ::isatty(STDERR_FILENO);
   std::optional<braid::cli::TerminalFilter> output_filter, error_filter;
   if (::isatty(STDOUT_FILENO)) output_filter.emplace(std::cout);

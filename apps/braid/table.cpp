@@ -239,6 +239,12 @@ std::vector<Command> CommandRows::make() const {
       {"user token", "NAME", user_token, "Print a new API token for a user, and revoke the previous one",
        "BRAID_TOKEN=$(braid user token ada)",
        with(asking, {{"--revoke", "Revoke the token without creating a new one"}})},
+      {"user secret-key", "NAME", user_secret_key,
+       "Print a new secret key for a user's RocketMQ clients, and revoke the previous one\n"
+       "The access key is the user's name.",
+       "braid user secret-key ada",
+       with(asking, {{"--from-file FILE", "Use the key in this file's first line instead; - is standard input"},
+                     {"--revoke", "Revoke the key without creating a new one"}})},
       {"user password", "FILE", user_password,
        "Change your own password to the first line of a file\n"
        "You must log in with your present password.",

@@ -5,72 +5,15 @@
 #include <limits>
 #include <utility>
 
-#include "model/byte_io.hpp"
+#include "model/field_coding.hpp"
 
 namespace braid::links {
 namespace {
 
 /// Sums of many such numbers cannot overflow.
-constexpr std::int64_t kMaxNumber = std::int64_t{1} << 50;
-constexpr std::size_t kMaxListItems = 2048, kMaxTextBytes = 65535, kMaxFrameHeaderBytes = 6;
-
-class FieldWriter {
- public:
-  explicit FieldWriter(ByteWriter& out) : out_(out) {}
-
-  void write(bool value) { out_.u8(value ? 1 : 0); }
-  void write(std::uint32_t value) { out_.varint(value); }
-  void write(std::int32_t value) { out_.zigzag32(value); }
-  void write(std::int64_t value) { out_.zigzag64(value); }
-  void write(const std::string& text) { out_.sized(text); }
-  void write(const Bytes& bytes) { out_.sized(bytes.view()); }
-  void write(const TopicId& id) { out_.raw(id.bytes.data(), id.bytes.size()); }
-  template <class Item>
-  void write(const std::vector<Item>& items) {
-    out_.varint(items.size());
-    for (const Item& each : items) write(each);
-  }
-  template <class Struct>
-  void write(const Struct& value) {
-    std::apply([&](const auto&... field) { (write(field), ...); }, Struct::fields(value));
-  }
-
- private:
-  ByteWriter& out_;
-};
-
-class FieldReader {
- public:
-  explicit FieldReader(Bytes body) : in_(std::move(body)) {}
-  bool failed() const { return in_.failed(); }
-
-  void read(bool& value) { value = in_.u8() != 0; }
-  void read(std::uint32_t& value) { value = in_.varint32(); }
-  void read(std::int32_t& value) { value = in_.zigzag32(); }
-  void read(std::int64_t& value) {
-    value = in_.zigzag64();
-    if (value < -1 || value > kMaxNumber) in_.fail();
-  }
-  void read(std::string& text) {
-    const std::string_view found = in_.take_sized();
-    found.size() <= kMaxTextBytes ? void(text = found) : in_.fail();
-  }
-  void read(Bytes& bytes) { bytes = in_.take(in_.varint32()); }
-  void read(TopicId& id) { std::ranges::copy(in_.take_view(id.bytes.size()), id.bytes.begin()); }
-  template <class Item>
-  void read(std::vector<Item>& items) {
-    const std::size_t count = in_.varint32();
-    if (count > kMaxListItems) return in_.fail();
-    while (items.size() < count && !in_.failed()) read(items.emplace_back());
-  }
-  template <class Struct>
-  void read(Struct& value) {
-    std::apply([&](auto&... field) { (read(field), ...); }, Struct::fields(value));
-  }
-
- private:
-  ByteReader in_;
-};
+constexpr FieldLimits kLimits{
+    .min_number = -1, .max_number = std::int64_t{1} << 50, .max_items = 2048, .max_text_bytes = 65535};
+constexpr std::size_t kMaxFrameHeaderBytes = 6;
 
 template <std::size_t... Type>
 Frame empty_frame(std::size_t type, std::index_sequence<Type...>) {
@@ -104,7 +47,7 @@ Decoded decode(const Bytes& received, std::size_t max_bytes) {
   if (header.remaining() < length) return {.bytes = bytes};
 
   Frame frame = empty_frame(type, std::make_index_sequence<std::variant_size_v<Frame>>());
-  FieldReader body(header.take(length));
+  FieldReader body(header.take(length), kLimits);
   std::visit([&](auto& it) { body.read(it); }, frame);
   if (body.failed()) return {.error = "a frame of type " + std::to_string(type) + " is malformed"};
   return {std::move(frame), bytes};
@@ -133,7 +76,7 @@ std::string encode_positions(const std::vector<Position>& positions) {
 std::optional<std::vector<Position>> decode_positions(std::string_view stored) {
   std::vector<Position> positions;
   if (stored.empty()) return positions;
-  FieldReader in(Bytes::copy(stored));
+  FieldReader in(Bytes::copy(stored), kLimits);
   in.read(positions);
   if (in.failed()) return std::nullopt;
   return positions;

@@ -3,7 +3,7 @@
 // Figures as people read them. What is not known is a dash, and never 0.
 
 export const UNKNOWN = '–';
-export const PROTOCOLS = { mqtt: 'MQTT', kafka: 'Kafka', amqp: 'AMQP' };
+export const PROTOCOLS = { mqtt: 'MQTT', kafka: 'Kafka', amqp: 'AMQP', rocketmq: 'RocketMQ' };
 
 const ifKnown = (word) => (value) => (value == null ? UNKNOWN : word(value));
 const rounded = (value) => value.toLocaleString('en', { maximumFractionDigits: value < 10 ? 1 : 0 });

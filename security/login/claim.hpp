@@ -19,6 +19,7 @@ struct Claim {
     scram,      ///< proved against the password whose stamp is `secret`
     transport,  ///< proved by TLS
     session,    ///< the cookie of the admin port
+    signature,  ///< It is made with the user's secret key. `secret` is empty if it is wrong.
   };
   By by = By::nothing;
   std::string user = {};

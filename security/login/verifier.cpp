@@ -79,6 +79,7 @@ std::string make_token(std::string_view name, User& user) {
 }
 
 bool Verifier::can_judge(const Claim& claim, const Accounts& accounts) const {
+  if (claim.by == Claim::By::signature) return accounts.find_user(claim.user) != nullptr;
   if (claim.by != Claim::By::password && claim.by != Claim::By::transport) return true;
   return accounts.find_user(claim.user) || is_jwt(claim) || (claim.by == Claim::By::password && has_sources());
 }
@@ -94,6 +95,9 @@ std::optional<Verdict> Verifier::recall(const Question& question) {
       if (const auto account = accounts->find(user_subject(claim.user)); account && account->deleted)
         return refused("that user was deleted");
       return accepted({claim.user}, *accounts);
+    case Claim::By::signature:
+      return claim.secret.empty() ? refused("wrong signature, or the user has no secret key")
+                                  : accepted({claim.user}, *accounts);
     case Claim::By::scram:
       return password && password->stamp() == claim.secret ? accepted({claim.user}, *accounts)
                                                            : refused("the password has changed meanwhile");

@@ -249,6 +249,23 @@ braid_python_suite("rabbitmq client" PACKAGES ${BRAID_CLIENTS_CACHE}/rabbitmq/pa
 set_property(TEST "clients: python rabbitmq differences" "clients: python rabbitmq client"
   APPEND PROPERTY FIXTURES_REQUIRED clients_rabbitmq)
 braid_python_suite("amqp10 subscriptions" MODULES amqp10_subscriptions_test SETTINGS amqp.bare_addresses=true)
+# RocketMQ. `./dev test long rocketmq` runs the clients' tests against RocketMQ's own broker too.
+add_test(NAME "clients: rocketmq packages"
+  COMMAND ${python} -B ${CMAKE_CURRENT_SOURCE_DIR}/rocketmq/prepare.py rocketmq --cache ${BRAID_CLIENTS_CACHE})
+set_tests_properties("clients: rocketmq packages" PROPERTIES FIXTURES_SETUP clients_rocketmq LABELS clients TIMEOUT 1800)
+function(braid_rocketmq_suite name)
+  braid_python_suite("rocketmq ${name}" PACKAGES ${CMAKE_CURRENT_SOURCE_DIR}:${BRAID_CLIENTS_CACHE}/python/packages
+    ENVIRONMENT BRAID_CLIENTS_CACHE=${BRAID_CLIENTS_CACHE} MODULES ${ARGN})
+  set_property(TEST "clients: python rocketmq ${name}" APPEND PROPERTY FIXTURES_REQUIRED clients_rocketmq)
+endfunction()
+braid_rocketmq_suite(java5 rocketmq_test.Java5 rocketmq_test.BinaryHeaders)
+braid_rocketmq_suite(java4 rocketmq_test.Java4)
+braid_rocketmq_suite(access rocketmq_broker_test.Access rocketmq_broker_test.OtherClients)
+braid_rocketmq_suite(operating rocketmq_broker_test.Operating rocketmq_broker_test.Cluster)
+braid_rocketmq_suite(frames rocketmq_frames_test)
+braid_rocketmq_suite(matrix matrix_rocketmq_test SETTINGS listeners.rocketmq.port=0)
+braid_rocketmq_suite(reference rocketmq_test.Reference)
+set_property(TEST "clients: python rocketmq reference" APPEND PROPERTY LABELS long long_only)
 # Links, each between brokers of its own.
 set(link_packages PACKAGES ${CMAKE_CURRENT_SOURCE_DIR}:${BRAID_CLIENTS_CACHE}/python/packages)
 braid_python_suite("link records" ${link_packages} MODULES link_test.Records link_test.Clusters)

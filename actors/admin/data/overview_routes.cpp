@@ -6,6 +6,7 @@
 #include "actors/admin/node_admin.hpp"
 #include "actors/admin/openapi/document.hpp"
 #include "actors/metrics/gather.hpp"
+#include "config/ports.hpp"
 #include "config/version.hpp"
 
 namespace braid {
@@ -28,6 +29,20 @@ Json protocol_json(const ListenerSettings& listener, std::uint64_t connections, 
   object.emplace_back("port", Json());
   if (listener.enabled && listener.port > 0) object.back().second = listener.port;
   return object;
+}
+
+Json protocols_json(const Settings& settings, const LoopMetrics& all) {
+  Json::Object protocols{{"mqtt", protocol_json(settings.mqtt, all.mqtt_connections, all.mqtt_published,
+                                                all.mqtt_delivered, all.mqtt_bytes_received, all.mqtt_bytes_sent)},
+                         {"kafka", protocol_json(settings.kafka, all.kafka_connections, all.kafka_produced,
+                                                 all.kafka_fetched, all.kafka_bytes_received, all.kafka_bytes_sent)},
+                         {"amqp", protocol_json(settings.amqp, all.amqp_connections, all.amqp_published,
+                                                all.amqp_delivered, all.amqp_bytes_received, all.amqp_bytes_sent)}};
+  if (std::ranges::count(all_listeners(settings), ListenerProtocol::rocketmq, &NamedListener::protocol) != 0)
+    protocols.emplace_back("rocketmq",
+                           protocol_json(settings.rocketmq, all.rocketmq_connections, all.rocketmq_produced,
+                                         all.rocketmq_pulled, all.rocketmq_bytes_received, all.rocketmq_bytes_sent));
+  return protocols;
 }
 
 void answer_overview(AdminCall& call, const LoopMetrics& all) {
@@ -60,13 +75,7 @@ void answer_overview(AdminCall& call, const LoopMetrics& all) {
                                 {"sessions", all.mqtt_sessions},
                                 {"subscriptions", all.mqtt_subscriptions},
                                 {"retained", all.mqtt_retained}})},
-        {"protocols",
-         Json::Object{{"mqtt", protocol_json(settings.mqtt, all.mqtt_connections, all.mqtt_published,
-                                             all.mqtt_delivered, all.mqtt_bytes_received, all.mqtt_bytes_sent)},
-                      {"kafka", protocol_json(settings.kafka, all.kafka_connections, all.kafka_produced,
-                                              all.kafka_fetched, all.kafka_bytes_received, all.kafka_bytes_sent)},
-                      {"amqp", protocol_json(settings.amqp, all.amqp_connections, all.amqp_published,
-                                             all.amqp_delivered, all.amqp_bytes_received, all.amqp_bytes_sent)}}}});
+        {"protocols", protocols_json(settings, all)}});
   }));
 }
 

@@ -56,7 +56,8 @@ constexpr NamedShape kNamedShapes[] = {
      "lag:int|null lag_seconds:number|null}",
      "A group. lag_seconds: the age of its oldest unread batch"},
     {"Client",
-     "{id:text protocol:'mqtt'|'kafka'|'amqp' client_id:text user:text tenant:text peer:text encrypted:bool "
+     "{id:text protocol:'mqtt'|'kafka'|'amqp'|'rocketmq' "
+     "client_id:text user:text tenant:text peer:text encrypted:bool "
      "connected_at:int unsent_bytes:int version?:text software?:text vhost?:text keep_alive_seconds?:int "
      "subscriptions?:int waiting?:int in_flight?:int dropped?:int channels?:int consumers?:int session?:bool "
      "late_ms?:int}",
@@ -108,7 +109,8 @@ constexpr NamedShape kNamedShapes[] = {
      "shards:text keeps:int|null leads:int|null catalog_index:int|null note:text}",
      "A node of the cluster"},
     {"Settings", "{settings:[{setting:text value:any from:'cluster'|'node'}]}", "The shared settings"},
-    {"User", "{name:text roles:[text] tenant:text password:'none'|'set'|'imported' token:bool disabled:bool}",
+    {"User",
+     "{name:text roles:[text] tenant:text password:'none'|'set'|'imported' token:bool secret_key:bool disabled:bool}",
      "A user, without secrets"},
     {"Usage", "{user?:text tenant:text used:object limits:object refusals:int}",
      "What a tenant or a user uses, and its limits, by resource. Refusals are counted since this node started"},
@@ -150,7 +152,7 @@ constexpr CallText kNodeCalls[] = {
      "{version:text cluster_id:text node:int time:int uptime_seconds:int healthy:bool problems:[text] "
      "memory:{used_bytes:int budget_bytes:int} disk:{stored_bytes:int free_bytes:int|null} counts:{topics:int "
      "queues:int exchanges:int vhosts:int sessions:int subscriptions:int retained:int} protocols:{mqtt:Traffic "
-     "kafka:Traffic amqp:Traffic} ..Partial}"},
+     "kafka:Traffic amqp:Traffic rocketmq?:Traffic} ..Partial}"},
     {"GET /livez", "Liveness: whether the event loops are running", "Health", "{verbose?:text}", "", "200 503"},
     {"GET /readyz", "Readiness: whether the node accepts clients", "Health", "{verbose?:text in_sync?:text}", "",
      "200 503"},
@@ -221,7 +223,8 @@ constexpr CallText kMqttCalls[] = {
 };
 
 constexpr const char* kClientPage = "{clients:[Client] ..Page}";
-constexpr const char* kClientQuery = "{..Paging protocol?:'mqtt'|'kafka'|'amqp' sort?:'id'|'unsent' slow?:bool}";
+constexpr const char* kClientQuery =
+    "{..Paging protocol?:'mqtt'|'kafka'|'amqp'|'rocketmq' sort?:'id'|'unsent' slow?:bool}";
 constexpr const char* kClientDetails = "{..Client reads:[text] sends?:[{link:text address:text credit:int}]}";
 constexpr CallText kClientsCalls[] = {
     {"GET /api/v1/clients", "A page of connections; in a cluster, those of all nodes", kClientPage, kClientQuery},
@@ -304,6 +307,9 @@ constexpr CallText kAccessCalls[] = {
     {"DELETE /api/v1/users/{user}", "Deletes a user and its ACLs", "{deleted:text}"},
     {"POST /api/v1/users/{user}/token", "Creates a new token for a user", "{token:text}"},
     {"DELETE /api/v1/users/{user}/token", "Revokes a user's token", "{token:null}"},
+    {"POST /api/v1/users/{user}/secret-key", "Sets or generates the key with which a user signs RocketMQ requests",
+     "{access_key:text secret_key:text}", "", "{secret_key?:text}"},
+    {"DELETE /api/v1/users/{user}/secret-key", "Revokes a user's secret key", "{access_key:text secret_key:null}"},
     {"GET /api/v1/rules", "A page of ACLs; an ACL's name is its subject, operation and resource",
      "{rules:[Rule] ..Page}", "{..Paging}"},
     {"POST /api/v1/rules", "Adds and removes ACLs atomically", "{rules:int}", "", "{add?:[Rule] remove?:[Rule]}"},

@@ -7,6 +7,7 @@
 #include "actors/admin/node_admin.hpp"
 #include "actors/admin/queues/vhosts.hpp"
 #include "actors/metrics/gather.hpp"
+#include "config/ports.hpp"
 #include "config/units.hpp"
 
 namespace braid {
@@ -54,9 +55,7 @@ std::multimap<std::string, std::int64_t> open_ports(const AdminCall& call) {
   for (const auto& [name, port] : call.node.ports())
     ports.emplace(kNames.contains(name) ? kNames.at(name) : name, *port.get<std::int64_t>());
   for (const NamedListener& each : call.services.settings.more_listeners) {
-    constexpr std::array<std::string_view, 6> protocols{"mqtt", "mqtt_websocket", "kafka", "amqp", "http", "extension"};
-    const std::string name =
-        std::string(protocols.at(static_cast<std::size_t>(each.protocol))) + (each.tls ? "_tls" : "");
+    const std::string name = std::string(to_string(each.protocol)) + (each.tls ? "_tls" : "");
     if (each.port > 0) ports.emplace(kNames.contains(name) ? kNames.at(name) : name, each.port);
   }
   return ports;

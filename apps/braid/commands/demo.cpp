@@ -108,8 +108,12 @@ bool is_own_broker_ready(Call& call, const Settings& settings) try {
 }
 
 void demo(Call& call) {
-  const Settings named = load_named_settings(call).settings;
-  for (const ListenerSettings* listener : {&named.mqtt, &named.kafka, &named.amqp, &named.http})
+  constexpr std::int32_t kRocketMqPort = 9876;
+  Settings named = load_named_settings(call).settings;
+  // A demo that avoids the usual ports may be running beside another broker, so it takes any free one.
+  if (named.rocketmq.port == kPortOff && !call.has("edge"))
+    named.rocketmq.port = named.mqtt.port == Settings().mqtt.port ? kRocketMqPort : 0;
+  for (const ListenerSettings* listener : {&named.mqtt, &named.kafka, &named.amqp, &named.rocketmq, &named.http})
     if (!listener->enabled || !is_loopback(listener->bind) || named.http.port <= 0 || needs_login(named))
       fail_usage("a demo requires all listeners on loopback, a fixed listeners.http.port, and no authentication");
   call.options.emplace("broker", Address{named.http.bind, static_cast<std::uint16_t>(named.http.port)}.text());

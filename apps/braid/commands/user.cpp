@@ -83,6 +83,16 @@ void user_password(Call& call) {
   call.say(answer, "changed the password of " + answer.text("user"));
 }
 
+void user_secret_key(Call& call) {
+  const std::string path = path_of_user(call) + "/secret-key";
+  if (call.has("revoke") && call.has("from-file")) fail_usage("--revoke and --from-file cannot be combined");
+  if (call.has("revoke")) return call.say(call.ask("DELETE", path), "revoked the secret key of " + call.operands[0]);
+  Json::Object body;
+  if (call.has("from-file")) body.emplace_back("secret_key", read_password(call.text("from-file")));
+  const Json answer = call.ask("POST", path, body);
+  call.say(answer, body.empty() ? answer.text("secret_key") : "set the secret key of " + call.operands[0]);
+}
+
 void user_token(Call& call) {
   const Json answer = call.ask(call.has("revoke") ? "DELETE" : "POST", path_of_user(call) + "/token");
   call.say(answer, call.has("revoke") ? "revoked the token of " + call.operands[0] : answer.text("token"));

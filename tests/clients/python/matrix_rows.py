@@ -13,8 +13,10 @@ from typing import Callable, Optional
 BINARY = bytes(range(256))
 MIB = bytes(i % 251 for i in range(1 << 20))
 PAST_MS = 60_000
-LOG_READERS = ["Kafka", "AMQP stream", "AMQP 1.0"]  # they read the topic from its beginning, whenever they come
+LOG_READERS = ["Kafka", "AMQP stream", "AMQP 1.0", "RocketMQ"]  # they read the topic from its beginning, whenever they come
 AMQP_READERS = ["AMQP stream", "AMQP queue", "AMQP 1.0"]
+HEADER_READERS = ["Kafka", "RocketMQ"]  # They get standard properties as headers.
+ROCKETMQ_PROPERTIES = ["KEYS", "UNIQ_KEY", "MIN_OFFSET", "MAX_OFFSET"]
 
 
 @dataclass
@@ -64,6 +66,16 @@ class Row:
         """What AMQP 0-9-1 writes, where 1.0 has the like."""
         return None if self.label.endswith(("decimal", ": array", "table", "application id")) else self.amqp
 
+    @property
+    def rocketmq(self):
+        """What Kafka writes, where that is text that RocketMQ's clients accept."""
+        def is_text(value):
+            return bool(value) and value.decode(errors="ignore").encode() == value and b"\0" not in value
+        if self.kafka and all(one.value and one.time_ms is None and (one.key is None or is_text(one.key))
+                              and all(is_text(value) for _, value in one.headers) for one in self.kafka):
+            return [replace(one, headers=list(dict(one.headers).items())) for one in self.kafka]
+        return None
+
 
 def nothing_or(tell):
     """Most rows are about the first message a reader got."""
@@ -96,7 +108,7 @@ def plain(value):
 
 def own(headers):
     """Without those that only the broker writes."""
-    return [(name, value) for name, value in headers if not name.startswith("braid.")]
+    return [(name, value) for name, value in headers if not name.startswith("braid.") and name not in ROCKETMQ_PROPERTIES]
 
 
 def field(written, seen):
@@ -116,6 +128,8 @@ def pairs(written, seen):
     wanted, came = [(name, plain(value)) for name, value in written.headers], own(seen.headers)
     if seen.reader == "AMQP 1.0" and len(came) < len(wanted) and came == wanted[:len(came)]:
         return "the first of a name"
+    if seen.reader == "RocketMQ" and len(came) < len(wanted) and came and came == list(dict(wanted).items()):
+        return "the last of a name"
     if seen.reader in AMQP_READERS:
         wanted = list(dict(wanted).items())  # pika keeps the last of each name
     if came == wanted:
@@ -133,9 +147,9 @@ def standard(property_name, header):
         if seen.reader == "MQTT 3.1.1":
             return "-"
         wanted = dict(written.headers).get(header, written.properties.get(property_name))
-        if seen.reader != "Kafka" and seen.properties.get(property_name) == wanted:
+        if seen.reader not in HEADER_READERS and seen.properties.get(property_name) == wanted:
             return "the property"
-        other = {"Kafka": header, "MQTT 5.0": None}.get(seen.reader, f"x-{header[6:]}")  # x-: what AMQP's cannot hold
+        other = {"Kafka": header, "RocketMQ": header, "MQTT 5.0": None}.get(seen.reader, f"x-{header[6:]}")  # x-: what AMQP's cannot hold
         return f"`{other}`" if dict(seen.headers).get(other) == wanted else "left out"
     return nothing_or(tell)
 
@@ -143,7 +157,7 @@ def standard(property_name, header):
 def expiry(_, seen):
     if seen.reader == "MQTT 3.1.1":
         return "delivered"
-    if seen.reader != "Kafka":
+    if seen.reader not in HEADER_READERS:
         return "what is left" if 500 <= seen.properties.get("expiry", 0) <= 600 else "left out"
     return "`braid.expiration`" if dict(seen.headers).get("braid.expiration") == b"600000" else "left out"
 

@@ -3,9 +3,7 @@
 # What becomes of a message between the protocols: every row of matrix_rows.py is written over MQTT 5, Kafka and AMQP
 # (amq.topic) and read over Kafka, MQTT 5, MQTT 3.1.1 and AMQP, where a topic is a stream, and its messages reach queues that
 # are bound to amq.topic; by clients that know nothing of each other (Eclipse Paho, librdkafka, pika, Proton). The matrix is
-# printed, a table for each writer, and must be the one that docs/protocol-mapping.md shows; with BRAID_WRITE_DOCS=1 it is
-# written there.
-import os
+# printed, a table for each writer, and must be the one that docs/protocol-mapping.md shows.
 import pathlib
 import time
 import unittest
@@ -191,7 +189,26 @@ def table(lines):
     return "\n".join([text[0], "|" + "---|" * len(widths)] + text[1:]) + "\n"
 
 
+def cells(text):
+    """Returns each cell of the tables by its writer, its row and its reader."""
+    found = {}
+    for one in text.split("\n\n"):
+        head, _, *lines = ([cell.strip() for cell in line.split("|")[1:-1]] for line in one.splitlines())
+        found |= {(head[0], line[0], reader): cell for line in lines for reader, cell in zip(head[1:], line[1:])}
+    return found
+
+
 class Matrix(unittest.TestCase):
+    """RocketMQ's clients need Java, so matrix_rocketmq_test.py adds them, and only that writes the page."""
+
+    readers, writers = READERS, WRITERS
+
+    def write_other(self, topic, written):
+        raise NotImplementedError
+
+    def read_others(self, topics):
+        return {}
+
     def setUp(self):
         for name, function in [("encode_value", encode_typed), ("decode_value", decode_typed)]:
             self.addCleanup(setattr, pika.data, name, getattr(pika.data, name))
@@ -200,7 +217,7 @@ class Matrix(unittest.TestCase):
     def test_the_matrix_is_the_one_of_the_page(self):
         run = unique("m")
         plan = [(f"{run}{number}{writer[0]}", row, writer, getattr(row, writer.lower()))
-                for number, row in enumerate(rows()) for writer in WRITERS if getattr(row, writer.lower())]
+                for number, row in enumerate(rows()) for writer in self.writers if getattr(row, writer.lower())]
         topics = [topic for topic, *_ in plan]
         admin = AdminClient({"bootstrap.servers": BOOTSTRAP})
         for future in admin.create_topics([NewTopic(topic, 1, 1) for topic in topics]).values():
@@ -222,7 +239,7 @@ class Matrix(unittest.TestCase):
                  "amqp10": lambda topic, one: write_amqp10(sender, topic, one)}
         for topic, _, protocol, written in plan:
             for one in written:
-                write[protocol](topic, one)
+                write.get(protocol, self.write_other)(topic, one)
         expected = {topic: len(written) for topic, row, _, written in plan if not row.late}
         for reader in live:
             eventually(lambda: all(sum(seen.topic == topic for seen in reader.seen) >= count
@@ -238,7 +255,8 @@ class Matrix(unittest.TestCase):
         records, counts = read_kafka(topics)
         lasting = {topic: len(written) for topic, row, _, written in plan if row.label != "expiry: over"}
         seen = {"Kafka": records, "AMQP stream": read_streams(connection.channel(), counts),
-                "AMQP queue": read_queue(connection.channel(), queue, lasting), "AMQP 1.0": read_amqp10(proton, topics)}
+                "AMQP queue": read_queue(connection.channel(), queue, lasting), "AMQP 1.0": read_amqp10(proton, topics),
+                **self.read_others(topics)}
         proton.close()
         connection.close()
         for early, after in zip(live, late):
@@ -257,19 +275,14 @@ class Matrix(unittest.TestCase):
             return "-"
 
         tables = []
-        for writer, name in WRITERS.items():
-            lines = [[f"written over {name}"] + [f"read over {reader}" for reader in READERS]]
-            lines += [[row.label] + [cell(row, writer, reader) for reader in READERS]
+        for writer, name in self.writers.items():
+            lines = [[f"written over {name}"] + [f"read over {reader}" for reader in self.readers]]
+            lines += [[row.label] + [cell(row, writer, reader) for reader in self.readers]
                       for _, row, protocol, _ in plan if protocol == writer]
             tables.append(table(lines))
         return "\n".join(tables)
 
     def check(self, matrix):
         print("\n" + matrix)
-        page = PAGE.read_text()
-        before, found, rest = page.partition(BEGIN)
-        old, _, after = rest.partition(END)
-        if os.environ.get("BRAID_WRITE_DOCS") == "1":
-            PAGE.write_text((before if found else page + "\n") + BEGIN + matrix + END + after)
-        else:
-            self.assertEqual(old, matrix, "the page says otherwise: run this suite with BRAID_WRITE_DOCS=1, read the diff")
+        described = cells(PAGE.read_text().partition(BEGIN)[2].partition(END)[0])
+        self.assertEqual({place: cell for place, cell in described.items() if "RocketMQ" not in place[0] + place[2]}, cells(matrix))

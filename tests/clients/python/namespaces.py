@@ -14,6 +14,12 @@ def shell(lines):
     subprocess.run(["sh", "-ec", lines], check=True, env={"PATH": "/usr/sbin:/usr/bin:/sbin:/bin"})
 
 
+def enter_isolated_network():
+    """For clients that look for an address of their own. The network has one, and leads nowhere."""
+    enter_namespaces()
+    shell("ip link add one type veth peer name two; ip addr add 10.99.0.1/24 dev one; ip link set dev one up; ip link set dev two up")
+
+
 def enter_namespaces():
     """Nothing of what follows is seen outside this process and its children."""
     user, group, unshare = os.getuid(), os.getgid(), ctypes.CDLL(None).unshare

@@ -1,6 +1,6 @@
 // Braid, Apache-2.0.
 //
-// Shows the records of one batch to the hooks, so that rules, schemas and extensions apply to a link as to any client.
+// Shows the records of one batch to the hooks, for sessions that handle whole batches: those of links and of RocketMQ.
 #pragma once
 
 #include <functional>
@@ -13,7 +13,7 @@
 #include "model/batch_builder.hpp"
 #include "runtime/pinned.hpp"
 
-namespace braid::links {
+namespace braid {
 
 struct HookedRecords {
   Bytes records = {};                        ///< The batch without the records that were dropped, refused or routed.
@@ -50,4 +50,4 @@ class HookPass : public std::enable_shared_from_this<HookPass> {
   bool is_asking_ = false;
 };
 
-}  // namespace braid::links
+}  // namespace braid

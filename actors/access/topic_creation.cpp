@@ -1,16 +1,17 @@
 // Braid, Apache-2.0.
-#include "actors/links/topic_creation.hpp"
+#include "actors/access/topic_creation.hpp"
 
 #include <fmt/format.h>
 
-namespace braid::links {
+namespace braid {
 
-void create_topic(PinnedBase& self, kafka::Access& access, const std::string& name, std::int32_t partitions,
-                  bool is_compacted, const std::function<void(const std::string&)>& done) {
+namespace {
+
+void create_in(const CatalogActor* catalog, PinnedBase& self, kafka::Access& access, const std::string& name,
+               std::int32_t partitions, bool is_compacted, const std::function<void(const std::string&)>& done) {
   const auto fail = [name, done](std::string_view why) {
     done(fmt::format("the topic '{}' does not exist, and cannot be created: {}", name, why));
   };
-  const CatalogActor* const catalog = access.create_topic(name);
   if (!catalog) return fail("no ACL allows that");
   CreateTopics request;
   NewTopic& topic = request.topics.emplace_back();
@@ -27,4 +28,16 @@ void create_topic(PinnedBase& self, kafka::Access& access, const std::string& na
       [fail](const caf::error&) { fail("the node is stopping"); });
 }
 
-}  // namespace braid::links
+}  // namespace
+
+void create_topic(PinnedBase& self, kafka::Access& access, const std::string& name, std::int32_t partitions,
+                  bool is_compacted, const std::function<void(const std::string&)>& done) {
+  create_in(access.create_topic(name), self, access, name, partitions, is_compacted, done);
+}
+
+void create_topic_of_group(PinnedBase& self, kafka::Access& access, const std::string& group, const std::string& name,
+                           const std::function<void(const std::string&)>& done) {
+  create_in(access.change(Verb::read, {Kind::group, group}), self, access, name, 1, false, done);
+}
+
+}  // namespace braid

@@ -1,7 +1,7 @@
 // Braid, Apache-2.0.
-#include "actors/links/hook_pass.hpp"
+#include "actors/access/hook_pass.hpp"
 
-namespace braid::links {
+namespace braid {
 
 std::shared_ptr<HookPass> HookPass::begin(PinnedBase& actor, const Caller& caller, Gate::Way way, std::string topic,
                                           const Bytes& plain, Done done) {
@@ -64,4 +64,4 @@ void HookPass::finish() {
   });
 }
 
-}  // namespace braid::links
+}  // namespace braid
