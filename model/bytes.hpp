@@ -23,21 +23,37 @@ namespace braid {
 /// Reference-counted storage; `capacity` bytes follow the header in the same allocation.
 class Block {
  public:
+#ifdef __clang_analyzer__
+  // The analyzer does not follow the reference count, and would report leaks and uses after the release.
+  static Block* make(std::size_t capacity);
+  void release() noexcept;
+#else
   static Block* make(std::size_t capacity) {
     void* memory = ::operator new(sizeof(Block) + capacity);
     return new (memory) Block(capacity);
   }
-  void retain() noexcept { references_.fetch_add(1, std::memory_order_relaxed); }
   void release() noexcept {
     if (references_.fetch_sub(1, std::memory_order_acq_rel) == 1) {
       this->~Block();
       ::operator delete(this);
     }
   }
-  bool unique() const noexcept { return references_.load(std::memory_order_acquire) == 1; }
-  std::size_t references() const noexcept { return references_.load(std::memory_order_relaxed); }
-  std::size_t capacity() const noexcept { return capacity_; }
-  std::uint8_t* data() noexcept { return reinterpret_cast<std::uint8_t*>(this + 1); }
+#endif
+  void retain() noexcept {
+    references_.fetch_add(1, std::memory_order_relaxed);
+  }
+  bool unique() const noexcept {
+    return references_.load(std::memory_order_acquire) == 1;
+  }
+  std::size_t references() const noexcept {
+    return references_.load(std::memory_order_relaxed);
+  }
+  std::size_t capacity() const noexcept {
+    return capacity_;
+  }
+  std::uint8_t* data() noexcept {
+    return reinterpret_cast<std::uint8_t*>(this + 1);
+  }
 
  private:
   explicit Block(std::size_t capacity) : capacity_(capacity) {}

@@ -42,9 +42,14 @@ def read_units(root: Path, build: Path) -> list[Unit]:
 
 
 def unit_for(path: Path, units: list[Unit]) -> Unit:
-    """Returns the unit that compiles the file. A header goes with the nearest source, preferably a checked one."""
+    """Returns the unit that compiles the file. A header goes with a checked source that includes it, or the nearest."""
     for unit in units:
         if path in unit.sources:
+            return unit
+    # Other sources may not compile with it: some headers define templates that only their includers may instantiate.
+    include = f'/{path.parent.name}/{path.name}"'
+    for unit in units:
+        if any(source.parent == path.parent and include in source.read_text() for source in unit.checked):
             return unit
     for folder in path.parents:
         near = [unit for unit in units if unit.sources[0].is_relative_to(folder)]

@@ -46,7 +46,7 @@ Result<kafka::OpenTopic, Refusal> Access::open_dead_letters(const std::string& g
 
 Result<OpenQueue, Refusal> Access::open_queue(Verb verb, std::string_view topic, std::int64_t id) {
   auto open = open_topic(verb, topic);
-  if (!open) return Unexpected{std::move(open.error())};
+  if (!open) return Unexpected{open.error()};
   const auto partition = id >= 0 && id <= INT32_MAX ? open->partition(static_cast<std::int32_t>(id)) : std::nullopt;
   if (!partition)
     return Unexpected{Refusal{ResponseCode::system_error, fmt::format("the topic '{}' has no queue {}", topic, id)}};

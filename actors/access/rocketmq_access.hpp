@@ -5,6 +5,7 @@
 #pragma once
 
 #include "actors/access/kafka_access.hpp"
+#include "actors/hooks/extension.hpp"
 #include "codecs/rocketmq/codes.hpp"
 #include "codecs/rocketmq/state_messages.hpp"
 

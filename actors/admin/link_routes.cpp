@@ -36,14 +36,14 @@ void act_on_link(AdminApi&, const AdminRequest& request, AdminAnswer reply) {
   // The other requests have the name in their path, which is audited already.
   if (action == LinkAction::create) request.caller->note_change("create link " + name.substr(0, links::kMaxSiteBytes));
   links::ask_state(services, 0, links::kLinksPath, links::link_request(action, name, *request.body),
-                   [reply](const ext::Response& answer) { reply(link_response(answer)); });
+                   [reply = std::move(reply)](const ext::Response& answer) { reply(link_response(answer)); });
 }
 
 void list_links(AdminApi&, const AdminRequest& request, AdminAnswer reply) {
   LogServices& services = services_for_links(request);
   if (links::count_shards(services) == 0) return reply({200, Json::Object{{"links", Json::Array()}}, {}});
   links::ask_state(services, 0, links::kLinksPath, links::link_request(LinkAction::list, {}),
-                   [reply](const ext::Response& answer) { reply(link_response(answer)); });
+                   [reply = std::move(reply)](const ext::Response& answer) { reply(link_response(answer)); });
 }
 
 AdminResponse page_of_sites(const PageWish& wish, std::vector<std::string> parts, const std::string& only_tenant) {
@@ -65,7 +65,8 @@ void list_sites(AdminApi&, const AdminRequest& request, AdminAnswer reply) {
   const auto shards = static_cast<std::uint32_t>(links::count_shards(services));
   if (shards == 0) return reply(page_of_sites(*wish, {}, {}));
   const auto answers = std::make_shared<std::vector<ext::Response>>();
-  const auto collect = [=, wish = *wish, tenant = request.own_tenant()](ext::Response answer) {
+  const auto collect = [=, reply = std::move(reply), wish = *wish,
+                        tenant = request.own_tenant()](ext::Response answer) {
     answers->push_back(std::move(answer));
     if (answers->size() < shards) return;
     std::vector<std::string> parts;
@@ -87,7 +88,7 @@ void forget_site(AdminApi&, const AdminRequest& request, AdminAnswer reply) {
       !request.own_tenant().empty() || named == request.query.end() ? request.own_tenant() : named->second;
   const std::string scope = links::scope_of_site(tenant, request.names.front());
   links::ask_state(services, links::selector_of(scope), links::kSiteForgetPath, scope,
-                   [reply](const ext::Response& answer) { reply(link_response(answer)); });
+                   [reply = std::move(reply)](const ext::Response& answer) { reply(link_response(answer)); });
 }
 
 constexpr AdminRoute kLinkRoutes[] = {

@@ -107,7 +107,7 @@ Connector::Connector(LoopServices& services)
 void Connector::connect(const Url& url, const std::optional<HostPort>& proxy, TlsContext context,
                         Network::Connected connected) {
   using Opened = Result<std::unique_ptr<Stream>, std::string>;
-  const auto reached = [this, url, context = std::move(context), connected](Opened stream) {
+  const auto reached = [this, url, context = std::move(context), connected = std::move(connected)](Opened stream) {
     stream ? encrypt(std::move(*stream), url, context, connected) : connected(std::move(stream));
   };
   const HostPort& first = proxy ? *proxy : url.address;

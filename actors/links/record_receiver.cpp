@@ -272,7 +272,7 @@ void RecordReceiver::take_results(const std::vector<Prepared>& committed, const 
     if (!stream) continue;
     if (result && !result->error.empty()) {
       refuse(each.stream, result->error);
-    } else if (!stream->is_open) {
+    } else if (result && !stream->is_open) {
       resume(*stream, *result);
     } else {
       if (result) stream->committed_rejected = each.rejected;

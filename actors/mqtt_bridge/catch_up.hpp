@@ -15,6 +15,7 @@
 #include "actors/mqtt_bridge/bridge.hpp"
 #include "actors/mqtt_bridge/log_reader.hpp"
 #include "actors/mqtt_bridge/overflow_watch.hpp"
+#include "runtime/pinned.hpp"
 
 namespace braid::mqtt {
 

@@ -125,7 +125,7 @@ void BridgeLogReader::take_read(PartitionId partition, const BatchesRead& read) 
       if (each.message.publication && names.insert(each.message.publication->topic.view()).second)
         request.names.push_back(each.message.publication->topic);
     request.limit = static_cast<std::uint32_t>(names.size());
-    names.empty() ? finish_reading(std::move(*entries)) : find_retained(entries, std::move(request));
+    names.empty() ? finish_reading(std::move(*entries)) : find_retained(entries, request);
   });
 }
 
@@ -154,7 +154,7 @@ std::vector<BridgeLogReader::Entry> BridgeLogReader::entries_of(PartitionId part
   return entries;
 }
 
-void BridgeLogReader::find_retained(const std::shared_ptr<std::vector<Entry>>& entries, FindRetained request) {
+void BridgeLogReader::find_retained(const std::shared_ptr<std::vector<Entry>>& entries, const FindRetained& request) {
   const auto take = [this, entries, request, generation = generation_](const RetainedFound& found) {
     if (generation != generation_) return;
     std::map<std::string_view, std::string_view> retained;
@@ -164,7 +164,7 @@ void BridgeLogReader::find_retained(const std::shared_ptr<std::vector<Entry>>& e
         each.message.is_retained = retained[it->topic.view()] == it->payload.view();
     FindRetained rest = request;
     rest.position = found.position;
-    found.more ? find_retained(entries, std::move(rest)) : finish_reading(std::move(*entries));
+    found.more ? find_retained(entries, rest) : finish_reading(std::move(*entries));
   };
   ask(bridge_.caf_actor(), services_.retained, request, take, [this, generation = generation_](const caf::error&) {
     if (generation == generation_) finish_reading({});

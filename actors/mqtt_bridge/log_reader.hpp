@@ -50,7 +50,7 @@ class BridgeLogReader {
   void take_read(PartitionId partition, const BatchesRead& read);
   std::vector<Entry> entries_of(PartitionId partition, const BridgedLogs::Log& log, const Inflated& batches);
   bool is_inbound(const Publication& publication);
-  void find_retained(const std::shared_ptr<std::vector<Entry>>& entries, FindRetained request);
+  void find_retained(const std::shared_ptr<std::vector<Entry>>& entries, const FindRetained& request);
   void finish_reading(std::vector<Entry> entries);
   void finish_skipped();
 

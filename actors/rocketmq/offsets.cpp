@@ -19,7 +19,7 @@ constexpr std::uint64_t kMaxBytesOfNewQueue = 1 << 30;
 
 void commit_offsets(Session& session, const OpenGroup& group,
                     const std::vector<std::pair<OpenQueue, std::int64_t>>& offsets,
-                    std::function<void(std::optional<Refusal>)> done) {
+                    const std::function<void(std::optional<Refusal>)>& done) {
   const auto fail = [done](kafka::ErrorCode error) {
     done(Refusal{ResponseCode::system_error, fmt::format("the offsets cannot be stored: {}", to_string(error))});
   };

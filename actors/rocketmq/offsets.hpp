@@ -13,7 +13,7 @@ namespace braid::rocketmq {
 /// `done` gets a refusal unless all offsets are durable.
 void commit_offsets(Session& session, const OpenGroup& group,
                     const std::vector<std::pair<OpenQueue, std::int64_t>>& offsets,
-                    std::function<void(std::optional<Refusal>)> done);
+                    const std::function<void(std::optional<Refusal>)>& done);
 
 class Offsets {
  public:

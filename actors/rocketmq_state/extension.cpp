@@ -23,7 +23,11 @@ class StateShard {
     if (request.method != kStateMethod) return respond({404, "this extension has no HTTP API\n"});
     auto decoded = decode_request(request.body);
     if (!decoded) return respond({400, "the node that has the group does not know this request; upgrade it"});
-    std::visit([&](auto& it) { part_for(it).take(request.path, std::move(it), respond); }, *decoded);
+    const auto take = [&](auto& it) {
+      auto& part = part_for(it);
+      part.take(request.path, std::move(it), respond);
+    };
+    std::visit(take, *decoded);
   }
 
   LockTable& part_for(const Lock&) { return locks_; }

@@ -49,7 +49,8 @@ struct Queue {
   std::string topic;  ///< It is the name that clients use.
   std::int32_t id = 0;
   static auto fields(auto& it) { return std::tie(it.topic, it.id); }
-  friend auto operator<=>(const Queue&, const Queue&) = default;
+  friend bool operator==(const Queue&, const Queue&) = default;
+  friend bool operator<(const Queue& left, const Queue& right) { return fields(left) < fields(right); }
 };
 
 struct QueueOffset {

@@ -101,6 +101,8 @@ extern const FormRegistration form_registration;
 }  // namespace braid::calls
 
 /// Adds a type to `describe_wire_forms`. Use it once, in the namespace `braid::calls` of a source file.
-#define BRAID_REGISTER_FORM(Type) \
-  template <>                     \
-  const FormRegistration form_registration<Type>([](FormLines& lines) { FormDescriber(lines).describe<Type>(#Type); })
+#define BRAID_REGISTER_FORM(Type)                                        \
+  template <>                                                            \
+  const FormRegistration form_registration<Type> {                       \
+    [](FormLines& lines) { FormDescriber(lines).describe<Type>(#Type); } \
+  }

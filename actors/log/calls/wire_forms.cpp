@@ -61,7 +61,8 @@ std::string FormDescriber::add_struct(FieldTexts texts, std::span<const Describe
     const std::string_view pointer = rest.substr(0, rest.find(','));
     rest.remove_prefix(std::min(pointer.size() + 1, rest.size()));
     const std::string field(pointer.substr(pointer.rfind(':') + 1));
-    line += " " + field + "=" + (this->*describe_field)(name + "." + field);
+    const std::string place = std::string(name).append(".").append(field);
+    line.append(" ").append(field).append("=").append((this->*describe_field)(place));
   }
   lines_.insert(std::move(line));
   return name;

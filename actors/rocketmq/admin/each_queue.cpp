@@ -47,6 +47,7 @@ void for_each_queue(Session& session, const Call& call, std::size_t count,
 
 std::vector<OpenQueue> queues_of(const std::string& name, const kafka::OpenTopic& topic) {
   std::vector<OpenQueue> queues;
+  queues.reserve(topic->partitions.size());
   for (std::int32_t id = 0; id < std::ssize(topic->partitions); ++id)
     queues.push_back({{name, id}, topic, *topic.partition(id)});
   return queues;

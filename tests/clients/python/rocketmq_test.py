@@ -324,6 +324,8 @@ class Reference(Java5):
                 f"messageDelayLevel={DELAYS}",
                 "transactionTimeOut=500",
                 "transactionCheckInterval=500",
+                # Otherwise it notes an outcome only after three seconds, and checks that transaction meanwhile.
+                "transactionOpBatchInterval=50",
                 "mappedFileSizeCommitLog=67108864",
             )
         )

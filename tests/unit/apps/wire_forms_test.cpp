@@ -65,8 +65,10 @@ TEST_CASE("the frozen wire forms stay, and new ones come with a new protocol ver
   const cluster::ProtocolVersions spoken = cluster::protocol_versions();
   CHECK(spoken.oldest <= frozen_version);
   CHECK(spoken.newest >= frozen_version);
-  CHECK(lines_only_in(frozen, current) == std::vector<std::string>{});
-  if (spoken.newest == frozen_version) CHECK(lines_only_in(current, frozen) == std::vector<std::string>{});
+  const std::vector<std::string> changed = lines_only_in(frozen, current), added = lines_only_in(current, frozen);
+  CAPTURE(changed, added);
+  CHECK(changed.empty());
+  if (spoken.newest == frozen_version) CHECK(added.empty());
 }
 
 TEST_CASE("a wire form is described by the names, types and numbers of its parts") {
