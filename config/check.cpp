@@ -9,6 +9,7 @@
 #include "config/config_list.hpp"
 #include "config/delay_levels.hpp"
 #include "config/log_components.hpp"
+#include "config/origins.hpp"
 #include "config/ports.hpp"
 #include "config/units.hpp"
 #include "model/names.hpp"
@@ -44,6 +45,19 @@ void check_log_and_traces(const Settings& settings, std::vector<SettingsConflict
     conflicts.push_back({"traces.authorization", "requires traces.endpoint"});
   if (!traces.collector_ca.empty() && !traces.endpoint.starts_with("https://"))
     conflicts.push_back({"traces.ca", "requires a traces.endpoint with https://"});
+}
+
+/// A browser sends an origin as SCHEME://HOST[:PORT], so nothing else could ever match.
+void check_origins(std::string_view origins, std::vector<SettingsConflict>& conflicts) {
+  for (const std::string& origin : split_origins(origins)) {
+    const std::size_t scheme_end = origin.find("://");
+    if (origin == "*" || (scheme_end != std::string::npos && scheme_end > 0 && scheme_end + 3 < origin.size() &&
+                          origin.find_first_of("/*?# ", scheme_end + 3) == std::string::npos))
+      continue;
+    conflicts.push_back({"streams.cors_origins", "'" + origin +
+                                                     "' is no origin: expected * or SCHEME://HOST[:PORT], "
+                                                     "without a path or a final slash"});
+  }
 }
 
 void check_rocketmq(const RocketMqSettings& settings, std::vector<SettingsConflict>& conflicts) {
@@ -328,6 +342,7 @@ std::vector<SettingsConflict> check_settings(const Settings& settings) {
   check_routes(settings, conflicts);
   check_log_and_traces(settings, conflicts);
   check_rocketmq(settings.rocketmq_protocol, conflicts);
+  check_origins(settings.streams.cors_origins, conflicts);
   return conflicts;
 }
 

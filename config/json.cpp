@@ -223,6 +223,11 @@ std::string_view without_json_padding(std::string_view text) {
   return text.substr(0, text.find_last_not_of('\0') + 1);
 }
 
+bool is_valid_json(std::string_view text) {
+  return text.find('\0') == std::string_view::npos && !text.starts_with('\xEF') &&
+         nlohmann::json::accept(text.begin(), text.end());
+}
+
 Result<Json, std::string> parse_json(std::string_view text, std::size_t max_depth) {
   text = without_json_padding(text);
   // The library would take a zero byte for the end of the text, and skip another byte order mark.

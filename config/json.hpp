@@ -76,6 +76,9 @@ std::string_view without_json_padding(std::string_view text);
 /// The error is part of a sentence: "line 1, column 5: ...". Deeper nesting is refused.
 Result<Json, std::string> parse_json(std::string_view text, std::size_t max_depth = 32);
 
+/// Whether the text is exactly one JSON value. It builds no tree, and has no limit on the depth.
+bool is_valid_json(std::string_view text);
+
 /// One line, or indented by two. Bytes that are not UTF-8 are replaced.
 std::string to_json(const Json& value, bool indented = false);
 

@@ -228,6 +228,7 @@ struct AmqpSettings {
   std::uint32_t max_queues = 1000000;                ///< likewise
   std::uint32_t max_bindings = 10000000;             ///< likewise
   std::int64_t consumer_timeout_ms = 0;              ///< a delivery that is not settled for so long; 0: none
+  bool timeout_cancels_consumer = false;             ///< Otherwise the timeout closes the channel.
   bool bare_addresses = false;                       ///< of AMQP 1.0
 };
 
@@ -238,6 +239,19 @@ struct RocketMqSettings {
   std::string delay_levels = "1s,5s,10s,30s,1m,2m,3m,4m,5m,6m,7m,8m,9m,10m,20m,30m,1h,2h";
   std::int64_t transaction_timeout_ms = 6000, transaction_check_interval_ms = 30'000;
   std::int32_t transaction_max_checks = 15;
+};
+
+struct StreamSettings {
+  std::string cors_origins;  ///< The origins are separated by commas. "*" allows all.
+  bool auto_create_topics = true;
+  std::int64_t long_poll_timeout_ms = 15'000;
+  std::int64_t max_token_lifetime_ms = 3'600'000;
+  std::uint64_t max_index_bytes = 0;  ///< With 0 it is a quarter of the memory budget.
+};
+
+struct McpSettings {
+  bool allow_writes = false;
+  std::uint32_t max_answer_bytes = 64 << 10;
 };
 
 struct LimitSettings {
@@ -442,6 +456,8 @@ struct Settings {
   MqttSettings mqtt_protocol;
   AmqpSettings amqp_protocol;
   RocketMqSettings rocketmq_protocol;
+  StreamSettings streams;
+  McpSettings mcp;
   LimitSettings limits;
   SecuritySettings security;
   TlsSettings tls;

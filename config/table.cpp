@@ -331,7 +331,7 @@ std::vector<Setting> make_table() {
   std::vector<Setting> table;
   for (auto add :
        {add_node, add_listeners, add_cluster, add_security, add_tls, add_storage, add_tier, add_topic_defaults,
-        add_kafka, add_mqtt, add_mqtt_extensions, add_amqp, add_rocketmq, add_limits, add_rest})
+        add_kafka, add_mqtt, add_mqtt_extensions, add_amqp, add_rocketmq, add_streams, add_mcp, add_limits, add_rest})
     add(table);
   for (Setting& setting : table) setting.is_shared = must_not_differ(setting.name);
   return table;

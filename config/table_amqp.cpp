@@ -41,8 +41,13 @@ void add_amqp(std::vector<Setting>& t) {
                    "The limit on data that is dispatched to one consumer but not yet written to its socket."));
   t.push_back(
       with_special(duration("amqp.consumer_timeout", BRAID_FIELD(amqp_protocol.consumer_timeout_ms), second, 365 * day,
-                            "How long a client may leave a delivery unsettled before its channel is closed."),
+                            "How long a client may leave a delivery unsettled. See `amqp.consumer_timeout_action`."),
                    "off", 0));
+  t.push_back(
+      enumeration("amqp.consumer_timeout_action", BRAID_FIELD(amqp_protocol.timeout_cancels_consumer),
+                  {"close_channel", "cancel_consumer"},
+                  "What a consumer timeout does to an AMQP 0-9-1 client. With `cancel_consumer`, as in RabbitMQ "
+                  "4.3, the channel and its other consumers go on. Either way the messages return to the queue."));
 }
 
 }  // namespace braid::rows

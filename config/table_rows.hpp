@@ -111,6 +111,9 @@ void add_kafka(std::vector<Setting>& table);
 /// table_amqp.cpp
 void add_amqp(std::vector<Setting>& table);
 void add_rocketmq(std::vector<Setting>& table);
+/// table_streams.cpp
+void add_streams(std::vector<Setting>& table);
+void add_mcp(std::vector<Setting>& table);
 /// table_mqtt.cpp
 void add_mqtt(std::vector<Setting>& table);
 void add_mqtt_extensions(std::vector<Setting>& table);

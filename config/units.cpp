@@ -71,6 +71,26 @@ std::optional<std::int64_t> parse_moment_ms(std::string_view text) {
   return format_moment(since_1970_ms) == text ? std::optional(since_1970_ms) : std::nullopt;
 }
 
+std::optional<std::int64_t> parse_rfc3339_ms(std::string_view text) {
+  constexpr std::size_t kUpToSeconds = 19;
+  std::string utc = std::string(text.substr(0, kUpToSeconds)) + 'Z';
+  std::ranges::replace(utc, 't', 'T');
+  auto result = text.size() > kUpToSeconds ? parse_moment_ms(utc) : std::nullopt;
+  if (!result) return std::nullopt;
+  text.remove_prefix(kUpToSeconds);
+  if (text.starts_with('.')) {
+    const std::size_t end = text.find_first_not_of("0123456789", 1);
+    if (end == 1 || end == std::string_view::npos) return std::nullopt;
+    *result += parse_integer((std::string(text.substr(1, end - 1)) + "00").substr(0, 3)).value_or(0);
+    text.remove_prefix(end);
+  }
+  if (text == "Z" || text == "z") return result;
+  if (!text.starts_with('+') && !text.starts_with('-')) return std::nullopt;
+  const auto offset_ms = parse_moment_ms("1970-01-01T" + std::string(text.substr(1)) + ":00Z");
+  if (!offset_ms) return std::nullopt;
+  return *result + (text.starts_with('-') ? *offset_ms : -*offset_ms);
+}
+
 std::string format_moment(std::int64_t since_1970_ms) {
   const std::time_t seconds = since_1970_ms / 1000;
   std::tm parts{};

@@ -22,7 +22,9 @@ std::optional<std::int64_t> parse_size_bytes(std::string_view text);
 
 /// `2031-05-01T12:00:00Z` in milliseconds since 1970; empty for anything else.
 std::optional<std::int64_t> parse_moment_ms(std::string_view text);
-/// In that form, without the part of a second.
+/// Any time of RFC 3339, which may have a fraction of a second and an offset.
+std::optional<std::int64_t> parse_rfc3339_ms(std::string_view text);
+/// In the form of `parse_moment_ms`, without the part of a second.
 std::string format_moment(std::int64_t since_1970_ms);
 
 /// The shortest exact form with one unit: 90000 is `90s`, 3600000 is `1h`.

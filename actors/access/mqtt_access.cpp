@@ -183,6 +183,17 @@ bool Access::may_keep_shared(std::string_view whole) {
   return note(Verb::read, {Kind::mqtt, said}, decide_filter(said, true));
 }
 
+TopicRef Access::find_replayed_topic(std::string_view name) const {
+  const TopicRef topic = services_.directory.find(whole_name(tenant(), name));
+  return topic && !topic->internal ? topic : nullptr;
+}
+
+std::unique_ptr<Replay> Access::begin_replay(const TopicRef& topic, std::string_view filter, std::int64_t start,
+                                             Replay::Callbacks callbacks) const {
+  return std::make_unique<Replay>(services_, topic, std::string(tenant()), std::string(filter), start,
+                                  std::move(callbacks));
+}
+
 Bytes Access::whole_filter(std::string_view filter) const {
   if (tenant().empty() || is_for_any_topic(filter)) return Bytes::copy(filter);
   const auto shared = split_shared(filter);

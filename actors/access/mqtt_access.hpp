@@ -7,6 +7,7 @@
 #include "actors/sessions/delayed_publishes.hpp"
 #include "actors/sessions/delivery_queue.hpp"
 #include "actors/sessions/publisher.hpp"
+#include "actors/sessions/replay.hpp"
 #include "actors/sessions/services.hpp"
 
 namespace braid::mqtt {
@@ -99,6 +100,12 @@ class Access final : public ConnectionAccess {
   /// For a filter of which the client may have any name. Of a shared one it needs all, since what it does not get
   /// nobody gets.
   Subscriber subscribe(std::string_view filter);
+  /// For a replay, whose filter has to be granted by `subscribe`. Returns null if the client's tenant has no such
+  /// topic.
+  TopicRef find_replayed_topic(std::string_view name) const;
+  /// What it reads passes `receive`.
+  std::unique_ptr<Replay> begin_replay(const TopicRef& topic, std::string_view filter, std::int64_t start,
+                                       Replay::Callbacks callbacks) const;
   /// For filters that were granted before. What comes of them passes `receive`.
   Subscriber subscribe_again() const { return Subscriber(*this); }
   bool may_keep_shared(std::string_view whole_filter);

@@ -11,8 +11,10 @@
 #include "actors/admin/live_list.hpp"
 #include "actors/admin/openapi/calls.hpp"
 #include "actors/admin/page.hpp"
+#include "actors/admin/streams/cors.hpp"
 #include "config/address.hpp"
 #include "runtime/log.hpp"
+#include "runtime/machine_facts.hpp"
 
 namespace braid {
 namespace {
@@ -29,7 +31,10 @@ void HttpSession::begin_request() {
   if (target.starts_with("http://")) target.remove_prefix(std::min(target.find('/', 7), target.size()));
   path_ = target.substr(0, target.find('?'));
   query_ = target.substr(std::min(path_.size() + 1, target.size()));
-  route_ = find_route(head.method, path_);
+  route_ = streams::is_stream_path(path_) ? streams::find_stream_route(head, query_)
+           : path_ == mcp::kPath          ? mcp::find_mcp_route(head)
+                                          : find_route(head.method, path_);
+  rights_changed_ = false;
   log_in([this](std::optional<Login> login) {
     if (phase_ == Phase::verifying) {
       enter_phase(Phase::reading, port_.request_ms);
@@ -49,7 +54,14 @@ void HttpSession::log_in(std::function<void(std::optional<Login>)> then) {
   if (!port_.knows_users && caller_.needs_login()) return then(Login::unavailable);
   // PyIceberg sends this when it has no token.
   const bool lacks_token = is_iceberg_path(path_) && head.field("authorization") == "Bearer None";
-  const auto claim = is_cross_site(head) || is_page_path(path_) || lacks_token ? std::nullopt : claim_of(head);
+  const bool is_for_stream = streams::is_stream_path(path_);
+  // A preflight has no credentials, and a read token is checked with its stream.
+  const bool needs_none = is_for_stream ? route_.route && route_.route->need.of == Need::Of::nothing
+                                        : is_cross_site(head) || is_page_path(path_) || lacks_token;
+  auto claim = needs_none ? std::nullopt : claim_of(head);
+  if (claim && claim->by == security::Claim::By::session && (is_for_stream || path_ == mcp::kPath)) claim.reset();
+  // A browser shows its certificate whichever page makes it send a request.
+  if (!claim && is_for_stream && is_cross_site(head) && !caller_.transport_user().empty()) return then(std::nullopt);
   session_ = claim && claim->by == security::Claim::By::session ? claim->secret : "";
   if (!claim) return then(caller_.enter_unnamed() ? std::optional(Login::accepted) : std::nullopt);
   caller_.log_in(this, *claim, std::move(then));
@@ -84,8 +96,13 @@ std::optional<AdminResponse> HttpSession::check_head(std::optional<Login> login)
   if (const std::string own = std::to_string(services_.settings.node_id);
       !head.field("braid-node").empty() && head.field("braid-node") != own)
     return refused(421, "wrong_node", "the request is for another node, but reached node " + own);
+  const bool is_for_stream = streams::is_stream_path(path_);
+  if (const auto problem = is_for_stream ? streams::check_origin(head, services_.settings.streams.cors_origins) : "";
+      !problem.empty())
+    return refused(403, "cross_site", std::string(problem));
   // A link to the page may stand anywhere.
-  if (is_cross_site(head) && path_ != "/") return refused(403, "cross_site", "cross-site requests are not allowed");
+  if (!is_for_stream && is_cross_site(head) && path_ != "/")
+    return refused(403, "cross_site", "cross-site requests are not allowed");
   if (login != Login::accepted && !(route_.route && route_.route->need.of == Need::Of::nothing && !head.has_body)) {
     if (login == Login::unavailable)
       return refused(503, "login_unavailable", "authentication is temporarily unavailable; try again later");
@@ -104,7 +121,9 @@ std::optional<AdminResponse> HttpSession::check_head(std::optional<Login> login)
   if (!head.has_body && !head.length && route_.route->body == AdminRoute::Body::needed)
     return refused(411, "length_required", "the request has no Content-Length");
   if (!head.has_body) return {};
-  if (!is_json(head.field("content-type")) || !head.field("content-encoding").empty())
+  if (is_for_stream && !head.field("content-encoding").empty())
+    return refused(415, "wrong_content_type", "the body must not be compressed");
+  if (!is_for_stream && (!is_json(head.field("content-type")) || !head.field("content-encoding").empty()))
     return refused(415, "wrong_content_type", "the content type has to be application/json, uncompressed");
   if (head.length.value_or(0) > most_body_bytes())
     return refused(413, "too_large", "the body is longer than " + std::to_string(most_body_bytes()) + " bytes");
@@ -146,11 +165,54 @@ void HttpSession::finish_request() {
     refusal_ = overloaded();
   memory_.set(body_bytes_);
   if (refusal_) return respond(std::move(*refusal_));
+  if (streams::is_stream_path(path_)) return run_stream_request();
+  if (path_ == mcp::kPath) return run_mcp_request();
   auto query = parse_query(query_);
   if (!query) return respond(error_at(path_, 400, "bad_request", "the query is not correctly percent-encoded"));
   query_values_ = std::move(*query);
   // From a browser that has lost its stream of events.
   if (const auto last = parser_.head().field("last-event-id"); !last.empty()) query_values_["after"] = last;
+  check_rights_and_run();
+}
+
+bool HttpSession::count_as_client() {
+  if (client_admission_ || !port_.client_gate) return true;
+  const std::string& ip = stream().peer().ip;
+  if (!has_spare_descriptors(1) || port_.client_gate->admit(ip) != ConnectionGate::Verdict::admitted) return false;
+  client_admission_.emplace(*port_.client_gate, ip);
+  caller_.give_up_admission();
+  return true;
+}
+
+void HttpSession::run_stream_request() {
+  if (!port_.services || !port_.knows_users)
+    return respond(error_at(path_, 503, "unavailable", "this node does not serve yet"));
+  if (!count_as_client())
+    return refuse(error_at(path_, 503, "overloaded", "the node has reached its limit on connections or open files"));
+  const std::uint64_t number = answers_;
+  const AdminAnswer reply = [this, number](AdminResponse response) {
+    if (number == answers_) respond(std::move(response));
+  };
+  auto exchange =
+      streams::begin_exchange(*this, *port_.services, caller_,
+                              {parser_.head(), path_, query_, parser_.take_body(), stream().tls() != nullptr}, reply);
+  if (number == answers_) exchange_ = std::move(exchange);
+}
+
+void HttpSession::run_mcp_request() {
+  auto step = mcp::take_message(parser_.head(), parser_.take_body(), services_.settings.mcp);
+  if (auto* const answer = std::get_if<AdminResponse>(&step)) return respond(std::move(*answer));
+  auto& [route, envelope] = std::get<mcp::ToolCall>(step);
+  ++services_.metrics.mcp_tool_calls;
+  tool_call_ = std::make_unique<ToolRequest>(ToolRequest{{}, std::move(route.body), std::move(envelope)});
+  tool_call_->head.method = route.method;
+  path_ = std::move(route.path);
+  query_values_ = std::move(route.query);
+  route_ = find_route(route.method, path_);
+  route_.route ? check_rights_and_run() : respond(std::move(route_.refusal));
+}
+
+void HttpSession::check_rights_and_run() {
   // A node that waits for its cluster cannot tell that nobody has to log in: it may have only its own file to go by.
   const bool doubts_rights = !port_.knows_users && route_.route->need.verb == Verb::alter;
   if (!route_.asks_cluster && !doubts_rights) return run_or_forward();
@@ -172,17 +234,18 @@ void HttpSession::finish_request() {
 }
 
 void HttpSession::run_or_forward() {
-  const auto& head = parser_.head();
+  const auto& head = request_head();
+  std::string body = tool_call_ ? std::move(tool_call_->body) : parser_.take_body();
   // Changes with If-Match take turns, which needs a single node.
   const bool takes_turn =
       route_.route->method != "GET" && !head.field("if-match").empty() && has_entity_tag(route_.route->path);
   if (!(route_.runs_at_shard_zero || takes_turn) || !port_.forwarder || !port_.forwarder->is_needed())
-    return run_route(parser_.take_body());
+    return run_route(std::move(body));
   const AdminAnswer reply = guard([this, number = answers_](AdminResponse response) {
     if (number == answers_) respond(std::move(response));
   });
   if (wants_live_list()) return forward_live_list(reply);
-  port_.forwarder->forward(caller_, head, path_, std::move(query_values_), parser_.take_body(), reply);
+  port_.forwarder->forward(caller_, head, path_, std::move(query_values_), body, reply);
 }
 
 /// The stream runs on this node, and forwards an ordinary request for each of its pages.

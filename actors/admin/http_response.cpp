@@ -40,7 +40,9 @@ std::string_view reason_phrase(int status) {
   constexpr std::pair<int, std::string_view> kPhrases[] = {
       {200, "OK"},
       {201, "Created"},
+      {202, "Accepted"},
       {204, "No Content"},
+      {304, "Not Modified"},
       {400, "Bad Request"},
       {401, "Unauthorized"},
       {403, "Forbidden"},
@@ -48,6 +50,7 @@ std::string_view reason_phrase(int status) {
       {405, "Method Not Allowed"},
       {408, "Request Timeout"},
       {409, "Conflict"},
+      {410, "Gone"},
       {411, "Length Required"},
       {412, "Precondition Failed"},
       {413, "Content Too Large"},
@@ -61,6 +64,7 @@ std::string_view reason_phrase(int status) {
       {503, "Service Unavailable"},
       {504, "Gateway Timeout"},
       {505, "HTTP Version Not Supported"},
+      {507, "Insufficient Storage"},
   };
   for (const auto& [code, phrase] : kPhrases)
     if (code == status) return phrase;
@@ -80,18 +84,19 @@ std::vector<Bytes> http_response(const AdminResponse& response, const HttpFramin
   const std::string_view type = !is_json              ? response.text_type
                                 : response.is_problem ? "application/problem+json"
                                                       : "application/json";
-  std::string head = fmt::format("HTTP/1.1 {} {}\r\nDate: {}\r\nCache-Control: no-store\r\n", response.status,
-                                 reason_phrase(response.status), http_date(framing.now));
+  std::string head = fmt::format("HTTP/1.1 {} {}\r\nDate: {}\r\nCache-Control: {}\r\n", response.status,
+                                 reason_phrase(response.status), http_date(framing.now), response.cache_control);
   head += "Content-Security-Policy: default-src 'none'; frame-ancestors 'none'";
   if (type.starts_with("text/html")) head.append("; ").append(kPagePolicy);
-  head += "\r\nCross-Origin-Resource-Policy: same-origin\r\n";
+  head += "\r\nCross-Origin-Resource-Policy: same-origin\r\nX-Content-Type-Options: nosniff\r\n";
+  head.append(response.fields).append(framing.fields);
   if (response.status == 401 && !framing.is_for_script)
     head += "WWW-Authenticate: Basic realm=\"Braid\", charset=\"UTF-8\"\r\n";
   if (const auto& secret = response.session)
     head += fmt::format("Set-Cookie: {}={}; Path=/; HttpOnly; SameSite=Strict{}{}\r\n", kSessionCookie, *secret,
                         framing.encrypted ? "; Secure" : "", secret->empty() ? "; Max-Age=0" : "");
   if (!response.allow.empty()) head += fmt::format("Allow: {}\r\n", response.allow);
-  if (!type.empty()) head += fmt::format("Content-Type: {}\r\nX-Content-Type-Options: nosniff\r\n", type);
+  if (!type.empty()) head += fmt::format("Content-Type: {}\r\n", type);
   if (!response.location.empty()) head += fmt::format("Location: {}\r\n", response.location);
   if (!response.tag.empty()) head += fmt::format("ETag: {}\r\n", response.tag);
   if (framing.node) head += fmt::format("Braid-Node: {}\r\n", *framing.node);
@@ -101,7 +106,8 @@ std::vector<Bytes> http_response(const AdminResponse& response, const HttpFramin
   if (!unanswered.empty()) head += fmt::format("Braid-Unanswered-Nodes: {}\r\n", unanswered);
   // A proxy is not to gather the pieces.
   if (response.outlet) head += framing.is_1_0 ? "" : "Transfer-Encoding: chunked\r\nX-Accel-Buffering: no\r\n";
-  if (response.status != 204 && !response.outlet) head += fmt::format("Content-Length: {}\r\n", body.size());
+  if (response.status != 204 && response.status != 304 && !response.outlet)
+    head += fmt::format("Content-Length: {}\r\n", body.size());
   if (!framing.keep_alive)
     head += "Connection: close\r\n";
   else if (framing.is_1_0)

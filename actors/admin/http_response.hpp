@@ -19,6 +19,7 @@ struct HttpFraming {
   Timestamp now{};
   bool is_for_script = false;             ///< that has a form to log in: the browser is not to open its own
   std::optional<std::int32_t> node = {};  ///< that answers
+  std::string fields = {};                ///< Header lines for any answer to the request.
 };
 
 std::vector<Bytes> http_response(const AdminResponse& response, const HttpFraming& framing);

@@ -6,7 +6,9 @@
 
 #include <utility>
 
+#include "actors/admin/http_login.hpp"
 #include "actors/admin/http_session_actor.hpp"
+#include "actors/admin/streams/cors.hpp"
 #include "actors/core/work_elsewhere.hpp"
 #include "codecs/protocol_guess.hpp"
 #include "codecs/websocket/handshake.hpp"
@@ -41,6 +43,9 @@ HttpSession::behavior_type HttpSession::make_behavior() {
   return {[this](const DrainSession&) {
     if (std::exchange(draining_, true)) return give_up();
     if (phase_ == Phase::idle || phase_ == Phase::streaming) end();
+    // A long poll would hold up the stop.
+    if (phase_ == Phase::answering && exchange_ && parser_.head().method == "GET")
+      respond(error_at(path_, 503, "unavailable", "this node is stopping or restarting"));
   }};
 }
 
@@ -57,6 +62,8 @@ void HttpSession::give_up() {
 void HttpSession::on_exit() {
   services_.sessions.remove(id());
   close_outlet();
+  exchange_.reset();
+  client_admission_.reset();
   caller_.leave();
   ConnectionActor::on_exit();
 }
@@ -161,8 +168,11 @@ void HttpSession::count_answer(int status) {
 }
 
 void HttpSession::respond(AdminResponse response) {
+  if (const auto call = std::move(tool_call_))
+    response = mcp::to_tool_result(std::move(response), call->envelope, services_.settings.mcp.max_answer_bytes);
   count_answer(response.status);
   if (response.outlet) return open_outlet(response);
+  exchange_.reset();
   if (const auto accepted = parser_.head().field("accept");
       response.text_type == kRegistryType && accepted.find("application/json") != std::string_view::npos &&
       accepted.find(kRegistryType) == std::string_view::npos)
@@ -209,6 +219,7 @@ void HttpSession::close_outlet() {
   if (!outlet_) return;
   --services_.metrics.http_streams;
   std::exchange(outlet_, nullptr)->closed();
+  exchange_.reset();
 }
 
 /// Answers in the middle of a request, whose rest nobody reads.
@@ -221,13 +232,15 @@ void HttpSession::refuse(AdminResponse response) {
 
 HttpFraming HttpSession::framing(bool may_stay) {
   const auto& head = parser_.head();
+  const bool is_for_stream = streams::is_stream_path(path_);
   return {.keep_alive = may_stay && head.keep_alive && !draining_,
           .is_1_0 = head.is_1_0,
           .without_body = head.method == "HEAD",
           .encrypted = stream().tls() != nullptr,
           .now = loop().wall_clock(),
-          .is_for_script = !head.field("x-requested-with").empty(),
-          .node = services_.settings.node_id};
+          .is_for_script = !head.field("x-requested-with").empty() || (is_for_stream && is_cross_site(head)),
+          .node = services_.settings.node_id,
+          .fields = is_for_stream ? streams::cors_fields(head, services_.settings.streams.cors_origins) : ""};
 }
 
 void HttpSession::send(std::vector<Bytes> chunks) {

@@ -18,6 +18,7 @@
 #include <memory>
 
 #include "actors/admin/admin_api.hpp"
+#include "actors/core/connection_gate.hpp"
 #include "actors/core/session_registry.hpp"
 #include "actors/door/caller.hpp"
 #include "runtime/memory_budget.hpp"
@@ -26,6 +27,7 @@
 namespace braid {
 
 class RequestForwarder;
+struct Services;
 
 /// What the sessions of a loop share; outlives them.
 struct AdminPort {
@@ -40,6 +42,9 @@ struct AdminPort {
   std::int64_t request_ms = 10'000;  ///< from a request's first byte to its last; more for a long body
   std::int64_t answer_ms = 60'000;
   std::int64_t idle_ms = 60'000;  ///< between requests
+  /// The connections of all clients. One that uses a stream moves there, so that it keeps no operator out.
+  ConnectionGate* client_gate = nullptr;
+  Services* services = nullptr;  ///< Without them there are no streams.
 };
 
 DrainTarget spawn_http_session(const AdminPort& port, Caller caller, std::unique_ptr<Stream> stream);

@@ -17,7 +17,9 @@
 
 #include "actors/admin/http_response.hpp"
 #include "actors/admin/http_session.hpp"
+#include "actors/admin/mcp/protocol.hpp"
 #include "actors/admin/route_runner.hpp"
+#include "actors/admin/streams/endpoint.hpp"
 #include "codecs/http/request_parser.hpp"
 #include "runtime/connection_actor.hpp"
 
@@ -71,7 +73,11 @@ class HttpSession final : public ConnectionActor<DrainTarget::base>, private Rou
   void finish_request();
   void run_or_forward();
   void forward_live_list(AdminAnswer reply);
-  const http::RequestHead& request_head() const override { return parser_.head(); }
+  void check_rights_and_run();
+  bool count_as_client();
+  void run_stream_request();
+  void run_mcp_request();
+  const http::RequestHead& request_head() const override { return tool_call_ ? tool_call_->head : parser_.head(); }
   void on_rights_changed() override;
 
   const AdminPort& port_;
@@ -84,7 +90,8 @@ class HttpSession final : public ConnectionActor<DrainTarget::base>, private Rou
   Phase phase_ = Phase::reading;
   std::int64_t phase_began_ms_ = 0, phase_ms_ = 0, received_bytes_ = 0;
   Timer deadline_;
-  bool spoke_ = false;     ///< something was received
+  bool spoke_ = false;  ///< something was received
+  std::optional<Admission> client_admission_;
   bool known_ = false;     ///< to speak HTTP
   bool draining_ = false;  ///< no request is taken behind this one
 
@@ -92,6 +99,14 @@ class HttpSession final : public ConnectionActor<DrainTarget::base>, private Rou
   std::string query_;
   std::optional<AdminResponse> refusal_;
   std::shared_ptr<AdminOutlet> outlet_;
+  std::shared_ptr<streams::Exchange> exchange_;
+  /// A call of an MCP tool goes on as the request of the tool's route.
+  struct ToolRequest {
+    http::RequestHead head;
+    std::string body;
+    mcp::Envelope envelope;
+  };
+  std::unique_ptr<ToolRequest> tool_call_;
 };
 
 }  // namespace braid

@@ -49,6 +49,7 @@ constexpr RouteTableOf kRouteTables[] = {
     {topic_routes, About::cluster},
     {topic_change_routes, About::cluster},
     {topic_message_routes, About::cluster},
+    {stream_token_routes, About::cluster},
     {mqtt_routes, About::cluster},
     {group_routes, About::cluster},
     {queue_routes, About::cluster},

@@ -47,6 +47,8 @@ struct AdminResponse {
   std::shared_ptr<AdminOutlet> outlet = {};    ///< the body follows, of `text_type`
   std::string tag = {};                        ///< its ETag (conditional.hpp)
   std::set<NodeId> unanswered = {};            ///< The result lacks the parts of these nodes.
+  std::string fields = {};                     ///< Further header lines, each with its line break.
+  std::string_view cache_control = "no-store";
 };
 
 using AdminAnswer = std::function<void(AdminResponse)>;
@@ -181,6 +183,7 @@ std::span<const AdminRoute> passage_routes();
 std::span<const AdminRoute> place_routes();
 std::span<const AdminRoute> extension_routes();
 std::span<const AdminRoute> link_routes();
+std::span<const AdminRoute> stream_token_routes();
 /// The same for each path under /ext/ and /in/, whose rest they get as their one name; their body is any text. Null:
 /// not that method.
 const AdminRoute* route_to_extension(std::string_view method, std::string_view path);

@@ -174,6 +174,8 @@ class Session : public ConnectionActor<SessionActor::base>, public ConnectedClie
   void watch();
   void tick();
   void check_consumer_timeouts();
+  void cancel_late_consumer(Channel& channel, const Held& late);
+  void forget_held(Channel& channel, std::uint64_t consumer, std::uint64_t from_tag);
   void end_with_vhost();
   void note_timeout(std::int64_t timeout_ms);
   std::string_view shortage() const;

@@ -14,7 +14,7 @@ void Session::handle(Channel& channel, const BasicAck& method) {
 }
 
 void Session::handle(Channel& channel, const BasicNack& method) {
-  settle(channel, method.delivery_tag, method.multiple, method.requeue ? Settlement::requeue : Settlement::reject,
+  settle(channel, method.delivery_tag, method.multiple, method.requeue ? Settlement::nack : Settlement::reject,
          BasicNack::info.id);
 }
 

@@ -72,19 +72,58 @@ void Session::check_consumer_timeouts() {
   for (auto& [number, channel] : channels_) {
     // One that is busy may just be getting more; it is looked at the next time.
     if (channel->closing || channel->busy) continue;
-    std::int64_t exceeded_ms = 0;
+    std::optional<Held> late;
     channel->unacknowledged.each_from_oldest([&](const Held& held) {
       const std::int64_t age_ms = now_ms - held.delivered_ms - Unacknowledged::join_within_ms;
-      if (held.timeout_ms > 0 && age_ms > held.timeout_ms) exceeded_ms = held.timeout_ms;
-      return exceeded_ms == 0 && age_ms > shortest_timeout_ms_;
+      if (held.timeout_ms > 0 && age_ms > held.timeout_ms) late = held;
+      return !late && age_ms > shortest_timeout_ms_;
     });
-    if (exceeded_ms == 0) continue;
+    if (!late) continue;
+    if (settings().timeout_cancels_consumer && wants_cancel_notice_ && late->by_consumer) {
+      cancel_late_consumer(*channel, *late);
+      continue;
+    }
     fail(*channel, ReplyCode::precondition_failed,
          fmt::format("delivery acknowledgement on channel {} timed out. Timeout value used: {} ms. This timeout value "
                      "can be configured, see amqp.consumer_timeout",
-                     number, exceeded_ms),
+                     number, late->timeout_ms),
          {});
   }
+}
+
+/// The queue takes back all that the consumer holds. The tags stay valid, so that a late acknowledgement is harmless.
+void Session::cancel_late_consumer(Channel& channel, const Held& late) {
+  BRAID_LOG_LIMITED(warning, "amqp", {{"peer", peer_}, {"client", client_name_}},
+                    "cancelled a consumer on channel {}, because it left a delivery unsettled for {} ms",
+                    channel.number, late.timeout_ms);
+  if (const auto found = consumers_.find(late.consumer); found != consumers_.end()) {
+    const std::string tag = found->second->tag;
+    access_.announce_unsubscription(found->second->queue_name);
+    give_back_parked(channel, late.consumer);
+    if (found->second->stream) stop_consuming(*found->second, false);
+    erase_consumer(channel, late.consumer);
+    write(channel.number, BasicCancel{tag, true});
+  }
+  // What the client has settled so far must not come back.
+  send_settlements();
+  if (late.loop != stream_loop)
+    tell_from_outside(access_.queue_host(late.loop), StopConsuming{late.queue, id(), late.consumer, true, false});
+  forget_held(channel, late.consumer, 0);
+}
+
+void Session::forget_held(Channel& channel, std::uint64_t consumer, std::uint64_t from_tag) {
+  std::vector<Held> taken;
+  const bool is_done =
+      channel.unacknowledged.take_of(consumer, from_tag, runs_left_, [&](const Held& held) { taken.push_back(held); });
+  for (Held& held : taken) {
+    // No queue hears of the settlement of a stream's delivery, and the stream's consumer is gone.
+    held.loop = stream_loop;
+    held.by_consumer = false;
+    held.timeout_ms = 0;
+    channel.unacknowledged.put_back(held);
+  }
+  if (is_done) return deliver_parked(channel);
+  settle_in_next_turn(channel, [this, consumer, from_tag](Channel& there) { forget_held(there, consumer, from_tag); });
 }
 
 // -- alarms -----------------------------------------------------------------------------------------------------------

@@ -61,6 +61,10 @@ struct LoopMetrics {
   std::uint64_t rocketmq_unsupported = 0;
   DurationHistogram rocketmq_send;  ///< It is the time from a request to its answer.
 
+  std::uint64_t stream_appended = 0, stream_delivered = 0;  ///< These count messages.
+  std::uint64_t streams_indexed = 0, stream_index_bytes = 0;
+  std::uint64_t mqtt_replays = 0, mcp_tool_calls = 0;
+
   std::uint64_t kafka_connections = 0;
   std::uint64_t kafka_requests = 0;
   std::uint64_t kafka_bytes_received = 0;

@@ -16,6 +16,7 @@ inline constexpr std::string_view expiration = "braid.expiration";          ///<
 inline constexpr std::string_view payload_format = "braid.payload-format";  ///< "1": UTF-8 text; "0": bytes
 inline constexpr std::string_view delay = "braid.delay";                    ///< ms that a Kafka record waits, decimal
 inline constexpr std::string_view user_prefix = "braid.user.";              ///< before a reserved name of a client's
+inline constexpr std::string_view stream = "braid.stream";                  ///< See actors/streams/note.hpp.
 inline constexpr std::string_view amqp = "braid.amqp";                      ///< actors/vhosts/message_record.hpp
 inline constexpr std::string_view amqp10 = "braid.amqp10";                  ///< likewise
 inline constexpr std::string_view bcc = "braid.bcc";                        ///< likewise

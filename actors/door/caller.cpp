@@ -91,6 +91,14 @@ bool Caller::can_judge(const security::Claim& claim) const {
   return door_.house().verifier.load()->can_judge(claim, *door_.accounts());
 }
 
+std::string Caller::sign_for_cluster(std::string_view purpose, std::string_view text) const {
+  using security::Hash, security::hmac_of;
+  const std::string& secret = door_.accounts()->secret;
+  if (secret.empty()) return {};
+  // The secret also makes the salts of unknown users, which anybody can ask for. So it is not used as a key here.
+  return hmac_of(Hash::sha256, hmac_of(Hash::sha256, purpose, secret), text);
+}
+
 bool Caller::is_signed_by(std::string_view user, std::string_view fields, std::string_view body,
                           std::string_view signature) const {
   const security::User* const known = door_.accounts()->find_user(user);

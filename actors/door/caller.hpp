@@ -74,6 +74,8 @@ class Caller {
   /// Whether `signature` is the HMAC-SHA1 of both texts with that user's present secret key, in base64.
   bool is_signed_by(std::string_view user, std::string_view fields, std::string_view body,
                     std::string_view signature) const;
+  /// Signs a text with the secret that all nodes share. The result is empty if the cluster has never had a user.
+  std::string sign_for_cluster(std::string_view purpose, std::string_view text) const;
   bool is_logging_in() const { return attempt_ != nullptr; }
   std::unique_ptr<security::SaslExchange> begin_sasl(security::Mechanism mechanism) const;
   security::SaslExchange::Step step_sasl(security::SaslExchange& exchange, std::string_view message) const;

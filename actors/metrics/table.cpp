@@ -17,7 +17,7 @@ constexpr auto kNone = MetricUnit::none;
 constexpr auto kBytes = MetricUnit::bytes;
 constexpr auto kSeconds = MetricUnit::seconds;
 constexpr std::string_view kMqtt = "protocol=\"mqtt\"", kKafka = "protocol=\"kafka\"", kAmqp = "protocol=\"amqp\"";
-constexpr std::string_view kRocketMq = "protocol=\"rocketmq\"";
+constexpr std::string_view kRocketMq = "protocol=\"rocketmq\"", kStreams = "protocol=\"streams\"";
 constexpr std::string_view kTieredLabel = "topic=\"orders\"", kStoreLabel = "store=\"cold\"";
 constexpr std::string_view kFilterLabel = "filter=\"plant/#\"";
 constexpr std::string_view kPushedLabels =
@@ -176,11 +176,13 @@ const Metric kTable[] = {
     {"messages_received", kNone, kCounter, kKafka, "", &LoopMetrics::kafka_produced, "kafka/messages/received"},
     {"messages_received", kNone, kCounter, kAmqp, "", &LoopMetrics::amqp_published, "amqp/messages/received"},
     {"messages_received", kNone, kCounter, kRocketMq, "", &LoopMetrics::rocketmq_produced},
+    {"messages_received", kNone, kCounter, kStreams, "", &LoopMetrics::stream_appended},
     {"messages_sent", kNone, kCounter, kMqtt, "Messages that were sent to subscribers and consumers",
      &LoopMetrics::mqtt_delivered, "publish/messages/sent", "publish/sent"},
     {"messages_sent", kNone, kCounter, kKafka, "", &LoopMetrics::kafka_fetched, "kafka/messages/sent"},
     {"messages_sent", kNone, kCounter, kAmqp, "", &LoopMetrics::amqp_delivered, "amqp/messages/sent"},
     {"messages_sent", kNone, kCounter, kRocketMq, "", &LoopMetrics::rocketmq_pulled},
+    {"messages_sent", kNone, kCounter, kStreams, "", &LoopMetrics::stream_delivered},
     {"messages_dropped", kNone, kCounter, "protocol=\"mqtt\",reason=\"queue_full\"",
      "Dropped messages. queue_full: the subscriber's queue was full, or the broker could not store the message because "
      "it was too large or the disk was full; expired; too_large: for the subscriber; unroutable: no queue was bound",
@@ -315,6 +317,10 @@ const Metric kTable[] = {
      &LoopMetrics::rocketmq_dead_letters},
     {"rocketmq_unsupported_requests", kNone, kCounter, "", "RocketMQ requests whose code is not supported",
      &LoopMetrics::rocketmq_unsupported},
+    {"streams", kNone, kGauge, "", "Streams in the indexes that this node has loaded", &LoopMetrics::streams_indexed},
+    {"stream_index", kBytes, kGauge, "", "Memory of those indexes", &LoopMetrics::stream_index_bytes},
+    {"mqtt_replays", kNone, kGauge, "", "MQTT subscriptions to `$stream/`", &LoopMetrics::mqtt_replays},
+    {"mcp_tool_calls", kNone, kCounter, "", "Calls of MCP tools", &LoopMetrics::mcp_tool_calls},
 
     {"request", kSeconds, kHistogram, "protocol=\"mqtt\",operation=\"publish\"",
      "Request latency. A fetch that waited for records counts from their arrival. MQTT and AMQP publishes that arrived "

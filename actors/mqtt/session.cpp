@@ -261,7 +261,8 @@ void Session::count_kept() {
       (outbound_aliases_ ? outbound_aliases_->memory_bytes() : 0) + early_.size() * sizeof(Delivery) +
       (overtaking_ ? overtaking_->memory_bytes() : 0) +
       (access_.is_unlimited() ? 0 : access_.memory_bytes() + shares_.memory_bytes() + resting_shares_.memory_bytes()) +
-      (gates_ ? gated_bytes() : 0) + (lasting_ ? lasting_->window.size() * sizeof(StoredWindow::Sent) : 0);
+      (replays_ ? replays_->memory_bytes() : 0) + (gates_ ? gated_bytes() : 0) +
+      (lasting_ ? lasting_->window.size() * sizeof(StoredWindow::Sent) : 0);
   kept_.set(this, bytes, [this] {
     // Its state is not all that it keeps.
     const std::uint64_t before = kept_.bytes();

@@ -26,6 +26,7 @@
 #include "actors/core/spans.hpp"
 #include "actors/hooks/fate.hpp"
 #include "actors/mqtt/extensions/extensions.hpp"
+#include "actors/mqtt/replays.hpp"
 #include "actors/mqtt/stored_window.hpp"
 #include "actors/routing/offer.hpp"
 #include "actors/routing/overtaking_retained.hpp"
@@ -275,6 +276,7 @@ class Session : public ConnectionActor<SessionActor::base>, public ConnectedClie
   void handle(const Pubrec& pubrec);
   void handle(const Pubcomp& pubcomp);
   void pump();
+  void send_replayed();
   bool may_send() const;
   /// Returns whether it has begun a look-up. `answered` then runs before anything that it finds is sent.
   bool advance_retained(const std::function<void()>& answered = {});
@@ -290,6 +292,9 @@ class Session : public ConnectionActor<SessionActor::base>, public ConnectedClie
   void unsubscribe(const std::shared_ptr<Subscribing>& work, const Bytes& kept, std::string_view lines);
   template <class Request, class Take, class GoOn>
   bool take_lines(const Bytes& kept, std::string_view lines, Take take, GoOn go_on);
+  /// Returns nothing if the line is an ordinary subscription.
+  std::optional<ReasonCode> subscribe_to_replay(const std::shared_ptr<Subscribing>& work,
+                                                const SubscriptionRequest& line);
   /// Says whose it is.
   void sign(braid::Subscribe& request);
   void subscribed(Subscribing& work);
@@ -469,6 +474,7 @@ class Session : public ConnectionActor<SessionActor::base>, public ConnectedClie
   std::unique_ptr<OutboundAliases> outbound_aliases_;  ///< null when the client takes none
   std::vector<Delivery> early_;                        ///< that came before the session's state
   std::unique_ptr<OvertakingRetained> overtaking_;     ///< It is set during a look-up of a clean session in a cluster.
+  std::unique_ptr<Replays> replays_;
   Timer ping_timer_;
   bool asking_retained_ = false;
   bool busy_ = false;      ///< told to the routers of its shared subscriptions

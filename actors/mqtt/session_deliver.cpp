@@ -190,6 +190,30 @@ void Session::pump() {
       put_back_pressure();
     }));
   advance_retained();
+  if (replays_) [[unlikely]]
+    send_replayed();
+}
+
+/// A replay waits for its SUBACK and for the messages in the queue. It fills only a small part of the send buffer, so
+/// that a slow client costs little memory and still gets its other messages.
+void Session::send_replayed() {
+  constexpr std::size_t kUnsentReplayBytes = 512 << 10;
+  if (phase_ != Phase::connected || subscribing_ != 0) return;
+  const auto has_room = [this] {
+    return stream().unsent_bytes() < kUnsentReplayBytes && may_send() && !delivery_waits_ &&
+           (!state_.queue || state_.queue->empty());
+  };
+  for (std::size_t unflushed = 0; has_room();) {
+    const auto delivery = replays_->take_next(!lasting_ && state_.outbound.window_open());
+    if (!delivery) return count_kept();
+    write_publish(*delivery);
+    unflushed += delivery->publication->payload.size();
+    if (unflushed < kUnsentReplayBytes) continue;
+    unflushed = 0;
+    flush();
+  }
+  replays_->try_later();
+  count_kept();
 }
 
 // An acknowledgement that the message's quality of service does not have would leave its place in the window taken for

@@ -281,6 +281,7 @@ void Session::on_exit() {
   if (claimed_) send(access_.registry(), ReleaseClient{access_.whole_id(), id(), nullptr, nullptr});
   --services_.metrics.connections;
   if (accepted_) --services_.metrics.mqtt_connections;
+  replays_.reset();
   services_.sessions.remove(id());
   access_.leave();
   ConnectionActor::on_exit();

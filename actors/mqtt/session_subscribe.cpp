@@ -55,6 +55,7 @@ struct Session::Subscribing {
   std::vector<RetainedCursor> retained = {};  ///< that are to be sent
   std::vector<std::string> said = {};         ///< its first filters, when there is to be an event
   bool has_shared = false;
+  std::optional<std::string> stream_offset = {};  ///< The user property of that name.
 };
 
 bool Session::waits(PacketType type) {
@@ -111,6 +112,8 @@ void Session::handle(const Subscribe& subscribe) {
   ++subscribing_;
   const auto work = std::make_shared<Subscribing>(Subscribing{subscribe.packet_id});
   work->subscription_identifier = subscribe.properties.subscription_identifier;
+  for (const Property& each : subscribe.properties.all())
+    if (each.id == PropertyId::user_property && each.name == "stream-offset") work->stream_offset = each.text;
   this->subscribe(work, {}, subscribe.requests.encoded());
 }
 
@@ -134,6 +137,7 @@ void Session::subscribe(const std::shared_ptr<Subscribing>& work, const Bytes& k
       note_for_event(*work, request.filter);
       work->reasons.push_back(static_cast<char>(reason));
     };
+    if (const auto reason = subscribe_to_replay(work, request)) return answer(*reason);
     std::string room;
     const auto meant = request.fault == TopicFault::none ? meant_filter(request.filter, room) : std::nullopt;
     if (!meant) return answer(ReasonCode::topic_filter_invalid);
@@ -244,6 +248,41 @@ void Session::subscribe(const std::shared_ptr<Subscribing>& work, const Bytes& k
   if (all) subscribed(*work);
 }
 
+std::optional<ReasonCode> Session::subscribe_to_replay(const std::shared_ptr<Subscribing>& work,
+                                                       const SubscriptionRequest& line) {
+  const auto name = line.fault == TopicFault::none ? split_replay(line.filter) : std::nullopt;
+  if (!name) return std::nullopt;
+  const TopicRef topic = access_.find_replayed_topic(name->topic);
+  // Earlier releases took any such filter for an ordinary one.
+  if (!topic && !work->stream_offset) return std::nullopt;
+  if (!access_.subscribe(name->filter)) return ReasonCode::not_authorized;
+  const auto start = parse_replay_start(work->stream_offset.value_or("latest"));
+  if (!topic || !start) return ReasonCode::topic_filter_invalid;
+  if (!replays_) {
+    const auto send = [this] {
+      send_replayed();
+      flush();
+      put_back_pressure();
+    };
+    const auto fail = [this](std::string_view reason) {
+      if (phase_ == Phase::connected) end(ReasonCode::administrative_action, reason);
+    };
+    replays_ = std::make_unique<Replays>(*this, access_, Replays::Callbacks{send, fail});
+  }
+  if (!replays_->has_room_for(line.filter) || topic->partitions.size() > Replay::kMaxPartitions)
+    return ReasonCode::quota_exceeded;
+  // The packet identifiers of a persistent session are positions in its queue, which a replay does not pass.
+  const QoS qos = lasting_ ? QoS::at_most_once : std::min({line.options.maximum_qos, max_qos(), QoS::at_least_once});
+  ++work->missing;
+  replays_->add(
+      {line.filter, topic, name->filter, *start, static_cast<std::uint8_t>(qos), work->subscription_identifier},
+      [this, work, number = work->reasons.size()](bool has_started) {
+        if (!has_started) work->reasons[number] = static_cast<char>(ReasonCode::unspecified_error);
+        subscribed(*work);
+      });
+  return static_cast<ReasonCode>(qos);
+}
+
 void Session::sign(braid::Subscribe& request) {
   request.session = state_.number;
   request.client = client_number(access_.whole_id());
@@ -307,6 +346,7 @@ void Session::send_suback(Subscribing& work) {
   if (work.has_shared && lasting_ && access_.is_remote()) tell_standing();
   if (lasting_ && !lasting_->consuming) consume();
   advance_retained();
+  if (replays_) send_replayed();
   if (in_read_) return;
   flush();
   put_back_pressure();
@@ -352,7 +392,7 @@ void Session::unsubscribe(const std::shared_ptr<Subscribing>& work, const Bytes&
     std::string room;
     const auto meant = request.fault == TopicFault::none ? meant_filter(request.filter, room) : std::nullopt;
     work->reasons.push_back(static_cast<char>(meant ? ReasonCode::success : ReasonCode::topic_filter_invalid));
-    if (!meant) return;
+    if (!meant || (replays_ && replays_->remove(request.filter))) return;
     const Bytes filter = access_.whole_filter(*meant);
     shares_.erase(filter.view());
     resting_shares_.erase(filter.view());

@@ -390,6 +390,8 @@ void Node::open_admin_ports() {
   for (Services* services : all) {
     admins_.push_back(std::make_unique<NodeAdmin>(all, *services, settings_));
     AdminPort port{*admins_.back()};
+    port.services = services;
+    port.client_gate = &gate_;
     port.local_only = std::ranges::all_of(all_listeners(settings_), [](const NamedListener& it) {
       return it.protocol != ListenerProtocol::http || (is_loopback(it.bind) && !it.proxy_protocol);
     });

@@ -8,7 +8,7 @@
 namespace braid::calls {
 
 template <>
-inline constexpr std::optional<Settlement> last_value<Settlement> = Settlement::finish;
+inline constexpr std::optional<Settlement> last_value<Settlement> = Settlement::nack;
 template <>
 inline constexpr std::optional<QueueErrc> last_value<QueueErrc> = QueueErrc::single_active;
 

@@ -9,7 +9,7 @@ namespace {
 constexpr std::uint8_t kDefinitionVersion = 1;
 constexpr std::uint8_t kAutoDelete = 1, kSingleActive = 2, kDeadLetter = 4, kKeepDeadLetters = 8,
                        kYieldsToPriority = 16;
-constexpr std::uint8_t kTtl = 1, kExpires = 2, kLength = 4, kLengthBytes = 8, kDeliveryLimit = 16;
+constexpr std::uint8_t kTtl = 1, kExpires = 2, kLength = 4, kLengthBytes = 8, kDeliveryLimit = 16, kDelayedRetry = 32;
 
 template <class Value>
 void optional_number(ByteWriter& out, const std::optional<Value>& value) {
@@ -41,6 +41,7 @@ std::optional<QueueStateKey> decode_key(const Bytes& bytes) {
 
 Bytes encode_definition(const StoredQueue& queue) {
   const QueueSettings& settings = queue.settings;
+  const DelayedRetry& retry = settings.delayed_retry;
   ByteWriter out(64 + queue.name.size() + queue.definition.size());
   out.u8(kDefinitionVersion);
   out.sized(queue.name);
@@ -51,15 +52,18 @@ Bytes encode_definition(const StoredQueue& queue) {
       (settings.yields_to_priority ? kYieldsToPriority : 0)));
   out.u8(settings.max_priority);
   out.u8(static_cast<std::uint8_t>(settings.overflow));
-  out.u8(static_cast<std::uint8_t>((settings.message_ttl_ms ? kTtl : 0) | (settings.expires_ms ? kExpires : 0) |
-                                   (settings.max_length ? kLength : 0) |
-                                   (settings.max_length_bytes ? kLengthBytes : 0) |
-                                   (settings.delivery_limit ? kDeliveryLimit : 0)));
+  out.u8(static_cast<std::uint8_t>(
+      (settings.message_ttl_ms ? kTtl : 0) | (settings.expires_ms ? kExpires : 0) |
+      (settings.max_length ? kLength : 0) | (settings.max_length_bytes ? kLengthBytes : 0) |
+      (settings.delivery_limit ? kDeliveryLimit : 0) | (retry.type != RetryType::disabled ? kDelayedRetry : 0)));
   optional_number(out, settings.message_ttl_ms);
   optional_number(out, settings.expires_ms);
   optional_number(out, settings.max_length);
   optional_number(out, settings.max_length_bytes);
   optional_number(out, settings.delivery_limit);
+  if (retry.type != RetryType::disabled)
+    for (const std::int64_t each : {static_cast<std::int64_t>(retry.type), retry.min_ms, retry.max_ms})
+      out.varint(static_cast<std::uint64_t>(each));
   out.sized(queue.definition.view());
   return out.finish();
 }
@@ -88,6 +92,13 @@ std::optional<StoredQueue> decode_definition(const Bytes& value) {
   if (present & kLength) settings.max_length = in.varint();
   if (present & kLengthBytes) settings.max_length_bytes = in.varint();
   if (present & kDeliveryLimit) settings.delivery_limit = in.varint32();
+  if (present & kDelayedRetry) {
+    const std::uint64_t type = in.varint(), min_ms = in.varint(), max_ms = in.varint();
+    if (type == 0 || type > static_cast<std::uint8_t>(RetryType::returned) || (min_ms | max_ms) >> 40 != 0)
+      return std::nullopt;
+    settings.delayed_retry = {static_cast<RetryType>(type), static_cast<std::int64_t>(min_ms),
+                              static_cast<std::int64_t>(max_ms)};
+  }
   // A copy: the value is a slice of a much larger batch.
   queue.definition = Bytes::copy(in.take_sized());
   if (in.failed() || in.remaining() != 0) return std::nullopt;

@@ -233,6 +233,9 @@ std::uint64_t Queue::held() const {
 
 std::uint64_t Queue::purge() {
   std::uint64_t purged = 0;
+  retries_.start_delays(now_);
+  while (const auto range = retries_.take_due(Timestamp(INT64_MAX)))
+    purged += acknowledge(level(range->priority), range->first, range->count, kDelayed).messages;
   for (auto& level : levels_) {
     if (!level) continue;
     purged += level->cursor.discard_ready();
@@ -255,8 +258,9 @@ bool Queue::idle() const {
 
 // -- settling ---------------------------------------------------------------------------------------------------------
 
-void Queue::requeue(Consumer& consumer, Level& level, Offset offset, bool counted) {
+void Queue::requeue(Consumer& consumer, Level& level, Offset offset, Settlement how) {
   --consumer.held;
+  const bool counted = how != Settlement::requeue_uncounted;
   const std::uint32_t tries = level.cursor.deliveries(offset) + 1u;
   if (counted && settings_.delivery_limit && tries > *settings_.delivery_limit) {
     if (!settings_.dead_letter) {
@@ -267,7 +271,14 @@ void Queue::requeue(Consumer& consumer, Level& level, Offset offset, bool counte
     add_dead(level, offset, DeadReason::delivery_limit);
     return;
   }
-  give_back(level, offset, counted);
+  const std::int64_t delay_ms =
+      retry_delay_ms(settings_.delayed_retry, how == Settlement::requeue, counted ? tries : tries - 1);
+  if (delay_ms == 0) return give_back(level, offset, counted);
+  // The delivery is counted at once, so that the count survives a restart during the delay.
+  const std::uint32_t bytes = level.cursor.bytes(offset);
+  level.cursor.give_back(offset, counted);
+  level.cursor.hold(offset, kDelayed, bytes);
+  retries_.add(level.priority, offset, delay_ms);
 }
 
 void Queue::give_back(Level& level, Offset offset, bool counted) {
@@ -300,7 +311,7 @@ bool Queue::settle(const ConsumerKey& key, std::uint8_t priority, Offset first, 
         level->cursor.pass_on(Offset(at), dead_holder(DeadReason::rejected));
         add_dead(*level, Offset(at), DeadReason::rejected);
       } else {
-        requeue(*consumer, *level, Offset(at), settlement == Settlement::requeue);
+        requeue(*consumer, *level, Offset(at), settlement);
       }
     }
   }
@@ -442,7 +453,7 @@ std::uint64_t Queue::memory_bytes() const {
     if (!level) continue;
     bytes += sizeof(Level) - sizeof(QueueCursor) + level->cursor.memory_bytes();
   }
-  return bytes + loaded_bytes() + amended_bytes();
+  return bytes + loaded_bytes() + amended_bytes() + retries_.memory_bytes();
 }
 
 }  // namespace braid

@@ -27,6 +27,7 @@
 #include "persistence/queue/cursor.hpp"
 #include "persistence/queue/message_reader.hpp"
 #include "persistence/queue/message_run.hpp"
+#include "persistence/queue/retry_schedule.hpp"
 #include "persistence/queue/types.hpp"
 
 namespace braid {
@@ -226,7 +227,9 @@ class Queue {
   using Holder = QueueCursor::Holder;
   // What is on its way to the dead-letter output is held by the queue itself: by kDead, or when it has to be known
   // after a restart, by lasting holders, one for each DeadReason. The last one has what was received.
-  static constexpr Holder kDead = 0, kLastDead = 4, kReceived = 5, kOwnHolders = QueueCursor::kLastLasting + 1;
+  static constexpr Holder kDead = 0, kLastDead = 4, kReceived = 5;
+  /// It holds the messages that wait for a delayed retry. It is not lasting, so they are ready after a restart.
+  static constexpr Holder kDelayed = QueueCursor::kLastLasting + 1, kOwnHolders = kDelayed + 1;
   static_assert(kReceived == QueueCursor::kLastLasting);
   /// Dead letters that nobody took are tried again so much later, and so many at first: while it is in vain it costs
   /// next to nothing, and when it is not they go out faster and faster.
@@ -351,7 +354,8 @@ class Queue {
   /// So many of those that nobody took go behind the others, and as many of those that were put off.
   void try_dead_again(std::uint64_t messages);
   bool has_dead_to_try_again() const { return !dead_refused_.empty() || !dead_put_off_.empty(); }
-  void requeue(Consumer& consumer, Level& level, Offset offset, bool counted);
+  void requeue(Consumer& consumer, Level& level, Offset offset, Settlement how);
+  void release_retries(QueueOutput& out);
   void give_back(Level& level, Offset offset, bool counted);
 
   Consumer& consumer_for(const ConsumerKey& key);
@@ -401,6 +405,8 @@ class Queue {
   std::optional<Timestamp> dead_retry_at_;
   std::uint64_t next_token_ = 1;
   std::uint64_t kept_dead_ = 0, kept_dead_bytes_ = 0;  ///< by lasting holders
+  RetrySchedule retries_;
+
   Watched watched_;
   bool head_expires_ = false;  ///< there is a time at which something will happen by itself
 };

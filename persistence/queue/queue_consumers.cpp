@@ -170,8 +170,9 @@ void Queue::stop(const ConsumerKey& key, bool requeue, bool counted) {
     });
     for (auto& level : levels_)
       if (level && consumer->held > 0)
-        level->cursor.each_held(consumer->number,
-                                [&](Offset offset) { this->requeue(*consumer, *level, offset, counted); });
+        level->cursor.each_held(consumer->number, [&](Offset offset) {
+          this->requeue(*consumer, *level, offset, counted ? Settlement::requeue : Settlement::requeue_uncounted);
+        });
   }
   release(*consumer);
   choose_active();

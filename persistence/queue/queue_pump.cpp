@@ -25,6 +25,19 @@ constexpr std::uint32_t kLargestShare = 256;
 
 }  // namespace
 
+void Queue::release_retries(QueueOutput& out) {
+  retries_.start_delays(now_);
+  while (const auto range = retries_.take_due(now_)) {
+    Level& its = level(range->priority);
+    for (Offset at = range->first; at.value < range->first.value + range->count; ++at.value)
+      if (its.cursor.holder(at) == kDelayed) give_back(its, at, false);
+    work_ += range->count;
+    if (work_ < portion(kPumpMessages) / 2) continue;
+    out.again = true;
+    return;
+  }
+}
+
 void Queue::pump(Timestamp now, QueueOutput& out) {
   now_ = std::max(now_, now);
   work_ = 0;
@@ -36,6 +49,7 @@ void Queue::pump(Timestamp now, QueueOutput& out) {
     return;
   }
   const bool asked = !gets_.empty();
+  if (!retries_.empty()) release_retries(out);
   serve_gets(out);
   serve_consumers(out);
   if (!on_demand_.empty()) tell_on_demand(out);
@@ -45,6 +59,7 @@ void Queue::pump(Timestamp now, QueueOutput& out) {
     if (each) each->arrived_from = Offset(INT64_MAX);
   if (!out.again) watch_head(out);
   route_dead(out);
+  if (const auto due = retries_.next_due(); due && (!out.wake_at || *due < *out.wake_at)) out.wake_at = due;
   if (work_ >= portion(kPumpMessages)) out.again = true;
   out.changed = work_ > 0;
   for (const Holder number : served_) holders_[number].delivery = SIZE_MAX;

@@ -88,6 +88,18 @@ enum class Overflow : std::uint8_t {
   reject_publish_dead_letter = 2,  ///< refused, and handed to the dead-letter output as well
 };
 
+/// Which messages wait before they are delivered again, as in RabbitMQ 4.3. A message has failed if it was rejected or
+/// its consumer was lost. Any other message that comes back is returned.
+enum class RetryType : std::uint8_t { disabled = 0, all = 1, failed = 2, returned = 3 };
+
+/// The delay is `min_ms` times the number of counted deliveries, within these bounds.
+struct DelayedRetry {
+  RetryType type = RetryType::disabled;
+  std::int64_t min_ms = 0, max_ms = 0;
+
+  friend bool operator==(const DelayedRetry&, const DelayedRetry&) = default;
+};
+
 /// Rules of one queue. The engine keeps to them and knows nothing of where they come from (arguments, policies).
 struct QueueSettings {
   bool durable = true;                  ///< survives a restart; a queue that is not is gone with the process
@@ -103,6 +115,7 @@ struct QueueSettings {
   std::optional<std::uint64_t> max_length;        ///< ready messages
   std::optional<std::uint64_t> max_length_bytes;  ///< bodies of ready messages
   std::optional<std::uint32_t> delivery_limit;    ///< returns after which a message is not delivered again
+  DelayedRetry delayed_retry = {};
   friend bool operator==(const QueueSettings&, const QueueSettings&) = default;
 };
 
@@ -117,6 +130,7 @@ enum class Settlement : std::uint8_t {
   requeue_uncounted = 3,  ///< back to its place; the consumer could not help it (a channel closed in order)
   receive = 4,            ///< the consumer has it, and will say when it is done with it; never delivered again
   finish = 5,             ///< done with what was received, by this consumer or one before
+  nack = 6,               ///< As `requeue`, but for a delayed retry the message is returned and has not failed.
 };
 
 }  // namespace braid

@@ -249,6 +249,17 @@ braid_python_suite("rabbitmq client" PACKAGES ${BRAID_CLIENTS_CACHE}/rabbitmq/pa
 set_property(TEST "clients: python rabbitmq differences" "clients: python rabbitmq client"
   APPEND PROPERTY FIXTURES_REQUIRED clients_rabbitmq)
 braid_python_suite("amqp10 subscriptions" MODULES amqp10_subscriptions_test SETTINGS amqp.bare_addresses=true)
+# Streams, replay, long jobs, MCP, and the guide that uses them.
+add_test(NAME "clients: streams packages"
+  COMMAND ${python} -B ${CMAKE_CURRENT_SOURCE_DIR}/streams/prepare.py streams --cache ${BRAID_CLIENTS_CACHE})
+set_tests_properties("clients: streams packages" PROPERTIES FIXTURES_SETUP clients_streams LABELS clients TIMEOUT 1800)
+foreach(module streams_test streams_conformance_test mqtt_replay_test long_jobs_test mcp_test ai_guide_test)
+  string(REPLACE "_test" "" name ${module})
+  braid_python_suite(${name} ENVIRONMENT BRAID_CLIENTS_CACHE=${BRAID_CLIENTS_CACHE} MODULES ${module}
+    PACKAGES ${CMAKE_CURRENT_SOURCE_DIR}:${BRAID_CLIENTS_CACHE}/streams/packages:${BRAID_CLIENTS_CACHE}/python/packages)
+endforeach()
+set_property(TEST "clients: python streams_conformance" "clients: python mcp" APPEND PROPERTY FIXTURES_REQUIRED clients_streams)
+set_property(TEST "clients: python ai_guide" APPEND PROPERTY FIXTURES_REQUIRED clients_browser)
 # RocketMQ. `./dev test long rocketmq` runs the clients' tests against RocketMQ's own broker too.
 add_test(NAME "clients: rocketmq packages"
   COMMAND ${python} -B ${CMAKE_CURRENT_SOURCE_DIR}/rocketmq/prepare.py rocketmq --cache ${BRAID_CLIENTS_CACHE})

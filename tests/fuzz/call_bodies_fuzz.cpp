@@ -24,6 +24,7 @@
 #include "actors/sessions/session_calls.hpp"
 #include "actors/sessions/shares/share_frames.hpp"
 #include "actors/sessions/sys_topics.hpp"
+#include "actors/streams/calls.hpp"
 #include "actors/tier/tier_calls.hpp"
 #include "actors/vhosts/remote/frames.hpp"
 
@@ -62,7 +63,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
               ListClients, FindApplied, ListAmqpClients, MeasureNode, MatchSubscribers, IdentifyClients, FetchSteps,
               ReadUsage, FindRetained, mqtt::DescribeSessions, mqtt::ListSessions, mqtt::RemoveSession, ReadTierFigures,
               tier::CountObjectUses, tier::TierRequest, TransactionCall, AskExtension, AskExtensionNode,
-              ForwardedRequest, CheckConsoleSession, BackupRequest>(body);
+              ForwardedRequest, CheckConsoleSession, BackupRequest, streams::ReadStream, streams::WriteStream>(body);
   round_trip<PushFrames>(body);
   round_trip<PublishParts>(body);
   round_trip<PartAnswered>(body);

@@ -186,6 +186,8 @@ constexpr CallText kTopicsCalls[] = {
      "{from?:text after?:text partition?:int(0..) limit?:int(1..1000) ..Picking}"},
     {"GET /api/v1/topics/{topic}/tail", "A live stream of a topic's messages", "events",
      "{from?:text after?:text partition?:int(0..) limit?:int(1..) ..Picking}"},
+    {"POST /api/v1/topics/{topic}/stream-tokens", "Issues a token that allows reading one stream for a short time",
+     "{token:text expires:int}", "", "{key:text seconds?:int(1..2592000)}", "201"},
     {"POST /api/v1/topics/{topic}/messages", "Produces a message", "{topic:text partition:int offset:int}", "",
      "{value:text|null value_encoding?:Encoding key?:text|null key_encoding?:Encoding headers?:[Header] "
      "partition?:int(0..)}",

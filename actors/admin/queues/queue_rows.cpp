@@ -25,6 +25,9 @@ Json policy_rules_json(const amqp::PolicyRules& rules) {
   put("max-age", rules.max_age);
   put("delivery-limit", rules.delivery_limit);
   put("consumer-timeout", rules.consumer_timeout_ms);
+  put("delayed-retry-type", rules.retry_type);
+  put("delayed-retry-min", rules.retry_min_ms);
+  put("delayed-retry-max", rules.retry_max_ms);
   put("dead-letter-exchange", rules.dead_letter_exchange);
   put("dead-letter-routing-key", rules.dead_letter_routing_key);
   put("dead-letter-strategy", rules.dead_letter_strategy);

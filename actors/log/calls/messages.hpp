@@ -65,8 +65,10 @@ enum class Kind : std::uint8_t {
   forward_admin_request = 48,
   check_console_session = 49,
   backup_request = 50,
+  read_stream = 51,
+  write_stream = 52,
 };
-inline constexpr std::size_t kKinds = 51;
+inline constexpr std::size_t kKinds = 53;
 
 /// Calls of these kinds go to the node that their target names, and not to a leader.
 inline bool is_for_node(Kind kind) {

@@ -23,8 +23,9 @@ bool carries_records(Kind kind) {
 }
 
 Errc error_without_answer(Kind kind) {
-  return carries_records(kind) || kind == Kind::delete_records || kind == Kind::ask_extension ? Errc::unknown_outcome
-                                                                                              : Errc::not_leader;
+  const bool changes = carries_records(kind) || kind == Kind::delete_records || kind == Kind::ask_extension ||
+                       kind == Kind::write_stream;
+  return changes ? Errc::unknown_outcome : Errc::not_leader;
 }
 
 /// Only appends are damaged. A new leader makes hundreds of other calls at once, which would never all get through.

@@ -6,6 +6,7 @@
 #include <array>
 
 #include "actors/vhosts/definitions/definitions.hpp"
+#include "actors/vhosts/definitions/delayed_retry.hpp"
 #include "actors/vhosts/definitions/policy.hpp"
 #include "model/usage/ledger.hpp"
 
@@ -108,6 +109,9 @@ void DefinitionsKeeper::declare(const DefineQueue& given, Promise<QueueDefined> 
     return declare_at_host(declaration, std::move(to_host), std::move(promise));
   }
   if (!rules) return refuse(rules.error());
+  if (const auto wrong = check_delayed_retry(declaration.wanted.table()))
+    return refuse({ReplyCode::precondition_failed, fmt::format("invalid arg '{}' for {}: {}", wrong->first,
+                                                               named(request.name, request.vhost), wrong->second)});
   const std::size_t there = view->topology().queues() - own_objects(*view) + being_declared(request.vhost);
   if (auto full = check_limit("declare", "queue", request.name, "queue", *view, there,
                               services_.settings.amqp_protocol.max_queues))

@@ -4,6 +4,8 @@
 // ("^(?!amq\.)"), and a limit on the work of a match keeps a bad pattern from stopping a loop.
 #include "actors/vhosts/definitions/policy.hpp"
 
+#include "actors/vhosts/definitions/delayed_retry.hpp"
+
 #define PCRE2_CODE_UNIT_WIDTH 8
 #include <pcre2.h>
 
@@ -91,6 +93,18 @@ constexpr std::array kPolicyKeys{
     PolicyKey{"consumer-timeout", "consumer timeout", false,
               [](const FieldValue& value, PolicyRules& rules) {
                 return take_number(value, 1, INT64_MAX, rules.consumer_timeout_ms);
+              }},
+    PolicyKey{"delayed-retry-type", "delayed retry type", false,
+              [](const FieldValue& value, PolicyRules& rules) {
+                return take_text(value, rules.retry_type) && retry_type_of(*rules.retry_type).has_value();
+              }},
+    PolicyKey{"delayed-retry-min", "minimum retry delay", false,
+              [](const FieldValue& value, PolicyRules& rules) {
+                return take_number(value, 0, longest_life_ms, rules.retry_min_ms);
+              }},
+    PolicyKey{"delayed-retry-max", "maximum retry delay", false,
+              [](const FieldValue& value, PolicyRules& rules) {
+                return take_number(value, 0, longest_life_ms, rules.retry_max_ms);
               }},
     PolicyKey{"alternate-exchange", "alternate exchange name", false,
               [](const FieldValue& value, PolicyRules& rules) { return take_text(value, rules.alternate_exchange); }},
@@ -285,6 +299,7 @@ QueueSettings with_policy(const QueueDefinition& queue, const QueueSettings& of_
   }
   if (rules.overflow && !arguments.find("x-overflow")) settings.overflow = *rules.overflow;
   if (rules.dead_letter_exchange) settings.dead_letter = true;
+  if (type_of(queue) != QueueType::stream) settings.delayed_retry = delayed_retry_of(arguments, rules);
   const auto strategy = arguments.find("x-dead-letter-strategy");
   if (strategy || rules.dead_letter_strategy)
     settings.keep_dead_letters =

@@ -36,6 +36,8 @@ struct PolicyRules {
   std::optional<std::string> max_age;             ///< An interval, for streams.
   std::optional<std::uint64_t> max_stream_bytes;  ///< A stream has this in place of `max_length_bytes`.
   std::string policy, operator_policy;            ///< The names of those that apply.
+  std::optional<std::string> retry_type;
+  std::optional<std::int64_t> retry_min_ms, retry_max_ms;
   friend bool operator==(const PolicyRules&, const PolicyRules&) = default;
 };
 

@@ -57,9 +57,12 @@ struct WireForm<QueueTraffic::Figures> {
 };
 
 // Queues.
+template <>
+inline constexpr std::optional<RetryType> last_value<RetryType> = RetryType::returned;
+BRAID_FIELDS(DelayedRetry, &S::type, &S::min_ms, &S::max_ms);
 BRAID_FIELDS(QueueSettings, &S::durable, &S::auto_delete, &S::single_active_consumer, &S::yields_to_priority,
              &S::dead_letter, &S::keep_dead_letters, &S::max_priority, &S::overflow, &S::message_ttl_ms, &S::expires_ms,
-             &S::max_length, &S::max_length_bytes, &S::delivery_limit);
+             &S::max_length, &S::max_length_bytes, &S::delivery_limit, &S::delayed_retry);
 BRAID_FIELDS(SessionAddress, &S::node, &S::actor);
 BRAID_FIELDS(DeclareQueue, &S::name, &S::passive, &S::owner, &S::settings, &S::definition, &S::is_use, &S::home);
 BRAID_FIELDS(QueueDeclared, &S::error, &S::queue, &S::created, &S::owner, &S::settings, &S::definition,
@@ -117,7 +120,7 @@ BRAID_FIELDS(QueueDropped, &S::refusal, &S::messages, &S::was_there);
 BRAID_FIELDS(PolicyRules, &S::message_ttl_ms, &S::expires_ms, &S::max_length, &S::max_length_bytes, &S::delivery_limit,
              &S::consumer_timeout_ms, &S::overflow, &S::dead_letter_exchange, &S::dead_letter_routing_key,
              &S::dead_letter_strategy, &S::alternate_exchange, &S::max_age, &S::max_stream_bytes, &S::policy,
-             &S::operator_policy);
+             &S::operator_policy, &S::retry_type, &S::retry_min_ms, &S::retry_max_ms);
 BRAID_FIELDS(DeadLetterArguments, &S::exchange, &S::routing_key);
 BRAID_FIELDS(QueuePlace, &S::queue, &S::max_priority, &S::type, &S::durable, &S::auto_delete,
              &S::single_active_consumer, &S::exclusive_to, &S::consumer_timeout_ms, &S::rules, &S::dead_letters,

@@ -34,8 +34,9 @@ Json::Array ask_amqp_list(Call& call, const std::string& list) {
 }  // namespace
 
 Json::Object amqp_arguments(const Call& call, std::string_view option) {
-  constexpr std::string_view numbers[] = {"message-ttl",    "expires",          "max-length",  "max-length-bytes",
-                                          "delivery-limit", "consumer-timeout", "max-priority"};
+  constexpr std::string_view numbers[] = {"message-ttl",      "expires",           "max-length",
+                                          "max-length-bytes", "delivery-limit",    "consumer-timeout",
+                                          "max-priority",     "delayed-retry-min", "delayed-retry-max"};
   Json::Object arguments;
   for (const auto& [name, text] : call.pairs(option)) {
     const auto rule = std::string_view(name).substr(name.starts_with("x-") ? 2 : 0);

@@ -27,6 +27,7 @@ def example(request, name):
         r"PATCH /api/v1/topics/\*": {"config": {"retention.ms": 100000}},
         r".*/trim": {"before": "end"},
         r"POST /api/v1/topics/\*/messages": {"value": "v"},
+        r".*/stream-tokens": {"key": "k"},
         r"POST /api/v1/mqtt/messages": {"name": name, "value": "v"},
         r".*/seek": {"to": "start", "topic": name},
         r".*/get": {"count": 1, "ackmode": "ack_requeue_true"},

@@ -107,7 +107,7 @@ TEST_CASE("a policy that makes no sense is refused in a sentence") {
   CHECK(refusal_of("x", [](auto& table) { table.put("ha-moode", "all"); }) ==
         "'ha-moode' is not a recognised policy setting; there are message-ttl, expires, max-length, max-length-bytes, "
         "max-age, overflow, dead-letter-exchange, dead-letter-routing-key, dead-letter-strategy, delivery-limit, "
-        "consumer-timeout, alternate-exchange");
+        "consumer-timeout, delayed-retry-type, delayed-retry-min, delayed-retry-max, alternate-exchange");
   CHECK(refusal_of("x", [](auto& table) { table.put("max-length", -1); }) == "-1 is not a valid maximum length");
   CHECK(refusal_of("x", [](auto& table) { table.put("max-length", "5"); }) == "'5' is not a valid maximum length");
   CHECK(refusal_of("x", [](auto& table) { table.put("expires", 0); }) == "0 is not a valid queue expiry");

@@ -44,6 +44,7 @@ TEST_CASE("what the documents name like a setting is one, or a group of them") {
       if (!sections.contains(name.substr(0, name.find('.') + 1))) continue;
       if (name.ends_with('.') || name.ends_with("pp") || name.ends_with(".py")) continue;
       if (leaf == "kafka.md" && name.starts_with("log.")) continue;           // Kafka's own
+      if (leaf == "kafka.md" && name.starts_with("streams.")) continue;       // These are settings of Kafka's groups.
       if (leaf == "connectors.md" && name.starts_with("catalog.")) continue;  // These are options of Iceberg tables.
       if (leaf == "kubernetes.md" && name == "storage.size") continue;        // This is a value of the Helm chart.
       ++named;

@@ -33,11 +33,14 @@ std::size_t rows_of(std::string_view section) {
 
 TEST_CASE("every field of the settings has a row in the table") {
   CHECK(rows_of("listeners.mqtt") == field_count<ListenerSettings>());
-  CHECK(rows_of("listeners") == 5 * field_count<ListenerSettings>() + rows_of("listeners.cluster") + 2);
+  CHECK(rows_of("listeners") == 6 * field_count<ListenerSettings>() + rows_of("listeners.cluster") + 2);
   CHECK(rows_of("cluster") + rows_of("listeners.cluster") == field_count<MemberSettings>());
   CHECK(rows_of("kafka") == field_count<KafkaSettings>());
   CHECK(rows_of("mqtt") == field_count<MqttSettings>());
   CHECK(rows_of("amqp") == field_count<AmqpSettings>());
+  CHECK(rows_of("rocketmq") == field_count<RocketMqSettings>());
+  CHECK(rows_of("streams") == field_count<StreamSettings>());
+  CHECK(rows_of("mcp") == field_count<McpSettings>());
   CHECK(rows_of("limits") == field_count<LimitSettings>());
   CHECK(rows_of("security") ==
         field_count<SecuritySettings>() - 2 + field_count<JwtSettings>() + field_count<SourceSettings>());
@@ -46,8 +49,8 @@ TEST_CASE("every field of the settings has a row in the table") {
   CHECK(rows_of("tier") == field_count<TierSettings>());
   CHECK(rows_of("topic_defaults") == field_count<TopicDefaults>());
   CHECK(rows_of("traces") == field_count<TraceSettings>());
-  // Five listeners and twelve sections of their own, then node, routes, more listeners, proxies, log.
-  CHECK(field_count<Settings>() == 5 + 12 + rows_of("node") + 3 + rows_of("log"));
+  // Six listeners and fifteen sections of their own, then node, routes, more listeners, proxies, log.
+  CHECK(field_count<Settings>() == 6 + 15 + rows_of("node") + 3 + rows_of("log"));
 }
 
 TEST_CASE("names are lower case, dotted, and each stands once") {

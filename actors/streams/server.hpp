@@ -1,0 +1,16 @@
+// Braid, Apache-2.0.
+//
+// Serves the calls about streams at the leaders of their partitions. README.md has the design.
+#pragma once
+
+#include <atomic>
+#include <memory>
+
+#include "actors/log/services.hpp"
+
+namespace braid::streams {
+
+/// Call it once for each loop. `index_bytes` counts the memory of all indexes of the node.
+void serve_streams(LogServices& services, std::shared_ptr<std::atomic<std::uint64_t>> index_bytes);
+
+}  // namespace braid::streams
