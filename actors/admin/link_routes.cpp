@@ -16,10 +16,10 @@ LogServices& services_for_links(const AdminRequest& request) {
   return static_cast<LogServices&>(request.caller->loop_services());
 }
 
-AdminResponse link_response(const ext::Response& answer) {
+AdminResponse link_response(const ext::Response& answer, const char* unknown = "unknown_link") {
   if (answer.status < 300) return {answer.status, parse_json(answer.body).value_or({}), {}};
   const char* const code = answer.status == 400   ? "bad_request"
-                           : answer.status == 404 ? "not_found"
+                           : answer.status == 404 ? unknown
                            : answer.status == 409 ? "conflict"
                                                   : "unavailable";
   return error_response(answer.status, code, answer.body.substr(0, answer.body.find('\n')));
@@ -82,13 +82,14 @@ void list_sites(AdminApi&, const AdminRequest& request, AdminAnswer reply) {
 
 void forget_site(AdminApi&, const AdminRequest& request, AdminAnswer reply) {
   LogServices& services = services_for_links(request);
-  if (links::count_shards(services) == 0) return reply(link_response({404, "there is no such site"}));
+  if (links::count_shards(services) == 0) return reply(link_response({404, "there is no such site"}, "unknown_site"));
   const auto named = request.query.find("tenant");
   const std::string tenant =
       !request.own_tenant().empty() || named == request.query.end() ? request.own_tenant() : named->second;
   const std::string scope = links::scope_of_site(tenant, request.names.front());
-  links::ask_state(services, links::selector_of(scope), links::kSiteForgetPath, scope,
-                   [reply = std::move(reply)](const ext::Response& answer) { reply(link_response(answer)); });
+  links::ask_state(
+      services, links::selector_of(scope), links::kSiteForgetPath, scope,
+      [reply = std::move(reply)](const ext::Response& answer) { reply(link_response(answer, "unknown_site")); });
 }
 
 constexpr AdminRoute kLinkRoutes[] = {

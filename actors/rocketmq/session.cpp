@@ -106,7 +106,7 @@ void Session::received(ReceiveBuffer& buffer) {
     if (!decoded.command) {
       // A signature covers the body, so a first request may be large. But strangers must not use up the budget.
       if (decoded.bytes > security::kLoginFrameBytes && !access.log().is_in() && access.log().needs_login() &&
-          !services.budget.has_room_for(decoded.bytes))
+          services.budget.kept_bytes() > services.budget.limit_bytes() / 4)
         return end("a large frame has come before a login, and memory is short");
       buffer.want(decoded.bytes);
       break;
@@ -210,7 +210,7 @@ void Session::respond(const Call& call, ResponseCode code, Fields fields, Bytes 
 
 void Session::refuse(const Call& call, const Refusal& refusal) {
   if (call.is_oneway)
-    BRAID_LOG_LIMITED(warning, "rocketmq", {{"peer", peer_}}, "a one-way request has failed: {}", refusal.text);
+    BRAID_LOG_LIMITED(warning, "rocketmq", {{"peer", peer_}}, "rejected a one-way request: {}", refusal.text);
   else
     write({.code = static_cast<std::int32_t>(refusal.code),
            .opaque = call.opaque,

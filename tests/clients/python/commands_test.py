@@ -242,8 +242,9 @@ class Diagnosis(CommandCase):
         self.env.update(BRAID_BROKER=f"{HOST}:{ports.numbers[0]}", TMPDIR=str(self.here))
         demo = self.begin(f"braid demo {free} --set listeners.http.port={ports.numbers[0]}")
         demo.says(f"http://{HOST}:{ports.numbers[0]}/")
-        traffic = lambda: json.loads(self.sh("curl -s $BRAID_BROKER/api/v1/overview"))["protocols"].values()
-        eventually(lambda: all(each["messages_in"] and each["messages_out"] for each in traffic()))
+        traffic = lambda: json.loads(self.sh("curl -s $BRAID_BROKER/api/v1/overview"))["protocols"]
+        eventually(lambda: all(each["messages_in"] and each["messages_out"] for each in map(traffic().get, ("mqtt", "kafka", "amqp"))))
+        self.assertIn("rocketmq", traffic())  # The demo opens this port, but has no client for it.
         demo.send_signal(signal.SIGINT)
         self.ends_well(demo)
         self.assertEqual((list(self.here.glob("braid-dev-*")), "has stopped:" in demo.said()), ([], False))

@@ -375,9 +375,9 @@ class Cluster(MqttCase):
         cluster.start()
         leader, numbers = cluster.leader(), [str(number) for number in range(300)]
         far, near = self.subscriber("up", port=hq.ports["mqtt"]), self.subscriber("down", "near", lasting=True)
-        self.assertEqual(near.publish("up", "first"), 0)
+        eventually(lambda: near.publish("up", "first") == 0, "the new bridge has subscribed")
         self.assertEqual(far.next(), ("up", "first"))
-        far.publish("down", "first")
+        eventually(lambda: far.publish("down", "first") == 0, "it has subscribed at the other broker")
         self.assertEqual(near.next(), ("down", "first"))
         near.close()
 

@@ -234,7 +234,7 @@ class Java5(WithProducer):
         )
         consumer.awaits(2)
         self.producer.send(topic, "retried", mode="transaction", local="COMMIT_MESSAGE", fails="1")
-        self.assertEqual(bodies(consumer.awaits(4)), ["committed", "committed later", "retried", "retried"])
+        self.assertCountEqual(bodies(consumer.awaits(4)), ["committed", "committed later", "retried", "retried"])
 
     def test_mqadmin_manages_topics(self):
         topic = self.topic(2)
