@@ -148,8 +148,12 @@ class Frames(ClusterCase):
             self.assertEqual(ask(connection, forged)["code"], 16)
 
     def test_strangers_cannot_fill_the_memory_with_large_frames(self):
+        self.login = {"BRAID_USER": "admin", "BRAID_PASSWORD": "correct horse"}
         self.serve(
-            "security.authentication=required", "limits.memory_budget_bytes=128MiB", "limits.handshake_timeout=5m"
+            "security.authentication=required",
+            "security.admin_password=correct horse",
+            "limits.memory_budget_bytes=128MiB",
+            "limits.handshake_timeout=5m",
         )
         for _ in range(30):
             with contextlib.suppress(ConnectionError):
