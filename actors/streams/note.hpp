@@ -23,7 +23,7 @@ struct Note {
 
   bool has_config() const { return creates || id; }
   std::string text() const;
-  /// Any Kafka client may write the header. Unknown and invalid fields are passed over.
+  /// Any Kafka client may write the header. Unknown and invalid fields are ignored.
   static Note parse(std::string_view text);
 };
 

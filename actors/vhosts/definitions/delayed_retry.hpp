@@ -13,7 +13,7 @@ namespace braid::amqp {
 
 std::optional<RetryType> retry_type_of(std::string_view name);
 
-/// Earlier releases stored these arguments unchecked, so a value that makes no sense is passed over here.
+/// Earlier releases stored these arguments unchecked, so an invalid value is ignored here.
 DelayedRetry delayed_retry_of(const Table& arguments, const PolicyRules& rules);
 
 /// For a new queue. Returns the name of the argument that is wrong, and a description of the problem.

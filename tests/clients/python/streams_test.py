@@ -16,6 +16,7 @@ from broker import eventually
 from streams_case import JSON, TEXT, StreamsCase, basic, events_of, producer
 
 CLOSED = {"Stream-Closed": "true"}
+SCHEMA_CHECK = {"confluent.value.schema.validation": "true", "schema.payload.format": "bare"}
 
 
 def data_of(events):
@@ -217,6 +218,22 @@ class Limits(StreamsCase):
         readers = [self.open("GET", "/streams/chat/a?offset=-1&live=sse")[1] for _ in range(705)]
         self.assertEqual([each.status for each in readers], [200] * 700 + [503] * 5)
         self.assertEqual(self.at.figure("streams"), 1)
+
+    def test_a_setting_keeps_streams_from_creating_topics(self):
+        self.serve("streams.auto_create_topics=false")
+        self.expect(404, "PUT", "chat/a", None, TEXT)
+        self.assertEqual(self.at.topics(), set())
+        self.at.braid("topic", "create", "chat")
+        self.expect(201, "PUT", "chat/a", None, TEXT)
+
+    def test_a_topics_schema_check_applies_to_appends(self):
+        self.serve()
+        schema = json.dumps({"type": "object", "required": ["n"]})
+        self.admin("POST", "/subjects/chat-value/versions", {"schemaType": "JSON", "schema": schema})
+        self.admin("POST", "/api/v1/topics", {"name": "chat", "config": SCHEMA_CHECK})
+        self.expect(201, "PUT", "chat/a", '{"n": 1}', JSON)
+        self.expect(422, "POST", "chat/a", '[{"n": 2}, {"other": 3}]', JSON)
+        self.assertEqual(self.whole_text("chat/a"), '[{"n": 1}]')
 
     def test_a_waiting_reader_does_not_hold_up_a_stop(self):
         self.serve("streams.long_poll_timeout=30s")
