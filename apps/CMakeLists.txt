@@ -4,6 +4,9 @@ pkg_check_modules(HTTPLIB REQUIRED IMPORTED_TARGET cpp-httplib)
 # Everything but main() is a library, so that tests can run the commands.
 braid_room(apps DEPENDS actors simulation clients connect)
 target_link_libraries(braid_apps PRIVATE PkgConfig::HTTPLIB OpenSSL::SSL)
+include(EmbedExtensionTemplate)
+braid_embed_extension_template(extension_template)
+target_sources(braid_apps PRIVATE ${extension_template})
 
 # The broker, with these sources or objects of extensions compiled in.
 function(braid_program name)

@@ -18,6 +18,7 @@ set(BRAID_COLD_SOURCES
   # These are for tests.
   actors/simulation/ .*/testing/)
 set(BRAID_HOT_SOURCES
+  actors/extensions/actors/
   actors/admin/streams/ config/json cluster/directory actors/groups/shares/ "connect/iceberg/(message_row|parquet_writer|row_group|row_shredder)"
   "(codecs/kafka/messages|actors/kafka/handlers)/(produce|fetch)\\.cpp")
 

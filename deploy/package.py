@@ -95,7 +95,9 @@ class Build:
 
     def put_documents(self, share):
         put(share / "doc/braid/copyright", HERE.parent / "LICENSE")
-        put(share.parent / "include/braid/extension.hpp", HERE.parent / "include/braid/extension.hpp")
+        for header in sorted((HERE.parent / "include/braid").glob("*.hpp")):
+            if header.name != "built_in.hpp":
+                put(share.parent / "include/braid" / header.name, header)
         for shell, path in COMPLETIONS.items():
             put(share / path, output(self.native, "completion", shell))
         (share / "man/man1").mkdir(parents=True)

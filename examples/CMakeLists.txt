@@ -22,14 +22,20 @@ list(REMOVE_ITEM compiled_in $<TARGET_OBJECTS:example_rack_code>)
 braid_program(braid_with_examples ${compiled_in} ${CMAKE_CURRENT_SOURCE_DIR}/rack.cpp)
 target_link_libraries(braid_with_examples PRIVATE PkgConfig::JANSSON)
 
-# For the tests: four with all that no example uses, one of the first version, and one of a version to come.
-foreach(name probe fickle stamp lines past future)
+# For the tests: some with all that no example uses, one of the first version, and one of a version to come.
+foreach(name probe fickle stamp lines past future cast brittle governor)
   add_library(extension_${name} MODULE ${CMAKE_SOURCE_DIR}/tests/extensions/${name}.cpp)
   set_target_properties(extension_${name} PROPERTIES PREFIX "" OUTPUT_NAME ${name})
   target_link_libraries(extension_${name} PRIVATE braid_interface)
   target_compile_options(extension_${name} PRIVATE $<$<CONFIG:Release>:-O0>)
   add_dependencies(examples extension_${name})
 endforeach()
+
+# The tests of counts and the benchmark use this one, so it is optimized.
+add_library(extension_counters MODULE ${CMAKE_SOURCE_DIR}/tests/extensions/counters.cpp)
+set_target_properties(extension_counters PROPERTIES PREFIX "" OUTPUT_NAME counters)
+target_link_libraries(extension_counters PRIVATE braid_interface)
+add_dependencies(examples extension_counters)
 
 # It is no extension, but is loaded into the broker like one.
 add_library(stalled_catalog MODULE ${CMAKE_SOURCE_DIR}/tests/clients/stalled_catalog.cpp)

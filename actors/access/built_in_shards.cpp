@@ -46,7 +46,7 @@ class WaitingRequest final : public Pinned<WakeTarget::base> {
     CreateTopics request;
     NewTopic& topic = request.topics.emplace_back();
     topic.name = state_topic_of(extension_);
-    topic.partitions = static_cast<std::int32_t>(extension_.shards);
+    topic.partitions = static_cast<std::int32_t>(extension_.code().shards);
     topic.internal = true;
     topic.config = {{"cleanup.policy", "compact"}, {"durability", "sync"}};
     ask(

@@ -18,22 +18,46 @@ const ExtensionList& extensions_of(const Hooks* hooks) {
 }
 
 Json extension_json(const Extension& it) {
+  const ExtensionCode& code = it.code();
   Json::Array places, settings;
-  if (it.on_each_loop) places.push_back("each loop");
-  if (it.on_each_node) places.push_back("each node");
-  if (it.at_each_shard) places.push_back("each shard");
-  if (it.assign) places.push_back("assignor");
-  for (const auto& [key, value, about] : it.settings)
+  if (code.on_each_loop) places.push_back("each loop");
+  if (code.on_each_node) places.push_back("each node");
+  if (code.at_each_shard) places.push_back("each shard");
+  if (code.actors) places.push_back("actors");
+  if (code.assign) places.push_back("assignor");
+  for (const auto& [key, value, about] : code.settings)
     settings.push_back(Json::Object{{"setting", key}, {"value", value}, {"says", about}});
   return Json::Object{{"name", it.name},
                       {"state", it.is_disabled    ? "disabled"
                                 : it.is_stopped() ? "stopped"
                                                   : "running"},
                       {"runs", std::move(places)},
-                      {"from", it.origin},
-                      {"about", it.about},
+                      {"from", code.origin},
+                      {"about", code.about},
                       {"why", it.why_stopped()},
+                      {"supervision", code.is_supervised ? "restart" : "stop"},
+                      {"restarts", count_json(it.restarts)},
+                      {"dead_letters", count_json(it.dead_letters)},
                       {"settings", std::move(settings)}};
+}
+
+template <bool reloads>
+void restart_extension(AdminApi&, const AdminRequest& request, AdminAnswer reply) {
+  const LoopServices& services = request.caller->loop_services();
+  const ExtensionList& all = extensions_of(services.hooks);
+  const auto found = std::ranges::find(all, request.names.front(), &Extension::name);
+  if (found == all.end())
+    return reply(error_response(404, "unknown_extension", "this node has no extension " + request.names.front(),
+                                "`braid extension list` shows them"));
+  if ((*found)->is_built_in)
+    return reply(error_response(409, "built_in", "a built-in extension restarts only with its node"));
+  const auto answer = [&home = services.loop, extension = *found, reply](std::optional<std::string> failure) {
+    home.post([extension, reply, failure = std::move(failure)] {
+      reply(failure ? error_response(409, reloads ? "not_reloaded" : "not_restarted", *failure)
+                    : AdminResponse{200, extension_json(*extension), {}});
+    });
+  };
+  services.hooks->restart(**found, reloads, answer);
 }
 
 /// With their settings, which may be secrets.
@@ -72,9 +96,9 @@ void ask_extension(AdminApi&, const AdminRequest& request, AdminAnswer reply) {
   std::optional<Extension::Responder> responder;
   const Extension* with_shard = nullptr;
   for (const auto& each : extensions_of(services.hooks))
-    if (each->name == name && !each->is_disabled && (!is_of_anybody || each->takes_requests_of_all)) {
+    if (each->name == name && !each->is_disabled && (!is_of_anybody || each->code().takes_requests_of_all)) {
       responder = each->find_responder(services.loop.index().value, shard);
-      if (each->at_each_shard && shard.value_or(0) < each->shards) with_shard = each.get();
+      if (each->code().at_each_shard && shard.value_or(0) < each->code().shards) with_shard = each.get();
     }
   if (!responder && !with_shard)
     return reply(error_response(404, "not_found", "no extension of that name answers here now",
@@ -124,6 +148,8 @@ void add_labelled_figures(PrometheusText& text, const Extension& owner) {
 
 constexpr AdminRoute kExtensionRoutes[] = {
     {"GET", "/api/v1/extensions", kAdminister, list_extensions},
+    {"POST", "/api/v1/extensions/*/restart", kAdminister, restart_extension<false>},
+    {"POST", "/api/v1/extensions/*/reload", kAdminister, restart_extension<true>},
 };
 
 constexpr AdminRoute kRoutesToExtensions[] = {
@@ -157,7 +183,7 @@ std::string extension_figures(const Hooks* hooks) {
     for (const auto& each : hooks->extensions()) text.sample(value(*each), metric_label("extension", each->name));
   };
   of_all("braid_extensions_stopped", "gauge",
-         "1 if the extension was stopped because it threw an exception or was repeatedly slow",
+         "1 while the extension is stopped because it threw an exception or was repeatedly slow",
          [](const Extension& it) -> std::uint64_t { return it.is_stopped(); });
   of_all("braid_extensions_dropped_total", "counter", "Messages that the extension's hooks dropped or withheld",
          [](const Extension& it) { return it.dropped.load(); });
@@ -165,8 +191,12 @@ std::string extension_figures(const Hooks* hooks) {
          [](const Extension& it) { return it.refused.load(); });
   of_all("braid_extensions_slow_total", "counter", "Calls that took over 10 ms or were never answered",
          [](const Extension& it) { return it.slow_calls.load(); });
+  of_all("braid_extensions_restarts_total", "counter", "Restarts of the extension, or of one of its shards",
+         [](const Extension& it) { return it.restarts.load(); });
+  of_all("braid_extensions_dead_letters_total", "counter", "Messages that went to the extension's dead-letter topic",
+         [](const Extension& it) { return it.dead_letters.load(); });
   for (const auto& each : hooks->extensions())
-    for (const Extension::Figure& figure : each->figures) {
+    for (const ExtensionCode::Figure& figure : each->code().figures) {
       begin_family(text, *each, figure);
       text.written_sample(fmt::format(" {}", figure.value.load()));
     }

@@ -41,8 +41,8 @@ class ExtensionAgent : public ConnectionActor<AgentActor::base> {
   Extension& extension;
   const Caller& caller() const { return caller_; }
 
-  /// Runs code of the extension.
-  bool run(const std::function<void()>& work);
+  /// Runs code of the extension. Returns false if that has failed, now or before.
+  virtual bool run(const std::function<void()>& work);
   void finish(const ext::Done& then, const ext::Status& status);
   void soon(std::function<void()> work) { loop().post(guard(std::move(work))); }
 

@@ -3,6 +3,7 @@
 // What an extension, or a client of its protocol, publishes: in its order, and all of a turn together.
 #include "actors/door/caller_view.hpp"
 #include "actors/extensions/agent.hpp"
+#include "actors/extensions/output_tap.hpp"
 #include "actors/hooks/gate.hpp"
 #include "actors/routing/broker_names.hpp"
 #include "model/murmur2.hpp"
@@ -35,6 +36,7 @@ void ExtensionAgent::send_message(Way way, ext::Outgoing message, ext::Done then
   // A connection is not read meanwhile; an instance can only be told.
   if (!has_stream() && sending_bytes_ > services.settings.limits.max_inflight_bytes)
     return soon([this, then] { finish(then, status_from(Errc::overloaded)); });
+  if (extension_output_tap) extension_output_tap(message.topic, message.value);
   std::size_t bytes =
       kSendingBytes + message.topic.size() + message.value.size() + (message.key ? message.key->size() : 0);
   for (const auto& [header, value] : message.headers) bytes += header.size() + value.size();

@@ -127,7 +127,7 @@ std::vector<std::string> BrokerVerbs::topics_storing(std::string_view filter) {
 // -- shards -----------------------------------------------------------------------------------------------------------
 
 void BrokerVerbs::watch_state(std::size_t shard, Watcher each) {
-  if (shard >= std::max(shards(), it_.extension.shards))
+  if (shard >= std::max(shards(), it_.code.shards))
     throw std::logic_error("the extension watches a shard that it does not have");
   it_.when_readable([=, this] { read_state(static_cast<std::int32_t>(shard), Offset(0), false, each); });
 }

@@ -6,6 +6,8 @@
 #include <braid/built_in.hpp>
 
 #include "actors/extensions/instance.hpp"
+#include "actors/extensions/messenger.hpp"
+#include "actors/extensions/policies.hpp"
 
 namespace braid {
 
@@ -42,6 +44,8 @@ class BrokerVerbs final : public ext::BuiltInBroker {
   void count_memory(std::int64_t more_bytes) override;
   std::uint64_t memory_budget_bytes() const override { return it_.services.budget.limit_bytes(); }
   ext::Decoded decode(const ext::Encoded& encoded, std::function<void(const ext::Decoded&)> later) override;
+  Messenger& messenger() override { return messenger_; }
+  Policies& policies() override { return policies_; }
 
   ext::TypedDecoded decode_typed(const ext::Encoded& encoded, Part part,
                                  std::function<void(const ext::TypedDecoded&)> later) override;
@@ -65,6 +69,8 @@ class BrokerVerbs final : public ext::BuiltInBroker {
   std::shared_ptr<ext::Metric> figure(Extension::LabelledFigure wanted);
 
   ExtensionInstance& it_;
+  ExtensionMessenger messenger_{it_};
+  ExtensionPolicies policies_{it_};
   BudgetShare memory_;
   std::vector<std::weak_ptr<OwnThread>> threads_;
   bool has_ended_ = false;

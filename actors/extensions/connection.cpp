@@ -185,10 +185,10 @@ class ExtensionSession final : public ExtensionAgent, public ConnectedClient {
 
 }  // namespace
 
-void spawn_extension_session(Services& services, Extension& extension, const Accepted& accepted, Caller caller,
-                             std::unique_ptr<Stream> stream) {
-  spawn_on<ExtensionSession>(services.loop, services, extension, std::cref(accepted), std::move(caller),
-                             std::move(stream));
+AgentActor spawn_extension_session(Services& services, Extension& extension, const Accepted& accepted, Caller caller,
+                                   std::unique_ptr<Stream> stream) {
+  return spawn_on<ExtensionSession>(services.loop, services, extension, std::cref(accepted), std::move(caller),
+                                    std::move(stream));
 }
 
 }  // namespace braid

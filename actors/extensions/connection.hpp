@@ -10,7 +10,7 @@ namespace braid {
 
 using Accepted = std::function<void(ext::Connection&)>;
 
-void spawn_extension_session(Services& services, Extension& extension, const Accepted& accepted, Caller caller,
-                             std::unique_ptr<Stream> stream);
+AgentActor spawn_extension_session(Services& services, Extension& extension, const Accepted& accepted, Caller caller,
+                                   std::unique_ptr<Stream> stream);
 
 }  // namespace braid

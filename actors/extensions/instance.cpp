@@ -3,8 +3,11 @@
 
 #include <stdexcept>
 
+#include "actors/extensions/actors/actor_shard.hpp"
 #include "actors/extensions/broker_verbs.hpp"
+#include "actors/extensions/connection.hpp"
 #include "actors/extensions/shard.hpp"
+#include "actors/extensions/supervision/supervised_follower.hpp"
 #include "model/internal_topics.hpp"
 
 namespace braid {
@@ -15,6 +18,18 @@ using Respond = OpenHttpRequests::Respond;
 
 ext::Response has_ended() {
   return {503, "the extension's instance has ended, and may or may not have done this: try again\n"};
+}
+
+/// An agent that has not begun does so first, because its end undoes its beginning.
+void end_agent(ExtensionAgent& agent) {
+  bool is_alive = false;
+  agent.enter([&is_alive] { is_alive = true; });
+  if (is_alive) agent.kill_pinned();
+}
+
+template <class Handle>
+void end_agent_of(const Handle& handle) {
+  if (handle) end_agent(*static_cast<ExtensionAgent*>(caf::actor_cast<caf::abstract_actor*>(handle)));
 }
 
 }  // namespace
@@ -69,7 +84,10 @@ class ExtensionInstance::Face final : public AgentFace<ext::Shard> {
                        [this, done](const ext::Status& status) { it_.finish(done, status); });
   }
   void follow(std::string topic, std::function<void(const ext::Record&, ext::Transaction&)> each) override {
-    it_.state_->follow(std::move(topic), std::move(each));
+    it_.state_->follow(std::move(topic), [this, shared = std::make_shared<const FollowFunction>(std::move(each))](
+                                             const std::string& partition_name) {
+      return make_supervised_follower(it_, shared, partition_name);
+    });
   }
 
  private:
@@ -78,10 +96,7 @@ class ExtensionInstance::Face final : public AgentFace<ext::Shard> {
     if (it_.place_.kind != Of::loop) throw std::logic_error("hooks and parts are for an instance of on_each_loop");
     return *it_.services.hooks;
   }
-  Hooks& parts() const {
-    if (!it_.is_starting_) throw std::logic_error("parts are added while an instance of on_each_loop starts");
-    return hooks();
-  }
+  Hooks& parts() const { return it_.parts(); }
 
   ExtensionInstance& it_;
   Extension* const owner_;
@@ -90,7 +105,8 @@ class ExtensionInstance::Face final : public AgentFace<ext::Shard> {
 ExtensionInstance::ExtensionInstance(caf::actor_config& config, Loop& loop, Services& its_services, Door& door,
                                      Extension& its_extension, Place place)
     : ExtensionAgent(config, loop, its_services, its_extension,
-                     Caller::of_extension(door, its_extension.name.c_str(), its_extension.role)),
+                     Caller::of_extension(door, its_extension.name.c_str(), place.code.role)),
+      code(place.code),
       door_(door),
       place_(std::move(place)),
       face_(std::make_unique<Face>(*this)),
@@ -103,19 +119,18 @@ ExtensionInstance::~ExtensionInstance() = default;
 void ExtensionInstance::begin() {
   if (!caller_.is_in()) return extension.stop("a user has the name that its role would have");
   open_access("$extension/" + extension.name);
-  if (place_.kind == Of::node) return start([this] { extension.on_each_node(*face_); });
+  if (place_.kind == Of::node) return start([this] { code.on_each_node(*face_); });
   if (place_.kind == Of::shard) {
     state_ = std::make_unique<ShardState>(*this);
-    const auto recovered = [this] { start([this] { extension.at_each_shard(*face_); }); };
-    return soon([this, recovered] { state_->recover(recovered); });
+    return soon([this] { state_->recover([this] { start_own_shard(); }); });
   }
   if (extension.is_built_in) {
     services.directory.on_change(guard([this](const DirectoryChange&) { start_built_in_if_used(); }), lifetime());
     start_built_in_if_used();
-  } else if (extension.on_each_loop) {
-    start([this] { extension.on_each_loop(*face_); });
+  } else if (code.on_each_loop) {
+    start([this] { code.on_each_loop(*face_); });
   }
-  if (!extension.at_each_shard) return;
+  if (!code.has_shards()) return;
   services.directory.on_change(guard([this](const DirectoryChange&) { follow_shards(); }), lifetime());
   services.shard_lives.watch(guard([this](ShardId) { follow_shards(); }), lifetime());
   services.shard_life.watch(guard([this] { follow_node(); }), lifetime());
@@ -150,7 +165,7 @@ void ExtensionInstance::start_built_in_if_used() {
   extension.is_used = true;
   if (services.duty == cluster::Duty::waiting) return;
   has_started_built_in_ = true;
-  if (extension.on_each_loop) start([this] { extension.on_each_loop(*face_); });
+  if (code.on_each_loop) start([this] { code.on_each_loop(*face_); });
 }
 
 /// It may take its time: it has a model to read, perhaps.
@@ -160,6 +175,68 @@ void ExtensionInstance::start(const std::function<void()>& work) {
   is_starting_ = false;
 }
 
+void ExtensionInstance::start_own_shard() {
+  start([this] {
+    try {
+      if (!code.actors) return code.at_each_shard(*face_);
+      actors_ = std::make_unique<ActorShard>(*this, *face_, *state_);
+    } catch (...) {
+      fail_shard(fmt::format("shard {}: {}", index(), describe_current_exception()),
+                 shard_failures().backoff.note_failure(loop().now_ms()));
+    }
+  });
+}
+
+Hooks& ExtensionInstance::parts() const {
+  if (!is_starting_ || place_.kind != Of::loop)
+    throw std::logic_error("parts are added while an instance of on_each_loop starts");
+  return *services.hooks;
+}
+
+void ExtensionInstance::ask_admin(LocalAdminRequest request, std::function<void(int, const Json&)> then) {
+  soon([this, request = std::move(request), then = std::move(then)] {
+    place_.ask_admin(caller_.deputy(), request, guard(then));
+  });
+}
+
+bool ExtensionInstance::run(const std::function<void()>& work) {
+  if (place_.kind != Of::shard) return ExtensionAgent::run(work);
+  if (has_failed_) return false;
+  extension.call(loop(), [&] {
+    try {
+      work();
+    } catch (...) {
+      fail_shard(fmt::format("shard {}: {}", index(), describe_current_exception()),
+                 shard_failures().backoff.note_failure(loop().now_ms()));
+    }
+  });
+  return !has_failed();
+}
+
+void ExtensionInstance::fail_shard(const std::string& why, std::int64_t delay_ms) {
+  if (std::exchange(has_failed_, true)) return;
+  if (!code.is_supervised) return extension.stop(why);
+  ++extension.restarts;
+  extension.say(log::Level::error, fmt::format("{}; the shard restarts in {} ms", why, delay_ms));
+  soon([this, delay_ms] {
+    place_.failed(delay_ms);
+    quit();
+  });
+}
+
+void ExtensionInstance::accept(Caller client, std::unique_ptr<Stream> stream) {
+  if (connections_.size() == connections_.capacity())
+    std::erase_if(connections_, [](const caf::weak_actor_ptr& each) { return !each.lock(); });
+  connections_.push_back(caf::actor_cast<caf::weak_actor_ptr>(
+      spawn_extension_session(services, extension, accepted, std::move(client), std::move(stream))));
+}
+
+void ExtensionInstance::end_now() {
+  for (const caf::weak_actor_ptr& each : std::exchange(connections_, {})) end_agent_of(each.lock());
+  for (const auto& [index, shard] : std::exchange(shards_, {})) end_agent_of(shard.actor);
+  end_agent(*this);
+}
+
 void ExtensionInstance::on_exit() {
   extension.set_responder(place_.kind, place_.index, {});
   requests_.answer_all(has_ended());
@@ -167,6 +244,7 @@ void ExtensionInstance::on_exit() {
   accepted = nullptr;
   for (const auto& [index, shard] : std::exchange(shards_, {})) tell_from_outside(shard.actor, DrainSession{});
   state_.reset();
+  actors_.reset();
   ExtensionAgent::on_exit();
   verbs_->end();
 }
@@ -179,7 +257,7 @@ void ExtensionInstance::create_state_topic() {
       extension.say(log::Level::warning, "a client has made " + topic->name + " through an older node: delete it");
       return static_cast<void>(start_timer(20 * kStartAgainMs, [this] { create_state_topic(); }));
     }
-    if (topic->partitions.size() != extension.shards)
+    if (topic->partitions.size() != code.shards)
       extension.say(log::Level::warning,
                     fmt::format("it keeps the {} shards that have its state", topic->partitions.size()));
     return;
@@ -187,9 +265,10 @@ void ExtensionInstance::create_state_topic() {
   CreateTopics request;
   NewTopic& topic = request.topics.emplace_back();
   topic.name = state_topic_of(extension);
-  topic.partitions = static_cast<std::int32_t>(extension.shards);
+  topic.partitions = static_cast<std::int32_t>(code.shards);
   topic.internal = true;
   topic.config = {{"cleanup.policy", "compact"}, {"durability", "sync"}};
+  if (code.actors) topic.config["max.message.bytes"] = std::to_string(ActorShard::kMostStateRecordBytes);
   const auto look_again = [this](const TopicsApplied& made) {
     if (services.directory.find(state_topic_of(extension))) return;
     extension.say(log::Level::warning,
@@ -219,8 +298,10 @@ void ExtensionInstance::start_shard(std::size_t index, std::size_t count, ShardL
       shards_.erase(found);
     follow_shards();
   };
-  const auto failed = guard([=, this] { start_timer(kStartAgainMs, start_again); });
-  const Place place{Of::shard, index, count, failed, epoch};
+  const auto failed = guard([=, this](std::int64_t delay_ms) { start_timer(delay_ms, start_again); });
+  std::shared_ptr<ShardFailures>& failures = failures_[index];
+  if (!failures) failures = std::make_shared<ShardFailures>();
+  const Place place{Of::shard, index, count, code, place_.ask_admin, failed, epoch, failures};
   shards_[index] = {life.add_service(spawn_on<ExtensionInstance>(loop(), services, door_, extension, place)), epoch};
 }
 

@@ -6,9 +6,11 @@
 
 #include <braid/built_in.hpp>
 
+#include "actors/extensions/actors/catalog.hpp"
 #include "actors/lua/lua.hpp"
 #include "config/suggest.hpp"
 #include "config/table.hpp"
+#include "model/names.hpp"
 
 namespace braid {
 namespace {
@@ -32,9 +34,22 @@ bool runs_by_default(std::string_view name) {
   return is_built_in_extension(name) || name == "links" || name == "rocketmq_state";
 }
 
-Result<const ext::Entry*, std::string> open_file(const std::string& file) {
+ExtensionSettingsReader& settings_reader() {
+  static ExtensionSettingsReader reader;
+  return reader;
+}
+
+/// The system returns the library that it has already loaded under a path. So each reload spells the path differently.
+std::string spell_path(const std::string& file, std::uint64_t reload) {
+  const std::size_t name_at = file.rfind('/') + 1;
   // Without a slash the system would look among its libraries.
-  void* const library = ::dlopen((file.find('/') == std::string::npos ? "./" + file : file).c_str(), RTLD_NOW);
+  std::string path = name_at == 0 ? "./" : file.substr(0, name_at);
+  for (; reload != 0; reload /= 2) path += reload % 2 == 0 ? "./" : ".//";
+  return path + file.substr(name_at);
+}
+
+Result<const ext::Entry*, std::string> open_file(const std::string& file, std::uint64_t reload) {
+  void* const library = ::dlopen(spell_path(file, reload).c_str(), RTLD_NOW);
   if (!library) return Unexpected{fmt::format("cannot be loaded: {}", ::dlerror())};
   const auto find = reinterpret_cast<const ext::Entry* (*)()>(::dlsym(library, "braid_extension"));
   if (!find) return Unexpected{"is not an extension: it has no BRAID_EXTENSION"};
@@ -50,8 +65,9 @@ Result<const ext::Entry*, std::string> open_file(const std::string& file) {
 
 class Defining final : public ext::BuiltInDefinition {
  public:
-  Defining(Extension& extension, const Settings& settings, std::vector<SettingsMistake>& mistakes)
-      : extension_(extension), settings_(settings), mistakes_(mistakes) {
+  Defining(const Extension& extension, ExtensionCode& code, const Settings& settings,
+           std::vector<SettingsMistake>& mistakes)
+      : extension_(extension), code_(code), settings_(settings), mistakes_(mistakes) {
     for (const ExtensionValue& each : settings.extensions.values)
       if (each.extension == extension.name && !each.key.empty()) given_[each.key] = &each;
   }
@@ -68,6 +84,20 @@ class Defining final : public ext::BuiltInDefinition {
     if (said != "pass" && said != "refuse") mistake("on_failure", "expected one of pass, refuse");
     return said == "refuse";
   }
+  void read_supervision() {
+    const std::string strategy = take("supervision");
+    if (has("supervision") && strategy != "restart" && strategy != "stop")
+      mistake("supervision", "expected one of restart, stop");
+    code_.is_supervised = strategy != "stop";
+    code_.dead_letter_topic = has("dead_letter_topic") ? take("dead_letter_topic") : extension_.name + "-dead-letters";
+    asked_.emplace_back("dead_letter_topic");
+    if (!is_valid_topic_name(code_.dead_letter_topic)) mistake("dead_letter_topic", "expected the name of a topic");
+    code_.dead_letter_attempts = integer("dead_letter_attempts", 3, 1, 1000, {});
+    code_.settings.pop_back();  // It is the broker's setting, and not the extension's.
+  }
+  void check_actors() {
+    if (actors_ && code_.at_each_shard) mistake({}, "it has both actors and at_each_shard");
+  }
   void refuse_unasked() {
     for (const auto& [key, value] : given_) {
       if (std::ranges::count(asked_, key) != 0) continue;
@@ -78,7 +108,7 @@ class Defining final : public ext::BuiltInDefinition {
   }
 
   std::string_view name() const override { return extension_.name; }
-  void describe(std::string about) override { extension_.about = std::move(about); }
+  void describe(std::string about) override { code_.about = std::move(about); }
 
   std::string text(std::string_view key, std::string_view usual, std::string_view about) override {
     return std::get<std::string>(read(key, SettingKind::text, std::string(usual), about));
@@ -106,22 +136,30 @@ class Defining final : public ext::BuiltInDefinition {
   ext::Metric& counter(std::string_view what, std::string_view about) override { return figure(what, about, true); }
   ext::Metric& gauge(std::string_view what, std::string_view about) override { return figure(what, about, false); }
 
-  void on_each_loop(std::function<void(ext::Host&)> start) override { set_once(extension_.on_each_loop, start); }
-  void on_each_node(std::function<void(ext::Host&)> start) override { set_once(extension_.on_each_node, start); }
+  void on_each_loop(std::function<void(ext::Host&)> start) override { set_once(code_.on_each_loop, start); }
+  void on_each_node(std::function<void(ext::Host&)> start) override { set_once(code_.on_each_node, start); }
   void at_each_shard(std::size_t shards, std::function<void(ext::Shard&)> start) override {
     if (shards == 0 || shards > kMostShards) mistake({}, fmt::format("expected 1 to {} shards", kMostShards));
-    extension_.shards = shards;
-    set_once(extension_.at_each_shard, start);
+    code_.shards = shards;
+    set_once(code_.at_each_shard, start);
   }
   void assignor(std::string name, std::function<void(ext::Assignment&)> assign) override {
     if (name == "uniform" || name == "range") mistake({}, "its assignor has the name of one of the broker's");
-    extension_.assignor_name = std::move(name);
-    set_once(extension_.assign, assign);
+    code_.assignor_name = std::move(name);
+    set_once(code_.assign, assign);
   }
   std::string data_directory() const override { return settings_.storage.path; }
-  void fail_closed() override { extension_.fails_closed = true; }
-  void go_on_when_slow() override { extension_.goes_on_when_slow = true; }
-  void take_requests_of_all() override { extension_.takes_requests_of_all = true; }
+  void fail_closed() override { code_.fails_closed = true; }
+  void go_on_when_slow() override { code_.goes_on_when_slow = true; }
+  void take_requests_of_all() override { code_.takes_requests_of_all = true; }
+  Actors& actors() override {
+    if (actors_) return *actors_;
+    actors_.emplace(*this);
+    code_.actors = actors_->catalog();
+    code_.shards = static_cast<std::size_t>(
+        integer("actor_shards", 4, 1, kMostShards, "The number of shards for its actors. The first start fixes it."));
+    return *actors_;
+  }
 
  private:
   SettingValue read(std::string_view key, SettingKind kind, SettingValue value, std::string_view about,
@@ -138,18 +176,18 @@ class Defining final : public ext::BuiltInDefinition {
       mistake(key, reference.empty()
                        ? parsed.error()
                        : "expected " + expectation(setting) + ", which " + reference + " does not contain");
-    extension_.settings.push_back(
+    code_.settings.push_back(
         {std::string(key), reference.empty() ? format_setting(setting, value) : reference, std::string(about)});
     return value;
   }
 
   ext::Metric& figure(std::string_view what, std::string_view about, bool counts) {
-    if (!is_plain_word(what) || std::ranges::count(extension_.figures, what, &Extension::Figure::what) != 0)
+    if (!is_plain_word(what) || std::ranges::count(code_.figures, what, &ExtensionCode::Figure::what) != 0)
       mistake({},
               fmt::format(
                   "its metric '{}' is declared twice, or has characters other than lowercase letters, digits and '_'",
                   what));
-    return extension_.figures.emplace_back(what, about, counts).value;
+    return code_.figures.emplace_back(what, about, counts).value;
   }
 
   template <class Function>
@@ -158,7 +196,9 @@ class Defining final : public ext::BuiltInDefinition {
     place = std::move(function);
   }
 
-  Extension& extension_;
+  const Extension& extension_;
+  ExtensionCode& code_;
+  std::optional<ActorCatalogBuilder> actors_;
   const Settings& settings_;
   std::vector<SettingsMistake>& mistakes_;
   std::map<std::string, const ExtensionValue*, std::less<>> given_;  ///< the last of each
@@ -167,7 +207,7 @@ class Defining final : public ext::BuiltInDefinition {
 
 class ExtensionLoader {
  public:
-  explicit ExtensionLoader(const Settings& settings) : settings_(settings) {}
+  explicit ExtensionLoader(const Settings& settings, std::uint64_t reload = 0) : settings_(settings), reload_(reload) {}
 
   Result<ExtensionList, std::vector<SettingsMistake>> load() {
     for (const std::string& each : settings_.extensions.load) is_plain_word(each) ? add(each, {}) : add_file(each);
@@ -176,7 +216,7 @@ class ExtensionLoader {
     for (const ExtensionValue& each : settings_.extensions.values) add(each.extension, each.origin);
     for (const ext::Entry* each : compiled_in())
       if (settings_.extensions.loads_built_ins && runs_by_default(each->name)) add(each->name, {});
-    if (std::ranges::count_if(loaded_, [](const auto& each) { return each->assign != nullptr; }) > 1)
+    if (std::ranges::count_if(loaded_, [](const auto& each) { return each->code().assign != nullptr; }) > 1)
       mistakes_.push_back({{}, "extensions: more than one has an assignor"});
     for (const NamedListener& each : settings_.more_listeners)
       if (each.protocol == ListenerProtocol::extension && !is_loaded(each.name))
@@ -191,7 +231,7 @@ class ExtensionLoader {
   }
 
   void add_file(const std::string& file) {
-    const auto entry = open_file(file);
+    const auto entry = open_file(file, reload_);
     if (!entry) return mistakes_.push_back({{}, fmt::format("extensions: '{}' {}", file, entry.error())});
     if (is_loaded((*entry)->name))
       return mistakes_.push_back(
@@ -204,39 +244,45 @@ class ExtensionLoader {
     if (is_loaded(name)) return;
     Extension& extension = *loaded_.emplace_back(std::make_shared<Extension>());
     extension.name = name;
-    extension.origin = file;
-    Defining it(extension, settings_, mistakes_);
+    const auto code = std::make_shared<ExtensionCode>();
+    extension.install(code);
+    code->origin = file;
+    Defining it(extension, *code, settings_, mistakes_);
     if (!is_plain_word(name)) return it.mistake({}, "a name must be 1 to 64 lowercase letters, digits and '_'");
     const bool is_lua = !entry && it.has("lua");
-    if (!entry && !is_lua && !(entry = find_entry(extension, it, named_at))) return;
-    extension.role = it.take("role");
+    if (!entry && !is_lua && !(entry = find_entry(*code, it, named_at))) return;
+    code->role = it.take("role");
     const std::optional<bool> fails_closed = it.fails_closed();
-    if (is_lua) extension.origin = "lua";
-    if (entry) extension.version = entry->version;
+    if (is_lua) code->origin = "lua";
+    if (entry) code->version = entry->version;
     extension.is_built_in = runs_by_default(name) && std::ranges::count(compiled_in(), entry) != 0;
     if (extension.is_built_in)
       extension.is_disabled = !it.flag("enabled", true, "If false, nothing of it runs, not even what is stored.");
+    else
+      it.read_supervision();
     const auto define = [&] { is_lua ? define_lua(it, it.take("lua"), fails_closed == true) : entry->define(it); };
     extension.attempt(define) ? it.refuse_unasked() : it.mistake({}, extension.why_stopped());
-    extension.fails_closed = fails_closed.value_or(extension.fails_closed);
+    it.check_actors();
+    code->fails_closed = fails_closed.value_or(code->fails_closed);
   }
 
-  const ext::Entry* find_entry(Extension& extension, Defining& it, const std::optional<SettingOrigin>& named_at) {
+  const ext::Entry* find_entry(ExtensionCode& code, Defining& it, const std::optional<SettingOrigin>& named_at) {
     if (it.has("file")) {
-      const auto entry = open_file(extension.origin = it.take("file"));
-      if (!entry) it.mistake("file", fmt::format("'{}' {}", extension.origin, entry.error()));
+      const auto entry = open_file(code.origin = it.take("file"), reload_);
+      if (!entry) it.mistake("file", fmt::format("'{}' {}", code.origin, entry.error()));
       return entry.value_or(nullptr);
     }
-    extension.origin = "compiled in";
+    code.origin = "compiled in";
     for (const ext::Entry* each : compiled_in())
-      if (each->name == extension.name) return each;
+      if (each->name == it.name()) return each;
     mistakes_.push_back({named_at, fmt::format("extensions.{}: none of that name is loaded or compiled in; expected "
                                                "'file' or 'lua' below it, or --extension FILE",
-                                               extension.name)});
+                                               it.name())});
     return nullptr;
   }
 
   const Settings& settings_;
+  const std::uint64_t reload_;
   ExtensionList loaded_;
   std::vector<SettingsMistake> mistakes_;
 };
@@ -245,6 +291,33 @@ class ExtensionLoader {
 
 Result<ExtensionList, std::vector<SettingsMistake>> load_extensions(const Settings& settings) {
   return ExtensionLoader(settings).load();
+}
+
+void set_extension_settings_reader(ExtensionSettingsReader reader) {
+  settings_reader() = std::move(reader);
+}
+
+Result<std::shared_ptr<const ExtensionCode>, std::string> load_extension_again(Settings settings,
+                                                                               const Extension& running) {
+  static std::atomic<std::uint64_t> reloads = 0;
+  if (settings_reader()) {
+    auto current = settings_reader()();
+    if (!current) return Unexpected{format_mistake(current.error().front())};
+    settings.extensions = std::move(*current);
+  }
+  settings.more_listeners.clear();
+  settings.extensions.loads_built_ins = false;
+  std::erase_if(settings.extensions.values, [&](const ExtensionValue& it) { return it.extension != running.name; });
+  std::erase_if(settings.extensions.load,
+                [&](const std::string& it) { return it != running.name && it != running.code().origin; });
+  const auto loaded = ExtensionLoader(settings, ++reloads).load();
+  if (!loaded) return Unexpected{format_mistake(loaded.error().front())};
+  const auto found = std::ranges::find(*loaded, running.name, &Extension::name);
+  if (found == loaded->end()) return Unexpected{std::string("the settings do not name it any more")};
+  const ExtensionCode& code = (*found)->code();
+  if (code.assignor_name != running.code().assignor_name || !code.assign != !running.code().assign)
+    return Unexpected{std::string("adding, renaming or removing an assignor needs a restart of the node")};
+  return (*found)->share_code();
 }
 
 }  // namespace braid

@@ -1,6 +1,7 @@
 // Braid, Apache-2.0.
 #include "actors/extensions/shard.hpp"
 
+#include "actors/extensions/output_tap.hpp"
 #include "actors/log/partition/batch_check.hpp"
 #include "actors/registry/topic_schemas.hpp"
 #include "config/units.hpp"
@@ -10,7 +11,7 @@
 namespace braid {
 namespace {
 
-constexpr std::int64_t kTransactionTimeoutMs = 60'000;
+constexpr std::int64_t kTransactionTimeoutMs = 60'000, kRecoverAgainMs = 250;
 /// Of a value in memory, beside its bytes.
 constexpr std::size_t kStateEntryBytes = 128;
 
@@ -36,6 +37,7 @@ class ShardState::Draft final : public BatchTransaction {
     const kafka::OpenTopic topic = shard_.it_.kafka_->open_topic(Verb::write, record.topic);
     if (!topic) return void(status = status_from(topic, record.topic));
     if (!can_take(*topic, record)) return void(status = status_from(Errc::invalid_record));
+    if (extension_output_tap) extension_output_tap(record.topic, record.value);
     add(topic.ref(), partition_of(*topic, record, shard_.it_.place_.index), record.key, record.value,
         headers_of(record));
   }
@@ -45,6 +47,7 @@ class ShardState::Draft final : public BatchTransaction {
     if (!topic) return void(status = status_from(topic, record.topic));
     if (topic->internal || (!record.has_key() && topic->settings.compacts()))
       return void(status = status_from(Errc::invalid_record));
+    if (extension_output_tap) extension_output_tap(record.topic, record.value);
     const auto count = static_cast<std::int32_t>(topic->partitions.size());
     std::vector<HeaderView> headers;
     for (const ext::Header& each : record.headers) headers.push_back({each.name, each.value});
@@ -165,7 +168,7 @@ ShardState::ShardState(ExtensionInstance& instance)
 void ShardState::give_up(std::string_view why) {
   if (std::exchange(has_given_up_, true)) return;
   it_.extension.say(log::Level::info, fmt::format("shard {} starts again: {}", partition_, why));
-  it_.place_.failed();
+  it_.place_.failed(kRecoverAgainMs);
   it_.quit();
 }
 
@@ -212,9 +215,10 @@ void ShardState::apply(std::string_view key, std::optional<std::string_view> val
   std::uint64_t bytes = memory_.bytes();
   if (const auto was = table.find(key.substr(1)); was != table.end()) {
     bytes -= kStateEntryBytes + key.size() + was->second.size();
-    table.erase(was);
+    value ? void(was->second = std::string(*value)) : void(table.erase(was));
+  } else if (value) {
+    table.emplace(key.substr(1), *value);
   }
-  if (value) table.emplace(key.substr(1), *value);
   memory_.set(bytes + (value ? kStateEntryBytes + key.size() + value->size() : 0));
 }
 
@@ -239,7 +243,7 @@ void ShardState::commit(Fill fill, ext::Done done) {
 void ShardState::commit_next() {
   const auto draft = std::make_shared<Draft>(*this);
   commits_.front().first(*draft);
-  if (it_.extension.is_stopped()) return;  // perhaps in the midst of it
+  if (it_.has_failed()) return;  // perhaps in the midst of it
   check_schemas(draft);
 }
 

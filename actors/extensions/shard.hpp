@@ -9,6 +9,7 @@
 #include <list>
 
 #include "actors/extensions/instance.hpp"
+#include "actors/extensions/partition_handler.hpp"
 #include "actors/extensions/transaction_client.hpp"
 
 namespace braid {
@@ -40,14 +41,16 @@ class ShardState {
 
   using Fill = std::function<void(ext::Transaction&)>;
   void commit(Fill fill, ext::Done done);
-  using Each = std::function<void(const ext::Record&, ext::Transaction&)>;
-  void follow(std::string topic, Each each);
+  /// It gets a name for the partition, which differs for a topic that is created again.
+  using MakeHandler = std::function<std::unique_ptr<PartitionHandler>(const std::string& partition_name)>;
+  void follow(std::string topic, MakeHandler make_handler);
 
  private:
   class Draft;
   struct Followed {
     std::string topic;
-    Each each;
+    MakeHandler make_handler;
+    std::map<std::int32_t, std::unique_ptr<PartitionHandler>> handlers = {};
     std::map<std::int32_t, TopicId> partitions = {};  ///< that are being read, and of which topic of that name
   };
   using Records = std::shared_ptr<const ExtensionAgent::RecordsRead>;

@@ -10,9 +10,6 @@
 namespace braid {
 namespace {
 
-/// Of the loop, for the records of one transaction.
-constexpr std::int64_t kFillUs = 3000;
-constexpr std::size_t kMostRecordsOfTransaction = 5000;
 constexpr std::int64_t kFollowAgainMs = 1000;
 
 /// The epoch, plus one, is kept as the position in a partition that no topic has.
@@ -26,8 +23,8 @@ std::int32_t place_of_followed(std::int32_t partition) {
 
 }  // namespace
 
-void ShardState::follow(std::string topic, Each each) {
-  Followed& followed = followed_.emplace_back(Followed{std::move(topic), std::move(each)});
+void ShardState::follow(std::string topic, MakeHandler make_handler) {
+  Followed& followed = followed_.emplace_back(Followed{std::move(topic), std::move(make_handler)});
   it_.services.directory.on_change(it_.guard([this, &followed](const DirectoryChange&) { find_partitions(followed); }),
                                    it_.lifetime());
   it_.soon([this, &followed] { find_partitions(followed); });
@@ -36,8 +33,10 @@ void ShardState::follow(std::string topic, Each each) {
 void ShardState::find_partitions(Followed& followed) {
   const TopicRef topic = it_.services.directory.find(followed.topic);
   for (std::size_t i = it_.place_.index; topic && i < topic->partitions.size(); i += it_.place_.count)
-    if (const auto partition = static_cast<std::int32_t>(i); followed.partitions.emplace(partition, topic->id).second)
+    if (const auto partition = static_cast<std::int32_t>(i); followed.partitions.emplace(partition, topic->id).second) {
+      followed.handlers[partition] = followed.make_handler(position_key(followed.topic, partition));
       resume_following(followed, partition, topic->partitions[i].id);
+    }
 }
 
 void ShardState::resume_following(Followed& followed, std::int32_t partition, PartitionId log) {
@@ -62,27 +61,28 @@ void ShardState::read_next(Followed& followed, std::int32_t partition, Offset fr
 
 void ShardState::work_through(Followed& followed, const Records& read, std::size_t first) {
   const std::int32_t partition = read->records.front().partition;
-  const auto behind = std::make_shared<std::size_t>(first);
-  const auto fill = [=, this, &followed](ext::Transaction& transaction) {
+  PartitionHandler& handler = *followed.handlers.at(partition);
+  const auto behind = std::make_shared<std::optional<std::size_t>>();
+  const auto fill = [=, this, &followed, &handler](ext::Transaction& transaction) {
     // The offsets of a topic that is gone say nothing of the one that has its name now.
     const TopicRef topic = it_.services.directory.find(followed.topic);
     if (!topic || topic->id != followed.partitions.at(partition)) return;
-    const std::int64_t until_us = it_.loop().now_us() + kFillUs;
-    const std::size_t most = std::min(read->records.size(), first + kMostRecordsOfTransaction);
-    do {
-      const ext::Record& record = read->records[*behind];
-      it_.run([&] { followed.each(record, transaction); });
-    } while (++*behind < most && it_.loop().now_us() < until_us);
-    const std::int64_t next = *behind < read->records.size() ? read->records[*behind].offset : read->next.value;
+    const std::size_t end = first + handler.handle(std::span(read->records).subspan(first), transaction);
+    *behind = end;
+    if (end == first) return;
+    const std::int64_t next = end < read->records.size() ? read->records[end].offset : read->next.value;
     transaction.advance(followed.topic, partition, next);
     transaction.advance(followed.topic, place_of_followed(partition), next);
     if (position(followed.topic, place_of_epoch(partition)) != read->epoch.value + 1)
       transaction.advance(followed.topic, place_of_epoch(partition), read->epoch.value + 1);
   };
-  commit(fill, [=, this, &followed](const ext::Status& status) {
-    if (!status) return try_again(followed, partition, status);
-    if (*behind == first) return try_again(followed, partition, {ext::Status::Code::not_found, "it was deleted"});
-    *behind < read->records.size() ? work_through(followed, read, *behind) : read_next(followed, partition, read->next);
+  commit(fill, [=, this, &followed, &handler](const ext::Status& status) {
+    if (!*behind) return try_again(followed, partition, {ext::Status::Code::not_found, "it was deleted"});
+    const auto go_on = [=, this, &followed, next = status ? **behind : first] {
+      next < read->records.size() ? work_through(followed, read, next) : read_next(followed, partition, read->next);
+    };
+    const std::int64_t delay_ms = handler.conclude(status);
+    delay_ms == 0 ? go_on() : void(it_.start_timer(delay_ms, go_on));
   });
 }
 

@@ -15,7 +15,7 @@ constexpr std::int32_t kDebtOfSlowCall = 100, kMostDebt = 4 * kDebtOfSlowCall;
 void count_slow(Extension& it, std::atomic<std::int32_t>& debt, std::int32_t before, const std::string& what) {
   ++it.slow_calls;
   it.say(log::Level::warning, "it " + what);
-  if (it.goes_on_when_slow) return;
+  if (it.code().goes_on_when_slow) return;
   std::int32_t found = debt;
   do {
     if (found > before) return;
@@ -63,17 +63,48 @@ void Extension::stop(const std::string& why) {
   const std::lock_guard lock(mutex_);
   if (is_stopped_.exchange(true)) return;
   why_stopped_ = why;
-  log::error("extension", {{"name", name}}, "stopped, and not called any more: {}", why);
+  if (code().is_supervised)
+    log::error("extension", {{"name", name}}, "stopped, and will be restarted: {}", why);
+  else
+    log::error("extension", {{"name", name}}, "stopped, and not called any more: {}", why);
+  if (stopped_) stopped_();
 }
 
-void Extension::stop_after_exception() {
+void Extension::resume() {
+  const std::lock_guard lock(mutex_);
+  why_stopped_.clear();
+  debt_ = 0;
+  is_stopped_ = false;
+}
+
+void Extension::watch_stops(std::function<void()> stopped) {
+  const std::lock_guard lock(mutex_);
+  stopped_ = std::move(stopped);
+  if (stopped_ && is_stopped()) stopped_();
+}
+
+void Extension::install(std::shared_ptr<const ExtensionCode> code) {
+  const std::lock_guard lock(mutex_);
+  code_.store(installed_.emplace_back(std::move(code)).get(), std::memory_order_release);
+}
+
+std::shared_ptr<const ExtensionCode> Extension::share_code() const {
+  const std::lock_guard lock(mutex_);
+  return installed_.back();
+}
+
+std::string describe_current_exception() {
   try {
     throw;
   } catch (const std::exception& thrown) {
-    stop(std::string("it threw an exception: ") + thrown.what());
+    return std::string("it threw an exception: ") + thrown.what();
   } catch (...) {
-    stop("it threw an exception");
+    return "it threw an exception";
   }
+}
+
+void Extension::stop_after_exception() {
+  stop(describe_current_exception());
 }
 
 std::string Extension::why_stopped() const {

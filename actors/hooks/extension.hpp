@@ -5,9 +5,9 @@
 #pragma once
 
 #include <braid/extension.hpp>
-#include <deque>
 #include <mutex>
 
+#include "actors/hooks/extension_code.hpp"
 #include "runtime/coarse_clock.hpp"
 #include "runtime/log.hpp"
 
@@ -19,26 +19,17 @@ class Extension : public std::enable_shared_from_this<Extension> {
  public:
   static constexpr std::int64_t kSlowUs = 10'000;
 
-  std::string name, about;
-  std::string origin;  ///< its file, "compiled in" or "lua"
-  std::string role;    ///< whose rights it has; empty: all
-  bool fails_closed = false, goes_on_when_slow = false, takes_requests_of_all = false;
-  bool is_built_in = false;               ///< See <braid/built_in.hpp>.
-  bool is_disabled = false;               ///< A built-in one that the settings turn off. It has no instances.
-  bool is_the_brokers = false;            ///< its failures are logged, and do not stop it
-  std::uint32_t version = ext::kVersion;  ///< of the interface that it was built for
-  struct Setting {
-    std::string key, value, about;
-  };
-  std::vector<Setting> settings;
-  struct Figure {
-    Figure(std::string_view its_name, std::string_view help, bool counts)
-        : what(its_name), about(help), is_counter(counts) {}
-    std::string what, about;
-    bool is_counter;
-    ext::Metric value = 0;
-  };
-  std::deque<Figure> figures;
+  Extension() { install(std::make_shared<ExtensionCode>()); }
+
+  /// These may be called from any thread. Code that is replaced is kept, because other threads may still be running it.
+  const ExtensionCode& code() const { return *code_.load(std::memory_order_acquire); }
+  void install(std::shared_ptr<const ExtensionCode> code);
+  std::shared_ptr<const ExtensionCode> share_code() const;
+
+  std::string name;
+  bool is_built_in = false;     ///< See <braid/built_in.hpp>.
+  bool is_disabled = false;     ///< A built-in one that the settings turn off. It has no instances.
+  bool is_the_brokers = false;  ///< its failures are logged, and do not stop it
   /// Shown as long as an instance keeps its value. These two from any thread.
   struct LabelledFigure {
     std::string what, about;
@@ -50,13 +41,7 @@ class Extension : public std::enable_shared_from_this<Extension> {
   /// Those of a name stand together.
   std::vector<LabelledFigure> labelled_figures() const;
 
-  std::function<void(ext::Host&)> on_each_loop, on_each_node;
-  std::function<void(ext::Shard&)> at_each_shard;
-  std::size_t shards = 0;
-  std::string assignor_name;
-  std::function<void(ext::Assignment&)> assign;
-
-  std::atomic<std::uint64_t> dropped = 0, refused = 0, slow_calls = 0;
+  std::atomic<std::uint64_t> dropped = 0, refused = 0, slow_calls = 0, restarts = 0, dead_letters = 0;
 
   /// Whether the log of a built-in one exists, so that it may have definitions. Every node knows that.
   std::atomic<bool> is_used = false;
@@ -106,6 +91,10 @@ class Extension : public std::enable_shared_from_this<Extension> {
   bool is_stopped() const { return is_stopped_.load(std::memory_order_relaxed); }
   void stop(const std::string& why);
   std::string why_stopped() const;
+  /// Lets a stopped extension run again. None of its earlier instances may be left.
+  void resume();
+  /// `stopped` runs on the thread that stops it, under its lock. An empty function ends the watch.
+  void watch_stops(std::function<void()> stopped);
 
   /// An instance that answers HTTP. `answer` is for that loop.
   struct Responder {
@@ -123,6 +112,9 @@ class Extension : public std::enable_shared_from_this<Extension> {
   void note_long_call(std::int64_t took_us);
   void stop_after_exception();
 
+  std::atomic<const ExtensionCode*> code_ = nullptr;
+  std::vector<std::shared_ptr<const ExtensionCode>> installed_;
+  std::function<void()> stopped_;
   log::RateLimit log_limit_;
   std::atomic<bool> is_stopped_ = false;
   std::atomic<std::int32_t> debt_ = 0;
@@ -133,6 +125,9 @@ class Extension : public std::enable_shared_from_this<Extension> {
   std::size_t labelled_at_sweep_ = 0;
   std::vector<std::weak_ptr<const std::string>> problems_;
 };
+
+/// Call it in a catch block. It returns a clause that begins with "it threw".
+std::string describe_current_exception();
 
 /// The topic that holds the state of its shards.
 std::string state_topic_of(const Extension& extension);

@@ -8,6 +8,7 @@ namespace {
 
 /// What a message that waits costs beside its bytes, with its client and who waits for it.
 constexpr std::size_t kWaitingMessageBytes = 1024;
+constexpr std::int64_t kLookForRestartMs = 100;
 
 }  // namespace
 
@@ -83,6 +84,9 @@ bool Gate::judge(HookedMessage& message) {
     while (hook.rank >= message.next_rank_ && !hook.is_removed) {
       if (hook.rank != message.next_rank_ && message.changes_) message.changes_->shown_key = 0;  // another has gone
       message.next_rank_ = hook.rank;
+      if (!hook.call || hook.owner->is_stopped()) [[unlikely]] {
+        if (await_restart(message, *hook.owner)) return false;
+      }
       ext::Verdict verdict = ext::Verdict::pass;
       const auto call = [&] {
         verdict = hook.call(message);
@@ -104,8 +108,20 @@ bool Gate::judge(HookedMessage& message) {
   return true;
 }
 
+/// Kafka's consumers and the admin port's clients ask again by themselves. MQTT's and AMQP's would not.
+bool Gate::await_restart(HookedMessage& message, Extension& of) {
+  const std::string_view protocol = message.client().protocol();
+  if (way_ != Way::out || !of.code().fails_closed || !of.code().is_supervised ||
+      (protocol != "mqtt" && protocol != "amqp"))
+    return false;
+  message.waiting_ = std::make_shared<WaitingMessage>(message, *this);
+  message.waiting_->asked_ = &of;
+  message.waiting_->awaits_restart_ = true;
+  return true;
+}
+
 inline bool Gate::take_verdict(HookedMessage& message, Extension& of, std::optional<ext::Verdict> verdict) {
-  if (verdict ? *verdict == ext::Verdict::pass : !of.fails_closed) {
+  if (verdict ? *verdict == ext::Verdict::pass : !of.code().fails_closed) {
     if (!message.parts_.has_more_keys || of.is_the_brokers || !message.show_next_key()) ++message.next_rank_;
     return true;
   }
@@ -154,7 +170,8 @@ void Gate::line_up(HookedMessage& message, std::function<void(HookedMessage&)> j
 
 void Gate::await_first() {
   if (!line_.front()->asked_) return holds_enough() ? void() : be_due();
-  deadline_ = hooks_.loop().after(Hooks::kAnswerWithinMs, [gate = weak_from_this()] {
+  const std::int64_t wait_ms = line_.front()->awaits_restart_ ? kLookForRestartMs : Hooks::kAnswerWithinMs;
+  deadline_ = hooks_.loop().after(wait_ms, [gate = weak_from_this()] {
     if (const auto self = gate.lock()) {
       self->deadline_ = {};
       self->line_.front()->is_overdue_ = true;
@@ -170,9 +187,9 @@ bool Gate::judge_first() {
   } else {
     if (!first.answer_ && !first.is_overdue_) return false;
     hooks_.loop().cancel(std::exchange(deadline_, {}));
-    if (!first.answer_) first.asked_->note_slow("has not answered for a postponed message");
+    if (!first.answer_ && !first.awaits_restart_) first.asked_->note_slow("has not answered for a postponed message");
     // A reader may not get it, and nobody else would take it away: so that hook is asked again, until it is stopped.
-    const bool asks_again = !first.answer_ && way_ == Way::out && first.asked_->fails_closed;
+    const bool asks_again = !first.answer_ && way_ == Way::out && first.asked_->code().fails_closed;
     if (!asks_again && !take_verdict(first.copy_, *first.asked_, first.answer_)) return true;
   }
   if (judge(first.copy_)) return true;

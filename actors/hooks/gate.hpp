@@ -46,6 +46,7 @@ class WaitingMessage final : public ext::Postponed {
   Extension* asked_ = nullptr;  ///< whose hook has postponed it; null: it waits for its turn
   std::optional<ext::Verdict> answer_;
   bool is_overdue_ = false;
+  bool awaits_restart_ = false;  ///< The hook has not seen it, because its extension is restarting.
   std::function<void(HookedMessage&)> judged_;
 };
 
@@ -99,6 +100,8 @@ class Gate : public std::enable_shared_from_this<Gate> {
   bool judge(HookedMessage& message);
   /// Of the hook at the message's rank; nothing: it has failed. False: the message has its fate.
   bool take_verdict(HookedMessage& message, Extension& of, std::optional<ext::Verdict> verdict);
+  /// Returns true if the message is to wait until the extension runs again.
+  bool await_restart(HookedMessage& message, Extension& of);
   Fate ask_slowly(HookedMessage& message, Mark mark);
   void line_up(HookedMessage& message, std::function<void(HookedMessage&)> judged);
   void await_first();

@@ -14,7 +14,10 @@ Hooks& Hooks::of(LoopServices& services) {
 
 Hooks::Hooks(LoopServices& services) : services_(services), waiting_memory_(services.budget) {
   own_.name = "broker";
-  own_.fails_closed = own_.goes_on_when_slow = own_.is_the_brokers = true;
+  own_.is_the_brokers = true;
+  auto code = std::make_shared<ExtensionCode>();
+  code->fails_closed = code->goes_on_when_slow = true;
+  own_.install(std::move(code));
 }
 
 /// What waits at a gate may own it.
@@ -75,13 +78,32 @@ bool Hooks::looks_at(std::string_view whole_topic) const {
 
 /// Sessions may end behind it, and their messages fare as if it had failed.
 void Hooks::remove(const Extension& owner) {
-  for (MessageHooks* hooks : {&before_store_, &before_delivery_})
-    for (auto& each : *hooks)
-      if (each.owner == &owner) each.call = nullptr;
+  for (MessageHooks* hooks : {&before_store_, &before_delivery_}) {
+    bool has_placeholder = false;
+    for (auto& each : *hooks) {
+      if (each.owner != &owner) continue;
+      each.call = nullptr;
+      if (!each.is_removed) each.is_removed = std::exchange(has_placeholder, true);
+    }
+  }
   const auto is_its = [&](const auto& each) { return each.owner == &owner; };
   listeners_.remove_if(is_its);
   std::erase_if(sources, is_its);
   std::erase_if(strategies, is_its);
+  std::erase_if(observers, is_its);
+  std::erase_if(queue_policies, is_its);
+}
+
+void Hooks::finish_replacing(const Extension& owner) {
+  for (MessageHooks* hooks : {&before_store_, &before_delivery_})
+    hooks->remove_if([&](const auto& each) { return each.owner == &owner && !each.call; });
+  const auto place = [this](const auto& each) {
+    return std::ranges::find(extensions_, each.owner, &std::shared_ptr<Extension>::get) - extensions_.begin();
+  };
+  std::ranges::stable_sort(sources, {}, place);
+  std::ranges::stable_sort(strategies, {}, place);
+  std::ranges::stable_sort(queue_policies, {}, place);
+  show_presence();
 }
 
 void Hooks::show_presence() {
@@ -96,14 +118,19 @@ void Hooks::show_presence() {
 
 bool Hooks::withholds_all() const {
   return std::ranges::any_of(before_delivery_, [](const auto& each) {
-    return !each.is_removed && each.owner->fails_closed && each.owner->is_stopped();
+    return !each.is_removed && each.owner->code().fails_closed && each.owner->is_stopped();
   });
 }
 
 void Hooks::tell(const ext::Event& event) {
   const std::uint32_t known_since = event.kind == ext::Event::Kind::unsubscribed ? 2 : 1;
   for (const auto& each : listeners_)
-    if (!each.is_removed && each.owner->version >= known_since) each.owner->call(loop(), [&] { each.call(event); });
+    if (!each.is_removed && each.owner->code().version >= known_since)
+      each.owner->call(loop(), [&] { each.call(event); });
+}
+
+void Hooks::tell_observers(const ext::ActorEvent& event) {
+  for (const auto& each : observers) each.owner->call(loop(), [&] { each.call(event); });
 }
 
 // -- the loop's time --------------------------------------------------------------------------------------------------
@@ -153,7 +180,7 @@ void Hooks::authenticate(const ext::Credentials& said, ext::Host::Vouch done, st
 
 Extension* Hooks::assignor() const {
   for (const auto& each : extensions_)
-    if (each->assign) return each.get();
+    if (each->code().assign) return each.get();
   return nullptr;
 }
 
@@ -161,7 +188,7 @@ bool Hooks::assign(ext::Assignment& assignment) const {
   Extension& owner = *assignor();
   const std::vector<ext::Assignment::Partition> asked = assignment.partitions;
   return owner.attempt([&] {
-    owner.assign(assignment);
+    owner.code().assign(assignment);
     const auto is_answer = [](const auto& question, const auto& answer) {
       return answer.index == question.index && answer.topic == question.topic &&
              std::ranges::binary_search(question.readers, answer.member);

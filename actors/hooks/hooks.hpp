@@ -4,6 +4,7 @@
 // Gate. `LoopServices` points here only where there is something to call, so what is absent costs one look at a null.
 #pragma once
 
+#include <braid/policies.hpp>
 #include <list>
 #include <set>
 
@@ -28,6 +29,10 @@ class Hooks {
   void set_extensions(ExtensionList extensions);
   std::function<Destinations(const HookedMessage&)> find_destinations;
   std::function<void()> store_hooks_changed = [] {};
+  /// Restarts an extension on all loops, with its code loaded again if `reloads`. `done` runs on any thread, and gets
+  /// the reason if the extension does not run as it was asked to.
+  using Restarted = std::function<void(std::optional<std::string> failure)>;
+  std::function<void(Extension&, bool reloads, Restarted done)> restart;
 
   const ExtensionList& extensions() const { return extensions_; }
 
@@ -39,6 +44,8 @@ class Hooks {
   void add_listener(Extension& owner, std::function<void(const ext::Event&)> hook);
   /// Its instance on this loop ends.
   void remove(const Extension& owner);
+  /// A new instance has started. Until now, messages have met the hooks of the one before as if they had failed.
+  void finish_replacing(const Extension& owner);
 
   /// The broker's own hook before storing, in the place of the one before: behind all of extensions, once for a
   /// message however many keys that has, and also for what extensions send. When it throws or does not answer, the
@@ -57,10 +64,17 @@ class Hooks {
   };
   std::vector<Hook<void(const ext::Credentials&, ext::Host::Vouch)>> sources;
   std::vector<Hook<std::optional<std::size_t>(const ext::Choice&)>> strategies;
+  std::vector<Hook<void(const ext::ActorEvent&)>> observers;
+  struct QueuePolicy {
+    Extension* owner;
+    ext::QueuePolicy policy;
+  };
+  std::vector<QueuePolicy> queue_policies;
 
-  /// All is withheld until the next start, and not for what it is: what is stored has to stay so.
+  /// All is withheld until the extension runs again, and not for what it is: what is stored has to stay so.
   bool withholds_all() const;
   void tell(const ext::Event& event);
+  void tell_observers(const ext::ActorEvent& event);
   std::optional<std::size_t> choose_member(const ext::Choice& choice);
   /// `done` runs once, in a later turn; without an identity when no source knows that user, or answers.
   void authenticate(const ext::Credentials& said, ext::Host::Vouch done, std::size_t first = 0);

@@ -8,6 +8,7 @@
 
 #include <stdexcept>
 
+#include "actors/lua/actors.hpp"
 #include "actors/lua/sandbox.hpp"
 
 namespace braid::lua {
@@ -26,14 +27,20 @@ class Script {
       : host_(host), sandbox_(limits, [host] { return host ? host->now_us() : 0; }) {}
 
   std::optional<std::string> load(const std::string& text) {
-    return sandbox_.protect([&](lua_State* state) {
+    auto error = sandbox_.protect([&](lua_State* state) {
       *static_cast<Script**>(lua_getextraspace(state)) = this;
-      Sandbox::open_library(state);
+      Sandbox::open_library(state, host_ ? host_->random() : 0);
       open_broker(state);
+      actors_.open(state);
       if (luaL_loadbufferx(state, text.data(), text.size(), "=line", "t") != LUA_OK) lua_error(state);
       lua_call(state, 0, 0);
     });
+    actors_.close_declarations();
+    return error;
   }
+  ScriptActors& actors() { return actors_; }
+  /// In the script of a shard, `braid.publish` would not be part of the actor's transaction.
+  void forbid_publishing() { may_publish_ = false; }
   bool has(const char* function) {
     bool is_there = false;
     sandbox_.protect([&](lua_State* state) { is_there = lua_getglobal(state, function) == LUA_TFUNCTION; });
@@ -133,6 +140,7 @@ class Script {
     return lua_pushboolean(state, message_of(state).client().has_role(text_at(state, 2))), 1;
   }
   static int publish(lua_State* state) {
+    if (!of(state).may_publish_) luaL_error(state, "an actor publishes with self:publish");
     if (++of(state).publishes_ > kMostPublishes) luaL_error(state, "too many messages are published");
     return host_of(state).publish({.topic = std::string(text_at(state, 1)), .value = std::string(text_at(state, 2))}),
            0;
@@ -161,10 +169,29 @@ class Script {
 
   ext::Host* const host_;
   Sandbox sandbox_;
+  ScriptActors actors_{sandbox_};
   ext::Message* message_ = nullptr;
-  bool is_storing_ = false;
+  bool is_storing_ = false, may_publish_ = true;
   std::size_t header_changes_ = 0, publishes_ = 0;
 };
+
+/// Each type has its own copy of the script on each shard.
+void define_actors(ext::Definition& it, ScriptActors& declared, const std::string& text, Sandbox::Limits limits) {
+  if (const auto name = declared.find_type_without_record_handler())
+    return it.mistake("lua", "the actor " + *name + " has a feed, and so needs a function record");
+  for (const auto& [name, type] : declared.types()) {
+    it.actors().add_type(name, [=, name = name](ext::Host& shard) -> ext::Definition::Actors::Activate {
+      auto& script = shard.keep<Script>(limits, &shard);
+      script.forbid_publishing();
+      if (const auto error = script.load(text)) throw std::runtime_error(*error);
+      return [&actors = script.actors(), &own = script.actors().types().at(name)](
+                 std::optional<std::string_view> state) { return actors.activate(own, state); };
+    });
+    if (!type.topic.empty()) it.actors().feed_from_topic(name, type.topic);
+    if (!type.filter.empty()) it.actors().feed_from_filter(name, type.filter);
+  }
+  for (const auto& [name, partitions] : declared.topics()) it.actors().create_topic(name, partitions);
+}
 
 }  // namespace
 }  // namespace braid::lua
@@ -180,8 +207,12 @@ void define_lua(ext::Definition& it, const std::string& text, bool fails_closed)
   it.go_on_when_slow();
   lua::Script trial(limits, nullptr);
   if (const auto error = trial.load(text)) return it.mistake("lua", *error);
-  if (!trial.has("before_store") && !trial.has("before_delivery") && !trial.has("on_event"))
-    return it.mistake("lua", "expected a function before_store, before_delivery or on_event");
+  const bool has_actors = !trial.actors().types().empty();
+  if (has_actors || !trial.actors().topics().empty()) lua::define_actors(it, trial.actors(), text, limits);
+  if (!trial.has("before_store") && !trial.has("before_delivery") && !trial.has("on_event")) {
+    if (!has_actors) it.mistake("lua", "expected a function before_store, before_delivery or on_event, or an actor");
+    return;
+  }
 
   it.on_each_loop([=, &errors](ext::Host& host) {
     auto& script = host.keep<lua::Script>(limits, &host);

@@ -12,6 +12,7 @@
 #include <new>
 #include <utility>
 
+#include "actors/lua/library.hpp"
 #include "config/json.hpp"
 
 namespace braid::lua {
@@ -146,12 +147,16 @@ void* Sandbox::allocate(void* self, void* block, std::size_t old_bytes, std::siz
 }
 
 void Sandbox::count(lua_State* state, lua_Debug*) {
+  charge(state, kCountedTogether);
+}
+
+void Sandbox::charge(lua_State* state, std::int64_t instructions) {
   void* self = nullptr;
   lua_getallocf(state, &self);
   Sandbox& it = *static_cast<Sandbox*>(self);
   const std::int64_t now_us = it.now_us_(), before_us = std::exchange(it.counted_at_us_, now_us);
   if (it.instructions_ != 0) it.taken_us_ += std::min(now_us - before_us, kMostCountedUs);
-  if ((it.instructions_ += kCountedTogether) > it.limits_.instructions)
+  if ((it.instructions_ += instructions) > it.limits_.instructions)
     luaL_error(state, "more instructions than lua_instructions");
   if (it.taken_us_ > kLongestCallUs) luaL_error(state, "it takes too long");
 }
@@ -171,7 +176,7 @@ std::optional<std::string> Sandbox::protect(const std::function<void(lua_State*)
   return error;
 }
 
-void Sandbox::open_library(lua_State* state) {
+void Sandbox::open_library(lua_State* state, std::uint64_t random_seed) {
   for (const luaL_Reg& each : {luaL_Reg{LUA_GNAME, luaopen_base},
                                {"string", luaopen_string},
                                {"table", luaopen_table},
@@ -181,11 +186,15 @@ void Sandbox::open_library(lua_State* state) {
     lua_pop(state, 1);
   }
   remove_fields(state, LUA_GNAME,
-                {"dofile", "loadfile", "load", "print", "warn", "collectgarbage", "pcall", "xpcall", "getmetatable",
-                 "setmetatable"});
-  remove_fields(state, "string", {"find", "match", "gmatch", "gsub", "rep", "dump"});
-  remove_fields(state, "table", {"insert", "remove", "move", "sort"});
-  remove_fields(state, "math", {"random", "randomseed"});
+                {"dofile", "loadfile", "load", "print", "warn", "collectgarbage", "getmetatable", "setmetatable"});
+  remove_fields(state, "string", {"dump"});
+  lua_getglobal(state, "math");
+  lua_getfield(state, -1, "randomseed");
+  lua_pushinteger(state, static_cast<lua_Integer>(random_seed));
+  lua_call(state, 1, 0);
+  lua_pop(state, 1);
+  replace_pattern_functions(state);
+  replace_unbounded_functions(state);
   luaL_newmetatable(state, "list");
   const luaL_Reg functions[] = {{"from_json", from_json}, {"to_json", write_json}, {"find", find_text}, {}};
   lua_newtable(state);

@@ -1,8 +1,8 @@
 // Braid, Apache-2.0.
 //
 // A state of Lua that can harm nobody: it has no files, no other code, so much memory and no more, and each call ends
-// after so many instructions. Of Lua's library it lacks all that could loop where no instruction is counted (patterns,
-// `rep`, moving and sorting tables, finalizers), and all that could catch the error that ends a call.
+// after so many instructions. It has no metatables, and so no finalizers. The library functions that could loop where
+// no instruction is counted, or catch the error that ends a call, are replaced (library.hpp).
 #pragma once
 
 #include <cstdint>
@@ -29,7 +29,9 @@ class Sandbox {
   /// All work on the state goes through here. The error, if there is one.
   std::optional<std::string> protect(const std::function<void(lua_State*)>& work);
   /// Within that: the library, and the table `braid` with what needs no broker.
-  static void open_library(lua_State* state);
+  static void open_library(lua_State* state, std::uint64_t random_seed);
+  /// Counts work that is not Lua's instructions, and raises an error if the call is over its limits.
+  static void charge(lua_State* state, std::int64_t instructions);
 
  private:
   static void* allocate(void* self, void* block, std::size_t old_bytes, std::size_t new_bytes);

@@ -8,6 +8,7 @@
 #include "actors/admin/cluster_calls.hpp"
 #include "actors/admin/forward/forwarder.hpp"
 #include "actors/admin/forward/server.hpp"
+#include "actors/admin/local_request.hpp"
 #include "actors/admin/node_admin.hpp"
 #include "actors/admin/routes.hpp"
 #include "actors/admin/upkeep/backups.hpp"
@@ -420,7 +421,11 @@ Outcome<std::string> Node::open_extensions() {
   }
   if (loaded->empty()) return ok;
   std::vector<NodeExtensions::OfLoop> all;
-  for (std::size_t i = 0; i < loops_.size(); ++i) all.push_back({*services_[i], *doors_[i]});
+  for (std::size_t i = 0; i < loops_.size(); ++i)
+    all.push_back({*services_[i], *doors_[i], [this, i](Caller caller, LocalAdminRequest request, auto done) {
+                     run_local_request(*services_[i], *admins_[i], std::move(caller), std::move(request),
+                                       std::move(done));
+                   }});
   extensions_ = std::make_unique<NodeExtensions>(std::move(*loaded), std::move(all));
   return ok;
 }

@@ -3,6 +3,8 @@
 // Queues come and go: declared, found, changed, emptied, deleted, by their users or because nobody uses them any more.
 #include "actors/queues/host.hpp"
 
+#include "actors/queues/extension_policy.hpp"
+
 #include <algorithm>
 
 #include "actors/queues/delays.hpp"
@@ -221,6 +223,7 @@ void QueueHostActor::declare(const DeclareQueue& request, Promise<QueueDeclared>
     row.exclusive_to = request.exclusive_to.id();
     session(request.exclusive_to).exclusive.insert(id);
   }
+  report_queue_event(services_, ext::ActorEvent::Kind::queue_created, row.queue.name);
   if (!row.is_stored()) return promise.deliver(declared(row, true));
   row.creating.push_back(std::move(promise));
   put_definition(row, [this, id](Errc error) {

@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "actors/log/health/health_watch.hpp"
+#include "actors/queues/extension_policy.hpp"
 #include "actors/queues/host.hpp"
 #include "cluster/shards/lane.hpp"
 #include "model/portion.hpp"
@@ -304,7 +305,8 @@ void QueueHostActor::pump(Row& row) {
   const Timestamp now = services_.expiry_clock.now();
   QueueOutput out;
   active.queue.dead_letters_crowded(dead_outputs_ >= portion(kManyDeadOutputs));
-  active.queue.pump(now, out);
+  const Queue::DropPolicy drop_policy = find_drop_policy(services_, row.queue.name, active.queue, now);
+  active.queue.pump(now, out, drop_policy ? &drop_policy : nullptr);
   for (auto& delivery : out.deliveries) {
     const auto session = sessions_.find(delivery.to.session);
     if (session == sessions_.end()) continue;  // its end is in our mailbox, and gives them back

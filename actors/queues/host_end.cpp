@@ -3,6 +3,7 @@
 // The end of a queue: its dead letters leave, its tombstone is stored, and then everybody is told.
 #include <utility>
 
+#include "actors/queues/extension_policy.hpp"
 #include "actors/queues/host.hpp"
 #include "runtime/log.hpp"
 
@@ -123,6 +124,7 @@ void QueueHostActor::when_ends_are_stored(std::function<void(QueueErrc)> stored)
 /// The logs go, and what the owner keeps for the queue, only when it cannot come back. Should the power fail between,
 /// they go at the next start.
 void QueueHostActor::finish_end(const Tombstone& tombstone) {
+  report_queue_event(services_, ext::ActorEvent::Kind::queue_deleted, tombstone.of.name);
   tell_owner(tombstone.of);
   // Not before the owner: a client may answer this by declaring all again.
   if (tombstone.consumers) cancel_consumers(tombstone.of.queue, tombstone.consumers);

@@ -9,6 +9,7 @@
 // and are written, so that they can leave it, when it grows.
 #include <algorithm>
 
+#include "actors/queues/extension_policy.hpp"
 #include "actors/queues/host.hpp"
 #include "model/portion.hpp"
 #include "model/record_batch.hpp"
@@ -121,7 +122,9 @@ bool QueueHostActor::publish_some(const std::shared_ptr<PublishJob>& job, const 
       continue;
     }
     if (!bypasses_.empty() && pass_by(job, *row, request.batch, count)) continue;
-    const std::uint32_t room = activate(*row).queue.room(sizes_, !request.only_if_room);
+    const Queue& queue = activate(*row).queue;
+    const std::uint32_t room = count_admitted(services_, row->queue.name, queue,
+                                              std::span(sizes_).first(queue.room(sizes_, !request.only_if_room)));
     if (room < count) refuse(job, *row, request, room);
     if (room == 0) continue;
     const Durability durability = durability_of(*row, request);

@@ -13,6 +13,7 @@
 #include <functional>
 #include <map>
 
+#include "actors/hooks/hooks.hpp"
 #include "actors/log/health/node_health.hpp"
 #include "actors/routing/broker_names.hpp"
 #include "actors/routing/shared_groups.hpp"
@@ -120,10 +121,15 @@ void Registry::depart(Entry& entry, const Departure* departure) {
 }
 
 void Registry::tell_of_session(std::string_view event, const Entry& entry) {
-  if (!services_.settings.mqtt_protocol.session_events) return;
+  using Kind = ext::ActorEvent::Kind;
   const std::string_view whole_id = entry.first, tenant = tenant_of_client(whole_id);
-  services_.publish_event(
-      event, Json::Object{{"client_id", whole_id.substr(tenant.empty() ? 0 : tenant.size() + 1)}, {"tenant", tenant}});
+  const std::string_view client_id = whole_id.substr(tenant.empty() ? 0 : tenant.size() + 1);
+  const Kind kind = event == "session/created"   ? Kind::session_created
+                    : event == "session/expired" ? Kind::session_expired
+                                                 : Kind::session_ended;
+  if (services_.hooks) services_.hooks->tell_observers({kind, client_id, tenant});
+  if (services_.settings.mqtt_protocol.session_events)
+    services_.publish_event(event, Json::Object{{"client_id", client_id}, {"tenant", tenant}});
 }
 
 std::uint64_t Registry::count_away(int more) {

@@ -22,7 +22,7 @@ class AmqpClient final : public Client {
 
  private:
   static constexpr amqp::ChannelNumber kChannel = 1, kLookChannel = 2;
-  static constexpr std::uint16_t kHeartbeatS = 4, kPrefetch = 16;
+  static constexpr std::uint16_t kHeartbeatS = 4;
 
   template <class Method>
   void send(amqp::ChannelNumber channel, const Method& method) {
@@ -110,10 +110,18 @@ class AmqpClient final : public Client {
 
   /// The body decides, so that a rejection which has got lost is repeated by whoever gets the message next.
   void settle() {
-    if (!rejecter_ || std::accumulate(body_.begin(), body_.end(), 0) % 3 != 0)
-      return send(kChannel, amqp::BasicAck{delivery_});
+    if (!rejecter_ || std::accumulate(body_.begin(), body_.end(), 0) % 3 != 0) return acknowledge();
     note_received({.kind = Event::Kind::rejected, .to = rejecter_->dead_letters}, body_);
     send(kChannel, amqp::BasicReject{delivery_, false});
+  }
+
+  void acknowledge() {
+    if (plan.work_ms == 0) return send(kChannel, amqp::BasicAck{delivery_});
+    const std::int64_t now_ms = stage_.loop.now_ms();
+    busy_until_ms_ = std::max(busy_until_ms_, now_ms) + plan.work_ms;
+    stage_.loop.after(busy_until_ms_ - now_ms, [this, tag = delivery_, connection = connections_] {
+      if (connection == connections_ && is_connected()) send(kChannel, amqp::BasicAck{tag});
+    });
   }
 
   // Each answer leads to the next request.
@@ -157,7 +165,7 @@ class AmqpClient final : public Client {
   void take(const amqp::QueueDeclareOk&) {
     if (plan.publishes) return send(kChannel, amqp::ConfirmSelect{});
     if (plan.exchange.empty() || (is_ready() && !plan.has_transient_queue()))
-      return send(kChannel, amqp::BasicQos{0, kPrefetch});
+      return send(kChannel, amqp::BasicQos{0, plan.prefetch});
     if (plan.is_bound_to_topics()) return take(amqp::ExchangeDeclareOk{});
     amqp::ExchangeDeclare declare;
     declare.exchange = plan.exchange;
@@ -173,7 +181,7 @@ class AmqpClient final : public Client {
     if (plan.is_bound_to_topics()) bind.routing_key = "#";
     send(kChannel, bind);
   }
-  void take(const amqp::QueueBindOk&) { send(kChannel, amqp::BasicQos{0, kPrefetch}); }
+  void take(const amqp::QueueBindOk&) { send(kChannel, amqp::BasicQos{0, plan.prefetch}); }
   void take(const amqp::ConnectionClose& close) { lose_connection(std::string(close.reply_text)); }
   void take(const amqp::ChannelClose& close) { lose_connection(std::string(close.reply_text)); }
 
@@ -229,7 +237,7 @@ class AmqpClient final : public Client {
   std::uint32_t frame_max_ = 0;
   bool is_confirming_ = false, is_redelivered_ = false;
   std::uint64_t published_ = 0, body_bytes_ = 0;
-  std::int64_t sent_through_ = 0;
+  std::int64_t sent_through_ = 0, busy_until_ms_ = 0;
   std::map<std::uint64_t, std::int64_t> unconfirmed_;  ///< numbers, by tag
   amqp::DeliveryTag delivery_;
   std::string body_;

@@ -35,6 +35,12 @@ std::string reader_of_queue(const std::string& queue) {
   return "the queue " + queue;
 }
 
+std::string name_of_reader(const ClientPlan& client) {
+  if (client.protocol == Protocol::amqp) return reader_of_queue(client.address);
+  if (client.member) return "the group " + client.group + " of " + client.address;
+  return client.filter() != client.address ? client.address : client.name;
+}
+
 }  // namespace
 
 Checker::Checker(const Scenario& scenario) : scenario_(scenario) {
@@ -51,9 +57,7 @@ Checker::Checker(const Scenario& scenario) : scenario_(scenario) {
 }
 
 Checker::Reader& Checker::reader_of(const ClientPlan& client) {
-  if (client.protocol == Protocol::amqp) return readers_[reader_of_queue(client.address)];
-  if (client.member) return readers_["the group " + client.group + " of " + client.address];
-  return readers_[client.filter() != client.address ? client.address : client.name];
+  return readers_[name_of_reader(client)];
 }
 
 bool Checker::is_promised(const ClientPlan& writer, const ClientPlan& reader) const {
@@ -79,6 +83,27 @@ bool Checker::may_be_gone(const Message& message, const Reader& reader) const {
   }
   const auto deletes_it = [&](const Message* each) { return each->number >= message.number && !each->is_aborted; };
   return tombstones_.contains(key) && std::ranges::any_of(tombstones_.at(key), deletes_it);
+}
+
+void Checker::see_extension_output(std::string_view to, std::string_view value) {
+  extension_outputs_[std::string(value.substr(0, value.find_last_not_of(' ') + 1))].emplace(to);
+}
+
+/// An extension may send a copy of a client's message. The copy is told from the original by where it arrives.
+bool Checker::is_extension_output(const Event& event, const ClientPlan& reader) const {
+  const auto output = extension_outputs_.find(event.value);
+  if (output == extension_outputs_.end()) return false;
+  const auto original = messages_.find(event.value);
+  if (original == messages_.end() || !is_promised(*original->second.writer, reader)) return true;
+  if (reader.protocol == Protocol::mqtt && event.to != original->second.writer->mqtt_name()) return true;
+  // Otherwise the reader gets both at one address, and the one that comes first counts as the original.
+  const auto arrives_here = [&](const std::string& to) {
+    return reader.is_bound_to_topics() || to == event.to || to.substr(0, to.find('/')) == event.to;
+  };
+  const auto first = original->second.place;
+  const bool is_elsewhere = event.offset >= 0 ? first && *first != Place{event.to, event.partition, event.offset}
+                                              : readers_.at(name_of_reader(reader)).seen.contains(event.value);
+  return is_elsewhere && std::ranges::any_of(output->second, arrives_here);
 }
 
 void Checker::violate(std::string_view rule, const std::string& text) {
@@ -113,6 +138,7 @@ void Checker::see(const Event& event) {
   if (event.kind == rewound && client->publishes) sent_before_calm_ = messages_.size();
   if (client->publishes) return;
 
+  if ((event.kind == received || event.kind == retained) && is_extension_output(event, *client)) return;
   Reader& reader = reader_of(*client);
   if (event.kind == connected || event.kind == disconnected) see_connection(event, reader);
   if (reader.stale && event.ms > reader.stale->ms + kDeposedMs) judge_stale(reader);

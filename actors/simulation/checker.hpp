@@ -24,6 +24,8 @@ class Checker {
   explicit Checker(const Scenario& scenario);
 
   void see(const Event& event);
+  /// An extension sends this to a topic or an MQTT topic. No rule applies to it.
+  void see_extension_output(std::string_view to, std::string_view value);
   /// For what no history shows.
   void violate(std::string_view rule, const std::string& text);
   /// Whether a reader has yet to get something.
@@ -78,6 +80,7 @@ class Checker {
   };
 
   bool is_promised(const ClientPlan& writer, const ClientPlan& reader) const;
+  bool is_extension_output(const Event& event, const ClientPlan& reader) const;
   Reader& reader_of(const ClientPlan& client);
   bool is_in_memory(const Message& message) const {
     return scenario_.in_memory.contains(message.writer->address) && message.writer->protocol == Protocol::kafka;
@@ -99,8 +102,9 @@ class Checker {
   void check_transactions(const Reader& reader);
 
   const Scenario& scenario_;
-  std::map<std::string_view, const ClientPlan*> clients_;  ///< by name
-  std::map<std::string, Message> messages_;                ///< by value
+  std::map<std::string_view, const ClientPlan*> clients_;           ///< by name
+  std::map<std::string, Message> messages_;                         ///< by value
+  std::map<std::string, std::set<std::string>> extension_outputs_;  ///< Where they went, by value.
   std::map<Place, std::string> values_;
   std::map<Key, std::vector<const Message*>> tombstones_;
   std::map<std::string, Reader> readers_;

@@ -6,6 +6,7 @@
 #include "actors/links/definition.hpp"
 #include "actors/simulation/checker.hpp"
 #include "actors/simulation/faults.hpp"
+#include "actors/simulation/scenario_values.hpp"
 #include "codecs/mqtt/topic.hpp"
 #include "config/config_list.hpp"
 #include "config/json.hpp"
@@ -17,59 +18,7 @@
 namespace braid::simulation {
 namespace {
 
-using Names = std::vector<std::string_view>;
-constexpr std::int64_t kDayMs = 24 * 3600 * 1000, kMostTimes = 100'000;
-
-/// Thrown, and caught by `read_scenario`.
-struct ScenarioMistake {
-  int line;
-  std::string text;
-};
-
-void expect(bool holds, const YamlNode& at, const std::string& what) {
-  if (!holds) throw ScenarioMistake{at.line, "expected " + what};
-}
-
-const std::string& text_in(const YamlNode& node) {
-  expect(node.kind == YamlNode::Kind::scalar, node, "one value");
-  return node.text;
-}
-std::int64_t number_in(const YamlNode& node, std::int64_t least, std::int64_t most) {
-  const auto number = parse_integer(text_in(node));
-  expect(number && *number >= least && *number <= most, node, fmt::format("a number from {} to {}", least, most));
-  return *number;
-}
-std::int64_t duration_in(const YamlNode& node, std::int64_t least_ms = 0) {
-  const auto ms = parse_duration_ms(text_in(node));
-  expect(ms && *ms >= least_ms && *ms <= kDayMs, node, fmt::format("a duration from {}ms to 1d", least_ms));
-  return *ms;
-}
-std::size_t choice_in(const YamlNode& node, const Names& names) {
-  const auto found = std::ranges::find(names, text_in(node));
-  expect(found != names.end(), node, fmt::format("one of {}; not '{}'", fmt::join(names, ", "), node.text));
-  return static_cast<std::size_t>(found - names.begin());
-}
-/// One value is a list of one.
-std::span<const YamlNode> items_in(const YamlNode& node) {
-  return node.kind == YamlNode::Kind::sequence ? std::span(node.items) : std::span(&node, 1);
-}
-const YamlNode& drawn_from(const YamlNode& node, Random& chance) {
-  const auto items = items_in(node);
-  expect(!items.empty(), node, "a value");
-  return items[chance.below(items.size())];
-}
-
-using Members = std::map<std::string, const YamlNode*, std::less<>>;
-/// Without `known`, any names.
-Members members_in(const YamlNode& node, const Names& known = {}) {
-  expect(node.kind == YamlNode::Kind::mapping, node, "names with values");
-  Members members;
-  for (std::size_t i = 0; i < node.keys.size(); ++i) {
-    if (!known.empty()) choice_in(node.keys[i], known);
-    expect(members.emplace(text_in(node.keys[i]), &node.values[i]).second, node.keys[i], "each name once");
-  }
-  return members;
-}
+constexpr std::int64_t kMostTimes = 100'000;
 
 Json as_json(const YamlNode& node) {
   Json::Array items;
@@ -109,7 +58,8 @@ Names names_for_client(Protocol protocol, bool publishes) {
   if (protocol == Protocol::kafka && publishes) names.emplace_back("keys");
   if (protocol == Protocol::kafka && !publishes) names.emplace_back("member");
   if (protocol == Protocol::amqp) names.insert(names.end(), {"exchange", "version"});
-  if (protocol == Protocol::amqp && !publishes) names.insert(names.end(), {"dead_letters", "at_least_once", "queue"});
+  if (protocol == Protocol::amqp && !publishes)
+    names.insert(names.end(), {"dead_letters", "at_least_once", "queue", "work", "prefetch"});
   return names;
 }
 
@@ -150,6 +100,9 @@ ClientPlan read_client(const YamlNode& node, std::int64_t number, const Scenario
           choice_in(drawn_from(*value, chance), {"durable", "single_active", "exclusive", "auto_delete"}));
     if (name == "version") plan.speaks_amqp10 = choice_in(drawn_from(*value, chance), {"0-9-1", "1.0"}) == 1;
     if (name == "from") plan.from_ms = duration_in(drawn_from(*value, chance), 1);
+    if (name == "work") plan.work_ms = duration_in(drawn_from(*value, chance), 1);
+    if (name == "prefetch")
+      plan.prefetch = static_cast<std::uint16_t>(number_in(drawn_from(*value, chance), 1, 10'000));
     if (name == "away") plan.away_ms = duration_in(*value, 1);
     if (name == "side") plan.is_at_edge = is_edge_in(*value, scenario);
   }
@@ -166,6 +119,8 @@ ClientPlan read_client(const YamlNode& node, std::int64_t number, const Scenario
   expect(
       !plan.speaks_amqp10 || (plan.exchange.empty() && plan.dead_letters.empty() && plan.queue == QueueKind::durable),
       node, "version 1.0 without exchange, dead_letters and queue");
+  expect(!plan.speaks_amqp10 || (!given.contains("work") && !given.contains("prefetch")), node,
+         "version 1.0 without work and prefetch");
   expect(plan.exchange.size() <= 120 && plan.dead_letters.size() <= 120, node, "names of 1 to 120 bytes");
   for (const std::string* each : {&plan.name, &plan.address})
     expect(!each->empty() && each->size() <= 120, node, "names of 1 to 120 bytes");
@@ -328,14 +283,18 @@ EdgePlan read_edge(const YamlNode& node, const Scenario& scenario, Random& chanc
   return edge;
 }
 
-Scenario read_whole(const YamlNode& root, const Choices& choices) {
+Scenario read_whole(YamlNode root, const Choices& choices) {
+  const SweepPoint sweep = apply_sweep(root, choices.point);
   const Members given =
-      members_in(root, {"nodes",    "shards",     "duration", "delay",     "disk_delay", "loss",    "portion",
-                        "settings", "vary",       "topics",   "in_memory", "teams",      "clients", "faults",
-                        "ignore",   "link_delay", "links",    "check",     "count_from", "edge"});
+      members_in(root, {"nodes", "shards", "duration",   "delay", "disk_delay", "loss",   "portion", "settings",
+                        "vary",  "topics", "in_memory",  "teams", "clients",    "faults", "ignore",  "link_delay",
+                        "links", "check",  "count_from", "edge",  "measure",    "expect", "sweep"});
   Random chance(~choices.seed);
   const auto draw = [&](const YamlNode* node) -> const YamlNode& { return drawn_from(*node, chance); };
   Scenario scenario{.seed = choices.seed, .settings_flags = choices.settings, .extensions = choices.extensions};
+  scenario.sweep = sweep;
+  for (const auto& [name, value] : sweep.values)
+    if (is_swept_setting(name)) scenario.settings_flags.push_back(fmt::format("{}={}", name, value));
   // What would else follow from the machine that simulates, or need a person.
   std::map<std::string, Json> settings{{"node.loops", "2"},
                                        {"limits.memory_budget_bytes", "256MiB"},
@@ -391,6 +350,9 @@ Scenario read_whole(const YamlNode& root, const Choices& choices) {
   if (given.contains("faults"))
     for (const YamlNode& item : items_in(*given.at("faults")))
       scenario.faults.push_back(read_fault(item, scenario, chance));
+  const YamlNode* expectations = given.contains("expect") ? given.at("expect") : nullptr;
+  if (expectations) expect(given.contains("measure"), *expectations, "'measure' with the figures that are expected");
+  if (given.contains("measure")) scenario.measures = read_measures(*given.at("measure"), expectations, scenario);
   return scenario;
 }
 

@@ -11,6 +11,7 @@
 #include <string>
 #include <vector>
 
+#include "actors/simulation/experiment.hpp"
 #include "cluster/nodes/identity.hpp"
 #include "model/result.hpp"
 
@@ -52,6 +53,8 @@ struct ClientPlan {
   QueueKind queue = QueueKind::durable;
   bool speaks_amqp10 = false;
   bool is_at_edge = false;
+  std::int64_t work_ms = 0;  ///< An AMQP subscriber takes this long for each message, one after the other.
+  std::uint16_t prefetch = 16;
 
   std::string value_of(std::int64_t number) const;
   /// Under which MQTT's subscribers get a publisher's messages; also their key in Kafka.
@@ -114,6 +117,8 @@ struct Scenario {
   std::vector<FaultPlan> faults{};
   std::set<std::string, std::less<>> ignored{};  ///< rules of the checker
   bool checks_undisturbed = false;
+  std::vector<MeasurePlan> measures{};
+  SweepPoint sweep{};
 
   /// The longest that a packet between two nodes can take.
   std::int64_t longest_delay_ms() const;
@@ -136,6 +141,7 @@ struct Choices {
   std::uint64_t seed = 1;
   std::int32_t nodes = 0;  ///< 0: as the file says
   std::vector<std::string> settings{}, extensions{};
+  std::size_t point = 0;  ///< Of the sweep.
 };
 
 /// Where the text offers several values the seed takes one. The error is a sentence that begins with the line.

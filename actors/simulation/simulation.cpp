@@ -1,6 +1,7 @@
 // Braid, Apache-2.0.
 #include "actors/simulation/simulation.hpp"
 
+#include "actors/extensions/output_tap.hpp"
 #include "actors/node/broker.hpp"
 #include "actors/simulation/client.hpp"
 #include "actors/simulation/costs.hpp"
@@ -28,6 +29,8 @@ class Run {
       const std::string_view turn = stage_.world.whose_turn();
       return fmt::format("{:6} {:3}", stage_.loop.now_ms(), turn.empty() ? stage_.thread_at_work : turn);
     });
+    if (!settings.extensions.values.empty() || settings.extensions.load.size() > (scenario.edge ? 1U : 0U))
+      extension_output_tap = std::bind_front(&Checker::see_extension_output, &stage_.checker);
     for (const ClientPlan& plan : scenario.clients)
       clients_.push_back(plan.protocol == Protocol::mqtt
                              ? make_mqtt_client(stage_, plan, static_cast<std::uint16_t>(settings.mqtt.port))
@@ -39,6 +42,7 @@ class Run {
   ~Run() {
     stage_.outside.kill();
     log::stamp_lines(nullptr);
+    extension_output_tap = nullptr;
   }
 
   Json play() {
@@ -62,10 +66,12 @@ class Run {
       recovery_ms_ = stage_.loop.now_ms() - healed_ms;
       for (const auto& client : clients_) client->rewind();
       if (!scenario.in_memory.empty()) recover();  // its producers have one more
-      while (stage_.checker.is_anything_owed() && stage_.loop.now_ms() < healed_ms + recovery_ms_ + kRecoveryMs)
+      while ((stage_.checker.is_anything_owed() || !stage_.measures.find_unmet().empty()) &&
+             stage_.loop.now_ms() < healed_ms + recovery_ms_ + kRecoveryMs)
         go_on();
       for (std::int64_t ms = 0; ms < kLingerMs; ms += kLookMs) go_on();
       stage_.checker.finish();
+      for (const std::string& each : stage_.measures.find_unmet()) stage_.checker.violate("unexpected", each);
     }
     return verdict();
   }
@@ -188,6 +194,7 @@ class Run {
       told.emplace_back("accepted", count);
     if (stage_.scenario.edge)
       told.emplace_back("edge_faults", Json::Object(edge_faults_.struck().begin(), edge_faults_.struck().end()));
+    if (!stage_.scenario.measures.empty()) told.emplace_back("measures", stage_.measures.to_json());
     if (costs_) told.emplace_back("costs", *costs_);
     return told;
   }

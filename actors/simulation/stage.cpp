@@ -17,6 +17,7 @@ void Stage::record(Event event) {
   event.ms = loop.now_ms();
   ++counts_[event.kind];
   checker.see(event);
+  measures.see(event);
   if (history_) *history_ << to_json_line(event) << '\n';
 }
 

@@ -8,6 +8,7 @@
 #include <ostream>
 
 #include "actors/simulation/checker.hpp"
+#include "actors/simulation/measures.hpp"
 #include "runtime/simulation/sim_world.hpp"
 
 namespace braid::simulation {
@@ -22,6 +23,7 @@ class Stage {
   SimNode& outside = world.add_node("clients");
   Loop& loop = outside.loop();
   Checker checker{scenario};
+  Measures measures{scenario.measures};
 
   std::vector<std::int32_t> nodes;  ///< that a client may dial
   std::vector<std::int32_t> edge_nodes;

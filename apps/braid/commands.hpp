@@ -54,7 +54,7 @@ void warn_of_skipped_users(Call& call, const Json& answer);
 Run quota_list, quota_change, quota_usage;
 // settings.cpp
 Run serve, dev, settings_list, settings_set, settings_show, settings_explain, settings_page, log_levels;
-Run extension_list;
+Run extension_list, extension_new, extension_reload, extension_restart;
 // shell.cpp
 Run completion, complete, man, commands_page, metrics_page, print_version, context_add, context_choose, context_list;
 // simulate.cpp

@@ -35,7 +35,7 @@
 
 namespace braid::ext {
 
-inline constexpr std::uint32_t kVersion = 2;
+inline constexpr std::uint32_t kVersion = 3;
 
 /// How a call has ended.
 ///   host.publish({.topic = "a/b"}, [&](const Status& status) { if (!status) host.warn(status.text); });
@@ -506,6 +506,12 @@ class Broker {
   ///   show(broker.decode({.topic = record.topic, .value = record.value}, show));
   virtual Decoded decode(const Encoded& encoded, std::function<void(const Decoded&)> later) = 0;
 
+  // From version 3 on. Use them through the functions of <braid/actor.hpp> and <braid/policies.hpp>.
+  class Messenger;
+  class Policies;
+  virtual Messenger& messenger() = 0;
+  virtual Policies& policies() = 0;
+
  protected:
   ~Broker() = default;
 };
@@ -658,6 +664,10 @@ class Definition {
   /// Its `on_request` also gets what is posted to /in/NAME, such as webhooks: see Request::is_of_anybody.
   ///   if (it.flag("webhook", false, "Whether /in/NAME is answered.")) it.take_requests_of_all();
   virtual void take_requests_of_all() = 0;
+
+  // From version 3 on. Use it through `add_actor` of <braid/actor.hpp>.
+  class Actors;
+  virtual Actors& actors() = 0;
 
  protected:
   ~Definition() = default;

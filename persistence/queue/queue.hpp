@@ -13,6 +13,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <list>
 #include <map>
 #include <memory>
@@ -124,12 +125,15 @@ class Queue {
     expected_bytes_ += static_cast<std::uint64_t>(bytes);
   }
   std::uint64_t expected() const { return expected_; }
+  std::uint64_t expected_bytes() const { return expected_bytes_; }
   /// The log lost something that had arrived. Who was given it has it; nobody else will find it.
   void failed(std::uint8_t priority);
   /// Answer to a read. Of what is damaged it is known where it ends.
   void loaded(const QueueOutput::Read&, Errc error, std::span<const Bytes> batches, std::span<const Offset> bases,
               Offset behind_damage = Offset(-1));
-  void pump(Timestamp now, QueueOutput& out);
+  /// It is asked once about each message that is about to be delivered, and returns true to drop it.
+  using DropPolicy = std::function<bool(const MessageReader::Message&)>;
+  void pump(Timestamp now, QueueOutput& out, const DropPolicy* drop_policy = nullptr);
 
   // -- consumers
 
@@ -315,6 +319,8 @@ class Queue {
   /// False while some of its bytes are not counted yet.
   bool count_bytes(Level& level, QueueOutput& out);
   Look look(Head& head, QueueOutput& out);
+  /// As `look`, for a head that the drop policy has let through.
+  Look look_for_delivery(Head& head, QueueOutput& out);
   std::int64_t expires(const MessageReader::Message& message) const;
   bool is_expired(const Level& level, Offset offset, const MessageReader::Message& message) const;
   /// The head leaves the queue on the queue's own account.
@@ -406,6 +412,9 @@ class Queue {
   std::uint64_t next_token_ = 1;
   std::uint64_t kept_dead_ = 0, kept_dead_bytes_ = 0;  ///< by lasting holders
   RetrySchedule retries_;
+
+  const DropPolicy* drop_policy_ = nullptr;                      ///< It is valid during a pump.
+  std::pair<const Level*, Offset> spared_{nullptr, Offset(-1)};  ///< The head that it has let through.
 
   Watched watched_;
   bool head_expires_ = false;  ///< there is a time at which something will happen by itself

@@ -38,7 +38,8 @@ void Queue::release_retries(QueueOutput& out) {
   }
 }
 
-void Queue::pump(Timestamp now, QueueOutput& out) {
+void Queue::pump(Timestamp now, QueueOutput& out, const DropPolicy* drop_policy) {
+  drop_policy_ = drop_policy;
   now_ = std::max(now_, now);
   work_ = 0;
   head_expires_ = false;
@@ -186,6 +187,22 @@ Queue::Look Queue::look(Head& head, QueueOutput& out) {
   return Look::none;
 }
 
+Queue::Look Queue::look_for_delivery(Head& head, QueueOutput& out) {
+  for (;;) {
+    const Look found = look(head, out);
+    if (found != Look::found || !drop_policy_) return found;
+    const decltype(spared_) place{head.level, head.ready.first};
+    if (spared_ == place || !(*drop_policy_)(head.message)) {
+      spared_ = place;
+      return found;
+    }
+    remove(head, DeadReason::maxlen);
+    if (++work_ < portion(kPumpMessages)) continue;
+    out.again = true;
+    return Look::waiting;
+  }
+}
+
 void Queue::lose(Level& level, const QueueCursor::Ready& ready, Offset until) {
   const std::int64_t count = std::min<std::int64_t>(ready.count, until.value - ready.first.value);
   level.cursor.discard(ready.first, static_cast<std::uint32_t>(std::max<std::int64_t>(count, 1)));
@@ -249,6 +266,10 @@ MessageRun Queue::take(Head& head, std::uint32_t messages, std::uint64_t bytes, 
   Level& level = *head.level;
   MessageReader& reader = *head.reader;
   const Offset first = head.ready.first;
+  if (drop_policy_) [[unlikely]] {
+    messages = 1;
+    spared_.first = nullptr;
+  }
   MessageRun run;
   run.batch_offset = reader.batch_offset();
   run.batch_timestamp = reader.batch_timestamp();
@@ -295,7 +316,7 @@ void Queue::serve_gets(QueueOutput& out) {
   for (const std::uint64_t token : std::exchange(ended_gets_, {})) out.got.push_back({token, std::nullopt, ready()});
   while (!gets_.empty()) {
     Head head;
-    const Look found = look(head, out);
+    const Look found = look_for_delivery(head, out);
     if (found == Look::waiting) return;
     const Get get = gets_.front();
     gets_.pop_front();
@@ -338,7 +359,7 @@ void Queue::serve_consumers(QueueOutput& out) {
       return;
     }
     Head head;
-    if (look(head, out) != Look::found) return;
+    if (look_for_delivery(head, out) != Look::found) return;
     if (head.message.group != 0) [[unlikely]] {
       Consumer* owner = choose_for_group(head.message.group);
       waits_for_group_ = !owner;

@@ -328,7 +328,7 @@ braid_long_tier_suite("cold reads" minio tier_large_test.ColdReads)
 set_tests_properties("clients: python tier twenty gigabytes" "clients: python tier cold reads" PROPERTIES RUN_SERIAL ON)
 
 # Extensions, on brokers of their own.
-foreach(part extensions verdicts hooks examples)
+foreach(part extensions verdicts hooks examples actors actors_cluster actor_examples supervision extension_policies)
   braid_python_suite(${part} PACKAGES ${CMAKE_CURRENT_SOURCE_DIR}:${BRAID_CLIENTS_CACHE}/python/packages
     MODULES ${part}_test ENVIRONMENT BRAID_EXAMPLES=${CMAKE_BINARY_DIR}/examples)
 endforeach()

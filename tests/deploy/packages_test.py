@@ -231,6 +231,7 @@ class Deb(Case):
         self.assertTrue(wanted.is_symlink())
         self.assertTrue((root / "usr/share/man/man1/braid.1.gz").exists())
         self.assertTrue((root / "usr/include/braid/extension.hpp").exists())
+        self.assertTrue((root / "usr/include/braid/actor.hpp").exists())
         broker = start_unit()
         inside("braid", "topic", "create", "sensors")
         run("mosquitto_pub", "-q", "1", "-t", "sensors/kitchen", "-m", "21.5")

@@ -108,6 +108,10 @@ constexpr NamedShape kNamedShapes[] = {
      "{roles:[text] rack:text version:int drain:text id:int address:text role:text state:text has_messages:bool "
      "shards:text keeps:int|null leads:int|null catalog_index:int|null note:text}",
      "A node of the cluster"},
+    {"Extension",
+     "{name:text state:text runs:[text] from:text about:text why:text supervision:'restart'|'stop' restarts:int "
+     "dead_letters:int settings:[{setting:text value:text says:text}]}",
+     "An extension of a node"},
     {"Settings", "{settings:[{setting:text value:any from:'cluster'|'node'}]}", "The shared settings"},
     {"User",
      "{name:text roles:[text] tenant:text password:'none'|'set'|'imported' token:bool secret_key:bool disabled:bool}",
@@ -496,9 +500,11 @@ constexpr CallText kUpkeepCalls[] = {
     {"PATCH /api/v1/log", "Changes log levels until the next restart; null resets a component", "Levels", "",
      "{level?:Level components?:map(Level|null)}"},
     {"GET /api/v1/log/lines", "The last lines of the node's log", "figures"},
-    {"GET /api/v1/extensions", "The extensions of this node",
-     "{interface:int extensions:[{name:text state:text runs:[text] from:text about:text why:text "
-     "settings:[{setting:text value:text says:text}]}]}"},
+    {"GET /api/v1/extensions", "The extensions of this node", "{interface:int extensions:[Extension]}"},
+    {"POST /api/v1/extensions/{extension}/restart", "Restarts an extension on this node, and keeps its state",
+     "Extension"},
+    {"POST /api/v1/extensions/{extension}/reload",
+     "Loads an extension's file and settings again on this node, and keeps its state", "Extension"},
     {"GET /api/v1/trace", "Explains how a message to an MQTT topic or an exchange would be routed",
      "{steps:[{kind:text name:text gets:bool why:text}] complete:bool ..Partial}",
      "{name?:text exchange?:text routing_key?:text vhost?:text}"},

@@ -149,7 +149,7 @@ void take_heartbeat(Session& session, const Call& call, ConsumerGroupHeartbeatRe
   if (request.rebalance_timeout_ms >= 0) heartbeat.rebalance_timeout_ms = request.rebalance_timeout_ms;
   // That of an extension is what a group has whose members ask for none.
   const Extension* plugged = session.services().hooks ? session.services().hooks->assignor() : nullptr;
-  if (request.server_assignor && !(plugged && request.server_assignor->view() == plugged->assignor_name)) {
+  if (request.server_assignor && !(plugged && request.server_assignor->view() == plugged->code().assignor_name)) {
     const auto known = std::ranges::find(kAssignorNames, request.server_assignor->view());
     if (known == std::end(kAssignorNames))
       return tell_consumer(session, call,

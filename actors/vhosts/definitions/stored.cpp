@@ -9,8 +9,6 @@ namespace braid::amqp {
 
 namespace {
 
-constexpr std::string_view host_prefix = "amqp:";
-
 constexpr std::uint8_t exchange_durable_bit = 1, exchange_auto_delete_bit = 2, exchange_internal_bit = 4;
 
 std::optional<Bytes> take_table(ByteReader& in) {
@@ -153,20 +151,6 @@ std::optional<TopicKey> load_topic_end(const Definition& stored) {
   topic.name = std::get<DefineBinding>(nowhere->what).destination;
   std::memcpy(topic.id.bytes.data(), stored.value.view().data(), topic.id.bytes.size());
   return topic;
-}
-
-std::string host_name(std::string_view vhost, std::string_view queue) {
-  std::string name(host_prefix);
-  name += vhost;
-  name += '\0';
-  name += queue;
-  return name;
-}
-
-std::optional<QueueName> parse_host_name(std::string_view name) {
-  const auto end = name.find('\0');
-  if (!name.starts_with(host_prefix) || end == std::string_view::npos) return std::nullopt;
-  return QueueName{name.substr(host_prefix.size(), end - host_prefix.size()), name.substr(end + 1)};
 }
 
 }  // namespace braid::amqp

@@ -7,6 +7,7 @@
 #include <optional>
 #include <string_view>
 
+#include "actors/queues/amqp_names.hpp"
 #include "actors/vhosts/definitions/interface.hpp"
 #include "persistence/catalog/commands.hpp"
 
@@ -27,12 +28,5 @@ std::optional<DefinitionChange> load(const Definition& stored);
 /// takes that, and an older keeper forgets it without a word.
 DefinitionEdit store_topic_end(const TopicKey& topic);
 std::optional<TopicKey> load_topic_end(const Definition& stored);
-
-/// The name under which a queue's host knows it, and back.
-std::string host_name(std::string_view vhost, std::string_view queue);
-struct QueueName {
-  std::string_view vhost, queue;
-};
-std::optional<QueueName> parse_host_name(std::string_view name);
 
 }  // namespace braid::amqp

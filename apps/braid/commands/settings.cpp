@@ -47,23 +47,40 @@ std::map<std::string, std::string> read_environment() {
 }
 
 /// Those that extensions ask for, under their whole names.
-std::vector<Extension::Setting> settings_of_extensions(const Settings& settings) {
-  std::vector<Extension::Setting> all;
+std::vector<ExtensionCode::Setting> settings_of_extensions(const Settings& settings) {
+  std::vector<ExtensionCode::Setting> all;
   for (const auto& extension : load_extensions(settings).value_or(ExtensionList()))
-    for (const auto& [key, value, about] : extension->settings)
+    for (const auto& [key, value, about] : extension->code().settings)
       all.push_back({"extensions." + extension->name + '.' + key, value, about});
   return all;
 }
 
 void explain_of_extension(Call& call) {
   const auto all = settings_of_extensions(load_named_settings(call).settings);
-  const auto found = std::ranges::find(all, call.operands[0], &Extension::Setting::key);
+  const auto found = std::ranges::find(all, call.operands[0], &ExtensionCode::Setting::key);
   if (found == all.end()) fail("no loaded extension has the setting '" + call.operands[0] + "'", exit_code::not_found);
   const Json explained = Json::Object{{"setting", found->key},
                                       {"says", found->about},
                                       {"value", found->value},
-                                      {"changes", "with the node's next start"}};
+                                      {"changes", "with `braid extension reload`, or the node's next start"}};
   call.show(explained, [&] { print_members(call.out, explained, {"setting", "says", "value", "changes"}); });
+}
+
+/// For `braid extension reload`. Only the settings file, and the files that it refers to, can have changed.
+void remember_sources(const SettingsSources& sources, const std::vector<std::string>& extension_files) {
+  set_extension_settings_reader([=]() -> Result<ExtensionSettings, std::vector<SettingsMistake>> {
+    SettingsSources current = sources;
+    if (current.file) {
+      auto text = read_file(current.file->name);
+      if (!text)
+        return Unexpected{std::vector<SettingsMistake>{{{}, "cannot read the settings file: " + text.error()}}};
+      current.file->text = std::move(*text);
+    }
+    auto loaded = load_settings(current);
+    if (!loaded) return Unexpected{loaded.error()};
+    std::ranges::copy(extension_files, std::back_inserter(loaded->settings.extensions.load));
+    return std::move(loaded->settings.extensions);
+  });
 }
 
 /// A terminal that is closed may say so twice, by its shell and by the kernel, and a second SIGTERM ends at once.
@@ -84,6 +101,7 @@ LoadedSettings load_named_settings(Call& call) {
     if (!text) fail("cannot read the settings file '" + file + "': " + text.error());
     sources.file = SettingsFile{file, std::move(*text)};
   }
+  remember_sources(sources, call.all("extension"));
   auto loaded = load_settings(sources);
   if (loaded)
     for (const std::string& file : call.all("extension")) loaded->settings.extensions.load.push_back(file);
@@ -153,7 +171,7 @@ void settings_show(Call& call) {
   Json::Array list;
   const LoadedSettings loaded = load_named_settings(call);
   std::vector<ShownSetting> shown = show_settings(loaded);
-  for (const Extension::Setting& each : settings_of_extensions(loaded.settings))
+  for (const ExtensionCode::Setting& each : settings_of_extensions(loaded.settings))
     if (std::ranges::count(shown, each.key, &ShownSetting::name) == 0)
       shown.push_back({each.key, each.value, "default"});
   for (const auto& setting : shown)
@@ -178,11 +196,6 @@ void settings_explain(Call& call) {
 
 void settings_page(Call& call) {
   call.out << settings_reference();
-}
-
-void extension_list(Call& call) {
-  const Json answer = call.ask("GET", "/api/v1/extensions");
-  call.show_list(answer, answer.items("extensions"), {"name", "state", "runs", "from", "about", "why"});
 }
 
 void log_levels(Call& call) {

@@ -6,9 +6,11 @@
 #include <unistd.h>
 
 #include <cstring>
+#include <fstream>
 
 #include "actors/simulation/simulation.hpp"
 #include "apps/braid/commands.hpp"
+#include "apps/braid/sweep_report.hpp"
 
 namespace braid::cli {
 namespace {
@@ -48,6 +50,19 @@ std::pair<std::int64_t, std::int64_t> wanted_seeds(const Call& call) {
   return {first, whole_number(option, range.substr(dots + 2), first, INT64_MAX - 1)};
 }
 
+Json with_parameters(const Json& verdict, const Scenario& scenario, std::size_t point) {
+  if (scenario.sweep.values.empty()) return verdict;
+  Json::Object members = *verdict.get<Json::Object>();
+  members.emplace_back("point", static_cast<std::int64_t>(point + 1));
+  members.emplace_back("parameters", Json::Object(scenario.sweep.values.begin(), scenario.sweep.values.end()));
+  return members;
+}
+
+void write_report(const Call& call, std::string_view option, const std::string& text) {
+  if (call.has(option) && !(std::ofstream(call.text(option)) << text << std::flush))
+    fail("cannot write '" + call.text(option) + "': " + std::strerror(errno));
+}
+
 }  // namespace
 
 void simulate(Call& call) {
@@ -55,18 +70,36 @@ void simulate(Call& call) {
   const std::string text = read_input(call.operands[0]);
   simulation::Choices choices{0, static_cast<std::int32_t>(call.number("nodes", 0, 1, simulation::kMostNodes)),
                               call.all("set"), call.all("extension")};
-  std::int64_t virtual_ms = 0;
-  Json::Array failed;
-  for (std::int64_t seed = first; seed <= last; ++seed) {
+  const auto read_for = [&](std::int64_t seed, std::size_t point) {
     choices.seed = static_cast<std::uint64_t>(seed);
-    const auto scenario = simulation::read_scenario(text, choices);
+    choices.point = point;
+    auto scenario = simulation::read_scenario(text, choices);
     if (!scenario) fail_usage(call.operands[0] + ": " + scenario.error());
-    const Json verdict = call.has("seeds") ? verdict_of_child(*scenario) : simulation::simulate(*scenario, &call.out);
-    call.out << to_json(verdict) << std::endl;
-    virtual_ms += number_of(verdict, "ms");
-    if (!verdict.items("violations").empty()) failed.emplace_back(seed);
-  }
-  if (call.has("seeds"))
+    return std::move(*scenario);
+  };
+  const auto points = static_cast<std::int64_t>(read_for(first, 0).sweep.count);
+  const auto first_point = static_cast<std::size_t>(call.number("point", 1, 1, points) - 1);
+  const auto end_point = call.has("point") ? first_point + 1 : static_cast<std::size_t>(points);
+  // A mistake in the last point, or in a file's name, should not wait for the runs before it.
+  for (std::size_t point = first_point; point < end_point; ++point) read_for(first, point);
+  for (const char* option : {"csv", "plot"}) write_report(call, option, {});
+  const bool is_one_of_many = call.has("seeds") || end_point - first_point > 1;
+  std::int64_t virtual_ms = 0;
+  Json::Array failed, verdicts;
+  for (std::int64_t seed = first; seed <= last; ++seed)
+    for (std::size_t point = first_point; point < end_point; ++point) {
+      const Scenario scenario = read_for(seed, point);
+      const Json verdict = with_parameters(
+          is_one_of_many ? verdict_of_child(scenario) : simulation::simulate(scenario, &call.out), scenario, point);
+      call.out << to_json(verdict) << std::endl;
+      virtual_ms += number_of(verdict, "ms");
+      if (!verdict.items("violations").empty() && (failed.empty() || failed.back() != Json(seed)))
+        failed.emplace_back(seed);
+      if (call.has("csv") || call.has("plot")) verdicts.push_back(verdict);
+    }
+  if (call.has("csv")) write_report(call, "csv", sweep_as_csv(verdicts));
+  if (call.has("plot")) write_report(call, "plot", sweep_as_svg(verdicts));
+  if (is_one_of_many)
     call.out << to_json(Json::Object{
                     {"event", "total"}, {"seeds", last - first + 1}, {"ms", virtual_ms}, {"failed", failed}})
              << '\n';

@@ -89,7 +89,8 @@ class Table(CommandCase):
     def prepare_the_world_of_the_examples(self):
         self.held = launch.Ports()
         self.held_for_nodes = launch.Ports()
-        self.start(f"listeners.cluster.port={self.held_for_nodes.numbers[0]}", f"extensions.connect.files={self.here}")
+        self.start(f"listeners.cluster.port={self.held_for_nodes.numbers[0]}", f"extensions.connect.files={self.here}",
+                   "extensions.spam.lua=function on_event() end")
         (self.here / "archive.yaml").write_text("{name: archive, type: file, from: {topics: [sensors]}}")
         for protocol, port in zip(("MQTT", "KAFKA", "AMQP", "HTTP"), self.held.numbers):
             self.env[f"BRAID_LISTENERS__{protocol}__PORT"] = str(port)

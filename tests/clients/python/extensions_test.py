@@ -91,6 +91,9 @@ class Parts(ProbeCase):
 
 
 class Failing(ProbeCase):
+    def start(self, *settings):
+        super().start("extensions.probe.supervision=stop", *settings)
+
     def listed(self):
         return json.loads(self.braid("extension", "list", "-o", "json").stdout)["extensions"][0]
 
@@ -235,6 +238,21 @@ class Lua(ExtensionCase):
         device.publish("t", '{"z": [], "gone": 1, "a": [1.5, null, {}]}')
         self.assertEqual(device.next()[1], '{"a":[1.5,null,{}],"user":"admin","z":[]}')
 
+    def test_the_ordinary_library(self):
+        device = self.script("""
+            function before_store(m)
+              local words = {}
+              for word in m.value:gmatch("%a+") do table.insert(words, 1, (word:gsub("^%l", string.upper))) end
+              table.sort(words, function(a, b) return #a < #b end)
+              local last, is_ok, problem = table.remove(words), pcall(error, "caught")
+              local _, handled = xpcall(error, function(text) return text .. "!" end, "handled")
+              math.randomseed(1)
+              m.value = table.concat({last, words[1], m.value:match("(%d+)"), m.value:find("b", 1, true), ("-"):rep(3),
+                                      tostring(is_ok), problem, handled, math.random(5, 5), select(2, xpcall(math.max, error, 1, 2))}, " ")
+            end""")
+        device.publish("t", "ccc a 42 bb")
+        self.assertEqual(device.next()[1], "Ccc A 42 10 --- false caught handled! 5 2")
+
     def test_few_instructions_on_a_long_text_are_ended_too(self):
         device = self.script("function before_store(m) local text = m.value for i = 1, 80 do utf8.len(text) end end", "extensions.small.on_failure=refuse")
         self.assertEqual(device.publish("t", "x" * 3_000_000), REFUSED)
@@ -244,7 +262,12 @@ class Lua(ExtensionCase):
         attempts = {"loop": "while true do end", "memory": "local s = 'x' while true do s = s .. s end",
                     "recursion": "local function f() return 1 + f() end f()", "files": "io.open('/etc/passwd')", "os": "os.exit(1)",
                     "load": "load('return 1')()", "catch": "while true do pcall(function() end) end",
-                    "pattern": "('a'):find('.-.-b')", "json": "local t = {} for i = 1, 30 do t = {t, t} end braid.to_json(t)",
+                    "pattern": "('a'):rep(99):find('.-.-.-.-.-b')", "empty": "(''):rep(1 << 60)", "move": "table.move({}, 1, 1 << 60, 2)",
+                    "retry": "while true do pcall(function() while true do end end) end",
+                    "handler": "xpcall(function() while true do end end, function() while true do end end)",
+                    "border": "local t = {} for i = 60, 0, -1 do t[1 << i] = 1 end for i = 1, 1e4 do table.insert(t, 1, 1) end",
+                    "sort": "local t = {('x'):rep(2000):byte(1, -1)} table.sort(t, math.ult)",
+                    "json": "local t = {} for i = 1, 30 do t = {t, t} end braid.to_json(t)",
                     "verdict": "return 'later'", "field": "m.key = 'k'"}
         device = self.script("function before_store(m) " + " ".join(f"if m.value == '{name}' then ;{code} end" for name, code in attempts.items()) + " end",
                              "extensions.small.on_failure=refuse", "extensions.small.lua_memory=1MiB", "extensions.small.lua_instructions=5000")
@@ -263,7 +286,7 @@ class Loading(unittest.TestCase):
         return checked.stderr
 
     def test_what_cannot_be_loaded_is_refused_with_a_sentence(self):
-        for file, words in ((BUILT / "future.so", "built for version 3 of the interface, and this broker has 2"),
+        for file, words in ((BUILT / "future.so", "built for version 4 of the interface, and this broker has 3"),
                             (BUILT / "none.so", "cannot be loaded"), (__file__, "cannot be loaded"),
                             (next(pathlib.Path("/usr/lib").glob("*/libz.so.1")), "is not an extension")):
             self.assertIn(words, self.mistakes("--extension", file))
