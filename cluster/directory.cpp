@@ -70,12 +70,15 @@ void Directory::insert(const TopicRef& topic) {
   }
   names_.insert(hash_of(topic->name), slot);
   ids_.insert(hash_of(topic->id), slot);
+  internal_count_ += topic->internal;
   add_runs(*topic, slot, 0);
 }
 
 /// The same topic with other settings or more partitions.
 void Directory::replace(std::uint32_t slot, const TopicRef& topic) {
   const auto present = slots_[slot]->partitions.size();
+  internal_count_ += topic->internal;
+  internal_count_ -= slots_[slot]->internal;
   slots_[slot] = topic;
   if (topic->partitions.size() > present) add_runs(*topic, slot, present);
 }
@@ -85,6 +88,7 @@ TopicRef Directory::erase(std::uint32_t slot) {
   names_.erase(hash_of(topic->name), slot);
   ids_.erase(hash_of(topic->id), slot);
   free_.push_back(slot);
+  internal_count_ -= topic->internal;
   for (std::size_t i = 0; i < topic->partitions.size();) {
     auto* run = const_cast<Run*>(find_run(topic->partitions[i].id.value));
     run->slot = SlotIndex::none;

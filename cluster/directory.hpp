@@ -41,6 +41,8 @@ class Directory {
   TopicRef find(const TopicId& id) const;
   std::optional<PartitionPlace> find_partition(PartitionId partition) const;
   std::size_t size() const { return names_.size(); }
+  /// Returns how many of the topics the broker has created for itself.
+  std::size_t internal_count() const { return internal_count_; }
   /// Every topic, in no particular order. `visit` must not change the directory.
   template <class F>
   void for_each(F&& visit) const {
@@ -93,7 +95,7 @@ class Directory {
   std::vector<std::uint32_t> free_;
   SlotIndex names_, ids_;
   std::vector<Run> runs_;  ///< by first id
-  std::size_t dead_runs_ = 0;
+  std::size_t dead_runs_ = 0, internal_count_ = 0;
   bool runs_sorted_ = true;
   std::shared_ptr<const ClusterSettings> settings_ = std::make_shared<const ClusterSettings>();
   ClientQuotasRef quotas_ = std::make_shared<const ClientQuotas>();

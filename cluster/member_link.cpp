@@ -40,7 +40,10 @@ void add_replication_problem(const MemberStatus& status, std::vector<std::string
   std::string behind;
   for (const auto* nodes : {&data.copies, &data.moving})
     for (const NodeId node : *nodes)
-      status.is_in_sync(node) ? void(++in_sync) : void(behind += fmt::format("; node {} is behind", node.value));
+      if (status.is_in_sync(node))
+        ++in_sync;
+      else
+        behind += fmt::format("; node {} is {}", node.value, status.is_in_reach(node) ? "behind" : "down");
   if (wanted >= 2 && in_sync < wanted)
     all.push_back(fmt::format("the shards are under-replicated: {} of {} nodes have all of them and are in sync{}",
                               in_sync, wanted, behind));

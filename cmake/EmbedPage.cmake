@@ -1,7 +1,16 @@
-# cmake -DFILES=a;b -DOUTPUT=source -P this: the source of `page_file` (actors/admin/page.hpp).
+# cmake -DFILES=a;b -DCHART_LIBRARY=file -DEXAMPLES=c;d -DOUTPUT=source -P this: the source of `page_file`
+# (actors/admin/page.hpp).
 set(source "#include \"actors/admin/page.hpp\"\n\nstd::string_view braid::page_file(std::string_view path) {\n")
+function(embed path file)
+  file(READ ${file} text)
+  set(source "${source}  if (path == \"${path}\") return R\"braid-page(${text})braid-page\";\n" PARENT_SCOPE)
+endfunction()
 foreach(path ${FILES})
-  file(READ ${path} text)
-  string(APPEND source "  if (path == \"${path}\") return R\"braid-page(${text})braid-page\";\n")
+  embed(${path} ${path})
+endforeach()
+embed(chart.js ${CHART_LIBRARY})
+foreach(file ${EXAMPLES})
+  get_filename_component(name ${file} NAME)
+  embed(examples/${name} ${file})
 endforeach()
 file(WRITE ${OUTPUT} "${source}  return {};\n}\n")

@@ -254,6 +254,10 @@ struct McpSettings {
   std::uint32_t max_answer_bytes = 64 << 10;
 };
 
+struct HistorySettings {
+  std::int64_t interval_ms = 10000;  ///< The time between two samples, or 0 to take none.
+};
+
 struct LimitSettings {
   std::uint32_t max_connections = 100000;
   std::uint32_t tenant_share_percent = 50;
@@ -458,6 +462,7 @@ struct Settings {
   RocketMqSettings rocketmq_protocol;
   StreamSettings streams;
   McpSettings mcp;
+  HistorySettings history;
   LimitSettings limits;
   SecuritySettings security;
   TlsSettings tls;

@@ -275,6 +275,10 @@ void add_rest(std::vector<Setting>& t) {
        "Log levels for individual components, such as `kafka=debug,mqtt=warn`.");
   t.push_back(choice("log.format", BRAID_FIELD(log_format), {"text", "json"},
                      "The log format: plain text, or one JSON object per line."));
+  t.push_back(
+      with_special(duration("history.interval", BRAID_FIELD(history.interval_ms), 1000, 120'000,
+                            "How often the node samples the figures for the console's charts and `/api/v1/history`."),
+                   "off", 0));
   text("traces.endpoint", BRAID_FIELD(traces.endpoint),
        "The OTLP/HTTP endpoint for the spans of messages with a sampled `traceparent`, such as "
        "`http://localhost:4318/v1/traces`. Without it, tracing is off.");

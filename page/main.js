@@ -15,14 +15,20 @@ import { connectors } from './views/connectors.js';
 import { data } from './views/data.js';
 import { diagnosis } from './views/diagnosis.js';
 import { exchanges } from './views/exchanges.js';
+import { flow } from './views/flow.js';
 import { groups } from './views/groups.js';
 import { links } from './views/links.js';
 import { login } from './views/login.js';
 import { overview } from './views/overview.js';
+import { policies } from './views/policies.js';
 import { queues } from './views/queues.js';
+import { quotas } from './views/quotas.js';
 import { rules } from './views/rules.js';
+import { schemas } from './views/schemas.js';
 import { openSearch } from './views/search.js';
+import { tables } from './views/tables.js';
 import { topics } from './views/topics.js';
+import { vhosts } from './views/vhosts.js';
 
 // A view is a function from the values of the address to what is shown.
 const SECTIONS = [
@@ -30,14 +36,20 @@ const SECTIONS = [
   { name: 'data', title: 'Data', view: data },
   { name: 'topics', title: 'Topics', view: topics },
   { name: 'groups', title: 'Groups', view: groups },
+  { name: 'schemas', title: 'Schemas', view: schemas },
+  { name: 'tables', title: 'Tables', view: tables, isOfCluster: true },
   { name: 'queues', title: 'Queues', view: queues },
   { name: 'exchanges', title: 'Exchanges', view: exchanges },
+  { name: 'policies', title: 'Policies', view: policies, isOfCluster: true },
+  { name: 'vhosts', title: 'Virtual hosts', view: vhosts, isOfCluster: true },
+  { name: 'flow', title: 'Flow', view: flow, isOfCluster: true },
   { name: 'connectors', title: 'Connectors', view: connectors, isOfCluster: true },
   { name: 'rules', title: 'Rules', view: rules, isOfCluster: true },
   { name: 'links', title: 'Links', view: links, isOfCluster: true },
   { name: 'clients', title: 'Clients', view: clients, isOfCluster: true },
   { name: 'cluster', title: 'Cluster', view: cluster, isOfCluster: true },
   { name: 'access', title: 'Access', view: access, isOfCluster: true },
+  { name: 'quotas', title: 'Quotas', view: quotas, isOfCluster: true },
   { name: 'diagnosis', title: 'Diagnosis', view: diagnosis, isOfCluster: true },
 ];
 const NOWHERE = { title: 'Not found', view: () => heading('Not found', 'The console has no page at this address.') };
@@ -58,6 +70,7 @@ function showAddress() {
       h('a', { href: addressOf(name), 'aria-current': name === current.name && 'page' }, title),
     ),
   );
+  menu.scrollLeft = (menu.querySelector('[aria-current]')?.offsetLeft ?? 0) - menu.clientWidth / 3;
 
   // A view with `follow` stays, and is told the new values.
   const follower = main.dataset.section === section && main.firstChild?.follow;

@@ -4,6 +4,7 @@
 #include "actors/admin/call/amqp_clients.hpp"
 #include "actors/admin/call/node_totals.hpp"
 #include "actors/admin/call/stored_sessions.hpp"
+#include "actors/admin/history/history_calls.hpp"
 #include "actors/admin/upkeep/backup_calls.hpp"
 #include "actors/admin/upkeep/step_watch.hpp"
 #include "actors/admin/upkeep/subscribers.hpp"
@@ -15,6 +16,7 @@ namespace braid {
 void serve_admin_calls(const std::vector<Services*>& all, Services& services, NodeAdmin& admin) {
   serve_client_lists(all, services);
   serve_amqp_clients(all, services);
+  serve_history(all, services, admin);
   serve_node_totals(all, services, admin);
   serve_session_calls(all, services);
   serve_step_watches(all, services);

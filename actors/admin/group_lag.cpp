@@ -55,7 +55,7 @@ class LagSurvey : public std::enable_shared_from_this<LagSurvey> {
       const PartitionPlacement* place = topic ? topic->partition(PartitionIndex{key.partition}) : nullptr;
       if (!place || committed.offset.value < 0) continue;
       logs.push_back({place->shard, place->id});
-      lags_.push_back({group_, key.topic, key.partition, 0, 0, committed.offset});
+      lags_.push_back({group_, key.topic, key.partition, 0, 0, committed.offset, Offset{0}, committed.committed});
     }
     self_->measure_logs(std::move(logs), [self = shared_from_this()](const auto& measured) { self->have(measured); });
   }

@@ -62,7 +62,9 @@ class LocalRequest final : public Pinned<WakeTarget::base>, private RouteRunner 
   }
 
   void finish(const AdminResponse& response) {
-    loop().post([then = std::move(done_), status = response.status, body = response.body] { then(status, body); });
+    // An extension answers with JSON as text.
+    Json body = response.text_type == "application/json" ? parse_json(response.text).value_or({}) : response.body;
+    loop().post([then = std::move(done_), status = response.status, body = std::move(body)] { then(status, body); });
     quit();
   }
 

@@ -15,6 +15,7 @@
 #include "actors/hooks/hooks.hpp"
 #include "actors/log/health/node_health.hpp"
 #include "actors/metrics/client_telemetry.hpp"
+#include "actors/metrics/process_metrics.hpp"
 #include "actors/metrics/table.hpp"
 #include "actors/vhosts/bridge_interface.hpp"
 #include "actors/vhosts/definitions/policy.hpp"
@@ -427,8 +428,18 @@ void NodeAdmin::gather_figures(std::function<void(const NodeFigures&)> done) {
 }
 
 void NodeAdmin::metrics(AdminReply<std::string> reply) {
-  gather_figures(
-      [this, reply](const NodeFigures& node) { reply(exposition(node) + extension_figures(services_.hooks)); });
+  const auto open_files = std::make_shared<std::uint64_t>();
+  const auto answer = [this, reply, open_files](const NodeFigures& node) {
+    reply(exposition(node) + process_metrics(read_process_usage(), *open_files, node.started_s) +
+          extension_figures(services_.hooks));
+  };
+  if (const auto count = count_open_files_quickly()) {
+    *open_files = *count;
+    return gather_figures(answer);
+  }
+  as_agent([&](AdminAgent* self) {
+    self->elsewhere([open_files] { *open_files = list_open_files(); }, [this, answer] { gather_figures(answer); });
+  });
 }
 
 void NodeAdmin::measure_lag(const std::optional<std::string>& group, AdminReply<GroupLags> reply) {

@@ -11,6 +11,9 @@
 namespace braid {
 
 struct NodeFigures;
+namespace history {
+class Store;
+}
 
 class NodeAdmin : public AdminApi {
  public:
@@ -19,6 +22,10 @@ class NodeAdmin : public AdminApi {
       : all_(all), services_(own), own_settings_(own_settings), started_(own.loop.wall_clock()) {}
   /// When the node gets its residents.
   void set_registry(SchemaRegistry registry) { registry_ = std::move(registry); }
+
+  /// All loops of a node share one store. It is null if the node records no history.
+  const std::shared_ptr<history::Store>& history() const { return history_; }
+  void set_history(std::shared_ptr<history::Store> store) { history_ = std::move(store); }
 
   /// Of the listeners that are open, by their names: "kafka", "kafka_tls".
   const Json::Object& ports() const { return ports_; }
@@ -71,6 +78,7 @@ class NodeAdmin : public AdminApi {
   Services& services_;
   const Settings& own_settings_;  ///< as the node was started with
   SchemaRegistry registry_;
+  std::shared_ptr<history::Store> history_;
   Json::Object ports_;
   const Timestamp started_;
   AdminActor agent_;

@@ -1,9 +1,13 @@
 // Braid, Apache-2.0.
 //
 // The files of the page.
+#include <map>
+#include <mutex>
+
 #include "actors/admin/page.hpp"
 #include "actors/admin/routes.hpp"
 #include "codecs/http/request_parser.hpp"
+#include "model/compression.hpp"
 
 namespace braid {
 namespace {
@@ -11,7 +15,26 @@ namespace {
 std::string_view media_type_of(std::string_view path) {
   if (path.ends_with(".js")) return "text/javascript; charset=utf-8";
   if (path.ends_with(".css")) return "text/css; charset=utf-8";
+  if (path.ends_with(".yaml")) return "text/plain; charset=utf-8";
   return path.ends_with(".svg") ? "image/svg+xml" : "text/html; charset=utf-8";
+}
+
+/// Returns true if the header Accept-Encoding names gzip, and does not give it the weight 0.
+bool accepts_gzip(std::string_view accepted) {
+  const std::size_t at = accepted.find("gzip");
+  if (at == std::string_view::npos) return false;
+  const std::string_view rest = accepted.substr(at, accepted.find(',', at) - at);
+  return rest.find('=') == std::string_view::npos || rest.find_first_of("123456789") != std::string_view::npos;
+}
+
+/// Compresses each file only once, because anybody may ask for it. The result is empty if memory is short.
+std::string gzipped(std::string_view file) {
+  static std::mutex mutex;
+  static std::map<const char*, std::string> known;
+  const std::lock_guard lock(mutex);
+  std::string& text = known[file.data()];
+  if (ByteWriter writer; text.empty() && compress(Compression::gzip, file, writer, 9)) text = writer.finish().view();
+  return text;
 }
 
 void serve_page(AdminApi&, const AdminRequest& request, AdminAnswer reply) {
@@ -19,7 +42,20 @@ void serve_page(AdminApi&, const AdminRequest& request, AdminAnswer reply) {
   if (request.names.size() > 1) path += '/' + request.names.back();
   const std::string_view file = page_file(path);
   if (file.empty()) return reply(error_response(404, "not_found", "the console has no such file"));
-  reply({200, Json(), {}, std::string(file), media_type_of(path)});
+  AdminResponse response{200, Json(), {}, {}, media_type_of(path)};
+  response.fields = "Vary: Accept-Encoding\r\n";
+  if (!accepts_gzip(request.head->field("accept-encoding"))) {
+    response.text = file;
+    return reply(std::move(response));
+  }
+  response.make_body = [file](AdminResponse& made) {
+    made.text = gzipped(file);
+    if (made.text.empty())
+      made.text = file;
+    else
+      made.fields += "Content-Encoding: gzip\r\n";
+  };
+  reply(std::move(response));
 }
 
 /// Clients of a schema registry probe its root, and expect an empty object.

@@ -17,6 +17,7 @@ struct PageWish {
   std::string after = {};  ///< the key that the page before has ended with
   std::size_t limit = 100;
   std::string search = {}, prefix = {};
+  bool has_internal = true;  ///< A list of topics includes those that the broker has created for itself.
 
   bool matches(std::string_view name) const {
     return name.starts_with(prefix) && name.find(search) != std::string_view::npos;

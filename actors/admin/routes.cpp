@@ -36,6 +36,7 @@ constexpr RouteTableOf kRouteTables[] = {
     {node_routes, About::this_node},
     {member_routes, About::this_node},
     {overview_routes, About::this_node},
+    {history_routes, About::this_node},
     {client_routes, About::this_node},
     {session_routes, About::cluster},
     {upkeep_routes, About::this_node},

@@ -161,6 +161,7 @@ std::span<const AdminRoute> quota_routes();
 std::span<const AdminRoute> schema_routes();
 std::span<const AdminRoute> iceberg_routes();
 std::span<const AdminRoute> overview_routes();
+std::span<const AdminRoute> history_routes();
 std::span<const AdminRoute> client_routes();
 std::span<const AdminRoute> session_routes();
 std::span<const AdminRoute> group_routes();

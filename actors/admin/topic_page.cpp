@@ -65,6 +65,7 @@ void page_topics(AdminAgent* self, const security::Rights& rights, const PageWis
   walk_topics(
       self, rights,
       [work](std::string_view said, const TopicRef& topic) {
+        if (topic->internal && !work->pager.wish.has_internal) return;
         if (work->pager.wish.matches(said)) work->pager.offer(said, [&] { return topic; });
       },
       [=] { self->elsewhere(describe, [=] { self->measure_logs(std::move(work->logs), add_up); }); });

@@ -111,7 +111,7 @@ void list_topics(AdminApi& api, const AdminRequest& request, AdminAnswer reply) 
   const auto query = read_arguments(request);
   if (!query) return reply(query.error());
   const PageWish wish{query->text("after"), static_cast<std::size_t>(query->number("limit", default_page)),
-                      query->text("search"), query->text("prefix")};
+                      query->text("search"), query->text("prefix"), query->flag("internal", true)};
   const bool with_stats = query->flag("stats") || query->flag("figures");
   api.list_topics(request.rights, wish, with_stats, [reply](Result<TopicPage, AdminError> found) {
     if (!found) return reply(error_response(found.error()));

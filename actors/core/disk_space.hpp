@@ -38,6 +38,8 @@ class DiskSpace {
   DiskRoom room() const { return room_.load(std::memory_order_relaxed); }
   /// At the last look.
   std::uint64_t free_bytes() const { return free_bytes_.load(std::memory_order_relaxed); }
+  /// Returns the size of the volume at the last measurement.
+  std::uint64_t total_bytes() const { return total_bytes_.load(std::memory_order_relaxed); }
   /// Returns the limit that applies now, or 0 if there is none.
   std::uint64_t limit_bytes() const { return limit_bytes_.load(std::memory_order_relaxed); }
 
@@ -46,7 +48,7 @@ class DiskSpace {
   std::atomic<int> reasons_{0};
   std::atomic<std::int64_t> uncommitted_bytes_{0}, most_uncommitted_bytes_{INT64_MAX};
   std::atomic<DiskRoom> room_{DiskRoom::ample};
-  std::atomic<std::uint64_t> free_bytes_{0}, limit_bytes_{0};
+  std::atomic<std::uint64_t> free_bytes_{0}, total_bytes_{0}, limit_bytes_{0};
 };
 
 }  // namespace braid

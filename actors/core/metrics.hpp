@@ -34,6 +34,7 @@ struct LoopMetrics {
   std::uint64_t mqtt_sessions = 0;  ///< that outlive their connection, with their client or without
   std::uint64_t mqtt_retained = 0;  ///< messages kept; on the loop of their keeper
   std::uint64_t mqtt_retained_bytes = 0;
+  std::uint64_t mqtt_retained_own = 0;  ///< These are the retained messages under $SYS.
   std::uint64_t mqtt_published = 0;
   std::uint64_t mqtt_delivered = 0;
   std::uint64_t mqtt_dropped = 0;  ///< a session's queue was full, or could not be kept

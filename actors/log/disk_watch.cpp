@@ -117,6 +117,7 @@ class DiskWatch : public Pinned<DiskWatchActor::base> {
     follow_upkeep(volume);
     all_.front()->disk_space->room_.store(room_on(volume, limit_), std::memory_order_relaxed);
     all_.front()->disk_space->free_bytes_.store(left, std::memory_order_relaxed);
+    all_.front()->disk_space->total_bytes_.store(volume.total_bytes, std::memory_order_relaxed);
     const std::uint64_t most = most_uncommitted(volume);
     all_.front()->disk_space->most_uncommitted_bytes_.store(static_cast<std::int64_t>(most), std::memory_order_relaxed);
     all_.front()->budget.set_window(std::min(most, widest_window(all_.front()->settings.limits)));

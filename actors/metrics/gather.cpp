@@ -62,6 +62,7 @@ void gather_metrics(const std::vector<LogServices*>& all, Loop& home, std::funct
   for (std::size_t i = 0; i < all.size(); ++i)
     all[i]->loop.post([services = all[i], i, &home, gathering] {
       home.post([services, i, gathering, topics = count_topics(services->directory),
+                 user_topics = services->directory.size() - services->directory.internal_count(),
                  figures = figures_of(*services)]() mutable {
         NodeFigures& node = gathering->figures;
         node.loops[i] = std::move(figures);
@@ -69,8 +70,10 @@ void gather_metrics(const std::vector<LogServices*>& all, Loop& home, std::funct
         node.memory_used_bytes = services->budget.used_bytes();
         node.memory_budget_bytes = services->budget.limit_bytes();
         node.topics = topics;
+        node.user_topics = user_topics;
         if (services->cold) node.tier = services->cold->figures();
         node.disk_free_bytes = services->disk_space->free_bytes();
+        node.disk_size_bytes = services->disk_space->total_bytes();
         gathering->done(node);
       });
     });

@@ -30,8 +30,9 @@ struct LoopFigures {
 struct NodeFigures {
   std::vector<LoopFigures> loops;
   std::uint64_t memory_used_bytes = 0, memory_budget_bytes = 0;
-  std::uint64_t disk_free_bytes = 0;
+  std::uint64_t disk_free_bytes = 0, disk_size_bytes = 0;
   std::uint64_t topics = 0;
+  std::uint64_t user_topics = 0;  ///< This leaves out the topics that the broker has created for itself.
   TierFigures tier;
   // Not gathered from the loops: who shows them fills them in.
   ClientFigures pushed;

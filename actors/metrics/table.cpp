@@ -340,6 +340,8 @@ const Metric kTable[] = {
      &LoopMetrics::delivery},
     {"delivery", kSeconds, kHistogram, kAmqp, "", &LoopMetrics::amqp_delivery},
 
+    {"mqtt_sys_messages", kNone, kGauge, "", "Retained messages that the broker itself keeps under $SYS",
+ &LoopMetrics::mqtt_retained_own},
     {"topics", kNone, kGauge, "", "Topics that are visible to clients", &NodeFigures::topics},
     {"queues", kNone, kGauge, "", "AMQP queues in all virtual hosts", &NodeFigures::queues},
     {"exchanges", kNone, kGauge, "", "Exchanges, excluding the predeclared ones", &NodeFigures::exchanges},
@@ -431,6 +433,8 @@ const Metric kTable[] = {
     {"disk_operation", kSeconds, kHistogram, "operation=\"sync\"", "", &LoopTimes::syncs},
     {"disk_free", kBytes, kGauge, "",
      "Free space on the data directory's volume; 0 while limits.disk_free_bytes is off", &NodeFigures::disk_free_bytes},
+    {"disk_size", kBytes, kGauge, "", "Size of the data directory's volume; 0 while limits.disk_free_bytes is off",
+     &NodeFigures::disk_size_bytes},
     {"memory_used", kBytes, kGauge, "",
      "Memory that counts against the memory budget: client state and messages in flight",
      &NodeFigures::memory_used_bytes},

@@ -1,6 +1,7 @@
 // Braid, Apache-2.0.
 //
 // What is written from the table of metrics: the answer to GET /metrics, and the reference page.
+#include "actors/metrics/process_metrics.hpp"
 #include "actors/metrics/prometheus_text.hpp"
 #include "actors/metrics/table.hpp"
 
@@ -61,7 +62,7 @@ std::string metrics_reference() {
     page += "| `" + full_name(first) + "` | " + labels + " | " + std::string(name_of(first.kind)) + " | " +
             std::string(first.text) + " |\n";
   }
-  return page;
+  return page + process_metrics_reference();
 }
 
 }  // namespace braid

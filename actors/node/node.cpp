@@ -8,6 +8,7 @@
 #include "actors/admin/cluster_calls.hpp"
 #include "actors/admin/forward/forwarder.hpp"
 #include "actors/admin/forward/server.hpp"
+#include "actors/admin/history/sampler.hpp"
 #include "actors/admin/local_request.hpp"
 #include "actors/admin/node_admin.hpp"
 #include "actors/admin/routes.hpp"
@@ -311,6 +312,11 @@ void Node::spawn_actors() {
   if (has_journals())
     for (std::size_t i = 0; i < whole.size(); ++i) serve_admin_calls(whole, *whole[i], *admins_[i]);
   guard_against_failure("the usage meter", spawn_usage_meter(whole, gate_.limit(), has_journals()));
+  if (has_journals() && settings_.history.interval_ms != 0) {
+    const auto store = std::make_shared<history::Store>(settings_.history.interval_ms);
+    for (const auto& admin : admins_) admin->set_history(store);
+    guard_against_failure("the history sampler", history::spawn_sampler(whole, *admins_.front(), *doors_.front()));
+  }
   gatehouse_.audit_writer = spawn_audit_writer(*all.front());
   gatehouse_.keeper = spawn_account_keeper(*all.front(), *doors_.front());
   if (doors_.front()->needs_login())

@@ -30,7 +30,11 @@ struct Publication {
   std::uint64_t publisher = 0;                     ///< client that published (client_number), for No Local
   std::uint64_t name = 0;                          ///< if it may come only once (actors/log/publish_names.hpp)
   TopicId stored_in = {};  ///< none for live traffic, and for what a queue or the keeper of retained messages gives
+  /// The key of a stored record that no MQTT client has published, for the console. It is empty if the record has
+  /// none, and absent if it is longer than `kMaxShownKeyBytes`.
+  std::optional<std::string> record_key = {};
 };
+inline constexpr std::size_t kMaxShownKeyBytes = 1024;
 /// What a session gets of one published batch.
 struct Delivery {
   std::shared_ptr<const Publication> publication;

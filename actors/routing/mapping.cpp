@@ -61,6 +61,9 @@ std::shared_ptr<const Publication> to_publication(Bytes topic, const BatchWalker
   publication->publisher = publisher;
   publication->name = name;
   if (stored_in) publication->stored_in = stored_in->id;
+  if (const std::string_view key = record.key.value_or("");
+      stored_in && publisher == 0 && key.size() <= kMaxShownKeyBytes)
+    publication->record_key = key;
   if (record.headers.left() == 0) return publication;
 
   PropertyWriter writer;

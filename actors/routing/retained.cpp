@@ -72,6 +72,7 @@ std::optional<usage::Excess> check_growth(const usage::OwnerRef& owner, bool is_
 /// A message that is kept for long must not pin the large block it came in.
 std::shared_ptr<const Publication> compacted(const std::shared_ptr<const Publication>& message) {
   auto copy = std::make_shared<Publication>(*message);
+  copy->record_key.reset();
   copy->topic = copy->topic.compact();
   copy->payload = copy->payload.compact();
   copy->properties = copy->properties.compact();
@@ -108,7 +109,7 @@ RetainedKeeper::behavior_type RetainedKeeper::make_behavior() {
 }
 
 void RetainedKeeper::on_exit() {
-  services_.metrics.mqtt_retained = services_.metrics.mqtt_retained_bytes = 0;
+  services_.metrics.mqtt_retained = services_.metrics.mqtt_retained_bytes = services_.metrics.mqtt_retained_own = 0;
   // The node may go on without the shard, and its users' accounts with it.
   if (has_owners_) index_.walk(0, [](const Kept& kept) { return charge(kept.owner, *kept.message, -1), true; });
   Pinned::on_exit();
@@ -328,6 +329,7 @@ void RetainedKeeper::count() {
   const bool has_limit = services_.settings.mqtt_protocol.retained_expiry_ms != 0;
   if ((may_expire_ || has_limit) && !sweep_.running()) sweep_ = after(kSweepAgainMs, [this] { sweep(0); });
   services_.metrics.mqtt_retained = index_.size();
+  services_.metrics.mqtt_retained_own = own_;
   services_.metrics.mqtt_retained_bytes = index_.bytes();
   memory_.set(index_.bytes() + index_.size() * kIndexedBytes + index_.inner_levels() * kInnerLevelBytes);
 }

@@ -210,7 +210,8 @@ bool Router::match(Routing& routing) {
     if (!publication) {
       publication = mqtt::to_publication(routing.topic, *routing.walker, routing.record, routing.flags, publisher,
                                          routing.name, routing.batch->topic.get());
-      const std::size_t bytes = publication->payload.size() + publication->properties.size();
+      const std::size_t bytes = publication->payload.size() + publication->properties.size() +
+                                (publication->record_key ? publication->record_key->size() : 0);
       pending_bytes_ += bytes;
       if (routing.walker->header().compression() != Compression::none)
         pending_grown_bytes_ += bytes + publication->topic.size() + sizeof(Publication);

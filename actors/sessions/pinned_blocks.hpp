@@ -66,6 +66,7 @@ inline std::shared_ptr<const Publication> compact(std::shared_ptr<const Publicat
     return publication;
   auto copy = std::make_shared<Publication>(*publication);
   copy->topic = topic;
+  copy->record_key.reset();
   copy->payload = payload;
   copy->properties = copy->properties.compact();
   return copy;

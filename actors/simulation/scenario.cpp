@@ -407,6 +407,8 @@ Result<Settings, std::string> Scenario::settings_of(std::int32_t node) const {
   for (const std::string listener : {"mqtt", "kafka", "amqp", "http"})
     sources.flags.push_back("listeners." + listener + ".bind=0.0.0.0");
   if (edge) sources.flags.emplace_back("listeners.http.port=8080");
+  // Samples carry the real process's CPU time, which differs between two runs with one seed.
+  sources.flags.emplace_back("history.interval=off");
   auto loaded = load_settings(sources);
   if (!loaded) return Unexpected{"settings: " + loaded.error().front().text};
   if (loaded->settings.loops == 0) return Unexpected{std::string("settings: node.loops has to be a number")};

@@ -69,6 +69,11 @@ void Call::confirm(const std::string& question) const {
   if (answer != "y" && answer != "Y" && answer != "yes") fail("nothing was done");
 }
 
+void Call::take_file_operand() {
+  if (has("file") == !operands.empty()) fail_usage("expected either FILE or -f FILE");
+  if (has("file")) operands.push_back(text("file"));
+}
+
 const Place& Call::place() {
   if (place_) return *place_;
   exclude("broker", "context");

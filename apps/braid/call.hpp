@@ -40,6 +40,10 @@ class Call {
   /// On a terminal, unless `--yes` was said.
   void confirm(const std::string& question) const;
 
+  /// Makes the value of `--file` the first operand. Exactly one of the two has to be given.
+  void take_file_operand();
+  bool has_terminal() const { return has_terminal_; }
+
   /// By the options, else BRAID_BROKER, else the context in use.
   const Place& place();
   AdminClient& admin();

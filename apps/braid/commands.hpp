@@ -59,6 +59,8 @@ Run extension_list, extension_new, extension_reload, extension_restart;
 Run completion, complete, man, commands_page, metrics_page, print_version, context_add, context_choose, context_list;
 // simulate.cpp
 Run simulate;
+// status.cpp
+Run status;
 // topic.cpp
 Run topic_create, topic_alter, topic_list, topic_describe, topic_partitions, topic_trim, topic_delete, group_list,
     group_describe, group_seek, group_delete;
@@ -70,6 +72,7 @@ Run user_put, user_enable, user_disconnect, user_password, user_list, user_delet
 std::vector<Command> connect_commands(const Options& asking, const Options& listing, const Options& destroying);
 std::vector<Command> iceberg_table_commands(const Options& asking, const Options& listing, const Options& destroying);
 std::vector<Command> link_commands(const Options& asking, const Options& listing, const Options& destroying);
+std::vector<Command> schema_commands(const Options& asking, const Options& listing, const Options& destroying);
 std::vector<Command> rule_commands(const Options& asking, const Options& listing, const Options& destroying);
 
 /// By `--config`, the environment and `--set`. Mistakes in them are printed.

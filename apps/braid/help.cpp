@@ -29,11 +29,11 @@ struct HelpSubject {
 constexpr HelpSubject kHelpSubjects[] = {
     {"Run a broker", "serve dev demo"},
     {"Send and read messages", "produce consume tail mqtt amqp"},
-    {"Topics and queues", "topic group queue exchange binding policy vhost"},
+    {"Topics and queues", "topic group schema queue exchange binding policy vhost"},
     {"Clients and security", "client session user acl quota ban"},
     {"Integration", "connect table rule link extension migrate"},
     {"Settings and data", "settings backup restore storage"},
-    {"Monitoring and troubleshooting", "health check doctor trace log metrics debug"},
+    {"Monitoring and troubleshooting", "status health check doctor trace log metrics debug"},
     {"Cluster", "cluster node shard partition"},
     {"Testing", "bench simulate"},
 };

@@ -33,6 +33,10 @@ std::string did_you_mean(std::string_view word, const std::vector<std::string_vi
 }
 
 [[noreturn]] void fail_unknown_option(const Command& command, const std::string& word) {
+  if (command.noun() == "topic" && (word.starts_with("--replica") || word == "-r"))
+    fail_usage(
+        "replication is cluster-wide, so omit " + word.substr(0, word.find('=')) +
+        ": all topics have the number of replicas that the setting cluster.replicas gives, and one on a single node");
   std::vector<std::string_view> known;
   for (const Option& option : command.options) known.push_back(option.name);
   fail_usage("unknown option '" + word + "'" + did_you_mean(word.substr(2), known, "--"));

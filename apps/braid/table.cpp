@@ -61,8 +61,9 @@ std::vector<Command> CommandRows::make() const {
                         {"--decode", "Decode values that have a registered schema to JSON, also for --filter"},
                         lasting})},
       {"tail", "FILTER", tail,
-       "Show live messages from all protocols, with their origin and headers\n"
-       "FILTER is an MQTT filter. The records of a Braid topic appear under the topic's name.",
+       "Show live messages of MQTT and of topics, or of one queue, with their origin and headers\n"
+       "FILTER is an MQTT filter. The records of a Braid topic appear under the topic's name.\n"
+       "Messages that go only to AMQP queues are not shown, unless you name the queue with --queue.",
        "braid tail 'sensors/#'\n"
        "braid tail jobs --queue --count 1",
        with(showing, {{"--queue", "Treat FILTER as a queue name; the messages stay in the queue"}, vhost})},
@@ -117,16 +118,24 @@ std::vector<Command> CommandRows::make() const {
         {"--plot FILE", "Write a plot of the measures as SVG"},
         {"--extension FILE...", "Load this extension on all nodes"},
         {"--set NAME=VALUE...", "Set a setting on all nodes, overriding the file"}}},
-      {"topic list", "", topic_list, "List the topics",
+      {"topic list", "", topic_list,
+       "List the topics, with their record counts and sizes\n"
+       "The table leaves out the broker's internal topics. JSON, YAML and -o name include them.",
        "braid topic list\n"
        "braid topic list --stats --search sens -o yaml",
-       with(listing, {search, Option("--stats", "Include record counts and sizes").formerly("figures")})},
-      {"topic create", "NAME", topic_create, "Create a topic",
+       with(listing, {search,
+                      {"-a, --all", "Show internal topics in the table too"},
+                      Option("--stats", "Show exact sizes in the table, and include counts and sizes in JSON and YAML")
+                          .formerly("figures")})},
+      {"topic create", "NAME", topic_create,
+       "Create a topic\n"
+       "Replication is cluster-wide: the setting cluster.replicas applies to all topics.",
        "braid topic create orders --partitions 6 --config retention.ms=3600000",
        with(asking, {{"-p, --partitions N", "Number of partitions (default: kafka.default_partitions)"},
                      {"--config NAME=VALUE...", "A topic setting, by its Kafka name"}})},
-      {"topic describe", "TOPIC", topic_describe, "Show a topic's settings and partitions",
-       "braid topic describe sensors", asking},
+      {"topic describe", "TOPIC", topic_describe, "Show a topic's partitions, and the settings that it overrides",
+       "braid topic describe sensors",
+       with(asking, {{"-a, --all", "Show all settings, also those with their defaults"}})},
       {"topic partitions", "TOPIC", topic_partitions, "List a topic's partitions", "braid topic partitions sensors",
        listing},
       {"topic alter", "TOPIC", topic_alter, "Change a topic's settings, or add partitions",
@@ -226,7 +235,9 @@ std::vector<Command> CommandRows::make() const {
        "braid session describe pump-7", with(asking, {of_tenant})},
       {"session delete", "CLIENT_ID", session_delete, "Delete a session and its queued messages",
        "braid session delete pump-7", with(destroying, {of_tenant})},
-      {"user create", "NAME", user_put, "Create a user",
+      {"user create", "NAME", user_put,
+       "Create a user\n"
+       "On a terminal, it asks for the password unless you pass --password-file or --no-password.",
        "braid user create ada --password-file ada.txt --role operators\n"
        "braid user create pump-7 --no-password --tenant plant",
        with(asking, {password_file, no_password, role, tenant})},
@@ -341,6 +352,10 @@ std::vector<Command> CommandRows::make() const {
        "braid settings reset topic_defaults.retention", asking},
       {"settings reference", "", settings_page, "Print the reference page of all settings",
        "braid settings reference > settings.md"},
+      {"status", "", status,
+       "Show the broker at a glance: health, nodes, resources and traffic\n"
+       "The exit code is 3 if there is a problem.",
+       "braid status", asking},
       {"health", "", health, "Show the health of a running broker", "braid health", asking},
       {"health accept", "", health_accept, "Accept the loss of damaged data, which clears the alarm",
        "braid health accept", asking},
@@ -538,6 +553,7 @@ std::vector<Command> CommandRows::make() const {
        {output}},
       {"version", "", print_version, "Print the version", "braid version", {output}},
   };
+  insert_before("user", schema_commands(asking, listing, destroying), all);
   insert_before("user", connect_commands(asking, listing, destroying), all);
   insert_before("user", iceberg_table_commands(asking, listing, destroying), all);
   insert_before("user", rule_commands(asking, listing, destroying), all);
@@ -557,6 +573,7 @@ constexpr Noun kNouns[] = {
     {"vhost", "Create, list and delete AMQP virtual hosts"},
     {"client", "Show and close the connections of all protocols"},
     {"session", "Show and delete persistent MQTT sessions"},
+    {"schema", "Register, show and delete the schemas of the registry"},
     {"connect", "Manage connectors to and from other systems"},
     {"table", "Keep topics as Iceberg tables, to query them with SQL"},
     {"rule", "Manage SQL rules that filter, transform and forward messages"},

@@ -58,7 +58,8 @@ struct SharedOptions {
   const Options listing = with(asking, {no_headers});
   const Options destroying = with(asking, {{"-y, --yes", "Do not ask for confirmation"}});
   const Options waiting = with(destroying, {{"--no-wait", "Start the operation without waiting for it"},
-                                            {"--timeout DURATION", "How long to wait (default 5m)"}});
+                                            {"--timeout DURATION", "How long to wait (default 5m)"},
+                                            progress});
   const Options sending =
       with(asking, {{"-H, --header NAME=VALUE...", "A header for all messages"},
                     {"--file FILE", "Send the whole file as one value; - is standard input"},

@@ -21,7 +21,8 @@ std::vector<Option> around_tls_options(std::initializer_list<Option> before, std
 std::vector<Option> sql_server_options(const char* usual_port, std::initializer_list<Option> behind) {
   using Kind = Option::Kind;
   std::vector<Option> all = around_tls_options(
-      {{"host", Kind::text, "localhost", "The server's host."},
+      {{"url", Kind::text, "", "A URL in place of the next five options, with `?sslmode=require` for TLS."},
+       {"host", Kind::text, "localhost", "The server's host."},
        {"port", Kind::integer, usual_port, "The server's port.", {}, 1, 65535},
        {"database", Kind::text, nullptr, "The name of the database."},
        {"user", Kind::text, nullptr, "The user name."},

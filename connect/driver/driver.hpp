@@ -202,6 +202,8 @@ struct Driver {
   bool is_transactional = false;
   /// Whether these options keep data in this node's data directory, which a cluster does not allow.
   bool (*is_node_local)(const Options& options) = nullptr;
+  /// A database lists here, with blanks between them, the schemes of its option `url` (database/server_url.hpp).
+  std::string_view url_schemes = {};
 };
 
 inline constexpr const char* kNodeLocalInCluster =

@@ -9,7 +9,8 @@ namespace braid::connect {
 std::vector<Preset> mongodb_presets() {
   using Kind = Option::Kind;
   static const std::vector<Option> options = database::around_tls_options(
-      {{"uri", Kind::secret, "mongodb://localhost", "The connection string: `mongodb://` or `mongodb+srv://`."},
+      {{"url", Kind::secret, "", "Another name for `uri`."},
+       {"uri", Kind::secret, "mongodb://localhost", "The connection string: `mongodb://` or `mongodb+srv://`."},
        {"user", Kind::text, "", "The user name, unless `uri` contains it."},
        {"password", Kind::secret, "", "The user's password."}},
       {{"database", Kind::text, nullptr, "The name of the database."},
@@ -25,7 +26,8 @@ std::vector<Preset> mongodb_presets() {
                              .options = options,
                              .open_sink = mongodb::open_sink,
                              .check = database::check_tls_options,
-                             .check_node = mongodb::require_library};
+                             .check_node = mongodb::require_library,
+                             .url_schemes = "mongodb mongodb+srv"};
   using Tried = Preset::Tried;
   return {
       {"mongodb", "Documents in MongoDB", &driver, {}, {}, Tried::itself, "MongoDB 8 (long suite), a test stand-in"},

@@ -16,7 +16,8 @@ std::vector<Preset> mysql_presets() {
                              .options = options,
                              .open_sink = open_sink,
                              .check = database::check_sql_options,
-                             .check_node = mysql::require_library};
+                             .check_node = mysql::require_library,
+                             .url_schemes = "mysql mariadb"};
   using Tried = Preset::Tried;
   return {
       {"mysql", "Rows in MySQL", &driver, {}, {}, Tried::itself, "MySQL 9 (long suite), MariaDB 10.11"},

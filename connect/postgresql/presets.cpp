@@ -33,7 +33,8 @@ const Driver* sink_driver() {
                              .options = options,
                              .open_sink = open_sink,
                              .check = database::check_sql_options,
-                             .check_node = require_library};
+                             .check_node = require_library,
+                             .url_schemes = "postgresql postgres"};
   return &driver;
 }
 
@@ -51,7 +52,8 @@ const Driver* changes_driver() {
                              .options = options,
                              .open_source = open_changes,
                              .check = check_changes,
-                             .check_node = require_library};
+                             .check_node = require_library,
+                             .url_schemes = "postgresql postgres"};
   return &driver;
 }
 

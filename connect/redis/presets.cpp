@@ -29,7 +29,8 @@ std::vector<Preset> redis_presets() {
   using Kind = Option::Kind;
   constexpr std::int64_t kTenYearsMs = 315'360'000'000;
   static const std::vector<Option> options = database::around_tls_options(
-      {{"host", Kind::text, "localhost", "The server's host."},
+      {{"url", Kind::text, "", "A URL in place of the next five options: `redis://`, or `rediss://` for TLS."},
+       {"host", Kind::text, "localhost", "The server's host."},
        {"port", Kind::integer, "6379", "The server's port.", {}, 1, 65535},
        {"database", Kind::integer, "0", "The database number."},
        {"user", Kind::text, "", "The Redis ACL user. Empty: the default user."},
@@ -51,7 +52,8 @@ std::vector<Preset> redis_presets() {
                              .options = options,
                              .open_sink = redis::open_sink,
                              .check = redis::check_options,
-                             .check_node = redis::require_library};
+                             .check_node = redis::require_library,
+                             .url_schemes = "redis rediss valkey valkeys"};
   using Tried = Preset::Tried;
   return {
       {"redis", "Redis streams, lists, hashes or channels", &driver, {}, {}, Tried::itself, "Redis 7.0"},

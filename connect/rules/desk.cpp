@@ -52,6 +52,22 @@ Number number_or(std::string_view text, Number otherwise) {
   return otherwise;
 }
 
+/// Returns where the rule sends messages. A star stands for each placeholder in a name.
+Json::Array targets_json(const Rule& rule) {
+  Json::Array targets;
+  for (const Action& action : rule.actions) {
+    if (!action.target) continue;
+    std::string name;
+    for (const std::string& literal : action.target->literals()) name.append(literal).append("*");
+    name.pop_back();
+    const char* const kind = action.kind == Action::Kind::publish  ? "mqtt"
+                             : action.kind == Action::Kind::append ? "topic"
+                                                                   : "connector";
+    targets.push_back(Json::Object{{"kind", kind}, {"name", name}});
+  }
+  return targets;
+}
+
 Json::Object json_of_entry(const std::string& name, const Entry& entry, const ClusterFigures& figures,
                            bool is_restricted) {
   const RuleTotals totals = figures.of(name, entry);
@@ -60,6 +76,7 @@ Json::Object json_of_entry(const std::string& name, const Entry& entry, const Cl
   for (const rules::Origin& each : entry.rule ? entry.rule->statement.origins() : std::span<const rules::Origin>())
     from.push_back(entry.rule->statement.source().substr(each.place.offset + 1, each.place.length - 2));
   return {{"name", name},
+          {"targets", entry.rule ? targets_json(*entry.rule) : Json::Array()},
           {"state", !entry.rule          ? "broken"
                     : entry.is_enabled() ? "enabled"
                                          : "disabled"},

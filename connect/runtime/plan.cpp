@@ -11,6 +11,7 @@
 #include "config/suggest.hpp"
 #include "config/units.hpp"
 #include "config/yaml_boolean.hpp"
+#include "connect/database/server_url.hpp"
 #include "connect/driver/inbox.hpp"
 #include "connect/values/conversion.hpp"
 #include "model/names.hpp"
@@ -133,10 +134,12 @@ class Filling {
   Filling(const Preset& preset, const Settings& given, Defaults defaults, std::vector<std::string>* secrets)
       : preset_(preset), schema_(schema_of(preset)), secrets_(secrets) {
     for (const auto& [name, text] : given) take_given(name, text);
+    if (!preset.driver->url_schemes.empty() && values.contains("url")) take_url(given);
+    const auto is_given = [&](std::string_view name) { return given.contains(name) || from_url_.contains(name); };
     for (const Option& each : schema_)
-      if (!each.name.ends_with('*') && !given.contains(each.name)) take_usual(each);
+      if (!each.name.ends_with('*') && !is_given(each.name)) take_usual(each);
     for (const auto& [name, text] : preset.usual)
-      if (!given.contains(name)) values.insert_or_assign(std::string(name), with_others(name, text));
+      if (!is_given(name)) values.insert_or_assign(std::string(name), with_others(name, text));
     for (const auto& [name, text] : kEarlierDefaults)
       if (defaults == Defaults::earlier && !given.contains(name) && values.contains(name))
         values[std::string(name)] = text;
@@ -170,6 +173,30 @@ class Filling {
     if (secrets_)
       for (const std::string_view each : secrets_in(text)) secrets_->emplace_back(each);
     values[name] = refers && option->kind == Option::Kind::pattern ? as_literal(text) : text;
+  }
+
+  void take_url(const Settings& given) {
+    const std::string& url = values["url"];
+    if (url.empty()) return;
+    if (!unread_.contains("url")) {
+      auto parts = database::options_of_url(url, preset_.driver->url_schemes);
+      if (!parts) mistakes.push_back({"url", parts.error()});
+      for (auto& [name, text] : parts.value_or({})) {
+        if (given.contains(name)) mistakes.push_back({name, "the option url sets this too"});
+        if (secrets_ && name == "password") secrets_->push_back(text);
+        from_url_.insert(name);
+        values[name] = std::move(text);
+      }
+      if (parts) return;
+    }
+    // A URL that has not been read may hold the required options.
+    for (const char* name : {"database", "user", "uri"}) {
+      const Option* const option = find_option(schema_, name);
+      if (!option || given.contains(name)) continue;
+      unread_.insert(name);
+      from_url_.insert(name);
+      values[name] = usual_of(preset_, *option).value_or("");
+    }
   }
 
   void take_usual(const Option& option) {
@@ -233,7 +260,7 @@ class Filling {
   const Preset& preset_;
   const std::vector<Option> schema_;
   std::vector<std::string>* const secrets_;
-  std::set<std::string, std::less<>> unread_;
+  std::set<std::string, std::less<>> unread_, from_url_;
 };
 
 void check_topic(const char* option, const std::string& topic, std::vector<Mistake>& mistakes) {

@@ -224,20 +224,42 @@ std::string expectation_of(const Option& option) {
   }
 }
 
+namespace {
+
+/// A type's own name decides before its family does.
+std::string_view category_of(const Preset& preset) {
+  constexpr std::pair<std::string_view, std::string_view> kCategories[] = {
+      {"Analytics and search", ",bigquery,clickhouse,doris,elasticsearch,opensearch,snowpipe,redshift,Iceberg,"},
+      {"Time series and logs", ",timescaledb,loki,splunk,Influx line protocol,"},
+      {"Databases", ",sqlite,dynamodb,PostgreSQL,MySQL,MongoDB,Redis,"},
+      {"Object stores and files", ",Object stores,Files,"},
+      {"Brokers and streams", ",pubsub,AMQP,MQTT,Kafka,NATS,Kinesis-like,"}};
+  for (const std::string_view name : {preset.name, preset.driver->family})
+    for (const auto& [category, members] : kCategories)
+      if (members.find(std::string(",").append(name).append(",")) != std::string_view::npos) return category;
+  return "Web services";
+}
+
+}  // namespace
+
 Json preset_json(const Preset& preset, bool with_options) {
   Json::Object it{{"type", preset.name},
                   {"direction", direction_of(preset)},
                   {"family", preset.driver->family},
+                  {"category", category_of(preset)},
                   {"tried", preset.tried == Preset::Tried::itself ? "itself" : "stand-in"},
                   {"tried_with", preset.tried_with},
                   {"about", preset.about}};
   if (!with_options) return it;
   Json::Array options;
+  const std::vector<Option> common = runtime_options(is_sink(preset));
   for (const Option& each : schema_of(preset)) {
     const auto usual = usual_of(preset, each);
     options.push_back(Json::Object{{"option", each.name},
                                    {"kind", name_of(each.kind)},
                                    {"is", expectation_of(each)},
+                                   {"choices", each.choices},
+                                   {"common", std::ranges::count(common, each.name, &Option::name) != 0},
                                    {"needed", !usual},
                                    {"usual", usual.value_or("")},
                                    {"about", each.about}});

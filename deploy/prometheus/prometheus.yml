@@ -13,3 +13,13 @@ scrape_configs:
     metrics_path: /metrics/detail
     params: {group: ["*"]}
     static_configs: *nodes
+  # The dashboards of topics and queues need these two jobs, which the same node answers. They have three series for each
+  # partition and five for each queue, so leave them out if there are very many.
+  - job_name: braid-queues
+    metrics_path: /metrics/detail
+    params: {queue: ["*"]}
+    static_configs: *nodes
+  - job_name: braid-topics
+    metrics_path: /metrics/detail
+    params: {topic: ["*"]}
+    static_configs: *nodes

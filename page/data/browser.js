@@ -39,6 +39,8 @@ export function browser(source) {
         !message.truncated && action('Publish again', () => publish(message)),
       ),
     );
+    // On a phone the message is below the rows, out of sight.
+    if (matchMedia('(max-width: 720px) and (hover: none)').matches) chosen.scrollIntoView({ behavior: 'smooth' });
   }
 
   function read() {

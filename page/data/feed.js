@@ -52,7 +52,7 @@ export function feed(way, filter, position, onChoice) {
       h('td.time', h('button', { onfocus: choose }, clock(message.timestamp))),
       h('td.by.minor', protocol(message.protocol)),
       h('td.key', keyOf(message)),
-      h('td', glimpseOf(message)),
+      h('td.value', glimpseOf(message)),
     );
     return row;
   }

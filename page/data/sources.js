@@ -41,8 +41,8 @@ function topicSource(name) {
 
 const mqttSource = (name) => ({
   address: addressOf('data', { mqtt: name }),
-  title: name === '#' ? 'Everything' : name,
-  kind: name === '#' ? 'that a subscriber of # gets' : 'MQTT',
+  title: name === '#' ? 'MQTT and topics' : name,
+  kind: name === '#' ? 'without AMQP queues, which have their own views' : 'MQTT',
   ways: {
     live: {
       title: 'Retained and live',

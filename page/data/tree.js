@@ -98,10 +98,10 @@ export function tree() {
   const typed = () =>
     /[/#+]/.test(search.value)
       ? leaf(search.value, { mqtt: search.value }, 'listen')
-      : leaf('Everything', { mqtt: '#' }, 'live');
+      : leaf('MQTT and topics', { mqtt: '#' }, 'live');
 
   const branches = [
-    flatBranch('topics', { figures: true }, ({ name, records }) => leaf(name, { topic: name }, brief(records))),
+    flatBranch('topics', { figures: true, internal: false }, ({ name, records }) => leaf(name, { topic: name }, brief(records))),
     live(
       () => loadNames(),
       (top) => h('ul', h('li', typed()), drawNames(top)),

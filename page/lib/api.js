@@ -5,8 +5,8 @@
 /** What went wrong, in the broker's words. `status` is 0 when it has not answered. */
 export class Problem extends Error {
   constructor(status, said) {
-    const { detail, reason, hint } = said;
-    super(detail ?? reason ?? `The broker has answered with ${status}.`);
+    const { detail, reason, message, error, hint } = said;
+    super(detail ?? reason ?? message ?? error?.message ?? `The broker has answered with ${status}.`);
     this.status = status;
     this.hint = hint;
     this.said = said;

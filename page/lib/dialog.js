@@ -5,7 +5,12 @@ import { fill, h, settled } from './dom.js';
 import { problem, refreshAll } from './live.js';
 import { button } from './parts.js';
 
-/** A field of a form. With `choices` it is a select, with `rows` a text area; the rest are attributes. */
+/**
+ * A field of a form. With `choices` it is a select, with `rows` a text area; the rest are attributes.
+ * @param {string} label
+ * @param {string} name
+ * @param {Record<string, any>} [how]
+ */
 export function field(label, name, { choices, value = '', help, ...attributes } = {}) {
   const control = choices
     ? h(
@@ -68,6 +73,8 @@ export function openDialog(label, content) {
 /**
  * `run(values)` makes the change, and returns a sentence that says what was done. With `preview(values)`, which returns
  * what would happen, nothing can be run but what has been shown. The promise is kept when the change is made.
+ * @param {{ title: string, text?: unknown, fields?: unknown, preview?: (values: any) => Promise<unknown>, verb: string,
+ *   isDestructive?: boolean, run: (values: any) => Promise<string> }} how
  */
 export function ask({ title, text, fields, preview, verb, isDestructive, run }) {
   const outlook = h('div.preview', { 'aria-live': 'polite', tabindex: 0 });

@@ -3,7 +3,7 @@
 // Making elements, and bringing them up to date. A text only ever becomes a text node here, so nothing that a client has
 // named or published can be markup.
 
-const SVG_TAGS = new Set(['svg', 'path', 'rect']);
+const SVG_TAGS = new Set(['svg', 'path', 'rect', 'text', 'title', 'svg:a']);
 
 /** Lists may be nested, and `null`, `undefined` and `false` are left out: `isEmpty && h('p', ...)`. */
 const flat = (children) => children.flat(Infinity).filter((child) => child != null && child !== false);
@@ -43,6 +43,7 @@ function become(old, fresh) {
     if (old.data !== fresh.data) old.data = fresh.data;
     return;
   }
+  if (old.adopt) return old.adopt(fresh);
   for (const name of old.getAttributeNames()) if (!fresh.hasAttribute(name)) old.removeAttribute(name);
   for (const { name, value } of fresh.attributes) if (old.getAttribute(name) !== value) old.setAttribute(name, value);
   old.onclick = fresh.onclick;

@@ -12,6 +12,8 @@ const PAGE = 50;
  * `load({ search, sort, after, limit })` answers `{ [things]: rows, total, next }`.
  * `called` is what users call the rows, where that differs from `things`.
  * `shape` is that of `table`, `orders` is `{ sort: title }`; `title` and `aside` are those of a `panel`.
+ * @param {{ things: string, called?: string, load: (query: any) => Promise<any>, shape: unknown[], whenEmpty?: unknown,
+ *   orders?: object, title?: string, aside?: unknown }} how
  */
 export function list({ things, called = things, load, shape, whenEmpty, orders, title, aside }) {
   let cursors = []; // of the pages that led here

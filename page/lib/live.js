@@ -15,7 +15,7 @@ const hintOf = (hint) => hint && (hint.endsWith('^') ? h('span.place', hint) : h
  * When `load` fails it says why, above what it last knew. What `draw` makes is patched in, so it holds no fields and no
  * `live` of its own.
  */
-export function live(load, draw) {
+export function live(load, draw, everyMs = EVERY_MS) {
   const trouble = h('div');
   const content = h('div');
   const element = h('div.live', { 'aria-busy': 'true' }, trouble, content);
@@ -35,10 +35,17 @@ export function live(load, draw) {
       patch(trouble, problem(error));
     }
     element.removeAttribute('aria-busy');
-    timer = setTimeout(() => element.isConnected && !document.hidden && element.refresh(), EVERY_MS);
+    timer = setTimeout(() => element.isConnected && !document.hidden && element.refresh(), everyMs);
   };
   element.refresh();
   return element;
+}
+
+/** Shows what `promise` yields, once it has. */
+export function later(promise, otherwise = problem) {
+  const place = h('div', { 'aria-busy': 'true' });
+  promise.catch(otherwise).then((content) => place.replaceWith(...[content].flat().filter(Boolean)));
+  return place;
 }
 
 export function refreshAll() {

@@ -65,7 +65,7 @@ export const asTexts = (values = {}) =>
  * what a small screen does without. Widths never depend on what is in the cells, so nothing jumps.
  */
 export function table(shape, rows, whenEmpty) {
-  if (rows.length === 0) return note(whenEmpty);
+  if (rows.length === 0) return typeof whenEmpty === 'function' ? whenEmpty() : note(whenEmpty);
   const shown = shape.filter(Boolean);
   return h(
     'table',

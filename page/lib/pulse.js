@@ -1,24 +1,18 @@
 // Braid, Apache-2.0.
 //
-// The broker's overview, which the frame asks for on every view, and the last two minutes of its rates.
+// The broker's overview, which the frame asks for on every view, with the rates since the last answer.
 import { get } from './api.js';
 import { speedometer } from './live.js';
 
-export const SAMPLES = 60;
-
 const speedOf = speedometer();
-const history = [];
 let asked = { at: -Infinity };
+let latest;
 
 async function measure() {
   const overview = await get('api/v1/overview');
-  const rates = Object.entries(overview.protocols).map(([name, counters]) => [
-    name,
-    { in: speedOf(`${name} in`, counters.messages_in), out: speedOf(`${name} out`, counters.messages_out) },
-  ]);
-  history.push(Object.fromEntries(rates));
-  if (history.length > SAMPLES) history.shift();
-  return { ...overview, history };
+  for (const [name, it] of Object.entries(overview.protocols))
+    it.rates = { in: speedOf(`${name} in`, it.messages_in), out: speedOf(`${name} out`, it.messages_out) };
+  return (latest = overview);
 }
 
 /** Those who ask at about the same time share an answer. */
@@ -27,7 +21,11 @@ export function pulse() {
   return asked.answer;
 }
 
+/** Returns the last answer, if there has been one. */
+export const latestOverview = () => latest;
+
 /** What was answered or refused to one user says nothing of the next. */
 export function forgetPulse() {
   asked = { at: -Infinity };
+  latest = undefined;
 }

@@ -3,6 +3,7 @@
 // Who is looking. The broker decides what they may; the page only leaves out what is sure to be refused.
 import { call, get, remove } from './api.js';
 
+/** @type {Record<string, any>} */
 export const session = {};
 
 export async function findSession() {

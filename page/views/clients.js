@@ -4,6 +4,7 @@
 import { go, link } from '../lib/address.js';
 import { get, path, remove } from '../lib/api.js';
 import { askToDestroy } from '../lib/dialog.js';
+import { howToConnect } from '../lib/first_client.js';
 import { list } from '../lib/list.js';
 import { live } from '../lib/live.js';
 import {
@@ -144,7 +145,7 @@ const allClients = () =>
       ['Waiting', ({ waiting }) => number(waiting), 'figure minor'],
       ['Connected', ({ connected_at }) => ago(connected_at), 'figure minor'],
     ],
-    whenEmpty: 'Nobody is connected.',
+    whenEmpty: howToConnect('Nobody is connected.', 'mqtt', 'kafka', 'amqp'),
   });
 
 const allSessions = () =>
@@ -158,7 +159,7 @@ const allSessions = () =>
       ['Waiting', ({ waiting }) => number(waiting), 'figure'],
       ['Expiry', expiry, 'figure minor'],
     ],
-    whenEmpty: 'There are no persistent MQTT sessions.',
+    whenEmpty: howToConnect('There are no persistent MQTT sessions.', 'session'),
   });
 
 export function clients({ id, session, tenant, view }) {

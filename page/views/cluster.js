@@ -2,12 +2,15 @@
 //
 // The nodes, as the one that serves this page sees them.
 import { get, path, put, remove } from '../lib/api.js';
+import { formatValue, latestOf } from '../lib/chart.js';
 import { ask, askToDestroy } from '../lib/dialog.js';
 import { h } from '../lib/dom.js';
+import { busiestHistory, readHistory } from '../lib/history.js';
 import { live } from '../lib/live.js';
 import { adminAction, code, figures, heading, note, panel, state, table } from '../lib/parts.js';
 import { session } from '../lib/session.js';
-import { number, sentence } from '../lib/words.js';
+import { bytes, number, PROTOCOLS, rate } from '../lib/words.js';
+import { problemBox } from './problems.js';
 import { objectStores } from './storage.js';
 
 const removeNode = ({ id }) =>
@@ -37,11 +40,62 @@ const drainButton = (node) =>
     : adminAction('Undrain', () => undrain(node), 'quiet');
 
 function stateOf(node) {
-  if (node.state !== 'up') return state(node.state, node.state === 'waiting' ? 'warn' : 'bad');
+  if (node.state !== 'up') return node.state === 'waiting' ? state('waiting', 'warn') : state('down', 'bad');
   return { 'under way': state('draining', 'warn'), done: state('drained') }[node.drain] ?? state('up', 'good');
 }
 
-function describe({ cluster_id, state: word, asked, leader, nodes, problems }) {
+const SHOWN_MOVES = 20;
+
+async function load() {
+  const [cluster, history] = await Promise.all([
+    get('api/v1/cluster'),
+    readHistory({ scope: 'nodes', seconds: 130, limit: 200 }),
+  ]);
+  const isMoving = cluster.leaders_to_move + cluster.replica_sets_to_move > 0;
+  const { moves } = isMoving ? await get('api/v1/cluster/moves').catch(() => ({})) : { moves: [] };
+  for (const node of cluster.nodes)
+    if (node.state === 'up') node.series = history.items.find(({ name }) => name === String(node.id))?.series;
+  return { ...cluster, moves };
+}
+
+/** Shows the newest sum of these metrics of a node, if it is known. */
+const newest =
+  (format, ...metrics) =>
+  ({ series }) => {
+    const values = metrics.map((metric) => latestOf(series?.[metric], Infinity));
+    return values.includes(null) ? null : format(values.reduce((sum, each) => sum + each));
+  };
+const messages = (way) => newest(rate, ...Object.keys(PROTOCOLS).map((name) => `${name}_${way}`));
+
+const LOAD_COLUMNS = [
+  ['Node', ({ id }) => id],
+  ['CPU cores', newest((cores) => formatValue(cores, 'cores'), 'cpu'), 'figure'],
+  ['Memory', newest(bytes, 'memory'), 'figure minor'],
+  ['Stored', newest(bytes, 'disk_stored'), 'figure minor'],
+  ['Disk free', newest(bytes, 'disk_free'), 'figure'],
+  ['Clients', newest(rate, 'connections'), 'figure minor'],
+  ['Messages/s in', messages('in'), 'figure minor'],
+  ['Messages/s out', messages('out'), 'figure minor'],
+];
+
+const change = (from, to) => (`${from}` === `${to}` ? `${from}` : `${from} → ${to}`);
+const movesPanel = (moves) =>
+  panel(
+    'Moves under way',
+    moves.length > SHOWN_MOVES && `the first ${SHOWN_MOVES} of ${number(moves.length)}`,
+    table(
+      [
+        ['Shard', ({ shard }) => shard, 'narrow'],
+        ['Leader', ({ leader, next_leader }) => change(leader, next_leader)],
+        ['Replicas', ({ replicas, next_replicas }) => change(replicas.join(', '), next_replicas.join(', '))],
+      ],
+      moves.slice(0, SHOWN_MOVES),
+      'No leader or replica is being moved.',
+    ),
+  );
+
+function describe(cluster) {
+  const { cluster_id, state: word, asked, leader, nodes, problems, moves } = cluster;
   const isAlone = word === 'alone';
   return [
     figures({
@@ -50,18 +104,7 @@ function describe({ cluster_id, state: word, asked, leader, nodes, problems }) {
       Up: number(nodes.filter((node) => node.state === 'up').length),
       'Catalog leader': leader == null ? 'nobody' : `node ${leader}`,
     }),
-    h(
-      'div.alarms',
-      problems.length > 0 &&
-        panel(
-          'Problems',
-          null,
-          h(
-            'ul',
-            problems.map((text) => h('li', sentence(text))),
-          ),
-        ),
-    ),
+    problemBox(problems, cluster),
     panel(
       'Nodes',
       code(cluster_id),
@@ -72,8 +115,8 @@ function describe({ cluster_id, state: word, asked, leader, nodes, problems }) {
           ['Address', ({ address }) => address || null, 'minor'],
           ['Rack', ({ rack }) => rack || null, 'narrow minor'],
           ['Catalog', ({ role }) => role, 'narrow minor'],
-          ['Shards', ({ shards }) => shards || null, 'narrow minor'],
-          ['Leads', ({ leads }) => (leads == null ? null : String(leads)), 'narrow minor'],
+          ['Shards', (node) => (node.state === 'unreachable' ? null : node.shards || null), 'narrow minor'],
+          ['Shards led', ({ leads }) => (leads == null ? null : String(leads)), 'narrow minor'],
           ['Note', (node) => (node.note && h('span', { title: node.note }, node.note)) || null, 'minor'],
           session.administers && !isAlone && ['Drain', drainButton, 'buttons'],
           session.administers &&
@@ -84,11 +127,25 @@ function describe({ cluster_id, state: word, asked, leader, nodes, problems }) {
       isAlone &&
         note('This is a standalone node. ', code('braid cluster join-token'), ' lets others join without a restart.'),
     ),
+    panel('Load', null, table(LOAD_COLUMNS, nodes)),
+    !isAlone && moves && movesPanel(moves),
   ];
 }
 
 export const cluster = () => [
-  heading('Cluster', 'The nodes and their roles.'),
-  live(() => get('api/v1/cluster'), describe),
+  heading('Cluster', 'The nodes, their roles and their load.'),
+  live(load, describe),
+  busiestHistory(
+    'History of the nodes',
+    { scope: 'nodes', limit: 8 },
+    {
+      cpu: 'CPU',
+      memory: 'Memory',
+      disk_free: 'Free disk space',
+      connections: 'Connections',
+      bytes_in: 'Received from clients',
+      bytes_out: 'Sent to clients',
+    },
+  ),
   objectStores(),
 ];

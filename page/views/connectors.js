@@ -1,65 +1,23 @@
 // Braid, Apache-2.0.
 //
-// Connectors: how they are, what has happened to them, and an editor for their settings.
+// Connectors: how they are, what has happened to them, and what can be done about it.
 import { go, link } from '../lib/address.js';
 import { get, path, post, remove } from '../lib/api.js';
-import { ask, askToDestroy, choicesOf, field, form } from '../lib/dialog.js';
-import { fill, h } from '../lib/dom.js';
+import { ask, askToDestroy, choicesOf, field } from '../lib/dialog.js';
+import { busiestHistory, itemHistory } from '../lib/history.js';
 import { list, pagedHere } from '../lib/list.js';
-import { live, problem } from '../lib/live.js';
+import { later, live, problem } from '../lib/live.js';
 import { adminAction, buttonTo, columns, facts, heading, headingOf, note, panel, state, table } from '../lib/parts.js';
 import { session } from '../lib/session.js';
 import { number } from '../lib/words.js';
+import { connectorCatalog, connectorEditor } from './connector_editor.js';
 
 const API = 'ext/connect/v1';
 const pathOf = (name) => path`ext/connect/v1/connectors/${name}`;
 const TONES = { running: 'good', retrying: 'bad', failed: 'bad', paused: 'warn', stopped: 'warn' };
-const stateOf = (it) => state(it.state, TONES[it.state]);
-const ifOff = (error) =>
+export const stateOf = (it) => state(it.state, TONES[it.state]);
+export const ifOff = (error) =>
   error.status === 404 ? note('Connectors are disabled by the setting extensions.connect.enabled.') : problem(error);
-
-/** What `promise` yields, when it is there. */
-function later(promise) {
-  const place = h('div', { 'aria-busy': 'true' });
-  promise.catch(ifOff).then((content) => place.replaceWith(...[content].flat()));
-  return place;
-}
-
-const asYaml = ({ name, type, ...rest }) =>
-  Object.entries({ name, type, ...rest })
-    .map(([option, value]) => `${option}: ${/^\w[\w./-]*$/.test(value) ? value : JSON.stringify(value)}\n`)
-    .join('');
-
-const OPTIONS = [
-  ['Option', ({ option }) => option],
-  ['Default', ({ needed, usual }) => (needed ? h('b', 'required') : usual)],
-  ['About', ({ about }) => about, 'minor'],
-];
-
-function editor(settings, options) {
-  const source = field('Connector, in YAML', 'text', { rows: 14, value: asYaml(settings) });
-  const text = () => source.querySelector('textarea').value;
-  const shown = h('div.field', { role: 'status' });
-  async function probe() {
-    fill(shown);
-    const { connectors } = await post(`${API}/probe`, { text: text() });
-    const outcome = ({ name, error }) => h('p', error ? state('failed', 'bad') : state('reached', 'good'), ` ${name} ${error}`);
-    fill(shown, connectors.map(outcome));
-  }
-  const apply = () =>
-    ask({
-      title: 'Apply this connector?',
-      text: 'It replaces any connector of the same name, and continues from its positions.',
-      verb: 'Apply',
-      async run() {
-        const [{ name, result, problem: obstacle }] = (await post(`${API}/apply`, { text: text() })).connectors;
-        go('connectors', { name });
-        return `The connector ${name} is ${result}${obstacle ? `, but cannot start: ${obstacle}` : ''}.`;
-      },
-    });
-  const buttons = h('div.actions', h('button', 'Probe'), adminAction('Apply', apply, 'primary'));
-  return [panel('Settings', null, form(probe, source, buttons, shown)), options && panel('Options', null, table(OPTIONS, options))];
-}
 
 const order = (name, verb, text, fields) =>
   adminAction(verb, () =>
@@ -105,7 +63,7 @@ function describe([it, { lines }]) {
     Node: it.node,
     Lag: it.lag != null && number(it.lag),
     Messages: number(it.messages),
-    'Skipped': number(it.filtered),
+    Skipped: number(it.filtered),
     'Dead letters': link(number(it.dead_letters), 'data', { topic }),
   });
   return [
@@ -125,30 +83,24 @@ const destroy = (name) =>
   });
 
 const oneConnector = (name) => [
-  headingOf('connectors', name, adminAction('Delete', () => destroy(name))),
+  headingOf(
+    'connectors',
+    name,
+    adminAction('Delete', () => destroy(name)),
+  ),
   live(() => Promise.all([get(pathOf(name)), get(`${pathOf(name)}/logs`)]), describe),
-  session.administers && later(get(pathOf(name)).then(({ settings }) => editor(settings)[0], () => [])),
+  itemHistory(
+    { scope: 'connectors', name },
+    { Traffic: { messages: 'messages', dead_letters: 'dead letters' }, Lag: { lag: 'not written' } },
+  ),
+  session.administers &&
+    later(
+      get(pathOf(name)).then(({ type, settings }) => connectorEditor(type, settings)),
+      () => [],
+    ),
 ];
 
-function draft({ type, direction, options }) {
-  const needed = options.filter((each) => each.needed).map(({ option }) => [option, '']);
-  const end = direction === 'sink' ? 'from.topics' : 'to.topic';
-  return editor({ ...Object.fromEntries(needed), name: type, type, [end]: '' }, options);
-}
-
-const types = () =>
-  list({
-    things: 'plugins',
-    load: pagedHere('plugins', () => get(`${API}/plugins`)),
-    shape: [
-      ['Type', ({ type }) => link(type, 'connectors', { view: 'new', type })],
-      ['Direction', ({ direction }) => direction, 'narrow'],
-      ['About', ({ about }) => about, 'minor'],
-      ['Tested with', ({ tried, tried_with }) => (tried === 'itself' ? tried_with : 'a stand-in only'), 'minor'],
-    ],
-  });
-
-const allConnectors = () =>
+const allConnectors = () => [
   list({
     things: 'connectors',
     load: pagedHere('connectors', () => get(`${API}/connectors`)),
@@ -160,19 +112,18 @@ const allConnectors = () =>
       ['Messages', ({ messages }) => number(messages), 'figure minor'],
       ['Dead letters', ({ dead_letters }) => number(dead_letters), 'figure minor'],
     ],
-    whenEmpty: 'There are no connectors.',
-  });
+    whenEmpty: 'There are no connectors. “New connector” lists the systems that Braid can write to or read from.',
+  }),
+  busiestHistory('Busiest connectors', { scope: 'connectors' }, { messages: 'Traffic', lag: 'Lag' }),
+];
 
 export function connectors({ name, view, type }) {
   if (name) return oneConnector(name);
   if (view === 'new')
-    return [
-      headingOf('connectors', 'New connector'),
-      type ? later(get(path`ext/connect/v1/plugins/${type}`).then(draft)) : types(),
-    ];
+    return [headingOf('connectors', 'New connector'), later(type ? connectorEditor(type) : connectorCatalog(), ifOff)];
   const add = session.administers && buttonTo('New connector', 'connectors', { view: 'new' });
   return [
     heading('Connectors', 'Move messages between topics and other systems.', add),
-    later(get(`${API}/plugins`).then(allConnectors)),
+    later(get(`${API}/plugins`).then(allConnectors), ifOff),
   ];
 }

@@ -12,7 +12,7 @@ export function data(values) {
   const messages = h('div.browser');
   const view = h(
     'div.stack',
-    heading('Data', 'Messages from all protocols.'),
+    heading('Data', 'Messages in topics, on MQTT and in queues. Looking at them consumes nothing.'),
     h('div.panel.data', places, messages),
   );
   // The tree stays as it is when something else is chosen in it.

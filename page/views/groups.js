@@ -4,11 +4,15 @@
 import { go, link } from '../lib/address.js';
 import { get, path, post, remove } from '../lib/api.js';
 import { ask, askToDestroy, field } from '../lib/dialog.js';
+import { h, patch } from '../lib/dom.js';
+import { howToConnect } from '../lib/first_client.js';
+import { busiestHistory, itemHistory } from '../lib/history.js';
 import { list } from '../lib/list.js';
 import { live } from '../lib/live.js';
 import { action, figures, heading, headingOf, panel, state, table } from '../lib/parts.js';
 import { positionOf, POSITIONS } from '../lib/position.js';
 import { count, duration, number } from '../lib/words.js';
+import { lagAnalyzer, lagPanel } from './lag.js';
 
 const pathOf = (name) => path`api/v1/groups/${name}`;
 const stateOf = (group) => state(group.state, group.members > 0 && (/stable/i.test(group.state) ? 'good' : 'warn'));
@@ -57,13 +61,17 @@ const destroy = (name) =>
     return `Deleted ${name}.`;
   });
 
-const describe = ({ group, members, offsets }) => [
+const summarize = ({ group, members, analysis }) => [
   figures({
     Lag: number(group.lag),
     'Oldest unread': duration(group.lag_seconds),
     Members: number(members.length),
     State: group.state,
   }),
+  lagPanel(analysis),
+];
+
+const describe = ({ members, offsets }) => [
   panel(
     'Offsets',
     null,
@@ -101,15 +109,26 @@ const describe = ({ group, members, offsets }) => [
   ),
 ];
 
-const oneGroup = (name) => [
-  headingOf(
-    'groups',
-    name,
-    action('Move offsets', () => seek(name)),
-    action('Delete', () => destroy(name)),
-  ),
-  live(() => get(pathOf(name)), describe),
-];
+function oneGroup(name) {
+  const analyze = lagAnalyzer(name);
+  const details = h('div.stack');
+  async function load() {
+    const it = await get(pathOf(name));
+    patch(details, describe(it));
+    return { ...it, analysis: await analyze(it) };
+  }
+  return [
+    headingOf(
+      'groups',
+      name,
+      action('Move offsets', () => seek(name)),
+      action('Delete', () => destroy(name)),
+    ),
+    live(load, summarize),
+    itemHistory({ scope: 'groups', name }, { Lag: { lag: 'unread' }, Traffic: { in: 'produced', out: 'committed' } }),
+    details,
+  ];
+}
 
 const allGroups = () => [
   heading('Groups', 'Consumer groups and their lag.'),
@@ -118,8 +137,9 @@ const allGroups = () => [
     load: (query) => get('api/v1/groups', query),
     orders: { name: 'By name', lag: 'Furthest behind' },
     shape: GROUP_COLUMNS,
-    whenEmpty: 'There are no groups. One appears when a Kafka consumer joins it.',
+    whenEmpty: howToConnect('There are no groups. One appears when a Kafka consumer joins it.', 'group'),
   }),
+  busiestHistory('Busiest groups', { scope: 'groups' }, { lag: 'Lag', out: 'Committed' }),
 ];
 
 export const groups = ({ name }) => (name ? oneGroup(name) : allGroups());

@@ -20,10 +20,7 @@ import { ago, bytes, duration, number } from '../lib/words.js';
  * @typedef {Progress & { site: string, tenant: string, connected: boolean }} Site
  */
 
-/**
- * @template Row
- * @typedef {[title: string, cell: (row: Row) => unknown, classes?: string][]} Columns
- */
+/** @import { Columns } from '../lib/types.js' */
 
 /** @param {string} name */
 const pathOf = (name) => path`api/v1/links/${name}`;
@@ -84,10 +81,7 @@ const turn = (name, verb) =>
   ask({
     title: `${verb} ${name}?`,
     text: verb === 'Pause' ? 'Its records wait in their topics, until retention deletes them.' : undefined,
-    fields: undefined,
-    preview: undefined,
     verb,
-    isDestructive: false,
     run: async () => `The link ${name} is ${(await post(`${pathOf(name)}/${verb.toLowerCase()}`)).state}.`,
   });
 
@@ -138,8 +132,6 @@ const allLinks = () => [
     title: 'Sites that link to this broker',
     load: (/** @type {object} */ query) => get('api/v1/sites', query),
     shape: SITE_COLUMNS,
-    orders: undefined,
-    aside: undefined,
     whenEmpty: 'No site has connected.',
   }),
 ];

@@ -2,46 +2,40 @@
 //
 // Is it well, what goes through it, who is behind, and how much room is left.
 import { link } from '../lib/address.js';
-import { get, post } from '../lib/api.js';
-import { ask } from '../lib/dialog.js';
+import { get } from '../lib/api.js';
 import { h } from '../lib/dom.js';
+import { itemHistory } from '../lib/history.js';
 import { live } from '../lib/live.js';
-import { adminAction, columns, facts, heading, panel, protocol, table } from '../lib/parts.js';
-import { pulse, SAMPLES } from '../lib/pulse.js';
-import { bytes, count, duration, number, rate, sentence } from '../lib/words.js';
+import { columns, facts, heading, panel, protocol, table } from '../lib/parts.js';
+import { latestOverview, pulse } from '../lib/pulse.js';
+import { bytes, count, duration, number, PROTOCOLS, rate } from '../lib/words.js';
+import { problemBox } from './problems.js';
 import { queueLink } from './queues.js';
 
-/** What came in as an area, what went out as a line; now is at the right edge. */
-function chart(samples) {
-  const known = samples.filter((each) => each.in != null && each.out != null);
-  const top = Math.max(1, ...known.flatMap((each) => [each.in, each.out]));
-  const first = SAMPLES - known.length;
-  const line = (way) => known.map((each, at) => `${first + at},${(100 - (92 * each[way]) / top).toFixed(1)}`).join(' ');
-  return h(
-    'svg.chart',
-    { viewBox: `0 0 ${SAMPLES - 1} 102`, preserveAspectRatio: 'none', 'aria-hidden': 'true' },
-    h('path.ground', { d: `M0,100 H${SAMPLES}` }),
-    known.length > 1 && [
-      h('path.area', { d: `M${first},100 ${line('in')} V100` }),
-      h('path.out', { d: `M${line('out')}` }),
-      h('path.in', { d: `M${line('in')}` }),
-    ],
-  );
-}
+const portOf = ({ port, tls }) => (port == null ? 'a Unix socket' : `${tls ? 'TLS port' : 'port'} ${port}`);
 
-function traffic(name, { port, connections }, history) {
-  const samples = history.map((each) => each[name]);
-  return panel(
+const traffic = (name, { listeners, connections, rates }) =>
+  panel(
     protocol(name),
-    port == null ? 'not listening' : `${count(connections, 'client')} · port ${port}`,
+    count(connections, 'client'),
     h(
       'dl.rates',
-      ['in', 'out'].map((way) =>
-        h('div', { class: way }, h('dt', `messages/s ${way}`), h('dd', rate(samples.at(-1)[way]))),
-      ),
+      ['in', 'out'].map((way) => h('div', h('dt', `messages/s ${way}`), h('dd', rate(rates[way])))),
     ),
-    chart(samples),
+    h('small', listeners.map(portOf).join(', ') || 'not listening on this node'),
   );
+
+function charts() {
+  const names = Object.keys(latestOverview()?.protocols ?? PROTOCOLS);
+  const byProtocol = (way) => Object.fromEntries(names.map((name) => [`${name}_${way}`, PROTOCOLS[name]]));
+  return {
+    'Messages in': byProtocol('in'),
+    'Messages out': byProtocol('out'),
+    'Time to acknowledge a publish': { latency_p50: 'median', latency_p99: '99th percentile' },
+    'Waiting to be read': { depth: 'in queues', lag: 'lag of groups' },
+    Connections: { connections: 'clients' },
+    'Stored on all nodes': { disk_stored: 'stored' },
+  };
 }
 
 function gauge(title, used, all) {
@@ -58,32 +52,18 @@ function gauge(title, used, all) {
   );
 }
 
-const acceptDamage = () =>
-  ask({
-    title: 'Accept the loss?',
-    text: 'This clears the alarm for all known damage to stored data. Other problems remain until they are fixed.',
-    verb: 'Accept',
-    run: async () => `Accepted ${count((await post('api/v1/health/accept')).accepted, 'damaged range')}.`,
-  });
+async function loadSummary() {
+  const overview = await pulse();
+  return { ...overview, cluster: overview.healthy ? undefined : await get('api/v1/cluster').catch(() => undefined) };
+}
 
-const summary = ({ healthy, problems, counts, protocols, history }) => [
+const summary = ({ healthy, problems, damaged_ranges, cluster, counts, protocols }) => [
   heading(
     'Overview',
     `${count(counts.topics, 'topic')}, ${count(counts.queues, 'queue')}. ${healthy ? 'No problems.' : ''}`,
   ),
-  h(
-    'div.alarms',
-    !healthy &&
-      panel(
-        'Problems',
-        adminAction('Accept damage', acceptDamage),
-        h(
-          'ul',
-          problems.map((text) => h('li', sentence(text))),
-        ),
-      ),
-  ),
-  columns(Object.entries(protocols).map(([name, counters]) => traffic(name, counters, history))),
+  problemBox(problems, cluster, damaged_ranges),
+  columns(Object.entries(protocols).map(([name, counters]) => traffic(name, counters))),
 ];
 
 const laggards = ({ groups }) =>
@@ -121,7 +101,8 @@ const node = ({ version, node: id, uptime_seconds, counts }) =>
   });
 
 export const overview = () => [
-  live(pulse, summary),
+  live(loadSummary, summary),
+  itemHistory({ scope: 'cluster' }, charts),
   columns(
     panel(
       'Furthest behind',
@@ -134,5 +115,5 @@ export const overview = () => [
       live(() => get('api/v1/queues', { sort: 'messages', limit: 5 }), backlogs),
     ),
   ),
-  columns(panel('Capacity', null, live(pulse, room)), panel('This broker', null, live(pulse, node))),
+  columns(panel('Capacity of this node', null, live(pulse, room)), panel('At a glance', null, live(pulse, node))),
 ];

@@ -6,6 +6,8 @@ import { go, link } from '../lib/address.js';
 import { get, path, put, remove } from '../lib/api.js';
 import { argumentsIn, ask, askToDestroy, checkbox, field } from '../lib/dialog.js';
 import { h } from '../lib/dom.js';
+import { howToConnect } from '../lib/first_client.js';
+import { busiestHistory, itemHistory } from '../lib/history.js';
 import { list } from '../lib/list.js';
 import { live, speedometer } from '../lib/live.js';
 import { action, asTexts, buttonTo, columns, facts, figures, heading, headingOf, panel, table } from '../lib/parts.js';
@@ -95,6 +97,10 @@ const oneQueue = (queue) => [
     action('Delete', () => destroy(queue)),
   ),
   live(() => get(pathOf(queue)), describe),
+  itemHistory(
+    { scope: 'queues', ...queue },
+    { Depth: { ready: 'ready', unacknowledged: 'unacknowledged' }, Traffic: { in: 'published', out: 'delivered' } },
+  ),
   bindingsPanel({ vhost: queue.vhost, destination: queue.name }),
 ];
 
@@ -114,8 +120,9 @@ function allQueues() {
         ['Messages/s', ({ vhost, name, arrived }) => rate(speedOf(`${vhost} ${name}`, arrived)), 'figure minor'],
         ['Consumers', ({ consumers }) => number(consumers), 'figure minor'],
       ],
-      whenEmpty: 'There are no queues. AMQP clients declare their own.',
+      whenEmpty: howToConnect('There are no queues. AMQP clients declare their own.', 'amqp'),
     }),
+    busiestHistory('Busiest queues', { scope: 'queues' }, { ready: 'Ready', in: 'Published', out: 'Delivered' }),
   ];
 }
 

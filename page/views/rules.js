@@ -5,8 +5,9 @@ import { go, link } from '../lib/address.js';
 import { get, path, post, remove } from '../lib/api.js';
 import { ask, askToDestroy, field, form, pairsIn } from '../lib/dialog.js';
 import { fill, h } from '../lib/dom.js';
+import { codeField } from '../lib/editor.js';
 import { list } from '../lib/list.js';
-import { live, problem } from '../lib/live.js';
+import { later, live, problem } from '../lib/live.js';
 import { adminAction, buttonTo, columns, facts, heading, headingOf, note, panel, state } from '../lib/parts.js';
 import { session } from '../lib/session.js';
 import { number } from '../lib/words.js';
@@ -37,8 +38,8 @@ const trial = ({ rule, outcome, why, rows, actions, reasons }) => [
 const testOf = ({ line, passed, why }) => h('p', stateOf(passed ? 'passed' : 'failed'), ` Test in line ${line} ${why}`);
 
 function editor(text) {
-  const source = field('Rule, in YAML', 'text', { rows: 22, value: text, readonly: !session.administers });
-  const area = source.querySelector('textarea');
+  const source = codeField('Rule, in YAML', 'text', { rows: 22, value: text, readonly: !session.administers });
+  const { area } = source;
   const shown = h('div.field', { role: 'status' });
 
   /** A mistake in the rule is shown, and its line is selected. */
@@ -118,13 +119,6 @@ const describe = (rule) => [
   ),
 ];
 
-/** What `promise` yields, when it is there. */
-function later(promise, otherwise = problem) {
-  const place = h('div', { 'aria-busy': 'true' });
-  promise.catch(otherwise).then((content) => place.replaceWith(...[content].flat()));
-  return place;
-}
-
 const oneRule = (name) => [
   headingOf(
     'rules',
@@ -132,7 +126,7 @@ const oneRule = (name) => [
     adminAction('Delete', () => destroy(name)),
   ),
   panel(
-    'On this node',
+    'Now',
     null,
     live(() => get(pathOf(name)), describe),
   ),
@@ -157,7 +151,7 @@ const allRules = () => [
           ['Passed', ({ passed }) => number(passed), 'figure'],
           ['Failed', ({ failed }) => number(failed), 'figure minor'],
         ],
-        whenEmpty: 'There are no rules.',
+        whenEmpty: 'There are no rules. “New rule” starts with an example that you can test.',
       }),
     ),
     (error) =>

@@ -13,13 +13,14 @@ const KINDS = { topics: 'topic', queues: 'queue', exchanges: 'exchange', groups:
 async function find(search) {
   const answers = await Promise.allSettled(
     Object.entries(KINDS).map(async ([things, kind]) =>
-      (await get(`api/v1/${things}`, { search, limit: 4 }))[things].map(({ name, vhost, id, client_id, peer }) =>
-        h(
-          'a',
-          { href: addressOf(things, name == null ? { id } : { name, vhost }) },
-          h('span', name || client_id || peer),
-          h('small', kind),
-        ),
+      (await get(`api/v1/${things}`, { search, limit: 4, internal: things === 'topics' ? false : null }))[things].map(
+        ({ name, vhost, id, client_id, peer }) =>
+          h(
+            'a',
+            { href: addressOf(things, name == null ? { id } : { name, vhost }) },
+            h('span', name || client_id || peer),
+            h('small', kind),
+          ),
       ),
     ),
   );

@@ -3,9 +3,11 @@
 // Topics, their partitions and their settings.
 import { go, link } from '../lib/address.js';
 import { change, get, path, post, remove } from '../lib/api.js';
-import { ask, askToDestroy, field, pairsIn } from '../lib/dialog.js';
+import { ask, askToDestroy, checkbox, field, pairsIn } from '../lib/dialog.js';
+import { howToConnect } from '../lib/first_client.js';
+import { busiestHistory, itemHistory } from '../lib/history.js';
 import { list } from '../lib/list.js';
-import { live, speedometer } from '../lib/live.js';
+import { live, refreshAll, speedometer } from '../lib/live.js';
 import { action, buttonTo, code, figures, heading, headingOf, panel, table } from '../lib/parts.js';
 import { positionOf, POSITIONS } from '../lib/position.js';
 import { session } from '../lib/session.js';
@@ -85,27 +87,40 @@ const configure = (name, setting, value) =>
     },
   });
 
+const replicasOf = ({ replicas, in_sync }) =>
+  replicas.map((node) => (in_sync.includes(node) ? node : `${node} (not in sync)`)).join(', ');
+
 function oneTopic(name) {
   const speedOf = speedometer();
-  const draw = ({ partitions, settings }) => {
+  let asked = { at: -Infinity };
+  /** The figures and the tables share an answer, unless a change has made the page refresh. */
+  function load() {
+    if (performance.now() - asked.at > 100) asked = { at: performance.now(), answer: get(pathOf(name)) };
+    return asked.answer;
+  }
+  const drawFigures = ({ partitions }) => {
     const sum = (of) => partitions.reduce((total, each) => total + of(each), 0);
     const appended = sum((each) => each.end);
+    return figures({
+      Records: number(sum((each) => each.end - each.log_start)),
+      'Records/s': rate(speedOf(name, appended)),
+      Stored: bytes(sum((each) => each.bytes)),
+      Partitions: number(partitions.length),
+    });
+  };
+  const draw = ({ partitions, settings }) => {
     return [
-      figures({
-        Records: number(sum((each) => each.end - each.log_start)),
-        'Records/s': rate(speedOf(name, appended)),
-        Stored: bytes(sum((each) => each.bytes)),
-        Partitions: number(partitions.length),
-      }),
       panel(
         partitions.length > SHOWN_PARTITIONS ? `The first ${SHOWN_PARTITIONS} partitions` : 'Partitions',
         action('Add partitions', () => grow(name, partitions.length)),
         table(
           [
-            ['Partition', ({ partition }) => partition],
+            ['Partition', ({ partition }) => partition, 'narrow'],
+            ['Leader', ({ leader }) => `node ${leader}`, 'narrow'],
+            ['Replicas', replicasOf],
             ['First offset', ({ log_start }) => number(log_start), 'figure minor'],
-            ['Next offset', ({ end }) => number(end), 'figure'],
-            ['Stored', (each) => bytes(each.bytes), 'figure'],
+            ['Next offset', ({ end }) => number(end), 'figure minor'],
+            ['Stored', (each) => bytes(each.bytes), 'figure minor'],
           ],
           partitions.slice(0, SHOWN_PARTITIONS),
         ),
@@ -137,7 +152,15 @@ function oneTopic(name) {
       action('Trim', () => trim(name)),
       action('Delete', () => destroy(name)),
     ),
-    live(() => get(pathOf(name)), draw),
+    live(load, drawFigures),
+    itemHistory(
+      { scope: 'topics', name },
+      { Written: { in: 'records' }, Kept: { records: 'records' }, Size: { stored: 'on one replica' } },
+    ),
+    live(
+      () => load().catch(() => null),
+      (topic) => topic && draw(topic),
+    ),
     panel(
       'Read by',
       null,
@@ -151,11 +174,15 @@ function oneTopic(name) {
 
 function allTopics() {
   const speedOf = speedometer();
+  const internal = checkbox('Show internal topics', 'internal');
+  internal.onchange = refreshAll;
   return [
     heading('Topics', 'Logs that store messages from all protocols.', action('New topic', create, 'primary')),
     list({
       things: 'topics',
-      load: (query) => get('api/v1/topics', { ...query, figures: true }),
+      load: (query) => get('api/v1/topics', { ...query, figures: true, internal: internal.control.checked }),
+      title: 'All topics',
+      aside: internal,
       shape: [
         ['Name', ({ name }) => link(name, 'topics', { name })],
         ['Partitions', ({ partitions }) => number(partitions), 'figure minor'],
@@ -163,8 +190,13 @@ function allTopics() {
         ['Records/s', ({ name, appended }) => rate(speedOf(name, appended)), 'figure minor'],
         ['Stored', (topic) => bytes(topic.bytes), 'figure minor'],
       ],
-      whenEmpty: 'There are no topics. Without one, MQTT messages are delivered but not stored.',
+      whenEmpty: howToConnect(
+        'There are no topics. Without one, MQTT messages are delivered but not stored.',
+        'kafka',
+        'mqtt',
+      ),
     }),
+    busiestHistory('Busiest topics', { scope: 'topics' }, { in: 'Written', stored: 'Size' }),
   ];
 }
 

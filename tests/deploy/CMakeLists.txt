@@ -1,7 +1,8 @@
 # What is in deploy/: dashboards and alerts against a real Prometheus, the packages, and how they are built.
 set(environment PYTHONDONTWRITEBYTECODE=1 PYTHONPATH=${CMAKE_CURRENT_SOURCE_DIR}:${CMAKE_SOURCE_DIR}/tests/clients/python)
 braid_client_suite("dashboards and alerts" ENVIRONMENT ${environment}
-  SETTINGS "tier.stores=[{name: unused, kind: directory, url: /nonexistent}]"
+  SETTINGS "tier.stores=[{name: cold, kind: directory, url: ${CMAKE_CURRENT_BINARY_DIR}}]" tier.upload_interval=300ms
+    storage.retention_check_interval=100ms
   COMMAND /usr/bin/python3 -m unittest -v monitoring_test)
 
 add_test(NAME "deploy: the compiler's cache" COMMAND /usr/bin/python3 -m unittest -v compiler_cache_test)

@@ -61,7 +61,12 @@ class Monitoring(unittest.TestCase):
         link = {"name": "loop", "to": f"http://{HOST}:{HTTP}", "push": ["readings"], "prefix": "loop."}
         urllib.request.urlopen(urllib.request.Request(
             f"http://{HOST}:{HTTP}/api/v1/links", json.dumps(link).encode(), {"Content-Type": "application/json"})).close()
+        for method, path, body in (("POST", "v1/topics", {"name": "old", "config": {"remote.storage.enable": "true"}}),
+                                   ("PUT", "queues/%2F/jobs", {"durable": True})):
+            urllib.request.urlopen(urllib.request.Request(
+                f"http://{HOST}:{HTTP}/api/{path}", json.dumps(body).encode(), {"Content-Type": "application/json"}, method=method)).close()
         producer = kafka.KafkaProducer(bootstrap_servers=BOOTSTRAP)
+        producer.send("old", b"1").get(30)
         producer.send("orders", b"1").get(30)
         producer.close()
         consumer = kafka.KafkaConsumer(bootstrap_servers=BOOTSTRAP, group_id="billing")
@@ -81,7 +86,7 @@ class Monitoring(unittest.TestCase):
             # All is asked as of one moment that is over: a later scrape may take too long, and then no series has a value.
             cls.moment = time.time() - 1
             try:
-                return len(cls.query("sum_over_time(up[1m]) >= 2 and up == 1")) == 2 and cls.query("braid_extension_links_site_lost_records_total")
+                return len(cls.query("sum_over_time(up[1m]) >= 2 and up == 1")) == 4 and cls.query("rate(braid_tier_puts_total[1m])") and cls.query("braid_tier_stored_bytes") and cls.query("braid_extension_links_site_lost_records_total")
             except OSError:
                 return False
 

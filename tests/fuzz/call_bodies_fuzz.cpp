@@ -9,6 +9,7 @@
 #include "actors/admin/call/amqp_clients.hpp"
 #include "actors/admin/call/node_totals.hpp"
 #include "actors/admin/forward/forwarded_request.hpp"
+#include "actors/admin/history/history_calls.hpp"
 #include "actors/admin/upkeep/backup_calls.hpp"
 #include "actors/admin/upkeep/step_watch.hpp"
 #include "actors/admin/upkeep/subscribers.hpp"
@@ -63,7 +64,8 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
               ListClients, FindApplied, ListAmqpClients, MeasureNode, MatchSubscribers, IdentifyClients, FetchSteps,
               ReadUsage, FindRetained, mqtt::DescribeSessions, mqtt::ListSessions, mqtt::RemoveSession, ReadTierFigures,
               tier::CountObjectUses, tier::TierRequest, TransactionCall, AskExtension, AskExtensionNode,
-              ForwardedRequest, CheckConsoleSession, BackupRequest, streams::ReadStream, streams::WriteStream>(body);
+              ForwardedRequest, CheckConsoleSession, BackupRequest, ReadHistory, streams::ReadStream,
+              streams::WriteStream>(body);
   round_trip<PushFrames>(body);
   round_trip<PublishParts>(body);
   round_trip<PartAnswered>(body);

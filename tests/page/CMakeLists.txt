@@ -5,7 +5,7 @@ set_tests_properties("page: packages" PROPERTIES FIXTURES_SETUP clients_browser 
 
 set(modules ${BRAID_CLIENTS_CACHE}/browser/node_modules:${BRAID_CLIENTS_CACHE}/node/node_modules)
 braid_client_suite(page SETTINGS security.authentication=required security.admin_password=correct-horse
-  "extensions=[connect,rules]"
+  "extensions=[connect,rules]" history.interval=1s
   ENVIRONMENT NODE_PATH=${modules}:${CMAKE_SOURCE_DIR}/tests/clients/node
   COMMAND node --test --test-reporter=spec ${CMAKE_CURRENT_SOURCE_DIR}/page.test.js)
 set_tests_properties("clients: page" PROPERTIES FIXTURES_REQUIRED "clients_node;clients_browser" LABELS "clients;long"

@@ -13,6 +13,8 @@ const PASSWORD = 'correct-horse'; // everybody's
 const LOOKS = {
   wide: { viewport: { width: 1440, height: 900 }, colorScheme: 'light' },
   narrow: { viewport: { width: 360, height: 740 }, colorScheme: 'dark' },
+  'wide-dark': { viewport: { width: 1440, height: 900 }, colorScheme: 'dark' },
+  'narrow-light': { viewport: { width: 360, height: 740 }, colorScheme: 'light' },
 };
 
 const launch = () =>
@@ -118,6 +120,8 @@ class Tab {
     await this.page.setViewportSize(LOOKS[name].viewport);
     await this.page.emulateMedia({ colorScheme: LOOKS[name].colorScheme });
     this.lookName = name;
+    // Charts follow their new size in the next frames.
+    for (let frame = 0; frame < 3; ++frame) await this.page.evaluate(() => new Promise(requestAnimationFrame));
   }
 
   /** Nothing has gone wrong, no value is shown as a program's word for "nothing", and nothing sticks out to the side. */

@@ -22,6 +22,7 @@ async function threeNodes() {
     const settings = [
       `node.id=${at + 1}`,
       'node.loops=1',
+      'history.interval=1s',
       `tier.stores=[{name: cold, kind: directory, url: ${process.env.BRAID_DIRECTORY}}]`,
       'tier.upload_interval=300ms',
       'storage.retention_check_interval=100ms',

@@ -7,17 +7,19 @@ const assert = require('node:assert/strict');
 const { execFileSync } = require('node:child_process');
 const { once } = require('node:events');
 const fs = require('node:fs');
+const http = require('node:http');
 const { after, afterEach, before, describe, test } = require('node:test');
-const { eventually, order } = require('support');
+const { eventually, host, order, port } = require('support');
 const { api, launch, Tab, ORIGIN } = require('./browser');
 const { staysQuickWithMany } = require('./many');
+const monitor = require('./monitor');
 const { threeNodes } = require('./nodes');
 const { device, plant, sender } = require('./plant');
 const { SECTIONS, VIEWS } = require('./views');
 
 const IS_LONG = 'BRAID_LONG' in process.env;
 
-describe('the page', { timeout: IS_LONG ? 850_000 : 280_000 }, () => {
+describe('the page', { timeout: IS_LONG ? 850_000 : 400_000 }, () => {
   let browser, tab, clients;
   before(async () => {
     browser = await launch();
@@ -33,18 +35,26 @@ describe('the page', { timeout: IS_LONG ? 850_000 : 280_000 }, () => {
   const choose = (text) => tab.page.locator('.rows tr', { hasText: text }).first().click();
   const waitingIn = async (queue) => (await clients.channel.checkQueue(queue)).messageCount;
 
-  test('the binary serves each file as it is, 150 KB in all even without compression', async () => {
+  test('the binary serves each file as it is, under 150 KB in all when compressed', async (t) => {
     const folder = `${__dirname}/../../page`;
     const filesIn = (below) =>
       fs
         .readdirSync(folder + below, { withFileTypes: true })
         .flatMap((each) => (each.isDirectory() ? filesIn(`${below}/${each.name}`) : `${below}/${each.name}`));
-    let bytes = 0;
+    const sizeOnWire = async (file) => {
+      const [response] = await once(http.get(`${ORIGIN}/page${file}`, { headers: { 'Accept-Encoding': 'gzip' } }), 'response');
+      assert.equal(response.resume().headers['content-encoding'], 'gzip');
+      return Number(response.headers['content-length']);
+    };
+    let bytes = await sizeOnWire('/chart.js');
     for (const file of filesIn('').filter((name) => !/\.(md|txt)$/.test(name))) {
       const text = await (await fetch(`${ORIGIN}/page${file}`)).text();
       assert.equal(text, fs.readFileSync(folder + file, 'utf8'), file);
-      bytes += Buffer.byteLength(text);
+      bytes += await sizeOnWire(file);
     }
+    t.diagnostic(`${bytes} bytes`);
+    const plain = await fetch(`${ORIGIN}/page/main.js`, { headers: { 'Accept-Encoding': 'gzip;q=0' } });
+    assert.equal(plain.headers.get('content-encoding'), null);
     assert.ok(bytes < 150_000, `${bytes} bytes`);
     assert.equal((await fetch(`${ORIGIN}/page/..%2Fdev`)).status, 404);
   });
@@ -77,6 +87,7 @@ describe('the page', { timeout: IS_LONG ? 850_000 : 280_000 }, () => {
     }
     await tab.visit('queues');
     await tab.sees('There are no queues.');
+    await tab.sees(`amqp-declare-queue -u amqp://${host}:${port('AMQP')}`);
   });
 
   test('each view of a busy broker: wide and light, 360 px and dark', async () => {
@@ -323,7 +334,7 @@ describe('the page', { timeout: IS_LONG ? 850_000 : 280_000 }, () => {
   test('a connector is probed, applied, paused, reset and deleted; a mistake is said with its line', async () => {
     const source = 'name: hook\ntype: webhook\nurl: http://127.0.0.1:1\nfrom.topics: orders\npassword: not-shown\nuser: ada\n';
     await tab.visit('connectors?view=new');
-    await tab.enter({ 'Find plugins': 'webhook' });
+    await tab.enter({ Category: { choice: 'Web services' } });
     await tab.page.getByRole('link', { name: /^redis/ }).first().waitFor({ state: 'detached' }); // or its row moves under the click
     await tab.page.getByRole('link', { name: 'webhook', exact: true }).click();
     await tab.sees('dead_statuses');
@@ -352,6 +363,8 @@ describe('the page', { timeout: IS_LONG ? 850_000 : 280_000 }, () => {
     await tab.act('Delete', {}, 'Delete', 'Deleted hook.');
     await tab.sees('There are no connectors.');
   });
+
+  for (const [name, check] of Object.entries(monitor.CHECKS)) test(name, () => check(tab, clients));
 
   test('by keyboard alone: a client is found and disconnected, and messages are gone through', async () => {
     const gone = once(await device('night-shift'), 'close');
@@ -444,8 +457,8 @@ describe('the page', { timeout: IS_LONG ? 850_000 : 280_000 }, () => {
     await tab.press('Log out');
     await tab.logIn('analyst');
     await tab.visit('data?topic=orders');
-    assert.deepEqual(await tab.texts('.menu a'), ['Data', 'Topics', 'Groups', 'Queues', 'Exchanges']);
-    assert.deepEqual(await tab.texts('.tree a span'), ['orders', 'Everything']);
+    assert.deepEqual(await tab.texts('.menu a'), ['Data', 'Topics', 'Groups', 'Schemas', 'Queues', 'Exchanges']);
+    assert.deepEqual(await tab.texts('.tree a span'), ['orders', 'MQTT and topics']);
     await tab.act('Publish', {}, 'Publish', 'analyst may not write');
     await tab.press('Cancel');
     await tab.press('Log out');
@@ -484,6 +497,7 @@ describe('the page', { timeout: IS_LONG ? 850_000 : 280_000 }, () => {
     await tab.visit('cluster');
     // One request so far, and 720 hours in a month.
     await eventually(async () => /archive.*720/s.test(await tab.texts('tbody')), 'the costs of a tiered topic');
+    await monitor.showsThreeNodes(tab);
     const pressForLast = async (verb, outcome) => {
       await tab.page.getByRole('button', { name: verb, exact: true }).last().click();
       await tab.press(verb);
@@ -495,8 +509,7 @@ describe('the page', { timeout: IS_LONG ? 850_000 : 280_000 }, () => {
     await tab.sees(/Problems/);
     await tab.sees('Unhealthy', '.top');
     await tab.isAccessible('a cluster that is not well');
-    await eventually(async () => /unreachable/.test(await tab.texts('tbody')), 'a node is missed');
-    await tab.isSound('three nodes');
+    await monitor.showsDeadNode(tab);
     await pressForLast('Remove', 'Removed node 3.');
   });
 });

@@ -6,6 +6,7 @@
 #include "actors/admin/call/call.hpp"
 #include "actors/admin/node_admin.hpp"
 #include "actors/metrics/gather.hpp"
+#include "runtime/process_usage.hpp"
 
 namespace braid {
 namespace {
@@ -24,6 +25,15 @@ calls::NodeMeasured to_measured(const Services& services, const NodeFigures& fig
       .most_open_files = ::sysconf(_SC_OPEN_MAX),
       .uptime_ms = services.loop.wall_clock().value - static_cast<std::int64_t>(figures.started_s) * 1000};
   for (const LoopFigures& loop : figures.loops) node.stored_bytes += loop.journal.disk_bytes;
+  node.disk_size_bytes = figures.disk_size_bytes;
+  const ProcessUsage usage = read_process_usage();
+  node.resident_bytes = usage.resident_bytes;
+  node.cpu_us = usage.cpu_us;
+  DurationHistogram latencies = node.counted.mqtt_publish;
+  latencies += node.counted.kafka_produce;
+  latencies += node.counted.amqp_publish;
+  latencies += node.counted.rocketmq_send;
+  node.publish_latencies.assign(latencies.counts().begin(), latencies.counts().end());
   return node;
 }
 

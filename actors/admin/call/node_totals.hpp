@@ -19,6 +19,9 @@ struct NodeMeasured {
   bool is_memory_short = false, is_disk_low = false;
   std::uint64_t loops = 0;
   std::int64_t process_id = 0, most_open_files = 0, uptime_ms = 0;
+  std::uint64_t disk_size_bytes = 0, resident_bytes = 0, cpu_us = 0;
+  /// The time from a publish to its acknowledgement in all protocols, as the buckets of a DurationHistogram.
+  std::vector<std::uint64_t> publish_latencies = {};
 };
 template <>
 struct CallOf<MeasureNode> : CallTraits<Kind::measure_node, NodeMeasured> {};

@@ -32,7 +32,7 @@ struct GroupSum {
   std::size_t members = 0;
   std::set<std::string, std::less<>> topics = {};
   std::uint64_t records = 0;
-  std::int64_t age_ms = 0;
+  std::int64_t age_ms = 0, last_commit_ms = 0;
 
   void add(const security::Rights& rights, const GroupLag& lag) {
     const auto said = visible_topic(rights, lag.topic);
@@ -40,6 +40,7 @@ struct GroupSum {
     topics.emplace(*said);
     records += lag.records;
     age_ms = std::max(age_ms, lag.age_ms);
+    last_commit_ms = std::max(last_commit_ms, lag.committed_at.value);
   }
   Json json(const security::Rights& rights) const {
     Json::Object object{{"name", name_within(rights.principal().tenant, group.group).value()},
@@ -50,6 +51,7 @@ struct GroupSum {
                         {"topics", Json::Array(topics.begin(), topics.end())}};
     object.emplace_back("lag", topics.empty() ? Json() : count_json(records));
     object.emplace_back("lag_seconds", topics.empty() ? Json() : seconds_json(age_ms));
+    object.emplace_back("last_commit", last_commit_ms > 0 ? Json(last_commit_ms) : Json());
     return object;
   }
 };

@@ -41,6 +41,7 @@ struct Received {
   std::shared_ptr<const Publication> message;
   std::string name, topic;
   TopicRef kept_in;
+  bool may_read_topic;  ///< Only then the record's own key is shown, which an MQTT subscriber does not get.
 };
 
 std::optional<Received> receive(AdminCall& call, mqtt::Access& access, std::shared_ptr<const Publication> message) {
@@ -48,7 +49,8 @@ std::optional<Received> receive(AdminCall& call, mqtt::Access& access, std::shar
   const TopicRef topic = call.services.routes.topic_for(name, call.services.directory);
   if (!access.receive(name)) return std::nullopt;
   const std::string_view said = topic ? name_within(access.tenant(), topic->name).value_or("") : "";
-  return Received{message, std::string(name), std::string(said), said.empty() ? nullptr : topic};
+  return Received{message, std::string(name), std::string(said), said.empty() ? nullptr : topic,
+                  !said.empty() && message->record_key && call.caller.may(Verb::read, {Kind::topic, said})};
 }
 
 SeenMessage see_publication(const Received& received) {
@@ -64,6 +66,10 @@ SeenMessage see_publication(const Received& received) {
                    {},
                    {{"name", received.name}, {"qos", std::int32_t{message.qos}}, {"retain", message.retain}}};
   seen.kept_in = received.kept_in;
+  if (seen.protocol == "kafka") {
+    seen.key.reset();
+    if (received.may_read_topic && !message.record_key->empty()) seen.key = *message.record_key;
+  }
   if (!received.topic.empty()) seen.whereabouts.emplace_back("topic", received.topic);
   for (const auto& property : mqtt::PropertyRange(message.properties.view())) {
     using enum mqtt::PropertyId;

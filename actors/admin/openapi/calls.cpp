@@ -53,7 +53,7 @@ constexpr NamedShape kNamedShapes[] = {
      "A topic. config: the settings that were set on it. appended: the total number of records ever written"},
     {"Group",
      "{name:text kind:'classic'|'consumer'|'share'|'streams' protocol_type:text state:text members:int topics:[text] "
-     "lag:int|null lag_seconds:number|null}",
+     "lag:int|null lag_seconds:number|null last_commit:int|null}",
      "A group. lag_seconds: the age of its oldest unread batch"},
     {"Client",
      "{id:text protocol:'mqtt'|'kafka'|'amqp'|'rocketmq' "
@@ -100,7 +100,9 @@ constexpr NamedShape kNamedShapes[] = {
      "{source:text vhost:text destination:text destination_type:'queue'|'exchange' routing_key:text arguments:object "
      "properties_key:text}",
      "A binding. The properties key identifies it among those with the same source and destination"},
-    {"Traffic", "{port:int|null connections:int messages_in:int messages_out:int bytes_in:int bytes_out:int}",
+    {"Traffic",
+     "{port:int|null listeners:[{name:text port:int|null tls:bool}] connections:int messages_in:int messages_out:int "
+     "bytes_in:int bytes_out:int}",
      "A protocol's traffic since the node started"},
     {"Health", "{status:'ok'|'unhealthy' problems?:[text] checks?:[{name:text status:text problems?:[text]}]}",
      "The node's health. Only users who may describe the cluster see the problems"},
@@ -127,6 +129,7 @@ constexpr std::pair<std::string_view, std::string_view> kMeanings[] = {
     {"limit", "Maximum number of items"},
     {"search", "Text that the name must contain"},
     {"prefix", "A prefix of the name"},
+    {"seconds", "How far back the history goes (default 3600)"},
     {"stats", "Include record counts and sizes"},
     {"figures", "An older name for stats"},
     {"sort",
@@ -154,9 +157,16 @@ constexpr std::string_view kTaggedPaths[] = {
 constexpr CallText kNodeCalls[] = {
     {"GET /api/v1/overview", "The totals of the cluster, and the health, memory and disk of the node that answers",
      "{version:text cluster_id:text node:int time:int uptime_seconds:int healthy:bool problems:[text] "
-     "memory:{used_bytes:int budget_bytes:int} disk:{stored_bytes:int free_bytes:int|null} counts:{topics:int "
+     "damaged_ranges:int "
+     "memory:{used_bytes:int budget_bytes:int} disk:{stored_bytes:int free_bytes:int|null size_bytes:int|null} "
+     "counts:{topics:int "
      "queues:int exchanges:int vhosts:int sessions:int subscriptions:int retained:int} protocols:{mqtt:Traffic "
      "kafka:Traffic amqp:Traffic rocketmq?:Traffic} ..Partial}"},
+    {"GET /api/v1/history", "Up to 24 hours of figures of the cluster, its nodes, or its busiest resources",
+     "{start:int step_seconds:number units:map(text) items:[{name:text vhost?:text series:map([number|null])}] "
+     "..Partial}",
+     "{scope?:'cluster'|'nodes'|'topics'|'queues'|'groups'|'connectors' name?:text vhost?:text "
+     "seconds?:int(1..86400) limit?:int(1..200)}"},
     {"GET /livez", "Liveness: whether the event loops are running", "Health", "{verbose?:text}", "", "200 503"},
     {"GET /readyz", "Readiness: whether the node accepts clients", "Health", "{verbose?:text in_sync?:text}", "",
      "200 503"},
@@ -173,7 +183,7 @@ constexpr CallText kNodeCalls[] = {
 
 constexpr CallText kTopicsCalls[] = {
     {"GET /api/v1/topics", "A page of topics, by name", "{topics:[Topic] ..Page}",
-     "{limit?:int(1..10000) after?:text search?:text prefix?:text stats?:bool figures?:bool}"},
+     "{limit?:int(1..10000) after?:text search?:text prefix?:text stats?:bool figures?:bool internal?:bool}"},
     {"POST /api/v1/topics", "Creates a topic", "Topic", "",
      "{name:text partitions?:int(1..2147483647) config?:map(text|int)}", "201"},
     {"GET /api/v1/topics/{topic}", "A topic, its partitions and its settings",
@@ -300,6 +310,8 @@ constexpr CallText kAccessCalls[] = {
     {"POST /api/v1/session/password",
      "Changes the password of the current user, who must authenticate with the present one", "{user:text}", "",
      "{password:text}"},
+    {"GET /api/v1/quotas", "A page of quotas. A name of null stands for all who have no quota of their own",
+     "{quotas:[{of:map(text|null) limits:map(number)}] ..Page}", "{limit?:int(1..1000) after?:text search?:text}"},
     {"GET /api/v1/usage/tenants", "What each tenant uses", "{tenants:[Usage] ..Partial}"},
     {"GET /api/v1/usage/users", "A page of what users use", "{users:[Usage] next?:text ..Partial}",
      "{limit?:int(1..1000) after?:text tenant?:text}"},
@@ -474,7 +486,7 @@ constexpr CallText kSchemaRegistryCalls[] = {
     {"GET /schemas/ids/{id}/versions", "The versions that use a schema", "[object]"},
     {"GET /contexts", "The contexts; there is only the default one", "[text]"},
     {"GET /config /config/{subject}", "The compatibility level", "object"},
-    {"PUT /config /config/{subject}", "Sets a policy", "object", "", "{compatibility?:text}"},
+    {"PUT /config /config/{subject}", "Sets the compatibility level", "object", "", "{compatibility?:text}"},
     {"DELETE /config /config/{subject}", "Resets the compatibility level", "object"},
     {"GET /mode /mode/{subject}", "The mode, which says whether schemas can be registered", "object"},
     {"PUT /mode /mode/{subject}", "Sets the mode", "object", "", "{mode:text}"},

@@ -105,11 +105,39 @@ struct LimitRoutes {
 using VhostRoutes = LimitRoutes<kVhostLimits>;
 using UserRoutes = LimitRoutes<kUserLimits>;
 
+void list_quotas(AdminCall& call) {
+  const auto wish = call.page_wish();
+  if (!wish) return;
+  const auto pager = call.share<Pager<Json>>(*wish);
+  const auto choose = [pager, quotas = call.services.directory.quotas()] {
+    for (const auto& quota : *quotas) {
+      Json::Object owner;
+      for (const auto& [type, name] : quota.first) owner.emplace_back(type, name ? Json(*name) : Json());
+      const std::string key = to_json(Json(owner));
+      if (!pager->wish.matches(key)) continue;
+      pager->offer(key, [&] {
+        Json::Object limits;
+        for (const auto& [name, value] : quota.second) limits.emplace_back(name, Json::Value(value));
+        return Json(Json::Object{{"of", owner}, {"limits", std::move(limits)}});
+      });
+    }
+  };
+  call.elsewhere(choose, [&call, pager] {
+    call.answer_page("quotas", pager->total, pager->next(), [pager] {
+      Json::Array all;
+      all.reserve(pager->things.size());
+      for (auto& [key, quota] : pager->things) all.push_back(std::move(quota));
+      return all;
+    });
+  });
+}
+
 /// Virtual hosts and their queues are known once clients may come.
 template <void (*work)(AdminCall&)>
 constexpr auto kWhenLoaded = task<with_all_sessions<work>>;
 
 constexpr AdminRoute kQuotaRoutes[] = {
+    {"GET", "/api/v1/quotas", kLookAtCluster, task<list_quotas>},
     {"GET", "/api/v1/usage/tenants", kLookAtTenant, kWhenLoaded<usage_of_tenants>},
     {"GET", "/api/v1/usage/users", kLookAtTenant, kWhenLoaded<usage_of_users>},
     {"GET", "/api/vhost-limits", kLookAtCluster, kWhenLoaded<VhostRoutes::list>},

@@ -2,6 +2,7 @@
 //
 // The fields of the calls that gather totals, usage, traces and backups from all nodes.
 #include "actors/admin/call/node_totals.hpp"
+#include "actors/admin/history/history_calls.hpp"
 #include "actors/admin/upkeep/backup_calls.hpp"
 #include "actors/admin/upkeep/step_watch.hpp"
 #include "actors/admin/upkeep/subscribers.hpp"
@@ -17,11 +18,20 @@ BRAID_FIELDS(LoopMetrics, &S::connections, &S::mqtt_connections, &S::mqtt_bytes_
              &S::kafka_fetched, &S::amqp_connections, &S::amqp_channels, &S::amqp_consumers, &S::amqp_bytes_received,
              &S::amqp_bytes_sent, &S::amqp_published, &S::amqp_delivered, &S::amqp_redelivered, &S::amqp_acknowledged,
              &S::amqp_unroutable, &S::amqp_dead_rejected, &S::amqp_dead_expired, &S::amqp_dead_maxlen,
-             &S::amqp_dead_delivery_limit);
+             &S::amqp_dead_delivery_limit, &S::rocketmq_connections, &S::rocketmq_bytes_received,
+             &S::rocketmq_bytes_sent, &S::rocketmq_produced, &S::rocketmq_pulled, &S::mqtt_retained_own);
 BRAID_CALL_FIELDS(MeasureNode, );
 BRAID_CALL_FIELDS(NodeMeasured, &S::counted, &S::memory_used_bytes, &S::memory_budget_bytes, &S::stored_bytes,
                   &S::disk_free_bytes, &S::disk_limit_bytes, &S::is_memory_short, &S::is_disk_low, &S::loops,
-                  &S::process_id, &S::most_open_files, &S::uptime_ms);
+                  &S::process_id, &S::most_open_files, &S::uptime_ms, &S::disk_size_bytes, &S::resident_bytes,
+                  &S::cpu_us, &S::publish_latencies);
+
+template <>
+inline constexpr std::optional<history::Scope> last_value<history::Scope> = history::Scope::connectors;
+BRAID_FIELDS(history::Query, &S::scope, &S::name, &S::vhost, &S::start_ms, &S::step_ms, &S::points, &S::limit);
+BRAID_FIELDS(history::Item, &S::name, &S::vhost, &S::series);
+BRAID_CALL_FIELDS(ReadHistory, &S::query);
+BRAID_CALL_FIELDS(HistoryRead, &S::items);
 
 BRAID_CALL_FIELDS(MatchSubscribers, &S::topic, &S::limit);
 BRAID_FIELDS(SubscribersListed::Match, &S::client, &S::shared, &S::qos, &S::connected, &S::lasting);

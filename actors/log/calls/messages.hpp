@@ -67,15 +67,16 @@ enum class Kind : std::uint8_t {
   backup_request = 50,
   read_stream = 51,
   write_stream = 52,
+  read_history = 53,
 };
-inline constexpr std::size_t kKinds = 53;
+inline constexpr std::size_t kKinds = 54;
 
 /// Calls of these kinds go to the node that their target names, and not to a leader.
 inline bool is_for_node(Kind kind) {
   return kind == Kind::route_batches || (kind >= Kind::publish_parts && kind <= Kind::measure_node) ||
          kind == Kind::share_requests || kind == Kind::share_events || kind == Kind::ask_extension_node ||
          kind == Kind::forward_admin_request || kind == Kind::check_console_session || kind == Kind::backup_request ||
-         (kind >= Kind::match_subscribers && kind <= Kind::count_object_uses);
+         kind == Kind::read_history || (kind >= Kind::match_subscribers && kind <= Kind::count_object_uses);
 }
 
 struct Target {

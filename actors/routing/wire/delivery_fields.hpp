@@ -9,7 +9,7 @@
 namespace braid::calls {
 
 BRAID_FIELDS(Publication, &S::topic, &S::payload, &S::properties, &S::expiry_interval_s, &S::published, &S::qos,
-             &S::retain, &S::publisher, &S::name);
+             &S::retain, &S::publisher, &S::name, &S::record_key);
 BRAID_FIELDS(Delivery, &S::publication, &S::qos, &S::retain, &S::subscription_identifiers, &S::share);
 BRAID_FIELDS(SubscribeOptions, &S::qos, &S::no_local, &S::retain_as_published, &S::subscription_identifier);
 BRAID_FIELDS(Subscribed, &S::existed, &S::refused);

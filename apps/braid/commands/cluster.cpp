@@ -1,6 +1,8 @@
 // Braid, Apache-2.0.
 //
 // `braid cluster ...`, `braid node ...`, `braid partition ...`, `braid shard ...` and `braid health`.
+#include <unistd.h>
+
 #include <algorithm>
 #include <set>
 #include <thread>
@@ -22,16 +24,43 @@ std::string path_of_node(const Call& call) {
   return "/api/v1/nodes/" + call.operands[0];
 }
 
+/// On a terminal or with `--progress`, this says on standard error what a command is waiting for.
+class WaitReport {
+ public:
+  explicit WaitReport(Call& call) : call_(call), is_shown_(call.has("progress") || ::isatty(STDERR_FILENO) != 0) {}
+
+  /// `state` is the latest answer, which is the cluster's status for most commands.
+  void show(const Json& state) {
+    constexpr std::int64_t kIntervalUs = 2'000'000;
+    if (!is_shown_ || monotonic_us() < next_us_) return;
+    next_us_ = monotonic_us() + kIntervalUs;
+    const std::int64_t leaders = number_of(state, "leaders_to_move"), sets = number_of(state, "replica_sets_to_move");
+    call_.err << "waiting for " << (monotonic_us() - began_us_) / 1'000'000 << " s";
+    if (leaders + sets > 0)
+      call_.err << ": " << counted(leaders, "leader") << " and " << counted(sets, "replica set") << " still to move";
+    call_.err << std::endl;
+  }
+
+ private:
+  Call& call_;
+  const bool is_shown_;
+  const std::int64_t began_us_ = monotonic_us();
+  std::int64_t next_us_ = 0;
+};
+
 /// Returns the answer at `path` once it is as wanted. `otherwise` is the error at `--timeout`.
 Json await_answer(Call& call, const std::string& path, const std::function<bool(const Json&)>& is_wanted,
                   const std::string& otherwise) {
   const std::int64_t until_us = monotonic_us() + 1000 * call.duration_ms("timeout", 300'000);
+  WaitReport report(call);
   for (; monotonic_us() < until_us; std::this_thread::sleep_for(std::chrono::milliseconds(100))) try {
       // The node that is asked starts anew when it gives up the shards: it says 504, then 503 or nothing.
       const auto answer = call.admin().exchange("GET", path);
       if (answer.status == 504) continue;
       if (answer.status != 200) fail_refused(answer);
-      if (Json state = parse_json(answer.body).value_or({}); is_wanted(state)) return state;
+      Json state = parse_json(answer.body).value_or({});
+      if (is_wanted(state)) return state;
+      report.show(state);
     } catch (const Failure& failure) {
       if (failure.exit_code != exit_code::unhealthy) throw;
     }

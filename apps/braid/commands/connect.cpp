@@ -84,6 +84,7 @@ Json check_at_broker(Call& call, const std::string& file) try {
 }
 
 void connect_validate(Call& call) {
+  call.take_file_operand();
   const std::string file = read_input(call.operands[0], most_connector_file_bytes);
   const auto plans = connect::read_plans(file);
   if (!plans) fail_with_mistakes(call, plans.error());
@@ -110,6 +111,7 @@ void connect_probe(Call& call) {
 }
 
 void connect_apply(Call& call) {
+  call.take_file_operand();
   const Json answer = ask_connect(call, "POST", "apply", connector_file(call));
   call.show_list(answer, answer.items("connectors"), {"name", "result"});
   warn_of_problems(call, answer.items("connectors"));
@@ -231,6 +233,7 @@ std::vector<Command> connect_commands(const Options& asking, const Options& list
   const auto beside = [](const Options& shared, Options own) {
     return own.insert(own.end(), shared.begin(), shared.end()), own;
   };
+  const Option file{"-f, --file FILE", "The file, in place of the operand; - is standard input"};
   Options printing;
   for (const Option& each : listing)
     if (each.name == "output" || each.name == "no-headers") printing.push_back(each);
@@ -239,18 +242,18 @@ std::vector<Command> connect_commands(const Options& asking, const Options& list
        "braid connect plugins\n"
        "braid connect plugins postgresql",
        printing},
-      {"connect validate", "FILE", connect_validate,
+      {"connect validate", "[FILE]", connect_validate,
        "Validate a connector file\n"
        "If a broker answers, it also warns of a missing secret, folder or library. The target is not contacted.",
-       "braid connect validate archive.yaml", beside(listing, {{"--offline", "Do not contact a broker"}})},
+       "braid connect validate archive.yaml", beside(listing, {file, {"--offline", "Do not contact a broker"}})},
       {"connect probe", "WHAT", connect_probe,
        "Test the connection and authentication to the remote system, without changing anything\n"
        "WHAT is a file, or the name of an existing connector. The exit code is 1 if the test fails.",
        "braid connect probe archive.yaml", listing},
-      {"connect apply", "FILE", connect_apply,
+      {"connect apply", "[FILE]", connect_apply,
        "Create or update the connectors in a file\n"
        "An existing connector keeps its positions. One that cannot start is stored, and reported in a warning.",
-       "braid connect apply archive.yaml", listing},
+       "braid connect apply -f archive.yaml", beside(listing, {file})},
       {"connect list", "", connect_list, "List the connectors, with their state and lag", "braid connect list",
        listing},
       {"connect describe", "CONNECTOR", connect_describe, "Show a connector's settings, tasks and positions",
@@ -263,7 +266,7 @@ std::vector<Command> connect_commands(const Options& asking, const Options& list
        beside(destroying,
               {{"--to WHERE", "earliest, latest, an offset, -1h, or 2031-05-01T12:00:00Z; for a source only earliest"},
                {"--topic TOPIC", "Only this topic"},
-               {"-p, --partition N", "Only this topic"},
+               {"-p, --partition N", "Only this partition"},
                {"--position TEXT", "For a source: a position from `braid connect describe`"},
                {"--task N", "For a source: the task whose position to move"}})},
       {"connect resume", "CONNECTOR", connect_order, "Resume a connector from its positions",

@@ -138,7 +138,9 @@ void tail(Call& call) {
   if (call.has("vhost") && !call.has("queue")) fail_usage("--vhost needs --queue");
   call.admin().follow(path, [&](std::string_view event, const Json& data) {
     if (event == "problem") fail(data.text("detail"));
-    if (event == "ready") call.err << "waiting for messages" << std::endl;
+    if (event == "ready")
+      call.err << "waiting for messages" << (call.has("queue") ? "" : "; those of an AMQP queue need --queue")
+               << std::endl;
     if (event == "dropped")
       call.err << counted(number_of(data, "messages"), "message") << " skipped: too many at once\n";
     if (event.empty() || event == "message") printer.print(record_in(data, call.has("queue") ? "exchange" : "name"));

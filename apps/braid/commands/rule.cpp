@@ -80,6 +80,7 @@ void rule_show(Call& call) {
 }
 
 void rule_apply(Call& call) {
+  call.take_file_operand();
   const Json answer =
       ask_rules(call, "POST", "apply", Json::Object{{"text", read_input(call.operands[0])}}, call.operands[0]);
   call.show_list(answer, answer.items("rules"), {"RULE=name", "change"});
@@ -134,14 +135,15 @@ std::vector<Command> rule_commands(const Options& asking, const Options& listing
   };
   const Options of_message = beside(
       listing, {{"--payload TEXT", "The message's payload"},
-                {"-H, --header NAME=VALUE...", "The message's payload"},
+                {"-H, --header NAME=VALUE...", "A header of the message"},
                 {"--field NAME=VALUE...", "Another field of the message, such as clientid, qos, exchange or queue"}});
   return {
-      {"rule apply", "FILE", rule_apply,
+      {"rule apply", "[FILE]", rule_apply,
        "Create or replace the rules in a file, if their tests pass\n"
        "All rules are applied, or none. The command waits until they are active. The broker needs the extension "
        "`rules`.",
-       "braid rule apply hot.yaml", listing},
+       "braid rule apply -f hot.yaml",
+       beside(listing, {{"-f, --file FILE", "The file, in place of the operand; - is standard input"}})},
       {"rule list", "", rule_list, "List the rules, with their statistics on this node", "braid rule list",
        beside(listing, {{"--search TEXT", "Only names that contain this text"}})},
       {"rule show", "RULE", rule_show, "Show a rule's definition, statistics and last failure", "braid rule show hot",

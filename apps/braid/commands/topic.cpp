@@ -2,6 +2,7 @@
 //
 // `braid topic ...` and `braid group ...`.
 #include "apps/braid/commands.hpp"
+#include "config/units.hpp"
 
 namespace braid::cli {
 namespace {
@@ -56,23 +57,33 @@ void topic_alter(Call& call) {
 }
 
 void topic_list(Call& call) {
-  const bool figures = call.has("stats");
-  const std::string path = with_query(api_topics, "search", call.text("search"));
-  call.show_list(call.ask_all(with_query(path, "figures", figures ? "true" : ""), "topics"),
-                 figures ? Columns{"TOPIC=name", "partitions", "records", "bytes", "config"}
-                         : Columns{"TOPIC=name", "partitions", "config"});
+  // The forms for scripts list all topics, and have figures only on request.
+  const bool is_table = call.form() == OutputForm::table;
+  std::string path = with_query(api_topics, "search", call.text("search"));
+  path = with_query(path, "figures", is_table || call.has("stats") ? "true" : "");
+  Json::Array topics = call.ask_all(path, "topics");
+  if (!is_table) return call.show_list(topics, {"TOPIC=name"});
+  if (!call.has("all")) std::erase_if(topics, [](const Json& it) { return member_of(it, "internal") == Json(true); });
+  for (Json& topic : topics) {
+    Json::Object fields = *topic.get<Json::Object>();
+    if (topic.find("bytes")) fields.emplace_back("size", rounded_size(number_of(topic, "bytes")));
+    topic = std::move(fields);
+  }
+  call.show_list(topics, {"TOPIC=name", "partitions", "records", call.has("stats") ? "bytes" : "size", "config"});
 }
 
 void topic_describe(Call& call) {
   const Json answer = call.ask("GET", path_below(api_topics, call));
   call.show(answer, [&] {
     print_members(call.out, member_of(answer, "topic"), {"TOPIC=name", "id", "partitions", "internal"});
+    print_section(call.out, answer.items("partitions"), partition_columns);
     std::vector<Row> settings{{"SETTING", "VALUE", ""}};
     if (const auto* all = member_of(answer, "settings").get<Json::Object>())
       for (const auto& [name, entry] : *all)
-        settings.push_back({name, text_of(entry, "value"), text_of(entry, "default") == "true" ? "default" : "set"});
+        if (const bool is_default = text_of(entry, "default") == "true"; !is_default || call.has("all"))
+          settings.push_back({name, text_of(entry, "value"), is_default ? "default" : "set"});
+    if (settings.size() == 1) settings = {{"All settings have their defaults, which --all shows."}};
     print_table(call.out << '\n', settings);
-    print_section(call.out, answer.items("partitions"), partition_columns);
   });
 }
 
@@ -110,7 +121,12 @@ void group_describe(Call& call) {
       with_shard.emplace_back("shard", member_of(answer, "shard"));
       group = std::move(with_shard);
     }
-    print_members(call.out, group, {"GROUP=name", "kind", "state", "lag", "lag_seconds", "shard"});
+    if (const std::int64_t commit_ms = number_of(group, "last_commit"); commit_ms > 0) {
+      Json::Object with_time = *group.get<Json::Object>();
+      with_time.emplace_back("committed_at", format_moment(commit_ms));
+      group = std::move(with_time);
+    }
+    print_members(call.out, group, {"GROUP=name", "kind", "state", "lag", "lag_seconds", "committed_at", "shard"});
     print_section(call.out, answer.items("members"), {"MEMBER=id", "client_id", "host", "assigned"});
     print_section(call.out, answer.items("offsets"),
                   {"topic", "partition", "committed", "end", "lag", "lag_seconds", "member"});

@@ -3,6 +3,7 @@
 // `braid user ...`. No password is ever an argument, which every process of the machine could read.
 #include "actors/node/broker.hpp"
 #include "apps/braid/commands.hpp"
+#include "apps/braid/password_prompt.hpp"
 #include "model/utf8.hpp"
 #include "security/crypto.hpp"
 
@@ -36,6 +37,8 @@ void user_put(Call& call) {
     body.emplace_back("password", read_password(call.text("password-file")));
   else if (call.has("no-password"))
     body.emplace_back("password", Json());
+  else if (is_new && call.has_terminal())
+    body.emplace_back("password", prompt_for_new_password(call.err, call.operands[0]));
   else if (is_new)
     fail_usage("expected --password-file FILE, or --no-password for a user with a certificate or a token");
   if (const auto roles = call.all("role"); !roles.empty() || call.has("no-roles"))

@@ -242,7 +242,7 @@ class Failover(ShardsCase):
         began = time.monotonic()
         three.kill()
         eventually(lambda: sums([one, two], "under_replicated") == [256] and behind() == [0, 0, 1])
-        self.assertRegex(two.tries("health").stderr, f"under-replicated.*node {three.id} is behind")
+        self.assertRegex(two.tries("health").stderr, f"under-replicated.*node {three.id} is down")
         self.assertEqual({each["id"]: each["shards"] for each in two.braid("node", "list")["nodes"]},
                          {one.id: "leader", two.id: "in sync", three.id: "behind"})
         refused = run("kcat", "-b", f"{HOST}:{one.ports['kafka']}", "-P", "-t", "all", "-X", "retries=0", input="two")

@@ -22,7 +22,7 @@ PRINTS = {
     "amqp publish": "sent 1", "amqp peek": "resize 7.*\n.*resize 8.*user=ada", "amqp get": "^jobs first\n$",
     "bench": "2000 messages", ("bench", 1): "2000 messages", ("bench", 2): "20 messages",
     "simulate": '"event":"acknowledged"', ("simulate", 1): r'"seeds":3,.*"failed":\[\]',
-    "topic list": "^TOPIC.*\n(__.*\n)*sensors +1\n$", "topic create": "with 6 partitions", "topic describe": "LOG START",
+    "topic list": r"^TOPIC +PARTITIONS +RECORDS +SIZE +CONFIG\n(bench.*\n)*sensors +1 +\d+ +[\d.]+ \w*B\n$", "topic create": "with 6 partitions", "topic describe": "(?s)LOG START.*All settings have their defaults",
     "topic partitions": r"\n0 +0 +\d", "topic alter": "changed", "topic trim": "nothing was changed", "topic delete": "deleted",
     "group list": "billing", "group describe": "\nsensors +0 +1 ", "group seek": "sensors +0 +1 +0 ", "group delete": "deleted",
     "queue list": "jobs +/ +classic +2 ", "queue create": "created", "queue describe": "\nready +2\n",
@@ -32,6 +32,9 @@ PRINTS = {
     "policy set": "set", "policy list": "max-length: 100000", "policy delete": "deleted", "vhost create": "created",
     "vhost list": "^/\ntests\n$", "vhost delete": "deleted", "client list": "mqtt +pump-7", "client describe": "reads +sensors/#",
     "client kick": "kicked", "session list": "pump-7", "session describe": "sensors/# +1", "session delete": "deleted",
+    "schema register": "with the id 1", "schema check": "^compatible", "schema list": "readings-value +1 +1 +AVRO",
+    "schema show": '"name": "Reading"', "schema compatibility": "^FULL", "schema delete": "deleted readings-value",
+    "status": r"(?s)^health +ok\nnodes +1 of 1 up\n.*\nmqtt +\d+ ",
     "connect plugins": "\npostgresql +sink", ("connect plugins", 1): "\nbatch.count +integer", "connect validate": "archive +valid",
     "connect probe": "archive +reached", "connect apply": "archive +created", "connect list": "archive +file ",
     "connect describe": "\nsensors +0 ", "connect pause": "is paused", "connect reset": "is reset", "connect resume": "is resumed",
@@ -96,6 +99,7 @@ class Table(CommandCase):
             self.env[f"BRAID_LISTENERS__{protocol}__PORT"] = str(port)
         (self.here / "braid.yaml").write_text("storage:\n  path: data\nlog:\n  level: warn\n")
         (self.here / "hot.yaml").write_text((DOCS / "rules.md").read_text().split("```yaml\n")[1].split("```")[0])
+        (self.here / "reading.avsc").write_text('{"type": "record", "name": "Reading", "fields": []}')
         (self.here / "resources.yaml").write_text("topics: [{name: declared}]")
         self.env.pop("KUBERNETES_SERVICE_HOST", None)
         (self.here / "ada.txt").write_text("a long password\n")
@@ -210,7 +214,7 @@ class Table(CommandCase):
     def test_forms_aliases_contexts_and_mistakes(self):
         self.start()
         self.sh("braid topic create a -p2; braid topic create b --partitions=3")
-        self.assertRegex(self.sh("braid topic ls --no-headers --search b"), "^b +3\n$")
+        self.assertRegex(self.sh("braid topic ls --no-headers --search b"), "^b +3 +0 +0 ?B\n$")
         self.assertIn("did you mean 'topic'", self.sh("braid topci list", 2))
         self.assertIn("did you mean '--partitions'", self.sh("braid topic create c --partitons 1", 2))
         self.sh(f"braid context add here --broker {self.env.pop('BRAID_BROKER')}; braid context add gone --broker {HOST}:1")

@@ -16,6 +16,13 @@ class Sink(SqlSinkTests, DatabaseCase):
     ENCRYPTED = ["redshift", "supabase", "neon"]
     PRESETS = ["postgresql", "timescaledb", "cockroachdb", "yugabytedb", *ENCRYPTED]
 
+    URL_EXTRAS = {"table": "by_url"}
+
+    def test_a_url_names_the_server_and_the_database(self):
+        self.sql("CREATE TABLE by_url (n INT)")
+        self.assert_takes_url("postgres://braid:{password}@{host}:{port}/postgres?sslmode=disable")
+        self.assertEqual(self.numbers("by_url"), [7])
+
     def test_lists_become_arrays_and_a_zero_byte_cuts_nothing_off(self):
         self.sql('CREATE SCHEMA "My app"; CREATE TABLE "My app".lists (tags TEXT[], grid INT[][], s TEXT)')
         tags = ['a"b', "c\\", "d,e", None, "NULL"]

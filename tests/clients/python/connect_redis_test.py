@@ -51,6 +51,10 @@ class Sink(DatabaseCase):
         self.sink("fields", map(reading, range(5)), key="s", max_length=2, fields={"n": "${payload.n}", "of": "${key}"})
         self.assertEqual(self.entries("s"), [{"n": "3", "of": "device-3"}, {"n": "4", "of": "device-4"}])
 
+    def test_a_url_names_the_server_and_the_database(self):
+        self.assert_takes_url("redis://:{password}@{host}:{port}/2")
+        self.assertEqual(self.ask("-n", "2", "XLEN", "by-url"), 1)
+
     def test_lists_and_sets(self):
         self.sink("list", "abcab", into="list", max_length=4, database=3)
         self.assertEqual(self.ask("-n", "3", "LRANGE", "list", "0", "-1"), list("bcab"))

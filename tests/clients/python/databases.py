@@ -189,6 +189,8 @@ class PowerCut:
 class DatabaseCase(ConnectCase):
     """A server for the class, and a broker for each test. `TYPE` is the preset."""
 
+    URL_EXTRAS = {}
+
     @classmethod
     def setUpClass(cls):
         cls.server = cls.make_server()
@@ -207,6 +209,16 @@ class DatabaseCase(ConnectCase):
         self.apply(self.sink_settings(name, **more))
         self.drained(name)
         return name
+
+    def assert_takes_url(self, url):
+        """The URL has `{password}` for the password, and replaces all options that name the server."""
+        password = "".join(f"%{byte:02X}" for byte in PASSWORD.encode())
+        settings = self.sink_settings("by-url", **self.URL_EXTRAS, url=url.format(password=password, host=HOST, port=self.server.port))
+        for replaced in self.server.settings():
+            del settings[replaced]
+        self.produce(self.topic("by-url"), ['{"n": 7}'])
+        self.drained(self.apply(settings))
+        self.assertNotIn(password, json.dumps(self.status("by-url")))
 
     def read_again(self, name):
         """As after a crash that has lost the commit."""

@@ -41,6 +41,7 @@ TEST_CASE("every field of the settings has a row in the table") {
   CHECK(rows_of("rocketmq") == field_count<RocketMqSettings>());
   CHECK(rows_of("streams") == field_count<StreamSettings>());
   CHECK(rows_of("mcp") == field_count<McpSettings>());
+  CHECK(rows_of("history") == field_count<HistorySettings>());
   CHECK(rows_of("limits") == field_count<LimitSettings>());
   CHECK(rows_of("security") ==
         field_count<SecuritySettings>() - 2 + field_count<JwtSettings>() + field_count<SourceSettings>());
@@ -49,8 +50,8 @@ TEST_CASE("every field of the settings has a row in the table") {
   CHECK(rows_of("tier") == field_count<TierSettings>());
   CHECK(rows_of("topic_defaults") == field_count<TopicDefaults>());
   CHECK(rows_of("traces") == field_count<TraceSettings>());
-  // Six listeners and fifteen sections of their own, then node, routes, more listeners, proxies, log.
-  CHECK(field_count<Settings>() == 6 + 15 + rows_of("node") + 3 + rows_of("log"));
+  // Six listeners and sixteen sections of their own, then node, routes, more listeners, proxies, log.
+  CHECK(field_count<Settings>() == 6 + 16 + rows_of("node") + 3 + rows_of("log"));
 }
 
 TEST_CASE("names are lower case, dotted, and each stands once") {

@@ -25,12 +25,17 @@ spec:
   selector:
     matchLabels: {{- include "braid.labels" . | nindent 6 }}
       operator.braid/service: nodes
-  # The alerts and dashboards expect these two jobs. Only the leader of shard 0 answers the second one.
+  # The alerts and dashboards expect these jobs. Only the leader of shard 0 answers those for details.
+  {{- $jobs := dict "braid" "" "braid-groups" "group" }}
+  {{- if $monitoring.dashboards }}
+  {{- $jobs = dict "braid" "" "braid-groups" "group" "braid-queues" "queue" "braid-topics" "topic" }}
+  {{- end }}
   endpoints:
-    {{- range $job, $path := dict "braid" "/metrics" "braid-groups" "/metrics/detail" }}
-    - path: {{ $path }}
-      {{- if eq $job "braid-groups" }}
-      params: {group: ["*"]}
+    {{- range $job, $detail := $jobs }}
+    - path: {{ if $detail }}/metrics/detail{{ else }}/metrics{{ end }}
+      {{- if $detail }}
+      params:
+        {{ $detail }}: ["*"]
       {{- end }}
       {{- if include "braid.hasPlainPorts" $ }}
       port: http
@@ -69,4 +74,7 @@ metadata:
 data:
   braid.json: {{ .Files.Get "files/braid.json" | toJson }}
   braid-groups.json: {{ .Files.Get "files/groups.json" | toJson }}
+  braid-object-stores.json: {{ .Files.Get "files/object-stores.json" | toJson }}
+  braid-queues.json: {{ .Files.Get "files/queues.json" | toJson }}
+  braid-topics.json: {{ .Files.Get "files/topics.json" | toJson }}
 {{- end }}
