@@ -10,7 +10,7 @@
 namespace braid::bench {
 namespace {
 
-struct Nobody final : ext::Client {
+struct Nobody final : ext::BuiltInClient {
   virtual ~Nobody() = default;
   std::string_view protocol() const override { return "mqtt"; }
   std::string_view id() const override { return {}; }
@@ -18,6 +18,7 @@ struct Nobody final : ext::Client {
   std::string_view tenant() const override { return {}; }
   std::string_view address() const override { return {}; }
   std::vector<std::string> roles() const override { return {}; }
+  std::uint16_t port() const override { return 0; }
 };
 
 /// As much of a loop as a gate needs whose hooks answer at once.

@@ -13,6 +13,8 @@
 #include <csignal>
 #include <cstring>
 
+#include "model/ca_certificates.hpp"
+
 namespace braid::clients {
 namespace {
 
@@ -89,6 +91,8 @@ void Socket::prepare_tls() {
   SSL_CTX_set_mode(context.get(), SSL_MODE_ENABLE_PARTIAL_WRITE | SSL_MODE_ACCEPT_MOVING_WRITE_BUFFER);
   // Else OpenSSL asks the terminal for the password of a locked key.
   ::SSL_CTX_set_default_passwd_cb(context.get(), [](char*, int, int, void*) { return 0; });
+  if (const std::string bundle = system_ca_file(); endpoint_.ca.empty() && !bundle.empty())
+    ::SSL_CTX_load_verify_file(context.get(), bundle.c_str());
   if (!(endpoint_.ca.empty() ? ::SSL_CTX_set_default_verify_paths(context.get())
                              : ::SSL_CTX_load_verify_file(context.get(), endpoint_.ca.c_str())))
     fail("'" + endpoint_.ca + "': expected certificates in PEM form", Trouble::mistake);

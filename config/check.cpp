@@ -1,6 +1,7 @@
 // Braid, Apache-2.0.
 #include "config/check.hpp"
 
+#include <algorithm>
 #include <array>
 #include <set>
 
@@ -11,6 +12,7 @@
 #include "config/log_components.hpp"
 #include "config/origins.hpp"
 #include "config/ports.hpp"
+#include "config/store_access.hpp"
 #include "config/units.hpp"
 #include "model/names.hpp"
 
@@ -79,16 +81,48 @@ void check_security(const SecuritySettings& security, std::vector<SettingsConfli
   const SourceSettings& sources = security.sources;
   expect("http.url", sources.http_url, has_scheme(sources.http_url, "http"), "expected https://... or http://...");
   expect("ldap.url", sources.ldap_url, has_scheme(sources.ldap_url, "ldap"), "expected ldaps://... or ldap://...");
-  expect("ldap.url", sources.ldap_url, sources.ldap_user_dn.find("%u") != std::string::npos,
-         "requires security.ldap.user_dn, with %u for the user");
-  expect("ldap.user_dn", sources.ldap_user_dn, !sources.ldap_url.empty(), "requires security.ldap.url");
-  expect("ldap.groups_dn", sources.ldap_groups_dn, !sources.ldap_url.empty(), "requires security.ldap.url");
+  const bool binds_directly = !sources.ldap_user_dn.empty(), searches = !sources.ldap_users_dn.empty();
+  expect("ldap.url", sources.ldap_url, binds_directly ? sources.ldap_user_dn.find("%u") != std::string::npos : searches,
+         "requires security.ldap.user_dn, with %u for the user, or security.ldap.users_dn");
+  const auto if_set = [](bool flag) { return std::string(flag ? "set" : ""); };
+  for (const auto& [name, value] : {std::pair{"user_dn", sources.ldap_user_dn},
+                                    {"users_dn", sources.ldap_users_dn},
+                                    {"groups_dn", sources.ldap_groups_dn},
+                                    {"bind_dn", sources.ldap_bind_dn}})
+    expect(std::string("ldap.") + name, value, !sources.ldap_url.empty(), "requires security.ldap.url");
+  expect("ldap.bind_dn", sources.ldap_bind_dn, !sources.ldap_bind_password.empty(),
+         "requires security.ldap.bind_password");
+  expect("ldap.bind_password", sources.ldap_bind_password, !sources.ldap_bind_dn.empty(),
+         "requires security.ldap.bind_dn");
+  expect("ldap.start_tls", if_set(sources.ldap_start_tls),
+         sources.ldap_url.starts_with("ldap://") && sources.ldap_url.find("ldaps://") == std::string::npos,
+         "requires a security.ldap.url with ldap://");
+  expect("ldap.user_filter", if_set(sources.ldap_user_filter != SourceSettings().ldap_user_filter),
+         searches && sources.ldap_user_filter.find("%u") != std::string::npos,
+         "needs %u for the user, and requires security.ldap.users_dn");
+  for (const auto& [name, flag] :
+       {std::pair{"ldap.nested_groups", sources.ldap_nested_groups}, {"ldap.posix_groups", sources.ldap_posix_groups}})
+    expect(name, if_set(flag), !sources.ldap_groups_dn.empty(), "requires security.ldap.groups_dn");
+
+  constexpr std::size_t least_secret_bytes = 32;
+  const auto has_keys = [&](const JwtSettings& it) {
+    return !it.keys.empty() || !it.secret.empty() || has_scheme(it.issuer, "http");
+  };
   const JwtSettings& jwt = security.jwt;
   for (const auto& [name, value] : {std::pair{"jwt.issuer", &jwt.issuer},
                                     {"jwt.audience", &jwt.audience},
                                     {"jwt.roles_claim", &jwt.roles_claim},
-                                    {"jwt.tenant_claim", &jwt.tenant_claim}})
-    expect(name, *value, !jwt.keys.empty(), "requires security.jwt.keys");
+                                    {"jwt.tenant_claim", &jwt.tenant_claim},
+                                    {"jwt.user_prefix", &jwt.user_prefix}})
+    expect(name, *value, has_keys(jwt), "requires security.jwt.keys, security.jwt.secret, or an issuer that is a URL");
+  expect("jwt.secret", jwt.secret, jwt.secret.size() >= least_secret_bytes, "must have at least 32 bytes");
+  std::set<std::string> issuers{"", jwt.issuer};
+  for (const JwtSettings& it : security.more_issuers) {
+    expect("jwt.issuers", "set", issuers.insert(it.issuer).second, "'" + it.issuer + "' is empty, or is named twice");
+    expect("jwt.issuers", "set", has_keys(it), "'" + it.issuer + "' is no URL, so it needs keys or a secret");
+    expect("jwt.issuers", it.secret, it.secret.size() >= least_secret_bytes,
+           "'" + it.issuer + "' needs a secret of at least 32 bytes");
+  }
 }
 
 void check_ports(const Settings& settings, std::vector<SettingsConflict>& conflicts) {
@@ -177,14 +211,21 @@ void check_stores(const Settings& settings, std::vector<SettingsConflict>& confl
       refuse(!it.user.empty() || !it.secret.empty() || !it.ca.empty(),
              "is a directory, so it cannot have a user, secret or ca");
     } else {
-      refuse((!it.url.starts_with("http://") && !it.url.starts_with("https://")) ||
-                 it.url.find_first_of("?#@ ") != std::string::npos,
+      const auto is_wrong = [](const std::string& url) {
+        return (!url.starts_with("http://") && !url.starts_with("https://")) ||
+               url.find_first_of("?#@ ") != std::string::npos;
+      };
+      refuse(it.kind == StoreKind::webhdfs ? it.url.empty() || std::ranges::any_of(split_config_list(it.url), is_wrong)
+                                           : is_wrong(it.url),
              "needs a url with http:// or https://, and without a query or a user");
     }
-    refuse(it.kind == StoreKind::s3 && (it.user.empty() || it.secret.empty()), "needs a user and a secret");
+    const bool has_keys = it.credentials == CredentialSource::keys;
+    if (const auto problem = check_store_access(it))
+      refuse(true, "has a mistake: " + problem->first + " " + problem->second);
+    refuse(has_keys && it.kind == StoreKind::s3 && (it.user.empty() || it.secret.empty()), "needs a user and a secret");
     refuse(it.kind == StoreKind::s3 ? !is_plain_name(it.region) : it.region != StoreSetting().region,
            "has an invalid region, or has a region but is not S3");
-    refuse(it.kind == StoreKind::azure && (!it.user.empty() || it.secret.empty()),
+    refuse(has_keys && it.kind == StoreKind::azure && (!it.user.empty() || it.secret.empty()),
            "needs a shared access signature for its secret, and no user");
   }
 }

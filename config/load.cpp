@@ -189,7 +189,11 @@ class Loader {
   Result<std::string, std::string> read_field(const Setting& field, const YamlNode& value) const {
     if (value.kind != YamlNode::Kind::scalar)
       return Unexpected{"expected " + expectation(field) + ", not " + describe(value)};
-    if (field.is_secret && value.text.starts_with("${")) return resolve(value.text);
+    if ((field.is_secret || field.is_read_again) && value.text.starts_with("${")) {
+      auto resolved = resolve(value.text);
+      if (resolved && field.is_read_again && !resolved->empty() && value.text.starts_with("${file:")) return value.text;
+      return resolved;
+    }
     if (const auto parsed = parse_setting(field, value.text); !parsed) return Unexpected{parsed.error()};
     return value.text;
   }

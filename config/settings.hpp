@@ -277,13 +277,18 @@ struct LimitSettings {
 enum class Authentication : std::uint8_t { automatic, required, off };
 
 struct JwtSettings {
-  std::string keys;  ///< a JWKS: its file or its address; empty: no token is taken
+  std::string keys;    ///< This is the file or URL of a JWKS, of PEM keys, or of an OpenID configuration.
+  std::string secret;  ///< This is the key for HS256, HS384 and HS512.
   std::int64_t refresh_interval_ms = 300000;
   std::string issuer;
   std::string audience;
   std::string user_claim = "sub";
   std::string roles_claim;
   std::string tenant_claim;
+  std::string user_prefix;
+
+  /// An issuer alone is enough, because its keys can be discovered.
+  bool is_set() const { return !keys.empty() || !secret.empty() || !issuer.empty(); }
   friend bool operator==(const JwtSettings&, const JwtSettings&) = default;
 };
 
@@ -293,6 +298,13 @@ struct SourceSettings {
   std::string ldap_url;
   std::string ldap_user_dn;
   std::string ldap_groups_dn;
+  std::string ldap_users_dn;
+  std::string ldap_user_filter = "(|(uid=%u)(sAMAccountName=%u))";
+  std::string ldap_bind_dn;
+  std::string ldap_bind_password;
+  bool ldap_start_tls = false;
+  bool ldap_nested_groups = false;
+  bool ldap_posix_groups = false;
   std::string ca;
   std::int64_t timeout_ms = 3000;
   std::int64_t cache_ms = 60000;
@@ -310,7 +322,10 @@ struct SecuritySettings {
   std::int64_t reauthenticate_after_ms = 0;
   bool core_dumps = false;
   JwtSettings jwt;
+  std::vector<JwtSettings> more_issuers;
   SourceSettings sources;
+
+  bool takes_tokens() const { return jwt.is_set() || !more_issuers.empty(); }
   friend bool operator==(const SecuritySettings&, const SecuritySettings&) = default;
 };
 
@@ -376,6 +391,19 @@ struct StorageSettings {
 
 enum class StoreKind : std::uint8_t { s3, azure, webhdfs, directory };
 
+/// Where a cloud's credentials come from. All but `keys` fetch temporary ones (objects/credentials.hpp).
+enum class CredentialSource : std::uint8_t {
+  keys,
+  aws_web_identity,
+  aws_container,
+  aws_instance,
+  google_workload,
+  azure_managed,
+  azure_workload,
+};
+inline constexpr std::string_view kCredentialSources[] = {
+    "keys", "aws_web_identity", "aws_container", "aws_instance", "google_workload", "azure_managed", "azure_workload"};
+
 /// An object store, for old records.
 struct StoreSetting {
   std::string name;
@@ -386,6 +414,14 @@ struct StoreSetting {
   std::string user;    ///< S3's access key, or WebHDFS's user
   std::string secret;  ///< S3's secret key, Azure's shared access signature, or a delegation token
   std::string ca;
+  std::string session_token;
+  CredentialSource credentials = CredentialSource::keys;
+  std::string credentials_url;  ///< If it is empty, the cloud's usual endpoint is used.
+  std::string identity;         ///< This is an AWS role's ARN, a Google service account, or an Azure client ID.
+  std::string tenant;           ///< This is Azure's tenant ID.
+  std::string token_file;
+  std::string kms_key;
+  std::string storage_class;
 };
 
 struct TierSettings {

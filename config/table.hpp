@@ -57,6 +57,7 @@ struct Setting {
   std::string_view item = {};        ///< "a route"
   std::vector<Setting> fields = {};  ///< without `get` and `set`
   bool is_needed = false;            ///< of a field: each item has it
+  bool is_read_again = false;        ///< A field keeps `${file:PATH}` as its value, and its user reads the file.
 };
 
 /// Sorted by section, in the order of the reference page.

@@ -52,6 +52,7 @@ class ListOf {
   // Of the field that was described last.
   ListOf& needed() { return row_.fields.back().is_needed = true, *this; }
   ListOf& secret() { return row_.is_secret = row_.fields.back().is_secret = true, *this; }
+  ListOf& read_again() { return row_.fields.back().is_read_again = true, *this; }
   ListOf& of_kind(SettingKind kind) { return row_.fields.back().kind = kind, *this; }
   ListOf& usually(std::string_view text) { return row_.fields.back().default_text = text, *this; }
 
@@ -279,6 +280,24 @@ Setting more_listeners_row() {
       .row("listeners.more", BRAID_FIELD(more_listeners), "Additional listeners, each with its own settings.");
 }
 
+Setting issuers_row() {
+  using It = JwtSettings;
+  return ListOf<It>("an issuer", 32)
+      .text("issuer", &It::issuer, "The `iss` of its tokens.")
+      .needed()
+      .text("keys", &It::keys, "As `security.jwt.keys`.")
+      .text("secret", &It::secret, "As `security.jwt.secret`.")
+      .secret()
+      .text("audience", &It::audience, "As `security.jwt.audience`.")
+      .text("user_claim", &It::user_claim, "As `security.jwt.user_claim`.")
+      .usually("sub")
+      .text("roles_claim", &It::roles_claim, "As `security.jwt.roles_claim`.")
+      .text("tenant_claim", &It::tenant_claim, "As `security.jwt.tenant_claim`.")
+      .text("user_prefix", &It::user_prefix, "As `security.jwt.user_prefix`.")
+      .row("security.jwt.issuers", BRAID_FIELD(security.more_issuers),
+           "Further token issuers. A token is checked only against the keys of the issuer that its `iss` names.");
+}
+
 Setting stores_row() {
   using It = StoreSetting;
   return ListOf<It>("a store", 16)
@@ -286,15 +305,31 @@ Setting stores_row() {
       .needed()
       .choice("kind", &It::kind, {"s3", "azure", "webhdfs", "directory"}, "The type of the store.")
       .text("url", &It::url,
-            "The URL of the bucket, container or name node, or the path of a directory that all nodes share.")
+            "The URL of the bucket or container, the URLs of the name nodes with commas between them, or the path of a "
+            "directory that all nodes share.")
       .needed()
       .text("prefix", &It::prefix, "Braid's folder in the store: names separated by `/`.")
       .text("region", &It::region, "The region for which S3 requests are signed.")
       .usually("us-east-1")
       .text("user", &It::user, "The S3 access key, or the WebHDFS user.")
+      .read_again()
       .text("secret", &It::secret,
-            "The S3 secret key, Azure shared access signature, or Hadoop delegation token. Prefer `${file:PATH}`.")
+            "The S3 secret key, Azure shared access signature, or Hadoop delegation token. Prefer `${file:PATH}`, "
+            "which is read again every second.")
       .secret()
+      .read_again()
+      .text("session_token", &It::session_token, "The session token of temporary S3 keys.")
+      .secret()
+      .read_again()
+      .choice("credentials", &It::credentials, {std::begin(kCredentialSources), std::end(kCredentialSources)},
+              "Where the [credentials](storage.md#credentials) come from.")
+      .text("credentials_url", &It::credentials_url, "The endpoint that issues them, instead of the cloud's usual one.")
+      .text("identity", &It::identity, "The AWS role's ARN, the Google service account, or the Azure client ID.")
+      .text("tenant", &It::tenant, "The Azure tenant ID, for `azure_workload`.")
+      .text("token_file", &It::token_file, "The file with the token that is exchanged for credentials.")
+      .text("kms_key", &It::kms_key, "The KMS key that encrypts new objects, or Azure's encryption scope.")
+      .text("storage_class", &It::storage_class,
+            "The storage class of new objects, or Azure's access tier. It must allow reading at once.")
       .text("ca", &It::ca, "A PEM file with the CA certificates for the store, instead of the system's.")
       .row("tier.stores", BRAID_FIELD(tier.stores),
            "Object stores for tiered storage ([storage.md](storage.md)), the same on all nodes. A topic that names no "

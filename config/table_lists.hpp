@@ -16,6 +16,7 @@ inline constexpr std::array<std::string_view, 6> kSharedStrategies{"round_robin"
 Setting routes_row();
 Setting more_listeners_row();
 Setting stores_row();
+Setting issuers_row();
 /// Those below `mqtt`.
 std::vector<Setting> mqtt_list_rows();
 

@@ -1,6 +1,7 @@
 // Braid, Apache-2.0.
 //
 // The rows of the table of settings below `security` and `tls`.
+#include "config/table_lists.hpp"
 #include "config/table_rows.hpp"
 
 namespace braid::rows {
@@ -40,7 +41,11 @@ void add_security(std::vector<Setting>& t) {
                       "Allows core dumps, and debuggers of the same user, although the broker holds secrets. Both "
                       "expose the secrets."));
   text("security.jwt.keys", BRAID_FIELD(security.jwt.keys),
-       "The token issuer's public keys, as a JWKS: a file or an `https://` URL.");
+       "The token issuer's public keys: a file or an `https://` URL with a JWKS, PEM keys or certificates, or an "
+       "OpenID configuration. Without keys or a secret, they are discovered at `security.jwt.issuer`.");
+  text("security.jwt.secret", BRAID_FIELD(security.jwt.secret),
+       "The shared secret of tokens that are signed with HS256, HS384 or HS512. It has at least 32 bytes.");
+  t.back().is_secret = true;
   t.push_back(duration("security.jwt.refresh_interval", BRAID_FIELD(security.jwt.refresh_interval_ms), 100, day,
                        "How often the keys are reloaded. A token with an unknown key triggers an earlier reload."));
   text("security.jwt.issuer", BRAID_FIELD(security.jwt.issuer), "The required value of a token's `iss`.", "any");
@@ -52,16 +57,36 @@ void add_security(std::vector<Setting>& t) {
        "(`realm_access.roles`).");
   text("security.jwt.tenant_claim", BRAID_FIELD(security.jwt.tenant_claim),
        "The claim with the user's tenant. A token without this claim is rejected.");
+  text("security.jwt.user_prefix", BRAID_FIELD(security.jwt.user_prefix),
+       "A prefix for the names of this issuer's users, which keeps them apart from those of other issuers.");
+  t.push_back(issuers_row());
   text("security.http.url", BRAID_FIELD(security.sources.http_url),
        "An HTTP service that authenticates users who have no password in Braid.");
   t.back().is_secret = true;
   text("security.ldap.url", BRAID_FIELD(security.sources.ldap_url),
        "An LDAP directory that authenticates users who have no password in Braid, after the HTTP service: "
-       "`ldaps://HOST`, or `ldap://HOST`, which sends passwords unencrypted.");
+       "`ldaps://HOST`, or `ldap://HOST`, which sends passwords unencrypted without StartTLS.");
   text("security.ldap.user_dn", BRAID_FIELD(security.sources.ldap_user_dn),
-       "The DN to bind as, such as `uid=%u,ou=people,dc=example,dc=org`.");
+       "The name to bind as, such as `uid=%u,ou=people,dc=example,dc=org` or `%u@example.org`. Without it, the user is "
+       "searched for below `security.ldap.users_dn`.");
+  text("security.ldap.users_dn", BRAID_FIELD(security.sources.ldap_users_dn),
+       "The base DNs below which users are searched for, with `;` between them.");
+  text("security.ldap.user_filter", BRAID_FIELD(security.sources.ldap_user_filter),
+       "The filter that finds a user's entry, with `%u` for the name.", {});
+  text("security.ldap.bind_dn", BRAID_FIELD(security.sources.ldap_bind_dn),
+       "The service account that searches for users and groups. Without it, users are searched for anonymously.");
+  text("security.ldap.bind_password", BRAID_FIELD(security.sources.ldap_bind_password),
+       "The service account's password. Prefer `${file:PATH}`.");
+  t.back().is_secret = true;
+  t.push_back(boolean("security.ldap.start_tls", BRAID_FIELD(security.sources.ldap_start_tls),
+                      "Whether an `ldap://` connection must be encrypted by StartTLS before anything is sent."));
+  t.push_back(boolean("security.ldap.nested_groups", BRAID_FIELD(security.sources.ldap_nested_groups),
+                      "Whether the groups that contain a user's groups are roles too."));
+  t.push_back(boolean("security.ldap.posix_groups", BRAID_FIELD(security.sources.ldap_posix_groups),
+                      "Whether groups that list the user as `memberUid`, or have its `gidNumber`, are roles too."));
   text("security.ldap.groups_dn", BRAID_FIELD(security.sources.ldap_groups_dn),
-       "The base DN of groups. The `cn` of each entry below it that lists the user as `member` or `uniqueMember` is a "
+       "The base DNs of groups, with `;` between them. The `cn` of each entry below them that lists the user as "
+       "`member` or `uniqueMember` is a "
        "role.");
   text("security.sources.ca", BRAID_FIELD(security.sources.ca),
        "A PEM file with the CA certificates for the HTTP service, the LDAP directory and the JWKS URL.",

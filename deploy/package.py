@@ -6,8 +6,9 @@
 # packages come from this machine's own build.
 #
 #   package.py --braid BINARY --into DIRECTORY [--foreign ARCHITECTURE BINARY ROOT] [--revision N] [--compression 1..9]
-#              [deb] [tar] [image] [symbols]
+#              [--cache DIRECTORY] [deb] [tar] [image] [symbols]
 import argparse
+import functools
 import gzip
 import hashlib
 import io
@@ -21,10 +22,9 @@ import subprocess
 import tarfile
 import tempfile
 
+import libraries
+
 HERE = pathlib.Path(__file__).resolve().parent
-# For object stores and connectors, when there are any.
-LOADED_AT_FIRST_USE = ("libcurl.so.4", "libpq.so.5", "libmariadb.so.3", "libhiredis.so.0.14", "libmongoc-1.0.so.0",
-                       "libnats.so.3.4", "librdkafka.so.1")
 # Debian's name, which images have too: the GNU triplet, and where programs look for the dynamic loader.
 ARCHITECTURES = {"amd64": ("x86_64-linux-gnu", "lib64/ld-linux-x86-64.so.2"),
                  "arm64": ("aarch64-linux-gnu", "lib/ld-linux-aarch64.so.1")}
@@ -70,7 +70,8 @@ def zipped(content, level=6):
 class Build:
     """A broker of some architecture, and the tree of Debian that it was built against."""
 
-    def __init__(self, native, architecture, binary, root, scratch):
+    def __init__(self, native, architecture, binary, root, scratch, cache):
+        self.newer_root = cache / f"debian13-{architecture}"
         self.native, self.architecture, self.root = native, architecture, root
         self.triplet, self.loader = ARCHITECTURES[architecture]
         self.version = re.search(r"\d+(\.\d+)+", output(native, "version")).group()
@@ -80,18 +81,10 @@ class Build:
         output(f"{self.triplet}-objcopy", "--only-keep-debug", "--compress-debug-sections", binary, self.symbols)
         output(f"{self.triplet}-objcopy", "--strip-all", f"--add-gnu-debuglink={self.symbols}", binary, self.binary)
 
+    @functools.cached_property
     def libraries(self):
-        """All that it loads, the loader too, by name."""
-        folders = [self.root / prefix / self.triplet for prefix in ("lib", "usr/lib")]
-        find = lambda name: next(folder / name for folder in folders if (folder / name).exists())
-        found = {name: find(name) for name in LOADED_AT_FIRST_USE}
-        open_files = [self.binary, *found.values()]
-        while open_files:
-            for name in re.findall(r"NEEDED\s+(\S+)", output(f"{self.triplet}-objdump", "-p", open_files.pop())):
-                if name not in found:
-                    found[name] = find(name)
-                    open_files.append(found[name])
-        return found
+        libraries.fetch_newer(self.architecture, self.newer_root)
+        return libraries.Libraries(self.binary, self.triplet, self.root, self.newer_root)
 
     def put_documents(self, share):
         put(share / "doc/braid/copyright", HERE.parent / "LICENSE")
@@ -108,28 +101,22 @@ class Build:
 
     def put_libraries(self, folder, share):
         """With their licences. Returns what dpkg knows of each package that they are from."""
-        libraries = self.libraries()
-        for name, path in libraries.items():
+        for name, path in self.libraries.paths.items():
             put(folder / name, path, 0o755)
-        # One pattern for all: dpkg walks through every file of the machine for each.
-        found = output("dpkg-query", "--search", "*-linux-gnu/lib*").splitlines()
-        lines = {name: [line for line in found if line.endswith(f"-linux-gnu/{name}")]
-                 for name in libraries if name.startswith("lib")}
-        if strays := [name for name in lines if not lines[name]]:
-            raise SystemExit(f"no package of Debian has {', '.join(strays)}")
-        owners = "\n".join(sum(lines.values(), []))
-        native = output("dpkg", "--print-architecture").strip()
-        packages = sorted(set(re.findall(rf"^([^:\s]+)(?::{native})?: ", owners, re.M)))
-        for package in packages:
-            put(share / "doc" / package / "copyright", pathlib.Path("/usr/share/doc") / package / "copyright")
-        shutil.copytree("/usr/share/common-licenses", share / "common-licenses")
-        return {package: output("dpkg-query", "--status", f"{package}:{native}") for package in packages}
+        for plugin in self.libraries.mysql_plugins:
+            put(folder / "libmariadb3/plugin" / plugin.name, plugin, 0o755)
+        return self.libraries.copy_licences(share)
+
+
+def authorities():
+    """Mozilla's, and none that somebody has added to this machine."""
+    return b"".join(path.read_bytes() for path in sorted(pathlib.Path("/usr/share/ca-certificates/mozilla").iterdir()))
 
 
 def make_deb(build, tree, options):
     version = f"{build.version}-{options.revision}"
     put(tree / "debian/control", "")  # dpkg-shlibdeps asks for one
-    libraries = output("dpkg-shlibdeps", "-O", build.native, cwd=tree, stderr=subprocess.DEVNULL).partition("=")[2].strip()
+    needed = output("dpkg-shlibdeps", "-O", build.native, cwd=tree, stderr=subprocess.DEVNULL).partition("=")[2].strip()
     shutil.rmtree(tree / "debian")
 
     put(tree / "usr/bin/braid", build.binary, 0o755)
@@ -138,7 +125,7 @@ def make_deb(build, tree, options):
     build.put_documents(tree / "usr/share")
     kibibytes = sum(path.stat().st_size for path in tree.rglob("*")) // 1024
     put(tree / "DEBIAN/control", string.Template((HERE / "debian/control").read_text()).substitute(
-        version=version, architecture=build.architecture, kibibytes=kibibytes, libraries=libraries))
+        version=version, architecture=build.architecture, kibibytes=kibibytes, libraries=needed))
     put(tree / "DEBIAN/conffiles", "/etc/braid/braid.yaml\n")
     for script in ("postinst", "prerm", "postrm"):
         put(tree / "DEBIAN" / script, HERE / "debian" / script, 0o755)
@@ -154,10 +141,17 @@ def make_tar(build, tree, options):
     put(top / "libexec/braid", build.binary, 0o755)
     put(top / "bin/braid", f"""#!/bin/sh
 top=$(dirname "$(readlink -f "$0")")/..
+# The libraries look only where Debian has these files. The system's CA certificates come before the tar's.
+for file in /etc/ssl/certs/ca-certificates.crt /etc/pki/tls/certs/ca-bundle.crt /etc/ssl/ca-bundle.pem /etc/ssl/cert.pem \\
+  "$top/share/braid/ca-certificates.crt"; do
+  [ -r "$file" ] && break
+done
+export SSL_CERT_FILE="${{SSL_CERT_FILE:-$file}}" MARIADB_PLUGIN_DIR="${{MARIADB_PLUGIN_DIR:-$top/lib/libmariadb3/plugin}}"
 exec "$top/lib/{os.path.basename(build.loader)}" --library-path "$top/lib" "$top/libexec/braid" "$@"
 """, 0o755)
     build.put_libraries(top / "lib", top / "share")
     build.put_documents(top / "share")
+    put(top / "share/braid/ca-certificates.crt", authorities())
     for name in ("braid.yaml", "braid.service"):
         put(top / "share/braid" / name, HERE / "debian" / name)
     made = options.into / f"braid-{build.version}-linux-{build.architecture}.tar.gz"
@@ -173,16 +167,11 @@ def image_layer(build, tree):
     for package, status in build.put_libraries(tree / "usr/lib" / build.triplet, tree / "usr/share").items():
         put(tree / "var/lib/dpkg/status.d" / package,
             re.sub(r"(?m)^Architecture: .*", f"Architecture: {build.architecture}", status))
-    # MySQL 8 lets nobody in without one of these.
-    plugins = f"usr/lib/{build.triplet}/libmariadb3/plugin"
-    for plugin in sorted((build.root / plugins).iterdir()):
-        put(tree / plugins / plugin.name, plugin, 0o755)
-    put(tree / "etc/os-release", pathlib.Path("/etc/os-release"))
+    # Scanners compare all packages with this release, so they may report what Debian 12 has fixed in its own.
+    put(tree / "etc/os-release", 'ID=debian\nVERSION_ID="13"\nVERSION_CODENAME=trixie\nPRETTY_NAME="Debian GNU/Linux 13"\n')
     (tree / build.loader).parent.mkdir()
     (tree / build.loader).symlink_to(f"../usr/lib/{build.triplet}/{os.path.basename(build.loader)}")
-    # Mozilla's, and none that somebody has added to this machine.
-    authorities = sorted(pathlib.Path("/usr/share/ca-certificates/mozilla").iterdir())
-    put(tree / "usr/lib/ssl/cert.pem", b"".join(path.read_bytes() for path in authorities))
+    put(tree / "usr/lib/ssl/cert.pem", authorities())
     put(tree / "etc/ssl/certs/ca-certificates.crt", tree / "usr/lib/ssl/cert.pem")  # where libcurl looks
     put(tree / "etc/passwd", f"braid:x:{IMAGE_USER}:{IMAGE_USER}::/var/lib/braid:/nonexistent\n")
     put(tree / "etc/group", f"braid:x:{IMAGE_USER}:\n")
@@ -247,6 +236,7 @@ def main():
     parser.add_argument("--braid", required=True, type=absolute)
     parser.add_argument("--into", required=True, type=absolute)
     parser.add_argument("--foreign", nargs=3, metavar=("ARCHITECTURE", "BINARY", "ROOT"))
+    parser.add_argument("--cache", type=absolute, help="keeps the libraries of Debian 13; by default they are fetched anew")
     parser.add_argument("--revision", default=1, type=int, help="of the .deb")
     parser.add_argument("--compression", default=6, type=int, choices=range(1, 10), help="gzip's level")
     parser.add_argument("kinds", nargs="*", choices=[[], *KINDS])
@@ -256,7 +246,8 @@ def main():
     os.umask(0o022)
     options.into.mkdir(parents=True, exist_ok=True)
     with tempfile.TemporaryDirectory() as scratch:
-        build = Build(options.braid, architecture, binary, absolute(root), absolute(scratch))
+        build = Build(options.braid, architecture, binary, absolute(root), absolute(scratch),
+                      options.cache or absolute(scratch))
         for kind in options.kinds or KINDS:
             print(KINDS[kind](build, absolute(scratch) / kind, options))
 

@@ -4,12 +4,18 @@
 // check the digest that comes with a body.
 #include <openssl/evp.h>
 
+#include <ctime>
+
 #include "config/units.hpp"
+#include "objects/credentials.hpp"
 #include "objects/http.hpp"
 #include "objects/names.hpp"
 
 namespace braid::objects {
 namespace {
+
+/// A PUT is repeated when it has stood still for this long, and for the time that a store may need for its size.
+constexpr std::int64_t kRepeatAfterMs = 2000, kStoredBytesPerMs = 4000;
 
 std::string digest_of(const EVP_MD* kind, std::span<const Bytes> parts) {
   unsigned char digest[EVP_MAX_MD_SIZE];
@@ -28,6 +34,13 @@ std::string md5_header(std::span<const Bytes> parts) {
   return "Content-MD5: " + std::string(reinterpret_cast<const char*>(text));
 }
 
+std::string date_header() {
+  const std::time_t now = std::time(nullptr);
+  std::tm parts{};
+  char text[64];
+  return {text, std::strftime(text, sizeof text, "Date: %a, %d %b %Y %H:%M:%S GMT", ::gmtime_r(&now, &parts))};
+}
+
 /// Neither has anything to say about a change that it has made. A proxy's page may have the same status.
 Outcome<StoreError> done_silently(const StoreResult<HttpAnswer>& answer) {
   if (!done(answer) || answer->body.empty()) return done(answer);
@@ -43,17 +56,25 @@ constexpr ListWords kAzureList{"</EnumerationResults>", "Blob", "Name", "Content
 class BucketStore final : public CommitStore {
  public:
   BucketStore(const StoreSetting& setting, Patience patience, const StoreExtras& extras)
-      : setting_(setting), patience_(patience), extras_(extras), is_azure_(setting.kind == StoreKind::azure) {
-    if (is_azure_ && setting_.secret.starts_with('?')) setting_.secret.erase(0, 1);
-  }
+      : setting_(setting),
+        patience_(patience),
+        extras_(extras),
+        is_azure_(setting.kind == StoreKind::azure),
+        is_google_(setting.credentials == CredentialSource::google_workload),
+        credentials_(setting, patience, extras) {}
 
   Outcome<StoreError> put(const std::string& key, std::span<const Bytes> parts) override {
-    return done_silently(send(put_request(key, parts)));
+    HttpRequest request = put_request(key, parts);
+    // Where a key can get another content, the attempt that was given up could arrive late and bring the old one back.
+    if (!extras_.replaces) request.repeat_after_ms = kRepeatAfterMs;
+    for (const Bytes& part : parts)
+      if (!extras_.replaces) request.repeat_after_ms += static_cast<std::int64_t>(part.size()) / kStoredBytesPerMs;
+    return done_silently(send(std::move(request)));
   }
 
   StoreResult<bool> put_new(const std::string& key, std::span<const Bytes> parts) override {
     HttpRequest request = put_request(key, parts);
-    request.headers.emplace_back("If-None-Match: *");
+    request.headers.emplace_back(is_google_ ? "x-goog-if-generation-match: 0" : "If-None-Match: *");
     const auto answer = send(std::move(request));
     if (answer && (answer->status == 409 || answer->status == 412)) return false;
     if (const auto stored = done_silently(answer); !stored) return Unexpected{stored.error()};
@@ -105,34 +126,58 @@ class BucketStore final : public CommitStore {
 
  private:
   HttpRequest put_request(const std::string& key, std::span<const Bytes> parts) const {
-    HttpRequest request{"PUT", url_of(key), {"Content-Type: application/octet-stream"}, parts};
-    if (is_azure_) request.headers.insert(request.headers.end(), {"x-ms-blob-type: BlockBlob", md5_header(parts)});
+    HttpRequest request{"PUT", url_of(key), {"Content-Type: application/octet-stream", md5_header(parts)}, parts};
+    const auto add = [&](std::string_view of_s3, std::string_view of_google, std::string_view of_azure,
+                         const std::string& value) {
+      const std::string_view name = is_azure_ ? of_azure : is_google_ ? of_google : of_s3;
+      if (!name.empty() && !value.empty()) request.headers.push_back(std::string(name) + ": " + value);
+    };
+    add("", "", "x-ms-blob-type", "BlockBlob");
+    add("x-amz-storage-class", "x-goog-storage-class", "x-ms-access-tier", setting_.storage_class);
+    add("x-amz-server-side-encryption", "", "", setting_.kms_key.empty() ? "" : "aws:kms");
+    add("x-amz-server-side-encryption-aws-kms-key-id", "x-goog-encryption-kms-key-name", "x-ms-encryption-scope",
+        setting_.kms_key);
     return request;
   }
   std::string url_of(const std::string& key) const {
-    return setting_.url + "/" + setting_.prefix + percent_encoded(key, "/") + (is_azure_ ? "?" + setting_.secret : "");
+    return setting_.url + "/" + setting_.prefix + percent_encoded(key, "/");
   }
   std::string url_of_list(const std::string& prefix, const std::string& more) const {
     const std::string below = prefix.empty() ? "" : "&prefix=" + percent_encoded(prefix);
     if (is_azure_)
       return setting_.url + "?restype=container&comp=list" + below +
-             (more.empty() ? "" : "&marker=" + percent_encoded(more)) + "&" + setting_.secret;
+             (more.empty() ? "" : "&marker=" + percent_encoded(more));
     return setting_.url + "/?" + (more.empty() ? "" : "continuation-token=" + percent_encoded(more) + "&") +
            "list-type=2" + below;
   }
 
-  StoreResult<HttpAnswer> send(HttpRequest request) const {
-    const AwsKeys keys{setting_.region, "s3", setting_.user, setting_.secret, extras_.session_token};
-    if (!is_azure_) request.signed_with = &keys;
-    request.headers.push_back(is_azure_ ? "x-ms-version: 2021-08-06"
-                                        : "x-amz-content-sha256: " + hex_of(digest_of(EVP_sha256(), request.body)));
-    return send_http(extras_.tls, patience_, request);
+  StoreResult<HttpAnswer> send(HttpRequest request) {
+    const auto credential = credentials_.get();
+    if (!credential) return Unexpected{credential.error()};
+    const AwsKeys keys{setting_.region, "s3", credential->user, credential->secret, credential->session_token};
+    if (is_azure_) request.headers.emplace_back("x-ms-version: 2021-08-06");
+    if (!credential->bearer_token.empty()) {
+      request.headers.insert(request.headers.end(),
+                             {"Authorization: Bearer " + credential->bearer_token, date_header()});
+    } else if (is_azure_) {
+      request.url += request.url.find('?') == std::string::npos ? '?' : '&';
+      request.url.append(credential->secret, credential->secret.starts_with('?') ? 1 : 0);
+    } else {
+      request.signed_with = &keys;
+      request.headers.push_back("x-amz-content-sha256: " + hex_of(digest_of(EVP_sha256(), request.body)));
+    }
+    auto answer = send_http(extras_.tls, patience_, request);
+    // S3 answers an expired token with 400.
+    if (answer && (answer->status == 400 || answer->status == 401 || answer->status == 403))
+      credentials_.note_refusal();
+    return answer;
   }
 
-  StoreSetting setting_;
+  const StoreSetting setting_;
   const Patience patience_;
   const StoreExtras extras_;
-  const bool is_azure_;
+  const bool is_azure_, is_google_;
+  Credentials credentials_;
 };
 
 }  // namespace

@@ -7,7 +7,11 @@
 #define CURL_DISABLE_TYPECHECK
 #include <curl/curl.h>
 
+#include <algorithm>
+#include <chrono>
+
 #include "model/byte_io.hpp"
+#include "model/ca_certificates.hpp"
 #include "model/shared_library.hpp"
 #include "objects/steps.hpp"
 
@@ -26,6 +30,13 @@ struct Curl : SharedLibrary {
   BRAID_SYMBOL(curl_easy_getinfo);
   BRAID_SYMBOL(curl_easy_strerror);
   BRAID_SYMBOL(curl_easy_cleanup);
+  BRAID_SYMBOL(curl_multi_init);
+  BRAID_SYMBOL(curl_multi_add_handle);
+  BRAID_SYMBOL(curl_multi_remove_handle);
+  BRAID_SYMBOL(curl_multi_perform);
+  BRAID_SYMBOL(curl_multi_poll);
+  BRAID_SYMBOL(curl_multi_info_read);
+  BRAID_SYMBOL(curl_multi_cleanup);
   BRAID_SYMBOL(curl_slist_append);
   BRAID_SYMBOL(curl_slist_free_all);
   bool works = is_whole() && curl_global_init(CURL_GLOBAL_DEFAULT) == CURLE_OK;
@@ -37,6 +48,7 @@ struct Transfer {
   ByteWriter received;
   std::size_t most_bytes;
   const std::atomic<bool>* stopping;
+  curl_off_t moved_bytes = 0;
 };
 
 std::size_t give_body(char* to, std::size_t, std::size_t room, void* context) {
@@ -63,8 +75,9 @@ std::size_t take_body(char* from, std::size_t, std::size_t size, void* context) 
   return 0;
 }
 /// Also called between the steps by which a request is prepared, which together take longer than one of a body.
-int ends_early(void* context, curl_off_t, curl_off_t, curl_off_t, curl_off_t) {
+int ends_early(void* context, curl_off_t, curl_off_t received, curl_off_t, curl_off_t sent) {
   end_step();
+  static_cast<Transfer*>(context)->moved_bytes = received + sent;
   return *static_cast<Transfer*>(context)->stopping;
 }
 
@@ -84,6 +97,8 @@ void set_tls(const Curl& curl, CURL* handle, const HttpTls& tls) {
   curl.curl_easy_setopt(handle, CURLOPT_SSL_VERIFYHOST, tls.is_verified ? 2L : 0L);
   if (!tls.certificate.empty()) curl.curl_easy_setopt(handle, CURLOPT_SSLCERT, tls.certificate.c_str());
   if (!tls.key.empty()) curl.curl_easy_setopt(handle, CURLOPT_SSLKEY, tls.key.c_str());
+  static const std::string system_file = system_ca_file();
+  if (tls.ca.empty() && !system_file.empty()) curl.curl_easy_setopt(handle, CURLOPT_CAINFO, system_file.c_str());
   if (tls.ca.empty()) return;
   curl.curl_easy_setopt(handle, CURLOPT_CAINFO, tls.ca.c_str());
   curl.curl_easy_setopt(handle, CURLOPT_CAPATH, static_cast<const char*>(nullptr));
@@ -106,6 +121,7 @@ curl_slist* set_headers(const Curl& curl, CURL* handle, const HttpRequest& reque
 
 void set_request(const Curl& curl, CURL* handle, const HttpRequest& request, Transfer& transfer) {
   curl.curl_easy_setopt(handle, CURLOPT_URL, request.url.c_str());
+  if (request.avoids_proxy) curl.curl_easy_setopt(handle, CURLOPT_NOPROXY, "*");
   curl.curl_easy_setopt(handle, CURLOPT_CUSTOMREQUEST, request.method);
   curl.curl_easy_setopt(handle, CURLOPT_WRITEFUNCTION, take_body);
   curl.curl_easy_setopt(handle, CURLOPT_WRITEDATA, &transfer);
@@ -130,6 +146,88 @@ void set_request(const Curl& curl, CURL* handle, const HttpRequest& request, Tra
   curl.curl_easy_setopt(handle, CURLOPT_SEEKDATA, &transfer);
 }
 
+using Handle = std::unique_ptr<CURL, void (*)(CURL*)>;
+
+/// One attempt at a request. It leaves its handle ready for the next one.
+class Attempt {
+ public:
+  Attempt(const Curl& curl, CURL* handle, const HttpTls& tls, Patience patience, const HttpRequest& request)
+      : curl_(curl),
+        handle_(handle),
+        transfer_{.to_send = request.body,
+                  .received = ByteWriter(request.expected_bytes + 256),
+                  .most_bytes = request.expected_bytes ? request.expected_bytes + (64u << 10) : request.most_bytes,
+                  .stopping = patience.stopping} {
+    set_connection(curl, handle, patience);
+    set_tls(curl, handle, tls);
+    set_request(curl, handle, request, transfer_);
+    headers_ = set_headers(curl, handle, request);
+  }
+  Attempt(const Attempt&) = delete;
+  ~Attempt() {
+    if (pool_) curl_.curl_multi_remove_handle(pool_, handle_);
+    curl_.curl_easy_reset(handle_);
+    curl_.curl_slist_free_all(headers_);
+  }
+
+  bool start_in(CURLM* pool) {
+    if (curl_.curl_multi_add_handle(pool, handle_) == CURLM_OK) pool_ = pool;
+    return pool_ != nullptr;
+  }
+  curl_off_t moved_bytes() const { return transfer_.moved_bytes; }
+
+  StoreResult<HttpAnswer> finish(CURLcode result) {
+    if (result == CURLE_WRITE_ERROR) return Unexpected{StoreError{"its answer is too long"}};
+    if (result != CURLE_OK) return Unexpected{StoreError{curl_.curl_easy_strerror(result)}};
+    HttpAnswer answer;
+    const char* location = nullptr;
+    curl_.curl_easy_getinfo(handle_, CURLINFO_RESPONSE_CODE, &answer.status);
+    curl_.curl_easy_getinfo(handle_, CURLINFO_REDIRECT_URL, &location);
+    if (location) answer.location = location;
+    curl_off_t retry_after_s = 0;
+    curl_.curl_easy_getinfo(handle_, CURLINFO_RETRY_AFTER, &retry_after_s);
+    answer.retry_after_s = retry_after_s;
+    answer.body = transfer_.received.finish();
+    return answer;
+  }
+
+ private:
+  const Curl& curl_;
+  CURL* const handle_;
+  Transfer transfer_;
+  curl_slist* headers_ = nullptr;
+  CURLM* pool_ = nullptr;
+};
+
+StoreResult<HttpAnswer> send_with_repeat(const Curl& curl, const HttpTls& tls, Patience patience,
+                                         const HttpRequest& request) {
+  using Clock = std::chrono::steady_clock;
+  constexpr int kLookMs = 100;
+  const Unexpected out_of_memory{StoreError{"libcurl is out of memory"}};
+  thread_local const std::unique_ptr<CURLM, CURLMcode (*)(CURLM*)> pool(curl.curl_multi_init(),
+                                                                        curl.curl_multi_cleanup);
+  thread_local const Handle usual(curl.curl_easy_init(), curl.curl_easy_cleanup);
+  thread_local const Handle spare(curl.curl_easy_init(), curl.curl_easy_cleanup);
+  if (!pool || !usual || !spare) return out_of_memory;
+  Attempt first(curl, usual.get(), tls, patience, request);
+  std::optional<Attempt> second;
+  if (!first.start_in(pool.get())) return out_of_memory;
+  Clock::time_point moved_at = Clock::now();
+  curl_off_t moved_bytes = 0;
+  for (int unfinished = 1, count = 0;; curl.curl_multi_poll(pool.get(), nullptr, 0, kLookMs, nullptr)) {
+    if (curl.curl_multi_perform(pool.get(), &count) != CURLM_OK) return out_of_memory;
+    while (const CURLMsg* const ended = curl.curl_multi_info_read(pool.get(), &count)) {
+      auto answer = (ended->easy_handle == usual.get() ? first : *second).finish(ended->data.result);
+      if (--unfinished == 0 || (answer && answer->is_done())) return answer;
+    }
+    if (std::exchange(moved_bytes, first.moved_bytes()) != first.moved_bytes()) moved_at = Clock::now();
+    if (second || Clock::now() - moved_at < std::chrono::milliseconds(request.repeat_after_ms)) continue;
+    second.emplace(curl, spare.get(), tls, patience, request);
+    curl.curl_easy_setopt(spare.get(), CURLOPT_FRESH_CONNECT, 1L);
+    unfinished += second->start_in(pool.get());
+  }
+}
+
 }  // namespace
 
 bool may_follow(std::string_view from, std::string_view to) {
@@ -141,36 +239,19 @@ StoreResult<HttpAnswer> send_http(const HttpTls& tls, Patience patience, const H
   if (!may_follow(request.url, request.url)) return Unexpected{StoreError{"its address is not an HTTP URL"}};
   static const Curl curl;
   if (!curl.works) return Unexpected{StoreError{"libcurl.so.4 cannot be loaded (Debian: libcurl4)"}};
-  thread_local const std::unique_ptr<CURL, void (*)(CURL*)> own(curl.curl_easy_init(), curl.curl_easy_cleanup);
+  const auto has_line_break = [](const std::string& header) { return header.find_first_of("\r\n") != header.npos; };
+  if (std::ranges::any_of(request.headers, has_line_break)) return Unexpected{StoreError{"a header has a line break"}};
+  if (request.repeat_after_ms != 0) return send_with_repeat(curl, tls, patience, request);
+  thread_local const Handle own(curl.curl_easy_init(), curl.curl_easy_cleanup);
   // libcurl never uses or closes a connection that was only made.
   const decltype(own) once(request.method ? nullptr : curl.curl_easy_init(), curl.curl_easy_cleanup);
   CURL* const handle = request.method ? own.get() : once.get();
   if (!handle) return Unexpected{StoreError{"libcurl is out of memory"}};
-  Transfer transfer{.to_send = request.body,
-                    .received = ByteWriter(request.expected_bytes + 256),
-                    .most_bytes = request.expected_bytes ? request.expected_bytes + (64u << 10) : request.most_bytes,
-                    .stopping = patience.stopping};
-  set_connection(curl, handle, patience);
-  set_tls(curl, handle, tls);
-  set_request(curl, handle, request, transfer);
-  curl_slist* const headers = set_headers(curl, handle, request);
+  Attempt attempt(curl, handle, tls, patience, request);
   end_step();
   const CURLcode result = curl.curl_easy_perform(handle);
   end_step();
-  HttpAnswer answer;
-  const char* location = nullptr;
-  curl.curl_easy_getinfo(handle, CURLINFO_RESPONSE_CODE, &answer.status);
-  curl.curl_easy_getinfo(handle, CURLINFO_REDIRECT_URL, &location);
-  if (location) answer.location = location;
-  curl_off_t retry_after_s = 0;
-  curl.curl_easy_getinfo(handle, CURLINFO_RETRY_AFTER, &retry_after_s);
-  answer.retry_after_s = retry_after_s;
-  curl.curl_easy_reset(handle);
-  curl.curl_slist_free_all(headers);
-  if (result == CURLE_WRITE_ERROR) return Unexpected{StoreError{"its answer is too long"}};
-  if (result != CURLE_OK) return Unexpected{StoreError{curl.curl_easy_strerror(result)}};
-  answer.body = transfer.received.finish();
-  return answer;
+  return attempt.finish(result);
 }
 
 StoreError HttpAnswer::refusal() const {

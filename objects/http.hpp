@@ -22,6 +22,10 @@ struct HttpRequest {
   std::size_t expected_bytes = 0;        ///< of the answer, if that is known
   std::size_t most_bytes = 256u << 20;   ///< if it is not
   const AwsKeys* signed_with = nullptr;  ///< then the query has to be sorted and escaped
+  bool avoids_proxy = false;             ///< Otherwise the variables https_proxy, http_proxy and no_proxy apply.
+  /// If this is not 0, a request that stands still for so long is sent again on a second connection, and the first
+  /// answer counts. Only a request that may take effect twice can ask for that.
+  std::int64_t repeat_after_ms = 0;
 };
 struct HttpAnswer {
   long status = 0;

@@ -4,6 +4,7 @@
 #pragma once
 
 #include <atomic>
+#include <functional>
 #include <memory>
 #include <span>
 #include <string>
@@ -69,8 +70,9 @@ struct HttpTls {
 /// What a connector asks of a store beyond its setting.
 struct StoreExtras {
   HttpTls tls = {};
-  std::string session_token = {};  ///< of S3's temporary keys
-  bool replaces = false;           ///< a key may be given another content, and has the last one
+  bool replaces = false;  ///< a key may be given another content, and has the last one
+  /// Reads a file that the setting names, or says why not. Without it, any file is read, also for `${file:PATH}`.
+  std::function<StoreResult<std::string>(const std::string& path)> read_file = {};
 };
 
 /// Asks the store nothing yet.

@@ -6,7 +6,9 @@
 // The tries of the tier share an unfinished name, by which `remove` finds what they leave. A late one may so get a
 // short file named, which the tier sees when it reads the end back, but never replaces one. Connectors do replace, and
 // may not read: each of their tries has a name of its own.
+#include "config/config_list.hpp"
 #include "config/json.hpp"
+#include "objects/credentials.hpp"
 #include "objects/files.hpp"
 #include "objects/http.hpp"
 
@@ -27,7 +29,13 @@ StoreResult<Json> said_as(std::string_view name, const StoreResult<HttpAnswer>& 
 class WebHdfsStore final : public CommitStore {
  public:
   WebHdfsStore(const StoreSetting& setting, Patience patience, const StoreExtras& extras)
-      : setting_(setting), patience_(patience), extras_(extras) {}
+      : setting_(setting),
+        patience_(patience),
+        extras_(extras),
+        name_nodes_(split_config_list(setting.url)),
+        credentials_(setting, patience, extras) {
+    for (std::string& url : name_nodes_) url.erase(url.find_last_not_of('/') + 1);
+  }
 
   Outcome<StoreError> put(const std::string& key, std::span<const Bytes> parts) override {
     if (!extras_.replaces) return put_through(key + std::string(kUnfinished), key, parts);
@@ -125,20 +133,42 @@ class WebHdfsStore final : public CommitStore {
     return ok;
   }
 
+  /// Returns a path, which `send` completes for a name node.
   std::string url_of(const std::string& key, const std::string& operation) const {
-    return setting_.url + "/webhdfs/v1/" + setting_.prefix + percent_encoded(key, "/") + "?op=" + operation +
-           (setting_.user.empty() ? "" : "&user.name=" + percent_encoded(setting_.user)) +
-           (setting_.secret.empty() ? "" : "&delegation=" + percent_encoded(setting_.secret));
+    return "/webhdfs/v1/" + setting_.prefix + percent_encoded(key, "/") + "?op=" + operation;
   }
-  StoreResult<HttpAnswer> send(const HttpRequest& request) const {
-    if (!may_follow(setting_.url, request.url))
+  StoreResult<HttpAnswer> send(HttpRequest request) {
+    if (request.url.starts_with('/')) return send_to_name_node(std::move(request));
+    if (!may_follow(name_nodes_[active_], request.url))
       return Unexpected{StoreError{"it redirects to an address with another protocol"}};
     return send_http(extras_.tls, patience_, request);
+  }
+
+  /// Goes on to the next name node if one is a standby or does not answer.
+  StoreResult<HttpAnswer> send_to_name_node(HttpRequest request) {
+    const auto login = credentials_.get();
+    if (!login) return Unexpected{login.error()};
+    const std::string path = request.url + (login->user.empty() ? "" : "&user.name=" + percent_encoded(login->user)) +
+                             (login->secret.empty() ? "" : "&delegation=" + percent_encoded(login->secret));
+    // A rename without an answer may have worked, and would then look like a conflict when it is repeated.
+    const bool may_repeat = path.find("?op=RENAME") == std::string::npos;
+    for (std::size_t tries = 1, node = active_;; ++tries) {
+      request.url = name_nodes_[node] + path;
+      auto answer = send_http(extras_.tls, patience_, request);
+      const bool is_standby =
+          answer && answer->status >= 400 && answer->body.view().find("StandbyException") != std::string_view::npos;
+      if (answer && !is_standby) return answer;
+      active_ = node = (node + 1) % name_nodes_.size();
+      if (tries == name_nodes_.size() || (!is_standby && !may_repeat)) return answer;
+    }
   }
 
   const StoreSetting setting_;
   const Patience patience_;
   const StoreExtras extras_;
+  std::vector<std::string> name_nodes_;
+  std::atomic<std::size_t> active_ = 0;
+  Credentials credentials_;
 };
 
 }  // namespace

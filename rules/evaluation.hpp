@@ -4,6 +4,7 @@
 // read once, and one budget. Making one allocates nothing. It is for one thread; what is compiled is for any number.
 #pragma once
 
+#include <algorithm>
 #include <array>
 #include <memory>
 #include <vector>
@@ -58,6 +59,8 @@ class Evaluation {
   Value document();
   /// Whether `document` was called and found neither a schema nor JSON.
   bool lacks_document() const { return document_ && document_->is_missing(); }
+  /// Returns the steps of the whole budget that have not been spent.
+  std::uint64_t steps_left() const { return budget_.steps - std::min(steps_, budget_.steps); }
   /// What may still be allocated.
   std::size_t room() const { return budget_.bytes - bytes_; }
   [[noreturn]] void fail_over_budget(std::string_view of);

@@ -8,6 +8,7 @@ namespace braid::rules {
 
 namespace {
 
+static_assert(field_count <= 32, "an Evaluation has a bit for each");
 constexpr std::int32_t kFlags = field_count, kPublishProperties = kFlags + 1;
 
 constexpr NamedField named_field(std::string_view name, Field field, bool is_in_all = true) {
@@ -40,7 +41,15 @@ constexpr NamedField kNamedFields[] = {
     named_field("value", Field::payload, false),
     named_field("user_properties", Field::headers, false),
     named_field("publish_received_at", Field::timestamp, false),
-    named_field("connected_at", Field::timestamp, false),
+    named_field("connected_at", Field::connected_at, false),
+    named_field("peername", Field::peername, false),
+    named_field("sockname", Field::sockname),
+    named_field("reason", Field::reason),
+    named_field("keepalive", Field::keepalive),
+    named_field("proto_name", Field::proto_name),
+    named_field("proto_ver", Field::proto_ver),
+    named_field("clean_start", Field::clean_start),
+    named_field("expiry_interval", Field::expiry_interval),
     named_field("disconnected_at", Field::timestamp, false),
 };
 
@@ -51,6 +60,8 @@ std::span<const NamedField> named_fields() {
 }
 
 Value field_by_number(std::int32_t number, Evaluation& evaluation) {
+  if (number == static_cast<std::int32_t>(Field::connected_at) && evaluation.field(Field::connected_at).is_missing())
+    return evaluation.field(Field::timestamp);
   if (number < kFlags) return evaluation.field(static_cast<Field>(number));
   const Value part = evaluation.field(number == kFlags ? Field::retain : Field::headers);
   const Value rest = number == kFlags ? Value() : evaluation.field(Field::properties);

@@ -35,6 +35,16 @@ enum class Field : std::uint8_t {
   queue,
   event,  ///< "message.publish", "client.connected", ...
   node,
+  peername,  ///< "10.0.0.7:52312"
+  // Only events have these.
+  sockname,
+  reason,
+  keepalive,
+  proto_name,
+  proto_ver,
+  clean_start,
+  expiry_interval,
+  connected_at,  ///< Where it is missing, expressions see the timestamp.
   id,
 };
 inline constexpr std::size_t field_count = static_cast<std::size_t>(Field::id) + 1;

@@ -51,14 +51,28 @@ Origin origin_of(std::string_view said, Place place) {
   return {kind, std::string(said), place};
 }
 
-/// EMQX's events have more, such as `qos`; a rule that asks for that would never be met.
-void check_fields_of_events(const Program& program) {
-  constexpr Field kOfEvents[] = {Field::event,    Field::timestamp, Field::node,     Field::topic,
-                                 Field::clientid, Field::username,  Field::peerhost, Field::protocol};
-  for (const Term& term : program.terms)
-    if ((term.op == Op::field || term.op == Op::document) &&
-        std::find(std::begin(kOfEvents), std::end(kOfEvents), static_cast<Field>(term.number)) == std::end(kOfEvents))
-      throw Problem{"only messages have this field, events do not", term.place};
+/// Refuses a field that none of the origins has, because a rule that asks for it would never be met.
+void check_fields(const Program& program, std::span<const Origin> origins) {
+  constexpr Field kOfAll[] = {Field::event,    Field::timestamp, Field::node,     Field::topic,    Field::clientid,
+                              Field::username, Field::peerhost,  Field::protocol, Field::peername, Field::connected_at};
+  const auto has_field = [&](const Origin& origin, Field field) {
+    const bool is_of_events = field >= Field::sockname && field <= Field::expiry_interval;
+    if (origin.kind != Origin::Kind::event) return !is_of_events;
+    if (field == Field::qos) return origin.name == "session.subscribed";
+    if (field == Field::reason) return origin.name == "client.disconnected";
+    return is_of_events || std::ranges::count(kOfAll, field) != 0;
+  };
+  for (const Term& term : program.terms) {
+    const auto field = static_cast<Field>(term.number);
+    if ((term.op != Op::field && term.op != Op::document) ||
+        std::ranges::any_of(origins, [&](const Origin& it) { return has_field(it, field); }))
+      continue;
+    throw Problem{field == Field::qos      ? "only messages and $events/session_subscribed have this field"
+                  : field == Field::reason ? "only $events/client_disconnected has this field"
+                  : has_field({Origin::Kind::filter, {}, {}}, field) ? "only messages have this field, events do not"
+                                                                     : "only events have this field, messages do not",
+                  term.place};
+  }
 }
 
 }  // namespace
@@ -148,8 +162,7 @@ void Statement::Compiled::parse() {
   if (in.take_word("WHERE")) where = parser.expression();
   in.take(";");
   parser.expect_end();
-  if (std::all_of(origins.begin(), origins.end(), [](const Origin& it) { return it.kind == Origin::Kind::event; }))
-    check_fields_of_events(program);
+  check_fields(program, origins);
   for (const Column& each : std::span(program.columns).subspan(first_of_row))
     if (!each.path.empty()) names.emplace_back(each.path.front().text());
 }

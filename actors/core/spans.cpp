@@ -224,7 +224,7 @@ void SpanRecorder::send(Lot& lot) const {
     }
   }
   if (lot.spans.empty()) return;
-  const auto sent = send_(otlp::encode_spans(resource_, lot.spans));
+  const auto sent = send_(otlp::encode_spans(resource_, lot.spans), is_stopping_);
   (sent ? lot.exported : lot.dropped) += lot.spans.size();
   if (!sent)
     BRAID_LOG_LIMITED(warning, "traces", {}, "{} spans are dropped: traces.endpoint: {}", lot.spans.size(),

@@ -9,6 +9,7 @@
 // and the collector to another thread. What that does not keep up with is dropped and counted.
 #pragma once
 
+#include <atomic>
 #include <functional>
 #include <map>
 
@@ -27,8 +28,8 @@ class SpanRecorder {
  public:
   enum class Step : std::uint8_t { receive, append, deliver, acknowledge };
   static std::string_view name_of(Step step);
-  /// Blocks; the error is a sentence.
-  using Send = std::function<Outcome<std::string>(const std::string& request)>;
+  /// Blocks, but does not retry once `stopping` is set. The error is a sentence.
+  using Send = std::function<Outcome<std::string>(const std::string& request, const std::atomic<bool>& stopping)>;
 
   /// The session that takes a step, and of a delivery how its client will name it in an acknowledgement.
   struct Receipt {
@@ -53,6 +54,7 @@ class SpanRecorder {
 
   /// It enters itself in `services`, and ends when their loop has stopped. Without `send` it makes no spans.
   SpanRecorder(LoopServices& services, otlp::SpanAttributes resource, Send send);
+  ~SpanRecorder() { is_stopping_ = true; }
 
   /// For as long as somebody else holds it.
   void watch(std::weak_ptr<Watcher> watcher);
@@ -108,6 +110,7 @@ class SpanRecorder {
   Lot lot_;
   TimerId timer_;
   bool is_exporting_ = false;
+  std::atomic<bool> is_stopping_ = false;
   WaitingThreads thread_{1};  ///< last, so that it ends first
 };
 

@@ -174,33 +174,39 @@ Login Caller::adopt(const security::Verdict& verdict) {
   return Login::accepted;
 }
 
-void Caller::announce(std::string_view client_id) {
-  Hooks* const hooks = loop_services().hooks;
-  if (!hooks || announced_id_ || !is_in()) return;
+void Caller::announce(std::string_view client_id, ext::MqttTerms terms) {
+  if (!loop_services().hooks || announced_ || !is_in()) return;
   constexpr std::size_t most_bytes = 1024;  // since nobody counts it
-  announced_id_ = std::make_unique<std::string>(client_id.substr(0, most_bytes));
-  const CallerView client(*this);
-  hooks->tell({ext::Event::Kind::connected, &client});
+  announced_ = std::make_unique<Announced>(
+      Announced{std::string(client_id.substr(0, most_bytes)), loop_services().loop.wall_clock().value, terms});
+  tell_hooks(ext::Event::Kind::connected);
 }
 
-void Caller::announce_subscription(std::string_view name) const {
-  if (!announced_id_) return;
+void Caller::tell_hooks(ext::Event::Kind kind, std::string_view name, std::optional<std::uint8_t> qos) const {
+  if (!announced_ || !loop_services().hooks->has_listeners()) return;
   const CallerView client(*this);
-  loop_services().hooks->tell({ext::Event::Kind::subscribed, &client, name});
+  static const Address none;
+  const Address& local = stream_ ? stream_->local_address() : none;
+  const ext::ClientEvent event{
+      {kind, &client, name}, announced_->connected_ms, announced_->mqtt, local.ip, local.port, announced_->reason, qos};
+  loop_services().hooks->tell(event);
+}
+
+void Caller::announce_subscription(std::string_view name, std::optional<std::uint8_t> qos) const {
+  tell_hooks(ext::Event::Kind::subscribed, name, qos);
 }
 
 void Caller::announce_unsubscription(std::string_view name) const {
-  if (!announced_id_) return;
-  const CallerView client(*this);
-  loop_services().hooks->tell({ext::Event::Kind::unsubscribed, &client, name});
+  tell_hooks(ext::Event::Kind::unsubscribed, name);
+}
+
+void Caller::note_departure(const char* reason) {
+  if (announced_ && *announced_->reason == 0) announced_->reason = reason;
 }
 
 void Caller::leave() {
-  if (announced_id_) {
-    const CallerView client(*this);
-    loop_services().hooks->tell({ext::Event::Kind::disconnected, &client});
-    announced_id_.reset();
-  }
+  tell_hooks(ext::Event::Kind::disconnected);
+  announced_.reset();
   attempt_.reset();
   unlimited_ = false;
   if (!limited_) return;

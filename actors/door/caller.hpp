@@ -9,6 +9,7 @@
 #include <functional>
 #include <memory>
 
+#include <braid/built_in.hpp>
 #include "actors/core/connection_gate.hpp"
 #include "actors/door/keeper.hpp"
 #include "model/usage/owner.hpp"
@@ -83,8 +84,10 @@ class Caller {
   Admission give_up_admission() { return std::move(admission_); }
   /// For the hooks of extensions: it is connected, until `leave`; it has subscribed to a filter or a queue, or
   /// has said that it wants no more of one.
-  void announce(std::string_view client_id);
-  void announce_subscription(std::string_view name) const;
+  void announce(std::string_view client_id, ext::MqttTerms terms = {});
+  void announce_subscription(std::string_view name, std::optional<std::uint8_t> qos = {}) const;
+  /// `reason` is a literal, for the event that `leave` causes.
+  void note_departure(const char* reason);
   void announce_unsubscription(std::string_view name) const;
   /// It is outside again. In the session's `on_exit` at the latest.
   void leave();
@@ -185,7 +188,14 @@ class Caller {
   Admission admission_;
   std::shared_ptr<LoginAttempt> attempt_;
   std::unique_ptr<Limited> limited_;
-  std::unique_ptr<std::string> announced_id_;  ///< null without extensions
+  struct Announced {
+    std::string id;
+    std::int64_t connected_ms;
+    ext::MqttTerms mqtt;
+    const char* reason = "";
+  };
+  void tell_hooks(ext::Event::Kind kind, std::string_view name = {}, std::optional<std::uint8_t> qos = {}) const;
+  std::unique_ptr<Announced> announced_;  ///< null without extensions
   bool unlimited_ = false;
 };
 

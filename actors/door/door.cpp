@@ -6,6 +6,7 @@
 #include "actors/hooks/hooks.hpp"
 #include "config/check.hpp"
 #include "model/usage/ledger.hpp"
+#include "runtime/log.hpp"
 
 namespace braid {
 
@@ -58,7 +59,7 @@ void Door::follow_settings() {
 void Door::verify(const Attempt& attempt) {
   const Claim& claim = attempt->claim;
   // Beside a token a whole fleet may send one name, and one bad token must not hold up the others.
-  const bool guessable = !security::looks_like_jwt(claim.secret) || services_.settings.security.jwt.keys.empty();
+  const bool guessable = !security::looks_like_jwt(claim.secret) || !services_.settings.security.takes_tokens();
   attempt->keys = house_.throttle.keys_of(guessable ? claim.user : "", attempt->from);
   recall(attempt);
 }
@@ -232,6 +233,9 @@ void Door::answer(const Attempt& attempt) {
   ++(verdict.is == Verdict::Is::accepted  ? metrics.logins_accepted
      : verdict.is == Verdict::Is::refused ? metrics.logins_refused
                                           : metrics.logins_unavailable);
+  if (verdict.is == Verdict::Is::unavailable && verdict.why.starts_with("security."))
+    BRAID_LOG_LIMITED(warning, "access", {}, "an authentication source is unavailable, so its users cannot log in: {}",
+                      verdict.why);
   // Some clients have a token where the name belongs.
   const std::string& name = attempt->claim.user;
   const bool shown = security::is_valid_name(name) && !security::looks_like_jwt(name) && !name.starts_with("braid.");

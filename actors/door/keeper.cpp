@@ -104,7 +104,7 @@ class Keeper : public Pinned<AccountKeeper::base> {
 
   bool has_external_users() const {
     const Settings& settings = services_.settings;
-    return !settings.tls.client_ca.empty() || !settings.tls.psk_file.empty() || !settings.security.jwt.keys.empty() ||
+    return !settings.tls.client_ca.empty() || !settings.tls.psk_file.empty() || settings.security.takes_tokens() ||
            !settings.security.sources.http_url.empty() || !settings.security.sources.ldap_url.empty() ||
            (services_.hooks && !services_.hooks->sources.empty());
   }
@@ -162,7 +162,7 @@ class Keeper : public Pinned<AccountKeeper::base> {
   }
 
   void refresh_keys() {
-    if (services_.settings.security.jwt.keys.empty()) return;
+    if (!services_.settings.security.takes_tokens()) return;
     const auto again = guard([this] {
       next_refresh_ = after(until_next_round(loop(), services_.settings.security.jwt.refresh_interval_ms),
                             [this] { refresh_keys(); });

@@ -1,6 +1,8 @@
 // Braid, Apache-2.0.
 #include "actors/hooks/gate.hpp"
 
+#include <braid/built_in.hpp>
+
 #include <stdexcept>
 
 namespace braid {
@@ -15,7 +17,7 @@ constexpr std::int64_t kLookForRestartMs = 100;
 // -- messages that wait -----------------------------------------------------------------------------------------------
 
 /// Its connection may end before the message is judged.
-class WaitingMessage::RememberedClient final : public ext::Client {
+class WaitingMessage::RememberedClient final : public ext::BuiltInClient {
  public:
   explicit RememberedClient(const ext::Client& client)
       : protocol_(client.protocol()),
@@ -23,7 +25,8 @@ class WaitingMessage::RememberedClient final : public ext::Client {
         user_(client.user()),
         tenant_(client.tenant()),
         address_(client.address()),
-        roles_(client.roles()) {}
+        roles_(client.roles()),
+        port_(ext::BuiltInClient::of(client).port()) {}
   virtual ~RememberedClient() = default;
 
   std::string_view protocol() const override { return protocol_; }
@@ -31,11 +34,13 @@ class WaitingMessage::RememberedClient final : public ext::Client {
   std::string_view user() const override { return user_; }
   std::string_view tenant() const override { return tenant_; }
   std::string_view address() const override { return address_; }
+  std::uint16_t port() const override { return port_; }
   std::vector<std::string> roles() const override { return roles_; }
 
  private:
   const std::string protocol_, id_, user_, tenant_, address_;
   const std::vector<std::string> roles_;
+  const std::uint16_t port_;
 };
 
 WaitingMessage::WaitingMessage(const HookedMessage& of, Gate& gate)

@@ -74,6 +74,7 @@ class Hooks {
   /// All is withheld until the extension runs again, and not for what it is: what is stored has to stay so.
   bool withholds_all() const;
   void tell(const ext::Event& event);
+  bool has_listeners() const { return !listeners_.empty(); }
   void tell_observers(const ext::ActorEvent& event);
   std::optional<std::size_t> choose_member(const ext::Choice& choice);
   /// `done` runs once, in a later turn; without an identity when no source knows that user, or answers.

@@ -8,6 +8,7 @@
 
 #include "actors/core/websocket_stream.hpp"
 #include "actors/tls/files.hpp"
+#include "model/ca_certificates.hpp"
 #include "model/receive_buffer.hpp"
 #include "runtime/take_over.hpp"
 #include "security/crypto.hpp"
@@ -80,9 +81,7 @@ std::string_view status_of_head(std::string_view head) {
 }
 
 Result<tls::PemFile, std::string> read_system_authorities() {
-  for (const char* path :
-       {"/etc/ssl/certs/ca-certificates.crt", "/etc/pki/tls/certs/ca-bundle.crt", "/etc/ssl/cert.pem"})
-    if (std::error_code error; std::filesystem::exists(path, error)) return tls::read_pem("the system's CA file", path);
+  if (const std::string path = system_ca_file(); !path.empty()) return tls::read_pem("the system's CA file", path);
   return Unexpected{std::string("this system has no CA certificates; give the link the CA of the other broker")};
 }
 

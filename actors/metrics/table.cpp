@@ -341,7 +341,7 @@ const Metric kTable[] = {
     {"delivery", kSeconds, kHistogram, kAmqp, "", &LoopMetrics::amqp_delivery},
 
     {"mqtt_sys_messages", kNone, kGauge, "", "Retained messages that the broker itself keeps under $SYS",
- &LoopMetrics::mqtt_retained_own},
+     &LoopMetrics::mqtt_retained_own},
     {"topics", kNone, kGauge, "", "Topics that are visible to clients", &NodeFigures::topics},
     {"queues", kNone, kGauge, "", "AMQP queues in all virtual hosts", &NodeFigures::queues},
     {"exchanges", kNone, kGauge, "", "Exchanges, excluding the predeclared ones", &NodeFigures::exchanges},

@@ -278,7 +278,10 @@ void Session::put_back_pressure() {
   budget_.set(publishing_bytes() + (phase_ == Phase::claiming ? connect_bytes() : 0));
   count_kept();
   if (phase_ == Phase::leaving || phase_ == Phase::ended) return;
-  if (may_go()) return leave("normal");
+  if (may_go()) {
+    access_.note_departure("normal");
+    return leave("normal");
+  }
   // What waits for no answer comes as quickly as it is read, so each such client would have all that it may.
   const std::uint64_t most_bytes = std::min(limits.max_inflight_bytes, services_.budget.limit_bytes() / 16);
   const bool full = publishing_bytes() > most_bytes || budget_.should_wait() || awaits_memory_ ||

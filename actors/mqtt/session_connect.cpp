@@ -231,7 +231,8 @@ void Session::accept(bool resumed) {
   encode(out(), level_, connack);
   ++services_.metrics.mqtt_packets_sent;
   begin_connected();
-  access_.announce(client_id_);
+  access_.announce(client_id_, {expiry_s_, static_cast<std::uint16_t>(keep_alive_s_), static_cast<std::uint8_t>(level_),
+                                clean_start_});
   if (services_.settings.mqtt_protocol.client_events)
     tell_event("client/connected", {{"version", to_string(level_)},
                                     {"keep_alive_s", std::int64_t{keep_alive_s_}},

@@ -71,6 +71,23 @@ bool Session::may_go() const {
          (!lasting_ || (lasting_->answering == 0 && lasting_->withheld.empty()));
 }
 
+/// Returns the `reason` that rules see, which is EMQX's word for it.
+static const char* departure_for(ReasonCode reason, bool is_discarded) {
+  switch (reason) {
+    case ReasonCode::administrative_action:
+      return "kicked";
+    case ReasonCode::keep_alive_timeout:
+      return "keepalive_timeout";
+    case ReasonCode::not_authorized:
+    case ReasonCode::maximum_connect_time:
+      return "not_authorized";
+    case ReasonCode::session_taken_over:
+      return is_discarded ? "discarded" : "takenover";
+    default:
+      return "internal_error";
+  }
+}
+
 void Session::end(ReasonCode reason, std::string_view sentence) {
   if (phase_ == Phase::leaving || phase_ == Phase::ended) return;
 
@@ -85,6 +102,7 @@ void Session::end(ReasonCode reason, std::string_view sentence) {
     encode(out(), level_, disconnect);
   }
   flush();
+  access_.note_departure(departure_for(reason, discarded_));
   if (phase_ == Phase::connected) return leave(to_string(reason));
   if (phase_ == Phase::claiming) {
     if (reason == ReasonCode::quota_exceeded && !closed_early_) send_refusal(reason, sentence);
@@ -159,6 +177,7 @@ void Session::withdraw_claim() {
 void Session::closed(CloseReason reason) {
   if (phase_ == Phase::leaving || phase_ == Phase::ended) return;
   BRAID_LOG_LIMITED(debug, "mqtt", {{"peer", peer()}, {"client", client_id_}}, "connection ended: {}", reason.text());
+  access_.note_departure(said_goodbye_ ? "normal" : "tcp_closed");
   if (phase_ == Phase::connected) return leave("connection lost");
   if (phase_ == Phase::claiming) {
     closed_early_ = true;

@@ -341,7 +341,8 @@ void Session::send_suback(Subscribing& work) {
     flush();  // the CONNACK
   }
   for (std::size_t i = 0; i < work.said.size(); ++i)
-    if (is_granted(work.reasons[i])) access_.announce_subscription(work.said[i]);
+    if (is_granted(work.reasons[i]))
+      access_.announce_subscription(work.said[i], static_cast<std::uint8_t>(work.reasons[i]));
   tell_changed("session/subscribed", work);
   if (work.has_shared && lasting_ && access_.is_remote()) tell_standing();
   if (lasting_ && !lasting_->consuming) consume();

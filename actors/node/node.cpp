@@ -442,7 +442,9 @@ void Node::open_traces() {
                                       {"service.instance.id", std::to_string(settings_.node_id)}};
   SpanRecorder::Send send;
   if (!settings_.traces.endpoint.empty())
-    send = [&traces = settings_.traces](const std::string& body) { return security::post_spans(traces, body); };
+    send = [&traces = settings_.traces](const std::string& body, const std::atomic<bool>& stopping) {
+      return security::post_spans(traces, body, stopping);
+    };
   for (auto& services : services_) span_recorders_.push_back(std::make_unique<SpanRecorder>(*services, resource, send));
 }
 

@@ -40,6 +40,8 @@ Run doctor, debug_bundle;
 Run produce, consume, tail, mqtt_pub, mqtt_sub, mqtt_retained, amqp_publish, amqp_get, amqp_peek;
 // migrate.cpp
 Run migrate_mosquitto;
+// migrate_kafka_connect.cpp
+Run migrate_kafka_connect;
 // operator.cpp
 Run run_operator, write_pod_zone;
 // policy.cpp

@@ -326,6 +326,15 @@ std::vector<Command> CommandRows::make() const {
                      {"--reason TEXT", "The reason, shown in the list and the log"}})},
       {"ban list", "", ban_list, "List the active bans", "braid ban list", listing},
       {"ban remove", "", ban_change, "Remove a ban", "braid ban remove --client pump-7", of_ban},
+      {"migrate kafka-connect",
+       "FILE...",
+       migrate_kafka_connect,
+       "Translate Kafka Connect configurations into connectors\n"
+       "It reads JSON or properties files of the JDBC sinks, the S3 sink and Debezium's PostgreSQL source, and says "
+       "what "
+       "becomes of each option. It fails if a connector has a refused option, and leaves that connector out.",
+       "braid migrate kafka-connect orders-sink.json --write connectors.yaml",
+       {{"--write FILE", "Write the connectors to this new file"}, output, no_headers}},
       {"migrate mosquitto", "FILE", migrate_mosquitto,
        "Check a mosquitto.conf, and convert it for Braid\n"
        "It also reads the included files, the password file and the ACL file. Without options, it changes nothing.",

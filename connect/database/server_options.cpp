@@ -1,7 +1,7 @@
 // Braid, Apache-2.0.
 #include "connect/database/server_options.hpp"
 
-#include <unistd.h>
+#include "model/ca_certificates.hpp"
 
 namespace braid::connect::database {
 
@@ -42,8 +42,9 @@ Complaint check_tls_options(const Options& options) {
 
 std::string authorities_file(const Options& options) {
   if (!options.text("tls.ca").empty()) return options.text("tls.ca");
-  const char* const of_red_hat = "/etc/pki/tls/certs/ca-bundle.crt";
-  return ::access(of_red_hat, R_OK) == 0 ? of_red_hat : "/etc/ssl/certs/ca-certificates.crt";
+  const std::string found = system_ca_file();
+  // The libraries would take an empty name for the wish to verify nothing.
+  return found.empty() ? "/etc/ssl/certs/ca-certificates.crt" : found;
 }
 
 }  // namespace braid::connect::database

@@ -1,7 +1,8 @@
 // Braid, Apache-2.0.
 //
 // A connection to a server that speaks SQL, with what its dialect has of its own. Nothing of a message ever gets into
-// the text of a statement: values are bound, and names are those that the server itself has listed.
+// the text of a statement: values are bound, and names are those that the server itself has listed. The one
+// exception is the name of a new column (new_columns.hpp).
 #pragma once
 
 #include "connect/driver/driver.hpp"

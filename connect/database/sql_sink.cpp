@@ -115,7 +115,7 @@ class SqlSink final : public Sink {
   }
 
   std::vector<Change> changes_of(std::span<const Item> items) {
-    target_->begin_batch();
+    target_->begin_batch(items);
     std::vector<Change> changes;
     for (std::size_t index = 0; index < items.size(); ++index) {
       try {
@@ -193,12 +193,22 @@ class SqlSink final : public Sink {
   bool is_first_ = true;
 };
 
+bool depends_only_on_topic(const Pattern& pattern) try {
+  const Item item{.topic = "a.b.c", .time_ms = -1, .partition = -1, .offset = -1};
+  return std::ranges::none_of(pattern.placeholders(ItemView(item)),
+                              [](const Json& value) { return value.get<std::nullptr_t>() != nullptr; });
+} catch (const Refused&) {
+  return false;
+}
+
 }  // namespace
 
 std::vector<Option> with_sql_options(std::vector<Option> own) {
   using Kind = Option::Kind;
   static constexpr Option kOptions[] = {
-      {"table", Kind::text, "", "An existing `table` or `schema.table`. Alternatively, set `statement`."},
+      {"table", Kind::pattern, "",
+       "The `table` or `schema.table`, which may depend on `${topic}`. Alternatively, set `statement`."},
+      {"auto_create", Kind::flag, "false", "Creates the table if it is missing, and adds a column for each new field."},
       {"columns.*", Kind::pattern, "",
        "A column's value. If none is set, the payload's fields go into the columns of the same name."},
       {"row", Kind::pattern, "",
@@ -228,7 +238,10 @@ Complaint check_sql_options(const Options& options) {
     } catch (const std::invalid_argument& wrong) {
       return {{"truncate", wrong.what()}};
     }
+  if (statement.empty() && !depends_only_on_topic(Pattern(options.text("table"))))
+    return {{"table", "its placeholders may use only `topic`"}};
   if (statement.empty()) return {};
+  if (options.flag("auto_create")) return {{"auto_create", "applies only to `table`"}};
   if (!options.text("keys").empty() || !options.text("row").empty() || !options.below("columns").empty())
     return {{"statement", "`columns`, `row` and `keys` are for `table`"}};
   const Pattern pattern(statement);

@@ -20,7 +20,7 @@ class SqlTarget {
  public:
   virtual ~SqlTarget() = default;
   /// Called before the changes of each batch are made, outside of any transaction.
-  virtual void begin_batch() {}
+  virtual void begin_batch(std::span<const Item>) {}
   /// Throws Refused.
   virtual Change change_of(const Item& item) = 0;
   /// Adds statements that do what these would do one after the other.

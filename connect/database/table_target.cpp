@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "connect/database/new_columns.hpp"
 #include "connect/database/sql_cells.hpp"
 #include "connect/database/sql_target.hpp"
 #include "connect/database/values.hpp"
@@ -64,24 +65,31 @@ class TableTarget final : public SqlTarget {
         session_(session),
         dialect_(session.dialect),
         conversion_(task.options),
-        table_(quoted_table(dialect_, task.options.text("table"))),
+        table_name_(task.options.text("table")),
         patterns_(patterns_below(task.options, "columns")),
         row_(pattern_if_given(task.options, "row")),
-        key_names_(parts_of(task.options.text("keys"))) {
+        key_names_(parts_of(task.options.text("keys"))),
+        creates_(task.options.flag("auto_create")) {
     if (!task.options.text("truncate").empty()) truncate_.emplace(task.options.text("truncate"));
+    if (table_name_.literals().size() > 1) return;
+    table_ = quoted_table(dialect_, table_name_.literals().front());
     read_columns();
   }
 
   /// A column may have been added for a new field.
-  void begin_batch() override { read_columns(); }
+  void begin_batch(std::span<const Item> items) override {
+    if (table_name_.literals().size() > 1) {
+      const Item of_topic{.topic = items.front().topic};
+      table_ = quoted_table(dialect_, table_name_.text(ItemView(of_topic)));
+    }
+    read_columns();
+    if (creates_ && add_columns_for(items)) read_columns();
+  }
 
   Change change_of(const Item& item) override {
     const ItemView view(item);
     if (truncate_ && truncate_->is_true(view)) return {.is_truncate = true};
-    Json row = !item.value         ? Json()
-               : row_              ? row_of(*row_, view)
-               : patterns_.empty() ? fields_of(view.document())
-                                   : Json::Object();
+    Json row = row_in(view);
     Change change{.is_delete = row.get<std::nullptr_t>() != nullptr};
     if (change.is_delete && keys_.empty()) throw Refused("it has no row, and without `keys` none can be deleted");
     given_.assign(columns_.size(), std::nullopt);
@@ -120,16 +128,50 @@ class TableTarget final : public SqlTarget {
   }
 
  private:
+  /// It is null if the message deletes a row.
+  Json row_in(const ItemView& view) const {
+    return !view.item().value  ? Json()
+           : row_              ? row_of(*row_, view)
+           : patterns_.empty() ? fields_of(view.document())
+                               : Json::Object();
+  }
+
+  /// Returns true if it has changed the table.
+  bool add_columns_for(std::span<const Item> items) {
+    NewColumns wanted(columns_, key_names_);
+    for (const Item& item : items) try {
+        const ItemView view(item);
+        if (truncate_ && truncate_->is_true(view)) continue;
+        Json row = row_in(view);
+        if (!row.get<std::nullptr_t>()) {
+          for (const auto& [name, pattern] : patterns_) wanted.note(name, pattern.value(view));
+          for (const auto& [name, value] : fields_of(std::move(row))) wanted.note(name, value);
+        }
+        if (item.key && columns_.empty()) wanted.note_key(*item.key, item.key_types);
+      } catch (const Refused&) {
+        // `change_of` reports the same.
+      }
+    const std::optional<Statement> statement = wanted.statement(dialect_, table_);
+    try {
+      if (statement) session_.run({&*statement, 1});
+    } catch (const Refused& error) {  // No message is to blame, as when two tasks add a column at once.
+      throw Unavailable(error.what());
+    }
+    return statement.has_value();
+  }
+
   void read_columns() {
     columns_ = session_.columns_of(table_);
-    if (columns_.empty()) throw Unavailable("there is no table " + table_);
+    if (columns_.empty() && !creates_) throw Unavailable("there is no table " + table_);
     matcher_ = values::FieldMatcher(columns_);
+    keys_.clear();
+    if (columns_.empty()) return;
     const auto required = [&](const std::string& name) {
       if (find_column(name) == values::FieldMatcher::kNone) throw Unavailable(table_ + " has no column '" + name + "'");
       return find_column(name);
     };
-    for (const auto& each : patterns_) required(each.first);
-    keys_.clear();
+    for (const auto& each : patterns_)
+      if (!creates_) required(each.first);
     for (const std::string& name : key_names_) keys_.push_back(required(name));
     // A required column that a row lacks binds the key once more.
     most_rows_ = keys_.empty() ? SIZE_MAX : std::max<std::size_t>(kMostValues / (columns_.size() * keys_.size()), 1);
@@ -300,10 +342,12 @@ class TableTarget final : public SqlTarget {
   SqlSession& session_;
   Dialect dialect_;
   values::Conversion conversion_;
-  std::string table_;
+  Pattern table_name_;
+  std::string table_;  ///< This is the quoted table of the current batch, whose messages have one topic.
   NamedPatterns patterns_;
   std::optional<Pattern> row_;
   std::vector<std::string> key_names_;
+  bool creates_;
   std::optional<Condition> truncate_;
   std::vector<Column> columns_;
   values::FieldMatcher matcher_;

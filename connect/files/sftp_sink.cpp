@@ -7,6 +7,10 @@
 #define CURL_DISABLE_TYPECHECK
 #include <curl/curl.h>
 
+#include <algorithm>
+#include <cstdlib>
+
+#include "config/config_list.hpp"
 #include "connect/files/folder.hpp"
 #include "connect/formats/layout.hpp"
 #include "model/shared_library.hpp"
@@ -26,12 +30,22 @@ struct Curl : SharedLibrary {
   BRAID_SYMBOL(curl_easy_perform);
   BRAID_SYMBOL(curl_easy_strerror);
   BRAID_SYMBOL(curl_easy_cleanup);
+  BRAID_SYMBOL(curl_version_info);
   bool works = is_whole() && curl_global_init(CURL_GLOBAL_DEFAULT) == CURLE_OK;
 };
 const Curl& libcurl() {
   static const Curl curl;
   if (!curl.works) throw Unavailable("libcurl.so.4 cannot be loaded (Debian: libcurl4)");
   return curl;
+}
+
+/// Returns a sentence if libssh2 is older than 1.11, and so signs RSA keys only with SHA-1, which OpenSSH 8.8 refuses.
+std::string describe_old_library() {
+  constexpr std::string_view kPrefix = "libssh2/1.";
+  const char* const named = libcurl().curl_version_info(CURLVERSION_NOW)->libssh_version;
+  const std::string_view version = named ? named : "";
+  if (!version.starts_with(kPrefix) || std::strtol(named + kPrefix.size(), nullptr, 10) >= 11) return {};
+  return ". RSA keys need libssh2 1.11, which Braid's tar and image have; this system has " + std::string(version);
 }
 
 std::size_t give_content(char* to, std::size_t, std::size_t room, void* rest) {
@@ -85,7 +99,7 @@ class SftpSink final : public Sink {
     set(CURLOPT_VERBOSE, 1L);
     set(CURLOPT_WRITEFUNCTION, drop_answer);
     set(CURLOPT_DIRLISTONLY, 1L);
-    expect_done(perform(Way::down, directory_));
+    connect(task.options);
     set(CURLOPT_WRITEFUNCTION, compare_content);
     set(CURLOPT_WRITEDATA, &rest_);
     set(CURLOPT_READFUNCTION, give_content);
@@ -110,13 +124,24 @@ class SftpSink final : public Sink {
   }
 
   void set_login(const Options& options) const {
-    set(CURLOPT_SSH_HOST_PUBLIC_KEY_SHA256, options.text("host_key").c_str() + kFingerprint.size());
     set(CURLOPT_USERNAME, options.text("user").c_str());
     // Never with the keys or the agent of the broker's own account.
     const bool has_key = !options.text("key").empty();
     set(CURLOPT_SSH_AUTH_TYPES, long{has_key ? CURLSSH_AUTH_PUBLICKEY : CURLSSH_AUTH_PASSWORD | CURLSSH_AUTH_KEYBOARD});
     set(has_key ? CURLOPT_KEYPASSWD : CURLOPT_PASSWORD, options.text("password").c_str());
     if (has_key) set(CURLOPT_SSH_PRIVATE_KEYFILE, options.text("key").c_str());
+  }
+
+  /// libcurl takes one fingerprint, and the client cannot choose which of its keys the server shows.
+  void connect(const Options& options) {
+    CURLcode result = CURLE_PEER_FAILED_VERIFICATION;
+    for (const std::string& fingerprint : split_config_list(options.text("host_key"))) {
+      set(CURLOPT_SSH_HOST_PUBLIC_KEY_SHA256, fingerprint.c_str() + kFingerprint.size());
+      if ((result = perform(Way::down, directory_)) != CURLE_PEER_FAILED_VERIFICATION) break;
+    }
+    if (result == CURLE_FAILED_INIT || (result == CURLE_LOGIN_DENIED && !options.text("key").empty()))
+      throw Unavailable(libcurl().curl_easy_strerror(result) + std::string(": ") + error_ + describe_old_library());
+    expect_done(result);
   }
 
   /// A star lets a command fail.
@@ -182,7 +207,12 @@ Complaint check_sftp(const Options& options) {
   if (!url.starts_with(kScheme) || url.find('/', kScheme.size()) < url.size() - 1)
     return {{"url", "expected sftp://HOST or sftp://HOST:PORT"}};
   if (!options.text("directory").starts_with('/')) return {{"directory", "must start with /"}};
-  if (!options.text("host_key").starts_with(kFingerprint)) return {{"host_key", "must start with SHA256:"}};
+  const std::vector<std::string> fingerprints = split_config_list(options.text("host_key"));
+  const auto is_fingerprint = [](const std::string& it) {
+    return it.size() > kFingerprint.size() && it.starts_with(kFingerprint);
+  };
+  if (fingerprints.empty() || !std::ranges::all_of(fingerprints, is_fingerprint))
+    return {{"host_key", "must start with SHA256:"}};
   return formats::Layout::check(options);
 }
 
@@ -193,7 +223,7 @@ const Driver& sftp_driver() {
   static const std::vector<Option> options = formats::Layout::options_with(
       {{"url", text, nullptr, "sftp://HOST:PORT"},
        {"directory", text, nullptr, "An existing directory on the server, as an absolute path."},
-       {"host_key", text, nullptr, "The server's fingerprint, as `ssh-keygen -l` shows it."},
+       {"host_key", text, nullptr, "The fingerprints of the server's keys, as `ssh-keygen -l` shows them."},
        {"user", text, nullptr, "The user name."},
        {"password", secret, "", "The password of the user or of the key."},
        {"key", text, "", "A private key file to authenticate with."}});

@@ -58,6 +58,11 @@ std::string fingerprint_of(EVP_PKEY* key) {
   return "SHA256:" + base64_of(digest);
 }
 
+StoreSetting cloud_of(const Options& options) {
+  return credential_setting(options,
+                            options.text("credentials.source").starts_with("azure") ? StoreKind::azure : StoreKind::s3);
+}
+
 /// Snowflake answers with JSON or with the bare text.
 std::string snowflake_says(const HttpAnswer& answer, std::string_view name) {
   const Json said = json_of(expect_done(answer));
@@ -72,11 +77,11 @@ std::vector<Option> Endpoint::options_with(std::vector<Option> own) {
   static constexpr Option kOptions[] = {
       {"redirects", flag, "false", "Whether 307 and 308 redirects are followed, with the credentials."},
       {"oauth2.url", text, "", "The OAuth 2 token endpoint. `user` and `password` are the client ID and secret."},
-      {"oauth2.scope", text, "", "The scope to request tokens for."},
+      {"oauth2.scope", text, "", "The scope to request tokens for, or Azure's resource."},
       {"service_account", secret, "", "The JSON key of a Google service account, used to get tokens."},
       {"snowflake_key", secret, "", "The RSA key, as PEM, of the `user` ACCOUNT.NAME, for Snowpipe Streaming."}};
   own.insert(own.end(), std::begin(kOptions), std::end(kOptions));
-  return with_login_options(std::move(own));
+  return with_login_options(with_credential_options(std::move(own)));
 }
 
 Complaint Endpoint::check(const Options& options) {
@@ -84,7 +89,16 @@ Complaint Endpoint::check(const Options& options) {
   if (!has("url")) return {{"url", "it is empty"}};
   for (const char* name : {"oauth2.url", "snowflake_key"})
     if (has(name) && !has("user")) return {{name, "requires a user"}};
-  if (has("oauth2.scope") && !has("oauth2.url")) return {{"oauth2.scope", "requires oauth2.url"}};
+  const StoreSetting cloud = cloud_of(options);
+  if (Complaint complaint = check_credentials(cloud)) return complaint;
+  if (cloud.credentials != CredentialSource::keys && cloud.credentials < CredentialSource::google_workload)
+    return {{"credentials.source", "expected keys, or a source of Google or Azure"}};
+  for (const char* name : {"user", "token", "service_account"})
+    if (has(name) && cloud.credentials != CredentialSource::keys)
+      return {{name, "cannot be combined with credentials.source"}};
+  const bool is_azure = cloud.kind == StoreKind::azure;
+  if (is_azure && !has("oauth2.scope")) return {{"oauth2.scope", "Azure needs the resource that the token is for"}};
+  if (has("oauth2.scope") && !has("oauth2.url") && !is_azure) return {{"oauth2.scope", "requires oauth2.url"}};
   if (has("snowflake_key") && (has("oauth2.url") || has("password")))
     return {{"snowflake_key", "cannot be combined with a password"}};
   if (has("snowflake_key") && !read_key(options.text("snowflake_key")))
@@ -97,11 +111,24 @@ Complaint Endpoint::check(const Options& options) {
 }
 
 Endpoint::Endpoint(const Task& task) : task_(task), url_(task.options.text("url")) {
+  if (const StoreSetting cloud = cloud_of(task.options); cloud.credentials != CredentialSource::keys) {
+    std::string resource = task.options.text("oauth2.scope");
+    if (resource.ends_with("/.default")) resource.erase(resource.rfind('/'));
+    credentials_ =
+        std::make_unique<objects::Credentials>(cloud, patience_of(task), store_extras(task.options), resource);
+  }
   log_in();
 }
 
 void Endpoint::log_in() {
   const Options& options = task_.options;
+  if (credentials_) {
+    const auto credential = credentials_->get();
+    if (!credential) throw Unavailable(credential.error().text);
+    authorization_ = "Bearer " + credential->bearer_token;
+    good_until_ms_ = 0;  // The provider decides when to renew.
+    return;
+  }
   if (!options.text("service_account").empty()) return log_in_at_google();
   if (!options.text("snowflake_key").empty()) return log_in_at_snowflake();
   if (options.text("oauth2.url").empty()) return void(authorization_ = plain_authorization(options));
@@ -164,6 +191,7 @@ HttpAnswer Endpoint::ask(HttpRequest request, std::optional<std::string_view> bo
   for (int redirects = 0;; ++redirects) {
     HttpAnswer answer = exchange(task_, request, body);
     if (answer.status == 401 && good_until_ms_ != INT64_MAX) good_until_ms_ = 0;  // the token was revoked
+    if (answer.status == 401 && credentials_) credentials_->note_refusal();
     const bool sends_on =
         (answer.status == 307 || answer.status == 308) && objects::may_follow(request.url, answer.location);
     if (!sends_on || !task_.options.flag("redirects") || redirects == kMostRedirects) return answer;

@@ -3,7 +3,7 @@
 // A URL with its log-in, which may be a token that has to be fetched, and fetched again before it runs out.
 #pragma once
 
-#include "connect/http/client.hpp"
+#include "connect/http/cloud_login.hpp"
 
 namespace braid::connect::http {
 
@@ -24,6 +24,7 @@ class Endpoint {
   void log_in_at_snowflake();
 
   const Task& task_;
+  std::unique_ptr<objects::Credentials> credentials_;  ///< It is null unless `credentials.source` names a cloud.
   std::string url_, authorization_;
   std::int64_t good_until_ms_ = INT64_MAX;
 };

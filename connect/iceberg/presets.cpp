@@ -3,7 +3,7 @@
 
 #include "connect/driver/inbox.hpp"
 #include "connect/files/folder.hpp"
-#include "connect/http/client.hpp"
+#include "connect/http/cloud_login.hpp"
 #include "connect/iceberg/table.hpp"
 #include "connect/iceberg/table_sink.hpp"
 #include "connect/values/conversion.hpp"
@@ -46,7 +46,7 @@ bool is_in_directory(const Options& options) {
 std::vector<Option> table_options() {
   using enum Option::Kind;
   constexpr std::int64_t kDayMs = 86'400'000;
-  return http::with_tls_options({
+  return http::with_tls_options(http::with_store_options({
       {"store", choice, "directory", "Where the table's files are.", "directory s3 azure webhdfs"},
       files::kDirectoryOption,
       {"url", text, "", "The URL of the bucket, container or name node."},
@@ -82,7 +82,7 @@ std::vector<Option> table_options() {
       {"catalog.credential", secret, "", "`CLIENT_ID:SECRET`, to get tokens by OAuth 2."},
       {"catalog.oauth.url", text, "", "The token endpoint. Empty: the catalog's own."},
       {"catalog.oauth.scope", text, "catalog", "The scope of the token."},
-  });
+  }));
 }
 
 }  // namespace

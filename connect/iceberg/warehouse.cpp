@@ -8,7 +8,7 @@
 #include <chrono>
 
 #include "connect/files/folder.hpp"
-#include "connect/http/client.hpp"
+#include "connect/http/cloud_login.hpp"
 #include "objects/names.hpp"
 
 namespace braid::connect::iceberg {
@@ -119,15 +119,11 @@ Warehouse::Warehouse(const Task& task) {
 
 void Warehouse::open_object_store(const Task& task) {
   const Options& options = task.options;
-  StoreSetting setting;
-  setting.url = options.text("url");
+  StoreSetting setting = http::store_setting(options);
   while (setting.url.ends_with('/')) setting.url.pop_back();
-  setting.region = options.text("region");
-  setting.user = options.text("user");
-  setting.secret = options.text("secret");
-  const objects::StoreExtras extras{http::tls_of(options), options.text("session_token"), true};
+  const objects::StoreExtras extras = http::store_extras(options);
   const std::size_t host_at = setting.url.find("://") + 3;
-  const std::size_t path_at = std::min(setting.url.find('/', host_at), setting.url.size());
+  const std::size_t path_at = std::min(setting.url.find_first_of("/,", host_at), setting.url.size());
   const std::string host = setting.url.substr(host_at, path_at - host_at), path = setting.url.substr(path_at);
 
   if (options.text("store") == "webhdfs") {
@@ -142,7 +138,6 @@ void Warehouse::open_object_store(const Task& task) {
     const std::string account = parts.size() > 1 ? std::string(parts.front()) : host.substr(0, host.find('.'));
     root_ = "abfss://" + file_name_of(path) + '@' + account + ".dfs." +
             (service_at == std::string::npos ? "core.windows.net" : host.substr(service_at + 6));
-    setting.kind = StoreKind::azure;
   } else {
     // The bucket is the URL's path, or else the start of its host name.
     const std::size_t dot =
@@ -154,7 +149,6 @@ void Warehouse::open_object_store(const Task& task) {
                           {"s3.path-style-access", path.empty() ? "false" : "true"},
                           {"s3.region", setting.region},
                           {"client.region", setting.region}};
-    setting.kind = StoreKind::s3;
   }
   store_ = objects::open_bucket(setting, http::patience_of(task), extras);
 }
@@ -165,7 +159,7 @@ Complaint Warehouse::check(const Options& options) {
   if (path.find_first_not_of(kPathLetters) != std::string::npos || ('/' + path).find("/.") != std::string::npos)
     return {{"path", "expected letters, digits, '-', '_', '.' and '/', and no name that starts with a dot"}};
   if (Complaint complaint = http::check_address(options)) return complaint;
-  if (store != "s3" && !options.text("session_token").empty()) return {{"session_token", "applies only to S3"}};
+  if (Complaint complaint = http::check_credentials(http::store_setting(options))) return complaint;
   if (store == "directory") {
     for (const char* name : {"url", "user", "secret"})
       if (!options.text(name).empty()) return {{name, "requires `store` to be s3, azure or webhdfs"}};
@@ -174,10 +168,7 @@ Complaint Warehouse::check(const Options& options) {
   if (!options.text("directory").empty()) return {{"directory", "applies only to `store: directory`"}};
   if (url.empty()) return {{"url", "this option is required"}};
   if (url.find_first_of("@?") != std::string::npos) return {{"url", "must not have credentials or a query"}};
-  if (store == "s3" && options.text("user").empty()) return {{"user", "S3 needs an access key"}};
-  if (store != "webhdfs" && options.text("secret").empty()) return {{"secret", "this option is required"}};
-  if (store == "azure" && !options.text("user").empty()) return {{"user", "Azure needs only `secret`"}};
-  return {};
+  return http::check_store(options);
 }
 
 std::string Warehouse::key_of(const std::string& uri) const {

@@ -97,7 +97,14 @@ Client::Client(const Task& task, Properties usual, Delivered delivered) : task_(
 }
 
 void Client::fail(const std::string& what) const {
-  throw Unavailable(complaint_.empty() ? what : what + ": " + complaint_);
+  constexpr int kFirstWithSoundScram = 0x02060100;
+  std::string text = complaint_.empty() ? what : what + ": " + complaint_;
+  if (rd().rd_kafka_version() < kFirstWithSoundScram && task_.options.text("mechanism").starts_with("SCRAM") &&
+      complaint_.find("SASL") != std::string::npos)
+    text.insert(
+        0, std::string("Kafka 4 needs librdkafka 2.6.1 for SCRAM, which Braid's tar and image have; this system has ") +
+               rd().rd_kafka_version_str() + ". ");
+  throw Unavailable(text);
 }
 
 void Client::poll(int wait_ms) {

@@ -20,6 +20,8 @@ struct Library : SharedLibrary {
   BRAID_SYMBOL(rd_kafka_conf_set_error_cb);
   BRAID_SYMBOL(rd_kafka_conf_set_log_cb);
   BRAID_SYMBOL(rd_kafka_conf_set_dr_msg_cb);
+  BRAID_SYMBOL(rd_kafka_version);
+  BRAID_SYMBOL(rd_kafka_version_str);
   BRAID_SYMBOL(rd_kafka_new);
   BRAID_SYMBOL(rd_kafka_destroy);
   BRAID_SYMBOL(rd_kafka_poll);

@@ -21,6 +21,14 @@ Complaint check(const Options& options) {
   if (options.flag("ordered") && service != "kinesis") return {{"ordered", "applies only to Kinesis"}};
   if (options.text("region").find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789-") != std::string::npos)
     return {{"region", "expected a region such as eu-west-1"}};
+  const StoreSetting login = login_of(options);
+  if (login.credentials == CredentialSource::google_workload)
+    return {{"credentials.source", "expected keys or a source of AWS"}};
+  for (const char* name : {"access_key", "secret_key"})
+    if (options.text(name).empty() == (login.credentials == CredentialSource::keys))
+      return {{name, options.text(name).empty() ? "this option is required, unless credentials.source names a role"
+                                                : "cannot be combined with credentials.source"}};
+  if (Complaint complaint = http::check_credentials(login)) return complaint;
   return http::check_address(options);
 }
 
@@ -31,8 +39,8 @@ const Driver& driver() {
       {"target", text, nullptr, "The name of the stream or table, the URL of the queue, or the ARN of the topic."},
       {"region", text, nullptr, "The region, such as eu-west-1."},
       {"url", text, "", "The service's URL. Empty: Amazon's endpoint in that region."},
-      {"access_key", text, nullptr, "The access key ID."},
-      {"secret_key", secret, nullptr, "The secret key."},
+      {"access_key", text, "", "The access key ID."},
+      {"secret_key", secret, "", "The secret key."},
       {"session_token", secret, "", "The session token of temporary credentials."},
       {"key", pattern, "",
        "The Kinesis partition key, or the FIFO message group. Empty: the message's key, otherwise its partition."},
@@ -41,7 +49,8 @@ const Driver& driver() {
        "slower."},
       formats::kValueOption,
       formats::kFieldsOption};
-  static const std::vector<Option> options = http::with_tls_options({std::begin(kOwn), std::end(kOwn)});
+  static const std::vector<Option> options =
+      http::with_tls_options(http::with_credential_options({std::begin(kOwn), std::end(kOwn)}));
   static const Driver driver{.family = "Kinesis-like",
                              .about = "Amazon's streams, queues, topics and tables",
                              .options = options,

@@ -27,16 +27,27 @@ std::string code_of(const http::HttpAnswer& answer) {
 
 }  // namespace
 
+StoreSetting login_of(const Options& options) {
+  StoreSetting setting = http::credential_setting(options, StoreKind::s3);
+  setting.user = options.text("access_key");
+  setting.secret = options.text("secret_key");
+  setting.session_token = options.text("session_token");
+  return setting;
+}
+
 ServiceSink::ServiceSink(const Task& task, const Service& service, bool has_keys_once)
     : BulkSink(task, {service.most_count, service.most_bytes, has_keys_once}),
       service_(service),
       record_(task.options),
-      key_(task.options.text("key")) {}
+      key_(task.options.text("key")),
+      credentials_(login_of(task.options), http::patience_of(task), http::store_extras(task.options)) {}
 
 http::HttpAnswer ServiceSink::call(std::string_view action, const std::string& members) const {
   const Options& options = task_.options;
-  const objects::AwsKeys keys{options.text("region"), std::string(service_.name), options.text("access_key"),
-                              options.text("secret_key"), options.text("session_token")};
+  const auto credential = credentials_.get();
+  if (!credential) throw Unavailable(credential.error().text);
+  const objects::AwsKeys keys{options.text("region"), std::string(service_.name), credential->user, credential->secret,
+                              credential->session_token};
   const std::string url = options.text("url").empty() ? "https://" + keys.service + '.' + keys.region + ".amazonaws.com"
                                                       : options.text("url");
   http::HttpRequest request{.method = "POST", .url = http::address_of(url, "/"), .signed_with = &keys};

@@ -4,6 +4,7 @@
 #pragma once
 
 #include "connect/http/bulk_sink.hpp"
+#include "connect/http/cloud_login.hpp"
 
 namespace braid::connect::kinesis {
 
@@ -40,7 +41,11 @@ class ServiceSink : public http::BulkSink {
 
  private:
   const Pattern key_;
+  mutable objects::Credentials credentials_;
 };
+
+/// Returns the options that say how the connector authenticates.
+StoreSetting login_of(const Options& options);
 
 std::unique_ptr<Sink> open_stream(const Task& task);  ///< Kinesis and Firehose
 std::unique_ptr<Sink> open_queue(const Task& task);   ///< SQS and SNS

@@ -49,8 +49,8 @@ std::string json_of(const database::Cell& cell, std::uint32_t type) {
 enum class Part : std::uint8_t { all, key };
 
 /// `json_columns` receives the members of database::kJsonColumnsHeader, for an object that will start at `offset`.
-std::string object_of(const Relation& relation, const Tuple* tuple, Part part, std::size_t offset = 0,
-                      Json::Object* json_columns = nullptr) {
+std::string object_of(const Relation& relation, const Tuple* tuple, Part part, ValueEncoding encoding,
+                      std::size_t offset = 0, Json::Object* json_columns = nullptr) {
   if (!tuple) return "null";
   std::string object = "{";
   for (std::size_t i = 0; i < tuple->size(); ++i) {
@@ -58,6 +58,10 @@ std::string object_of(const Relation& relation, const Tuple* tuple, Part part, s
     if (!(*tuple)[i] || (part == Part::key && !attribute.is_key)) continue;
     object.append(object.size() > 1, ',').append(to_json(attribute.name)) += ':';
     const database::Cell& cell = *(*tuple)[i];
+    if (encoding != ValueEncoding::text) {
+      object += cell ? debezium_json(*cell, attribute.type, attribute.modifier, encoding) : "null";
+      continue;
+    }
     if (json_columns && cell && column_type(attribute.type) == database::Column::Type::json &&
         (attribute.type == kJsonType || *cell == "null"))
       json_columns->emplace_back(attribute.name, Json::Array{static_cast<std::int64_t>(offset + object.size()),
@@ -99,8 +103,7 @@ void ChangeEvents::read_relation(ByteReader& reader) {
   const bool is_identity_full = reader.u8() == 'f';
   for (std::uint16_t left = reader.u16(); left > 0 && !reader.failed(); --left) {
     const bool is_key = reader.u8() & 1;
-    relation.attributes.push_back({read_name(reader), reader.u32(), is_key});
-    reader.skip(4);
+    relation.attributes.push_back({read_name(reader), reader.u32(), is_key, reader.i32()});
   }
   require_form(!reader.failed());
   if (is_identity_full) mark_keys_(oid, relation);
@@ -160,16 +163,19 @@ void ChangeEvents::add_row(const Relation& relation, const Tuple& row, const Tra
 Item ChangeEvents::event(char op, const Relation& relation, const Tuple* before, const Tuple* after,
                          const Transaction& in) const {
   Item item{.topic = relation.schema + "." + relation.table, .time_ms = in.time_ms};
-  if (std::string key = object_of(relation, after ? after : before, Part::key); key != "{}" && key != "null")
+  if (std::string key = object_of(relation, after ? after : before, Part::key, encoding_); key != "{}" && key != "null")
     item.key = std::move(key);
   std::string& json = item.value.emplace(R"({"before":)");
-  json.append(object_of(relation, before, Part::all)).append(R"(,"after":)");
+  json.append(object_of(relation, before, Part::all, encoding_)).append(R"(,"after":)");
   Json::Object json_columns;
-  json.append(object_of(relation, after, Part::all, json.size(), &json_columns)).append(R"(,"op":")").append(1, op);
+  json.append(object_of(relation, after, Part::all, encoding_, json.size(), &json_columns))
+      .append(R"(,"op":")")
+      .append(1, op);
   if (!json_columns.empty()) item.headers.emplace_back(database::kJsonColumnsHeader, to_json(std::move(json_columns)));
   json.append(R"(","ts_ms":)").append(std::to_string(in.time_ms));
   json.append(R"(,"source":{"connector":"postgresql","db":)").append(database_);
   json.append(R"(,"schema":)").append(to_json(relation.schema)).append(R"(,"table":)").append(to_json(relation.table));
+  if (encoding_ != ValueEncoding::text) json.append(R"(,"ts_ms":)").append(std::to_string(in.time_ms));
   json.append(R"(,"txId":)").append(op == 'r' ? "null" : std::to_string(in.id));
   json.append(R"(,"lsn":)").append(std::to_string(in.commit_lsn)).append("}}");
   return item;

@@ -7,6 +7,7 @@
 #include <functional>
 
 #include "connect/database/sql_session.hpp"
+#include "connect/postgresql/debezium_values.hpp"
 
 namespace braid {
 class ByteReader;
@@ -19,6 +20,7 @@ struct Relation {
     std::string name;
     std::uint32_t type = 0;
     bool is_key = false;
+    std::int32_t modifier = -1;  ///< This holds the precision or scale of the type, if the column has one.
   };
   std::string schema, table;
   std::vector<Attribute> attributes = {};
@@ -41,6 +43,8 @@ class ChangeEvents {
   using CompleteRow = std::function<void(const Relation& relation, Tuple& row)>;
   ChangeEvents(std::string_view database, bool has_tombstones, MarkKeys mark_keys, CompleteRow complete_row = {});
 
+  void encode_as(ValueEncoding encoding) { encoding_ = encoding; }
+
   /// Adds what a message of the plugin yields. Throws Unavailable for one that is malformed.
   void read(std::string_view message, std::vector<Item>& items);
   /// A row of the snapshot.
@@ -60,6 +64,7 @@ class ChangeEvents {
 
   std::string database_;  ///< as JSON
   bool has_tombstones_;
+  ValueEncoding encoding_ = ValueEncoding::text;
   MarkKeys mark_keys_;
   CompleteRow complete_row_;
   std::map<std::uint32_t, Relation> relations_;

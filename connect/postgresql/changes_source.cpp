@@ -60,6 +60,14 @@ void prepare_session(Connection& connection) {
        " 'idle_in_transaction_session_timeout', 'transaction_timeout')"});
 }
 
+ValueEncoding encoding_of(const Options& options) {
+  const std::string& decimals = options.text("decimals");
+  return options.text("encoding") == "text" ? ValueEncoding::text
+         : decimals == "precise"            ? ValueEncoding::debezium_precise
+         : decimals == "double"             ? ValueEncoding::debezium_double
+                                            : ValueEncoding::debezium_string;
+}
+
 class ChangesSource final : public Source {
  public:
   ChangesSource(const Task& task, std::string_view position)
@@ -73,6 +81,7 @@ class ChangesSource final : public Source {
               mark_keys(other, oid, relation);
             },
             [this](const Relation& relation, Tuple& row) { complete_row(relation, row); }) {
+    events_.encode_as(encoding_of(task.options));
     prepare_session(connection_);
     if (connection_.ask({"SHOW wal_level"}).at(0).at(0) != "logical")
       throw Unavailable("the server needs wal_level = logical");

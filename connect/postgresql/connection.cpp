@@ -27,6 +27,7 @@ struct Library : SharedLibrary {
   BRAID_SYMBOL(PQflush);
   BRAID_SYMBOL(PQfname);
   BRAID_SYMBOL(PQfreemem);
+  BRAID_SYMBOL(PQfmod);
   BRAID_SYMBOL(PQftype);
   BRAID_SYMBOL(PQgetCopyData);
   BRAID_SYMBOL(PQgetResult);
@@ -288,10 +289,10 @@ std::optional<Cells> Connection::next_row() {
   return std::nullopt;
 }
 
-std::vector<std::pair<std::string, std::uint32_t>> Connection::row_columns() const {
-  std::vector<std::pair<std::string, std::uint32_t>> columns;
+std::vector<std::tuple<std::string, std::uint32_t, std::int32_t>> Connection::row_columns() const {
+  std::vector<std::tuple<std::string, std::uint32_t, std::int32_t>> columns;
   for (int i = 0; i < pq().PQnfields(row_.get()); ++i)
-    columns.emplace_back(pq().PQfname(row_.get(), i), pq().PQftype(row_.get(), i));
+    columns.emplace_back(pq().PQfname(row_.get(), i), pq().PQftype(row_.get(), i), pq().PQfmod(row_.get(), i));
   return columns;
 }
 

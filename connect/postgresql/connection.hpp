@@ -3,6 +3,8 @@
 // libpq without its waiting, which knows no limit: here a server that says nothing for `timeout` is Unavailable.
 #pragma once
 
+#include <tuple>
+
 #include "connect/database/sql_session.hpp"
 
 struct pg_conn;
@@ -33,8 +35,8 @@ class Connection final : public database::SqlSession {
   /// An answer of any length, row by row until there is none.
   void begin_query(const Statement& query);
   std::optional<Cells> next_row();
-  /// The names and type numbers of the last row's columns.
-  std::vector<std::pair<std::string, std::uint32_t>> row_columns() const;
+  /// The names, type numbers and type modifiers of the last row's columns.
+  std::vector<std::tuple<std::string, std::uint32_t, std::int32_t>> row_columns() const;
 
   /// A command that turns the connection into a stream of messages in both directions.
   void begin_stream(const std::string& command);

@@ -22,6 +22,8 @@ database::Complaint check_changes(const Options& options) {
         text.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789_") != text.npos)
       return {{name, "expected up to 63 lowercase letters, digits and underscores"}};
   }
+  if (options.text("decimals") != "string" && options.text("encoding") != "debezium")
+    return {{"decimals", "applies only to `encoding: debezium`"}};
   return database::check_tls_options(options);
 }
 
@@ -44,7 +46,13 @@ const Driver* changes_driver() {
       {{"slot", Kind::text, nullptr, "The replication slot, created if missing. Each connector needs its own."},
        {"publication", Kind::text, nullptr, "The publication that selects the tables. It is created if missing."},
        {"tables", Kind::text, "",
-        "The tables for a new publication. An existing one must contain them at the first start."},
+        "The tables for a new publication, or `*` for all. An existing one must contain the named ones at the first "
+        "start."},
+       {"encoding", Kind::choice, "text",
+        "Whether times, bytes, JSON and arrays appear as PostgreSQL prints them, or as Debezium encodes them.",
+        "text debezium"},
+       {"decimals", Kind::choice, "string", "With `encoding: debezium`, this is Debezium's `decimal.handling.mode`.",
+        "string double precise"},
        {"snapshot", Kind::flag, "true", "Starts with a snapshot of the existing rows."},
        {"tombstones", Kind::flag, "true", "Follows each deletion with a tombstone, for compaction."}});
   static const Driver driver{.family = "PostgreSQL",

@@ -15,6 +15,10 @@ constexpr const char* kPublished =
     " FROM pg_publication_tables p JOIN pg_namespace n ON nspname = schemaname"
     " JOIN pg_class c ON relnamespace = n.oid AND relname = tablename WHERE pubname = ";
 
+/// These are the tables that FOR ALL TABLES publishes. Those of the system have numbers below 16384.
+constexpr const char* kAllTables =
+    "SELECT oid::regclass FROM pg_class WHERE relkind = 'r' AND relpersistence = 'p' AND oid >= 16384";
+
 std::vector<std::string> key_names(Connection& connection, const std::string& oid) {
   std::vector<std::string> names;
   for (const Cells& row :
@@ -61,6 +65,12 @@ std::optional<Statement> statement_to_publish(Connection& connection, const Opti
   const std::string& name = options.text("publication");
   const bool exists =
       !connection.ask({"SELECT 1 FROM pg_publication WHERE pubname = " + connection.literal(name)}).empty();
+  if (options.text("tables") == "*") {
+    if (exists) return std::nullopt;
+    for (const Cells& table : connection.ask({kAllTables})) require_identity(connection, table.at(0).value());
+    return Statement{"CREATE PUBLICATION " + database::quoted_name(connection.dialect, name) +
+                     " FOR ALL TABLES WITH (publish_via_partition_root = true)"};
+  }
   std::string tables;
   for (const std::string& each : database::parts_of(options.text("tables"))) {
     const std::string table = database::quoted_table(connection.dialect, each);
@@ -122,7 +132,8 @@ void Snapshot::read_ahead() {
     connection_.begin_query({table.at(3).value()});
     if (!(row_ = connection_.next_row())) continue;
     relation_ = {table[1].value(), table[2].value()};
-    for (auto& [name, type] : connection_.row_columns()) relation_.attributes.push_back({std::move(name), type});
+    for (auto& [name, type, modifier] : connection_.row_columns())
+      relation_.attributes.push_back({std::move(name), type, false, modifier});
     mark(keys, relation_);
   }
 }

@@ -1,12 +1,21 @@
 // Braid, Apache-2.0.
 #include "connect/rules/live.hpp"
 
+#include <braid/built_in.hpp>
 #include "rules/functions/function.hpp"
 
 namespace braid::connect::ruling {
 
 using rules::Field;
 using rules::Value;
+
+namespace {
+
+Value name_of_socket(std::string_view address, std::uint16_t port, rules::Evaluation& evaluation) {
+  return port == 0 ? Value() : evaluation.copy(std::string(address) + ':' + std::to_string(port));
+}
+
+}  // namespace
 
 std::string name_of_routing_key(std::string_view exchange, std::string_view key) {
   if (exchange != "amq.topic") return std::string(key);
@@ -44,9 +53,39 @@ Value LiveSubject::field(Field field, rules::Evaluation& evaluation) const {
       return Value::of_text(client_.protocol());
     case Field::node:
       return Value::of_integer(host_.node());
+    case Field::peername:
+      return name_of_socket(client_.address(), ext::BuiltInClient::of(client_).port(), evaluation);
     default:
-      if (message_) return field_of_message(field, evaluation);
-      return field == Field::topic && !event_->name.empty() ? Value::of_text(event_->name) : Value();
+      return message_ ? field_of_message(field, evaluation) : field_of_event(field, evaluation);
+  }
+}
+
+Value LiveSubject::field_of_event(Field field, rules::Evaluation& evaluation) const {
+  const ext::ClientEvent& it = ext::ClientEvent::of(*event_);
+  const auto if_mqtt = [&it](Value value) { return it.mqtt.level == 0 ? Value() : value; };
+  switch (field) {
+    case Field::topic:
+      return it.name.empty() ? Value() : Value::of_text(it.name);
+    case Field::qos:
+      return it.qos ? Value::of_integer(*it.qos) : Value();
+    case Field::reason:
+      return it.kind != ext::Event::Kind::disconnected || it.reason.empty() ? Value() : Value::of_text(it.reason);
+    case Field::connected_at:
+      return Value::of_integer(it.connected_ms);
+    case Field::sockname:
+      return name_of_socket(it.local_address, it.local_port, evaluation);
+    case Field::keepalive:
+      return if_mqtt(Value::of_integer(it.mqtt.keep_alive_s));
+    case Field::proto_name:
+      return if_mqtt(Value::of_text(it.mqtt.level == 3 ? "MQIsdp" : "MQTT"));
+    case Field::proto_ver:
+      return if_mqtt(Value::of_integer(it.mqtt.level));
+    case Field::clean_start:
+      return if_mqtt(Value::of_boolean(it.mqtt.clean_start));
+    case Field::expiry_interval:
+      return if_mqtt(Value::of_integer(it.mqtt.expiry_s));
+    default:
+      return {};
   }
 }
 

@@ -30,6 +30,7 @@ class LiveSubject final : public Subject {
 
  private:
   rules::Value field_of_message(rules::Field field, rules::Evaluation& evaluation) const;
+  rules::Value field_of_event(rules::Field field, rules::Evaluation& evaluation) const;
 
   ext::Host& host_;
   const ext::Client& client_;

@@ -147,16 +147,34 @@ void Runner::hear(const ext::Event& event) {
   if (!event.client) return;
   const Circumstances circumstances(host_);
   const LiveSubject subject(event, host_, circumstances);
-  if (book_ && events_.empty()) return judge_event(subject, name_of_event(event.kind));
-  keep_event(subject.written(), name_of_event(event.kind),
-             kBytesOfEvent + std::ssize(event.name) + std::ssize(event.client->id()));
+  const std::int64_t bytes = kBytesOfEvent + std::ssize(event.name) + std::ssize(event.client->id());
+  if (!book_ || !events_.empty()) return keep_event(subject.written(), name_of_event(event.kind), bytes);
+  if (!judge_event(subject, name_of_event(event.kind))) judge_event_elsewhere(subject.written(), bytes);
 }
 
-void Runner::judge_event(const Subject& subject, std::string_view name) {
+bool Runner::judge_event(const Subject& subject, std::string_view name) {
   const Book::Chapter* const chapter = book_->chapter_of(subject.tenant());
-  if (!chapter || !chapter->index.has_event(name)) return;
+  if (!chapter || !chapter->index.has_event(name)) return true;
   Plan plan = make_plan(*chapter, subject, {}, 2);
+  if (plan.is_over_budget && event_bytes_elsewhere_ < kMostEventBytes) return false;
   carry_out(plan, nullptr);
+  return true;
+}
+
+void Runner::judge_event_elsewhere(Written written, std::int64_t bytes) {
+  event_bytes_elsewhere_ += bytes;
+  host_.broker().count_memory(bytes);
+  const auto plan = std::make_shared<Plan>();
+  workshop_.run(
+      [plan, book = book_, event = std::make_shared<Written>(std::move(written))](const Circumstances& circumstances) {
+        if (const Book::Chapter* const chapter = book->chapter_of(event->tenant))
+          *plan = make_plan(*chapter, WrittenSubject(*event, circumstances), Workshop::budget, kMostBudgets);
+      },
+      [this, plan, book = book_, bytes] {
+        event_bytes_elsewhere_ -= bytes;
+        host_.broker().count_memory(-bytes);
+        carry_out(*plan, nullptr);
+      });
 }
 
 void Runner::keep_event(Written written, std::string_view name, std::int64_t bytes) {
@@ -205,7 +223,8 @@ void Runner::judge_waiting() {
     if (host_.now_us() > until_us) return void(host_.after(0, [this] { judge_waiting(); }));
     if (!events_.empty()) {
       const Circumstances circumstances(host_);
-      judge_event(WrittenSubject(events_.front().written, circumstances), events_.front().name);
+      if (const KeptEvent& it = events_.front(); !judge_event(WrittenSubject(it.written, circumstances), it.name))
+        judge_event_elsewhere(it.written, it.bytes);
       drop_first_event();
       continue;
     }

@@ -30,7 +30,10 @@ class Runner {
 
   ext::Verdict judge(ext::Message& message, WaitingRef waiting);
   void hear(const ext::Event& event);
-  void judge_event(const Subject& subject, std::string_view name);
+  /// Returns false, and does nothing, if the event needs more work than the loop may do.
+  bool judge_event(const Subject& subject, std::string_view name);
+  void judge_event_elsewhere(Written written, std::int64_t bytes);
+  std::int64_t event_bytes_elsewhere_ = 0;
   void keep_event(Written written, std::string_view name, std::int64_t bytes);
   void drop_first_event();
   void drop_old_events();

@@ -6,6 +6,7 @@
 
 #include "config/units.hpp"
 #include "config/version.hpp"
+#include "connect/migrate/translation.hpp"
 
 namespace braid::connect {
 namespace {
@@ -34,6 +35,11 @@ Settings our_settings(Settings config) {
       config.erase(found);
     }
   return config;
+}
+
+const migrate::JavaClass* java_class_of(const Settings& config) {
+  const auto name = config.find("connector.class");
+  return name == config.end() ? nullptr : migrate::find_java_class(name->second);
 }
 
 const Json& member_in(const Json& object, std::string_view name) {
@@ -202,23 +208,62 @@ ext::Response validation_of(const Preset& preset, Settings config) {
                                   {"configs", std::move(configs)}});
 }
 
+/// It lists the options that are given, and those that a translation misses.
+ext::Response validation_of(const migrate::JavaClass& java, Settings config) {
+  config.try_emplace("connector.class", java.name);
+  if (java_class_of(config) != &java) return their_error(400, "connector.class does not match the path");
+  const migrate::Translation translation = migrate::translate(config);
+  Json::Array configs;
+  for (const migrate::Finding& each : translation.findings) {
+    const bool is_refused = each.outcome == migrate::Outcome::refused;
+    configs.push_back(
+        Json::Object{{"definition", Json::Object{{"name", each.option},
+                                                 {"type", "STRING"},
+                                                 {"required", false},
+                                                 {"default_value", Json()},
+                                                 {"importance", "MEDIUM"},
+                                                 {"documentation", each.detail},
+                                                 {"group", "Common"},
+                                                 {"width", "MEDIUM"},
+                                                 {"display_name", each.option},
+                                                 {"dependents", Json::Array()},
+                                                 {"order", std::int64_t{std::ssize(configs)}}}},
+                     {"value", Json::Object{{"name", each.option},
+                                            {"value", Json()},
+                                            {"recommended_values", Json::Array()},
+                                            {"errors", is_refused ? Json::Array{each.detail} : Json::Array()},
+                                            {"visible", true}}}});
+  }
+  return json_answer(Json::Object{{"name", java.name},
+                                  {"error_count", std::int64_t{std::ssize(translation.refusals())}},
+                                  {"groups", Json::Array{"Common"}},
+                                  {"configs", std::move(configs)}});
+}
+
 /// For another thread.
 ext::Response about_plugins(const std::string& method, const std::vector<std::string>& path, const std::string& body) {
   Json::Array all;
   if (method == "GET" && path.size() == 1) {
     for (const Preset& each : presets())
       all.push_back(Json::Object{{"class", each.name}, {"type", direction_of(each)}, {"version", version}});
+    for (const migrate::JavaClass& each : migrate::java_classes())
+      all.push_back(
+          Json::Object{{"class", each.name}, {"type", each.is_sink ? "sink" : "source"}, {"version", version}});
     return json_answer(all);
   }
+  const migrate::JavaClass* const java =
+      path.size() > 2 && path[2] == "config" ? migrate::find_java_class(path[1]) : nullptr;
+  if (java && method == "GET" && path.size() == 3) return json_answer(all);
   const Preset* const preset = path.size() > 2 && path[2] == "config" ? find_preset(path[1]) : nullptr;
   if (preset && method == "GET" && path.size() == 3) {
     for (const Option& each : schema_of(*preset)) all.push_back(definition_of(*preset, each, std::ssize(all)));
     return json_answer(all);
   }
-  if (!preset || method != "PUT" || path.size() != 4 || path[3] != "validate")
+  if ((!preset && !java) || method != "PUT" || path.size() != 4 || path[3] != "validate")
     return their_error(404, "there is no such plugin, or no such path");
   const auto config = settings_from(parse_json(body).value_or({}));
-  return config ? validation_of(*preset, *config) : their_error(400, "expected an object of texts");
+  if (!config) return their_error(400, "expected an object of texts");
+  return java ? validation_of(*java, *config) : validation_of(*preset, *config);
 }
 
 // -- requests ---------------------------------------------------------------------------------------------------------
@@ -249,19 +294,20 @@ struct TheirCall {
     std::optional<Settings> config = settings_from(body);
     if (!config) return respond(their_error(400, "expected a configuration: an object of texts"));
     config->try_emplace("name", name);
-    const Settings given = our_settings(*config);
-    const auto check = [given] {
-      auto plan = make_plan(given);
-      if (plan) return ext::Response();
-      std::vector<Mistake> mistakes = plan.error();
-      for (Mistake& each : mistakes) each.option = their_name(each.option);
+    // The answer of this check is an error, or holds the connector's settings.
+    const auto check = [theirs = *config] {
+      const migrate::Translation translation =
+          java_class_of(theirs) ? migrate::translate(theirs) : migrate::Translation{our_settings(theirs), {}};
+      std::vector<Mistake> mistakes = translation.refusals();
+      if (const auto plan = make_plan(translation.settings); mistakes.empty() && !plan)
+        for (const Mistake& each : plan.error()) mistakes.push_back({their_name(each.option), each.text});
+      if (mistakes.empty()) return json_answer(settings_json(translation.settings));
       return their_error(400, "Connector configuration is invalid:\n" + describe_mistakes(mistakes));
     };
-    front.compute(check, [call = *this, given, query](const ext::Response& checked) {
+    front.compute(check, [call = *this, query](const ext::Response& checked) {
       if (checked.status != 200) return call.respond(checked);
       call.ask(
-          "PUT", "", to_json(settings_json(given)), [call](const Json&, int status) { call.show(info_of, status); },
-          query);
+          "PUT", "", checked.body, [call](const Json&, int status) { call.show(info_of, status); }, query);
     });
   }
 

@@ -346,6 +346,10 @@ void set_secrets_folder(std::string folder) {
   secrets_folder = folder.empty() || folder.ends_with('/') ? folder : folder + '/';
 }
 
+std::string read_secret_file(const std::string& path) {
+  return read_reference("${file:" + path + "}");
+}
+
 Options resolve_options(const Plan& plan, std::vector<std::string>& secrets) {
   Filling filled(*plan.preset, plan.given, plan.defaults, &secrets);
   // One may be a part of another, whose rest would be left to be seen.

@@ -44,6 +44,8 @@ Result<PlanRef, std::vector<Mistake>> make_plan(const Settings& given, Defaults 
 
 /// Of the process, before any connector starts: `${file:PATH}` has to lie below it.
 void set_secrets_folder(std::string folder);
+/// Reads a file below that folder. Throws Unavailable.
+std::string read_secret_file(const std::string& path);
 /// Reads files. `secrets` gets what nobody may see. Throws Unavailable.
 Options resolve_options(const Plan& plan, std::vector<std::string>& secrets);
 

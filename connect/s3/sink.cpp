@@ -2,29 +2,18 @@
 //
 // A batch as objects in one of the stores of objects/. Their names make it once: formats/layout.hpp.
 #include "connect/formats/layout.hpp"
-#include "connect/http/client.hpp"
+#include "connect/http/cloud_login.hpp"
 #include "connect/s3/presets.hpp"
 
 namespace braid::connect::s3 {
 namespace {
 
-std::unique_ptr<objects::Store> store_of(const Task& task) {
-  const Options& options = task.options;
-  StoreSetting setting;
-  setting.kind = options.text("store") == "s3"      ? StoreKind::s3
-                 : options.text("store") == "azure" ? StoreKind::azure
-                                                    : StoreKind::webhdfs;
-  setting.url = options.text("url");
-  setting.region = options.text("region");
-  setting.user = options.text("user");
-  setting.secret = options.text("secret");
-  return objects::open_store(setting, http::patience_of(task),
-                             {http::tls_of(options), options.text("session_token"), true});
-}
-
 class ObjectSink final : public Sink {
  public:
-  explicit ObjectSink(const Task& task) : layout_(task), store_(store_of(task)) {
+  explicit ObjectSink(const Task& task)
+      : layout_(task),
+        store_(objects::open_store(http::store_setting(task.options), http::patience_of(task),
+                                   http::store_extras(task.options))) {
     const auto listed = store_->list(".probe/");
     if (listed) return;
     // Who may only write is known all the same.
@@ -48,11 +37,7 @@ class ObjectSink final : public Sink {
 };
 
 Complaint check(const Options& options) {
-  const std::string& store = options.text("store");
-  if (store == "s3" && options.text("user").empty()) return {{"user", "S3 needs an access key"}};
-  if (store != "webhdfs" && options.text("secret").empty()) return {{"secret", "this option is required"}};
-  if (store == "azure" && !options.text("user").empty()) return {{"user", "Azure needs only `secret`"}};
-  if (store != "s3" && !options.text("session_token").empty()) return {{"session_token", "applies only to S3"}};
+  if (const Complaint complaint = http::check_store(options)) return complaint;
   if (const Complaint complaint = http::check_address(options)) return complaint;
   return formats::Layout::check(options);
 }
@@ -60,14 +45,14 @@ Complaint check(const Options& options) {
 const Driver& driver() {
   using enum Option::Kind;
   static constexpr Option kOwn[] = {
-      {"url", text, nullptr, "The URL of the bucket, container or name node."},
+      {"url", text, nullptr, "The URL of the bucket or container, or the URLs of the name nodes."},
       {"store", choice, "s3", "The type of the store.", "s3 azure webhdfs"},
       {"region", text, "us-east-1", "The S3 region."},
       {"user", text, "", "The S3 access key, or the Hadoop user."},
       {"secret", secret, "", "The S3 secret key, Azure shared access signature, or Hadoop delegation token."},
       {"session_token", secret, "", "The session token of temporary S3 credentials."}};
-  static const std::vector<Option> options =
-      http::with_tls_options(formats::Layout::options_with({std::begin(kOwn), std::end(kOwn)}));
+  static const std::vector<Option> options = http::with_tls_options(
+      http::with_store_options(formats::Layout::options_with({std::begin(kOwn), std::end(kOwn)})));
   static const Driver driver{
       .family = "Object stores",
       .about = "JSON lines, CSV or Parquet, an object for each batch and folder",
@@ -98,7 +83,7 @@ std::vector<Preset> s3_presets() {
       itself, "MinIO, read by DuckDB");
   add("minio", "Objects in MinIO", {}, itself, "MinIO");
   add("r2", "Objects in Cloudflare R2", {{"region", "auto"}}, stand_in, "s3rver, MinIO");
-  add("gcs", "Objects in Google Cloud Storage, with HMAC keys", {{"region", "auto"}}, stand_in, "s3rver, MinIO");
+  add("gcs", "Objects in Google Cloud Storage", {{"region", "auto"}}, stand_in, "s3rver, MinIO");
   add("azure-blob", "Blobs in Azure Storage", {{"store", "azure"}}, stand_in, "Azurite");
   add("hdfs", "Files in Hadoop, by WebHDFS", {{"store", "webhdfs"}}, itself, "Hadoop 3.4");
   return presets;

@@ -26,6 +26,37 @@ struct TypedDecoded : Decoded {
   std::shared_ptr<const Json> row_type = {};  ///< See schemas/row_type.hpp. Null if the value has no schema.
 };
 
+/// Every Client that the broker passes to a hook is one of these.
+class BuiltInClient : public Client {
+ public:
+  static const BuiltInClient& of(const Client& client) { return static_cast<const BuiltInClient&>(client); }
+  /// It is 0 without a TCP connection.
+  virtual std::uint16_t port() const = 0;
+
+ protected:
+  ~BuiltInClient() = default;
+};
+
+/// What an MQTT client has asked for in its CONNECT.
+struct MqttTerms {
+  std::uint32_t expiry_s = 0;
+  std::uint16_t keep_alive_s = 0;
+  std::uint8_t level = 0;  ///< This is 3, 4 or 5, and 0 for another protocol.
+  bool clean_start = false;
+};
+
+/// Every Event that has a client is one of these.
+struct ClientEvent : Event {
+  static const ClientEvent& of(const Event& event) { return static_cast<const ClientEvent&>(event); }
+
+  std::int64_t connected_ms = 0;
+  MqttTerms mqtt = {};
+  std::string_view local_address = {};
+  std::uint16_t local_port = 0;
+  std::string_view reason = {};          ///< It says why an MQTT client has disconnected, in EMQX's words.
+  std::optional<std::uint8_t> qos = {};  ///< This is the QoS that an MQTT subscription was granted.
+};
+
 /// What it was returned for lasts until its last copy is destroyed.
 using Lease = std::shared_ptr<const void>;
 

@@ -81,6 +81,39 @@ Value merged(const Call& call) {
   return map;
 }
 
+std::size_t count_leaves(Value map, Evaluation& evaluation) {
+  evaluation.spend(4 * map.members().size());
+  std::size_t count = 0;
+  for (const Member& each : map.members()) count += each.value.is(Kind::map) ? count_leaves(each.value, evaluation) : 1;
+  return count;
+}
+
+/// Fills `leaves` from the front, and returns the rest of it.
+std::span<Member> add_leaves(Value map, const std::string& prefix, std::span<Member> leaves, const Call& call) {
+  for (const Member& each : map.members()) {
+    std::string name = prefix;
+    name += each.name;
+    call.evaluation.spend(name.size());
+    if (each.value.is(Kind::map)) {
+      name += call.text(1);
+      leaves = add_leaves(each.value, name, leaves, call);
+      continue;
+    }
+    const std::span<char> kept = call.evaluation.new_text(name.size());
+    std::ranges::copy(name, kept.begin());
+    leaves.front() = {{kept.data(), kept.size()}, each.value};
+    leaves = leaves.subspan(1);
+  }
+  return leaves;
+}
+
+Value flattened(const Call& call) {
+  const Value map = call.map(0);
+  const std::span<Member> leaves = call.evaluation.new_map(count_leaves(map, call.evaluation));
+  add_leaves(map, "", leaves, call);
+  return Value::of_map(leaves);
+}
+
 Value names_and_values(const Call& call) {
   const std::span<const Member> members = call.map(0).members();
   const std::span<Value> items = call.evaluation.new_list(2 * members.size());
@@ -172,6 +205,7 @@ constexpr Function kCollectionFunctions[] = {
     {"mput", 3, 3, 0, put<listed_path>},
     {"map_remove", 2, 2, 0, without_member},
     {"map_merge", 2, 2, 0, merged},
+    {"map_flatten", 2, 2, 0, flattened},
     {"map_keys", 1, 1, 0, [](const Call& c) { return mapped(c, name_of_member); }},
     {"map_values", 1, 1, 0, [](const Call& c) { return values_of(c.map(0).members(), c.evaluation); }},
     {"map_to_entries", 1, 1, 0, [](const Call& c) { return mapped(c, entry_of_member); }},

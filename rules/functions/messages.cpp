@@ -1,9 +1,11 @@
 // Braid, Apache-2.0.
 //
 // What is asked of the message and its surroundings: fields, chance, schemas.
+#include <algorithm>
 #include <cstring>
 
 #include "rules/functions/function.hpp"
+#include "rules/jq/jq.hpp"
 
 namespace braid::rules {
 
@@ -59,7 +61,22 @@ Result<Json, std::string> by_schema(const Call& call) {
                                                call.evaluation);
 }
 
+/// Its time counts as work, and it waits for another process. So it runs only with a budget that no event loop has.
+Value by_jq(const Call& call) {
+  constexpr std::uint64_t kStepsPerMs = 1'000'000, kLeastSteps = 100 * kStepsPerMs, kMaxMs = 1000;
+  Evaluation& evaluation = call.evaluation;
+  if (evaluation.steps_left() < kLeastSteps) evaluation.fail_over_budget("time to run jq here");
+  const std::uint64_t wanted_ms = call.has(2) ? call.size(2, 1) : kMaxMs;
+  const std::uint64_t timeout_ms = std::min({wanted_ms, kMaxMs, evaluation.steps_left() / kStepsPerMs - 1});
+  const JqOutcome outcome = run_jq(call.text(0), call.builder().add_plain(call[1]).take(),
+                                   static_cast<std::int64_t>(timeout_ms), evaluation.room() / 2);
+  evaluation.spend(std::min(outcome.took_us * 1000, timeout_ms * kStepsPerMs));
+  if (!outcome.is_done) fail(outcome.text);
+  return read_json(evaluation.copy(outcome.text).text(), evaluation);
+}
+
 constexpr Function kMessageFunctions[] = {
+    {"jq", 2, 3, 1, by_jq, true},
     {"clientid", 0, 0, 0, field_of_message<Field::clientid>},
     {"username", 0, 0, 0, field_of_message<Field::username>},
     {"peerhost", 0, 0, 0, field_of_message<Field::peerhost>},

@@ -198,6 +198,8 @@ constexpr Function kTimeFunctions[] = {
        return written(instant_of(count, unit), offset_of(c, 1), c.text(2), c);
      }},
     {"date_to_unix_ts", 3, 4, 20, from_date},
+    {"as_timestamp", 1, 1, 0,
+     [](const Call& c) { return Value::of_integer(c.integer(0)).with_type(LogicalType::timestamp_ms); }},
     {"timezone_to_offset_seconds", 1, 1, 0, [](const Call& c) { return Value::of_integer(offset_of(c, 0)); }},
     {"timezone_to_second", 1, 1, 0, [](const Call& c) { return Value::of_integer(offset_of(c, 0)); }},
 };

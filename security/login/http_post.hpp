@@ -1,14 +1,18 @@
 // Braid, Apache-2.0.
 //
-// For who has something to send over HTTP; the library stays in one source (http_source.cpp).
+// Sends spans to an OpenTelemetry collector, with the client that authentication uses (http_source.cpp).
 #pragma once
+
+#include <atomic>
 
 #include "config/settings.hpp"
 #include "model/result.hpp"
 
 namespace braid::security {
 
-/// Blocks, for a few seconds at most. The error is a sentence without secrets.
-Outcome<std::string> post_spans(const TraceSettings& settings, const std::string& body);
+/// Blocks. It retries as OTLP/HTTP asks, for up to a minute, or until `stopping`. The error is a sentence without
+/// secrets.
+Outcome<std::string> post_spans(const TraceSettings& settings, const std::string& body,
+                                const std::atomic<bool>& stopping);
 
 }  // namespace braid::security

@@ -1,12 +1,15 @@
 // Braid, Apache-2.0.
 //
-// The one source of the broker that includes cpp-httplib.
-#include <httplib.h>
-
+// Requests to authentication services, token issuers and trace collectors, with the HTTP client of objects/.
+#include <algorithm>
+#include <chrono>
 #include <filesystem>
 #include <fstream>
+#include <random>
+#include <thread>
 
-#include "security/login/cutoff.hpp"
+#include "config/address.hpp"
+#include "objects/http.hpp"
 #include "security/login/http_post.hpp"
 #include "security/login/jwt.hpp"
 #include "security/login/sources.hpp"
@@ -15,63 +18,64 @@ namespace braid::security {
 
 namespace {
 
+using objects::HttpAnswer;
+
 constexpr std::size_t kMaxDocumentBytes = 1 << 20;
+constexpr int kMaxRedirects = 5, kMaxExports = 5;
+constexpr std::int64_t kExportTimeoutMs = 3000, kFirstPauseMs = 500, kMaxPausesMs = 60'000;
 
-struct HttpAnswer {
-  int status = 0;
-  std::string body;
-};
+/// A proxy cannot reach this machine's loopback.
+bool is_of_this_machine(std::string_view url) {
+  url.remove_prefix(std::min(url.size(), url.find("://") + 3));
+  url = url.substr(0, url.find_first_of("/?"));
+  url.remove_prefix(url.rfind('@') + 1);
+  return url.starts_with("[::1]") || is_loopback(std::string(url.substr(0, url.find(':'))));
+}
 
-Result<HttpAnswer, std::string> call(const SourceSettings& settings, const std::string& url,
-                                     httplib::Request request) try {
-  const std::size_t path_at = std::min(url.find('/', url.find("://") + 3), url.size());
-  Cutoff cutoff(settings.timeout_ms);
-  httplib::Client client(url.substr(0, path_at));
-  client.set_socket_options([&cutoff](int socket) { cutoff.watch(socket); });
-  const std::chrono::milliseconds timeout(settings.timeout_ms);
-  client.set_connection_timeout(timeout);
-  client.set_read_timeout(timeout);
-  client.set_write_timeout(timeout);
-  client.enable_server_certificate_verification(true);
-  if (!settings.ca.empty()) client.set_ca_cert_path(settings.ca);
-  request.path = path_at == url.size() ? "/" : url.substr(path_at);
-  HttpAnswer answer;
-  request.content_receiver = [&answer](const char* data, std::size_t size, std::uint64_t, std::uint64_t) {
-    return answer.body.append(data, size).size() <= kMaxDocumentBytes;
-  };
-  const httplib::Result result = client.send(request);
-  if (cutoff.has_cut()) return Unexpected{"no answer in time"};
-  if (!result) return Unexpected{"no answer (" + httplib::to_string(result.error()) + ")"};
-  answer.status = result->status;
-  return answer;
-} catch (const std::exception&) {
-  return Unexpected{"its address or its answer cannot be read"};
+Result<HttpAnswer, std::string> call(const std::string& ca, std::int64_t timeout_ms, objects::HttpRequest request,
+                                     std::string_view body = {}) {
+  static const std::atomic<bool> never_stopping = false;
+  const Bytes borrowed = Bytes::literal(body);
+  if (!body.empty()) request.body = {&borrowed, 1};
+  request.headers.emplace_back("Expect:");
+  request.most_bytes = kMaxDocumentBytes;
+  request.avoids_proxy = request.avoids_proxy || is_of_this_machine(request.url);
+  auto answer = objects::send_http({ca}, {timeout_ms, &never_stopping, true}, request);
+  if (answer) return std::move(*answer);
+  const std::string& why = answer.error().text;
+  return Unexpected{why.starts_with("Timeout") ? std::string("no answer in time") : "no answer (" + why + ")"};
 }
 
 }  // namespace
 
-Outcome<std::string> post_spans(const TraceSettings& settings, const std::string& body) {
-  httplib::Request request;
-  request.method = "POST";
-  request.set_header("Content-Type", "application/x-protobuf");
-  if (!settings.authorization.empty()) request.set_header("Authorization", settings.authorization);
-  request.body = body;
-  SourceSettings patience;
-  patience.ca = settings.collector_ca;
-  const auto answer = call(patience, settings.endpoint, std::move(request));
-  if (!answer) return Unexpected{answer.error()};
-  if (answer->status / 100 != 2) return Unexpected{"status " + std::to_string(answer->status)};
-  return ok;
+Outcome<std::string> post_spans(const TraceSettings& settings, const std::string& body,
+                                const std::atomic<bool>& stopping) {
+  objects::HttpRequest request{"POST", settings.endpoint, {"Content-Type: application/x-protobuf"}};
+  if (!settings.authorization.empty()) request.headers.push_back("Authorization: " + settings.authorization);
+  std::random_device dice;
+  std::int64_t paused_ms = 0;
+  for (int attempt = 1;; ++attempt) {
+    const auto answer = call(settings.collector_ca, kExportTimeoutMs, request, body);
+    if (answer && answer->is_done()) return ok;
+    const bool may_retry = !answer || answer->status == 429 || (answer->status >= 502 && answer->status <= 504);
+    const std::int64_t backoff_ms = kFirstPauseMs << (attempt - 1);
+    std::int64_t pause_ms = backoff_ms / 2 + static_cast<std::int64_t>(dice()) % backoff_ms;
+    if (answer) pause_ms = std::max(pause_ms, std::min(answer->retry_after_s, kMaxPausesMs) * 1000);
+    const bool gives_up = !may_retry || attempt == kMaxExports || (paused_ms += pause_ms) > kMaxPausesMs;
+    for (; !gives_up && pause_ms > 0 && !stopping; pause_ms -= 50)
+      std::this_thread::sleep_for(std::chrono::milliseconds(50));
+    if (gives_up || stopping) return Unexpected{answer ? "status " + std::to_string(answer->status) : answer.error()};
+  }
 }
 
 SourceAnswer ask_http_service(const SourceSettings& settings, const std::string& user, const std::string& password) {
-  httplib::Request request;
-  request.method = "POST";
-  request.set_header("Content-Type", "application/json");
-  request.body = to_json(Json::Object{{"username", user}, {"password", password}});
-  const auto answer = call(settings, settings.http_url, std::move(request));
+  // Passwords do not pass a proxy that the environment names for other traffic.
+  const auto answer = call(
+      settings.ca, settings.timeout_ms,
+      {.method = "POST", .url = settings.http_url, .headers = {"Content-Type: application/json"}, .avoids_proxy = true},
+      to_json(Json::Object{{"username", user}, {"password", password}}));
   if (!answer) return Unexpected{"security.http.url: " + answer.error()};
-  const Json said = parse_json(answer->body).value_or({});
+  const Json said = parse_json(answer->body.view()).value_or({});
   if (answer->status == 401 || answer->status == 403 || answer->status == 404 || said.text("result") == "deny")
     return {std::nullopt};
   // A proxy's page has status 200 too, and a tenant that is no text must not be taken for none.
@@ -82,12 +86,16 @@ SourceAnswer ask_http_service(const SourceSettings& settings, const std::string&
 
 Result<std::string, std::string> fetch_document(const SourceSettings& settings, const std::string& place) {
   if (place.starts_with("https://") || place.starts_with("http://")) {
-    httplib::Request request;
-    request.method = "GET";
-    auto answer = call(settings, place, std::move(request));
-    if (!answer) return Unexpected{answer.error()};
-    if (answer->status != 200) return Unexpected{"status " + std::to_string(answer->status)};
-    return std::move(answer->body);
+    std::string url = place;
+    for (int redirects = 0;; ++redirects) {
+      const auto answer = call(settings.ca, settings.timeout_ms, {"GET", url});
+      if (!answer) return Unexpected{answer.error()};
+      if (answer->status == 200) return std::string(answer->body.view());
+      if (answer->location.empty()) return Unexpected{"status " + std::to_string(answer->status)};
+      if (redirects == kMaxRedirects || !objects::may_follow(url, answer->location))
+        return Unexpected{"it redirects too often, or from TLS to plain text"};
+      url = answer->location;
+    }
   }
   std::error_code error;
   const std::uintmax_t size = std::filesystem::file_size(place, error);

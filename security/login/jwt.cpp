@@ -3,8 +3,11 @@
 
 #include <cjose/cjose.h>
 #include <openssl/crypto.h>
+#include <openssl/evp.h>
+#include <openssl/hmac.h>
 
 #include "model/tenant.hpp"
+#include "security/login/pem_keys.hpp"
 #include "security/text.hpp"
 
 namespace braid::security {
@@ -71,6 +74,7 @@ Result<Principal, std::string> read_claims(const Json& claims, const JwtSettings
 
   Principal principal{.name = text_claim(claims, settings.user_claim),
                       .expires_ms = static_cast<std::int64_t>(std::min(expires_ms, 1e15))};
+  if (!principal.name.empty()) principal.name.insert(0, settings.user_prefix);
   if (!settings.roles_claim.empty()) principal.roles = read_roles(find_claim(claims, settings.roles_claim));
   if (settings.tenant_claim.empty()) return principal;
   principal.tenant = text_claim(claims, settings.tenant_claim);
@@ -78,16 +82,60 @@ Result<Principal, std::string> read_claims(const Json& claims, const JwtSettings
   return principal;
 }
 
+const unsigned char* bytes_of(std::string_view text) {
+  return reinterpret_cast<const unsigned char*>(text.data());
+}
+
+bool has_hmac(std::string_view secret, std::string_view algorithm, std::string_view text, std::string_view signature) {
+  const EVP_MD* const hash = algorithm == "HS256" ? EVP_sha256() : algorithm == "HS384" ? EVP_sha384() : EVP_sha512();
+  unsigned char expected[EVP_MAX_MD_SIZE];
+  unsigned size = 0;
+  return HMAC(hash, secret.data(), static_cast<int>(secret.size()), bytes_of(text), text.size(), expected, &size) &&
+         size == signature.size() && CRYPTO_memcmp(expected, signature.data(), size) == 0;
+}
+
+bool has_edwards_signature(EVP_PKEY* key, std::string_view text, std::string_view signature) {
+  const std::unique_ptr<EVP_MD_CTX, void (*)(EVP_MD_CTX*)> context(EVP_MD_CTX_new(), EVP_MD_CTX_free);
+  return context && EVP_DigestVerifyInit(context.get(), nullptr, nullptr, nullptr, key) == 1 &&
+         EVP_DigestVerify(context.get(), bytes_of(signature), signature.size(), bytes_of(text), text.size()) == 1;
+}
+
+/// RFC 8037. It is null for a key of another curve.
+std::shared_ptr<EVP_PKEY> read_edwards_key(const Json& jwk) {
+  const std::string curve = jwk.text("crv"), point = from_base64(jwk.text("x")).value_or("");
+  if (curve != "Ed25519" && curve != "Ed448") return nullptr;
+  return {EVP_PKEY_new_raw_public_key(curve == "Ed448" ? EVP_PKEY_ED448 : EVP_PKEY_ED25519, nullptr, bytes_of(point),
+                                      point.size()),
+          EVP_PKEY_free};
+}
+
 }  // namespace
 
+/// It has one of `jwk`, `edwards` and `secret`.
 struct KeySet::Key {
-  std::string id, algorithm;
+  std::string id = {}, algorithm = {};
+  bool has_any_id = false;  ///< PEM keys and secrets have no id, so they are tried for each.
   bool is_rsa = false;
-  std::shared_ptr<cjose_jwk_t> jwk;
+  std::shared_ptr<cjose_jwk_t> jwk = {};
+  std::shared_ptr<EVP_PKEY> edwards = {};
+  std::string secret = {};
+
+  bool signs_with(std::string_view name) const {
+    if (!algorithm.empty() && algorithm != name) return false;
+    if (edwards) return name == "EdDSA" || name == "Ed25519" || name == "Ed448";
+    if (!jwk) return name == "HS256" || name == "HS384" || name == "HS512";
+    return is_rsa ? name.starts_with("RS") || name.starts_with("PS") : name.starts_with("ES");
+  }
 
   bool has_signed(std::string_view token) const {
     std::string_view signature = token;
     const std::string_view header = take_until(signature, '.'), claims = take_until(signature, '.');
+    if (!jwk) {
+      const std::string_view text = token.substr(0, token.rfind('.'));
+      const std::string raw = is_base64url(signature) ? from_base64(signature).value_or("") : "";
+      return edwards ? has_edwards_signature(edwards.get(), text, raw)
+                     : has_hmac(secret, take_part(token).text("alg"), text, raw);
+    }
     const std::size_t key_bytes = (cjose_jwk_get_keysize(jwk.get(), nullptr) + 7) / 8;
     if (!is_base64url(header) || !is_base64url(claims) || !is_base64url(signature) ||
         signature.size() * 3 / 4 != (is_rsa ? 1 : 2) * key_bytes)
@@ -102,19 +150,35 @@ bool looks_like_jwt(std::string_view text) {
   return text.starts_with("eyJ") && std::count(text.begin(), text.end(), '.') == 2;
 }
 
+std::string claimed_issuer(std::string_view token) {
+  take_until(token, '.');
+  return take_part(token).text("iss");
+}
+
 Result<KeySet, std::string> KeySet::parse(std::string_view text) {
-  const Json all = parse_json(text).value_or({});
-  if (!all.find("keys")) return Unexpected{"expected a JWKS: {\"keys\": [...]}"};
+  Json all = parse_json(text).value_or({});
+  const bool is_pem = !all.find("keys") && text.find("-----BEGIN ") != std::string_view::npos;
+  if (is_pem) all = Json::Object{{"keys", jwks_of_pem(text)}};
+  if (!all.find("keys")) return Unexpected{"expected a JWKS: {\"keys\": [...]}, or public keys in PEM form"};
   KeySet set;
   for (const Json& each : all.items("keys")) {
-    const bool is_rsa = each.text("kty") == "RSA";
-    if ((!is_rsa && each.text("kty") != "EC") || each.text("use") == "enc") continue;
-    const std::string json = public_part(each);
-    const std::shared_ptr<cjose_jwk_t> jwk(cjose_jwk_import(json.data(), json.size(), nullptr), cjose_jwk_release);
-    if (!jwk || (is_rsa && cjose_jwk_get_keysize(jwk.get(), nullptr) < kLeastRsaBits)) continue;
-    set.keys_.push_back(std::make_shared<const Key>(Key{each.text("kid"), each.text("alg"), is_rsa, jwk}));
+    const std::string type = each.text("kty");
+    if (each.text("use") == "enc") continue;
+    Key key{each.text("kid"), each.text("alg"), is_pem, type == "RSA"};
+    if (type == "OKP") key.edwards = read_edwards_key(each);
+    if (type == "RSA" || type == "EC") {
+      const std::string json = public_part(each);
+      key.jwk.reset(cjose_jwk_import(json.data(), json.size(), nullptr), cjose_jwk_release);
+    }
+    const bool is_weak = key.jwk && key.is_rsa && cjose_jwk_get_keysize(key.jwk.get(), nullptr) < kLeastRsaBits;
+    if ((key.jwk || key.edwards) && !is_weak) set.keys_.push_back(std::make_shared<const Key>(std::move(key)));
   }
+  if (is_pem && set.keys_.empty()) return Unexpected{"it has no public key or certificate that is fit for signatures"};
   return set;
+}
+
+void KeySet::add_secret(const std::string& secret) {
+  if (!secret.empty()) keys_.push_back(std::make_shared<const Key>(Key{.has_any_id = true, .secret = secret}));
 }
 
 std::vector<const KeySet::Key*> KeySet::keys_for(std::string_view token) const {
@@ -123,12 +187,8 @@ std::vector<const KeySet::Key*> KeySet::keys_for(std::string_view token) const {
   const Json header = take_part(token);
   if (header.find("crit")) return found;
   const std::string id = header.text("kid"), algorithm = header.text("alg");
-  for (const auto& key : keys_) {
-    const bool fits =
-        key->is_rsa ? algorithm.starts_with("RS") || algorithm.starts_with("PS") : algorithm.starts_with("ES");
-    if (fits && (id.empty() || id == key->id) && (key->algorithm.empty() || key->algorithm == algorithm))
-      found.push_back(key.get());
-  }
+  for (const auto& key : keys_)
+    if (key->signs_with(algorithm) && (id.empty() || id == key->id || key->has_any_id)) found.push_back(key.get());
   return found;
 }
 

@@ -1,7 +1,8 @@
 // Braid, Apache-2.0.
 //
-// Tokens that somebody else has signed (RFC 7519), with RSA or ECDSA. Only keys that the operator named count: what a
-// token says about its key chooses among those, and "none" and shared secrets are no signatures (RFC 8725).
+// Tokens that somebody else has signed (RFC 7519), with RSA, ECDSA, EdDSA or HMAC. Only keys that the operator named
+// count: what a token says about its key chooses among those. "none" is no signature, and a public key never serves as
+// a shared secret (RFC 8725).
 #pragma once
 
 #include "config/settings.hpp"
@@ -11,11 +12,17 @@ namespace braid::security {
 
 bool looks_like_jwt(std::string_view text);
 
-/// Never changes, so any thread may use it.
+/// Returns the token's `iss`, which nothing has proved yet.
+std::string claimed_issuer(std::string_view token);
+
+/// Never changes once it is shared, so any thread may use it.
 class KeySet {
  public:
-  /// A JWKS (RFC 7517). Keys that are not for signatures, or too weak, are left out. The error is a sentence.
+  /// A JWKS (RFC 7517), or public keys and certificates in PEM form. Keys that are not for signatures, or too weak, are
+  /// left out. The error is a sentence.
   static Result<KeySet, std::string> parse(std::string_view text);
+  /// Also accepts tokens that are signed with this secret.
+  void add_secret(const std::string& secret);
 
   bool has_key_for(std::string_view token) const;
   /// A tenth of a millisecond and more. The error says why not, for the audit.

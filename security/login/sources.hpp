@@ -16,7 +16,7 @@ inline constexpr const char* kUnclearAnswer = ", and neither allow nor deny";
 /// POST {"username", "password"}. Yes is 200 with {"result": "allow"} and maybe "roles" and "tenant"; no is "deny",
 /// 401, 403 or 404.
 SourceAnswer ask_http_service(const SourceSettings& settings, const std::string& user, const std::string& password);
-/// A simple bind (RFC 4513, 5.1.3).
+/// A simple bind (RFC 4513, 5.1.3), as the user that the settings name or that a search finds.
 SourceAnswer ask_directory(const SourceSettings& settings, const std::string& user, const std::string& password);
 /// A file, or what an http(s) address has; a megabyte at most.
 Result<std::string, std::string> fetch_document(const SourceSettings& settings, const std::string& place);

@@ -12,8 +12,8 @@ namespace {
 
 /// "braid.USER.SECRET", the user in base64.
 constexpr std::string_view kTokenBegins = "braid.";
-/// Anybody can send tokens with keys that nobody knows, and a source that hangs would make all wait for it.
-constexpr std::int64_t kLookForKeyEveryMs = 5000, kLeftAloneMs = 1000;
+/// A source that hangs would make all wait for it.
+constexpr std::int64_t kLeftAloneMs = 1000;
 
 Verdict refused(std::string why) {
   return {Verdict::Is::refused, std::move(why)};
@@ -78,6 +78,12 @@ std::string make_token(std::string_view name, User& user) {
   return token;
 }
 
+Verifier::Verifier(const SecuritySettings& settings) : settings_(settings) {
+  for (const JwtSettings& each : settings_.more_issuers)
+    issuers_.emplace_back(each, settings_.sources, "security.jwt.issuers: " + each.issuer);
+  if (settings_.jwt.is_set()) issuers_.emplace_back(settings_.jwt, settings_.sources, "security.jwt.keys");
+}
+
 bool Verifier::can_judge(const Claim& claim, const Accounts& accounts) const {
   if (claim.by == Claim::By::signature) return accounts.find_user(claim.user) != nullptr;
   if (claim.by != Claim::By::password && claim.by != Claim::By::transport) return true;
@@ -129,8 +135,10 @@ std::optional<Verdict> Verifier::recall(const Question& question) {
 std::optional<Verdict> Verifier::compute(const Question& question) {
   const auto& [claim, accounts, now_ms] = question;
   if (is_jwt(claim)) {
-    const auto known = keys();
-    return known && known->has_key_for(claim.secret) ? std::optional(check_jwt(question)) : std::nullopt;
+    const Issuer* const issuer = issuer_of(claim.secret);
+    if (!issuer) return refused("the token has another issuer");
+    const auto known = issuer->keys();
+    return known && known->has_key_for(claim.secret) ? std::optional(check_jwt(question, *issuer)) : std::nullopt;
   }
   // A fleet that shares a password waits here all at once.
   if (auto meanwhile = recall(question)) return meanwhile;
@@ -148,17 +156,11 @@ std::optional<Verdict> Verifier::compute(const Question& question) {
 
 Verdict Verifier::consult(const Question& question, const Clock& present_ms) {
   if (!is_jwt(question.claim)) return ask_sources(question, present_ms);
-  // The issuer may have a new key. Who comes meanwhile waits for it too.
-  std::unique_lock lock(refresh_mutex_);
-  if (!is_within(kLookForKeyEveryMs, looked_for_key_ms_, present_ms())) {
-    const auto read = refresh_keys();
-    looked_for_key_ms_ = present_ms();
-    why_no_keys_ = read ? "" : read.error();
-  }
+  Issuer* const issuer = issuer_of(question.claim.secret);
+  if (!issuer) return refused("the token has another issuer");
   // Kafka's clients give up for good when they are told that their token is wrong.
-  if (!why_no_keys_.empty()) return {Verdict::Is::unavailable, why_no_keys_};
-  lock.unlock();
-  return check_jwt(question);
+  if (const auto read = issuer->look_for_new_key(present_ms); !read) return {Verdict::Is::unavailable, read.error()};
+  return check_jwt(question, *issuer);
 }
 
 Verdict Verifier::ask_sources(const Question& question, const Clock& present_ms) {
@@ -195,25 +197,26 @@ Verdict Verifier::ask_sources(const Question& question, const Clock& present_ms)
   return {Verdict::Is::unavailable, away};
 }
 
-std::shared_ptr<const KeySet> Verifier::keys() const {
-  const std::lock_guard lock(keys_mutex_);
-  return keys_;
+Issuer* Verifier::issuer_of(std::string_view token) {
+  const std::string claimed = settings_.more_issuers.empty() ? "" : claimed_issuer(token);
+  for (Issuer& each : issuers_)
+    if (each.settings.issuer == claimed || &each.settings == &settings_.jwt) return &each;
+  return nullptr;
 }
 
 Outcome<std::string> Verifier::refresh_keys() {
-  const auto text = fetch_document(settings_.sources, settings_.jwt.keys);
-  auto read = text ? KeySet::parse(*text) : Unexpected{text.error()};
-  if (!read) return Unexpected{"security.jwt.keys: " + read.error()};
-  const std::lock_guard lock(keys_mutex_);
-  keys_ = std::make_shared<const KeySet>(std::move(*read));
-  return ok;
+  std::string errors;
+  for (Issuer& each : issuers_)
+    if (const auto read = each.refresh(); !read) errors.append(errors.empty() ? "" : "; ").append(read.error());
+  if (errors.empty()) return ok;
+  return Unexpected{errors};
 }
 
-Verdict Verifier::check_jwt(const Question& question) const {
+Verdict Verifier::check_jwt(const Question& question, const Issuer& issuer) {
   const auto& [claim, accounts, now_ms] = question;
-  const auto known = keys();
+  const auto known = issuer.keys();
   if (!known) return {Verdict::Is::unavailable, "security.jwt.keys could not be read yet"};
-  auto principal = known->verify(claim.secret, settings_.jwt, now_ms);
+  auto principal = known->verify(claim.secret, issuer.settings, now_ms);
   if (!principal) return refused(principal.error());
   // Beside a password clients have to send some name, and send any.
   if (claim.by == Claim::By::token && !claim.user.empty() && claim.user != principal->name)

@@ -9,10 +9,11 @@
 #pragma once
 
 #include <atomic>
+#include <deque>
 #include <functional>
 
 #include "security/login/claim.hpp"
-#include "security/login/jwt.hpp"
+#include "security/login/issuer.hpp"
 #include "security/login/remembered.hpp"
 
 namespace braid::security {
@@ -27,7 +28,7 @@ struct Verdict {
 
 class Verifier {
  public:
-  explicit Verifier(const SecuritySettings& settings) : settings_(settings) {}
+  explicit Verifier(const SecuritySettings& settings);
 
   const SecuritySettings& settings() const { return settings_; }
 
@@ -54,18 +55,15 @@ class Verifier {
 
  private:
   bool has_sources() const { return !settings_.sources.http_url.empty() || !settings_.sources.ldap_url.empty(); }
-  bool is_jwt(const Claim& claim) const { return !settings_.jwt.keys.empty() && looks_like_jwt(claim.secret); }
-  std::shared_ptr<const KeySet> keys() const;
-  Verdict check_jwt(const Question& question) const;
+  bool is_jwt(const Claim& claim) const { return !issuers_.empty() && looks_like_jwt(claim.secret); }
+  /// Returns the issuer that the token names, or else the one of `security.jwt`. It is null if there is neither.
+  Issuer* issuer_of(std::string_view token);
+  static Verdict check_jwt(const Question& question, const Issuer& issuer);
   Verdict ask_sources(const Question& question, const Clock& present_ms);
 
   const SecuritySettings settings_;
   Remembered passwords_{100'000}, sessions_{10'000, 100};
-  mutable std::mutex keys_mutex_;
-  std::shared_ptr<const KeySet> keys_;
-  std::mutex refresh_mutex_;
-  std::int64_t looked_for_key_ms_ = 0;
-  std::string why_no_keys_;                                  ///< at that look; empty: they were read
+  std::deque<Issuer> issuers_;                               ///< That of `security.jwt` is the last.
   std::array<std::atomic<std::int64_t>, 2> failed_ms_ = {};  ///< of service and directory
 };
 

@@ -122,7 +122,7 @@ foreach(part clients certificates stream)
     ENVIRONMENT BRAID_OPTIMIZED=$<CONFIG:Release>)
 endforeach()
 # Log-in and rules, likewise. The table is walked with the clients of all three languages.
-foreach(part login login_sources rules detours access_table accounts disclosure tenant_limits tenant_borders
+foreach(part login login_sources login_directories rules detours access_table accounts disclosure tenant_limits tenant_borders
     bounded_work tls_chain)
   braid_python_suite("security ${part}" PACKAGES ${CMAKE_CURRENT_SOURCE_DIR}:${BRAID_CLIENTS_CACHE}/python/packages
     MODULES ${part}_test ENVIRONMENT BRAID_CLIENTS_CACHE=${BRAID_CLIENTS_CACHE} BRAID_OPTIMIZED=$<CONFIG:Release>)
@@ -348,11 +348,14 @@ foreach(part
     rules
     kafka mqtt amqp nats
     postgresql postgresql_changes mysql redis mongodb
+    migration
   )
   braid_python_suite("connect ${part}" PACKAGES ${CMAKE_CURRENT_SOURCE_DIR}:${BRAID_CLIENTS_CACHE}/python/packages
     MODULES connect_${part}_test ENVIRONMENT BRAID_CLIENTS_CACHE=${BRAID_CLIENTS_CACHE})
   set_tests_properties("clients: python connect ${part}" PROPERTIES LABELS "clients;long" TIMEOUT 1800)
 endforeach()
+braid_python_suite("cloud credentials" PACKAGES ${CMAKE_CURRENT_SOURCE_DIR}:${BRAID_CLIENTS_CACHE}/python/packages
+  MODULES cloud_credentials_test ENVIRONMENT BRAID_CLIENTS_CACHE=${BRAID_CLIENTS_CACHE})
 set_property(TEST "clients: python connect amqp" APPEND PROPERTY FIXTURES_REQUIRED clients_rabbitmq)
 # The same against MySQL, Valkey and MongoDB themselves, which Debian does not have.
 add_test(NAME "clients: databases packages"

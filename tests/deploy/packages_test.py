@@ -36,7 +36,7 @@ def run(*command, **options):
 
 
 def package(*arguments):
-    return run(DEPLOY / "package.py", "--braid", BINARY, "--into", scratch, "--compression", 1, *arguments).split()
+    return run(DEPLOY / "package.py", "--braid", BINARY, "--into", scratch, "--cache", scratch, "--compression", 1, *arguments).split()
 
 
 def setUpModule():
@@ -105,6 +105,15 @@ class Tar(Case):
         run(link, "topic", "create", "sensors")
         loaded = re.findall(r" (/.*\.so.*)", pathlib.Path(f"/proc/{broker.pid}/maps").read_text())
         self.assertEqual({os.path.dirname(path) for path in loaded}, {str(home / "lib")})
+        environment = dict(each.split("=", 1) for each in pathlib.Path(f"/proc/{broker.pid}/environ").read_text().split("\0") if each)
+        self.assertIn("BEGIN CERTIFICATE", pathlib.Path(environment["SSL_CERT_FILE"]).read_text())
+        self.assertIn("BEGIN CERTIFICATE", (home / "share/braid/ca-certificates.crt").read_text())
+        self.assertEqual(pathlib.Path(environment["MARIADB_PLUGIN_DIR"]).resolve(), home / "lib/libmariadb3/plugin")
+        self.assertTrue((home / "lib/libmariadb3/plugin/caching_sha2_password.so").exists())
+        # The function jq starts the program once more, through the tar's loader.
+        rule = {"name": "r", "sql": "SELECT jq('.a + 1', payload) AS b FROM \"t\"",
+                "tests": [{"message": {"topic": "t", "payload": '{"a": 1}'}, "rows": [{"b": [2]}]}]}
+        run(link, "rule", "test", "-", input=yaml.safe_dump(rule))
         self.stop(broker)
 
 
@@ -145,6 +154,13 @@ class Image(Case):
                               capture_output=True, env={"BRAID_USER": "admin", "BRAID_PASSWORD": PASSWORD})
         self.assertEqual(len(json.loads(said.stdout)), len(examples))
         self.assertNotIn("install", said.stdout)
+
+    def test_its_libraries_are_new_enough_for_kafka_4_and_current_ssh_servers(self):
+        root = self.unpack("versions")
+        for package, least in (("librdkafka1", "2.6.1"), ("libssh2-1t64", "1.11")):
+            version = re.search(r"(?m)^Version: (.*)", (root / "var/lib/dpkg/status.d" / package).read_text())[1]
+            run("dpkg", "--compare-versions", version, "ge", least)
+            self.assertTrue((root / "usr/share/doc" / package / "copyright").exists())
 
     def test_it_serves_as_its_own_user_and_asks_for_a_log_in(self):
         root = self.unpack("image")

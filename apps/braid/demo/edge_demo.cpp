@@ -17,6 +17,7 @@
 #include "apps/braid/demo/line.hpp"
 #include "apps/braid/protocols/kafka_client.hpp"
 #include "clients/mqtt_client.hpp"
+#include "model/own_command.hpp"
 
 namespace braid::cli {
 namespace {
@@ -29,7 +30,8 @@ class EdgeProcess {
  public:
   /// No other thread may exist yet.
   explicit EdgeProcess(const Settings& cloud) {
-    std::vector<std::string> words{"braid", "dev", "--set", "log.level=error"};
+    std::vector<std::string> words = own_command();
+    words.insert(words.end(), {"dev", "--set", "log.level=error"});
     for (const auto& [name, port] : {std::pair{"mqtt", cloud.mqtt.port},
                                      {"kafka", cloud.kafka.port},
                                      {"amqp", cloud.amqp.port},

@@ -2,6 +2,7 @@
 #
 # The table of commands, walked: every example of `--help` is run as it stands.
 import contextlib
+import json
 import os
 import pathlib
 import pty
@@ -105,6 +106,8 @@ class Table(CommandCase):
         (self.here / "ada.txt").write_text("a long password\n")
         (self.here / "new-password.txt").write_text("a long password\n")
         (self.here / "scenario.yaml").write_text("duration: 3s\nclients: {name: pump, protocol: mqtt, publish: a/b}\n")
+        (self.here / "orders-sink.json").write_text(json.dumps({"name": "orders", "config": {
+            "connector.class": "JdbcSinkConnector", "topics": "orders", "connection.url": "jdbc:postgresql://db/shop?user=ada"}}))
         (self.here / "mosquitto.acl").write_text("user ada\ntopic read news/#\n")
         (self.here / "mosquitto.conf").write_text("listener 1883\npassword_file mosquitto.passwd\nacl_file mosquitto.acl\n")
         self.sh("touch mosquitto.passwd; mosquitto_passwd -b mosquitto.passwd bob secret; braid topic create sensors")

@@ -7,6 +7,7 @@ import itertools
 import json
 import pathlib
 import queue
+import socket
 import struct
 import threading
 import time
@@ -184,6 +185,40 @@ class Messages(RulesCase):
         self.assertEqual(watcher.next()[1]["event"], "client.disconnected")
         steps = self.braid("trace", "message", "resize", "--exchange", "amq.direct")["steps"]
         self.assertEqual([(each["kind"], each["name"]) for each in steps], [("rule", "queue"), ("queue", "jobs")])
+
+    def test_events_have_the_fields_of_emqx(self):
+        self.start()
+        watcher, seen = self.device(subscribed="seen"), {"publish": {"name": "seen"}}
+        self.put(rule("came", 'SELECT peername, sockname, keepalive, proto_ver, clean_start FROM "$events/client_connected"', seen),
+                 rule("asked", 'SELECT topic, qos FROM "$events/session_subscribed"', seen),
+                 rule("left", 'SELECT reason, disconnected_at >= connected_at AS later FROM "$events/client_disconnected"', seen))
+        pump = self.device("pump-7", "orders/#")
+        self.assertEqual([watcher.next()[1] for _ in "12"], [
+            {"peername": "%s:%d" % pump.client.socket().getsockname(), "sockname": "%s:%d" % pump.client.socket().getpeername(),
+             "keepalive": 60, "proto_ver": 5, "clean_start": True}, {"topic": "orders/#", "qos": 1}])
+        next_reason = lambda: next(row for row in iter(lambda: watcher.next()[1], None) if "reason" in row)
+        successor = self.device("pump-7")
+        self.assertEqual(next_reason(), {"reason": "discarded", "later": True})
+        successor.close()
+        self.assertEqual(next_reason()["reason"], "normal")
+        self.device("pump-8").client.socket().shutdown(socket.SHUT_RDWR)
+        self.assertEqual(next_reason()["reason"], "tcp_closed")
+
+    def test_jq_that_never_ends_or_exhausts_its_memory_fails_and_holds_up_nobody_else(self):
+        self.start()
+        watcher, seen = self.device(subscribed="seen"), {"publish": {"name": "seen"}}
+        self.put(rule("doubled", """SELECT jq('.t[] * 2', payload) AS t FROM "good" """, seen),
+                 rule("endless", """SELECT jq('last(repeat(1))', payload) AS t FROM "endless" """, seen),
+                 rule("greedy", """SELECT jq('"x" * 2000000000 | length', payload) AS t FROM "greedy" """, seen))
+        hostile, other = self.device(), self.device()
+        for _ in range(4):
+            hostile.client.publish("endless", "{}", 1)
+        other.publish("seen", "meanwhile")
+        self.assertEqual((watcher.next()[1], len(hostile.acknowledged) < 4), ("meanwhile", True))
+        hostile.publish("greedy", "{}")
+        hostile.publish("good", {"t": [1, 2.5]})
+        self.assertEqual(watcher.next()[1], {"t": [2, 5]})
+        self.assertEqual([self.braid("rule", "show", name)["failed"] for name in ("endless", "greedy")], [4, 1])
 
     def test_foreach_headers_dropping_retaining_and_no_loops(self):
         self.start()

@@ -58,7 +58,7 @@ class Answering(http.server.BaseHTTPRequestHandler):
         self.server.requests.append(request)
         said = self.server.answer(request)
         status, body, headers = (*said, {})[:3] if isinstance(said, tuple) else (200, said or "", {})
-        body = (body if isinstance(body, str) else json.dumps(body)).encode()
+        body = body if isinstance(body, bytes) else (body if isinstance(body, str) else json.dumps(body)).encode()
         self.send_response(status)
         for name, value in {"Content-Length": len(body), **headers}.items():
             self.send_header(name, value)

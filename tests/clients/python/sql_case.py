@@ -33,6 +33,17 @@ class SqlSinkTests:
         self.drained("typed")
         self.assertEqual(self.sql("SELECT unknown FROM typed WHERE n = 3"), [("6",)])
 
+    def test_a_table_for_each_topic_is_created_and_gets_a_column_for_each_new_field(self):
+        for topic in ("auto_a", "auto_b"):
+            self.produce(self.topic(topic), [("1", '{"n": 1, "later": null, "a b; DROP": 1}'), ("2", '{"n": 2.5}')])
+        self.apply(self.sink_settings("auto", **{"from.topics": "auto_a, auto_b"}, table="made_${topic}", keys="id", auto_create=True))
+        self.drained("auto")
+        self.produce("auto_b", [("1", '{"later": "now"}'), ("2", None)])
+        self.drained("auto")
+        self.assertEqual(self.sql("SELECT * FROM made_auto_a ORDER BY id"), [("1", "1"), ("2", "2.5")])
+        self.assertEqual(self.sql("SELECT id, n, later FROM made_auto_b"), [("1", "1", "now")])
+        self.assertIn("only `topic`", self.probe(self.sink_settings("auto", table="${payload.table}")))
+
     def test_case_does_not_matter_and_a_field_without_a_column_is_reported(self):
         self.sql("CREATE TABLE cased (deviceid TEXT, n INT)")
         self.sink("cased", ['{"deviceId": "a", "N": 2, "n": 1, "colour": "red"}'], table="cased")

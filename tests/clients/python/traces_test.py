@@ -131,11 +131,19 @@ class Traces(CommandCase):
 
     def test_a_collector_that_hangs_or_refuses_holds_nobody_up(self):
         self.collector.may_answer.clear()
-        self.collector.status = 503
+        self.collector.status = 400
         self.sh(f"seq 20000 | braid mqtt pub live -H traceparent={SAMPLED}")
         self.collector.may_answer.set()
         eventually(lambda: self.spans_counted("dropped") == 20000, lambda: self.spans_counted("dropped"))
         self.assertIn("spans are dropped", self.broker.text())
+
+    def test_an_export_is_repeated_while_the_collector_is_unavailable(self):
+        self.collector.status = 503
+        self.sh(f"braid mqtt pub live 1 -H traceparent={SAMPLED}")
+        eventually(lambda: len(self.collector.spans) >= 2)
+        self.collector.status = 200
+        eventually(lambda: self.spans_counted("exported") == 1)
+        self.assertEqual((len({span.span_id for span in self.collector.spans}), self.spans_counted("dropped")), (1, 0))
 
 
 class Logs(CommandCase):
