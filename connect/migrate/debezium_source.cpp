@@ -122,6 +122,7 @@ void translate_debezium_source(Draft& draft) {
                    "new topics get the broker's defaults; create them first for other settings");
   draft.note_given({"signal.*", "notification.*"}, Outcome::differs,
                    "Braid has no signals, incremental snapshots or notifications");
+  draft.note_given({"slot.failover"}, Outcome::differs, "a slot that Braid creates is not copied to standby servers");
   draft.note_given({"heartbeat.*"}, Outcome::differs,
                    "the slot advances without heartbeats, and there is no heartbeat topic");
   draft.note_given({"poll.interval.ms", "max.batch.size", "max.queue.*", "snapshot.fetch.size", "snapshot.max.threads",

@@ -170,6 +170,7 @@ void translate_jdbc_sink(Draft& draft, bool is_debezium) {
   RecordExpressions& record = draft.record;
   if (is_debezium) {
     // This sink also reads change events, in which the row of a deletion is null.
+    if (record.value.starts_with("CASE")) record.value = '(' + record.value + ')';
     record.conditions.push_back("NOT (is_map(" + record.value + ".source) AND " + record.value +
                                 (deletes ? ".op = 't')" : ".op IN ('t', 'd'))"));
     record.value =

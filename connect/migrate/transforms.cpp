@@ -50,7 +50,7 @@ struct Step {
 };
 
 std::string when(const std::string& condition, const std::string& then, const std::string& otherwise) {
-  return then == otherwise ? then : "(CASE WHEN " + condition + " THEN " + then + " ELSE " + otherwise + " END)";
+  return then == otherwise ? then : "CASE WHEN " + condition + " THEN " + then + " ELSE " + otherwise + " END";
 }
 
 /// Kafka Connect's transforms leave a null as it is.

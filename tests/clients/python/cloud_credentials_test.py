@@ -213,7 +213,7 @@ class Connectors(CloudCase):
         self.apply(self.sink(clouds[-1], "webhook"))
         clouds.append(Cloud(self, "aws_instance"))
         clouds[-1].store.answer = lambda request: clouds[-1].serve(request) or {"FailedRecordCount": 0, "Records": [{"SequenceNumber": "1"}]}
-        self.apply(self.sink(clouds[-1], "kinesis", region="eu-west-1", stream="s", url=clouds[-1].store.url, **{"batch.count": 1}))
+        self.apply(self.sink(clouds[-1], "kinesis", region="eu-west-1", target="s", url=clouds[-1].store.url, **{"batch.count": 1}))
         self.keep_writing(["in"], lambda: all(cloud.renewals() >= 3 for cloud in clouds))
         self.assertEqual([cloud.source for cloud in clouds if cloud.refused], [])
 

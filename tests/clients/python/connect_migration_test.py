@@ -88,7 +88,7 @@ class Migration(DatabaseCase):
         self.assertEqual(self.sql("SELECT * FROM typed"), [("1970-01-03", "2023-11-14 22:13:20+00")])
 
     def test_an_s3_sink_transforms_records_and_partitions_them_by_time(self):
-        store = StandIn(self)
+        store = StandIn(self, lambda request: "<ListBucketResult></ListBucketResult>" * (request.method == "GET"))
         record = {"card": "4111", "pin": 7, "n": "5", "at": "2024-03-01 10:20:30", "where": {"site": {"id": 9}}, "drop": 1}
         self.produce(self.topic("pay"), [("a", json.dumps({"data": record}), {"keep": "1"}), ("b", '{"data": {}}')], timestamp=1_700_000_000_000)
         steps = transforms(
@@ -141,7 +141,8 @@ class Migration(DatabaseCase):
         self.assertEqual([(each["op"], each["after"]) for each in events], [("r", {"id": 1} | expected), ("c", {"id": 2} | expected)])
 
     def test_flattened_changes_of_tables_that_match_a_pattern_reach_debeziums_jdbc_sink(self):
-        self.sql("CREATE DATABASE origin")
+        self.sql("ALTER ROLE braid SUPERUSER; CREATE DATABASE origin", "admin")  # Only a superuser can publish all tables.
+        self.addCleanup(self.sql, "ALTER ROLE braid NOSUPERUSER", "admin")
         in_origin = "\\connect origin\n"
         self.sql(in_origin + "CREATE TABLE item_a (id INT PRIMARY KEY, n INT); CREATE TABLE other (id INT PRIMARY KEY);"
                  "INSERT INTO item_a VALUES (1, 1), (2, 2); INSERT INTO other VALUES (1)")
