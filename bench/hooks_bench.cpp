@@ -52,7 +52,9 @@ struct Hooked {
     const auto look = [](ext::Message& message) {
       return message.value().empty() ? ext::Verdict::drop : ext::Verdict::pass;
     };
-    extension.goes_on_when_slow = true;  // the machine may be busy
+    const auto code = std::make_shared<ExtensionCode>();
+    code->goes_on_when_slow = true;  // the machine may be busy
+    extension.install(code);
     Hooks::of(services).add_before_store(extension, look);
     Hooks::of(services).add_before_delivery(extension, look);
   }

@@ -76,7 +76,10 @@ class Libraries:
     def copy_licences(self, share: pathlib.Path) -> dict[str, str]:
         """Returns the record of each package that the libraries are from, as in dpkg's status file."""
         records = {}
-        for root, packages in ((pathlib.Path("/"), self._installed_packages()), (self.newer_root, self._newer_packages())):
+        for root, packages in (
+            (pathlib.Path("/"), self._installed_packages()),
+            (self.newer_root, self._newer_packages()),
+        ):
             for package, record in packages.items():
                 (share / "doc" / package).mkdir(parents=True, exist_ok=True)
                 shutil.copyfile(root / "usr/share/doc" / package / "copyright", share / "doc" / package / "copyright")

@@ -141,12 +141,12 @@ def make_tar(build, tree, options):
     put(top / "libexec/braid", build.binary, 0o755)
     put(top / "bin/braid", f"""#!/bin/sh
 top=$(dirname "$(readlink -f "$0")")/..
-# The libraries look only where Debian has these files. The system's CA certificates come before the tar's.
+# The libraries look for CA certificates only where Debian has them. The system's come before the tar's.
 for file in /etc/ssl/certs/ca-certificates.crt /etc/pki/tls/certs/ca-bundle.crt /etc/ssl/ca-bundle.pem /etc/ssl/cert.pem \\
   "$top/share/braid/ca-certificates.crt"; do
   [ -r "$file" ] && break
 done
-export SSL_CERT_FILE="${{SSL_CERT_FILE:-$file}}" MARIADB_PLUGIN_DIR="${{MARIADB_PLUGIN_DIR:-$top/lib/libmariadb3/plugin}}"
+export SSL_CERT_FILE="${{SSL_CERT_FILE:-$file}}"
 exec "$top/lib/{os.path.basename(build.loader)}" --library-path "$top/lib" "$top/libexec/braid" "$@"
 """, 0o755)
     build.put_libraries(top / "lib", top / "share")

@@ -223,7 +223,9 @@ const Driver& sftp_driver() {
   static const std::vector<Option> options = formats::Layout::options_with(
       {{"url", text, nullptr, "sftp://HOST:PORT"},
        {"directory", text, nullptr, "An existing directory on the server, as an absolute path."},
-       {"host_key", text, nullptr, "The fingerprints of the server's keys, as `ssh-keygen -l` shows them."},
+       {"host_key", text, nullptr,
+        "The fingerprints of all of the server's keys, as `ssh-keygen -l` shows them. The server may present any of "
+        "them."},
        {"user", text, nullptr, "The user name."},
        {"password", secret, "", "The password of the user or of the key."},
        {"key", text, "", "A private key file to authenticate with."}});

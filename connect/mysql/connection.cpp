@@ -1,9 +1,12 @@
 // Braid, Apache-2.0.
 #include "connect/mysql/connection.hpp"
 
+#include <dlfcn.h>
 #include <mysql.h>
+#include <unistd.h>
 
 #include <algorithm>
+#include <cstdlib>
 
 #include "config/units.hpp"
 #include "connect/database/server_options.hpp"
@@ -162,6 +165,12 @@ class Connection final : public database::SqlSession {
     const auto set_file = [&](mysql_option option, const char* name) {
       if (!options.text(name).empty()) set(option, options.text(name).c_str());
     };
+    // The library looks for its log-in plugins only where Debian has them. The tar has them beside the library.
+    if (Dl_info library{}; !std::getenv("MARIADB_PLUGIN_DIR") &&
+                           ::dladdr(reinterpret_cast<void*>(client().mysql_options), &library) != 0) {
+      const std::string path = library.dli_fname, folder = path.substr(0, path.rfind('/')) + "/libmariadb3/plugin";
+      if (::access(folder.c_str(), X_OK) == 0) set(MYSQL_PLUGIN_DIR, folder.c_str());
+    }
     for (const auto each : {MYSQL_OPT_CONNECT_TIMEOUT, MYSQL_OPT_READ_TIMEOUT, MYSQL_OPT_WRITE_TIMEOUT})
       set(each, &timeout_s_);
     const unsigned never = 0, tcp = MYSQL_PROTOCOL_TCP;

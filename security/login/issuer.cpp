@@ -37,7 +37,7 @@ Result<std::string, std::string> Issuer::fetch_keys() const {
   auto text = fetch_document(sources_, place);
   const Json configuration = text ? parse_json(*text).value_or({}) : Json();
   if (!configuration.find("jwks_uri")) return text;
-  if (issuer.empty() || configuration.text("issuer") != issuer)
+  if (!issuer.empty() && configuration.text("issuer") != issuer)
     return Unexpected{"the OpenID configuration is for the issuer '" + configuration.text("issuer").substr(0, 200) +
                       "', which the settings do not name"};
   const std::string url = configuration.text("jwks_uri");

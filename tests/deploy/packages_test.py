@@ -108,7 +108,6 @@ class Tar(Case):
         environment = dict(each.split("=", 1) for each in pathlib.Path(f"/proc/{broker.pid}/environ").read_text().split("\0") if each)
         self.assertIn("BEGIN CERTIFICATE", pathlib.Path(environment["SSL_CERT_FILE"]).read_text())
         self.assertIn("BEGIN CERTIFICATE", (home / "share/braid/ca-certificates.crt").read_text())
-        self.assertEqual(pathlib.Path(environment["MARIADB_PLUGIN_DIR"]).resolve(), home / "lib/libmariadb3/plugin")
         self.assertTrue((home / "lib/libmariadb3/plugin/caching_sha2_password.so").exists())
         # The function jq starts the program once more, through the tar's loader.
         rule = {"name": "r", "sql": "SELECT jq('.a + 1', payload) AS b FROM \"t\"",

@@ -1,7 +1,7 @@
 # Braid, Apache-2.0.
 #
-# Tiered storage and connectors get credentials as each cloud issues them. Every endpoint is a mock on loopback, and every
-# source names its endpoint, so no test can reach a metadata service.
+# Tiered storage and connectors get credentials as each cloud issues them. Every endpoint is a mock on loopback, and
+# every source names its endpoint, so no test can reach a metadata service.
 import base64
 import datetime
 import hashlib
@@ -60,7 +60,9 @@ class Cloud:
         if self.source == "aws_web_identity":
             same((asked["Action"], asked["RoleArn"]), ("AssumeRoleWithWebIdentity", "arn:aws:iam::1:role/braid"))
             parts = {"AccessKeyId": name, "SecretAccessKey": "s", "SessionToken": name, "Expiration": until}
-            return "<Credentials>" + "".join(f"<{key}>{value}</{key}>" for key, value in parts.items()) + "</Credentials>"
+            return (
+                "<Credentials>" + "".join(f"<{key}>{value}</{key}>" for key, value in parts.items()) + "</Credentials>"
+            )
         if self.source.startswith("aws"):
             return {"AccessKeyId": name, "SecretAccessKey": "s", "Token": name, "Expiration": until}
         if self.source == "google_workload":
@@ -84,7 +86,11 @@ class Cloud:
         self.used.append(name)
         key, _, query = request.path.partition("?")
         if query:
-            return "<EnumerationResults></EnumerationResults>" if "comp=list" in query else "<ListBucketResult></ListBucketResult>"
+            return (
+                "<EnumerationResults></EnumerationResults>"
+                if "comp=list" in query
+                else "<ListBucketResult></ListBucketResult>"
+            )
         if request.method == "PUT":
             self.case.assertEqual(base64.b64decode(request.headers["Content-MD5"]), hashlib.md5(request.body).digest())
             self.hold(request)
@@ -190,7 +196,12 @@ class TieredStorage(CloudCase):
             self.assertIn(said, self.check_settings(f"tier.stores={json.dumps([store])}"))
 
     def check_settings(self, setting):
-        done = subprocess.run([os.environ["BRAID_BINARY"], "serve", "--check", "--set", setting], capture_output=True, text=True, check=False)
+        done = subprocess.run(
+            [os.environ["BRAID_BINARY"], "serve", "--check", "--set", setting],
+            capture_output=True,
+            text=True,
+            check=False,
+        )
         self.assertNotEqual(done.returncode, 0)
         return done.stderr
 
@@ -202,7 +213,14 @@ class Connectors(CloudCase):
 
     def sink(self, cloud, kind, **more):
         options = self.options_of(cloud.source) | {"source": cloud.source, "url": cloud.issuer.url}
-        return {"name": f"{kind}-{cloud.source}", "type": kind, "from.topics": "in", "batch.time": "1ms", "url": cloud.store.url + "/b", "credentials": options} | more
+        return {
+            "name": f"{kind}-{cloud.source}",
+            "type": kind,
+            "from.topics": "in",
+            "batch.time": "1ms",
+            "url": cloud.store.url + "/b",
+            "credentials": options,
+        } | more
 
     def test_sinks_use_each_source_and_renew_it(self):
         self.start_connectors()
@@ -212,8 +230,14 @@ class Connectors(CloudCase):
         clouds.append(Cloud(self, "google_workload"))
         self.apply(self.sink(clouds[-1], "webhook"))
         clouds.append(Cloud(self, "aws_instance"))
-        clouds[-1].store.answer = lambda request: clouds[-1].serve(request) or {"FailedRecordCount": 0, "Records": [{"SequenceNumber": "1"}]}
-        self.apply(self.sink(clouds[-1], "kinesis", region="eu-west-1", target="s", url=clouds[-1].store.url, **{"batch.count": 1}))
+        clouds[-1].store.answer = lambda request: (
+            clouds[-1].serve(request) or {"FailedRecordCount": 0, "Records": [{"SequenceNumber": "1"}]}
+        )
+        self.apply(
+            self.sink(
+                clouds[-1], "kinesis", region="eu-west-1", target="s", url=clouds[-1].store.url, **{"batch.count": 1}
+            )
+        )
         self.keep_writing(["in"], lambda: all(cloud.renewals() >= 3 for cloud in clouds))
         self.assertEqual([cloud.source for cloud in clouds if cloud.refused], [])
 
@@ -240,12 +264,20 @@ class Connectors(CloudCase):
                     return 403, {"RemoteException": {"exception": "StandbyException"}}
                 if "op=CREATE" in request.path:
                     return 307, "", {"Location": data_node.url + request.path}
-                return {"FileStatuses": {"FileStatus": []}} if "op=LIST" in request.path else "" if "renameoptions" in request.path else {"boolean": True}
+                return (
+                    {"FileStatuses": {"FileStatus": []}}
+                    if "op=LIST" in request.path
+                    else ""
+                    if "renameoptions" in request.path
+                    else {"boolean": True}
+                )
 
             return StandIn(self, answer).url
 
         urls = f"{name_node(0)}, {name_node(1)}"
-        self.apply({"name": "hdfs", "type": "hdfs", "from.topics": "in", "batch.time": "1ms", "url": urls, "user": "braid"})
+        self.apply(
+            {"name": "hdfs", "type": "hdfs", "from.topics": "in", "batch.time": "1ms", "url": urls, "user": "braid"}
+        )
         for number in (1, 0):
             active[0] = number
             self.produce("in", [str(number)])

@@ -13,7 +13,9 @@ class Habits(CommandCase):
     def test_a_file_comes_as_an_operand_or_with_f(self):
         self.start()
         (self.here / "rule.yaml").write_text('{name: all, sql: SELECT * FROM "a"}')
-        self.assertRegex(self.sh("braid rule apply rule.yaml; braid rule apply -f - < rule.yaml"), "(?s)created.*unchanged")
+        self.assertRegex(
+            self.sh("braid rule apply rule.yaml; braid rule apply -f - < rule.yaml"), "(?s)created.*unchanged"
+        )
         for noun in ("rule", "connect"):
             for words in ("", "rule.yaml -f rule.yaml"):
                 self.assertIn("either FILE or -f FILE", self.sh(f"braid {noun} apply {words}", 2))
@@ -27,7 +29,9 @@ class Habits(CommandCase):
         self.assertRegex(self.sh("braid topic list --no-headers"), r"^orders +1 +3 +\d+ ?B +retention.ms=1000000\n$")
         for form in ("--all", "-o name", "-o json"):
             self.assertIn("__consumer_offsets", self.sh(f"braid topic list {form}"))
-        self.assertRegex(self.sh("braid topic describe orders"), r"(?s)\nPARTITION .*\nSETTING +VALUE\nretention.ms +1000000 +set\n$")
+        self.assertRegex(
+            self.sh("braid topic describe orders"), r"(?s)\nPARTITION .*\nSETTING +VALUE\nretention.ms +1000000 +set\n$"
+        )
         self.assertIn("cleanup.policy", self.sh("braid topic describe orders --all"))
 
     def test_tail_shows_a_kafka_records_own_key_and_says_what_it_leaves_out(self):
@@ -40,7 +44,9 @@ class Habits(CommandCase):
 
     def create_user_on_terminal(self, *typed):
         ours, theirs = pty.openpty()
-        process = subprocess.Popen([BINARY, "user", "create", "ada"], env=self.env, stdin=theirs, stdout=theirs, stderr=theirs)
+        process = subprocess.Popen(
+            [BINARY, "user", "create", "ada"], env=self.env, stdin=theirs, stdout=theirs, stderr=theirs
+        )
         os.close(theirs)
         shown, answers = b"", list(typed)
         with open(ours, "r+b", buffering=0) as terminal, contextlib.suppress(OSError):  # A terminal ends with EIO.
@@ -61,13 +67,19 @@ class Habits(CommandCase):
 
     def test_schemas_of_all_languages(self):
         self.start()
-        for name, text in {"a.avsc": '"int"', "b.avsc": '"string"', "c.json": '{"type": "object", "properties": {}}',
-                           "d.proto": 'syntax = "proto3"; message D { int32 n = 1; }',
-                           "e.proto": 'syntax = "proto3"; import "d.proto"; message E { D d = 1; }'}.items():
+        for name, text in {
+            "a.avsc": '"int"',
+            "b.avsc": '"string"',
+            "c.json": '{"type": "object", "properties": {}}',
+            "d.proto": 'syntax = "proto3"; message D { int32 n = 1; }',
+            "e.proto": 'syntax = "proto3"; import "d.proto"; message E { D d = 1; }',
+        }.items():
             (self.here / name).write_text(text)
         self.sh("set -e; for file in a.avsc c.json d.proto; do braid schema register ${file%.*} $file; done")
         self.sh("braid schema register e e.proto --reference d.proto=d:1")
-        self.assertEqual([it["type"] for it in self.json("braid schema list")], ["AVRO", "JSON", "PROTOBUF", "PROTOBUF"])
+        self.assertEqual(
+            [it["type"] for it in self.json("braid schema list")], ["AVRO", "JSON", "PROTOBUF", "PROTOBUF"]
+        )
         self.assertIn("message D", self.sh("braid schema show d"))
         checked = self.tries("braid schema check a b.avsc")
         self.assertEqual((checked.returncode, checked.stdout.splitlines()[0]), (1, "not compatible"))
@@ -80,16 +92,25 @@ class Habits(CommandCase):
 
     def test_a_database_url_is_checked_without_showing_its_password(self):
         def validate(url, code, more=""):
-            return self.sh("braid connect validate --offline -f -", code,
-                           input=f"name: a\ntype: mysql\nfrom.topics: a\ntable: t\nurl: '{url}'\n{more}")
+            return self.sh(
+                "braid connect validate --offline -f -",
+                code,
+                input=f"name: a\ntype: mysql\nfrom.topics: a\ntable: t\nurl: '{url}'\n{more}",
+            )
 
         for url in ("mysql://u:p@h/d", "jdbc:mariadb://[::1]:3307/d?user=u&useSSL=true", "${env:DATABASE_URL}"):
             self.assertIn("valid", validate(url, 0))
         self.assertIn("valid", validate("mysql://u@h/d", 0, "password: ${env:PASSWORD}"))
-        for url, problem in {"postgres://u:hunter2@h/d": "begins with mysql://", "mysql://u:hunter2/x@h/d": "percent form",
-                             "mysql://u:hunter2?x@h/d": "percent form", "mysql://u:hunter2%@h/d": "percent form",
-                             "mysql://u:hunter2@a,b/d": "one host", "mysql://u:hunter2@h/d?pool=5": "'pool' is not supported",
-                             "mysql://u:hunter2@h": "database: this option is required", "mysql://u:hunter2@h:99999/d": "port: expected"}.items():
+        for url, problem in {
+            "postgres://u:hunter2@h/d": "begins with mysql://",
+            "mysql://u:hunter2/x@h/d": "percent form",
+            "mysql://u:hunter2?x@h/d": "percent form",
+            "mysql://u:hunter2%@h/d": "percent form",
+            "mysql://u:hunter2@a,b/d": "one host",
+            "mysql://u:hunter2@h/d?pool=5": "'pool' is not supported",
+            "mysql://u:hunter2@h": "database: this option is required",
+            "mysql://u:hunter2@h:99999/d": "port: expected",
+        }.items():
             with self.subTest(url):
                 said = validate(url, 1)
                 self.assertIn(problem, said)

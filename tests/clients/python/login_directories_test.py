@@ -105,17 +105,34 @@ class Directories(RolesCase):
         self.addCleanup(ports.name.close)
         lines = [f"include /etc/ldap/schema/{name}.schema" for name in ("core", "cosine", "inetorgperson", "nis")]
         if has_tls:
-            lines += [f"TLSCertificateFile {identity.certificate}", f"TLSCertificateKeyFile {identity.key}", "security tls=1"]
-        lines += ["database ldif", "suffix dc=corp", f"directory {here}", "access to * by dn=cn=service,dc=corp read by anonymous auth"]
+            lines += [
+                f"TLSCertificateFile {identity.certificate}",
+                f"TLSCertificateKeyFile {identity.key}",
+                "security tls=1",
+            ]
+        lines += [
+            "database ldif",
+            "suffix dc=corp",
+            f"directory {here}",
+            "access to * by dn=cn=service,dc=corp read by anonymous auth",
+        ]
         (here / "slapd.conf").write_text("\n".join(lines) + "\n")
         added = run("/usr/sbin/slapadd", "-f", here / "slapd.conf", input=ENTRIES)
         self.assertEqual(added.returncode, 0, added.stderr)
         url = f"ldap://{HOST}:{ports.numbers[0]}"
-        directory = self.enterContext(subprocess.Popen(["/usr/sbin/slapd", "-d0", "-f", here / "slapd.conf", "-h", url]))
+        directory = self.enterContext(
+            subprocess.Popen(["/usr/sbin/slapd", "-d0", "-f", here / "slapd.conf", "-h", url])
+        )
         self.addCleanup(directory.kill)
         eventually(lambda: self.enterContext(socket.socket()).connect_ex((HOST, ports.numbers[0])) == 0)
-        usual = {"url": url, "start_tls": "true", "bind_dn": "cn=service,dc=corp", "bind_password": "searching",
-                 "users_dn": "ou=north,dc=corp; ou=south,dc=corp", "groups_dn": "ou=groups,dc=corp"}
+        usual = {
+            "url": url,
+            "start_tls": "true",
+            "bind_dn": "cn=service,dc=corp",
+            "bind_password": "searching",
+            "users_dn": "ou=north,dc=corp; ou=south,dc=corp",
+            "groups_dn": "ou=groups,dc=corp",
+        }
         given = usual | dict(each.split("=", 1) for each in settings)
         self.start_with_roles(*(f"security.ldap.{name}={value}" for name, value in given.items()))
 
@@ -167,7 +184,10 @@ class Issuers(RolesCase):
         class Provider(http.server.BaseHTTPRequestHandler):
             def do_GET(self):
                 issuer = issuer_at(self.server.server_port)
-                documents = {"/realm/.well-known/openid-configuration": {"issuer": issuer, "jwks_uri": issuer + "/moved"}, "/keys": jwks}
+                documents = {
+                    "/realm/.well-known/openid-configuration": {"issuer": issuer, "jwks_uri": issuer + "/moved"},
+                    "/keys": jwks,
+                }
                 body = json.dumps(documents.get(self.path)).encode()
                 self.send_response(200 if self.path in documents else 302)
                 self.send_header("Location", "/keys")
@@ -179,17 +199,29 @@ class Issuers(RolesCase):
 
     def test_each_issuer_has_its_own_kind_of_key_and_cannot_sign_for_another(self):
         edwards, secret, pem = ed25519.Ed25519PrivateKey.generate(), "s" * 32, rsa.generate_private_key(65537, 2048)
-        public = pem.public_key().public_bytes(serialization.Encoding.PEM, serialization.PublicFormat.SubjectPublicKeyInfo)
+        public = pem.public_key().public_bytes(
+            serialization.Encoding.PEM, serialization.PublicFormat.SubjectPublicKeyInfo
+        )
         (file := self.broker.directory / "issuer.pem").write_bytes(public)
         issuer_at = "https://localhost:{}/realm".format
         discovered = issuer_at(self.serve_provider("localhost", edwards, issuer_at))
-        more = [{"issuer": "shared", "secret": secret, "roles_claim": "roles", "user_prefix": "shared-"},
-                {"issuer": "file", "keys": str(file), "roles_claim": "roles"}]
-        self.start_with_roles(f"security.jwt.issuer={discovered}", "security.jwt.roles_claim=roles", f"security.jwt.issuers={json.dumps(more)}")
+        more = [
+            {"issuer": "shared", "secret": secret, "roles_claim": "roles", "user_prefix": "shared-"},
+            {"issuer": "file", "keys": str(file), "roles_claim": "roles"},
+        ]
+        self.start_with_roles(
+            f"security.jwt.issuer={discovered}",
+            "security.jwt.roles_claim=roles",
+            f"security.jwt.issuers={json.dumps(more)}",
+        )
         signers = {discovered: (edwards, "EdDSA"), "shared": (secret, "HS256"), "file": (pem, "RS256")}
         for signer, key in signers.items():
             for issuer in (*signers, "unknown"):
-                self.assertEqual(self.ask(None, token_of(*key, issuer, "direct"))[0], 200 if issuer == signer else 401, (signer, issuer))
+                self.assertEqual(
+                    self.ask(None, token_of(*key, issuer, "direct"))[0],
+                    200 if issuer == signer else 401,
+                    (signer, issuer),
+                )
         self.rules("allow user:shared-ada all topic:outer")
         self.assertEqual(self.roles_of(None, token_of(secret, "HS256", "shared", "listed")), ["outer", "listed"])
         self.assertEqual(self.roles_of(None, token_of(pem, "RS256", "file", "listed")), ["listed"])
