@@ -15,11 +15,11 @@ from http_calls import SCHEMA, HttpCase, example
 from secured import basic
 
 ROOT = pathlib.Path(__file__).parents[3]
-# A node that is alone has nothing to give up, and is to stay alone; the tests of clusters and links make these calls.
+# A node that is alone has nothing to give up, and is to stay alone; the tests of clusters, links and extensions make these calls.
 REFUSED = {"DELETE /api/v1/nodes/*": 400, "POST /api/v1/cluster/join-tokens": 400, "PUT /api/v1/nodes/*/drain": 400,
            "DELETE /api/v1/nodes/*/drain": 400, "PUT /api/v1/cluster/replicas": 400, "DELETE /api/v1/cluster/replicas": 400,
            "PUT /api/v1/cluster/leader": 400, "PUT /api/v1/shards/*/leader": 404, "POST /api/v1/storage/restore": 404,
-           "DELETE /api/v1/sites/*": 404}
+           "DELETE /api/v1/sites/*": 404, "POST /api/v1/extensions/*/restart": 404, "POST /api/v1/extensions/*/reload": 404}
 # Not a GET, and no change of anything but the caller's own session or password.
 HARMLESS = {"POST /api/v1/session", "DELETE /api/v1/session", "POST /api/v1/session/password",
             "POST /api/v1/rules/test", "POST /subjects/*",

@@ -44,7 +44,7 @@ struct Reading final : Message {
 /// As cases.txt writes it.
 std::string outcome_of(std::string source, const Reading& message) {
   const Fixed surroundings;
-  Evaluation evaluation(message, {}, &surroundings);
+  Evaluation evaluation(message, source.starts_with("jq(") ? budget_off_loop : Budget{}, &surroundings);
   const auto failed = [&](const Problem& problem) { return "! " + describe(problem, source); };
   const auto shown = [&](Value value) {
     Evaluation roomy(message, budget_off_loop);
