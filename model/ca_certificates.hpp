@@ -13,6 +13,7 @@ namespace braid {
 
 /// Returns the file that SSL_CERT_FILE names, or else the system's bundle. It is empty if there is none.
 inline std::string system_ca_file() {
+  // NOLINTNEXTLINE(concurrency-mt-unsafe): no thread changes the environment.
   if (const char* const named = std::getenv("SSL_CERT_FILE"); named && *named) return named;
   for (const char* path : {"/etc/ssl/certs/ca-certificates.crt", "/etc/pki/tls/certs/ca-bundle.crt",
                            "/etc/ssl/ca-bundle.pem", "/etc/ssl/cert.pem"})

@@ -29,6 +29,7 @@ struct Failure {
 };
 
 std::string given_or_variable(const std::string& given, const char* variable) {
+  // NOLINTNEXTLINE(concurrency-mt-unsafe): no thread changes the environment.
   const char* const value = given.empty() ? std::getenv(variable) : given.c_str();
   return value ? value : "";
 }

@@ -196,7 +196,10 @@ std::optional<std::string> ScriptActors::find_type_without_record_handler() {
 
 ext::Turn& ScriptActors::use_turn(lua_State* state, std::size_t bytes) {
   ScriptActors& script = of(state);
-  if (!script.turn_) luaL_error(state, "an actor is used outside of its handlers");
+  if (!script.turn_) {
+    luaL_error(state, "an actor is used outside of its handlers");
+    __builtin_unreachable();  // Lua does not declare that it throws.
+  }
   script.turn_bytes_ += kEffectBytes + script.turn_->key().size() + bytes;
   if (script.turn_bytes_ > kMostTurnBytes) luaL_error(state, "one handler sends more than 4 MiB");
   return *script.turn_;

@@ -220,10 +220,11 @@ class ActorType {
 /// Each activation begins as a copy of the prototype, which can carry settings.
 template <class Derived>
 ActorType<Derived> add_actor(Definition& it, const Derived& prototype = {}) {
-  const Definition::Actors::Activate activate = [prototype](std::optional<std::string_view> stored) {
+  Definition::Actors::Activate activate = [prototype](std::optional<std::string_view> stored) {
     return std::make_unique<TypedActivation<Derived>>(prototype, stored);
   };
-  it.actors().add_type(std::string(encoding::name_of<Derived>()), [activate](Host&) { return activate; });
+  it.actors().add_type(std::string(encoding::name_of<Derived>()),
+                       [activate = std::move(activate)](Host&) { return activate; });
   return ActorType<Derived>(it.actors());
 }
 

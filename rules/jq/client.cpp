@@ -27,6 +27,7 @@ constexpr std::chrono::seconds kStartAndCompile(2);
 
 /// Every program that can evaluate rules links this, and so can be its own worker before it does anything else.
 [[gnu::constructor]] void become_worker_if_asked() {
+  // NOLINTNEXTLINE(concurrency-mt-unsafe): no thread changes the environment.
   if (std::getenv(kJqWorkerVariable)) serve_jq_requests();
 }
 
@@ -40,6 +41,7 @@ class Worker {
     words.emplace_back("jq-worker");
     // A program can read the environment, so the worker gets none of the broker's secrets.
     std::vector<std::string> variables{std::string(kJqWorkerVariable) + "=1"};
+    // NOLINTNEXTLINE(concurrency-mt-unsafe): no thread changes the environment.
     if (const char* const path = std::getenv("LD_LIBRARY_PATH"))
       variables.push_back(std::string("LD_LIBRARY_PATH=") + path);
     const auto pointers_to = [](std::vector<std::string>& texts) {

@@ -1,6 +1,7 @@
 // Braid, Apache-2.0.
 //
 // `braid migrate kafka-connect` translates the configurations of Kafka Connect connectors into a file of connectors.
+#include <algorithm>
 #include <array>
 #include <cstddef>
 #include <cstdint>
@@ -25,9 +26,9 @@ connect::Settings read_properties(const std::string& file, const std::string& te
   connect::Settings config;
   std::string entry;
   for (std::size_t at = 0; at <= text.size();) {
-    const std::size_t end = std::min(text.find('\n', at), text.size());
+    const std::size_t end = std::min(text.find_first_of("\r\n", at), text.size());
     const std::string line = trimmed(text.substr(at, end - at));
-    at = end + 1;
+    at = end + (text.compare(end, 2, "\r\n") == 0 ? 2 : 1);
     if (entry.empty() && (line.empty() || line[0] == '#' || line[0] == '!')) continue;
     bool is_escaped = false;
     for (const char each : line) {

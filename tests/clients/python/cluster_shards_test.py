@@ -494,7 +494,7 @@ class Copies(ShardsCase):
         for body in "abcdefgh":
             channel.basic_publish("", "work", body, PERSISTENT)
         # A new leader at first takes those nodes for in sync that were so before.
-        eventually(lambda: f"node {three.id} is behind" in str(one.status()), one.status)
+        eventually(lambda: f"node {three.id} is down" in str(one.status()), one.status)
         self.start(three)
         self.only_with_what_it_has(three, self.whole(*nodes))
         self.assertEqual(drained(amqp_channel(three), "work"), list("abcdefgh"))

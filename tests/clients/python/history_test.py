@@ -179,5 +179,6 @@ class ThreeNodes(ClusterCase):
         self.assertTrue(known(self.items(one, "scope=nodes")["2"]["memory"][-8:]))
         self.start(three)
         eventually(lambda: has_the_burst(three), pause_s=0.2)
-        said = one.tries("node", "drain", "3", "--yes", "--progress", "--timeout", "3s").stderr
+        busiest = max(one.status()["nodes"], key=lambda node: node["leads"])["id"]
+        said = one.tries("node", "drain", str(busiest), "--yes", "--progress", "--timeout", "3s").stderr
         self.assertRegex(said, r"waiting for \d+ s")
