@@ -37,7 +37,8 @@ braid_headers(access "actors/access/services.hpp" "runtime/connection_actor.hpp"
 braid_inner_room(extensions HEADERS access DEPENDS registry access lua LIBRARIES ${CMAKE_DL_LIBS})
 braid_inner_room(rocketmq_state HEADERS access DEPENDS extensions)
 braid_inner_room(links HEADERS access DEPENDS extensions tls)
-braid_inner_room(admin HEADERS access DEPENDS access registry streams tier tls links)
+braid_inner_room(mirrors HEADERS access DEPENDS extensions clients objects)
+braid_inner_room(admin HEADERS access DEPENDS access registry streams tier tls links mirrors)
 target_link_libraries(braid_admin PRIVATE braid_page)
 braid_inner_room(node HEADERS access DEPENDS mqtt kafka amqp amqp10 rocketmq rocketmq_state admin extensions member
   topic_bridge mqtt_bridge)

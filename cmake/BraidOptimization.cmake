@@ -13,7 +13,7 @@ set(BRAID_COLD_SOURCES
   # Kafka's requests, and the coordinators that work for each request and not for each record.
   codecs/kafka/messages/ actors/kafka/handlers actors/groups/ actors/transactions/
   # These spend their time in libraries, or wait for other systems.
-  connect/ objects/ codecs/otlp/ actors/extensions/ actors/links/ actors/mqtt_bridge/ actors/registry/ actors/tier/
+  connect/ objects/ codecs/otlp/ actors/extensions/ actors/links/ actors/mirrors/ actors/mqtt_bridge/ actors/registry/ actors/tier/
   actors/rocketmq_state/ actors/rocketmq/admin/
   # These are for tests.
   actors/simulation/ .*/testing/)

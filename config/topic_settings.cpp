@@ -114,7 +114,7 @@ constexpr auto int64_min = std::numeric_limits<std::int64_t>::min();
 constexpr auto int64_max = std::numeric_limits<std::int64_t>::max();
 constexpr auto int32_max = std::numeric_limits<std::int32_t>::max();
 
-constexpr std::array<Row, 32> rows{{
+constexpr std::array<Row, 33> rows{{
     {{"cleanup.policy", Type::list, "`delete`, `compact`, both, or nothing (records are kept forever)", "`delete`",
       "How old records are removed: by age and size, or when a newer record has the same key."},
      set_cleanup_policy,
@@ -220,6 +220,10 @@ constexpr std::array<Row, 32> rows{{
       "Copies records to an object store, and reads them from there after they are removed from disk."},
      [](TopicSettings& s, std::string_view text) { return set_flag(s.remote_storage, text); },
      [](const TopicSettings& s) { return flag_text(s.remote_storage); }},
+    {{"mirror.name", Type::text, "the name of a mirror, or nothing", "nothing",
+      "The [mirror](mirrors.md) that writes this topic. Until it is promoted, the topic is read-only for clients."},
+     [](TopicSettings& s, std::string_view text) { return s.mirror = text, text.size() <= 64; },
+     [](const TopicSettings& s) { return s.mirror; }},
     {{"remote.storage.name", Type::text, "a name in `tier.stores`, or nothing (the first)", "the first",
       "The object store for new uploads."},
      [](TopicSettings& s, std::string_view text) { return s.store = text, text.size() <= 64; },

@@ -90,6 +90,7 @@ struct TopicSettings {
   std::int64_t local_retention_ms = -2, local_retention_bytes = -2;  ///< -2: as much as all
   std::string store = {};                                            ///< empty: the first of `tier.stores`
   SchemaChecks schemas = {};
+  std::string mirror = {};  ///< While this names a mirror, only that mirror may append.
 
   /// Its records are to be in an object store.
   bool is_tiered() const { return remote_storage || storage == TopicStorage::object; }

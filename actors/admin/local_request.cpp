@@ -4,9 +4,10 @@
 #include <memory>
 #include <utility>
 
+#include "actors/access/services.hpp"
+#include "actors/admin/forward/forwarder.hpp"
 #include "actors/admin/route_runner.hpp"
 #include "actors/core/work_elsewhere.hpp"
-#include "actors/log/services.hpp"
 
 namespace braid {
 namespace {
@@ -15,10 +16,11 @@ class LocalRequest final : public Pinned<WakeTarget::base>, private RouteRunner 
  public:
   using Done = std::function<void(int, const Json&)>;
 
-  LocalRequest(caf::actor_config& config, Loop& loop, AdminApi& api, Caller caller, LocalAdminRequest request,
-               Done then)
+  LocalRequest(caf::actor_config& config, Loop& loop, Services& services, AdminApi& api, Caller caller,
+               LocalAdminRequest request, Done then)
       : Pinned(config, loop),
         RouteRunner(*this, api, std::move(caller)),
+        services_(services),
         node_(api),
         body_(request.body.get<std::nullptr_t>() ? std::string() : to_json(request.body)),
         done_(std::move(then)) {
@@ -36,7 +38,7 @@ class LocalRequest final : public Pinned<WakeTarget::base>, private RouteRunner 
     route_ = find_route(head_.method, path_);
     node_.catch_up(guard([this](const Outcome<AdminError>& caught_up) {
       if (!route_.route) return respond(std::move(route_.refusal));
-      caught_up ? run_route(std::move(body_)) : respond(error_response(caught_up.error()));
+      caught_up ? run_or_forward() : respond(error_response(caught_up.error()));
     }));
     return {[](const Wake&) {}};
   }
@@ -52,6 +54,13 @@ class LocalRequest final : public Pinned<WakeTarget::base>, private RouteRunner 
 
   const http::RequestHead& request_head() const override { return head_; }
 
+  void run_or_forward() {
+    if (route_.runs_at_shard_zero) forwarder_ = std::make_shared<RequestForwarder>(services_);
+    if (!forwarder_ || !forwarder_->is_needed()) return run_route(std::move(body_));
+    forwarder_->forward(caller_, head_, path_, std::move(query_values_), body_,
+                        guard([this](AdminResponse response) { respond(std::move(response)); }));
+  }
+
   void respond(AdminResponse response) override {
     if (answers_++ != 0) return;
     if (!response.make_body) return finish(response);
@@ -62,24 +71,26 @@ class LocalRequest final : public Pinned<WakeTarget::base>, private RouteRunner 
   }
 
   void finish(const AdminResponse& response) {
-    // An extension answers with JSON as text.
-    Json body = response.text_type == "application/json" ? parse_json(response.text).value_or({}) : response.body;
+    // An extension, the Schema Registry and another node answer with JSON as text.
+    Json body = response.text_type.ends_with("json") ? parse_json(response.text).value_or({}) : response.body;
     loop().post([then = std::move(done_), status = response.status, body = std::move(body)] { then(status, body); });
     quit();
   }
 
+  Services& services_;
   AdminApi& node_;
   std::string body_;
   Done done_;
   http::RequestHead head_;
   Timer deadline_;
+  std::shared_ptr<RequestForwarder> forwarder_;
 };
 
 }  // namespace
 
-void run_local_request(LoopServices& services, AdminApi& api, Caller caller, LocalAdminRequest request,
+void run_local_request(Services& services, AdminApi& api, Caller caller, LocalAdminRequest request,
                        std::function<void(int, const Json&)> done) {
-  spawn_on<LocalRequest>(services.loop, api, std::move(caller), std::move(request), std::move(done));
+  spawn_on<LocalRequest>(services.loop, services, api, std::move(caller), std::move(request), std::move(done));
 }
 
 }  // namespace braid

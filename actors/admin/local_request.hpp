@@ -10,9 +10,10 @@
 namespace braid {
 
 class AdminApi;
+struct Services;
 
-/// The route must be one that runs on any node. `done` runs once, on the loop of `services`.
-void run_local_request(LoopServices& services, AdminApi& api, Caller caller, LocalAdminRequest request,
+/// `done` runs once, on the loop of `services`.
+void run_local_request(Services& services, AdminApi& api, Caller caller, LocalAdminRequest request,
                        std::function<void(int status, const Json& body)> done);
 
 }  // namespace braid

@@ -61,6 +61,7 @@ constexpr RouteTableOf kRouteTables[] = {
     {account_routes, About::cluster},
     {quota_routes, About::cluster},
     {link_routes, About::cluster},
+    {mirror_routes, About::cluster},
     {rabbitmq_routes, About::shard_zero},
     {rabbitmq_broker_routes, About::cluster},
     {rabbitmq_node_health_routes, About::this_node},

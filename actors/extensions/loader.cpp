@@ -29,9 +29,9 @@ bool is_plain_word(std::string_view name) {
          name.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789_") == std::string_view::npos;
 }
 
-/// These are the extensions of connect/, and those in which links and RocketMQ keep their state.
+/// These are the extensions of connect/, and those in which links, mirrors and RocketMQ keep their state.
 bool runs_by_default(std::string_view name) {
-  return is_built_in_extension(name) || name == "links" || name == "rocketmq_state";
+  return is_built_in_extension(name) || name == "links" || name == "mirrors" || name == "rocketmq_state";
 }
 
 ExtensionSettingsReader& settings_reader() {

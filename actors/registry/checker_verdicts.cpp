@@ -32,6 +32,12 @@ void log_failure(const Topic& topic, const schemas::Reading& failed) {
       failed.is == schemas::Reading::Is::mismatch ? "it does not match its schema" : std::string_view(failed.reason));
 }
 
+/// A partition refuses writes to a mirror too, but a message that waits in a queue first would be acknowledged by then.
+TopicRef find_mirrored(const LogServices& services, std::string_view name) {
+  TopicRef topic = services.directory.find(name);
+  return topic && !topic->settings.mirror.empty() ? topic : nullptr;
+}
+
 }  // namespace
 
 TopicRef SchemaChecker::find_asking(std::string_view name) const {
@@ -42,11 +48,13 @@ TopicRef SchemaChecker::find_asking(std::string_view name) const {
 void SchemaChecker::follow_topics() {
   const auto note = [this](const TopicRef& topic, bool is_there) {
     const bool had_any = !asking_.empty();
-    is_there && topic->settings.schemas.any() ? void(asking_.insert(topic->id)) : void(asking_.erase(topic->id));
+    const bool is_checked = topic->settings.schemas.any() || !topic->settings.mirror.empty();
+    is_there&& is_checked ? void(asking_.insert(topic->id)) : void(asking_.erase(topic->id));
     if (had_any == !asking_.empty()) return;
     if (had_any) return Hooks::of(services_).set_own_check(nullptr);
-    Hooks::of(services_).set_own_check([this](HookedMessage& message) { return judge(message); },
-                                       [this](std::string_view name) { return find_asking(name) != nullptr; });
+    Hooks::of(services_).set_own_check(
+        [this](HookedMessage& message) { return judge(message); },
+        [this](std::string_view name) { return find_asking(name) || find_mirrored(services_, name); });
   };
   services_.directory.for_each([&](const TopicRef& topic) { note(topic, true); });
   services_.directory.on_change(guard([note](const DirectoryChange& change) {
@@ -58,6 +66,11 @@ void SchemaChecker::follow_topics() {
 // -- in the hook ------------------------------------------------------------------------------------------------------
 
 ext::Verdict SchemaChecker::judge(HookedMessage& message) {
+  for (const std::string& name : message.destinations().topics)
+    if (const TopicRef topic = find_mirrored(services_, name)) {
+      message.set_reason("the topic is read-only until the mirror '" + topic->settings.mirror + "' is promoted");
+      return ext::Verdict::refuse;
+    }
   if (message.is_retained() && message.value().empty()) return ext::Verdict::pass;
   // AMQP's get to a topic through a queue, behind which they are sifted. Other queues may want them, so here they are
   // only refused.

@@ -73,6 +73,7 @@ Run user_put, user_enable, user_disconnect, user_password, user_list, user_delet
 /// The rows of connect.cpp and rule.cpp, with the options that all such commands have.
 std::vector<Command> connect_commands(const Options& asking, const Options& listing, const Options& destroying);
 std::vector<Command> iceberg_table_commands(const Options& asking, const Options& listing, const Options& destroying);
+std::vector<Command> mirror_commands(const Options& asking, const Options& listing, const Options& destroying);
 std::vector<Command> link_commands(const Options& asking, const Options& listing, const Options& destroying);
 std::vector<Command> schema_commands(const Options& asking, const Options& listing, const Options& destroying);
 std::vector<Command> rule_commands(const Options& asking, const Options& listing, const Options& destroying);

@@ -567,6 +567,7 @@ std::vector<Command> CommandRows::make() const {
   insert_before("user", iceberg_table_commands(asking, listing, destroying), all);
   insert_before("user", rule_commands(asking, listing, destroying), all);
   insert_before("user", link_commands(asking, listing, destroying), all);
+  insert_before("user", mirror_commands(asking, listing, destroying), all);
   return all;
 }
 
@@ -587,6 +588,7 @@ constexpr Noun kNouns[] = {
     {"table", "Keep topics as Iceberg tables, to query them with SQL"},
     {"rule", "Manage SQL rules that filter, transform and forward messages"},
     {"link", "Link an edge to a cloud, and list the sites of a cloud"},
+    {"mirror", "Copy topics from Kafka or another Braid cluster with equal offsets, and promote them"},
     {"user", "Create, change, list and delete the users of all protocols"},
     {"acl", "Manage the ACLs of all protocols"},
     {"quota", "Limit what tenants, users and clients use"},

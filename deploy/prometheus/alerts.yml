@@ -98,6 +98,12 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The connector {{ $labels.connector }} may have missed messages. See `braid connect logs`."
+      - alert: BraidMirrorFailing
+        expr: max by (mirror) (braid_extension_mirrors_failing) > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "The mirror {{ $labels.mirror }} has stopped or is far behind. See `braid mirror describe`."
       - alert: BraidLinkLagging
         expr: max by (link) (braid_extension_links_lag_seconds) > 900
         for: 5m

@@ -18,6 +18,8 @@ import { ago, bytes, duration, number } from '../lib/words.js';
  * @typedef {Progress & { name: string, state: string, site: ?string, sent_bytes: number, received_bytes: number,
  *   definition: { to: string, live?: string[] }, topics: TopicLag[] }} Link
  * @typedef {Progress & { site: string, tenant: string, connected: boolean }} Site
+ * @typedef {{ name: string, state: string, error: ?string, lag_records: number,
+ *   newest_record_age_seconds: ?number }} Mirror
  */
 
 /** @import { Columns } from '../lib/types.js' */
@@ -124,9 +126,23 @@ const oneLink = (name) => [
 const linkTable = ({ links: all }) =>
   table(LINK_COLUMNS, all, ['This broker has no links. Create one with ', code('braid link create'), '.']);
 
+/** @type {Columns<Mirror>} */
+const MIRROR_COLUMNS = [
+  ['Name', ({ name }) => name],
+  ['State', (it) => state(it.state, it.error ? 'bad' : 'good'), 'narrow'],
+  ['Lag', ({ lag_records }) => number(lag_records), 'figure'],
+  ['Newest record', ({ newest_record_age_seconds: age }) => (age === null ? '' : `${duration(age)} old`)],
+  ['Error', ({ error }) => error, 'minor'],
+];
+
+/** @param {{ mirrors: Mirror[] }} answer */
+const mirrorTable = ({ mirrors }) =>
+  table(MIRROR_COLUMNS, mirrors, ['This broker has no mirrors. Create one with ', code('braid mirror create'), '.']);
+
 const allLinks = () => [
   heading('Links', 'A link forwards topics between an edge and a cloud, and catches up after any outage.'),
   panel('Links to other brokers', null, live(() => get('api/v1/links'), linkTable)),
+  panel('Mirrors', null, live(() => get('api/v1/mirrors'), mirrorTable)),
   list({
     things: 'sites',
     title: 'Sites that link to this broker',

@@ -283,6 +283,13 @@ braid_python_suite("link records" ${link_packages} MODULES link_test.Records lin
 braid_python_suite("link options" ${link_packages} MODULES link_test.ThinLines link_test.Fleets link_test.LiveMessages)
 braid_python_suite("link access" ${link_packages} MODULES link_access_test)
 braid_python_suite("link cuts" ${link_packages} MODULES link_cuts_test)
+# Mirrors. Apache Kafka comes with the Java clients.
+braid_python_suite("mirror of Braid" ${link_packages} MODULES mirror_test.OfBraidByHttp mirror_test.OfBraidByKafka mirror_test.Logins
+  ENVIRONMENT BRAID_CLIENTS_CACHE=${BRAID_CLIENTS_CACHE})
+braid_python_suite("mirror of Kafka" ${link_packages} MODULES mirror_test.OfApacheKafka mirror_move_test
+  ENVIRONMENT BRAID_CLIENTS_CACHE=${BRAID_CLIENTS_CACHE})
+set_property(TEST "clients: python mirror of Kafka" APPEND PROPERTY FIXTURES_REQUIRED clients_java)
+set_tests_properties("clients: python mirror of Kafka" PROPERTIES TIMEOUT 1200)
 # MQTT beyond the specification, on brokers of their own.
 foreach(part every_client extensions admission bridge workers)
   braid_python_suite("mqtt ${part}" PACKAGES ${CMAKE_CURRENT_SOURCE_DIR}:${BRAID_CLIENTS_CACHE}/python/packages

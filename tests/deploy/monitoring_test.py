@@ -43,6 +43,7 @@ HOURS = {
     "BraidConnectorDeadLetters": {'braid_extension_connect_dead_letters_total{connector="a"}': ("7x60", "0+1x60")},
     "BraidConnectorNearRetention": {'braid_extension_connect_expiring{connector="a"}': ("0x60", "9x60")},
     "BraidConnectorMissedMessages": {'braid_extension_connect_gaps_total{connector="a"}': ("1x60", "_x55 1x5")},
+    "BraidMirrorFailing": {'braid_extension_mirrors_failing{mirror="a"}': ("0x60", "1x60")},
     "BraidLinkLagging": {'braid_extension_links_lag_seconds{link="a"}': ("60x60", "0+60x60")},
     "BraidLinkLostRecords": {'braid_extension_links_lost_records_total{link="a"}': ("7x60", "0+1x60")},
     "BraidSiteLostRecords": {'braid_extension_links_site_lost_records_total{site="a"}': ("7x60", "0+1x60")},

@@ -31,6 +31,7 @@ find_package(OpenSSL REQUIRED)
 target_link_libraries(tls_fuzz PRIVATE OpenSSL::SSL)  # it has a client
 target_link_libraries(cluster_wire_fuzz PRIVATE braid_cluster)
 target_link_libraries(call_bodies_fuzz PRIVATE braid_actors)
+target_link_libraries(mirror_batches_fuzz PRIVATE braid_actors)
 target_link_libraries(streams_fuzz PRIVATE braid_actors)
 target_link_libraries(member_notes_fuzz PRIVATE braid_actors)
 target_link_libraries(amqp10_session_fuzz PRIVATE braid_actors)  # a whole node, simulated

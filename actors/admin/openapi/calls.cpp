@@ -84,6 +84,18 @@ constexpr NamedShape kNamedShapes[] = {
     {"Lag", "{lag_records:int lag_bytes:int lag_seconds:int lost:int rejected:int resets:int error:text|null}",
      "What a link has yet to forward. lost: deleted before it was sent. rejected: refused by a hook or a schema. "
      "resets: how often a source partition was found recreated or restored"},
+    {"MirrorSource",
+     "{from:text user?:text password?:text mechanism?:text ca?:text certificate?:text key?:text groups?:text "
+     "registry?:text "
+     "registry_user?:text registry_password?:text acls?:bool schemas?:bool interval?:text max_lag?:text name?:text}",
+     "Where a mirror copies from, and what. No answer has the passwords"},
+    {"Mirror",
+     "{name:text state:'connecting'|'following'|'retrying'|'stopped'|'promoted' error:text|null lag_records:int "
+     "newest_record_age_seconds:int|null groups:int last_contact:int|null last_sync:int|null time:int "
+     "topics:[{name:text state:text error:text|null lag_records:int|null newest_record_age_seconds:int|null "
+     "missing_records:int|null aborted_transactions:int ends:[int] source_id:text}] definition:{topics:text "
+     "..MirrorSource}}",
+     "A mirror. last_sync: the settings, schemas, ACLs and group offsets of that moment have all been copied"},
     {"Link",
      "{name:text state:'connecting'|'connected'|'paused' error:text|null site:text|null last_contact:int|null "
      "sent_bytes:int received_bytes:int live_dropped:int push:Lag pull:Lag "
@@ -338,6 +350,26 @@ constexpr CallText kAccessCalls[] = {
      "{passwords?:text acl?:text}"},
 };
 
+constexpr CallText kMirrorsCalls[] = {
+    {"GET /api/v1/mirrors", "The mirrors of this cluster", "{mirrors:[Mirror]}"},
+    {"POST /api/v1/mirrors", "Creates a mirror", "Mirror", "", "{topics:text ..MirrorSource}", "201"},
+    {"GET /api/v1/mirrors/{mirror}", "A mirror, with the state and lag of each of its topics", "Mirror"},
+    {"PUT /api/v1/mirrors/{mirror}", "Creates a mirror, or replaces its definition", "Mirror", "",
+     "{topics:text ..MirrorSource}", "200 201"},
+    {"DELETE /api/v1/mirrors/{mirror}", "Deletes a mirror. Topics that are not promoted stay read-only",
+     "{deleted:text}"},
+    {"POST /api/v1/mirrors/{mirror}/promote", "Begins to open topics for writing when nothing is left to copy",
+     "Mirror", "", "{topics?:text}"},
+    {"POST /api/v1/mirrors/{mirror}/failover", "Begins to open topics for writing as they are", "Mirror", "",
+     "{topics?:text}"},
+    {"POST /api/v1/mirrors/{mirror}/reverse",
+     "Makes this cluster follow the one whose mirror of this name was promoted",
+     "{topics:[{name:text copied_again:bool cut:[{partition:int from:int to:int}]}] cut:int applied:bool}", "",
+     "{topics?:text cut?:int(0..) dry_run?:bool ..MirrorSource}"},
+    {"POST /api/v1/batches", "The stored batches of some partitions, for another cluster's mirror", "bytes", "",
+     "{positions:[{topic:text id:text partition:int(0..2147483647) offset:int(0..)}]}"},
+};
+
 constexpr CallText kLinksCalls[] = {
     {"GET /api/v1/links", "The links of this cluster", "{links:[Link]}"},
     {"POST /api/v1/links", "Creates a link, and the topics that it pushes if they are missing", "Link", "",
@@ -556,6 +588,7 @@ constexpr CallSection kCallSections[] = {
     {"Cluster", kClusterCalls},
     {"Access", kAccessCalls},
     {"Links", kLinksCalls},
+    {"Mirrors", kMirrorsCalls},
     {"RabbitMQ: queues and exchanges", kRabbitmqQueuesExchangesCalls},
     {"RabbitMQ: the broker", kRabbitmqBrokerCalls},
     {"RabbitMQ: users", kRabbitmqUsersCalls},

@@ -98,7 +98,10 @@ caf::result<Appended> RemotePartition::append(const AppendBatch& request) {
     return refused.error = Errc::overloaded, refused.reason = kTooMuchWaits, refused;
   Promise<Appended> promise(this);
   auto later = promise.later();
-  const ProducerId producer = header->has_producer() ? header->producer_id : kNoProducer;
+  constexpr ProducerId kMirror{-2};  // A mirror's batches stay in order whoever has produced them, and are not merged.
+  const ProducerId producer = request.is_mirrored      ? kMirror
+                              : header->has_producer() ? header->producer_id
+                                                       : kNoProducer;
   lines_[producer].waiting.push_back({request, *header, std::move(promise), bytes, turn_began_us});
   Waiting& waiting = lines_[producer].waiting.back();
   if (request.once.again && producer == kNoProducer)
@@ -260,7 +263,7 @@ void RemotePartition::finish_call(ProducerId producer, const Appended& appended)
     continues_sequence &= !waiting.request.once.again;
     // Subscribers get a transaction from the leader, when it is committed.
     const bool routes = own.error == Errc::none && line.routes_here && place && !waiting.header.is_transactional() &&
-                        !waiting.request.is_routed_by_sender;
+                        !waiting.request.is_routed_by_sender && !waiting.request.is_mirrored;
     routes ? route_and_answer(place->topic, std::move(waiting), own) : answer(waiting, own);
   }
   if (producer == kNoProducer) {

@@ -96,6 +96,8 @@ caf::result<Appended> Partition::append(const AppendBatch& request) {
   auto later = promise.later();
   if (has_lost_lead() || (request.sender && request.sender->is_over()))
     return refuse(promise, Errc::not_leader, {}), later;
+  if (request.is_mirrored) return append_mirrored(request, promise), later;
+  if (!topic_->settings.mirror.empty()) return refuse_as_read_only(request, promise), later;
   const Timestamp now = loop().wall_clock();
   CheckedBatch checked =
       check_batch(request, {topic_->settings, now, max_inflated_bytes(topic_->settings, services_.budget)});
@@ -312,6 +314,7 @@ void Partition::publish(Pending& pending, const Appended& answer) {
                                   pending.arrived_us);
   }
   if (pending.transactional) return pending.promise.deliver(answer);  // until PublishCommitted
+  if (pending.published.is_mirrored) return pending.promise.deliver(answer);
   route(pending.published, pending.arrived_us, pending.promise, answer);
 }
 

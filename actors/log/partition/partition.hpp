@@ -142,6 +142,10 @@ class Partition : public Pinned<PartitionActor::base> {
   caf::result<Appended> publish_committed(const PublishCommitted& request);
   void route_committed(ProducerId producer, Offset end, const ReadResult& read, Promise<Appended>& promise);
 
+  // partition_mirror.cpp
+  void append_mirrored(const AppendBatch& request, Promise<Appended>& promise);
+  void refuse_as_read_only(const AppendBatch& request, Promise<Appended>& promise);
+
   // partition_cold.cpp
   /// Where the log begins for readers, if it begins there in the journal.
   Offset log_start_from(Offset local) const;

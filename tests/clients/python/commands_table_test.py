@@ -50,7 +50,8 @@ PRINTS = {
     "rule disable": "disabled", "rule enable": "enabled", "rule delete": "deleted",
     "link create": "created the link cloud", ("link create", 1): "stored the link cloud", "link list": "cloud +connecting",
     "link describe": "\nalarms +push +alarms", "link pause": "paused", "link resume": "resumed", "link delete": "deleted",
-    "link sites": "^SITE",
+    "link sites": "^SITE", "mirror create": "created the mirror old", "mirror list": "\nold +(connecting|retrying)",
+    "mirror describe": "topics +orders", "mirror delete": "deleted",
     "user create": "created", "user set": "changed", "user list": "ada +set +none +operators", "user import": "took 1",
     "user disable": "disabled", "user enable": "enabled", "user disconnect": "pump-7", "user password": "changed",
     "user delete": "deleted", "user reset": "administrator", "acl allow": "added", "acl deny": "added", "acl test": "^allowed",
@@ -73,6 +74,8 @@ REFUSED = {"cluster recover": (1, "is not in a cluster"), "node drain": (4, "no 
            "node remove": (4, "no node 3"), "cluster rebalance": (1, "not in a cluster"),
            "partition move": (1, "not formed|replicas"), "partition transfer": (1, "not formed|no node 2"),
            "operator": (1, "runs in a Kubernetes pod"), "pod-zone": (1, "runs in a Kubernetes pod"),
+           "mirror sync": (3, "gave up waiting"), "mirror promote": (1, "no such topic"), "mirror failover": (1, "no such topic"),
+           "mirror reverse": (1, "127.0.0.1:1"),
            "link forget": (4, "no such site"), "shard move": (1, "not formed|no node 2")}
 
 

@@ -20,7 +20,7 @@ from connect_peer_case import PASSWORD, FarBraid, PeerCase, number_in
 
 
 class ApacheKafka(Server):
-    def __init__(self):
+    def __init__(self, *more_settings):
         cache = os.environ["BRAID_CLIENTS_CACHE"]
         subprocess.run(["/usr/bin/python3", pathlib.Path(__file__).parents[1] / "prepare.py", "java", "--cache", cache], check=True)
         self.directory, port, controller = pathlib.Path(tempfile.mkdtemp()), free_port(), free_port()
@@ -40,7 +40,7 @@ transaction.state.log.min.isr=1
 transaction.state.log.num.partitions=1
 offsets.topic.replication.factor=1
 offsets.topic.num.partitions=1
-""")
+""" + "\n".join(more_settings))
         java = ["java", "-Xmx512M", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-cp", f"{cache}/java/jars/*"]
         subprocess.run([*java, "kafka.tools.StorageTool", "format", "--standalone", "--cluster-id", "4L6g3nShT-eMCtK--X86sw",
                         "--config", settings], check=True, capture_output=True)

@@ -15,11 +15,12 @@ from http_calls import SCHEMA, HttpCase, example
 from secured import basic
 
 ROOT = pathlib.Path(__file__).parents[3]
-# A node that is alone has nothing to give up, and is to stay alone; the tests of clusters, links and extensions make these calls.
+# A node that is alone has nothing to give up, and is to stay alone; the tests of clusters, links, mirrors and extensions make these calls.
 REFUSED = {"DELETE /api/v1/nodes/*": 400, "POST /api/v1/cluster/join-tokens": 400, "PUT /api/v1/nodes/*/drain": 400,
            "DELETE /api/v1/nodes/*/drain": 400, "PUT /api/v1/cluster/replicas": 400, "DELETE /api/v1/cluster/replicas": 400,
            "PUT /api/v1/cluster/leader": 400, "PUT /api/v1/shards/*/leader": 404, "POST /api/v1/storage/restore": 404,
-           "DELETE /api/v1/sites/*": 404, "POST /api/v1/extensions/*/restart": 404, "POST /api/v1/extensions/*/reload": 404}
+           "DELETE /api/v1/sites/*": 404, "POST /api/v1/extensions/*/restart": 404, "POST /api/v1/extensions/*/reload": 404,
+           "POST /api/v1/mirrors/*/promote": 409, "POST /api/v1/mirrors/*/failover": 409, "POST /api/v1/mirrors/*/reverse": 400}
 # Not a GET, and no change of anything but the caller's own session or password.
 HARMLESS = {"POST /api/v1/session", "DELETE /api/v1/session", "POST /api/v1/session/password",
             "POST /api/v1/rules/test", "POST /subjects/*",
@@ -76,6 +77,8 @@ class HttpTableTest(HttpCase):
                 self.admin("PUT", f"/api/{kind}/%2F/{name}", example("PUT /api/policies/*", name)[1])
         if about("links"):
             self.admin("PUT", f"/api/v1/links/{name}", example("PUT /api/v1/links/*", name)[1])
+        if about("mirrors"):
+            self.admin("PUT", f"/api/v1/mirrors/{name}", example("PUT /api/v1/mirrors/*", name)[1])
         if about("iceberg"):
             self.admin("POST", "/ext/connect/v1/apply", {"name": name, "type": "iceberg", "from.topics": name})
             values["namespace"] = "braid"

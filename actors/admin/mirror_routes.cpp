@@ -1,0 +1,151 @@
+// Braid, Apache-2.0.
+//
+// The routes that manage this cluster's mirrors, and the one from which another cluster's mirror reads.
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "actors/access/built_in_shards.hpp"
+#include "actors/admin/call/call.hpp"
+#include "actors/admin/routes.hpp"
+#include "actors/mirrors/extension.hpp"
+#include "actors/mirrors/fetch_answer.hpp"
+
+namespace braid {
+namespace {
+
+AdminResponse mirror_response(const ext::Response& answer) {
+  if (answer.status < 300) return {answer.status, parse_json(answer.body).value_or({}), {}};
+  const char* const code = answer.status == 400   ? "bad_request"
+                           : answer.status == 404 ? "unknown_mirror"
+                           : answer.status == 409 ? "conflict"
+                                                  : "unavailable";
+  return error_response(answer.status, code, answer.body.substr(0, answer.body.find('\n')));
+}
+
+/// The action follows from the route. Only an action that can add a mirror creates the extension's shard.
+void act_on_mirror(AdminApi&, const AdminRequest& request, AdminAnswer reply) {
+  auto& services = static_cast<LogServices&>(request.caller->loop_services());
+  const std::string_view method = request.route->method, path = request.route->path;
+  const std::string action = request.names.empty() ? (method == "GET" ? "list" : "create")
+                             : method == "GET"     ? "describe"
+                             : method == "PUT"     ? "replace"
+                             : method == "DELETE"  ? "delete"
+                                                   : std::string(path.substr(path.rfind('/') + 1));
+  const std::string name = request.names.empty() ? request.body->text("name") : request.names.front();
+  const Extension* const extension = find_built_in(services, mirrors::kExtensionName);
+  const bool may_add = action == "create" || action == "replace" || action == "reverse";
+  if (!may_add && (!extension || count_built_in_shards(services, *extension) == 0))
+    return reply(action == "list" ? AdminResponse{200, Json::Object{{"mirrors", Json::Array()}}, {}}
+                                  : mirror_response({404, "there is no mirror '" + name + "'"}));
+  if (!extension)
+    return reply(mirror_response({503, "mirrors are disabled by the setting extensions.mirrors.enabled"}));
+  if (action == "create") request.caller->note_change("create mirror " + name.substr(0, 64));
+  const std::string body = to_json(Json::Object{{"action", action}, {"name", name}, {"body", *request.body}});
+  ask_built_in_shard(services, *extension, 0, {mirrors::kInternalMethod, "/", {}, body, {}},
+                     [reply = std::move(reply)](const ext::Response& answer) { reply(mirror_response(answer)); });
+}
+
+/// Describes all partitions at once, and then reads one after the other until the answer is full.
+class BatchReading {
+ public:
+  explicit BatchReading(AdminCall& call) : call_(call), positions_(call.given.body().items("positions")) {}
+
+  void begin() {
+    if (positions_.size() > mirrors::kMaxPositions) return call_.invalid("a request has at most 1000 positions");
+    answers_.resize(positions_.size());
+    partitions_.resize(positions_.size());
+    read_.resize(positions_.size());
+    auto& access = call_.access<kafka::Access>();
+    for (std::size_t i = 0; i < positions_.size(); ++i) describe(access, i);
+    note_described();
+  }
+
+ private:
+  void describe(kafka::Access& access, std::size_t index) {
+    const kafka::OpenTopic topic = access.open_topic(Verb::read, positions_[index].text("topic"));
+    const auto place = topic.partition(static_cast<std::int32_t>(mirrors::integer_of(positions_[index], "partition")));
+    if (!place || format_topic_id(topic->id) != positions_[index].text("id")) {
+      answers_[index].error =
+          topic.is_denied() ? "the mirror's user may not read the topic" : "the source has no such partition";
+      return;
+    }
+    partitions_[index] = place->id;
+    ++undescribed_;
+    call_.inquire_partition(place->id, DescribeLog{}, [this, index](const LogDescription& log) {
+      answers_[index] = {error_of(log.error), log.leader_epoch.value, log.log_start.value, log.high_watermark.value};
+      note_described();
+    });
+  }
+
+  static std::string error_of(Errc error) {
+    return error == Errc::none ? "" : "the source answers: " + std::string(to_string(error));
+  }
+
+  void note_described() {
+    if (--undescribed_ == 0) read_from(0);
+  }
+
+  void read_from(std::size_t index) {
+    for (; index < positions_.size() && bytes_ < static_cast<std::size_t>(mirrors::kFetchBytes); ++index) {
+      const mirrors::Fetched& known = answers_[index];
+      const std::int64_t offset = mirrors::integer_of(positions_[index], "offset");
+      if (!known.error.empty() || offset < known.start || offset >= known.end) continue;
+      const ReadBatches request{Offset(offset), mirrors::kPartitionFetchBytes, true, LeaderEpoch(known.leader_epoch)};
+      return call_.inquire_partition(partitions_[index], request, [this, index](const BatchesRead& read) {
+        answers_[index].error = error_of(read.error);
+        answers_[index].end = std::max(answers_[index].end, read.high_watermark.value);
+        read_[index] = read.batches;
+        bytes_ += read.bytes;
+        if (call_.count_memory(2 * read.bytes)) read_from(index + 1);
+      });
+    }
+    AdminResponse response;
+    response.text_type = "application/octet-stream";
+    response.make_body = [answers = std::move(answers_), read = std::move(read_)](AdminResponse& made) {
+      made.text = mirrors::encode_fetch_answer(answers, read);
+    };
+    call_.answer(std::move(response));
+  }
+
+  AdminCall& call_;
+  const std::span<const Json> positions_;
+  std::vector<PartitionId> partitions_;
+  std::vector<mirrors::Fetched> answers_;
+  std::vector<std::vector<Bytes>> read_;
+  std::size_t undescribed_ = 1, bytes_ = 0;
+};
+
+void read_batches_for_mirror(AdminCall& call) {
+  call.keep<BatchReading>(call).begin();
+}
+
+constexpr AdminRoute kMirrorRoutes[] = {
+    {"GET", "/api/v1/mirrors", kLookAtCluster, act_on_mirror},
+    {"POST", "/api/v1/mirrors", kAdminister, act_on_mirror, AdminRoute::Body::needed},
+    {"GET", "/api/v1/mirrors/*", kLookAtCluster, act_on_mirror},
+    {"PUT", "/api/v1/mirrors/*", kAdminister, act_on_mirror, AdminRoute::Body::needed},
+    {"DELETE", "/api/v1/mirrors/*", kAdminister, act_on_mirror},
+    {"POST", "/api/v1/mirrors/*/promote", kAdminister, act_on_mirror, AdminRoute::Body::optional},
+    {"POST", "/api/v1/mirrors/*/failover", kAdminister, act_on_mirror, AdminRoute::Body::optional},
+    {"POST", "/api/v1/mirrors/*/reverse", kAdminister, act_on_mirror, AdminRoute::Body::needed},
+    // Stored batches pass no delivery hook and include aborted records, so reading the topic is not permission enough.
+    {"POST",
+     "/api/v1/batches",
+     {Need::Of::cluster, Verb::cluster_action},
+     task<read_batches_for_mirror>,
+     AdminRoute::Body::needed,
+     512 << 10},
+};
+
+}  // namespace
+
+std::span<const AdminRoute> mirror_routes() {
+  return kMirrorRoutes;
+}
+
+}  // namespace braid

@@ -1,0 +1,169 @@
+// Braid, Apache-2.0.
+#include "actors/mirrors/copier.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "actors/mirrors/fetch_answer.hpp"
+#include "clients/socket.hpp"
+#include "model/record_batch.hpp"
+
+namespace braid::mirrors {
+namespace {
+
+/// A new leader can show an older end for a moment.
+constexpr std::int64_t kShorterForMs = 10'000;
+/// After a longer pause, the source may have been restored without any request failing.
+constexpr std::int64_t kTrustedForMs = 5000;
+
+Copier::Partition& partition_at(Copier::Topic& topic, const Position& position) {
+  return topic.partitions.at(static_cast<std::size_t>(position.partition));
+}
+
+void forget_position(Copier::Partition& partition, std::string error) {
+  partition.is_located = partition.is_verified = false;
+  partition.error = std::move(error);
+}
+
+}  // namespace
+
+void Copier::distrust() {
+  for (auto& [name, topic] : topics)
+    for (Partition& partition : topic.partitions) forget_position(partition, partition.error);
+}
+
+bool Copier::copy_some(Source& source) {
+  std::vector<Position> positions;
+  for (auto& [name, topic] : topics)
+    for (std::size_t index = 0; index < topic.partitions.size() && topic.divergence.empty(); ++index)
+      positions.push_back({name, topic.source_id, static_cast<std::int32_t>(index)});
+  if (positions.empty()) return false;
+  // An answer has a limited size, so each partition has to come first in its turn.
+  std::ranges::rotate(positions, positions.begin() + static_cast<std::ptrdiff_t>(rounds_++ % positions.size()));
+  bool has_advanced = false;
+  for (std::span<const Position> rest = positions; !rest.empty();) {
+    const std::span<const Position> part = rest.first(std::min(rest.size(), kMaxPositions));
+    has_advanced = copy(source, {part.begin(), part.end()}) || has_advanced;
+    rest = rest.subspan(part.size());
+  }
+  return has_advanced;
+}
+
+void Copier::locate(const Position& position, Topic& topic) {
+  Partition& partition = partition_at(topic, position);
+  const LogDescription log = local_.describe(position.topic, position.partition);
+  if (log.end != log.high_watermark) throw Failure("earlier appends are still being committed");
+  partition.end = log.end.value;
+  partition.is_empty = log.log_start == log.end;
+  partition.last_batch =
+      partition.is_empty ? Bytes() : local_.read_batch(position.topic, position.partition, partition.end - 1);
+  if (const auto header = read_batch_header(partition.last_batch))
+    topic.newest_ms = std::max(topic.newest_ms, header->max_timestamp.value);
+  partition.is_located = true;
+}
+
+bool Copier::copy(Source& source, std::vector<Position> positions) {
+  for (Position& position : positions) {
+    Topic& topic = topics.at(position.topic);
+    Partition& partition = partition_at(topic, position);
+    if (partition.is_verified && clients::steady_ms() - partition.fetched_ms > kTrustedForMs)
+      forget_position(partition, {});
+    try {
+      if (!partition.is_located) locate(position, topic);
+    } catch (const Failure& failure) {
+      forget_position(partition, failure.what());
+    }
+    position.offset = partition.end - (partition.last_batch.empty() ? 0 : 1);
+  }
+  std::erase_if(positions,
+                [this](const Position& each) { return !partition_at(topics.at(each.topic), each).is_located; });
+  if (positions.empty()) return false;
+
+  std::vector<Fetched> answers = source.fetch(positions);
+  std::vector<LocalCluster::Append> appends;
+  for (std::size_t i = 0; i < positions.size(); ++i) {
+    Topic& topic = topics.at(positions[i].topic);
+    try {
+      for (Run& run : take(positions[i], answers[i], topic))
+        appends.push_back({positions[i].topic, positions[i].partition, std::move(run)});
+    } catch (const Failure& failure) {
+      forget_position(partition_at(topic, positions[i]), failure.what());
+    }
+  }
+  answers.clear();
+
+  const std::vector<std::string> errors = local_.append(appends);
+  bool has_advanced = false;
+  for (std::size_t i = 0; i < appends.size(); ++i) {
+    Topic& topic = topics.at(appends[i].topic);
+    Partition& partition = topic.partitions.at(static_cast<std::size_t>(appends[i].partition));
+    if (!partition.is_located) continue;
+    if (!errors[i].empty()) {
+      forget_position(partition, "the append here has not worked: " + errors[i]);
+      continue;
+    }
+    partition.end = appends[i].run.next;
+    partition.is_empty = false;
+    topic.newest_ms = std::max(topic.newest_ms, appends[i].run.newest_ms);
+    has_advanced = true;
+  }
+  return has_advanced;
+}
+
+std::vector<Run> Copier::take(const Position& position, const Fetched& fetched, Topic& topic) {
+  Partition& partition = partition_at(topic, position);
+  if (!fetched.error.empty()) throw Failure(fetched.error);
+  partition.error.clear();
+  partition.source_end = fetched.end;
+  partition.fetched_ms = clients::steady_ms();
+  if (!verify(position, fetched, topic)) return {};
+  if (fetched.start <= partition.end) return runs_of(fetched.batches, partition.end);
+  if (!partition.is_empty) {
+    topic.divergence =
+        fmt::format("the source has deleted the offsets {} to {} of partition {} before they were copied",
+                    partition.end, fetched.start - 1, position.partition);
+    return {};
+  }
+  // A log without records starts where the source's does.
+  for (Run& run : runs_of_gap(partition.end, fetched.start))
+    if (const std::string error = local_.append({{position.topic, position.partition, std::move(run)}}).front();
+        !error.empty())
+      throw Failure(error);
+  local_.delete_before(position.topic, position.partition, fetched.start);
+  partition.end = fetched.start;
+  return {};
+}
+
+bool Copier::verify(const Position& position, const Fetched& fetched, Topic& topic) {
+  Partition& partition = partition_at(topic, position);
+  // A new leader may have another log, so what it has sent is dropped, and the last batch is compared first.
+  if (std::exchange(partition.leader_epoch, fetched.leader_epoch) != fetched.leader_epoch && partition.is_verified) {
+    forget_position(partition, {});
+    return false;
+  }
+  if (fetched.end < partition.end) {
+    if (partition.shorter_since_ms == 0) partition.shorter_since_ms = partition.fetched_ms;
+    const std::string sentence =
+        fmt::format("the source has lost the end of partition {}: it ends at {}, and the copy at {}",
+                    position.partition, fetched.end, partition.end);
+    if (partition.fetched_ms - partition.shorter_since_ms > kShorterForMs) topic.divergence = sentence;
+    throw Failure(sentence);
+  }
+  partition.shorter_since_ms = 0;
+  if (partition.is_verified) return true;
+  // The answer may have had no room for this partition.
+  if (!partition.last_batch.empty() && position.offset >= fetched.start && !BatchSequence(fetched.batches).next())
+    return false;
+  if (contradicts(fetched.batches, partition.last_batch)) {
+    topic.divergence = fmt::format("the source has other records than the copy before offset {} of partition {}",
+                                   partition.end, position.partition);
+    return false;
+  }
+  partition.last_batch = {};
+  partition.is_verified = true;
+  return true;
+}
+
+}  // namespace braid::mirrors

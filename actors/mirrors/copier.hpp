@@ -1,0 +1,60 @@
+// Braid, Apache-2.0.
+//
+// Copies the records of a mirror's topics. Its only position is the end of each local log, so it stores nothing.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <string>
+#include <vector>
+
+#include "actors/mirrors/local_cluster.hpp"
+#include "actors/mirrors/source.hpp"
+
+namespace braid::mirrors {
+
+class Copier {
+ public:
+  struct Partition {
+    bool is_located = false;  ///< The next three fields are those of the local log.
+    std::int64_t end = 0;     ///< Everything before this is durable.
+    Bytes last_batch = {};    ///< It is kept until it has been compared with the source's.
+    bool is_empty = false;
+    bool is_verified = false;  ///< The source's log still leads to `end`.
+    std::int32_t leader_epoch = -1;
+    std::int64_t source_end = -1;
+    std::int64_t fetched_ms = 0, shorter_since_ms = 0;
+    std::string error = {};
+
+    bool has_all() const { return is_verified && error.empty() && source_end == end; }
+  };
+  struct Topic {
+    std::string source_id, local_id;
+    std::vector<Partition> partitions = {};
+    std::int64_t newest_ms = -1;
+    std::string divergence = {};  ///< If this is set, nothing more is copied.
+  };
+
+  explicit Copier(LocalCluster& local) : local_(local) {}
+
+  std::map<std::string, Topic> topics;
+
+  /// Fetches and appends once, and returns true if that has brought a partition forward.
+  bool copy_some(Source& source);
+  /// Each partition is located and verified again.
+  void distrust();
+
+ private:
+  void locate(const Position& position, Topic& topic);
+  /// Returns what to append.
+  std::vector<Run> take(const Position& position, const Fetched& fetched, Topic& topic);
+  /// Returns false if the fetched batches cannot be used.
+  static bool verify(const Position& position, const Fetched& fetched, Topic& topic);
+  bool copy(Source& source, std::vector<Position> positions);
+
+  LocalCluster& local_;
+  std::size_t rounds_ = 0;
+};
+
+}  // namespace braid::mirrors

@@ -1,0 +1,140 @@
+// Braid, Apache-2.0.
+#include "actors/mirrors/definition.hpp"
+
+#include <algorithm>
+#include <array>
+#include <cstddef>
+#include <utility>
+
+#include "config/address.hpp"
+#include "config/config_list.hpp"
+#include "config/units.hpp"
+
+namespace braid::mirrors {
+namespace {
+
+constexpr auto kStateNames = std::to_array<std::string_view>(
+    {"following", "stopped", "reversing", "promoting", "failing_over", "opening", "promoted"});
+
+bool is_http_url(std::string_view list) {
+  const std::vector<std::string> urls = split_config_list(list);
+  const std::string_view scheme = list.starts_with("https") ? "https://" : "http://";
+  return !urls.empty() && std::ranges::all_of(urls, [scheme](const std::string& url) {
+    return url.starts_with(scheme) && url.find_first_of("@?# ") == std::string::npos;
+  });
+}
+
+bool is_kafka_url(std::string_view url) {
+  if (!url.starts_with("kafka://") && !url.starts_with("kafkas://")) return false;
+  const std::vector<std::string> servers = split_config_list(url.substr(url.find("://") + 3));
+  return !servers.empty() &&
+         std::ranges::all_of(servers, [](const std::string& each) { return parse_host_port(each).has_value(); });
+}
+
+std::string url_in(const Json& json, std::string_view name) {
+  std::string url = json.text(name);
+  return url.erase(url.find_last_not_of('/') + 1);
+}
+
+std::optional<std::string> find_contradiction(const Definition& it) {
+  if (it.name.empty() || it.name.size() > 64 ||
+      it.name.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789-_") != std::string::npos)
+    return "name: expected 1 to 64 lowercase letters, digits, '-' and '_'";
+  if (!is_kafka_url(it.from) && !is_http_url(it.from))
+    return "from: expected kafka://HOST:PORT, kafkas://HOST:PORT for TLS, or the http:// or https:// address of a "
+           "Braid";
+  if (!it.registry.empty() && (!is_http_url(it.registry) || !it.copies_schemas))
+    return "registry: expected an http:// or https:// address without a password, for a mirror that copies schemas";
+  if (it.registry.empty() && !(it.registry_user + it.registry_password).empty())
+    return "registry_user: it needs a registry";
+  if (it.user.empty() && !(it.password + it.mechanism).empty()) return "user: a password or mechanism needs a user";
+  if (!it.mechanism.empty() && (!it.is_of_kafka() || (it.mechanism != "PLAIN" && it.mechanism != "SCRAM-SHA-256" &&
+                                                      it.mechanism != "SCRAM-SHA-512")))
+    return "mechanism: expected PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512, for a source that is reached by Kafka's "
+           "protocol";
+  const bool has_tls =
+      it.from.starts_with("kafkas:") || it.from.starts_with("https:") || it.registry.starts_with("https:");
+  if (!has_tls && !(it.ca + it.certificate + it.key).empty())
+    return "from: a CA or certificate needs kafkas:// or https://";
+  if (it.interval_ms < 100 || it.interval_ms > 3'600'000) return "interval: expected a duration from 100ms to 1h";
+  if (it.max_lag_ms < 1000) return "max_lag: expected a duration of at least 1s";
+  return std::nullopt;
+}
+
+}  // namespace
+
+Result<Definition, std::string> read_definition(const Json& json) {
+  if (json.text("topics").empty()) return Unexpected{"topics: expected a regular expression for the names of topics"};
+  const auto topics = NamePattern::compile(json.text("topics"));
+  const auto groups = NamePattern::compile(json.find("groups") ? json.text("groups") : ".*");
+  if (!topics || !groups) return Unexpected{topics ? "groups: " + groups.error() : "topics: " + topics.error()};
+  const auto is = [&json](std::string_view name, bool value) {
+    return json.find(name) && *json.find(name) == Json(value);
+  };
+  Definition it{.name = json.text("name"),
+                .topics = *topics,
+                .groups = *groups,
+                .from = url_in(json, "from"),
+                .user = json.text("user"),
+                .password = json.text("password"),
+                .mechanism = json.text("mechanism"),
+                .ca = json.text("ca"),
+                .certificate = json.text("certificate"),
+                .key = json.text("key"),
+                .registry = url_in(json, "registry"),
+                .registry_user = json.text("registry_user"),
+                .registry_password = json.text("registry_password"),
+                .copies_acls = !is("acls", false),
+                .copies_schemas = !is("schemas", false),
+                .is_promoted = is("promoted", true)};
+  if (json.find("interval")) it.interval_ms = parse_duration_ms(json.text("interval")).value_or(0);
+  if (json.find("max_lag")) it.max_lag_ms = parse_duration_ms(json.text("max_lag")).value_or(0);
+  if (auto contradiction = find_contradiction(it)) return Unexpected{std::move(*contradiction)};
+  return it;
+}
+
+std::int64_t integer_of(const Json& object, std::string_view name) {
+  const Json* const member = object.find(name);
+  return member && member->get<std::int64_t>() ? *member->get<std::int64_t>() : 0;
+}
+
+Json with_member(const Json& object, std::string_view name, const Json& value) {
+  Json::Object members = object.get<Json::Object>() ? *object.get<Json::Object>() : Json::Object();
+  std::erase_if(members, [&](const Json::Member& each) { return each.first == name; });
+  if (value != Json()) members.emplace_back(name, value);
+  return members;
+}
+
+std::string_view to_string(TopicState state) {
+  return kStateNames.at(static_cast<std::size_t>(state));
+}
+
+Offsets offsets_of(const Json& object, std::string_view name) {
+  Offsets offsets;
+  for (const Json& each : object.items(name))
+    offsets.push_back(each.get<std::int64_t>() ? *each.get<std::int64_t>() : -1);
+  return offsets;
+}
+
+Json TopicRecord::json() const {
+  return Json::Object{{"source_id", source_id},
+                      {"state", to_string(state)},
+                      {"error", error},
+                      {"ends", Json::Array(ends.begin(), ends.end())},
+                      {"source_ends", Json::Array(source_ends.begin(), source_ends.end())},
+                      {"aborted_transactions", aborted_transactions},
+                      {"is_copied_again", is_copied_again}};
+}
+
+TopicRecord TopicRecord::from_json(const Json& json) {
+  const auto* const state = std::ranges::find(kStateNames, json.text("state"));
+  return {json.text("source_id"),
+          state == kStateNames.end() ? TopicState::stopped : static_cast<TopicState>(state - kStateNames.begin()),
+          json.text("error"),
+          offsets_of(json, "ends"),
+          offsets_of(json, "source_ends"),
+          integer_of(json, "aborted_transactions"),
+          json.find("is_copied_again") && *json.find("is_copied_again") == Json(true)};
+}
+
+}  // namespace braid::mirrors

@@ -1,0 +1,81 @@
+// Braid, Apache-2.0.
+//
+// This cluster, as a mirror's thread sees it. Each call hands its work to the event loop of the extension's shard,
+// waits, and throws Failure. Only the constructor and `close` are for that loop.
+#pragma once
+
+#include <atomic>
+#include <condition_variable>
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <mutex>
+#include <optional>
+#include <span>
+#include <string>
+#include <vector>
+
+#include "actors/extensions/instance.hpp"
+#include "actors/log/partition/interface.hpp"
+#include "actors/mirrors/batches.hpp"
+#include "actors/mirrors/json_api.hpp"
+
+namespace braid::mirrors {
+
+class LocalCluster final : public JsonApi, public std::enable_shared_from_this<LocalCluster> {
+ public:
+  /// These must outlive the call of `close`.
+  struct Anchor {
+    ext::Shard& shard;
+    ExtensionInstance& instance;
+    kafka::Access& access;
+  };
+  explicit LocalCluster(const Anchor& anchor) : anchor_(anchor) {}
+
+  /// Nothing begins on the loop afterwards, and every call fails.
+  void close();
+  const std::atomic<bool>& is_closed() const { return is_closed_; }
+  void pause(std::int64_t ms);
+  /// Runs the work on the loop, and does not wait for it.
+  void post(std::function<void()> work);
+
+  Answer exchange(const LocalAdminRequest& request) override;
+  /// Commits a key of the shard's state.
+  void store(const std::string& key, const Json& value);
+
+  LogDescription describe(const std::string& topic, std::int32_t partition);
+  /// Returns the batch that has the offset, or nothing if that is deleted.
+  Bytes read_batch(const std::string& topic, std::int32_t partition, std::int64_t offset);
+  void delete_before(const std::string& topic, std::int32_t partition, std::int64_t offset);
+  std::vector<ProducerDescription> open_transactions(const std::string& topic, std::int32_t partition);
+  void abort(const std::string& topic, std::int32_t partition, const ProducerDescription& producer);
+  /// Returns whether the partition's leader treats it as a mirror by now.
+  bool is_mirror(const std::string& topic, std::int32_t partition);
+
+  struct Append {
+    std::string topic;
+    std::int32_t partition = 0;
+    Run run;
+  };
+  /// Returns an error or an empty text for each. The runs of one partition must be in order.
+  std::vector<std::string> append(std::vector<Append> appends);
+
+  /// Commits those offsets that are ahead of the group's own. Returns false if the group has members here.
+  bool advance_group(const std::string& group, const GroupOffsets& offsets);
+
+ private:
+  template <class T>
+  T wait_for(std::function<void(std::function<void(T)>)> work);
+  template <class Request>
+  void request(const std::string& topic, std::int32_t partition, Request question, const PartitionDone<Request>& done);
+  template <class Request>
+  PartitionReply<Request> ask_partition(const std::string& topic, std::int32_t partition, Request question,
+                                        Errc tolerated = Errc::none);
+
+  const Anchor anchor_;
+  std::mutex mutex_;
+  std::condition_variable changed_;
+  std::atomic<bool> is_closed_ = false;
+};
+
+}  // namespace braid::mirrors

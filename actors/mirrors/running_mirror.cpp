@@ -1,0 +1,177 @@
+// Braid, Apache-2.0.
+#include "actors/mirrors/running_mirror.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <cstddef>
+#include <utility>
+
+namespace braid::mirrors {
+namespace {
+
+/// A thread holds an answer, its copy, and the socket's buffer.
+constexpr std::int64_t kHeldBytes = std::int64_t{3} * kFetchBytes;
+constexpr std::int64_t kShowEveryMs = 1000;
+
+/// Returns null if the end of a source partition is unknown.
+Json difference(const Offsets& source_ends, const Offsets& ends) {
+  if (source_ends.empty() || std::ranges::count(source_ends, -1) != 0) return {};
+  std::int64_t sum = 0;
+  for (std::size_t i = 0; i < source_ends.size(); ++i)
+    sum += std::max<std::int64_t>(source_ends[i] - (i < ends.size() ? ends[i] : 0), 0);
+  return sum;
+}
+
+Json text_or_null(const std::string& text) {
+  return text.empty() ? Json() : Json(text);
+}
+
+Json time_or_null(std::int64_t ms) {
+  return ms <= 0 ? Json() : Json(ms);
+}
+
+Json topic_json(const std::string& name, const TopicRecord* record, const Progress::Topic& progress,
+                std::int64_t now_ms) {
+  const bool is_open = record && record->state >= TopicState::opening;
+  const Offsets& ends = is_open ? record->ends : progress.ends;
+  const Json lag = difference(is_open ? record->source_ends : progress.source_ends, ends);
+  return Json::Object{
+      {"name", name},
+      {"state", record ? to_string(record->state) : "waiting"},
+      {"error", text_or_null(is_open                            ? ""
+                             : record && !record->error.empty() ? record->error
+                                                                : progress.error)},
+      {"lag_records", is_open ? Json() : lag},
+      {"newest_record_age_seconds", is_open || progress.newest_ms < 0
+                                        ? Json()
+                                        : Json(std::max<std::int64_t>(now_ms - progress.newest_ms, 0) / 1000)},
+      {"missing_records", is_open ? lag : Json()},
+      {"aborted_transactions", record ? record->aborted_transactions : 0},
+      {"ends", Json::Array(ends.begin(), ends.end())},
+      {"source_id", record ? record->source_id : ""}};
+}
+
+}  // namespace
+
+Json stored_json(const ext::Shard& shard, const std::string& key) {
+  const auto found = shard.state().find(key);
+  return found == shard.state().end() ? Json() : parse_json(found->second).value_or({});
+}
+
+TopicRecords stored_records(const ext::Shard& shard, const std::string& mirror) {
+  const std::string prefix = topic_key_prefix(mirror);
+  TopicRecords records;
+  for (auto at = shard.state().lower_bound(prefix); at != shard.state().end() && at->first.starts_with(prefix); ++at)
+    records[at->first.substr(prefix.size())] = TopicRecord::from_json(parse_json(at->second).value_or({}));
+  return records;
+}
+
+RunningMirror::RunningMirror(const LocalCluster::Anchor& anchor, std::string name)
+    : anchor_(anchor), name_(std::move(name)) {
+  const auto gauge = [this](const char* what, const char* about) {
+    return anchor_.shard.broker().gauge(what, about, {{"mirror", name_}});
+  };
+  lag_ = gauge("lag_records", "The offsets of the source that the mirror has not copied yet.");
+  age_ = gauge("newest_record_age_seconds", "The age of the newest mirrored record, by its timestamp.");
+  failing_ = gauge("failing", "1 if the mirror has stopped a topic, or has had errors or lag for its max_lag.");
+  healthy_ms_ = anchor_.shard.time_ms();
+}
+
+RunningMirror::~RunningMirror() {
+  if (local_) local_->close();
+}
+
+void RunningMirror::stop() {
+  if (!local_) return;
+  std::exchange(local_, nullptr)->close();
+  thread_.reset();
+  anchor_.shard.broker().count_memory(-kHeldBytes);
+}
+
+void RunningMirror::start() {
+  stop();
+  auto definition = read_definition(stored_json(anchor_.shard, definition_key(name_)));
+  progress_.error = definition ? "" : "the stored definition is invalid: " + definition.error();
+  max_lag_ms_ = definition ? definition->max_lag_ms : 0;
+  show();
+  if (!definition) return;
+  Assignment assignment{std::move(*definition), stored_records(anchor_.shard, name_),
+                        stored_json(anchor_.shard, acls_key(name_)), [this](const Progress& progress) {
+                          const std::int64_t contact_ms = std::max(progress.contact_ms, progress_.contact_ms);
+                          progress_ = progress;
+                          progress_.contact_ms = contact_ms;
+                        }};
+  local_ = std::make_shared<LocalCluster>(anchor_);
+  anchor_.shard.broker().count_memory(kHeldBytes);
+  thread_ = anchor_.shard.broker().start_thread();
+  thread_->run([assignment = std::move(assignment), local = local_] { run_mirror(assignment, *local); }, [] {});
+}
+
+Json RunningMirror::describe() const {
+  const std::int64_t now_ms = anchor_.shard.time_ms();
+  const Json definition = stored_json(anchor_.shard, definition_key(name_));
+  const TopicRecords records = stored_records(anchor_.shard, name_);
+  std::map<std::string, Progress::Topic> all = progress_.topics;
+  for (const auto& [name, record] : records) all.try_emplace(name);
+
+  Json::Array topics;
+  std::string error = progress_.error;
+  std::int64_t lag = 0;
+  Json age;
+  bool is_stopped = progress_.has_schema_conflict, is_promoted = definition.find("promoted") != nullptr;
+  for (const auto& [name, progress] : all) {
+    const auto record = records.find(name);
+    const Json& topic =
+        topics.emplace_back(topic_json(name, record == records.end() ? nullptr : &record->second, progress, now_ms));
+    lag += integer_of(topic, "lag_records");
+    const Json& own_age = *topic.find("newest_record_age_seconds");
+    if (own_age != Json() && (age == Json() || *own_age.get<std::int64_t>() < *age.get<std::int64_t>())) age = own_age;
+    const bool stops = topic.text("state") == "stopped";
+    if (!topic.text("error").empty() && (error.empty() || (stops && !is_stopped)))
+      error = name + ": " + topic.text("error");
+    is_stopped = is_stopped || stops;
+    is_promoted = is_promoted && (record == records.end() || record->second.state == TopicState::promoted);
+  }
+  const char* const state = is_promoted                 ? "promoted"
+                            : is_stopped                ? "stopped"
+                            : !error.empty()            ? "retrying"
+                            : progress_.contact_ms == 0 ? "connecting"
+                                                        : "following";
+  Json shown = definition;
+  for (const char* hidden : {"password", "registry_password", "promoted"}) shown = with_member(shown, hidden, {});
+  return Json::Object{{"name", name_},
+                      {"state", state},
+                      {"error", text_or_null(is_promoted ? "" : error)},
+                      {"lag_records", lag},
+                      {"newest_record_age_seconds", age},
+                      {"groups", progress_.groups},
+                      {"last_contact", time_or_null(progress_.contact_ms)},
+                      {"last_sync", time_or_null(progress_.synced_ms)},
+                      {"time", now_ms},
+                      {"topics", std::move(topics)},
+                      {"definition", std::move(shown)}};
+}
+
+void RunningMirror::show() {
+  const Json status = describe();
+  const std::string state = status.text("state");
+  const std::int64_t now_ms = anchor_.shard.time_ms(), lag = integer_of(status, "lag_records");
+  const std::int64_t age_s = integer_of(status, "newest_record_age_seconds");
+  // A busy mirror always has some lag, but then its newest record is young.
+  if (state == "promoted" || (state == "following" && (lag == 0 || age_s * 1000 < max_lag_ms_))) healthy_ms_ = now_ms;
+  const bool is_failing = state == "stopped" || now_ms - healthy_ms_ > max_lag_ms_;
+  *lag_ = lag;
+  *age_ = age_s;
+  *failing_ = is_failing ? 1 : 0;
+  const std::string problem =
+      !is_failing ? ""
+                  : fmt::format("the mirror {} is {} and {} records behind, and its newest record is {} s old{}", name_,
+                                state, lag, age_s, status.text("error").empty() ? "" : ": " + status.text("error"));
+  if (problem != problem_) problem_lease_ = problem.empty() ? nullptr : anchor_.instance.extension.add_problem(problem);
+  if (problem_.empty() && !problem.empty()) anchor_.shard.warn(problem);
+  problem_ = problem;
+  timer_ = anchor_.instance.after(kShowEveryMs, [this] { show(); });
+}
+
+}  // namespace braid::mirrors
