@@ -1,5 +1,5 @@
 # Braid, Apache-2.0.
-"""Copies one topic of Apache Kafka into Braid with a mirror and with MirrorMaker 2, and prints their rates and CPU times."""
+"""Copies a topic of Apache Kafka into Braid with a mirror and with MirrorMaker 2, and compares rate and CPU time."""
 
 import argparse
 import contextlib
