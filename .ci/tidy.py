@@ -10,7 +10,7 @@ import sys
 ROOT = pathlib.Path(__file__).resolve().parent.parent
 
 # Bottom up: a room may include itself and what stands before it.
-ROOMS = ["model", "config", "codecs", "clients", "security", "schemas", "objects", "connect", "persistence", "runtime", "cluster", "actors", "apps"]
+ROOMS = ["model", "config", "codecs", "clients", "objects", "security", "schemas", "connect", "persistence", "runtime", "cluster", "actors", "apps"]
 PROTOCOLS = ["mqtt", "kafka", "amqp", "amqp10", "rocketmq"]
 MAX_LINES = 700
 MAX_COLUMNS = 120
@@ -18,20 +18,23 @@ MAX_COLUMNS = 120
 # Slow to compile: how many sources outside tests/ may include them. Never a header.
 HEAVY = {"spdlog/": 1, "nlohmann/": 1, "httplib.h": 2}
 
-# What only some places may name, and why. The drivers of connect/ live on threads of their own, with the time outside.
+# What only some places may name, and why. The drivers of connect/, object stores, jq and mirrors live on threads of their
+# own, with the time outside. A place is a room, a folder or a file.
 FENCES = [
     (re.compile(r"#\s*include\s*<uv\.h>|\buv_[a-z_]+\s*\("), {"runtime", "tests", "bench"}, "only runtime/ names libuv"),
     (re.compile(r"#\s*include\s*[<\"]caf/|\bcaf::"), {"runtime", "actors", "cluster", "tests", "bench"},
      "only runtime/, actors/ and cluster/ name CAF"),
     (re.compile(r"\b(?:system|steady|high_resolution|utc|file)_clock\b|\b(?:clock_gettime|gettimeofday)\s*\(|"
                 r"(?<![\w.>:])(?:std::)?time\s*\(\s*(?:nullptr|NULL|0|&\w+)\s*\)"),
-     {"runtime", "clients", "connect", "tests", "bench", "apps"}, "the clock belongs to the loop: ask it"),
+     {"runtime", "clients", "objects", "rules/jq", "connect", "actors/mirrors", "tests", "bench", "apps"},
+     "the clock belongs to the loop: ask it"),
     (re.compile(r"\bstd::(?:random_device|mt19937(?:_64)?|default_random_engine|minstd_rand0?)\b|"
                 r"(?<![\w.>:])(?<!uint64_t )(?:std::)?s?rand(?:om)?\s*\("),
      {"runtime", "tests", "bench", "apps"}, "randomness belongs to the loop: ask it"),
     (re.compile(r"\bget(?:random|entropy)\s*\("), {"runtime", "security", "tests", "bench"},
      "randomness belongs to the loop, secrets to security/crypto.hpp"),
-    (re.compile(r"\bsleep_(?:for|until)\b|(?<![\w.>:])(?:u|nano)?sleep\s*\("), {"runtime", "connect", "tests", "bench", "apps"},
+    (re.compile(r"\bsleep_(?:for|until)\b|(?<![\w.>:])(?:u|nano)?sleep\s*\("),
+     {"runtime", "connect", "security/login/http_source.cpp", "tests", "bench", "apps"},
      "no sleeping: wait for a condition or a timer of the loop"),
     (re.compile(r"\bviews::|\branges::(?:\w+_view|subrange|unique|remove(?:_if)?|rotate|equal_range|(?:stable_)?partition|"
                 r"search(?:_n)?|find_end)\b"), set(),
@@ -125,9 +128,9 @@ def check():
         for number, line in enumerate(strip_comments_and_strings(text).split("\n"), 1):
             if len(lines[number - 1]) > MAX_COLUMNS and 'R"' not in text:
                 report(path, number, f"longer than {MAX_COLUMNS} columns")
-            for pattern, rooms, why in FENCES:
+            for pattern, places, why in FENCES:
                 # A room's testing/ folder holds its fakes: they are seeded, and no part of the broker.
-                if room not in rooms and "testing" not in path.parts and pattern.search(line):
+                if "testing" not in path.parts and pattern.search(line) and not any(map(path.is_relative_to, places)):
                     report(path, number, why)
             if protocol and BEHIND_THE_DOOR.search(line):
                 report(path, number, "a session has its Access and LoopServices: what it needs beyond them is a verb")

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "actors/access/built_in_shards.hpp"
+#include "actors/access/kafka_access.hpp"
 #include "actors/admin/call/call.hpp"
 #include "actors/admin/routes.hpp"
 #include "actors/mirrors/extension.hpp"

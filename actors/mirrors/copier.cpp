@@ -41,7 +41,8 @@ bool Copier::copy_some(Source& source) {
       positions.push_back({name, topic.source_id, static_cast<std::int32_t>(index)});
   if (positions.empty()) return false;
   // An answer has a limited size, so each partition has to come first in its turn.
-  std::ranges::rotate(positions, positions.begin() + static_cast<std::ptrdiff_t>(rounds_++ % positions.size()));
+  std::rotate(positions.begin(), positions.begin() + static_cast<std::ptrdiff_t>(rounds_++ % positions.size()),
+              positions.end());
   bool has_advanced = false;
   for (std::span<const Position> rest = positions; !rest.empty();) {
     const std::span<const Position> part = rest.first(std::min(rest.size(), kMaxPositions));

@@ -87,7 +87,7 @@ objects::HttpAnswer RemoteApi::send(const LocalAdminRequest& request) {
     http.url = url + target;
     auto answer = objects::send_http(tls_, {kTimeoutMs, &is_ending_}, http);
     if (answer && answer->status < 500) return std::move(*answer);
-    std::ranges::rotate(urls_, urls_.begin() + 1);
+    std::rotate(urls_.begin(), urls_.begin() + 1, urls_.end());
     if (tries < urls_.size()) continue;
     if (!answer) throw Failure(url + ": " + answer.error().text);
     return std::move(*answer);

@@ -5,11 +5,11 @@
 #include <chrono>
 #include <filesystem>
 #include <fstream>
-#include <random>
 #include <thread>
 
 #include "config/address.hpp"
 #include "objects/http.hpp"
+#include "security/crypto.hpp"
 #include "security/login/http_post.hpp"
 #include "security/login/jwt.hpp"
 #include "security/login/sources.hpp"
@@ -52,14 +52,13 @@ Outcome<std::string> post_spans(const TraceSettings& settings, const std::string
                                 const std::atomic<bool>& stopping) {
   objects::HttpRequest request{"POST", settings.endpoint, {"Content-Type: application/x-protobuf"}};
   if (!settings.authorization.empty()) request.headers.push_back("Authorization: " + settings.authorization);
-  std::random_device dice;
   std::int64_t paused_ms = 0;
   for (int attempt = 1;; ++attempt) {
     const auto answer = call(settings.collector_ca, kExportTimeoutMs, request, body);
     if (answer && answer->is_done()) return ok;
     const bool may_retry = !answer || answer->status == 429 || (answer->status >= 502 && answer->status <= 504);
     const std::int64_t backoff_ms = kFirstPauseMs << (attempt - 1);
-    std::int64_t pause_ms = backoff_ms / 2 + static_cast<std::int64_t>(dice()) % backoff_ms;
+    std::int64_t pause_ms = backoff_ms / 2 + backoff_ms * static_cast<unsigned char>(random_bytes(1)[0]) / 256;
     if (answer) pause_ms = std::max(pause_ms, std::min(answer->retry_after_s, kMaxPausesMs) * 1000);
     const bool gives_up = !may_retry || attempt == kMaxExports || (paused_ms += pause_ms) > kMaxPausesMs;
     for (; !gives_up && pause_ms > 0 && !stopping; pause_ms -= 50)
