@@ -53,7 +53,7 @@ void MarkerWriter::write(const MarkerRef& marker, const std::function<void(Errc)
 void MarkerWriter::publish_committed(const MarkerRef& marker, PartitionId partition,
                                      const std::function<void(Errc)>& published) {
   if (marker->unpublished.value < 0) return published(Errc::none);
-  services_.partitions.request(&owner_, partition, PublishCommitted{marker->producer.id, marker->unpublished},
+  services_.partitions.request(&owner_, partition, PublishCommitted{marker->producer.id, marker->unpublished, epoch_},
                                [this, marker, partition, published](const Appended& part) {
                                  if (part.error != Errc::none) return published(part.error);
                                  marker->unpublished = part.base_offset;

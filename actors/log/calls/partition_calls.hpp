@@ -59,7 +59,8 @@ void call_partition(PinnedBase* self, LogServices& services, PartitionId partiti
     done(failed);
   };
   ShardEpochRef sender;
-  if constexpr (std::is_same_v<Request, AppendBatch>) sender = request.sender;
+  if constexpr (std::is_same_v<Request, AppendBatch> || std::is_same_v<Request, PublishCommitted>)
+    sender = request.sender;
   const auto shard = services.find_shard(partition);
   shard ? call(self, services, {*shard, partition, std::nullopt, std::move(sender)}, request, patience, answer)
         : answer(Unexpected{Errc::unknown_partition});

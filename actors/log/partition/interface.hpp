@@ -115,6 +115,9 @@ struct BatchesRead {
 struct PublishCommitted {
   ProducerId producer;
   Offset from{0};
+  /// This is the epoch of the coordinator's shard. A deposed coordinator's request would publish the producer's next
+  /// transaction, which may be aborted.
+  ShardEpochRef sender = {};
 };
 
 /// Takes a parked read back: the reader ended or has what it needs.

@@ -67,6 +67,8 @@ std::vector<AbortedTransaction> Partition::find_aborted(const std::vector<Bytes>
 
 caf::result<Appended> Partition::publish_committed(const PublishCommitted& request) {
   ++uses_;
+  if (request.sender && request.sender->is_over())
+    return Appended{Errc::not_leader, Offset{-1}, Timestamp{-1}, log_start(), {}, {}};
   const TransactionIndex* transactions = log_.transactions(placement_.id);
   const auto first = transactions ? transactions->open_from(request.producer) : std::nullopt;
   if (!first) return Appended{};
