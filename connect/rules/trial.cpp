@@ -11,7 +11,7 @@ namespace braid::connect::ruling {
 namespace {
 
 /// All that it makes goes into an answer.
-constexpr rules::Budget kTrialBudget{50'000'000, 16 << 20};
+constexpr rules::Budget kTrialBudget{Workshop::budget.steps, 16 << 20};
 constexpr std::size_t kMostExplained = 200;
 constexpr const char* kActionNames[] = {"publish", "publish", "connector", "set_headers", "drop"};
 

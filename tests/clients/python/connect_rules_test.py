@@ -220,6 +220,12 @@ class Messages(RulesCase):
         self.assertEqual(watcher.next()[1], {"t": [2, 5]})
         self.assertEqual([self.braid("rule", "show", name)["failed"] for name in ("endless", "greedy")], [4, 1])
 
+    def test_the_tests_of_a_rule_can_run_jq(self):
+        self.start()
+        tests = [{"message": {"topic": "t", "payload": '{"a": 1}'}, "rows": [{"b": [2]}]}]
+        self.put(rule("added", """SELECT jq('.a + 1', payload) AS b FROM "t" """, tests=tests))
+        self.assertEqual(self.braid("rule", "show", "added")["failed"], 0)
+
     def test_foreach_headers_dropping_retaining_and_no_loops(self):
         self.start()
         self.put(rule("split", 'FOREACH payload.all AS one DO one.id AS id, one.t AS t INCASE t > 0 FROM "in/batch"',
