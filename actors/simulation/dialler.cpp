@@ -7,9 +7,15 @@ constexpr std::int64_t kDialMs = 1000, kKeepAliveMs = 1000;
 }
 
 void Dialler::dial(std::int32_t node, std::uint16_t port, std::int64_t patience_ms) {
-  dialled_ = node != 0 ? node : stage_.any_of(is_at_edge_ ? stage_.edge_nodes : stage_.nodes);
+  const std::vector<std::int32_t>& nodes = is_at_edge_ ? stage_.edge_nodes : stage_.nodes;
+  const std::int32_t previous = std::exchange(dialled_, node != 0 ? node : stage_.any_of(nodes));
+  // A real client does not keep choosing a node that never answers, and such bad luck would look like an outage.
+  if (node == 0 && dialled_ == previous && failed_dials_ >= 3)
+    dialled_ = previous == nodes.front() ? nodes.back() : nodes.front();
+  if (dialled_ != previous) failed_dials_ = 0;
   patience_ms_ = patience_ms;
   stage_.loop.network().connect(host_of(dialled_), port, kDialMs, [this](auto connected) {
+    failed_dials_ = connected ? 0 : failed_dials_ + 1;
     if (!connected) return on_hung_up(connected.error(), false);
     stream_ = std::move(*connected);
     stream_->start(*this);

@@ -48,6 +48,7 @@ class Dialler : StreamHandler {
 
   std::unique_ptr<Stream> stream_;
   std::int32_t dialled_ = 0;
+  int failed_dials_ = 0;  ///< This counts those to `dialled_` since the last one that worked.
   std::int64_t heard_ms_ = 0, patience_ms_ = 0;
   TimerId watch_{};
   bool was_lost_ = false;

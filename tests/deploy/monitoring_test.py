@@ -62,7 +62,9 @@ class Monitoring(unittest.TestCase):
         link = {"name": "loop", "to": f"http://{HOST}:{HTTP}", "push": ["readings"], "prefix": "loop."}
         urllib.request.urlopen(urllib.request.Request(
             f"http://{HOST}:{HTTP}/api/v1/links", json.dumps(link).encode(), {"Content-Type": "application/json"})).close()
-        for method, path, body in (("POST", "v1/topics", {"name": "old", "config": {"remote.storage.enable": "true"}}),
+        mirror = {"name": "nothing", "from": f"kafka://{BOOTSTRAP}", "topics": "none"}
+        for method, path, body in (("POST", "v1/mirrors", mirror),
+                                   ("POST", "v1/topics", {"name": "old", "config": {"remote.storage.enable": "true"}}),
                                    ("PUT", "queues/%2F/jobs", {"durable": True})):
             urllib.request.urlopen(urllib.request.Request(
                 f"http://{HOST}:{HTTP}/api/{path}", json.dumps(body).encode(), {"Content-Type": "application/json"}, method=method)).close()
@@ -87,7 +89,7 @@ class Monitoring(unittest.TestCase):
             # All is asked as of one moment that is over: a later scrape may take too long, and then no series has a value.
             cls.moment = time.time() - 1
             try:
-                return len(cls.query("sum_over_time(up[1m]) >= 2 and up == 1")) == 4 and cls.query("rate(braid_tier_puts_total[1m])") and cls.query("braid_tier_stored_bytes") and cls.query("braid_extension_links_site_lost_records_total")
+                return len(cls.query("sum_over_time(up[1m]) >= 2 and up == 1")) == 4 and cls.query("rate(braid_tier_puts_total[1m])") and cls.query("braid_tier_stored_bytes") and cls.query("braid_extension_links_site_lost_records_total") and cls.query("braid_extension_mirrors_failing")
             except OSError:
                 return False
 
@@ -104,7 +106,7 @@ class Monitoring(unittest.TestCase):
             chosen = {"__rate_interval": "1m"}
             for variable in dashboard["templating"]["list"][1:]:
                 series, label = re.fullmatch(r"label_values\((\w+), (\w+)\)", variable["query"]).groups()
-                chosen[variable["name"]] = self.query(series)[0]["metric"][label]
+                chosen[variable["name"]] = self.query(f'{series}{{{label}!=""}}')[0]["metric"][label]
             for panel in dashboard["panels"]:
                 for target in panel.get("targets", []):
                     with self.subTest(dashboard=path.name, panel=panel["title"]):

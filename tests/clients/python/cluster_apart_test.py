@@ -116,7 +116,7 @@ class Sharing(ApartCase):
             producer.flush(PATIENCE_S)
             return told
 
-        eventually(lambda: "replica sets are under-replicated" in str(one.status()) and "behind" in str(one.status()["problems"]))
+        eventually(lambda: "replica sets are under-replicated" in str(one.status()) and "down" in str(one.status()["problems"]))
         eventually(lambda: errors() == {0: "NOT_ENOUGH_REPLICAS", 1: None}, errors)
 
     def test_operators_see_what_the_data_node_does_not_have(self):

@@ -176,7 +176,7 @@ class StandIns(WebCase):
         self.run_example("hdfs", url=hadoop.url)
         _, data, rename = hadoop.posted()
         self.assertEqual(data.body[:4], b"PAR1")
-        self.assertRegex(rename.path, r"/lake/sensors/[^/]+/\.\w+\.part\?op=RENAME&destination=/lake/sensors/.*\.parquet&user.name=braid&renameoptions=OVERWRITE")
+        self.assertRegex(rename.path, r"/lake/sensors/[^/]+/\.\w+\.part\?op=RENAME&destination=/lake/sensors/.*\.parquet&renameoptions=OVERWRITE&user.name=braid")
         self.assert_gives_up_on_a_frozen_server("s3")
 
 

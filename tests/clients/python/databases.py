@@ -4,6 +4,7 @@
 # its makers' own client. With BRAID_DATABASES they are those that databases/prepare.py has brought.
 import contextlib
 import glob
+import json
 import os
 import pathlib
 import select
