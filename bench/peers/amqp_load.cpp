@@ -182,8 +182,10 @@ class AmqpClient : public Client {
 
 void run(const Plan& plan, bool persistent, bool quorum, std::uint16_t prefetch, std::size_t idle_queues) {
   Load load(plan);
-  const auto negotiate = [&] { return std::make_unique<Negotiated>(plan.host, plan.port); };
-  const auto queue = [](std::size_t n) { return "bench-" + std::to_string(n); };
+  const auto negotiate = [&](std::size_t n = 0, bool is_publisher = true) {
+    return std::make_unique<Negotiated>(plan.host, plan.port_of(n, is_publisher));
+  };
+  const auto queue = [&](std::size_t n) { return plan.name + "-" + std::to_string(n); };
   if (idle_queues != 0) {
     const auto begin = now_ns();
     const auto connection = negotiate();
@@ -198,17 +200,18 @@ void run(const Plan& plan, bool persistent, bool quorum, std::uint16_t prefetch,
     const auto control = negotiate();
     if (fans_out) control->declare_fanout("bench", persistent);
     for (std::size_t i = 0; i < queues; ++i) {
-      control->declare_queue(queue(i), persistent, quorum);
+      // RabbitMQ makes the node that declares a queue its leader.
+      (plan.nodes > 1 ? negotiate(i).get() : control.get())->declare_queue(queue(i), persistent, quorum);
       if (fans_out) control->bind(queue(i), "bench");
     }
   }
   for (std::size_t i = 0; i < plan.subscribers; ++i) {
-    auto connection = negotiate();
+    auto connection = negotiate(i, false);
     connection->consume(queue(i % queues), !persistent, prefetch);
     load.add(std::make_unique<AmqpClient>(load, std::move(connection), persistent));
   }
   for (std::size_t i = 0; i < plan.publishers; ++i) {
-    auto connection = negotiate();
+    auto connection = negotiate(i);
     if (persistent) connection->confirm();
     auto made = std::make_unique<AmqpClient>(load, std::move(connection), false);
     made->publish_to(fans_out ? "bench" : "", fans_out ? "" : queue(i % queues), persistent);

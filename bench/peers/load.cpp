@@ -31,6 +31,8 @@ constexpr std::uint64_t drain_limit_ns = 5 * second_ns;
 Plan::Plan(Options& options)
     : host(options.text("host", "127.0.0.1")),
       port(static_cast<std::uint16_t>(options.number("port", 1883))),
+      nodes(std::max<std::size_t>(1, options.number("nodes", 1))),
+      name(options.text("name", "bench")),
       publishers(options.number("publishers", 1)),
       subscribers(options.number("subscribers", 1)),
       topics(options.number("topics", 1)),

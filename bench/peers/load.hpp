@@ -34,8 +34,17 @@ static_assert(sizeof(Stamp) == 16);
 struct Plan {
   explicit Plan(Options& options);
 
+  /// With `--nodes N`, the ports of a cluster's nodes are ten apart, and clients take the nodes in turn. A subscriber
+  /// is at the node after that of the publisher with its number.
+  std::uint16_t port_of(std::size_t number, bool is_publisher) const {
+    return static_cast<std::uint16_t>(port + 10 * ((number + (is_publisher ? 0 : 1)) % nodes));
+  }
+
   std::string host;
   std::uint16_t port;
+  std::size_t nodes;
+  /// The names of clients, topics and queues begin with this, so that several loads can share a broker.
+  std::string name;
   std::size_t publishers, subscribers, topics, idle;
   std::size_t payload_bytes, window;
   double rate, warmup_s, seconds;

@@ -38,11 +38,13 @@ struct Shape {
   unsigned qos;
   std::string filter;
   std::size_t filters;
+  std::string root = "bench";
 
   /// The name under which number n is published.
   std::string topic(std::size_t n) const {
     const auto text = std::to_string(n);
-    return filter == "wildcards" ? "bench/" + std::to_string(n % 1000) + "/dev" + text + "/state/cmd" : "bench/" + text;
+    return filter == "wildcards" ? root + "/" + std::to_string(n % 1000) + "/dev" + text + "/state/cmd"
+                                 : root + "/" + text;
   }
 };
 

@@ -52,8 +52,9 @@ class MqttLoad {
   }
   MqttClient& connect(const std::string& role, std::size_t number, bool publisher) {
     const auto& plan = load_.plan();
-    auto made = std::make_unique<MqttClient>(load_, connect_to(plan.host, plan.port, clients_.size()), shape_,
-                                             "bench-" + role + std::to_string(number), keeping_);
+    auto made =
+        std::make_unique<MqttClient>(load_, connect_to(plan.host, plan.port_of(number, publisher), clients_.size()),
+                                     shape_, plan.name + "-" + role + std::to_string(number), keeping_);
     auto& client = *made;
     publisher ? load_.add_publisher(std::move(made)) : load_.add(std::move(made));
     clients_.push_back(&client);
@@ -69,13 +70,13 @@ class MqttLoad {
 
   std::vector<std::string> filters_of(std::size_t subscriber) const {
     const auto& plan = load_.plan();
-    if (shape_.filter == "all") return {"bench/#"};
-    if (shape_.filter == "shared") return {"$share/group/bench/#"};
+    if (shape_.filter == "all") return {plan.name + "/#"};
+    if (shape_.filter == "shared") return {"$share/group/" + plan.name + "/#"};
     if (shape_.filter == "exact") return {shape_.topic(subscriber % plan.topics)};
     if (shape_.filter != "wildcards") throw std::runtime_error("no such filter: " + shape_.filter);
     std::vector<std::string> made;
     for (std::size_t n = subscriber; n < shape_.filters; n += plan.subscribers)
-      made.push_back("bench/" + std::to_string(n % 1000) + "/dev" + std::to_string(n) + "/+/cmd");
+      made.push_back(plan.name + "/" + std::to_string(n % 1000) + "/dev" + std::to_string(n) + "/+/cmd");
     return made;
   }
   void subscribe(const std::vector<MqttClient*>& subscribers) {
@@ -115,7 +116,7 @@ int main(int argc, char** argv) try {
   Options options(argc, argv);
   const Plan plan(options);
   const Shape shape{static_cast<unsigned>(options.number("qos", 0)), options.text("filter", "exact"),
-                    options.number("filters", 1000)};
+                    options.number("filters", 1000), plan.name};
   const Keeping keeping{.clean = options.number("lasting", 0) == 0};
   options.finish();
   MqttLoad(plan, shape, keeping).run();

@@ -95,24 +95,26 @@ class NatsClient : public Client {
 void run(const Plan& plan) {
   Load load(plan);
   std::vector<NatsClient*> clients;
-  const auto connect = [&](bool publisher) -> NatsClient& {
-    auto made = std::make_unique<NatsClient>(load, connect_to(plan.host, plan.port), clients.size());
+  const auto connect = [&](std::size_t number, bool publisher) -> NatsClient& {
+    auto made =
+        std::make_unique<NatsClient>(load, connect_to(plan.host, plan.port_of(number, publisher)), clients.size());
     clients.push_back(made.get());
     publisher ? load.add_publisher(std::move(made)) : load.add(std::move(made));
     return *clients.back();
   };
   const auto subject = [&](std::size_t n) { return "bench." + std::to_string(n % plan.topics); };
 
-  auto& control = connect(false);
+  auto& control = connect(0, false);
   control.request(
       "$JS.API.STREAM.CREATE." + std::string(stream),
       "{\"name\":\"" + std::string(stream) +
           "\",\"subjects\":[\"bench.>\"],\"storage\":\"file\",\"retention\":\"limits\",\"max_consumers\":-1,"
-          "\"max_msgs\":-1,\"max_bytes\":-1,\"discard\":\"old\",\"num_replicas\":1}");
+          "\"max_msgs\":-1,\"max_bytes\":-1,\"discard\":\"old\",\"num_replicas\":" +
+          std::to_string(plan.nodes) + "}");
   load.serve("the stream", [&] { return control.replies == 1; });
   for (std::size_t i = 0; i < plan.subscribers; ++i) {
     const auto deliver = "deliver." + std::to_string(i);
-    connect(false).subscribe(deliver);
+    connect(i, false).subscribe(deliver);
     const auto name = "c" + std::to_string(i);
     control.request("$JS.API.CONSUMER.DURABLE.CREATE." + std::string(stream) + "." + name,
                     "{\"stream_name\":\"" + std::string(stream) + "\",\"config\":{\"durable_name\":\"" + name +
@@ -122,7 +124,7 @@ void run(const Plan& plan) {
                         subject(i) + "\"}}");
     load.serve("a consumer", [&] { return control.replies == i + 2 && clients.back()->pongs == 2; });
   }
-  for (std::size_t i = 0; i < plan.publishers; ++i) connect(true).publish_under(subject(i));
+  for (std::size_t i = 0; i < plan.publishers; ++i) connect(i, true).publish_under(subject(i));
   load.serve("PONG", [&] {
     for (const auto* client : clients)
       if (client->pongs == 0) return false;
