@@ -26,7 +26,8 @@ std::optional<std::string_view> view_of(const std::optional<T>& bytes) {
 }
 
 std::size_t zigzag_size(std::int64_t value) {
-  return varint_size(zigzag(value));
+  const std::uint64_t encoded = zigzag(value);
+  return encoded < 0x80 ? 1 : encoded < 0x4000 ? 2 : varint_size(encoded);
 }
 std::size_t field_size(std::optional<std::string_view> bytes) {
   return bytes ? zigzag_size(static_cast<std::int64_t>(bytes->size())) + bytes->size() : 1;
@@ -88,7 +89,7 @@ bool BatchBuilder::encode(Timestamp timestamp, std::optional<std::string_view> k
   if (whole > max_bytes_ || bytes() + whole > max_bytes_) return false;
 
   if (count_ == 0) expected_bytes_ = std::max(expected_bytes_, kBatchHeaderBytes + whole);
-  std::uint8_t* at = writer().grow(whole);
+  std::uint8_t* at = (writer_ ? *writer_ : writer()).grow(whole);
   at = put_zigzag(at, static_cast<std::int64_t>(body));
   *at++ = 0;  // attributes
   at = put_zigzag(at, timestamp_delta);
@@ -106,8 +107,10 @@ bool BatchBuilder::encode(Timestamp timestamp, std::optional<std::string_view> k
   return true;
 }
 
-bool BatchBuilder::add(Timestamp timestamp, std::optional<std::string_view> key, std::optional<std::string_view> value,
-                       std::span<const HeaderView> headers) {
+[[gnu::flatten]] bool BatchBuilder::add(Timestamp timestamp, std::optional<std::string_view> key,
+                                        std::optional<std::string_view> value, std::span<const HeaderView> headers) {
+  // Most records have no headers, and this instance of `encode` has no code for them.
+  if (headers.empty()) return encode(timestamp, key, value, std::span<const HeaderView, 0>());
   return encode(timestamp, key, value, headers);
 }
 

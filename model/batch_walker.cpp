@@ -5,6 +5,8 @@
 
 #include <cassert>
 
+#include "model/short_record.hpp"
+
 namespace braid {
 
 Result<BatchWalker, BatchError> BatchWalker::open(Bytes batch, std::size_t max_uncompressed_bytes) {
@@ -25,7 +27,7 @@ bool BatchWalker::next(RecordView& record) {
   }
   RawRecord raw;
   std::int64_t timestamp = 0;
-  if (!read_record(cursor_, raw) || raw.offset_delta <= previous_delta_ ||
+  if (!ShortRecordReader::read(cursor_, raw) || raw.offset_delta <= previous_delta_ ||
       raw.offset_delta > header_.last_offset_delta ||
       __builtin_add_overflow(header_.base_timestamp.value, raw.timestamp_delta, &timestamp)) {
     failed_ = true;

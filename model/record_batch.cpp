@@ -10,7 +10,7 @@
 #include "model/byte_io.hpp"
 #include "model/compressed_frame.hpp"
 #include "model/crc32c.hpp"
-#include "model/record_format.hpp"
+#include "model/short_record.hpp"
 
 namespace braid {
 namespace {
@@ -79,7 +79,7 @@ Outcome<BatchError> check_records(const BatchHeader& header, std::string_view re
   std::int64_t earliest = none, latest = -1;
   for (std::int32_t i = 0; i < header.record_count; ++i) {
     if (cursor.at_end()) return error(BatchError::count_mismatch);
-    if (!read_record(cursor, record)) return error(BatchError::invalid_record);
+    if (!ShortRecordReader::read(cursor, record)) return error(BatchError::invalid_record);
     if (record.offset_delta <= previous || record.offset_delta > header.last_offset_delta)
       return error(BatchError::invalid_record);
     if (dense && record.offset_delta != i) return error(BatchError::invalid_record);

@@ -116,10 +116,11 @@ void Session::received(ReceiveBuffer& buffer) {
     return finish_read();
   const std::size_t offered = buffer.size();
   const std::uint64_t published = services_.metrics.mqtt_published;
+  Packet packet;
   while ((phase_ == Phase::handshake || phase_ == Phase::connected) && !said_goodbye_) {
     if (too_large_ && !pass_over(buffer)) break;
-    Packet packet;
-    const auto step = decoder_.next(buffer.readable(), packet);
+    const std::string_view unread = buffer.readable();
+    const auto step = decoder_.next(unread, packet);
     if (step.status == Decoder::Status::need_more) {
       buffer.want(step.bytes);
       break;
@@ -128,7 +129,7 @@ void Session::received(ReceiveBuffer& buffer) {
       const auto& publish = std::get<Publish>(packet);
       BRAID_LOG_LIMITED(warning, "mqtt", {{"peer", peer()}, {"client", client_id_}, {"topic", publish.topic}},
                         "a message is dropped: {} bytes are more than mqtt.max_packet_bytes", step.bytes);
-      too_large_ = TooLarge{publish.packet_id, publish.qos, step.bytes};
+      too_large_ = std::make_unique<TooLarge>(TooLarge{publish.packet_id, publish.qos, step.bytes});
       continue;
     }
     if (step.status == Decoder::Status::failed) {
@@ -140,7 +141,7 @@ void Session::received(ReceiveBuffer& buffer) {
     if (postponed_) break;
     ++services_.metrics.mqtt_packets_received;
     services_.metrics.mqtt_bytes_received += step.bytes;
-    if (!hold(packet, buffer.readable().substr(0, step.bytes))) handle_packet(packet);
+    if (!hold(packet, {unread.data(), step.bytes})) handle_packet(packet);
     if (phase_ == Phase::leaving || phase_ == Phase::ended) break;
     buffer.skip(step.bytes);
   }

@@ -374,10 +374,10 @@ class Session : public ConnectionActor<SessionActor::base>, public ConnectedClie
   Access access_;
   Extensions& extensions_;
   const NamedListener* const listener_;
-  Phase phase_ = Phase::handshake;
   Decoder decoder_;
-  ProtocolLevel level_ = ProtocolLevel::v5;
   std::string client_id_;
+  Phase phase_ = Phase::handshake;
+  ProtocolLevel level_ = ProtocolLevel::v5;
   bool client_id_assigned_ = false;
   bool bridge_ = false;
   bool only_subscribes_ = false;  ///< what is stored or retained waits for the next connection (`kOnlySubscribes`)
@@ -386,11 +386,11 @@ class Session : public ConnectionActor<SessionActor::base>, public ConnectedClie
   bool clean_start_ = true;
   std::uint32_t asked_expiry_s_ = 0;
   std::uint32_t granted_expiry_s_ = 0;
-  std::uint32_t expiry_s_ = 0;                 ///< as DISCONNECT may have changed it
-  std::uint16_t receive_maximum_ = 65535;      ///< the client's
+  std::uint32_t expiry_s_ = 0;             ///< as DISCONNECT may have changed it
+  std::uint16_t receive_maximum_ = 65535;  ///< the client's
+  bool keep_alive_overridden_ = false;
   std::uint32_t client_max_packet_bytes_ = 0;  ///< 0: not known yet
   std::uint32_t keep_alive_s_ = 0;
-  bool keep_alive_overridden_ = false;
   std::int64_t last_received_ms_ = 0;
   Timer timer_;  ///< handshake deadline, then keep alive
   std::shared_ptr<const WillMessage> will_;
@@ -439,18 +439,22 @@ class Session : public ConnectionActor<SessionActor::base>, public ConnectedClie
   KeptMemory kept_;
   std::unique_ptr<SessionUsage> usage_;  ///< Of its subscriptions, if the session ends with the connection.
   Acknowledger acknowledger_;
-  std::unique_ptr<TopicAliases> topic_aliases_;      ///< that the client set
-  std::size_t subscribing_ = 0, unsubscribing_ = 0;  ///< SUBSCRIBEs and UNSUBSCRIBEs that are not in force yet
-  std::size_t changing_bytes_ = 0;                   ///< of their lines that wait for the disk or a router
-  bool takes_lines_ = false;                         ///< of a SUBSCRIBE or UNSUBSCRIBE with very many
-  std::optional<PacketType> postponed_;              ///< the next packet of the buffer, when it waits for these
-  std::size_t routing_delayed_ = 0;                  ///< routers that are busy with what the client published
-  bool said_goodbye_ = false;                        ///< the client sent DISCONNECT
+  std::unique_ptr<TopicAliases> topic_aliases_;        ///< that the client set
+  std::uint32_t subscribing_ = 0, unsubscribing_ = 0;  ///< SUBSCRIBEs and UNSUBSCRIBEs that are not in force yet
+  std::size_t changing_bytes_ = 0;                     ///< of their lines that wait for the disk or a router
   std::size_t topic_alias_bytes_ = 0;
+  std::uint32_t routing_delayed_ = 0;    ///< routers that are busy with what the client published
+  bool takes_lines_ = false;             ///< of a SUBSCRIBE or UNSUBSCRIBE with very many
+  std::optional<PacketType> postponed_;  ///< the next packet of the buffer, when it waits for these
+  bool said_goodbye_ = false;            ///< the client sent DISCONNECT
   /// Eight bytes with an alias stand for up to 64 KiB of name: behind this much of such names publishes wait for a
   /// later turn, and so for back pressure.
   static constexpr std::size_t kAliasedBytesPerTurn = 256u << 10;
-  std::size_t aliased_bytes_ = 0;
+  std::uint32_t aliased_bytes_ = 0;
+  bool paused_ = false;
+  bool draining_ = false;
+  bool in_read_ = false;
+  bool awaits_memory_ = false;
   struct Held {
     std::string packets;
     Timer timer;
@@ -462,12 +466,8 @@ class Session : public ConnectionActor<SessionActor::base>, public ConnectedClie
     QoS qos;
     std::size_t bytes_left;
   };
-  std::optional<TooLarge> too_large_;
+  std::unique_ptr<TooLarge> too_large_;
   PublishOnce once_;  ///< of the publish that is being handled
-  bool paused_ = false;
-  bool draining_ = false;
-  bool in_read_ = false;
-  bool awaits_memory_ = false;
 
   SessionState state_;
   std::unique_ptr<Lasting> lasting_;                   ///< null: the session ends with the connection
@@ -485,10 +485,10 @@ class Session : public ConnectionActor<SessionActor::base>, public ConnectedClie
   bool closed_early_ = false;  ///< while the client identifier was being claimed
   bool will_waits_ = false;    ///< for its delay
   bool discarded_ = false;     ///< the session ends whatever its expiry
-  std::size_t awaited_ = 0;    ///< answers, while leaving
+  std::uint32_t awaited_ = 0;  ///< answers, while leaving
 
+  std::uint32_t out_bytes_ = 64;   ///< room that `out_` begins with
   std::optional<ByteWriter> out_;  ///< nothing while there is nothing to say, which is most of the time
-  std::uint32_t out_bytes_ = 64;   ///< room that it begins with
   std::vector<Bytes> chunks_;      ///< written before `out_`
 };
 

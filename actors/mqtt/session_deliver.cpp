@@ -189,7 +189,7 @@ void Session::pump() {
       flush();
       put_back_pressure();
     }));
-  advance_retained();
+  if (!state_.retained.empty()) advance_retained();
   if (replays_) [[unlikely]]
     send_replayed();
 }

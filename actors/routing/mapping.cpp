@@ -4,6 +4,7 @@
 #include <charconv>
 
 #include "codecs/mqtt/topic.hpp"
+#include "runtime/recycling_allocator.hpp"
 
 namespace braid::mqtt {
 
@@ -52,7 +53,7 @@ std::optional<std::uint32_t> expiry_of(std::string_view text) {
 std::shared_ptr<const Publication> to_publication(Bytes topic, const BatchWalker& walker, const RecordView& record,
                                                   std::uint8_t publish_flags, std::uint64_t publisher,
                                                   std::uint64_t name, const Topic* stored_in) {
-  auto publication = std::make_shared<Publication>();
+  auto publication = std::allocate_shared<Publication>(RecyclingAllocator<Publication>());
   publication->topic = std::move(topic);
   if (record.value) publication->payload = walker.share(*record.value);
   publication->published = record.timestamp;

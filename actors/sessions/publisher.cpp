@@ -100,6 +100,8 @@ bool Publisher::put(Group& group, Timestamp now, std::string_view topic, const P
     group.names.resize(group.flags.size());
     group.names.back() = once.name;
   }
+  // A read that brings a second message mostly brings many.
+  if (group.receipts.size() == 1) group.receipts.reserve(32);
   if (receipt != Acknowledger::none) group.receipts.push_back(receipt);
   if (publish.retain) {
     group.retains = true;

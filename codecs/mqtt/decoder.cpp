@@ -27,6 +27,12 @@ constexpr std::uint32_t server_packets =
     both_ways | set_of(PacketType::connack, PacketType::suback, PacketType::unsuback, PacketType::pingresp);
 
 constexpr std::uint8_t duplicate_flag = 0x08;
+constexpr std::uint8_t plain_publish = 0x30, plain_puback = 0x40;
+
+/// These first bytes are valid on every open connection: PUBACK, and PUBLISH with a valid QoS and without DUP.
+constexpr bool is_usual(std::uint8_t first) {
+  return first == plain_puback || (first >= plain_publish && first < plain_publish + 6);
+}
 
 }  // namespace
 
@@ -38,7 +44,13 @@ Decoder::Step Decoder::next(std::string_view buffered, Packet& into) {
   };
   const auto byte = [buffered](std::size_t index) { return static_cast<std::uint8_t>(buffered[index]); };
   const std::uint8_t first = byte(0);
-  if (auto error = check_first_byte(first)) return failed(*error);
+  if (!connected_ || !is_usual(first)) [[unlikely]] {
+    if (auto error = check_first_byte(first)) return failed(*error);
+  } else if (first == plain_puback && buffered.size() >= 4 && byte(1) == 2 && (byte(2) | byte(3)) != 0 &&
+             limits_.max_packet_bytes >= 4) {
+    into.emplace<Puback>().packet_id = PacketId(static_cast<std::uint16_t>(byte(2) << 8 | byte(3)));
+    return {Status::packet, 4};
+  }
 
   std::uint32_t remaining = 0;
   std::size_t header_bytes = 1;
@@ -59,7 +71,11 @@ Decoder::Step Decoder::next(std::string_view buffered, Packet& into) {
     return failed({ReasonCode::packet_too_large, "a packet larger than the limit allows [MQTT-3.1.2-24]"});
   }
   if (buffered.size() < total) return {Status::need_more, total};
-  if (auto error = decode(first, buffered.substr(header_bytes, remaining), into)) return failed(*error);
+  const std::string_view body(buffered.data() + header_bytes, remaining);
+  if (auto error = static_cast<PacketType>(first >> 4) == PacketType::publish
+                       ? decode_publish(first & 0x0f, body, into.emplace<Publish>())
+                       : decode(first, body, into))
+    return failed(*error);
   return {Status::packet, total};
 }
 
@@ -124,7 +140,6 @@ Check Decoder::check_first_byte(std::uint8_t first) const {
 
 Check Decoder::decode(std::uint8_t first, std::string_view body, Packet& into) {
   const auto type = static_cast<PacketType>(first >> 4);
-  if (type == PacketType::publish) return decode_publish(first & 0x0f, body, into.emplace<Publish>());
   ByteReader reader(Bytes::literal(body));
   Check error;
   switch (type) {
@@ -199,7 +214,7 @@ Check Decoder::read_packet_id(ByteReader& reader, PacketId& into) const {
   return {};
 }
 
-Check Decoder::decode_publish(std::uint8_t flags, std::string_view body, Publish& packet) const {
+[[gnu::flatten]] Check Decoder::decode_publish(std::uint8_t flags, std::string_view body, Publish& packet) const {
   ByteReader reader(Bytes::literal(body));
   packet.qos = static_cast<QoS>((flags >> 1) & 3);
   packet.retain = (flags & 1) != 0;

@@ -149,16 +149,18 @@ std::size_t publish_bytes(ProtocolLevel level, const OutboundPublish& publish) {
   return packet_bytes(publish_remaining(level, publish, delivery_property_bytes(publish)));
 }
 
-void encode_publish_header(ByteWriter& writer, ProtocolLevel level, const OutboundPublish& publish) {
-  const auto property_bytes = delivery_property_bytes(publish);
-  fixed_header(writer, PacketType::publish,
-               publish_flags(publish.qos, publish.duplicate && publish.qos != QoS::at_most_once, publish.retain),
+[[gnu::flatten]] void encode_publish_header(ByteWriter& writer, ProtocolLevel level, const OutboundPublish& publish) {
+  assert(publish.topic.size() <= max_string_bytes);
+  const bool has_id = publish.qos != QoS::at_most_once;
+  assert(!has_id || publish.packet_id.value != 0);
+  const auto property_bytes = level == ProtocolLevel::v5 ? delivery_property_bytes(publish) : 0;
+  fixed_header(writer, PacketType::publish, publish_flags(publish.qos, publish.duplicate && has_id, publish.retain),
                publish_remaining(level, publish, property_bytes));
-  string(writer, publish.topic);
-  if (publish.qos != QoS::at_most_once) {
-    assert(publish.packet_id.value != 0);
-    writer.u16(publish.packet_id.value);
-  }
+  const std::size_t name_bytes = publish.topic.size();
+  std::uint8_t* const at = writer.grow(2 + name_bytes + (has_id ? 2 : 0));
+  store_big(at, static_cast<std::uint16_t>(name_bytes));
+  if (has_id) store_big(at + 2 + name_bytes, publish.packet_id.value);
+  if (name_bytes != 0) std::memcpy(at + 2, publish.topic.data(), name_bytes);
   if (level != ProtocolLevel::v5) return;
   writer.varint(property_bytes);
   if (publish.topic_alias != 0) {
