@@ -104,10 +104,10 @@ def main():
     options = parser.parse_args()
     os.sched_setaffinity(0, {1})
     braid, rabbitmq, sizes = brokers.Braid(), brokers.RabbitMQ(), (100, 1000)
-    braid.binary, rabbitmq.plugins = options.braid, "rabbitmq_amqp1_0"
+    braid.binary = options.braid
     ours = measure_broker(braid, "/queues/", sizes, options.seconds)
-    theirs = measure_broker(rabbitmq, "/amq/queue/", sizes, options.seconds)
-    print("| payload | Braid: messages a second, CPU for each | RabbitMQ | messages | CPU |\n|---|---|---|---|---|")
+    theirs = measure_broker(rabbitmq, "/queues/", sizes, options.seconds)
+    print(f"\n| payload | Braid: messages a second, CPU for each | {rabbitmq.prepare()} | messages | CPU |\n|---|---|---|---|---|")
     for size, *sides in zip(sizes, ours, theirs):
         cells = " | ".join(f"{rate:,.0f}, {cpu_s * 1e6:.1f} µs" for rate, cpu_s in sides)
         print(f"| {size} B | {cells} | {sides[0][0] / sides[1][0]:.0f}x | 1/{sides[1][1] / sides[0][1]:.0f} |")

@@ -15,6 +15,7 @@ ROOT = pathlib.Path(__file__).resolve().parent.parent.parent
 BUILD = ROOT / "build/release"
 START_TIMEOUT_S = 90
 STOP_TIMEOUT_S = 30
+PROGRAMS = {}  # --peer-binary maps the name of a peer to the user's own build of it.
 os.environ["OPENSSL_CONF"] = str(ROOT / "bench/peers/openssl.cnf")
 
 
@@ -63,11 +64,21 @@ def version_of(*command):
     return lines[0].strip() if lines else "unknown"
 
 
+def fetched(kind, script):
+    """The folder in which a script like tests/clients/prepare.py has installed a peer."""
+    done = subprocess.run(["/usr/bin/python3", "-B", ROOT / script, kind, "--cache", ROOT / "build/clients"],
+                          capture_output=True, text=True)
+    if done.returncode != 0:
+        raise Absent(done.stderr.strip().splitlines()[-1])
+    return ROOT / "build/clients" / kind
+
+
 def certificate(directory):
     """A file with a new key, ECDSA P-256, and its certificate."""
     made = directory / "broker.pem"
     made.write_bytes(subprocess.run("openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 90 -keyout - "
-                                    "-subj /CN=127.0.0.1 -config /dev/null".split(), check=True, capture_output=True).stdout)
+                                    "-subj /CN=127.0.0.1 -addext subjectAltName=IP:127.0.0.1 -config /dev/null".split(),
+                                    check=True, capture_output=True).stdout)
     return made
 
 
@@ -145,7 +156,7 @@ class Broker:
 class Braid(Broker):
     name = "braid"
     binary = BUILD / "braid"
-    more = ()  # settings, a.b=c
+    more: tuple[str, ...] = ()  # settings, a.b=c
 
     def prepare(self):
         revision = version_of("git", "-C", ROOT, "describe", "--always", "--dirty")
@@ -203,7 +214,7 @@ class Mosquitto(Broker):
     name = "mosquitto"
 
     def prepare(self):
-        self.binary = debian("mosquitto", "mosquitto")
+        self.binary = PROGRAMS.get(self.name) or debian("mosquitto", "mosquitto")
         return version_of(self.binary, "-h")
 
     def command(self, directory, port, protocol, durability):
@@ -226,17 +237,15 @@ class RabbitMQ(Broker):
     name = "rabbitmq"
     epmd_port = None
     plugins = ""
+    path = os.environ["PATH"]
 
     def prepare(self):
         if other := os.environ.get("RABBITMQ_HOME"):
             self.home = pathlib.Path(other)
             return f"RabbitMQ in {other}"
-        debian("rabbitmq-server", "rabbitmq-server")
-        homes = sorted(pathlib.Path("/usr/lib/rabbitmq/lib").glob("rabbitmq_server-*"))
-        if not homes:
-            raise Absent("rabbitmq-server is installed, but not where Debian puts it")
-        self.home = homes[-1]
-        return "RabbitMQ " + self.home.name.rpartition("-")[2]
+        prefix = fetched("rabbitmq", "tests/clients/rabbitmq/prepare.py") / "server"
+        self.home, self.path = prefix / "lib/rabbitmq", f"{prefix}/bin:{self.path}"
+        return "RabbitMQ " + next(self.home.glob("plugins/rabbit-*")).name.rpartition("-")[2]
 
     def command(self, directory, port, protocol, durability):
         config = directory / "rabbitmq.conf"
@@ -251,7 +260,10 @@ class RabbitMQ(Broker):
             "RABBITMQ_LOGS": "-", "RABBITMQ_CONFIG_FILE": str(config), "RABBITMQ_CONF_ENV_FILE": "/dev/null",
             "RABBITMQ_ENABLED_PLUGINS_FILE": str(directory / "enabled_plugins"), "RABBITMQ_PID_FILE": str(directory / "pid"),
             "RABBITMQ_DIST_PORT": str(port + 1000),
-            "ERL_EPMD_PORT": str(self.epmd_port), "ERL_EPMD_ADDRESS": "127.0.0.1",
+            "ERL_EPMD_PORT": str(self.epmd_port), "ERL_EPMD_ADDRESS": "127.0.0.1", "PATH": self.path, "LC_ALL": "C.UTF-8",
+            # Erlang would otherwise spin while it waits, which costs CPU time and takes it from the other nodes.
+            "RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS":
+                "+sbwt none +sbwtdcpu none +sbwtdio none -kernel inet_dist_use_interface {127,0,0,1}",
         }
         return [self.home / "sbin/rabbitmq-server"], environment
 
@@ -266,29 +278,35 @@ class RabbitMQ(Broker):
     def stop(self):
         super().stop()
         # The name service puts itself out of every process group.
+        self.end_name_service()
+
+    def end_name_service(self):
         if self.epmd_port:
-            subprocess.run(["epmd", "-port", str(self.epmd_port), "-kill"], capture_output=True)
+            subprocess.run([shutil.which("epmd", path=self.path), "-port", str(self.epmd_port), "-kill"], capture_output=True)
 
     def settings(self, protocol, durability):
         kept = ("transient messages, classic queues, not durable" if durability == "memory" else
                 "durable classic queues, persistent messages: confirmed after its batched fsync")
-        return f"{kept}; no plugins, log level warning, all else default"
+        return f"{kept}; no plugins, log level warning, no busy waiting, all else default"
 
 
 class Nats(Broker):
     name = "nats"
 
     def prepare(self):
-        self.binary = debian("nats-server", "nats-server")
-        return version_of(self.binary, "--version")
+        self.binary = PROGRAMS.get(self.name) or fetched("nats", "bench/peers/fetch_peers.py") / "nats-server"
+        return "NATS " + version_of(self.binary, "--version").rpartition("v")[2]
 
     def command(self, directory, port, protocol, durability):
         config = directory / "nats.conf"
-        config.write_text(f'listen: "127.0.0.1:{port}"\njetstream {{ store_dir: "{directory}/data" }}\n')
+        sync = ", sync_interval: always" if durability == "sync" else ""
+        config.write_text(f'listen: "127.0.0.1:{port}"\njetstream {{ store_dir: "{directory}/data"{sync} }}\n')
         return [self.binary, "-c", config], {}
 
     def settings(self, protocol, durability):
-        return "JetStream, file storage, synced in the background (every 2 minutes, its default); all else default"
+        synced = ("sync_interval always: synced before the acknowledgement" if durability == "sync" else
+                  "synced in the background (every 2 minutes, its default)")
+        return f"JetStream, file storage, {synced}; all else default"
 
 
 class Kafka(Broker):
@@ -389,4 +407,4 @@ class Bridged(Broker):
                 + self.parts["kafka"].settings("kafka", durability) + "); CPU and memory are those of the three together")
 
 
-BROKERS = {broker.name: broker for broker in (Braid, Mosquitto, RabbitMQ, Nats, Kafka, Bridged)}
+BROKERS: dict[str, type[Broker]] = {broker.name: broker for broker in (Braid, Mosquitto, RabbitMQ, Nats, Kafka, Bridged)}

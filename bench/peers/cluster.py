@@ -23,10 +23,13 @@ import failover
 import laps
 import many_queues
 import measure
+import mqtt_peers
+import replicated_mqtt
 import round_trips
 import wills
 from clusters import AllCachingBraidNode, BraidNode, EncryptingKafkaNode, KafkaNode, RabbitNode, ShortLivedKafkaNode, three
 from far_nodes import FarNode
+from tables import SIDE_BY_SIDE, median, row, side_by_side, table
 
 PAYLOADS = (100, 1024)
 KAFKA_SYNCS = "flush.messages=1"
@@ -35,29 +38,6 @@ REST_S = 8  # Braid begins to free the files of a topic some seconds behind its 
 # Idempotent, as Java's is by default, and so with five requests under way. Else librdkafka sends one a millisecond for each
 # partition whether they are answered or not, and Kafka takes one of a connection at a time.
 PRODUCER_ALONE = {"consumers": 0, "idempotent": 1}
-
-
-def table(*titles):
-    print(f"\n| {' | '.join(titles)} |\n{'|---' * len(titles)}|")
-
-
-def row(*cells):
-    print(f"| {' | '.join(cells)} |", flush=True)
-
-
-def median(title, windows):
-    print(title, *(f"{each.rate:.0f}/s {each.cpu_us:.2f} us p99 {each.p99_ms:.1f} ms ({each.load_share:.0%})" for each in windows),
-          sep="; ", file=sys.stderr)
-    return laps.Window(*map(statistics.median, zip(*windows)))
-
-
-def side_by_side(ours, theirs):
-    """Cells for messages a second and CPU."""
-    return (f"{ours.rate:,.0f}, {theirs.rate:,.0f} ({ours.load_share:.0%}, {theirs.load_share:.0%})", f"{ours.rate / theirs.rate:.2f}",
-            f"{ours.cpu_us:.2f}, {theirs.cpu_us:.2f}", f"{ours.cpu_us / theirs.cpu_us:.2f}")
-
-
-SIDE_BY_SIDE = ("messages a second: Braid, peer (the load's core)", "times", "CPU for each, us", "ratio")
 
 
 def let_disk_rest(directory):
@@ -104,7 +84,7 @@ def beside_kafka(options):
                 rate = int(round(min(most.rate, ours[payload].rate) / 2, -3))
                 theirs[config, payload] = most, rate, produce(kafka, options, payload=payload, topic_config=config, rate=rate)
         compiling = (compiling_s(kafka) - before[0]) / (measure.usage(kafka.pids())[0] - before[1])
-    table("produce, acks=all", *SIDE_BY_SIDE, "the same rate", "p99, ms", "ratio", "CPU for each, us")
+    table(f"produce, acks=all, beside {kafka.version}", *SIDE_BY_SIDE, "the same rate", "p99, ms", "ratio", "CPU for each, us")
     with three(BraidNode) as braid:
         for (config, payload), (most, rate, paced) in theirs.items():
             own = produce(braid, options, payload=payload, rate=rate)
@@ -231,21 +211,28 @@ def confirm(cluster, options, payload, **more):
                               {"port": port, "persistent": 1, "quorum": 1, "payload": payload, "window": 1000, "warmup": 2,
                                "seconds": options.seconds, **more}, clusters.LOAD_CORE, cluster.pids())
     # What is left in it would be counted as the next run's.
-    subprocess.run(["amqp-delete-queue", "--server=127.0.0.1", f"--port={port}", "-q", "bench-0"], check=True, stdout=subprocess.DEVNULL)
-    result, cpu_s = events["result"], events["end"]["broker_cpu_s"] - events["begin"]["broker_cpu_s"]
-    return laps.Window(result["delivered"] / result["seconds"], cpu_s * 1e6 / result["delivered"], result["p99_us"] / 1000,
-                       result["client_cpu_s"] / result["seconds"])
+    for queue in range(more.get("topics", 1)):
+        subprocess.run(["amqp-delete-queue", "--server=127.0.0.1", f"--port={port}", "-q", f"bench-{queue}"], check=True,
+                       stdout=subprocess.DEVNULL)
+    return laps.window_of(events)
 
 
 def beside_rabbitmq(options):
+    everywhere = {"nodes": 3, "publishers": 6, "subscribers": 6, "topics": 6, "window": 200}
+    loads = [(f"{payload} B, {title}", payload, more) for payload in PAYLOADS
+             for title, more in (("one queue, clients on one node", {}), ("six queues, clients on all nodes", everywhere))]
     sides = []
     for kind in (BraidNode, RabbitNode):
         with three(kind) as cluster:
-            sides.append([median(f"{kind.name} {payload}", [confirm(cluster, options, payload) for _ in range(options.runs)])
-                          for payload in PAYLOADS])
-    table("a quorum queue, confirms and acks", *SIDE_BY_SIDE)
-    for payload, ours, theirs in zip(PAYLOADS, *sides):
-        row(f"{payload} B", *side_by_side(ours, theirs))
+            sides.append([median(f"{kind.name} {title}", [confirm(cluster, options, payload, **more) for _ in range(options.runs)])
+                          for title, payload, more in loads])
+    table(f"quorum queues, beside {cluster.version}", *SIDE_BY_SIDE)
+    for (title, _, _), ours, theirs in zip(loads, *sides):
+        row(title, *side_by_side(ours, theirs))
+
+
+def beside_rocketmq(options):
+    subprocess.run([brokers.ROOT / "bench/rocketmq.sh", "--nodes", "3"], check=True)
 
 
 def amqp_round_trips(options):
@@ -403,17 +390,20 @@ def bystanders_after_kill(options):
 PARTS = {"kafka": beside_kafka, "cache": page_cache, "freeing": freeing, "spread": spread, "apart": apart,
          "amqp": beside_rabbitmq, "fan": fan_out, "kills": kills, "wills": many_wills, "idle": idle, "away": catch_up,
          "scrubbing": scrubbing, "wide": many_partitions, "rpc": amqp_round_trips, "queues": queues_after_kill,
-         "bystanders": bystanders_after_kill}
+         "bystanders": bystanders_after_kill, "mqtt": replicated_mqtt.compare, "rocketmq": beside_rocketmq}
 
 
 def main():
     parser = argparse.ArgumentParser(prog="./dev bench cluster")
     parser.add_argument("--only", choices=PARTS)
-    parser.add_argument("--seconds", type=int, default=3, help="kafka, amqp: of a window (default 3)")
-    parser.add_argument("--runs", type=int, default=3, help="kafka, amqp: windows for each median (default 3)")
+    parser.add_argument("--seconds", type=int, default=3, help="kafka, amqp, mqtt: of a window (default 3)")
+    parser.add_argument("--runs", type=int, default=3, help="kafka, amqp, mqtt: windows for each median (default 3)")
     parser.add_argument("--warm-up", type=int, default=450, metavar="SECONDS", help="kafka (default 450)")
     parser.add_argument("--tls", action="store_true", help="kafka: its nodes encrypt what they replicate, as Braid's always do")
     parser.add_argument("--before", metavar="PROGRAM", help="fan, wide: another build of Braid, to put beside this one")
+    parser.add_argument("--peer-binary", action="append", default=[], type=mqtt_peers.add_program, metavar="NAME=PROGRAM",
+                        help="mqtt: another build of nats or rmqtt")
+    parser.add_argument("--plot", type=pathlib.Path, default=brokers.ROOT / "build/replicated-mqtt.svg", help="mqtt")
     parser.add_argument("--kills", type=int, default=20)
     parser.add_argument("--rest", type=int, default=15, metavar="SECONDS", help="kills: a cluster is whole so long before each (default 15)")
     parser.add_argument("--broker", choices=["braid", "kafka", "rabbitmq"], help="kills: only this one")

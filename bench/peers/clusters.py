@@ -45,6 +45,10 @@ class BraidNode(brokers.Braid):
         wait_until(lambda: "; ready" in self.log.read_text() or self.ended(), "a node is ready", every_s=0.05)
 
 
+class RocketMqBraidNode(BraidNode):
+    offsets = {**BraidNode.offsets, "rocketmq": 5}
+
+
 class AllCachingBraidNode(BraidNode):
     further = {"storage.page_cache_bytes_per_second": "1TiB"}
 
@@ -101,10 +105,16 @@ class RabbitNode(brokers.RabbitMQ):
         self.environment = dict(environment, ERL_EPMD_PORT=str(self.epmd_port))
         return command, self.environment
 
-    def queues(self):
-        done = subprocess.run([self.home / "sbin/rabbitmqctl", "list_queues", "leader", "online", "--formatter", "json"],
+    def control(self, *words):
+        done = subprocess.run([self.home / "sbin/rabbitmqctl", *words, "--formatter", "json"],
                               env=dict(os.environ, **self.environment), capture_output=True, text=True)
-        return json.loads(done.stdout) if done.returncode == 0 else []
+        return json.loads(done.stdout) if done.returncode == 0 else None
+
+    def queues(self):
+        return self.control("list_queues", "leader", "online") or []
+
+    def running_nodes(self):
+        return len((self.control("cluster_status") or {}).get("running_nodes", []))
 
 
 class Cluster:
@@ -202,13 +212,15 @@ def three(kind, cores=CORE):
             cluster.start_all(cores)
             if issubclass(kind, BraidNode):
                 wait_until(cluster.leader_when_whole, "three nodes are in sync")
-            elif kind is not RabbitNode:
+            elif issubclass(kind, KafkaNode):
                 admin = cluster.admin()
                 wait_until(lambda: len(admin.list_topics(timeout=120).brokers) == 3, "three brokers")
                 del admin
+            elif issubclass(kind, RabbitNode):
+                wait_until(lambda: cluster.nodes[cluster.ports[0]].running_nodes() == 3, "three nodes have joined")
             yield cluster
         finally:
             for port in cluster.ports:
                 cluster.kill(port)
-            if kind is RabbitNode:
-                subprocess.run(["epmd", "-port", str(cluster.ports[0] + 2000), "-kill"], capture_output=True)
+            if issubclass(kind, RabbitNode):
+                cluster.nodes[cluster.ports[0]].end_name_service()

@@ -16,6 +16,15 @@ import measure
 Window = collections.namedtuple("Window", "rate cpu_us p99_ms load_share")  # the brokers' CPU for each message
 
 
+def window_of(events):
+    """Makes a window of the events of a generator that has run to its end."""
+    result, cpu_s = events["result"], events["end"]["broker_cpu_s"] - events["begin"]["broker_cpu_s"]
+    if not result["delivered"]:
+        raise measure.Failed("no message was delivered")
+    return Window(result["delivered"] / result["seconds"], cpu_s * 1e6 / result["delivered"], result["p99_us"] / 1000,
+                  result["client_cpu_s"] / result["seconds"])
+
+
 class Laps:
     def __init__(self, process, topic, pids):
         self.process, self.topic, self.all = process, topic, []

@@ -24,7 +24,7 @@ def short(value):
 
 
 def throughput(path, bench, workloads):
-    """Two bars per workload on a logarithmic axis, with the range of the repeats."""
+    """Two bars per workload."""
     rows = []
     for one in workloads:
         for name, color in (("braid", OURS), (one.peer, THEIRS)):
@@ -32,6 +32,11 @@ def throughput(path, bench, workloads):
                       if (run["workload"], run["broker"], run["phase"]) == (one.name, name, "max") and run["throughput"] > 0]
             if values:
                 rows.append((f"{one.name}, {name}", values, color))
+    bars(path, rows)
+
+
+def bars(path, rows):
+    """Each row has a title, the rates of its repeats and a color. The axis is logarithmic."""
     if not rows:
         return
     low = 10 ** math.floor(math.log10(min(min(values) for _, values, _ in rows)))

@@ -11,27 +11,13 @@ import time
 
 import brokers
 import plots
+import summary
+from samples import Sample, short, time_of
 from workloads import Target
 
 FIELDS = ("throughput", "cpu_us", "p50_us", "p99_us", "p999_us", "max_us", "mean_us", "resident_mib", "empty_mib",
           "start_ms", "broker_cpu_share", "client_cpu_share", "ceiling", "count", "bytes_each", "made_per_s", "latency_count",
           "lost", "doubled", "never_sent", "kept_pace", "load_average")
-
-
-def short(value):
-    """Three digits that mean something, with k and M."""
-    if value is None:
-        return "-"
-    for limit, unit in ((1e6, " M"), (1e4, " k")):
-        if abs(value) >= limit:
-            return f"{value / (1e6 if unit == ' M' else 1e3):.3g}{unit}"
-    return f"{value:.0f}" if abs(value) >= 100 else f"{value:.3g}"
-
-
-def time_of(us):
-    if us is None:
-        return "-"
-    return f"{us:.0f} us" if us < 1000 else f"{us / 1000:.3g} ms" if us < 1e6 else f"{us / 1e6:.3g} s"
 
 
 def line_of(run, workload):
@@ -42,31 +28,6 @@ def line_of(run, workload):
             f"{run['cpu_us'] or 0:.2f} us of broker CPU each, client at {run['client_cpu_share'] * 100:.0f} %, "
             f"{run['resident_mib']:.0f} MiB" + (f", {run['lost']} lost" if run["lost"] else "")
             + ("" if run["kept_pace"] else ", does not keep this rate"))
-
-
-class Sample:
-    """The repeats of one workload, broker and phase."""
-
-    def __init__(self, runs, workload, broker, phase):
-        self.runs = [run for run in runs
-                     if (run["workload"], run["broker"], run["phase"]) == (workload.name, broker, phase)]
-
-    def __bool__(self):
-        return bool(self.runs)
-
-    def values(self, field):
-        return [run[field] for run in self.runs if run.get(field) is not None]
-
-    def median(self, field):
-        values = self.values(field)
-        return statistics.median(values) if values else None
-
-    def text(self, field, form=short):
-        values = self.values(field)
-        if not values:
-            return "-"
-        spread = f" ({form(min(values))} to {form(max(values))})" if len(values) > 1 else ""
-        return form(statistics.median(values)) + spread
 
 
 def pace(sample):
@@ -259,10 +220,13 @@ def write(output, bench, workloads, counted):
         if any(run["workload"] == one.name and run["phase"] == "rate" for run in bench.runs):
             plots.latency(output / f"latency-{one.name}.svg", bench, one)
             lines += [f"![latency](latency-{one.name}.svg)", ""]
+    if bench.rocketmq:
+        lines += ["## RocketMQ", "", bench.rocketmq, ""]
     lines += idle_rows(bench, workloads) + start_rows(bench)
     if counted:
         lines += ["## Instructions per message, under callgrind", "", "| path | instructions |", "|---|---|"]
         lines += [f"| {title} | {short(value)} |" for title, value in counted] + [""]
     lines += settings(bench, workloads)
     (output / "report.md").write_text("\n".join(lines))
+    (output / "summary.md").write_text(summary.summarize(bench, workloads, counted))
     write_csv(output, bench.runs)

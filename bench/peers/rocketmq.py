@@ -3,31 +3,30 @@
 
 import argparse
 import contextlib
-import os
 import pathlib
-import shutil
 import subprocess
 import tempfile
 import time
 
 import brokers
+import clusters
+import laps
+import measure
+import tables
 
 import launch
 from namespaces import enter_isolated_network
 from rocketmq_reference import ReferenceBroker
 
-CLIENT_CORE, BROKER_CORE = (("taskset", "-c", str(choose(os.sched_getaffinity(0)))) for choose in (min, max))
+CLIENT_CORE, BROKER_CORE = ("taskset", "-c", clusters.LOAD_CORE), ("taskset", "-c", clusters.CORE)
 BODY_BYTES, BATCHES = 1024, (1, 32)
 # Both acknowledge a message after it is synced. The longer waits keep RocketMQ from rejecting sends under load.
 REFERENCE_SETTINGS = ("flushDiskType=SYNC_FLUSH", "waitTimeMillsInSendQueue=30000", "osPageCacheBusyTimeOutMills=30000")
+# The master waits until one of its two slaves has a message. A slave confirms before its own sync.
+REPLICATION_SETTINGS = ("brokerRole=SYNC_MASTER", "totalReplicas=3", "inSyncReplicas=2")
 
 
-def cpu_s(pid: int) -> float:
-    fields = pathlib.Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()
-    return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
-
-
-def measure(options: argparse.Namespace, server: str, pid: int, batch: int) -> str:
+def run_load(options: argparse.Namespace, server: str, pids: list[int], batch: int) -> laps.Window:
     with (
         tempfile.TemporaryDirectory() as home,
         subprocess.Popen(
@@ -56,7 +55,8 @@ def measure(options: argparse.Namespace, server: str, pid: int, batch: int) -> s
         def sample() -> list[float]:
             assert client.stdin and client.stdout
             print(file=client.stdin, flush=True)
-            return [*map(float, client.stdout.readline().split()), time.monotonic(), cpu_s(pid), cpu_s(client.pid)]
+            counts = map(float, client.stdout.readline().split())
+            return [*counts, time.monotonic(), measure.usage(pids)[0], measure.usage([client.pid])[0]]
 
         sample()
         time.sleep(options.warm)
@@ -65,25 +65,35 @@ def measure(options: argparse.Namespace, server: str, pid: int, batch: int) -> s
         received, failed, seconds, broker_s, client_s = (
             end - start for start, end in zip(before, sample(), strict=True)
         )
-    return (
-        f"batches of {batch}: {received / seconds:,.0f} messages a second, {broker_s / received * 1e6:.1f} us of the "
-        f"broker's CPU for each; broker {broker_s / seconds:.0%} busy, client {client_s / seconds:.0%}; "
-        f"{failed:.0f} failed"
-    )
+    if failed:
+        raise measure.Failed(f"{failed:.0f} sends to {server} have failed")
+    return laps.Window(received / seconds, broker_s / received * 1e6, 0, client_s / seconds)
 
 
-def start_braid(stack: contextlib.ExitStack, binary: str) -> tuple[str, int]:
-    broker = launch.Broker(binary, ["node.loops=1", "listeners.rocketmq.port=9876"])
-    broker.before_command = list(BROKER_CORE)
-    stack.callback(shutil.rmtree, broker.directory)
-    broker.start()
-    stack.callback(broker.kill)
-    return "127.0.0.1:9876", broker.process.pid
+def start_braid(stack: contextlib.ExitStack, options: argparse.Namespace) -> tuple[str, list[int]]:
+    brokers.Braid.binary = options.binary
+    if options.nodes == 3:
+        cluster = stack.enter_context(clusters.three(clusters.RocketMqBraidNode))
+        return cluster.addresses("rocketmq").replace(",", ";"), cluster.pids()
+    broker, directory = brokers.Braid(), stack.enter_context(tempfile.TemporaryDirectory())
+    broker.more = ("listeners.rocketmq.port=9876",)
+    stack.callback(broker.stop)
+    broker.start(pathlib.Path(directory), 9092, "kafka", "sync", clusters.CORE)
+    return "127.0.0.1:9876", broker.roots()
 
 
-def start_reference(stack: contextlib.ExitStack, jars: pathlib.Path) -> tuple[str, int]:
-    broker = stack.enter_context(ReferenceBroker(jars, *REFERENCE_SETTINGS, before_command=BROKER_CORE))
-    return broker.server, broker.process.pid
+def start_reference(stack: contextlib.ExitStack, options: argparse.Namespace) -> tuple[str, list[int]]:
+    settings = REFERENCE_SETTINGS + REPLICATION_SETTINGS * (options.nodes == 3)
+    broker = stack.enter_context(ReferenceBroker(options.jars, *settings, before_command=BROKER_CORE))
+    pids = [broker.process.pid]
+    for number in range(1, options.nodes):
+        _, _, replication, port = launch.Ports().numbers
+        slave = broker.start_broker(
+            f"127.0.0.{2 + number}", port, replication, "brokerRole=SLAVE", f"brokerId={number}"
+        )
+        pids.append(slave.pid)
+    time.sleep(10 * (options.nodes == 3))  # A slave tries to reach its master every five seconds.
+    return broker.server, pids
 
 
 def main() -> None:
@@ -92,17 +102,22 @@ def main() -> None:
     parser.add_argument("--jars", type=pathlib.Path, default=brokers.ROOT / "build/clients/rocketmq/java5")
     parser.add_argument("--headers", choices=("JSON", "ROCKETMQ"), default="JSON")
     parser.add_argument("--only", choices=("Braid", "RocketMQ"))
+    parser.add_argument("--nodes", type=int, choices=(1, 3), default=1, help="which share one core")
     parser.add_argument("--warm", type=float, default=30, help="seconds for Java's compiler")
     parser.add_argument("--seconds", type=float, default=10)
     options = parser.parse_args()
     enter_isolated_network()
-    for name in [options.only] if options.only else ["Braid", "RocketMQ"]:
-        with contextlib.ExitStack() as stack:
-            server, pid = (
-                start_braid(stack, options.binary) if name == "Braid" else start_reference(stack, options.jars)
-            )
-            for batch in BATCHES:
-                print(f"{name}, {measure(options, server, pid, batch)}", flush=True)
+    version = next(options.jars.glob("rocketmq-broker-*.jar")).stem.rpartition("-")[2]
+    sides = []
+    for name, start in ("Braid", start_braid), ("RocketMQ", start_reference):
+        if options.only in (None, name):
+            with contextlib.ExitStack() as stack:
+                server, pids = start(stack, options)
+                sides.append([tables.median(name, [run_load(options, server, pids, batch)]) for batch in BATCHES])
+    if not options.only:
+        tables.table(f"1 KiB, beside RocketMQ {version}", *tables.SIDE_BY_SIDE)
+        for batch, ours, theirs in zip(BATCHES, *sides, strict=True):
+            tables.row(f"batches of {batch}" if batch > 1 else "single messages", *tables.side_by_side(ours, theirs))
 
 
 if __name__ == "__main__":

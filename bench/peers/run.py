@@ -10,12 +10,14 @@ import os
 import pathlib
 import resource
 import statistics
+import subprocess
 import sys
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent))
 import brokers
 import instructions
 import measure
+import mqtt_peers
 import report
 import workloads
 
@@ -30,7 +32,7 @@ def chosen(patterns):
     found = [one for one in workloads.WORKLOADS
              if any(pattern == "all" or fnmatch.fnmatch(one.name, pattern) or one.name.startswith(pattern + "-")
                     or one.peer == pattern for pattern in wanted)]
-    if not found:
+    if not found and not {"rocketmq", "none"} & set(wanted):
         names = "\n  ".join(one.name for one in workloads.WORKLOADS)
         sys.exit(f"peers: no workload is called {', '.join(wanted)}; there are:\n  {names}")
     return found
@@ -39,9 +41,12 @@ def chosen(patterns):
 def parse():
     parser = argparse.ArgumentParser(prog="./dev bench peers")
     parser.add_argument("--only", nargs="+", metavar="NAME", default=[],
-                        help="workloads: names, patterns ('mqtt-*'), beginnings ('mqtt'), peers, or all; "
+                        help="workloads: names, patterns ('mqtt-*'), beginnings ('mqtt'), peers, all or none; "
                              "without it the figures to reach and the idle ones")
-    parser.add_argument("--peers", nargs="+", choices=sorted(set(brokers.BROKERS) - {"braid"}), help="only these peers")
+    parser.add_argument("--peers", nargs="+", metavar="NAME", help="only these peers")
+    parser.add_argument("--peer-binary", action="append", default=[], type=mqtt_peers.add_program, metavar="NAME=PROGRAM",
+                        help="your build of flashmq, mosquitto, nats or rmqtt; or any other MQTT broker, as a command line "
+                             "with {port} and, if it needs one, {directory}")
     parser.add_argument("--seconds", type=float, default=10, help="length of a window (default 10)")
     parser.add_argument("--repeats", type=int, default=3, help="windows of each kind (default 3)")
     parser.add_argument("--warmup", type=float, help="seconds before each window, instead of the workload's own")
@@ -50,7 +55,10 @@ def parse():
     parser.add_argument("--instructions", action="store_true", help="count Braid's instructions per message as well")
     parser.add_argument("--output", type=pathlib.Path, default=brokers.ROOT / "build/peers", help="where the report goes")
     parser.add_argument("--list", action="store_true", help="name the workloads and end")
-    return parser.parse_args()
+    options = parser.parse_args()
+    if unknown := set(options.peers or ()) - {*brokers.BROKERS, "rocketmq"}:
+        parser.error(f"no peer is called {', '.join(unknown)}; there are {', '.join(sorted(brokers.BROKERS))} and rocketmq")
+    return options
 
 
 class Bench:
@@ -61,6 +69,7 @@ class Bench:
         self.notes = {}
         self.versions = {}
         self.absent = {}
+        self.rocketmq = ""
 
     def prepare(self, names):
         for name in names:
@@ -100,6 +109,13 @@ class Bench:
         print(f"  {name:<10} {phase:<5} {repeat}: {report.line_of(run, workload)}", flush=True)
         return run
 
+    def measure_rocketmq(self):
+        """Its load is RocketMQ's own Java client, which needs a network namespace, so a program of its own measures it."""
+        done = subprocess.run([brokers.ROOT / "bench/rocketmq.sh"], stdout=subprocess.PIPE, text=True)
+        self.rocketmq = "\n".join(line for line in done.stdout.splitlines() if line.startswith("|"))
+        if done.returncode != 0:
+            self.absent["rocketmq"] = "./dev bench rocketmq failed"
+
     def measure(self, workload):
         sides = [name for name in ("braid", workload.peer) if name not in self.absent]
         print(f"{workload.name}: {workload.title}", flush=True)
@@ -133,6 +149,7 @@ def main():
     if options.list:
         for one in workloads.WORKLOADS:
             print(f"{one.name:<28} {one.title}; against {one.peer}")
+        print(f"{'rocketmq':<28} RocketMQ's Java client, single messages and batches; against rocketmq")
         return 0
     wanted = [one for one in chosen(options.only) if not options.peers or one.peer in options.peers]
     # 20,000 connections are as many descriptors, on both sides.
@@ -154,6 +171,8 @@ def main():
         for workload in wanted:
             bench.measure(workload)
             report.write(options.output, bench, wanted, counted)
+        if {"rocketmq", "all"} & set(options.only or ["all"]) and "rocketmq" in (options.peers or ["rocketmq"]):
+            bench.measure_rocketmq()
         if options.instructions:
             counted += instructions.count(PORTS)
     except KeyboardInterrupt:

@@ -28,6 +28,7 @@ import measure
 import pika
 import plots
 import soak_clients
+import tables
 
 MOST_MEMORY_GROWTH, MOST_P99_GROWTH = 1.1, 1.5
 RETENTION = "retention.ms=120000"
@@ -55,8 +56,7 @@ class Sample(typing.NamedTuple):
     failure: str = ""
 
 
-class SoakNode(clusters.BraidNode):
-    offsets = {**clusters.BraidNode.offsets, "rocketmq": 5}
+class SoakNode(clusters.RocketMqBraidNode):
     further = {"storage.file_bytes": "64MiB"}
 
 
@@ -146,7 +146,7 @@ def soak(nodes: clusters.Cluster, minutes: float, window_s: int) -> tuple[list[S
 
 def print_thirds(title: str, series: Series, minutes: float, most_growth: float) -> bool:
     """Prints the median of each third of the time, and returns whether all series are level."""
-    cluster.table(title, "First third", "Middle third", "Last third", "Level")
+    tables.table(title, "First third", "Middle third", "Last third", "Level")
     verdicts = []
     for name, points in series.items():
         thirds = [
@@ -154,7 +154,7 @@ def print_thirds(title: str, series: Series, minutes: float, most_growth: float)
             for third in range(3)
         ]
         verdicts.append(thirds[2] <= thirds[1] * most_growth)
-        cluster.row(name, *(f"{each:.1f}" for each in thirds), "Yes" if verdicts[-1] else "**No**")
+        tables.row(name, *(f"{each:.1f}" for each in thirds), "Yes" if verdicts[-1] else "**No**")
     return all(verdicts)
 
 
@@ -198,8 +198,8 @@ def main() -> int:
             latency[sample.name].append(((sample.at_s - began) / 60, sample.p99_ms))
     failures = [f"{sample.name}: {sample.failure}" for sample in samples if sample.failure]
     print(
-        f"In {options.minutes:g} minutes, clients received {sum(sample.messages for sample in samples):,} messages and "
-        f"made {sum(sample.connections for sample in samples):,} connections, with {len(failures)} failures."
+        f"\nIn {options.minutes:g} minutes, clients received {sum(sample.messages for sample in samples):,} messages "
+        f"and made {sum(sample.connections for sample in samples):,} connections, with {len(failures)} failures."
     )
     for failure, count in collections.Counter(failures).items():
         print(f"\n- {failure} ({count} times)")

@@ -73,6 +73,9 @@ FIGURES = [
              Target(1.5, 1, 1), peer_protocol="nats",
              peer_arguments=dict(publishers=50, subscribers=50, topics=50, payload=64, window=20)),
 ]
+FIGURES.append(dataclasses.replace(
+    FIGURES[-1], name="nats-pairs-sync", durability="sync",
+    title="stored in files, synced before the acknowledgement, 50 pairs: JetStream; MQTT QoS 1 into a topic"))
 
 MQTT = [mqtt(f"mqtt-{shape}-qos{qos}-{size}", f"MQTT QoS {qos}, {title}, {text}", qos, publishers, subscribers, topics,
              fan=fan, payload=payload, **more)
@@ -141,3 +144,15 @@ TLS = [over_tls("mqtt-pairs-qos1", Target(3, None, 1 / 3)), over_tls("kafka-acks
 WORKLOADS = FIGURES + ACROSS + MQTT + KAFKA + AMQP + IDLE + TLS
 # What a run without a choice measures.
 DEFAULT = [workload.name for workload in FIGURES + ACROSS + AMQP + IDLE + TLS]
+
+
+def add_mqtt_peer(peer, has_tls=True, has_shared_subscriptions=True):
+    """Repeats Mosquitto's main workloads beside another broker. Their names get its name as a prefix."""
+    for one in FIGURES + IDLE + TLS * has_tls:
+        is_served = has_shared_subscriptions or one.arguments.get("filter") != "shared"
+        if one.peer == "mosquitto" and is_served and one.name != "mqtt-wildcards":
+            WORKLOADS.append(dataclasses.replace(one, name=f"{peer}-{one.name}", peer=peer, target=None))
+            DEFAULT.append(WORKLOADS[-1].name)
+
+
+add_mqtt_peer("rmqtt", has_shared_subscriptions=False)

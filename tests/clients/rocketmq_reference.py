@@ -24,22 +24,28 @@ class ReferenceBroker(contextlib.ExitStack):
         names, _, replication, broker = self.ports.numbers
         self.server = f"127.0.0.1:{names}"
         self.start("namesrv.NamesrvStartup", ("127.0.0.1", names), f"listenPort={names}")
-        self.process = self.start(
+        self.settings = settings
+        self.process = self.start_broker("127.0.0.2", broker, replication)
+
+    def start_broker(self, host: str, port: int, replication_port: int, *settings: str) -> subprocess.Popen[bytes]:
+        return self.start(
             "broker.BrokerStartup",
-            ("127.0.0.2", broker),
-            f"listenPort={broker}",
-            f"haListenPort={replication}",
-            "brokerIP1=127.0.0.2",
+            (host, port),
+            f"listenPort={port}",
+            f"haListenPort={replication_port}",
+            f"brokerIP1={host}",
+            f"brokerIP2={host}",
             f"namesrvAddr={self.server}",
             "brokerName=reference",
             "enablePropertyFilter=true",
-            f"storePathRootDir={self.home}/store",
+            f"storePathRootDir={self.home}/store{port}",
             "diskMaxUsedSpaceRatio=95",
+            *self.settings,
             *settings,
         )
 
     def start(self, program: str, address: tuple[str, int], *settings: str) -> subprocess.Popen[bytes]:
-        file, log = self.home / f"{program}.conf", self.home / f"{program}.log"
+        file, log = self.home / f"{address[1]}.conf", self.home / f"{address[1]}.log"
         file.write_text("\n".join([f"bindAddress={address[0]}", *settings, ""]))
         process = self.enter_context(
             subprocess.Popen(
