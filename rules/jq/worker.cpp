@@ -16,6 +16,8 @@
 extern "C" {
 #include <jq.h>
 }
+// The library is loaded at run time. An unoptimized build keeps a static function of jv.h that calls this one.
+#pragma weak jv_get_kind
 
 #include "model/shared_library.hpp"
 #include "rules/jq/jq.hpp"
