@@ -8,6 +8,9 @@ braid_client_suite("dashboards and alerts" ENVIRONMENT ${environment}
 add_test(NAME "deploy: the compiler's cache" COMMAND /usr/bin/python3 -m unittest -v compiler_cache_test)
 set_tests_properties("deploy: the compiler's cache" PROPERTIES LABELS quick ENVIRONMENT "${environment}")
 
+add_test(NAME "deploy: unique type names" COMMAND /usr/bin/python3 -m unittest -v unique_types_test)
+set_tests_properties("deploy: unique type names" PROPERTIES LABELS quick ENVIRONMENT "${environment}")
+
 add_test(NAME "deploy: the dev script" COMMAND /usr/bin/python3 -m unittest -v dev_script_test)
 set_tests_properties("deploy: the dev script" PROPERTIES LABELS quick
   ENVIRONMENT "${environment};BRAID_BUILD=${CMAKE_BINARY_DIR}")

@@ -36,7 +36,7 @@ class ActorShard {
   const ActorCatalog& catalog_;
   ext::Shard& shard_;
   Activations activations_;
-  Outbox outbox_;
+  LetterOutbox outbox_;
   Dispatcher dispatcher_;
   const ActorContext context_;
   TimerInput timers_{context_};

@@ -26,7 +26,7 @@ void Courier::begin_trip(std::size_t lane) {
   auto parcel = outbox_.next_parcel(lane);
   if (!parcel) return;
   const TripRef trip = trips_[lane] = std::make_shared<Trip>(Trip{lane, *std::move(parcel)});
-  if (lane >= Outbox::kFirstShard) return send_mail(trip);
+  if (lane >= LetterOutbox::kFirstShard) return send_mail(trip);
   trip->letters = read_letters(trip->parcel.letters);
   context_.instance.soon([this, trip] { begin_step(trip); });
 }
@@ -68,13 +68,13 @@ void Courier::send_mail(const TripRef& trip) {
     if (has_arrived) return end_trip(trip);
     trip->timer = context_.instance.start_timer(kSendAgainMs, send_again);
   };
-  ask_actor_shard(instance, trip->lane - Outbox::kFirstShard, std::move(request), take);
+  ask_actor_shard(instance, trip->lane - LetterOutbox::kFirstShard, std::move(request), take);
 }
 
 // -- to MQTT and to the broker's actors -------------------------------------------------------------------------------
 
 void Courier::begin_step(const TripRef& trip) {
-  const bool publishes = trip->lane == Outbox::kPublications;
+  const bool publishes = trip->lane == LetterOutbox::kPublications;
   if (!std::exchange(trip->repeats_step, false)) trip->step_begin = trip->step_end;
   if (trip->step_begin == trip->letters.size()) return end_trip(trip);
   trip->step_end =

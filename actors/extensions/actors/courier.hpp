@@ -19,7 +19,7 @@ namespace braid {
 class Courier {
  public:
   /// The broker's answers go to `answers`.
-  Courier(const ActorContext& context, Outbox& outbox, CallInput& answers)
+  Courier(const ActorContext& context, LetterOutbox& outbox, CallInput& answers)
       : context_(context), outbox_(outbox), answers_(answers), trips_(outbox.lanes()) {}
 
   /// Call it after each commit.
@@ -28,7 +28,7 @@ class Courier {
  private:
   struct Trip {
     std::size_t lane = 0;
-    Outbox::Parcel parcel;
+    LetterOutbox::Parcel parcel;
     std::uint64_t attempt = 0, timer = 0;
     // Publications and requests go in steps of several letters.
     std::vector<Letter> letters = {};
@@ -49,7 +49,7 @@ class Courier {
   void clean_up_later();
 
   const ActorContext context_;
-  Outbox& outbox_;
+  LetterOutbox& outbox_;
   CallInput& answers_;
   std::vector<TripRef> trips_;  ///< By lane. It is null for a lane that is idle.
   bool cleans_up_ = false;

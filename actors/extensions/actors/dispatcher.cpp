@@ -16,7 +16,7 @@ constexpr std::int64_t kLongestTimerDelayMs = std::int64_t{1} << 50;
 
 }  // namespace
 
-Dispatcher::Dispatcher(ext::Shard& shard, Activations& activations, Outbox& outbox, std::size_t mailbox_bytes,
+Dispatcher::Dispatcher(ext::Shard& shard, Activations& activations, LetterOutbox& outbox, std::size_t mailbox_bytes,
                        std::function<void(std::size_t)> concluded)
     : shard_(shard),
       activations_(activations),
@@ -152,7 +152,7 @@ void Dispatcher::drop_effects() {
 // -- what a handler does ----------------------------------------------------------------------------------------------
 
 void Dispatcher::stage_for_actor(const Letter& letter) {
-  outbox_.stage(Outbox::kFirstShard + shard_of_key(letter.key, shards_), letter);
+  outbox_.stage(LetterOutbox::kFirstShard + shard_of_key(letter.key, shards_), letter);
 }
 
 void Dispatcher::send(const ext::Addressed& message) {
@@ -169,7 +169,7 @@ ext::Ticket Dispatcher::ask(const ext::Addressed& question, std::string_view ans
       deadline_ms, {.kind = Letter::Kind::answer, .name = answer_name, .payload = late.text, .code = late.code});
   const Letter letter{Letter::Kind::message, question.type, question.key,  question.name,
                       question.payload,      ticket,        letter_->type, letter_->key};
-  question.type.empty() ? outbox_.stage(Outbox::kBrokerRequests, letter) : stage_for_actor(letter);
+  question.type.empty() ? outbox_.stage(LetterOutbox::kBrokerRequests, letter) : stage_for_actor(letter);
   return ticket;
 }
 
@@ -194,7 +194,7 @@ void Dispatcher::cancel(ext::Ticket ticket) {
 void Dispatcher::publish(ext::Outgoing message) {
   ext::Record record{{}, message.topic, message.value};
   for (const auto& [name, value] : message.headers) record.headers.push_back({name, value});
-  outbox_.stage(Outbox::kPublications,
+  outbox_.stage(LetterOutbox::kPublications,
                 {.kind = message.retain ? Letter::Kind::retained_publication : Letter::Kind::publication,
                  .type = letter_->type,
                  .key = letter_->key,

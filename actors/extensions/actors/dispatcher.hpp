@@ -23,7 +23,7 @@ namespace braid {
 class Dispatcher final : private ext::Turn {
  public:
   /// `concluded` runs after each transaction, with the number of turns that it has committed.
-  Dispatcher(ext::Shard& shard, Activations& activations, Outbox& outbox, std::size_t mailbox_bytes,
+  Dispatcher(ext::Shard& shard, Activations& activations, LetterOutbox& outbox, std::size_t mailbox_bytes,
              std::function<void(std::size_t turns)> concluded);
   virtual ~Dispatcher() = default;
 
@@ -68,7 +68,7 @@ class Dispatcher final : private ext::Turn {
 
   ext::Shard& shard_;
   Activations& activations_;
-  Outbox& outbox_;
+  LetterOutbox& outbox_;
   const std::size_t mailbox_bytes_, shards_;
   const std::function<void(std::size_t)> concluded_;
   std::uint64_t last_ticket_ = 0;

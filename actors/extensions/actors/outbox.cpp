@@ -13,7 +13,8 @@ constexpr std::size_t kOutboxEntryBytes = 32 << 10, kParcelBytes = 128 << 10;
 
 }  // namespace
 
-Outbox::Outbox(const ext::Shard::State& state, std::size_t shards) : state_(state), lanes_(kFirstShard + shards) {
+LetterOutbox::LetterOutbox(const ext::Shard::State& state, std::size_t shards)
+    : state_(state), lanes_(kFirstShard + shards) {
   for (std::size_t number = 0; number < lanes_.size(); ++number) {
     const std::string prefix = actor_keys::lane(number);
     for (auto at = state.lower_bound(prefix); at != state.end() && at->first.starts_with(prefix); ++at) {
@@ -24,25 +25,25 @@ Outbox::Outbox(const ext::Shard::State& state, std::size_t shards) : state_(stat
   }
 }
 
-std::size_t Outbox::bytes() const {
+std::size_t LetterOutbox::bytes() const {
   std::size_t all = 0;
   for (const Lane& lane : lanes_) all += lane.committed_bytes;
   return all;
 }
 
-void Outbox::stage(std::size_t lane, const Letter& letter) {
+void LetterOutbox::stage(std::size_t lane, const Letter& letter) {
   const std::size_t before = staged_letters_.size();
   write_letter(staged_letters_, letter);
   staged_.push_back({lane, staged_letters_.size() - before});
 }
 
-bool Outbox::has_room_for_staged(std::size_t most_bytes) const {
+bool LetterOutbox::has_room_for_staged(std::size_t most_bytes) const {
   return std::ranges::all_of(staged_, [&](const Staged& each) {
     return lanes_[each.lane].committed_bytes + lanes_[each.lane].kept_bytes <= most_bytes;
   });
 }
 
-void Outbox::keep_staged() {
+void LetterOutbox::keep_staged() {
   std::size_t begin = 0;
   for (const Staged& each : staged_) {
     Lane& lane = lanes_[each.lane];
@@ -55,12 +56,12 @@ void Outbox::keep_staged() {
   drop_staged();
 }
 
-void Outbox::drop_staged() {
+void LetterOutbox::drop_staged() {
   staged_.clear();
   staged_letters_.clear();
 }
 
-void Outbox::write(ext::Transaction& transaction) {
+void LetterOutbox::write(ext::Transaction& transaction) {
   for (std::size_t number = 0; number < lanes_.size(); ++number) {
     Lane& lane = lanes_[number];
     if (lane.has_arrived_letters) delete_arrived(number, transaction);
@@ -74,21 +75,21 @@ void Outbox::write(ext::Transaction& transaction) {
   }
 }
 
-void Outbox::delete_arrived(std::size_t number, ext::Transaction& transaction) {
+void LetterOutbox::delete_arrived(std::size_t number, ext::Transaction& transaction) {
   const auto begin = state_.lower_bound(actor_keys::lane(number));
   const auto end = state_.lower_bound(actor_keys::letters(number, lanes_[number].arrived));
   lanes_[number].has_arrived_letters = begin != end;
   for (auto at = begin; at != end; ++at) transaction.put(at->first, std::nullopt);
 }
 
-void Outbox::conclude(bool is_committed) {
+void LetterOutbox::conclude(bool is_committed) {
   for (Lane& lane : lanes_) {
     if (is_committed) lane.committed_bytes += lane.kept_bytes;
     lane.kept_bytes = 0;
   }
 }
 
-std::optional<Outbox::Parcel> Outbox::next_parcel(std::size_t lane) const {
+std::optional<LetterOutbox::Parcel> LetterOutbox::next_parcel(std::size_t lane) const {
   if (lanes_[lane].committed_bytes == 0) return std::nullopt;
   const std::string prefix = actor_keys::lane(lane);
   auto at = state_.lower_bound(actor_keys::letters(lane, lanes_[lane].arrived));
@@ -101,7 +102,7 @@ std::optional<Outbox::Parcel> Outbox::next_parcel(std::size_t lane) const {
   return parcel;
 }
 
-void Outbox::note_arrived(std::size_t lane, const Parcel& parcel) {
+void LetterOutbox::note_arrived(std::size_t lane, const Parcel& parcel) {
   lanes_[lane].arrived = parcel.first + parcel.count;
   lanes_[lane].committed_bytes -= parcel.letters.size();
   lanes_[lane].has_arrived_letters = true;

@@ -15,7 +15,7 @@
 
 namespace braid {
 
-class Outbox {
+class LetterOutbox {
  public:
   static constexpr std::size_t kPublications = 0, kBrokerRequests = 1, kFirstShard = 2;
 
@@ -25,7 +25,7 @@ class Outbox {
     std::string letters = {};
   };
 
-  Outbox(const ext::Shard::State& state, std::size_t shards);
+  LetterOutbox(const ext::Shard::State& state, std::size_t shards);
   std::size_t lanes() const { return lanes_.size(); }
   std::size_t bytes() const;
 
