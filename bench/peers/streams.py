@@ -16,7 +16,8 @@ import urllib.request
 import uuid
 
 import brokers
-from rocketmq import BROKER_CORE, CLIENT_CORE, cpu_s
+import measure
+from rocketmq import BROKER_CORE, CLIENT_CORE
 
 import launch
 from namespaces import enter_isolated_network
@@ -73,11 +74,11 @@ def measure_live(options: argparse.Namespace, name: str, streams: int, rate: int
         )
         assert load.stdout
         load.stdout.readline()
-        before = cpu_s(pid), cpu_s(load.pid)
+        before = [measure.usage([it])[0] for it in (pid, load.pid)]
         figures = load.stdout.readline().split()
         if not figures:
             return "failed"
-        server_s, load_s = cpu_s(pid) - before[0], cpu_s(load.pid) - before[1]
+        server_s, load_s = measure.usage([pid])[0] - before[0], measure.usage([load.pid])[0] - before[1]
     tokens, appends, median_us, p99_us = map(int, figures)
     return (
         f"{tokens / options.seconds:,.0f} tokens a second in {appends / options.seconds:,.0f} appends, median "
