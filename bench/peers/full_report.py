@@ -24,7 +24,7 @@ INTRODUCTION = """\
 # Performance
 
 `./dev bench report` writes this page. [Benchmarks](benchmarks.md) explains the method, and has the measurements of
-single features.
+single features. FlashMQ has no package, so its rows need `--peer-binary flashmq=PROGRAM`.
 
 All nodes of a broker share one core, and the load has the other. The machine is virtual and the runs are short, so
 treat differences of less than a third as noise. A range in brackets shows the slowest and the fastest run. A † means
@@ -116,6 +116,15 @@ SECTIONS = {
         "RocketMQ has a master and two slaves. It acknowledges when the master has synced and one slave has received "
         "a message, which is less than Braid's two synced copies.",
         "rocketmq --nodes 3 --warm 20 --seconds 8",
+    ),
+    "failover": Section(
+        "Failover",
+        "The node that leads most partitions is killed with SIGKILL, after the cluster has been whole for 15 s. The time "
+        "ends when each of six partitions or quorum queues has acknowledged a message that was sent after the kill. The "
+        "clients have their default settings. Java and librdkafka each write 1,200 messages a second. pika waits for "
+        "each confirm, and uses the first node that answers. Nine of Kafka's seconds are its "
+        "`broker.session.timeout.ms`.",
+        "cluster --only kills --kills 7",
     ),
     "soak": Section(
         "One hour under all protocols",

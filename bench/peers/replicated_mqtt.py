@@ -63,7 +63,9 @@ class NatsNode(brokers.Nats):
             file.write(
                 f'server_name: n{port}\nhttp: "127.0.0.1:{port + 3}"\n'
                 f'cluster {{ name: bench, listen: "127.0.0.1:{port + 2}", routes: {routes} }}\n'
-                f'mqtt {{ listen: "127.0.0.1:{port + 1}", stream_replicas: 3, consumer_replicas: 3{tls} }}\n'
+                f'mqtt {{ listen: "127.0.0.1:{port + 1}", stream_replicas: 3, consumer_replicas: 3{tls}\n'
+                # With a sync for each write, creating all sessions at once takes longer than the default of 5 s.
+                'js_api_timeout: "60s" }\n'
             )
         return command
 
