@@ -69,7 +69,7 @@ def settings_rows(bench: "Bench", workloads: list[Workload]) -> list[list[str]]:
 
 def summarize(bench: "Bench", workloads: list[Workload], counted: list[tuple[str, float]]) -> str:
     measured = [it for it in workloads if any(run["workload"] == it.name for run in bench.runs)]
-    peers = (version for name, version in bench.versions.items() if name != "braid" and "+" not in name)
+    peers = (version for name, version in bench.versions.items() if name != "braid")
     lines = [f"Peers: {'; '.join(peers)}.", ""] if measured else []
     lines += [f"**{name} is absent:** {why}.\n" for name, why in bench.absent.items()]
     lines += [f"**{name} failed in `{workload}`:** {why[0]}\n" for (workload, name), why in bench.notes.items()]
