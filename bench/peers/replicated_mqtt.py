@@ -5,6 +5,7 @@ Publishers are on all nodes, and each subscriber is on another node than its pub
 """
 
 import argparse
+import functools
 import pathlib
 import sys
 import typing
@@ -63,9 +64,7 @@ class NatsNode(brokers.Nats):
             file.write(
                 f'server_name: n{port}\nhttp: "127.0.0.1:{port + 3}"\n'
                 f'cluster {{ name: bench, listen: "127.0.0.1:{port + 2}", routes: {routes} }}\n'
-                f'mqtt {{ listen: "127.0.0.1:{port + 1}", stream_replicas: 3, consumer_replicas: 3{tls}\n'
-                # With a sync for each write, creating all sessions at once takes longer than the default of 5 s.
-                'js_api_timeout: "60s" }\n'
+                f'mqtt {{ listen: "127.0.0.1:{port + 1}", stream_replicas: 3, consumer_replicas: 3{tls} }}\n'
             )
         return command
 
@@ -108,12 +107,28 @@ PEERS = [
 ]
 
 
+def admit_first_clients(cluster: clusters.Cluster, has_tls: bool) -> None:
+    """NATS creates its MQTT streams for a node's first client, and drops clients if several nodes do so at once."""
+
+    def is_admitted(port: int) -> bool:
+        arguments = {"port": port, "idle": 1, "warmup": 0, "seconds": 0.1, "tls": +has_tls}
+        try:
+            measure.generate(brokers.BUILD / "bench/peers/bench_mqtt_load", arguments, clusters.LOAD_CORE, [])
+        except measure.Failed:
+            return False
+        return True
+
+    for port in cluster.ports_of("mqtt"):
+        clusters.wait_until(functools.partial(is_admitted, port), "an MQTT client is admitted", 60)
+
+
 def run(peer: Peer, has_tls: bool, options: argparse.Namespace) -> tuple[str, list[laps.Window]]:
     """Returns the broker's version and its windows."""
     with clusters.three(type(peer.kind.__name__, (peer.kind,), {"tls": has_tls})) as cluster:
         arguments = {**LOAD, "port": cluster.ports_of(peer.protocol)[0], "seconds": options.seconds, "tls": +has_tls}
         if peer.protocol == "mqtt":
             arguments |= {"qos": 1, "lasting": 1}
+            admit_first_clients(cluster, has_tls)
         generator = brokers.BUILD / f"bench/peers/bench_{peer.protocol}_load"
         return cluster.version, [
             laps.window_of(measure.generate(generator, arguments, clusters.LOAD_CORE, cluster.pids()))
