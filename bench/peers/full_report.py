@@ -82,7 +82,8 @@ SECTIONS = {
     "idle": one_node("Idle cost", "", "*idle-* mqtt-wildcards", repeats=1),
     "instructions": Section(
         "Instructions",
-        "Callgrind counts them over all threads, without the kernel's.",
+        "Callgrind counts them over all threads, without the kernel's. It slows the broker down, which changes how much "
+        "the broker batches, most of all in a fan-out. Use a row to compare revisions, and not to predict CPU time.",
         "peers --only none --instructions",
     ),
     "startup": Section(
