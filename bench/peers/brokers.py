@@ -286,7 +286,7 @@ class RabbitMQ(Broker):
 
     def settings(self, protocol, durability):
         kept = ("transient messages, classic queues, not durable" if durability == "memory" else
-                "durable classic queues, persistent messages: confirmed after its batched fsync")
+                "durable classic queues, persistent messages: confirmed without a sync")
         return f"{kept}; no plugins, log level warning, no busy waiting, all else default"
 
 

@@ -61,14 +61,16 @@ SECTIONS = {
     ),
     "amqp": one_node(
         "AMQP 0-9-1 on one node",
-        "One publisher and one consumer for each queue, with up to 1,000 messages in flight.",
+        "One publisher and one consumer for each queue, with up to 1,000 messages in flight. **Durability differs in "
+        "the persistent rows:** Braid syncs before it confirms, and RabbitMQ's classic queues do not.",
         "amqp-transient amqp-persistent-16 amqp-persistent-1k amqp-fanout10-persistent amqp-rate5000",
         "throughput",
         repeats=2,
     ),
     "amqp10": Section(
         "AMQP 1.0 on one node",
-        "One sender and one receiver use a durable queue, with durable and unsettled messages. Both brokers sync.",
+        "One sender and one receiver use a durable queue, with durable and unsettled messages. **Durability differs:** "
+        "Braid syncs before it accepts a message, and RabbitMQ's classic queue does not.",
         "amqp10",
     ),
     "rocketmq": Section(
@@ -82,8 +84,9 @@ SECTIONS = {
     "idle": one_node("Idle cost", "", "*idle-* mqtt-wildcards", repeats=1),
     "instructions": Section(
         "Instructions",
-        "Callgrind counts them over all threads, without the kernel's. It slows the broker down, which changes how much "
-        "the broker batches, most of all in a fan-out. Use a row to compare revisions, and not to predict CPU time.",
+        "Callgrind counts them over all threads, without the kernel's. It slows the broker down, which changes how "
+        "much the broker batches, most of all in a fan-out. Use a row to compare revisions, and not to predict CPU "
+        "time.",
         "peers --only none --instructions",
     ),
     "startup": Section(
@@ -120,10 +123,10 @@ SECTIONS = {
     ),
     "failover": Section(
         "Failover",
-        "The node that leads most partitions is killed with SIGKILL, after the cluster has been whole for 15 s. The time "
-        "ends when each of six partitions or quorum queues has acknowledged a message that was sent after the kill. The "
-        "clients have their default settings. Java and librdkafka each write 1,200 messages a second. pika waits for "
-        "each confirm, and uses the first node that answers. Nine of Kafka's seconds are its "
+        "The node that leads most partitions is killed with SIGKILL, after the cluster has been whole for 15 s. The "
+        "time ends when each of six partitions or quorum queues has acknowledged a message that was sent after the "
+        "kill. The clients have their default settings. Java and librdkafka each write 1,200 messages a second. pika "
+        "waits for each confirm, and uses the first node that answers. Nine of Kafka's seconds are its "
         "`broker.session.timeout.ms`.",
         "cluster --only kills --kills 7",
     ),
