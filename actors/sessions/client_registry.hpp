@@ -334,6 +334,8 @@ class Registry : public Pinned<ClientRegistry::base> {
   void look_at_start();
   void restored(const SessionsRestored& told);
   void let_clients_come();
+  /// In a cluster, any shard that a node takes over can be the one too many.
+  void warn_if_sessions_exceed_budget();
   void note_old_wills(Shard& shard);
   void tell_if_wills_are_out();
   /// Of a leader that has failed. A device may be back under another identifier, and its will must not come behind
@@ -429,6 +431,7 @@ class Registry : public Pinned<ClientRegistry::base> {
   Start start_;
   std::uint64_t away_at_start_ = 0;  ///< sessions, of all loops
   std::int64_t started_at_ms_ = 0;
+  bool has_warned_of_budget_ = false;
   std::uint64_t last_token_ = 0;
 };
 

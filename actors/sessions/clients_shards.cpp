@@ -165,6 +165,7 @@ void Registry::open_shard(Shard& shard, const interest::ShardLoad& load) {
   shard.opened.open(loop());
   if (!shard.knows_all_connections && !shard.holds_up_start) shard.loaded_sessions = shard.clients.size();
   shard.opened_at_ms = loop().now_ms();
+  warn_if_sessions_exceed_budget();
   await_nodes(shard);
   look_at_start();
 }

@@ -66,17 +66,22 @@ void Registry::restored(const SessionsRestored& told) {
 void Registry::let_clients_come() {
   away_at_start_ = services_.lasting_sessions->away;
   started_at_ms_ = loop().now_ms();
-  if (loop().index().value == 0 && services_.budget.has_inherited_too_much())
-    log::warning(
-        "mqtt",
-        "stored sessions take {} bytes, over half of limits.memory_budget_bytes: all stay, and none may grow large",
-        services_.budget.inherited_bytes());
+  if (loop().index().value == 0) warn_if_sessions_exceed_budget();
   services_.shard_life.begin_serving();
   follow_start();
   // In a cluster a shard may still be loading now, and has to hear from all nodes first.
   for (const ShardRef& shard : shards_)
     if (shard && !services_.is_replicated()) know_all_connections(*shard);
   tell_if_wills_are_out();
+}
+
+void Registry::warn_if_sessions_exceed_budget() {
+  const bool is_exceeded = services_.budget.has_inherited_too_much();
+  if (std::exchange(has_warned_of_budget_, is_exceeded) || !is_exceeded) return;
+  log::warning(
+      "mqtt",
+      "stored sessions take {} bytes, over half of limits.memory_budget_bytes: all stay, and none may grow large",
+      services_.budget.inherited_bytes());
 }
 
 void Registry::note_old_wills(Shard& shard) {
