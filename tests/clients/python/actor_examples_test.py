@@ -31,8 +31,8 @@ class Shadow(ActorCase):
         device = self.device(subscribed="commands/pump/#")
         self.assertEqual(device.next(), ("commands/pump/speed", "3"))
         device.publish_all([("shadow/pump/reported/speed", "3"), ("shadow/pump/desired/mode", "eco")])
-        eventually(lambda: device.next() == ("commands/pump/mode", "eco"))
-        self.assertEqual(device.next(), ("commands/pump/mode", "eco"))
+        # The two can be in different partitions, so the speed may be asked for once more after the mode.
+        eventually(lambda: [device.next(), device.next()] == [("commands/pump/mode", "eco")] * 2)
 
     def test_in_cpp(self):
         self.check("shadow.cpp", loading("shadow"))
