@@ -334,7 +334,7 @@ class Registry : public Pinned<ClientRegistry::base> {
   void look_at_start();
   void restored(const SessionsRestored& told);
   void let_clients_come();
-  /// In a cluster, any shard that a node takes over can be the one too many.
+  /// Runs at the start and whenever a shard opens, because a takeover loads more sessions.
   void warn_if_sessions_exceed_budget();
   void note_old_wills(Shard& shard);
   void tell_if_wills_are_out();
