@@ -13,20 +13,10 @@ class ReadBarrier {
   ReadBarrier(Loop& loop, MemberLink& link) : loop_(loop), link_(link) {}
 
   /// `done`, later, when this loop has every change of the catalog that anybody was told of before, or with why not.
-  void wait(MemberLink::Done done) {
-    next_.push_back(std::move(done));
-    if (asking_.empty()) ask();
-  }
+  void wait(MemberLink::Done done);
 
  private:
-  void ask() {
-    asking_ = std::exchange(next_, {});
-    const auto answered = link_.back_to(loop_, [this](const MemberAnswer& answer) {
-      for (auto& each : std::exchange(asking_, {})) loop_.post([done = std::move(each), answer] { done(answer); });
-      if (!next_.empty()) ask();
-    });
-    link_.visit([answered](MemberRequests& member) { member.catch_up(answered); });
-  }
+  void ask();
 
   Loop& loop_;
   MemberLink& link_;

@@ -257,3 +257,6 @@ std::string to_yaml(const Json& value) {
 }
 
 }  // namespace braid
+
+template class std::vector<braid::Json>;
+template class std::vector<braid::Json::Member>;

@@ -88,3 +88,6 @@ std::string to_typed_json(const Json& value, std::string& type_marks);
 std::string to_yaml(const Json& value);
 
 }  // namespace braid
+
+extern template class std::vector<braid::Json>;
+extern template class std::vector<braid::Json::Member>;

@@ -18,6 +18,8 @@
 #include <string_view>
 #include <utility>
 
+#include "model/common_templates.hpp"
+
 namespace braid {
 
 /// Reference-counted storage; `capacity` bytes follow the header in the same allocation.
@@ -148,3 +150,6 @@ class Bytes {
 };
 
 }  // namespace braid
+
+extern template class std::vector<braid::Bytes>;
+extern template class std::optional<braid::Bytes>;

@@ -9,6 +9,8 @@
 #include <functional>
 #include <string_view>
 
+#include "model/common_templates.hpp"
+
 namespace braid {
 
 /// An integer with a meaning. Arithmetic is done on `value`, in the open.
@@ -65,3 +67,8 @@ struct std::hash<braid::TopicId> {
     return std::hash<std::string_view>{}({reinterpret_cast<const char*>(id.bytes.data()), id.bytes.size()});
   }
 };
+
+extern template class std::vector<braid::NodeId>;
+extern template class std::vector<braid::ShardId>;
+extern template class std::set<braid::NodeId>;
+extern template class std::set<braid::ShardId>;

@@ -51,5 +51,6 @@ class Listeners {
   std::size_t prune_at_ = kLeastToPrune;
   int calls_under_way_ = 0;
 };
+extern template class Listeners<>;
 
 }  // namespace braid

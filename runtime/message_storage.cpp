@@ -86,7 +86,7 @@ MessageData::MessageData(const std::type_info& type, void* value) : SingleValueT
 MessageData::~MessageData() = default;
 
 caf::message MessageData::copy_to_message() const {
-  return to_message(copy());
+  return caf::message(caf::detail::message_data::cow_ptr(copy(), false));
 }
 
 MessageElement::MessageElement(caf::strong_actor_ptr&& from, caf::message_id id, forwarding_stack&& next_stages,
@@ -111,8 +111,8 @@ caf::message MessageElement::copy_content_to_message() const {
   return copy_to_message();
 }
 
-caf::message to_message(caf::detail::message_data* data) {
-  return caf::message(caf::detail::message_data::cow_ptr(data, false));
+caf::message MessageElement::copy_to_message() const {
+  return caf::make_message(SingleValueTuple::stringify(0));
 }
 
 }  // namespace braid::detail

@@ -7,6 +7,7 @@
 // here therefore keep only the value in the template, and share all other code.
 #pragma once
 
+#include <caf/actor_system.hpp>
 #include <caf/allowed_unsafe_message_type.hpp>
 #include <caf/detail/message_data.hpp>
 #include <caf/detail/tuple_vals.hpp>
@@ -74,13 +75,14 @@ class MessageElement : public caf::mailbox_element, public SingleValueTuple<caf:
 
   caf::type_erased_tuple& content() final;
   const caf::type_erased_tuple& content() const final;
-  /// This copies too. CAF calls it only to report a message that nobody expected.
+  /// These two return the name of the type, because CAF calls them only to report a message that nobody expected. A
+  /// real copy would instantiate the copy constructors of a message's containers in each source file that sends it.
   caf::message move_content_to_message() final;
   caf::message copy_content_to_message() const final;
-};
 
-/// Takes ownership of a new object.
-caf::message to_message(caf::detail::message_data* data);
+ private:
+  caf::message copy_to_message() const final;
+};
 
 }  // namespace braid::detail
 
@@ -112,9 +114,14 @@ class mailbox_element_vals<T> final : public braid::detail::MessageElement {
         value_(std::forward<Value>(value)) {}
 
  private:
-  message copy_to_message() const override { return braid::detail::to_message(new detail::tuple_vals<T>(value_)); }
-
   T value_;
+};
+
+/// CAF describes each line of a typed interface in a string, for actors in other processes. Nothing reads ours.
+template <class Request, class... Replies>
+requires braid::detail::is_message<Request>
+struct typed_mpi_access<typed_mpi<detail::type_list<Request>, output_tuple<Replies...>>> {
+  std::string operator()(const uniform_type_info_map&) const { return {}; }
 };
 
 }  // namespace caf

@@ -25,28 +25,21 @@ class SessionRegistry {
     std::int64_t since_ms = 0;          ///< wall clock
     bool is_admin = false;              ///< It is a session of the admin port.
   };
-  void add(caf::actor_id id, Entry entry) { sessions_.emplace(id, std::move(entry)); }
+  SessionRegistry();
+  ~SessionRegistry();
+
+  void add(caf::actor_id id, Entry entry);
   /// The oldest first.
   const std::map<caf::actor_id, Entry>& all() const { return sessions_; }
   /// In the session's on_exit.
-  void remove(caf::actor_id id) {
-    sessions_.erase(id);
-    if (sessions_.empty() && emptied_) std::exchange(emptied_, nullptr)();
-  }
+  void remove(caf::actor_id id);
   std::size_t size() const { return sessions_.size(); }
   /// Asks all to finish; `done` when the last has gone.
-  void drain(std::function<void()> done) {
-    if (sessions_.empty()) return done();
-    emptied_ = std::move(done);
-    end_all();
-  }
+  void drain(std::function<void()> done);
   void end_all() { end_up_to(newest()); }
-  caf::actor_id newest() const { return sessions_.empty() ? 0 : sessions_.rbegin()->first; }
+  caf::actor_id newest() const;
   /// Asks that session and all older ones to finish.
-  void end_up_to(caf::actor_id last) {
-    for (const auto& [id, entry] : sessions_)
-      if (id <= last) caf::anon_send(entry.session, DrainSession{});
-  }
+  void end_up_to(caf::actor_id last);
 
  private:
   std::map<caf::actor_id, Entry> sessions_;

@@ -98,7 +98,7 @@ TEST_CASE("A handler that changes a shared message changes a copy, and each copy
     CHECK(shared.get_as<Owning>(0).value == value);
 
     const auto element = caf::make_mailbox_element(nullptr, caf::message_id(), {}, Owning{value});
-    CHECK(element->copy_content_to_message().get_as<Owning>(0).value == value);
+    CHECK(element->copy_content_to_message().get_as<std::string>(0).ends_with("Owning"));
     behavior(element->content());
     CHECK(element->content().get_as<Owning>(0).value == nullptr);
   }
