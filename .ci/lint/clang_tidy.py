@@ -1,10 +1,16 @@
 # Braid, Apache-2.0.
 """Makes the clang-tidy commands for some C++ files, with the flags that the build has for them."""
+import functools
 import json
 import re
 import shlex
 from dataclasses import dataclass, field
 from pathlib import Path
+
+from cache import Cache
+from check import Check
+
+PROGRAM = "clang-tidy-14"
 
 
 @dataclass
@@ -18,16 +24,34 @@ class Unit:
 
 def clang_flags(command: list[str]) -> list[str]:
     flags = []
+    command = [word for word in command if word != "-Xclang"]
     for before, word in zip(command, command[1:], strict=False):
         if word.startswith(("-I", "-D", "-std=")):
             flags.append(word)
         elif before == "-isystem":
             flags += [before, word]
         elif before == "-include":
-            # Clang cannot read GCC's precompiled header, so it gets the library headers that are in it.
+            # Only the compiler can read its precompiled header, so clang-tidy gets the library headers that are in it.
             for header in re.findall(r"#include <(.*)>", Path(word).read_text()):
                 flags += ["-include", header]
     return flags
+
+
+@functools.cache
+def direct_includes(root: Path, path: Path) -> list[Path]:
+    names = re.findall(r'^\s*#\s*include\s*["<](.*)[">]', path.read_text(), re.M)
+    folders = (path.parent, root, root / "tests", root / "include")
+    return [folder / name for name in names for folder in folders if (folder / name).is_file()]
+
+
+def included_files(root: Path, path: Path) -> set[Path]:
+    """Returns the file and all files of the repository that it includes, also through others."""
+    found, waiting = {path}, [path]
+    while waiting:
+        more = set(direct_includes(root, waiting.pop())) - found
+        found |= more
+        waiting += more
+    return found
 
 
 def read_units(root: Path, build: Path) -> list[Unit]:
@@ -41,16 +65,16 @@ def read_units(root: Path, build: Path) -> list[Unit]:
     return units
 
 
-def unit_for(path: Path, units: list[Unit]) -> Unit:
-    """Returns the unit that compiles the file. A header goes with a checked source that includes it, or the nearest."""
+def unit_for(root: Path, path: Path, units: list[Unit]) -> Unit:
+    """Returns the unit that compiles the file. A header goes with a neighbor that includes it, or the nearest."""
     for unit in units:
         if path in unit.sources:
             return unit
     # Other sources may not compile with it: some headers define templates that only their includers may instantiate.
-    include = f'/{path.parent.name}/{path.name}"'
-    for unit in units:
-        if any(source.parent == path.parent and include in source.read_text() for source in unit.checked):
-            return unit
+    for unit in sorted(units, key=lambda unit: not unit.checked):
+        for source in unit.sources:
+            if source.parent == path.parent and path in direct_includes(root, source):
+                return unit
     for folder in path.parents:
         near = [unit for unit in units if unit.sources[0].is_relative_to(folder)]
         if near:
@@ -61,19 +85,25 @@ def unit_for(path: Path, units: list[Unit]) -> Unit:
     raise SystemExit(f"lint: the build compiles nothing near {path}")
 
 
-def commands(root: Path, build: Path, files: list[Path], scratch: Path) -> list[list[str]]:
+def checks(root: Path, build: Path, files: list[Path], scratch: Path, cache: Cache) -> list[Check]:
     """Files of one batch are checked together, because most of the time goes into the headers that they share."""
     units = read_units(root, build)
-    for path in sorted(files, key=lambda path: path.suffix != ".cpp"):
-        unit_for(root / path, units).checked.append(root / path)
-    own_files = "/(" + "|".join(re.escape(str(path)) for path in files) + ")$"
+    keys = {}
+    for path in sorted((root / path for path in files), key=lambda path: path.suffix != ".cpp"):
+        unit = unit_for(root, path, units)
+        macros = [flag for flag in unit.flags if flag.startswith("-D") and path.suffix == ".cpp"]
+        keys[path] = cache.key([PROGRAM, str(path), *macros], [root / ".clang-tidy", *included_files(root, path)])
+        if not cache.has_passed(keys[path]):
+            unit.checked.append(path)
     result = []
     for number, unit in enumerate(unit for unit in units if unit.checked):
         # The static analyzer looks into included sources only if the main file has this name.
         main = scratch / f"UnifiedSource{number}.cpp"
         main.write_text("".join(f'#include "{path}"  // NOLINT\n' for path in unit.checked))
+        own_files = "/(" + "|".join(re.escape(str(path.relative_to(root))) for path in unit.checked) + ")$"
         # In a test the analyzer spends minutes on the branches of the assertion macros.
-        checks = ["--checks=-clang-analyzer-*"] if unit.checked[0].is_relative_to(root / "tests") else []
-        result.append(["clang-tidy-14", "--quiet", f"--config-file={root}/.clang-tidy", *checks,
-                       "--warnings-as-errors=*", f"--header-filter={own_files}", str(main), "--", *unit.flags])
+        skipped = ["--checks=-clang-analyzer-*"] if unit.checked[0].is_relative_to(root / "tests") else []
+        command = [PROGRAM, "--quiet", f"--config-file={root}/.clang-tidy", *skipped, "--warnings-as-errors=*",
+                   f"--header-filter={own_files}", str(main), "--", *unit.flags]
+        result.append(Check(command, keys=[keys[path] for path in unit.checked]))
     return result

@@ -1,5 +1,5 @@
 # Braid, Apache-2.0.
-"""The linters check new files, and leave alone the files of the baseline, also after they are moved."""
+"""The linters check the new files that have changed, and leave alone those of the baseline, also after a move."""
 import json
 import shutil
 import subprocess
@@ -17,7 +17,9 @@ UNTYPED_JAVASCRIPT = "export function double(x) {\n  return 2 * x;\n}\n"
 class Lint(unittest.TestCase):
     def setUp(self):
         self.root = Path(self.enterContext(tempfile.TemporaryDirectory())).resolve()
+        self.cache = Path(self.enterContext(tempfile.TemporaryDirectory()))
         shutil.copy(ROOT / ".clang-tidy", self.root)
+        self.write(".gitignore", "/build/\n")
         self.git("init", "--quiet")
         self.write("tools/old.py", BAD_PYTHON)
         self.write("page/old.js", UNTYPED_JAVASCRIPT)
@@ -35,15 +37,21 @@ class Lint(unittest.TestCase):
         self.git("commit", "--quiet", "--message=Change")
 
     def write(self, name, text):
-        (self.root / name).parent.mkdir(exist_ok=True)
+        (self.root / name).parent.mkdir(parents=True, exist_ok=True)
         (self.root / name).write_text(text)
 
-    def lint(self, exit_code):
+    def mark_as_passed(self):
+        self.commit()
+        self.write(".ci/lint/passed_at.txt", self.git("rev-parse", "HEAD"))
+        self.commit()
+
+    def lint(self, exit_code, *arguments):
         units = [{"file": str(path), "command": f"g++ -std=c++20 -I{self.root} -c {path}"}
                  for path in self.root.glob("*/*.cpp")]
         self.write("build/compile_commands.json", json.dumps(units))
         done = subprocess.run([sys.executable, "-B", ROOT / ".ci/lint/run.py", "--root", self.root, "--build",
-                               self.root / "build", "--baseline", self.baseline], capture_output=True, text=True)
+                               self.root / "build", "--baseline", self.baseline, "--cache", self.cache, *arguments],
+                              capture_output=True, text=True)
         self.assertEqual(done.returncode, exit_code, done.stdout + done.stderr)
         return done.stdout
 
@@ -89,3 +97,55 @@ class Lint(unittest.TestCase):
         self.write("page/new.js", "import { double } from './old.js';\n\nconsole.log(double(1));\n")
         self.write("code/new.cpp", '#include "code/old.hpp"\n\nint* some() { return nothing(); }\n')
         self.assertIn("3 files are clean", self.lint(0))
+
+    def test_only_all_checks_a_file_that_has_not_changed(self):
+        self.write("code/earlier.cpp", "int* none() { return 0; }\n")
+        self.mark_as_passed()
+        self.assertIn("0 files are clean", self.lint(0))
+        self.assertIn("earlier.cpp", self.lint(1, "--all"))
+        self.write("code/later.cpp", "int* neither() { return 0; }\n")
+        for _ in ("untracked", "committed"):
+            findings = self.lint(1)
+            self.assertIn("later.cpp", findings)
+            self.assertNotIn("earlier.cpp", findings)
+            self.git("add", "--all")
+            self.git("commit", "--quiet", "--allow-empty", "--message=Change")
+
+    def test_new_settings_or_an_unknown_marker_make_it_check_all(self):
+        self.write("code/earlier.cpp", "int* none() { return 0; }\n")
+        self.mark_as_passed()
+        self.write(".clang-tidy", (ROOT / ".clang-tidy").read_text() + "# changed\n")
+        self.assertIn("earlier.cpp", self.lint(1))
+        self.git("checkout", ".clang-tidy")
+        self.write(".ci/lint/passed_at.txt", "0" * 40)
+        self.assertIn("earlier.cpp", self.lint(1))
+
+    def test_a_script_is_checked_when_what_it_imports_has_changed(self):
+        self.write("tools/new.py", "from old import double\n\nprint(double(1))\n")
+        self.lint(0)
+        self.mark_as_passed()
+        self.write("tools/old.py", "")
+        self.assertRegex(self.lint(1), r"new\.py:1:.*attr-defined")
+
+    def test_the_cache_holds_until_an_included_header_changes(self):
+        self.write("code/inner.hpp", "using Number = int;\n")
+        self.write("code/outer.hpp", '#include "code/inner.hpp"\n')
+        self.write("code/new.cpp", '#include "code/outer.hpp"\n\nNumber none() { return 0; }\n')
+        self.assertIn("1 checks ran", self.lint(0))
+        self.assertIn("0 checks ran", self.lint(0))
+        self.write("code/inner.hpp", "using Number = int*;\n")
+        for _ in range(2):
+            self.assertRegex(self.lint(1), r"new\.cpp:3:.*use-nullptr")
+
+    def test_a_pass_over_many_committed_files_moves_the_marker(self):
+        self.mark_as_passed()
+        marker = self.root / ".ci/lint/passed_at.txt"
+        before = marker.read_text()
+        self.write("code/new.cpp", "")
+        for number in range(41):
+            self.write(f"code/new{number}.hpp", "")
+        self.lint(0)
+        self.assertEqual(marker.read_text(), before)
+        self.commit()
+        self.lint(0)
+        self.assertEqual(marker.read_text(), self.git("rev-parse", "HEAD"))
