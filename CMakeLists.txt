@@ -1,4 +1,8 @@
 cmake_minimum_required(VERSION 3.25)
+# Clang compiles this code in much less time than g++, which works too.
+if(NOT DEFINED ENV{CXX} AND NOT CMAKE_TOOLCHAIN_FILE)
+  find_program(CMAKE_CXX_COMPILER NAMES clang++-19 clang++ g++)
+endif()
 project(braid VERSION 0.1.0 LANGUAGES C CXX)
 
 list(APPEND CMAKE_MODULE_PATH ${CMAKE_SOURCE_DIR}/cmake)

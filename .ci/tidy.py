@@ -38,7 +38,7 @@ FENCES = [
      "no sleeping: wait for a condition or a timer of the loop"),
     (re.compile(r"\bviews::|\branges::(?:\w+_view|subrange|unique|remove(?:_if)?|rotate|equal_range|(?:stable_)?partition|"
                 r"search(?:_n)?|find_end)\b"), set(),
-     "Debian 12's clang, which builds the fuzz targets, compiles no view and nothing that returns one: use iterators"),
+     "clang-tidy 14, which checks new files, compiles no view and nothing that returns one: use iterators"),
 ]
 
 INCLUDE = re.compile(r'^\s*#\s*include\s*([<"])([^">]+)[">]')

@@ -1,5 +1,4 @@
-braid_room(cluster DEPENDS model config persistence runtime)
-braid_use_caf_headers(cluster)
+braid_room(cluster HEADERS caf DEPENDS model config persistence runtime)
 
 include(wire/schema.cmake)
 braid_use_cluster_schema(braid_cluster)

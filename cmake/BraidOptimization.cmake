@@ -1,52 +1,51 @@
-# How much each source of the broker is optimized in a release build.
+# Which sources of the broker are optimized.
 #
-# Sources on the message paths get -O3 and line tables. The others are "cold": they get -O1 and no debug information,
-# which compiles in about two thirds of the time. A source is cold if its path matches BRAID_COLD_SOURCES and does not
-# match BRAID_HOT_SOURCES. `./dev bench compare` shows what a change to these lists costs for each message.
-set(BRAID_COLD_SOURCES
-  # Commands, administration and the life cycle of a node.
-  apps/ clients/ config/ actors/admin/ actors/member/ actors/metrics/ actors/node/ actors/log/health/
-  actors/vhosts/definitions/ actors/vhosts/wire/ actors/vhosts/remote/definition persistence/catalog/ schemas/registry/
-  persistence/offline/
-  "actors/door/(audit|follower|keeper)" security/login/ security/spellings/ security/stored_accounts
-  cluster/[^/]*$ cluster/nodes/ cluster/replica/ cluster/storage/
-  # Kafka's requests, and the coordinators that work for each request and not for each record.
-  codecs/kafka/messages/ actors/kafka/handlers actors/groups/ actors/transactions/
-  # These spend their time in libraries, or wait for other systems.
-  connect/ objects/ codecs/otlp/ actors/extensions/ actors/links/ actors/mirrors/ actors/mqtt_bridge/ actors/registry/ actors/tier/
-  actors/rocketmq_state/ actors/rocketmq/admin/
-  # These are for tests.
-  actors/simulation/ .*/testing/)
-set(BRAID_HOT_SOURCES
-  actors/extensions/actors/
-  actors/admin/streams/ config/json cluster/directory actors/groups/shares/ "connect/iceberg/(message_row|parquet_writer|row_group|row_shredder)"
-  "(codecs/kafka/messages|actors/kafka/handlers)/(produce|fetch)\\.cpp")
+# An optimized source takes three times as long to compile, and most code runs once for a command, a connection or a
+# change of the cluster. So only the "hot" sources get the flags of the build type, and the others are "cold". Two lists
+# name the hot ones:
+# - hot_sources/message_paths.txt, which `./dev bench profile --write` extends from a profile of the benchmarks;
+# - hot_sources/long_handlers.txt, for handlers that would exceed their limit of 10 ms without optimization.
+set(BRAID_COLD_OPTIONS -O0 CACHE STRING "Compiler options of the sources that need no optimization")
 
-set(BRAID_HOT_OPTIONS $<$<CONFIG:Release>:-O3>)
-set(BRAID_COLD_OPTIONS $<$<CONFIG:Release>:-O1> $<$<CONFIG:Release>:-g0>)
-# From version 13, g++ for x86 sets these two at -O2 and above, and rejects a precompiled header that differs in them.
-include(CheckCXXCompilerFlag)
-check_cxx_compiler_flag(-munroll-only-small-loops BRAID_HAS_UNROLL_OPTION)
-if(BRAID_HAS_UNROLL_OPTION)
-  list(APPEND BRAID_COLD_OPTIONS $<$<CONFIG:Release>:-munroll-only-small-loops> $<$<CONFIG:Release>:-mvzeroupper>)
-endif()
+set(BRAID_HOT_SOURCES)
+foreach(list message_paths long_handlers)
+  set(list ${CMAKE_CURRENT_LIST_DIR}/hot_sources/${list}.txt)
+  set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${list})
+  file(STRINGS ${list} paths REGEX "^[^#]")
+  foreach(path ${paths})
+    if(NOT EXISTS ${CMAKE_SOURCE_DIR}/${path})
+      message(SEND_ERROR "${list} names ${path}, which does not exist. Name the sources that have its code now.")
+    endif()
+    list(APPEND BRAID_HOT_SOURCES ${CMAKE_SOURCE_DIR}/${path})
+  endforeach()
+endforeach()
 
 # braid_split_cold(hot cold sources...)
 #
 # Sets the variables `hot` and `cold` to the sources of each kind. The sources have absolute paths.
 function(braid_split_cold hot cold)
-  list(JOIN BRAID_COLD_SOURCES "|" cold_pattern)
-  list(JOIN BRAID_HOT_SOURCES "|" hot_pattern)
   set(hot_sources)
   set(cold_sources)
   foreach(source ${ARGN})
-    file(RELATIVE_PATH path ${CMAKE_SOURCE_DIR} ${source})
-    if(path MATCHES "^(${cold_pattern})" AND NOT path MATCHES "^(${hot_pattern})")
-      list(APPEND cold_sources ${source})
-    else()
+    if(source IN_LIST BRAID_HOT_SOURCES)
       list(APPEND hot_sources ${source})
+    else()
+      list(APPEND cold_sources ${source})
     endif()
   endforeach()
   set(${hot} ${hot_sources} PARENT_SCOPE)
   set(${cold} ${cold_sources} PARENT_SCOPE)
+endfunction()
+
+# braid_executable(name room sources...)
+#
+# A program that links the module `room`. The linker keeps the first copy of an inline function, which must be an
+# optimized one if there is any. So the hot objects of the module and of those below it come before the program's own.
+function(braid_executable name room)
+  add_library(${name}_code OBJECT ${ARGN})
+  target_link_libraries(${name}_code PUBLIC braid_${room})
+  target_compile_options(${name}_code PRIVATE ${BRAID_COLD_OPTIONS})
+  get_property(hot_objects TARGET braid_${room} PROPERTY BRAID_HOT_OBJECTS)
+  add_executable(${name} ${hot_objects} $<TARGET_OBJECTS:${name}_code>)
+  target_link_libraries(${name} PRIVATE ${name}_code)
 endfunction()

@@ -2,7 +2,6 @@ find_package(SQLite3 REQUIRED)
 find_program(FLATC flatc REQUIRED)
 find_path(FLATBUFFERS_INCLUDE_DIR flatbuffers/flatbuffers.h REQUIRED)
 braid_room(persistence DEPENDS model config codecs LIBRARIES SQLite::SQLite3)
-braid_use_standard_headers(persistence)
 
 # The catalog's commands: schema to header, into the build tree, for this room's own sources only.
 set(generated ${CMAKE_CURRENT_BINARY_DIR}/generated)

@@ -4,4 +4,3 @@ find_library(RE2 re2 REQUIRED)
 find_path(JQ_INCLUDE_DIR jq.h REQUIRED)  # Only the worker process loads the library: jq/worker.cpp
 braid_room(rules DEPENDS model config)
 target_link_libraries(braid_rules PRIVATE ${NETTLE} ZLIB::ZLIB ${RE2} ${CMAKE_DL_LIBS})
-target_compile_options(braid_rules PRIVATE $<$<CONFIG:Release>:-O2>)

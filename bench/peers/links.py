@@ -50,14 +50,18 @@ def wait(condition: Callable[[], object], timeout_s: float = 300) -> None:
         time.sleep(0.05)
 
 
-def api(broker: launch.Broker, path: str, body: object = None) -> Any:
-    request = urllib.request.Request(
-        f"http://{HOST}:{broker.ports['http']}/api/v1/{path}",
+def request(broker: launch.Broker, path: str, body: object = None) -> Any:
+    message = urllib.request.Request(
+        f"http://{HOST}:{broker.ports['http']}{path}",
         None if body is None else json.dumps(body).encode(),
         {"Content-Type": "application/json"},
     )
-    with urllib.request.urlopen(request) as answer:
+    with urllib.request.urlopen(message) as answer:
         return json.load(answer)
+
+
+def api(broker: launch.Broker, path: str, body: object = None) -> Any:
+    return request(broker, f"/api/v1/{path}", body)
 
 
 def resident_kb(broker: launch.Broker) -> int:
@@ -73,8 +77,8 @@ class Bench(contextlib.ExitStack):
         super().__init__()
         self.binary = binary
 
-    def braid(self) -> launch.Broker:
-        broker = launch.Broker(self.binary, [])
+    def braid(self, *settings: str) -> launch.Broker:
+        broker = launch.Broker(self.binary, list(settings))
         self.callback(shutil.rmtree, broker.directory)
         broker.start()
         self.callback(broker.kill)

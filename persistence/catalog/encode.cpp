@@ -8,12 +8,11 @@ namespace braid {
 namespace {
 
 using flatbuffers::FlatBufferBuilder;
-using flatbuffers::Offset;
 template <class T>
-using Offsets = std::vector<Offset<T>>;
+using Offsets = std::vector<flatbuffers::Offset<T>>;
 
 template <class T>
-Bytes finish(FlatBufferBuilder& builder, catalog_wire::Payload kind, Offset<T> payload) {
+Bytes finish(FlatBufferBuilder& builder, catalog_wire::Payload kind, flatbuffers::Offset<T> payload) {
   catalog_wire::FinishCommandBuffer(builder, catalog_wire::CreateCommand(builder, kind, payload.Union()));
   return Bytes::copy(std::span<const std::uint8_t>(builder.GetBufferPointer(), builder.GetSize()));
 }
@@ -51,10 +50,10 @@ auto definition_list(FlatBufferBuilder& builder, const std::vector<DefinitionEdi
   return builder.CreateVector(list);
 }
 
-Offset<catalog_wire::NewTopic> write(FlatBufferBuilder& builder, const NewTopic& topic) {
+flatbuffers::Offset<catalog_wire::NewTopic> write(FlatBufferBuilder& builder, const NewTopic& topic) {
   const auto name = text(builder, topic.name);
   const auto id = uuid(topic.id);
-  Offset<flatbuffers::Vector<Offset<catalog_wire::ConfigEntry>>> config;
+  flatbuffers::Offset<flatbuffers::Vector<flatbuffers::Offset<catalog_wire::ConfigEntry>>> config;
   if (!topic.config.empty()) {
     std::vector<ConfigEdit> entries;
     for (const auto& [key, value] : topic.config) entries.push_back({key, value});

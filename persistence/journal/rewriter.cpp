@@ -13,11 +13,11 @@
 namespace braid::journal {
 namespace {
 
-constexpr std::size_t kSliceEntries = 1000;
+constexpr std::size_t kEntriesAtOnce = 1000;
 /// What is read along rather than paid for with another read.
-constexpr std::uint32_t kGapBytes = 32u << 10;
-constexpr std::uint32_t kExtentBytes = 1u << 20;
-constexpr std::size_t kExtents = 16;
+constexpr std::uint32_t kRewriteGapBytes = 32u << 10;
+constexpr std::uint32_t kRewriteBytes = 1u << 20;
+constexpr std::size_t kRewriteExtents = 16;
 constexpr std::size_t kBucketBytes = 256u << 10;
 /// A microsecond or so each, and five among a million partitions.
 constexpr std::size_t kBatchesAtOnce = 750;
@@ -77,11 +77,11 @@ void Rewriter::read_footer(const FooterTrailer& trailer) {
 void Rewriter::collect() {
   DirectoryEntry entry;
   std::size_t work = 0;
-  while (work < portion(kSliceEntries) && directory_->next(entry)) {
+  while (work < portion(kEntriesAtOnce) && directory_->next(entry)) {
     work += 1 + (entry.segment ? entry.segment->section_length / 64 : 0);
     collect(entry);
   }
-  if (work >= portion(kSliceEntries)) return store_.disk.in_next_turn(while_alive(store_, [this] { collect(); }));
+  if (work >= portion(kEntriesAtOnce)) return store_.disk.in_next_turn(while_alive(store_, [this] { collect(); }));
   if (directory_->failed()) file().stays = true;
   directory_.reset();
   footer_ = Bytes();
@@ -139,10 +139,10 @@ void Rewriter::next_batches() {
   std::vector<Extent> extents;
   std::uint64_t bytes = 0;
   for (const std::size_t from = next_;
-       next_ < live.size() && next_ - from < portion(kBatchesAtOnce) && bytes < kExtentBytes; ++next_) {
+       next_ < live.size() && next_ - from < portion(kBatchesAtOnce) && bytes < kRewriteBytes; ++next_) {
     const std::uint32_t begin = live[next_].position, end = begin + live[next_].length;
-    if (extents.empty() || begin > extents.back().end + kGapBytes) {
-      if (extents.size() == kExtents) break;
+    if (extents.empty() || begin > extents.back().end + kRewriteGapBytes) {
+      if (extents.size() == kRewriteExtents) break;
       extents.push_back({begin, begin, next_, next_});
     }
     bytes += end > extents.back().end ? end - std::max(begin, extents.back().end) : 0;

@@ -17,8 +17,8 @@ namespace braid {
 namespace {
 
 /// No threads at all: CAF's scheduler for tests only keeps a list, which stays empty, since every actor is pinned.
-struct SystemConfig : caf::actor_system_config {
-  SystemConfig() { set("scheduler.policy", caf::atom("testing")); }
+struct ThreadlessConfig : caf::actor_system_config {
+  ThreadlessConfig() { set("scheduler.policy", caf::atom("testing")); }
 };
 
 class Node final : public SimNode {
@@ -117,7 +117,7 @@ struct SimWorld::Body {
 
   SimCore core;
   SimSwitch network;
-  SystemConfig config;
+  ThreadlessConfig config;
   caf::actor_system system;
   std::vector<std::unique_ptr<Node>> nodes;
 };

@@ -456,8 +456,11 @@ endif()
 find_library(PAHO_C paho-mqtt3c REQUIRED)
 file(GLOB sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/paho_c/*.cpp)
 add_executable(clients_paho_c ${sources})
-braid_use_test_headers(clients_paho_c braid_plain_test_headers)
+target_precompile_headers(clients_paho_c REUSE_FROM braid_plain_test_headers)
 target_link_libraries(clients_paho_c PRIVATE braid_e2e Catch2::Catch2WithMain ${PAHO_C})
 add_executable(paho_c_puppet paho_c/puppet/main.cpp)
 target_link_libraries(paho_c_puppet PRIVATE ${PAHO_C})
 braid_catch_tests(clients_paho_c clients 300 clients)
+
+# The test of the released interface loads these.
+add_dependencies(quick_tests extension_released extension_released_rebuilt)

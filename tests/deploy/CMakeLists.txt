@@ -5,8 +5,8 @@ braid_client_suite("dashboards and alerts" ENVIRONMENT ${environment}
     storage.retention_check_interval=100ms
   COMMAND /usr/bin/python3 -m unittest -v monitoring_test)
 
-add_test(NAME "deploy: the compiler's cache" COMMAND /usr/bin/python3 -m unittest -v compiler_cache_test)
-set_tests_properties("deploy: the compiler's cache" PROPERTIES LABELS quick ENVIRONMENT "${environment}")
+add_test(NAME "deploy: the build" COMMAND /usr/bin/python3 -m unittest -v compiler_cache_test build_test)
+set_tests_properties("deploy: the build" PROPERTIES LABELS quick ENVIRONMENT "${environment};CXX=${CMAKE_CXX_COMPILER}")
 
 add_test(NAME "deploy: unique type names" COMMAND /usr/bin/python3 -m unittest -v unique_types_test)
 set_tests_properties("deploy: unique type names" PROPERTIES LABELS quick ENVIRONMENT "${environment}")

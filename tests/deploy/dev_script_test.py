@@ -37,7 +37,7 @@ class Packages(unittest.TestCase):
 
     def test_the_build_list_has_nothing_of_the_other_two(self):
         build, test, tools = map(self.listed, ("build", "test", "tools"))
-        self.assertLessEqual({"g++", "libcaf-dev", "kcat", "mosquitto-clients", "amqp-tools"}, build)
+        self.assertLessEqual({"clang-19", "libcaf-dev", "kcat", "mosquitto-clients", "amqp-tools"}, build)
         self.assertLessEqual({"catch2", "chromium", "default-jdk-headless", "golang-go"}, test)
         self.assertLessEqual({"clang-tidy-14", "shellcheck"}, tools)
         self.assertEqual(build & (test | tools), set())

@@ -103,7 +103,7 @@ struct LimitRoutes {
   static void remove(AdminCall& call) { change(call, nullptr); }
 };
 using VhostRoutes = LimitRoutes<kVhostLimits>;
-using UserRoutes = LimitRoutes<kUserLimits>;
+using UserLimitRoutes = LimitRoutes<kUserLimits>;
 
 void list_quotas(AdminCall& call) {
   const auto wish = call.page_wish();
@@ -144,10 +144,10 @@ constexpr AdminRoute kQuotaRoutes[] = {
     {"GET", "/api/vhost-limits/*", kLookAtCluster, kWhenLoaded<VhostRoutes::list>},
     {"PUT", "/api/vhost-limits/*/*", kAdminister, task<VhostRoutes::put>, AdminRoute::Body::needed},
     {"DELETE", "/api/vhost-limits/*/*", kAdminister, task<VhostRoutes::remove>},
-    {"GET", "/api/user-limits", kLookAtCluster, task<UserRoutes::list>},
-    {"GET", "/api/user-limits/*", kLookAtCluster, task<UserRoutes::list>},
-    {"PUT", "/api/user-limits/*/*", kAdminister, task<UserRoutes::put>, AdminRoute::Body::needed},
-    {"DELETE", "/api/user-limits/*/*", kAdminister, task<UserRoutes::remove>},
+    {"GET", "/api/user-limits", kLookAtCluster, task<UserLimitRoutes::list>},
+    {"GET", "/api/user-limits/*", kLookAtCluster, task<UserLimitRoutes::list>},
+    {"PUT", "/api/user-limits/*/*", kAdminister, task<UserLimitRoutes::put>, AdminRoute::Body::needed},
+    {"DELETE", "/api/user-limits/*/*", kAdminister, task<UserLimitRoutes::remove>},
 };
 
 }  // namespace

@@ -62,7 +62,7 @@ class Idle(CommandCase):
         self.assertLess(min(times), 0.06)
 
     @unittest.skipUnless(OPTIMIZED, "measured in an optimized build")
-    def test_it_rests_in_under_25_mib_and_wakes_for_its_measurements_only(self):
+    def test_it_rests_in_little_memory_and_wakes_for_its_measurements_only(self):
         # What is done regularly is due each second here, and the start is half way between two rounds.
         often = ["storage.retention_check_interval=1s", "storage.checkpoint_interval=1s", "mqtt.sys_interval=1s", "kafka.transactional_id_expiration=4s"]
         sleep_until(0.45)
@@ -78,9 +78,11 @@ class Idle(CommandCase):
 
         # On a busy machine a round may last, and this test be late. A tick of its own would be there in every second.
         self.assertTrue(any(wakes_between_two_rounds() == 0 for _ in range(30)), "it wakes between its rounds")
-        resident_mib = figure("VmRSS", own / "status") / 1024
-        print(f"idle: {resident_mib:.1f} MiB")
-        self.assertLess(resident_mib, 25)
+        # The program's code is left out, because it is twice as large without optimization. A package's has 6 MiB.
+        code_kib = int(re.search(r"(?s) r-xp .*?\nRss: +(\d+)", (own / "smaps").read_text())[1])
+        resident_mib = (figure("VmRSS", own / "status") - code_kib) / 1024
+        print(f"idle: {resident_mib:.1f} MiB, and {code_kib / 1024:.1f} MiB of code")
+        self.assertLess(resident_mib, 25 - 6)
 
     @unittest.skipUnless(OPTIMIZED, "measured in an optimized build")
     def test_what_large_answers_have_needed_goes_back_when_it_rests(self):

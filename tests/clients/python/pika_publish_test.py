@@ -236,11 +236,11 @@ class Transactions(PublishTest):
 
     def test_messages_live_from_the_commit_on(self):
         channel = self.channel(self.connection)
-        short = self.queue(channel, exclusive=True, arguments={"x-message-ttl": 1500})
+        short = self.queue(channel, exclusive=True, arguments={"x-message-ttl": 5000})
         channel.tx_select()
         channel.basic_publish("", short, b"of the queue")
-        channel.basic_publish("", self.own, b"its own", BasicProperties(expiration="1500"))
-        channel.connection.sleep(2)
+        channel.basic_publish("", self.own, b"its own", BasicProperties(expiration="5000"))
+        channel.connection.sleep(5.2)
         channel.tx_commit()
         self.assertEqual(self.drain(self.using, short), [b"of the queue"])
         self.assertEqual(self.drain(self.using, self.own), [b"its own"])

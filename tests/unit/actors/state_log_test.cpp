@@ -82,12 +82,13 @@ class Owner : public Pinned<caf::event_based_actor> {
   StateLog log_;
 };
 
-class Life {
+class StateLogLife {
  public:
-  Life(std::uint64_t seed, bool at_once) : world({.seed = seed}), machine(world.add_node("broker")), at_once_(at_once) {
+  StateLogLife(std::uint64_t seed, bool at_once)
+      : world({.seed = seed}), machine(world.add_node("broker")), at_once_(at_once) {
     start();
   }
-  ~Life() {
+  ~StateLogLife() {
     machine.crash();
     end();
   }
@@ -235,7 +236,7 @@ TEST_CASE("a table comes back as it was acknowledged, whatever changed while its
   std::size_t snapshots = 0, slices = 0;
   for (std::uint64_t seed = first; seed < first + 30; ++seed) {
     CAPTURE(seed);
-    Life life(seed, seed % 2 == 0);
+    StateLogLife life(seed, seed % 2 == 0);
     life.run();
     snapshots += life.snapshots;
     slices += life.slices;
@@ -248,7 +249,7 @@ TEST_CASE("a snapshot does not end before the changes for which its last slice h
   const auto first = test_seed();
   for (std::uint64_t seed = first; seed < first + 50; ++seed) {
     CAPTURE(seed);
-    Life(seed, false).change_beside_last_slice(seed % 2 == 0);
+    StateLogLife(seed, false).change_beside_last_slice(seed % 2 == 0);
   }
 }
 
@@ -256,6 +257,6 @@ TEST_CASE("what was synced outlasts a snapshot whose sync fails, though changes 
   const auto first = test_seed();
   for (std::uint64_t seed = first; seed < first + 100; ++seed) {
     CAPTURE(seed);
-    Life(seed, false).fail_sync_of_snapshot();
+    StateLogLife(seed, false).fail_sync_of_snapshot();
   }
 }

@@ -16,7 +16,7 @@ using namespace kafka;
 
 namespace {
 
-constexpr std::int64_t kNow = 1'700'000'000'000;  ///< where the simulated clock begins
+constexpr std::int64_t kStartMs = 1'700'000'000'000;  ///< where the simulated clock begins
 
 /// Small files, and a look at the logs each second.
 void eager(Settings& settings) {
@@ -31,7 +31,7 @@ struct Record {
 Bytes keyed_batch(const std::vector<Record>& records, const BatchProducer& producer = {},
                   Compression codec = Compression::none) {
   BatchBuilder builder;
-  for (const Record& record : records) builder.add(Timestamp{kNow}, record.key, record.value);
+  for (const Record& record : records) builder.add(Timestamp{kStartMs}, record.key, record.value);
   return builder.finish(codec, producer);
 }
 
@@ -111,7 +111,7 @@ TEST_CASE("compaction waits for segment.ms, and then spares the younger half, al
   const auto write = [&](std::int64_t time_ms) {
     for (int i = 0; i < 20; ++i) {
       BatchBuilder batch;
-      batch.add(Timestamp{kNow + time_ms}, "a", "x");
+      batch.add(Timestamp{kStartMs + time_ms}, "a", "x");
       REQUIRE(produce_one(world.client(), produce_to("t", 0, batch.finish())).error_code == ErrorCode::none);
     }
   };
@@ -161,7 +161,7 @@ TEST_CASE("who reads to the end gets there, though the last record is a tombston
 }
 
 TEST_CASE("a record that is dated ahead holds compaction back for min.compaction.lag.ms, and no longer") {
-  for (const std::int64_t date : {kNow + 1'000'000'000, std::int64_t{INT64_MAX}}) {
+  for (const std::int64_t date : {kStartMs + 1'000'000'000, std::int64_t{INT64_MAX}}) {
     CAPTURE(date);
     KafkaWorld world(eager);
     world.create_topic("t", 1,
@@ -190,10 +190,10 @@ TEST_CASE("records without a key are refused where they could never be supersede
       CAPTURE(large, static_cast<int>(codec));
       BatchBuilder builder;
       const std::string value(large ? 200'000 : 10, 'x');
-      builder.add(Timestamp{kNow}, "a", value);
-      builder.add(Timestamp{kNow}, std::nullopt, value);
-      builder.add(Timestamp{kNow}, "", value);
-      builder.add(Timestamp{kNow}, std::nullopt, value);
+      builder.add(Timestamp{kStartMs}, "a", value);
+      builder.add(Timestamp{kStartMs}, std::nullopt, value);
+      builder.add(Timestamp{kStartMs}, "", value);
+      builder.add(Timestamp{kStartMs}, std::nullopt, value);
       const auto refused = produce_one(client, produce_to("t", 0, builder.finish(codec)));
       CHECK(refused.error_code == ErrorCode::invalid_record);
       REQUIRE(refused.record_errors.size() == 2);

@@ -13,7 +13,7 @@
 
 namespace braid::test {
 
-#if defined(__OPTIMIZE__) && !defined(__SANITIZE_ADDRESS__) && !defined(__SANITIZE_THREAD__)
+#ifdef BRAID_RELEASE
 inline constexpr std::int64_t most_us = 10'000;
 #else
 inline constexpr std::int64_t most_us = 100'000;

@@ -8,7 +8,7 @@ using Kind = YamlNode::Kind;
 
 namespace {
 
-YamlError error_of(std::string_view text) {
+YamlError yaml_error_of(std::string_view text) {
   auto result = parse_yaml(text);
   if (result) return {0, 0, "no error"};
   return result.error();
@@ -65,43 +65,44 @@ TEST_CASE("duplicate keys are kept in order, for the reader to report") {
 }
 
 TEST_CASE("text that is not YAML is an error with its place") {
-  const auto tab = error_of("a:\n\tb: 1\n");
+  const auto tab = yaml_error_of("a:\n\tb: 1\n");
   CHECK(tab.line == 2);
   CHECK_FALSE(tab.text.empty());
-  const auto open = error_of("a: [1, 2\nb: 3\n");
+  const auto open = yaml_error_of("a: [1, 2\nb: 3\n");
   CHECK(open.line >= 1);
   CHECK(open.text != "no error");
-  CHECK(error_of("a: \"x\n").text != "no error");
-  CHECK(error_of("a: 1\n  b: 2\n").text != "no error");
+  CHECK(yaml_error_of("a: \"x\n").text != "no error");
+  CHECK(yaml_error_of("a: 1\n  b: 2\n").text != "no error");
 }
 
 TEST_CASE("what a settings file has no use for is refused by name") {
-  CHECK(error_of("a: &x 1\n").text.starts_with("anchors and aliases"));
-  CHECK(error_of("a: &x 1\nb: *x\n").line == 1);
-  CHECK(error_of("a: !!int 1\n").text.starts_with("tags"));
-  CHECK(error_of("a: 1\n---\nb: 2\n").text == "a settings file must contain only one document");
+  CHECK(yaml_error_of("a: &x 1\n").text.starts_with("anchors and aliases"));
+  CHECK(yaml_error_of("a: &x 1\nb: *x\n").line == 1);
+  CHECK(yaml_error_of("a: !!int 1\n").text.starts_with("tags"));
+  CHECK(yaml_error_of("a: 1\n---\nb: 2\n").text == "a settings file must contain only one document");
 }
 
 TEST_CASE("bytes that no text has, and directives, are refused before the library sees them") {
-  const auto control = error_of("a: 1\nb: \xc3\xa4\x01\n");
+  const auto control = yaml_error_of("a: 1\nb: \xc3\xa4\x01\n");
   CHECK(control.text == "a control character is not allowed in a settings file");
   CHECK(control.line == 2);
   CHECK(control.column == 5);
-  CHECK(error_of("\xff\xfe").text == "not UTF-8, which a settings file must be");
-  CHECK(error_of("%YAML 1.2\n---\na: 1\n").text.starts_with("directives"));
-  CHECK(error_of(std::string_view("%\0\0\0\0\x95", 6)).text != "no error");  // libfyaml 0.7.12 loops on it for ever
-  CHECK(error_of("a: '%'\n").text == "no error");
+  CHECK(yaml_error_of("\xff\xfe").text == "not UTF-8, which a settings file must be");
+  CHECK(yaml_error_of("%YAML 1.2\n---\na: 1\n").text.starts_with("directives"));
+  CHECK(yaml_error_of(std::string_view("%\0\0\0\0\x95", 6)).text !=
+        "no error");  // libfyaml 0.7.12 loops on it for ever
+  CHECK(yaml_error_of("a: '%'\n").text == "no error");
 }
 
 TEST_CASE("depth and size have limits") {
   std::string deep;
   for (int i = 0; i < 1000; ++i) deep += "[";
-  CHECK(error_of(deep).text != "no error");
+  CHECK(yaml_error_of(deep).text != "no error");
   std::string nested = "a: ";
   for (int i = 0; i < 20; ++i) nested += "[";
   for (int i = 0; i < 20; ++i) nested += "]";
-  CHECK(error_of(nested).text == "nested too deeply");
-  CHECK(error_of(std::string((1u << 20) + 1, ' ')).text == "larger than 1MiB, the limit for a settings file");
+  CHECK(yaml_error_of(nested).text == "nested too deeply");
+  CHECK(yaml_error_of(std::string((1u << 20) + 1, ' ')).text == "larger than 1MiB, the limit for a settings file");
 }
 
 TEST_CASE("a quoted text reads back as the same text, and never as a number or a truth") {

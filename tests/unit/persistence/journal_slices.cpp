@@ -15,7 +15,7 @@ using namespace braid;
 namespace {
 
 constexpr std::uint64_t kPartitions = 1'000'000;
-#if defined(__OPTIMIZE__) && !defined(__SANITIZE_ADDRESS__) && !defined(__SANITIZE_THREAD__)
+#ifdef BRAID_RELEASE
 constexpr double kLongestMs = 10;
 #else
 constexpr double kLongestMs = 300;

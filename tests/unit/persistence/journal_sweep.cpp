@@ -9,7 +9,7 @@ using namespace braid;
 
 namespace {
 
-JournalOptions small_files() {
+JournalOptions sweep_options() {
   JournalOptions options;
   options.file_bytes = 4096;
   options.tail_cache_bytes = 4000;
@@ -42,7 +42,7 @@ void sweep(Inject inject) {
   for (std::uint64_t nth = 1; reached; ++nth) {
     REQUIRE(nth < 1000);
     CAPTURE(nth);
-    JournalFixture fixture(nth, small_files());
+    JournalFixture fixture(nth, sweep_options());
     fixture.open();
     JournalModel model(fixture);
     const auto operations = [&] {
@@ -89,7 +89,7 @@ TEST_CASE("Whichever disk operation the disk fails from on for a while, nothing 
 TEST_CASE("However much space is left, nothing acknowledged is lost when it ends") {
   for (std::uint64_t bytes = 0; bytes < 40000; bytes += 277) {
     CAPTURE(bytes);
-    JournalFixture fixture(bytes + 1, small_files());
+    JournalFixture fixture(bytes + 1, sweep_options());
     fixture.open();
     JournalModel model(fixture);
     fixture.disk.limit_bytes(bytes);
@@ -110,7 +110,7 @@ TEST_CASE("Whichever operation fails during recovery, a later try finds everythi
   for (std::uint64_t nth = 1; failed || nth < 40; ++nth) {
     REQUIRE(nth < 500);
     CAPTURE(nth);
-    JournalFixture fixture(nth, small_files());
+    JournalFixture fixture(nth, sweep_options());
     fixture.open();
     JournalModel model(fixture);
     work(model, fixture);

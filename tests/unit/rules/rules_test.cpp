@@ -11,7 +11,7 @@
 namespace braid::rules {
 namespace {
 
-#if !defined(BRAID_ROOM_IS_OPTIMIZED)
+#ifndef BRAID_RELEASE
 constexpr double kMostMs = 200;
 #else
 constexpr double kMostMs = 10;  // they take up to 2

@@ -123,7 +123,7 @@ TEST_CASE("Offloaded work that takes every thread of the pool holds up no other 
   Inbox<int> given_up_before;
   NodeRuntime runtime(options(2));
   runtime.start();
-  const auto take_long = [&, until = std::chrono::steady_clock::now() + std::chrono::seconds(5)] {
+  const auto take_long = [&, until = std::chrono::steady_clock::now() + kDeadline] {
     while (!may_end && std::chrono::steady_clock::now() < until)
       std::this_thread::sleep_for(std::chrono::milliseconds(5));
     ++given_up;

@@ -202,7 +202,7 @@ TEST_CASE("Definitions are full at a quarter of the budget, but not for a kind t
   CHECK_FALSE(retained.is_full());
 }
 
-TEST_CASE("A client that sends but does not read any more is closed, one that reads slowly is not") {
+TEST_CASE("A client that sends but does not read any more is closed, one that reads slowly is not", "[timed]") {
   Server server(false);
   MemoryBudget budget{1 << 30};
   PlainClient client(server.port, 4096);

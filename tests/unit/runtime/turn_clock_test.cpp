@@ -30,7 +30,7 @@ void work_us(std::uint64_t us) {
   }
 }
 
-class Worker : public Pinned<Interface<Takes<Begin>, Takes<Ping>>::base> {
+class BusyWorker : public Pinned<Interface<Takes<Begin>, Takes<Ping>>::base> {
  public:
   using Pinned::Pinned;
   const char* name() const override { return "worker"; }
@@ -53,9 +53,9 @@ TEST_CASE("A loop knows which handler took long, and whether it worked or waited
   NodeRuntime runtime(options(1));
   runtime.start();
   runtime.run_on(0, [] { work_us(3000); });
-  const auto worker = spawn_on<Worker>(runtime.loop(0));
+  const auto worker = spawn_on<BusyWorker>(runtime.loop(0));
   tell_from_outside(worker, Begin{});
-  REQUIRE(eventually(runtime, 0, [&] { return times_of(runtime.loop(0))->handlers.contains("Worker"); }));
+  REQUIRE(eventually(runtime, 0, [&] { return times_of(runtime.loop(0))->handlers.contains("BusyWorker"); }));
   runtime.loop(0).post(
       [&] { (void)runtime.loop(0).after(0, [] { std::this_thread::sleep_for(std::chrono::milliseconds(15)); }); });
   REQUIRE(eventually(runtime, 0, [&] { return times_of(runtime.loop(0))->handlers.contains("timer"); }));
@@ -64,7 +64,7 @@ TEST_CASE("A loop knows which handler took long, and whether it worked or waited
   const auto& posted = times.handlers.at("posted function");
   CHECK(posted.longest.cpu_ns >= 3 * kMs);
   CHECK(posted.long_by_cpu == 0);
-  const auto& busy = times.handlers.at("Worker");
+  const auto& busy = times.handlers.at("BusyWorker");
   CHECK(busy.longest.cpu_ns >= 15 * kMs);
   CHECK(busy.longest.wall_ns >= busy.longest.cpu_ns);
   CHECK(busy.long_by_cpu == 1);
@@ -79,37 +79,37 @@ TEST_CASE("A loop knows which handler took long, and whether it worked or waited
 TEST_CASE("An actor with many messages lets others in between when they take long", "[timed]") {
   NodeRuntime runtime(options(1));
   runtime.start();
-  const auto worker = spawn_on<Worker>(runtime.loop(0));
+  const auto worker = spawn_on<BusyWorker>(runtime.loop(0));
   runtime.run_on(0, [&] {
     for (int i = 0; i < 100; ++i) tell_from_outside(worker, Ping{});  // half a millisecond each
   });
-  REQUIRE(eventually(runtime, 0, [&] { return times_of(runtime.loop(0))->handlers.contains("Worker"); }));
+  REQUIRE(eventually(runtime, 0, [&] { return times_of(runtime.loop(0))->handlers.contains("BusyWorker"); }));
   const LoopTimes times = times_in(runtime);
-  CHECK(times.handlers.at("Worker").longest.cpu_ns < 15 * kMs);
+  CHECK(times.handlers.at("BusyWorker").longest.cpu_ns < 15 * kMs);
 }
 
 TEST_CASE("Behind one message that has taken long it is the turn of others", "[timed]") {
   NodeRuntime runtime(options(1));
   runtime.start();
-  const auto worker = spawn_on<Worker>(runtime.loop(0));
+  const auto worker = spawn_on<BusyWorker>(runtime.loop(0));
   runtime.run_on(0, [&] {
     for (int i = 0; i < 3; ++i) tell_from_outside(worker, Begin{});
   });
   CHECK(eventually(runtime, 0, [&] {
     const auto& handlers = times_of(runtime.loop(0))->handlers;
-    return handlers.contains("Worker") && handlers.at("Worker").long_by_wall >= 3;
+    return handlers.contains("BusyWorker") && handlers.at("BusyWorker").long_by_wall >= 3;
   }));
 }
 
 TEST_CASE("Actors that take long do not keep a loop from its timers and sockets", "[timed]") {
   NodeRuntime runtime(options(1));
   runtime.start();
-  const auto worker = spawn_on<Worker>(runtime.loop(0));
+  const auto worker = spawn_on<BusyWorker>(runtime.loop(0));
   std::optional<std::uint64_t> waited_for;
   runtime.run_on(0, [&] {
     for (int i = 0; i < 20; ++i) tell_from_outside(worker, Begin{});
-    runtime.loop(0).after(0,
-                          [&] { waited_for = LoopTimes(*times_of(runtime.loop(0))).handlers["Worker"].long_by_wall; });
+    runtime.loop(0).after(
+        0, [&] { waited_for = LoopTimes(*times_of(runtime.loop(0))).handlers["BusyWorker"].long_by_wall; });
   });
   REQUIRE(eventually(runtime, 0, [&] { return waited_for.has_value(); }));
   CHECK(*waited_for <= 3);  // one for each round of a turn

@@ -16,7 +16,7 @@ namespace {
 
 using kafka::ErrorCode;
 
-Bytes batch_at(std::int64_t base, std::size_t records) {
+Bytes batch_from(std::int64_t base, std::size_t records) {
   Bytes batch = make_batch(std::vector<std::string>(records, "v"));
   stamp_batch(batch, Offset{base}, LeaderEpoch{0});
   return batch;
@@ -42,7 +42,7 @@ ErrorCode say(SharePartition& partition, Verdict verdict, std::int64_t first, st
 }  // namespace
 
 TEST_CASE("a share fetch takes whole batches, or the very number, within its bytes and the window") {
-  const std::vector log{batch_at(0, 10), batch_at(10, 10), batch_at(20, 10), batch_at(30, 5000)};
+  const std::vector log{batch_from(0, 10), batch_from(10, 10), batch_from(20, 10), batch_from(30, 5000)};
   SharePartition partition(Offset{0});
   CHECK(take(partition, log, {3, 1000}) == one_run(0, 10));
   CHECK(take(partition, log, {3, 1000, true}) == one_run(10, 13));
@@ -57,7 +57,7 @@ TEST_CASE("a share fetch takes whole batches, or the very number, within its byt
 }
 
 TEST_CASE("records that keep coming back come in ever smaller numbers, and the last time alone") {
-  const std::vector log{batch_at(0, 8)};
+  const std::vector log{batch_from(0, 8)};
   SharePartition partition(Offset{0});
   for (const auto& [delivery, behind] : std::map<std::uint16_t, int>{{1, 8}, {2, 8}, {3, 8}, {4, 4}, {5, 1}}) {
     CHECK(take(partition, log, {500, 1 << 20}) == one_run(0, behind, delivery));
@@ -67,7 +67,7 @@ TEST_CASE("records that keep coming back come in ever smaller numbers, and the l
 }
 
 TEST_CASE("deliveries that are withdrawn do not count, and leave the locks of others alone") {
-  const std::vector log{batch_at(0, 4), batch_at(4, 4)};
+  const std::vector log{batch_from(0, 4), batch_from(4, 4)};
   SharePartition partition(Offset{0});
   CHECK(take(partition, log, {4, 1 << 20}, {}, 2) == one_run(0, 4));
   for (int round = 0; round < 10; ++round) {
@@ -79,7 +79,7 @@ TEST_CASE("deliveries that are withdrawn do not count, and leave the locks of ot
 }
 
 TEST_CASE("a share partition passes over a gap of any length at once, and forgets what the log has lost") {
-  const std::vector log{batch_at(0, 1), batch_at(1ll << 50, 10)};
+  const std::vector log{batch_from(0, 1), batch_from(1ll << 50, 10)};
   SharePartition partition(Offset{0});
   CHECK(take(partition, log, {500, 1 << 20}) == one_run(0, 1));
   CHECK(say(partition, Verdict::accept, 0, 1) == ErrorCode::none);
@@ -100,7 +100,7 @@ TEST_CASE("a share fetch gets no piece of a compacted batch that has no record i
   header.last_offset_delta = 99;
   sparse.stamp()[sparse.size() - 5] = 2 * 60;  // the last record's offset, in zigzag
   write_batch_header(sparse.stamp(), header);
-  const std::vector log{sparse, batch_at(100, 10)};
+  const std::vector log{sparse, batch_from(100, 10)};
   const bool by_number = GENERATE(false, true);
   const ShareRules rules{.window = by_number ? 2000 : 10};
   SharePartition partition(Offset{0});
@@ -147,7 +147,7 @@ TEST_CASE("a share partition does what its model does") {
   while (model.size() < 20000) {
     if (below(10) == 0) model.resize(model.size() + static_cast<std::size_t>(below(1500)));
     const auto records = static_cast<std::size_t>(1 + below(200));
-    log.push_back(batch_at(std::ssize(model), records));
+    log.push_back(batch_from(std::ssize(model), records));
     model.resize(model.size() + records, {false});
   }
   const auto at = [&](std::int64_t offset) -> Record& { return model.at(static_cast<std::size_t>(offset)); };
