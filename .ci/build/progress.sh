@@ -41,6 +41,10 @@ show() {
     if [[ ! "$line" =~ ^\[[0-9]+/[0-9]+\]\  ]]; then
       ! $is_open || echo
       is_open=false
+      # The compiler reaches a source through a link in the build folder. Its messages get the source's own path.
+      if [[ "$line" =~ ^(In\ file\ included\ from\ )?(/proc/self/cwd/)?rooms/([a-z0-9_]+)/(.*) ]]; then
+        line=${BASH_REMATCH[1]}$PWD/$([ "${BASH_REMATCH[3]}" != interface ] || echo include/)${BASH_REMATCH[4]}
+      fi
       printf '%s\n' "$line"
       continue
     fi

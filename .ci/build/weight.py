@@ -65,12 +65,15 @@ def report(files: list[Path]) -> None:
 
 
 def check_budget(files: list[Path], budget_file: Path) -> None:
-    budget = int(re.sub(r"#.*", "", budget_file.read_text()))
+    try:
+        budget = int(re.sub(r"#.*|,", "", budget_file.read_text()))
+    except ValueError:
+        sys.exit(f"budget: {budget_file} must have one number, apart from its comments")
     count = sum(map(emitted_functions, files))
     print(f"budget: the broker's objects emit {count:,} functions, and may emit {budget:,}", flush=True)
     if count > budget:
         sys.exit(f"budget: exceeded by {count - budget:,}; ./dev build --report shows the modules, and "
-                 f"{budget_file.name} says when the budget may be raised")
+                 f"{budget_file} says when the budget may be raised")
 
 
 def main() -> None:

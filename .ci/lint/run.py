@@ -141,7 +141,7 @@ def run_checks(checks: list[Check], cache: Cache, jobs: int) -> list[str]:
 
 
 def parse() -> argparse.Namespace:
-    parser = argparse.ArgumentParser(description=__doc__)
+    parser = argparse.ArgumentParser(prog="./dev lint", description=__doc__, allow_abbrev=False)
     parser.add_argument("--root", type=Path, default=HERE.parents[1])
     parser.add_argument("--build", type=Path, required=True, help="a build folder that is configured with the tests")
     parser.add_argument("--baseline", default=BASELINE)

@@ -92,7 +92,7 @@ class Build(unittest.TestCase):
     def test_a_compiler_error_is_shown_and_fails_the_build(self):
         root = self.checkout("first")
         (root / "core/cold.cpp").write_text("int cold() { return missing; }\n")
-        self.assertRegex(self.build(root, exit_code=1), r"cold\.cpp:1:.*missing")
+        self.assertRegex(self.build(root, exit_code=1), rf"(?m)^{root}/core/cold\.cpp:1:.*missing")
 
     def test_the_report_and_the_budget_count_each_copy_of_a_function(self):
         root = self.checkout("first")
@@ -109,6 +109,9 @@ class Build(unittest.TestCase):
             (root / "budget.txt").write_text(f"# A comment\n{budget}\n")
             said = self.weight(root, "budget", "build", "--budget", "budget.txt", exit_code=exit_code)
             self.assertIn("emit 5 functions", said)
+        for text, exit_code, message in ("1,000", 0, "may emit 1,000"), ("many", 1, "must have one number"):
+            (root / "budget.txt").write_text(text)
+            self.assertIn(message, self.weight(root, "budget", "build", "--budget", "budget.txt", exit_code=exit_code))
 
     def test_the_remaining_time_follows_the_sizes_of_the_batches(self):
         """The first step takes at least six seconds, and is a twentieth of the work."""
