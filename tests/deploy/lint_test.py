@@ -34,7 +34,7 @@ class Lint(unittest.TestCase):
 
     def commit(self):
         self.git("add", "--all")
-        self.git("commit", "--quiet", "--message=Change")
+        self.git("commit", "--quiet", "--allow-empty", "--message=Change")
 
     def write(self, name, text):
         (self.root / name).parent.mkdir(parents=True, exist_ok=True)

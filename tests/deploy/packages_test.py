@@ -125,7 +125,10 @@ class Symbols(Case):
         name_it = lambda: run("addr2line", "--functions", "--demangle", "--exe", binary, address)
         self.assertNotIn("Router::publish", name_it())
         run("tar", "-C", binary.parent, "-xf", symbols)
-        self.assertRegex(name_it(), r"Router::publish(?s:.*)router_delivery\.cpp:\d+")
+        self.assertIn("Router::publish", name_it())
+        # Only the optimized build has line numbers.
+        if ".debug_line" in run("readelf", "--sections", "--wide", BINARY):
+            self.assertRegex(name_it(), r"router_delivery\.cpp:\d+")
 
 
 class Image(Case):
