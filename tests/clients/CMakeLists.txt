@@ -420,7 +420,7 @@ braid_python_suite("encoded calls" PACKAGES ${CMAKE_CURRENT_SOURCE_DIR}:${BRAID_
 # What was released keeps working.
 braid_python_suite("released interface" PACKAGES ${CMAKE_CURRENT_SOURCE_DIR}:${BRAID_CLIENTS_CACHE}/python/packages
   MODULES released_interface_test ENVIRONMENT BRAID_EXAMPLES=${CMAKE_BINARY_DIR}/examples)
-foreach(part Opening Upgrade)
+foreach(part Opening Version010 Upgrade)
   braid_python_suite("released data ${part}" PACKAGES ${CMAKE_CURRENT_SOURCE_DIR}:${BRAID_CLIENTS_CACHE}/python/packages
     MODULES released_data_test.${part})
   set_tests_properties("clients: python released data ${part}" PROPERTIES RESOURCE_LOCK addresses_of_fixtures)
@@ -433,7 +433,7 @@ set_property(TEST "clients: python quick start" APPEND PROPERTY FIXTURES_REQUIRE
 
 # The tiers (tests/CMakeLists.txt). A quick suite may use only the packages that `./dev test` installs.
 foreach(name packages paho librdkafka "pika messages" proton matrix "cluster Failover" "released interface"
-    "released data Opening" "released data Upgrade")
+    "released data Opening" "released data Upgrade" "released data Version010")
   set_property(TEST "clients: python ${name}" APPEND PROPERTY LABELS quick)
   set_property(TEST "clients: python ${name}" PROPERTY COST 50)
 endforeach()

@@ -27,6 +27,9 @@ FOLDER = pathlib.Path(__file__).resolve().parents[2] / "compatibility/data"
 PASSWORD = "correct horse"
 # A data directory is bound to its node's address. So each fixture has its own addresses on the loopback network.
 CLUSTER_PORT = 7467
+# Links and mirrors store the address of their other end, and a table stores the paths of its files.
+HTTP_PORT = 7468
+FIXED_ROOT = pathlib.Path("/tmp/braid-fixture")
 
 PARTITIONS = 24
 PLAIN = {partition: [f"plain {partition}.{number}" for number in range(10)] for partition in range(PARTITIONS)}
@@ -48,6 +51,18 @@ SCHEMAS = [
     '{"type":"record","name":"Reading","fields":[{"name":"t","type":"int"},{"name":"u","type":"int","default":0}]}',
 ]
 READINGS = ['{"t": 21}', '{"t": 35}']
+TALLY = """
+local Tally = braid.actor("Tally", {topic = "clicks"})
+
+function Tally:record(record)
+  self.state.count = (self.state.count or 0) + 1
+  self:append("tallies", self.key, self.key .. " " .. self.state.count)
+  local delay = record.value:match("remind (%d+)")
+  if delay then self:after(tonumber(delay), "remind") end
+end
+
+function Tally:remind() self:append("tallies", self.key, self.key .. " reminded at " .. self.state.count) end
+"""
 
 
 @dataclasses.dataclass(frozen=True)
@@ -69,6 +84,15 @@ class Fixture:
         """That one stored no MQTT sessions, and had no users, transactions, compaction or schemas."""
         return self.release == "5db9e99"
 
+    @property
+    def has_features(self):
+        """Whether it holds what released_features.py writes."""
+        return self.release == "7dd9d532"
+
+    @property
+    def backup_path(self):
+        return FOLDER / f"{self.release}-three-nodes-backup.tar.xz"
+
 
 FIXTURES = {(each.release, each.name): each for each in [
     Fixture("5db9e99", "one-node-killed", 1, True),
@@ -79,8 +103,12 @@ FIXTURES = {(each.release, each.name): each for each in [
     Fixture("45a63ad7", "five-nodes-with-guests-killed", 5, True, network=3),
     Fixture("45a63ad7", "six-nodes-spread-stopped", 6, False, network=4,
             settings=("cluster.spread_replicas=true", "cluster.spread_replicas_after=0s")),
+    Fixture("7dd9d532", "one-node-stopped", 1, False, network=5, has_integrations=True),
+    Fixture("7dd9d532", "one-node-killed", 1, True, network=5, has_integrations=True),
+    Fixture("7dd9d532", "three-nodes-stopped", 3, False, network=5, has_integrations=True),
+    Fixture("7dd9d532", "three-nodes-killed", 3, True, network=5, has_integrations=True),
 ]}
-BACKUP = FOLDER / "45a63ad7-three-nodes-backup.tar.xz"
+PEER = Fixture("7dd9d532", "peer", 1, False, network=6)
 
 
 def unpack(archive, folder):
@@ -93,11 +121,18 @@ class Deployment:
 
     def __init__(self, case, fixture):
         self.fixture = fixture
-        self.root = pathlib.Path(tempfile.mkdtemp(prefix="braid-fixture-"))
+        if fixture.has_features:
+            self.root = FIXED_ROOT / "peer" if fixture is PEER else FIXED_ROOT
+            shutil.rmtree(self.root, ignore_errors=True)
+            self.root.mkdir()
+        else:
+            self.root = pathlib.Path(tempfile.mkdtemp(prefix="braid-fixture-"))
         case.addCleanup(shutil.rmtree, self.root)
         self.has_login = not fixture.is_first_release
         case.login = {"BRAID_USER": "admin", "BRAID_PASSWORD": PASSWORD} if self.has_login else {}
         self.nodes = [self.make_node(case, number) for number in range(1, fixture.nodes + 1)]
+        self.peer = Deployment(case, PEER) if fixture.has_features and fixture is not PEER else None
+        self.url = f"http://{self.nodes[0].host}:{self.nodes[0].ports['http']}"
 
     def address_of(self, number):
         return f"127.67.{self.fixture.network}.{number}:{CLUSTER_PORT}"
@@ -120,6 +155,12 @@ class Deployment:
         node.ports["cluster"] = CLUSTER_PORT
         if self.fixture.nodes == 1:
             del node.ports["cluster"]
+        if self.fixture.has_features:
+            node.host, node.ports["http"] = self.address_of(number).partition(":")[0], HTTP_PORT
+            node.settings.append(f"listeners.http.bind={node.host}")
+        if self.fixture.has_features and self.fixture is not PEER:
+            node.ports["rocketmq"] = node.held_for_nodes.numbers[1]
+            node.settings += ["extensions=[connect, rules, tally]", f"extensions.tally.lua={TALLY}"]
         node.data.symlink_to(self.root / f"node-{number}")
         return node
 
@@ -128,6 +169,8 @@ class Deployment:
         return self
 
     def start(self):
+        if self.peer:
+            self.peer.start()
         for node in self.nodes:
             node.launch()
         for node in self.nodes:
@@ -190,8 +233,7 @@ class Deployment:
         return channel
 
     def registry(self):
-        return SchemaRegistryClient({"url": f"http://{HOST}:{self.nodes[0].ports['http']}",
-                                     "basic.auth.user.info": f"admin:{PASSWORD}"})
+        return SchemaRegistryClient({"url": self.url, "basic.auth.user.info": f"admin:{PASSWORD}"})
 
     def mqtt(self, client_id="", version=paho.MQTTv5, user="admin", password=PASSWORD):
         """With a client id the session is persistent."""

@@ -8,6 +8,7 @@ import time
 import confluent_kafka
 
 import released_data as data
+import released_features
 from broker import eventually
 from cluster_case import SECRET, ClusterCase
 from tls_case import PATIENCE_S
@@ -36,6 +37,8 @@ class ReleasedCase(ClusterCase):
             self.check_compaction_and_transactions(site)
             self.check_accounts(site)
             self.check_schemas(site)
+        if site.fixture.has_features:
+            released_features.check_all(self, site)
 
     def check_plain_topic(self, site):
         site.produce("plain", [{"partition": partition, "key": "NEW", "value": "new", "headers": {"h": "new"}}
@@ -113,7 +116,8 @@ class ReleasedCase(ClusterCase):
             device.publish("sensors/room", '{"t": 40}')
             self.assertEqual(device.take(1), [("alarms/hot", '{"t":40}')])
         eventually(lambda: site.written_by_connector() == [*data.READINGS, '{"t": 40}'], site.written_by_connector)
-        self.assertTrue(site.nodes[0].braid("connect", "describe", "archive")["earlier_defaults"])
+        described = site.nodes[0].braid("connect", "describe", "archive")
+        self.assertEqual(bool(described.get("earlier_defaults")), site.fixture.release == "45a63ad7")
 
     def opens(self, name, release="45a63ad7"):
         site = self.site_of(name, release)
@@ -126,6 +130,34 @@ class ReleasedCase(ClusterCase):
             status = node.status()
             self.assertEqual((status["version"], status["to_upgrade"]), (PROTOCOL_VERSION, []))
         return site
+
+    def restores(self, release):
+        site = data.Deployment(self, data.FIXTURES[release, "one-node-stopped"])
+        data.unpack(site.fixture.backup_path, site.root)
+        for name in ("node-1", "files"):
+            (site.root / name).mkdir(exist_ok=True)
+        restored = site.nodes[0].on_data("restore", site.root / "backup")
+        self.assertEqual(restored.returncode, 0, restored.stderr)
+        site.start()
+        self.check_everything(site)
+        self.assertEqual(values_of(site.read("tiered")[0]), data.TIERED)
+
+
+class Version010(ReleasedCase):
+    def test_one_node_that_was_stopped(self):
+        self.opens("one-node-stopped", "7dd9d532")
+
+    def test_one_node_that_was_killed(self):
+        self.opens("one-node-killed", "7dd9d532")
+
+    def test_three_nodes_that_were_stopped(self):
+        self.opens("three-nodes-stopped", "7dd9d532")
+
+    def test_three_nodes_that_were_killed(self):
+        self.opens("three-nodes-killed", "7dd9d532")
+
+    def test_the_backup_of_a_cluster_is_restored(self):
+        self.restores("7dd9d532")
 
 
 class Opening(ReleasedCase):
@@ -168,15 +200,7 @@ class Opening(ReleasedCase):
         eventually(lambda: len(state_leaders()) == 6, state_leaders, 2 * PATIENCE_S, 0.3)
 
     def test_the_backup_of_a_cluster_is_restored(self):
-        site = data.Deployment(self, data.FIXTURES["45a63ad7", "one-node-stopped"])
-        data.unpack(data.BACKUP, site.root)
-        for name in ("node-1", "files"):
-            (site.root / name).mkdir()
-        restored = site.nodes[0].on_data("restore", site.root / "backup")
-        self.assertEqual(restored.returncode, 0, restored.stderr)
-        site.start()
-        self.check_everything(site)
-        self.assertEqual(values_of(site.read("tiered")[0]), data.TIERED)
+        self.restores("45a63ad7")
 
     def single_node_for(self, source):
         """Returns an empty node with the object store and the connectors' files of `source`."""

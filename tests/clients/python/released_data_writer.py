@@ -4,6 +4,7 @@
 It takes the release's name, and optionally the names of some of its fixtures.
 """
 import itertools
+import math
 import os
 import shutil
 import signal
@@ -17,6 +18,7 @@ import pika
 from confluent_kafka.schema_registry import Schema
 
 import released_data as data
+import released_features
 from broker import eventually
 from cluster_case import ClusterCase
 from tls_case import PATIENCE_S
@@ -55,7 +57,7 @@ class Writer:
     def write(self):
         fixture, site = self.fixture, self.site
         folders = [f"node-{node.id}" for node in site.nodes] + ["store", "files"] * fixture.has_integrations
-        for name in folders:
+        for name in folders + ["peer/node-1"] * fixture.has_features:
             (site.root / name).mkdir()
         site.start()
         self.write_plain_topic()
@@ -66,6 +68,7 @@ class Writer:
             self.write_compacted_topic()
         if fixture.has_integrations:
             self.write_integrations()
+        timers_due = released_features.write_all(self.node.case, site) if fixture.has_features else math.inf
         if not fixture.is_first_release:
             self.write_transactions()
         time.sleep(2)  # Consumers' acknowledgements get no answer that says that they are stored.
@@ -74,6 +77,7 @@ class Writer:
         assert self.is_placed_as_named()
         codes = site.end_all_at_once(signal.SIGKILL if fixture.is_killed else signal.SIGTERM)
         assert set(codes) == {-signal.SIGKILL if fixture.is_killed else 0}, codes
+        assert time.monotonic() < timers_due
         pack(site.root, fixture.path)
 
     def create(self, topic, partitions=1, **config):
@@ -110,7 +114,8 @@ class Writer:
         self.connected.append(member)
 
     def write_compacted_topic(self):
-        self.create("compacted", cleanup_policy="compact", min_cleanable_dirty_ratio="0.01")
+        promptly = {"segment_ms": "1"} if self.fixture.has_features else {}
+        self.create("compacted", cleanup_policy="compact", min_cleanable_dirty_ratio="0.01", **promptly)
         for number in range(10):
             self.site.produce("compacted", [{"key": key, "value": f"{key} {number}"} for key in "abcd"])
         self.site.produce("compacted", [{"key": "d", "value": None}])
@@ -187,18 +192,21 @@ class Writer:
         folder.mkdir()
         self.node.braid("backup", folder / "backup")
         shutil.copytree(self.site.root / "store", folder / "store")
-        pack(folder, data.BACKUP)
+        for name in ["files", "peer"] * self.fixture.has_features:
+            shutil.copytree(self.site.root / name, folder / name)
+        pack(folder, self.fixture.backup_path)
 
 
 def main(release, *names):
-    writers = [Writer(ClusterCase(), fixture) for fixture in data.FIXTURES.values()
-               if fixture.release == release and (not names or fixture.name in names)]
-    try:
-        for writer in writers:
-            writer.write()
-    finally:
-        for writer in writers:
-            writer.node.case.doCleanups()
+    writers = []
+    for fixture in data.FIXTURES.values():
+        if fixture.release == release and (not names or fixture.name in names):
+            case = ClusterCase()
+            try:
+                writers.append(Writer(case, fixture))
+                writers[-1].write()
+            finally:
+                case.doCleanups()
     sys.stdout.flush()
     os._exit(0)  # The clients that stayed connected would wait for their brokers.
 

@@ -1,9 +1,7 @@
 # Braid, Apache-2.0.
 """What no client of RocketMQ sends, over plain sockets."""
 
-import base64
 import contextlib
-import hmac
 import json
 import re
 import socket
@@ -12,34 +10,8 @@ import zlib
 
 from broker import HOST, eventually
 from cluster_case import ClusterCase
-from tls_case import PATIENCE_S, receive
-
-SEND, PULL, QUERY_OFFSET, UPDATE_OFFSET, LOCK, UNLOCK, ROUTE = 310, 11, 14, 15, 41, 42, 105
-KEY = "a secret key of some length"
-
-
-def frame(code, body=b"", flag=0, **fields):
-    header = json.dumps(
-        {"code": code, "opaque": 7, "flag": flag, "extFields": {name: str(it) for name, it in fields.items()}}
-    ).encode()
-    return struct.pack(">II", 4 + len(header) + len(body), len(header)) + header + body
-
-
-def signed(code, body=b"", **fields):
-    fields["AccessKey"] = "ada"
-    content = "".join(str(fields[name]) for name in sorted(fields)).encode() + body
-    return frame(code, body, Signature=base64.b64encode(hmac.digest(KEY.encode(), content, "sha1")).decode(), **fields)
-
-
-def answer(connection):
-    whole = receive(connection, int.from_bytes(receive(connection, 4), "big"))
-    end = 4 + int.from_bytes(whole[:4], "big")
-    return json.loads(whole[4:end]) | {"body": whole[end:]}
-
-
-def ask(connection, request):
-    connection.sendall(request)
-    return answer(connection)
+from rocketmq_wire import KEY, LOCK, PULL, QUERY_OFFSET, ROUTE, SEND, UNLOCK, UPDATE_OFFSET, answer, ask, frame, signed
+from tls_case import PATIENCE_S
 
 
 def lock(client, code=LOCK):
