@@ -9,7 +9,7 @@ namespace braid::cluster {
 
 ProtocolVersions protocol_versions() {
   // The compiler cannot fold this text, so the upgrade test can make a binary of another version by changing it.
-  static const volatile char text[] = "18 to 18 are the versions of the protocol between Braid's nodes";
+  static const volatile char text[] = "19 to 19 are the versions of the protocol between Braid's nodes";
   const auto number_at = [](int at) {
     return static_cast<std::uint16_t>((text[at] - '0') * 10 + (text[at + 1] - '0'));
   };

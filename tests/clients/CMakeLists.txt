@@ -185,6 +185,15 @@ endif()
 foreach(name Faults Upgrades cuts transactions)
   set_tests_properties("clients: python cluster ${name}" PROPERTIES FIXTURES_REQUIRED "clients_python;clients_java;clients_node")
 endforeach()
+# The other side of the rolling upgrade is a second build, whose wire forms have more fields.
+set(next_release ${CMAKE_SOURCE_DIR}/build/next)
+add_test(NAME "clients: build of a next release"
+  COMMAND ${python} -B ${CMAKE_SOURCE_DIR}/tests/compatibility/next_release.py ${next_release})
+set_tests_properties("clients: build of a next release" PROPERTIES FIXTURES_SETUP next_release LABELS clients
+  RUN_SERIAL ON TIMEOUT 3600)
+set_property(TEST "clients: python cluster Upgrades" APPEND PROPERTY FIXTURES_REQUIRED next_release)
+set_property(TEST "clients: python cluster Upgrades" APPEND PROPERTY
+  ENVIRONMENT BRAID_NEXT_BINARY=${next_release}/build/release/braid)
 # Whole nodes in virtual time; `./dev test long simulation` takes 10,000 seeds, or BRAID_SEEDS.
 add_test(NAME "simulation of whole clusters" COMMAND ${python} -B -m unittest -v simulation_test simulation_apart_test
   simulation_lasting_test simulation_links_test simulation_scale_test simulation_edge_test
@@ -420,7 +429,7 @@ braid_python_suite("encoded calls" PACKAGES ${CMAKE_CURRENT_SOURCE_DIR}:${BRAID_
 # What was released keeps working.
 braid_python_suite("released interface" PACKAGES ${CMAKE_CURRENT_SOURCE_DIR}:${BRAID_CLIENTS_CACHE}/python/packages
   MODULES released_interface_test ENVIRONMENT BRAID_EXAMPLES=${CMAKE_BINARY_DIR}/examples)
-foreach(part Opening Version010 Upgrade)
+foreach(part Opening Version010 Upgrade UpgradeOf010)
   braid_python_suite("released data ${part}" PACKAGES ${CMAKE_CURRENT_SOURCE_DIR}:${BRAID_CLIENTS_CACHE}/python/packages
     MODULES released_data_test.${part})
   set_tests_properties("clients: python released data ${part}" PROPERTIES RESOURCE_LOCK addresses_of_fixtures)

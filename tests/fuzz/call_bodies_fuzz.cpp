@@ -40,7 +40,7 @@ void round_trip(const cluster::CallBody& body) {
   if (!value) return;
   const cluster::CallBody written = encode(*value);
   const auto again = decode<T>(written);
-  if (!again || encode(*again).fields != written.fields || written.bytes() > body.bytes()) std::abort();
+  if (!again || encode(*again).fields != written.fields) std::abort();
 }
 
 template <class... Requests>

@@ -1,7 +1,11 @@
 // Braid, Apache-2.0.
 //
 // Encodes and decodes the body of a call from one list of fields per struct. Integers are varints, containers have
-// their size in front, and `Bytes` travel beside the fields. Include this only in the source file that has the lists.
+// their size in front, and `Bytes` travel beside the fields, which have their index. Include this only in the source
+// file that has the lists.
+//
+// A list of fields has its length in front, so it can grow at its end. A reader skips the fields that it does not know,
+// and leaves those that the writer did not know at the struct's defaults.
 #pragma once
 
 #include <map>
@@ -39,7 +43,7 @@ class FieldWriter {
     for (const std::uint8_t byte : id.bytes) out_.u8(byte);
   }
   void write(const std::string& text) { out_.sized(text); }
-  void write(const Bytes& payload) { payloads_.push_back(payload); }
+  void write(const Bytes& payload);
   template <class T>
   void write(const std::optional<T>& maybe) {
     write(maybe.has_value());
@@ -80,20 +84,27 @@ class FieldWriter {
   }
   template <HasFields T>
   void write(const T& it) {
+    const std::size_t start = begin_list();
     std::apply([&](auto... member) { (write(it.*member), ...); }, field_list<T>);
+    end_list(start);
   }
 
  private:
+  /// Reserves one byte for the length, and returns the position of the first field.
+  std::size_t begin_list();
+  /// Writes the length, and moves the fields if it needs more than one byte.
+  void end_list(std::size_t start);
+
   ByteWriter out_{64};
   std::vector<Bytes> payloads_;
 };
 
-/// A failure sticks, and is asked for at the end. Each element of a container takes a byte or a payload, so the memory
-/// that a body can claim is proportional to its size.
+/// A failure sticks, and is asked for at the end. Each element of a container takes a byte and no payload is used
+/// twice, so the memory that a body can claim is proportional to its size.
 class FieldReader {
  public:
   explicit FieldReader(const cluster::CallBody& body) : in_(body.fields), payloads_(body.payloads) {}
-  bool is_whole() const { return is_sound() && in_.remaining() == 0 && payloads_.empty(); }
+  bool is_whole() const;
 
   template <class T>
   requires std::is_integral_v<T>
@@ -118,12 +129,7 @@ class FieldReader {
     for (std::uint8_t& byte : id.bytes) byte = in_.u8();
   }
   void read(std::string& text) { text = in_.take_sized(); }
-  void read(Bytes& payload) {
-    has_failed_ |= payloads_.empty();
-    if (has_failed_) return;
-    payload = payloads_.front();
-    payloads_ = payloads_.subspan(1);
-  }
+  void read(Bytes& payload);
   template <class T>
   void read(std::optional<T>& maybe) {
     bool has_value = false;
@@ -182,14 +188,22 @@ class FieldReader {
   }
   template <HasFields T>
   void read(T& it) {
-    std::apply([&](auto... member) { (read(it.*member), ...); }, field_list<T>);
+    const std::size_t end = begin_list();
+    std::apply([&](auto... member) { ((in_.position() < end ? read(it.*member) : void()), ...); }, field_list<T>);
+    end_list(end);
   }
 
  private:
   bool is_sound() const { return !has_failed_ && !in_.failed(); }
+  /// Reads the length of a list of fields, and returns the position at which the list ends.
+  std::size_t begin_list();
+  /// Skips the fields that this build does not know.
+  void end_list(std::size_t end);
 
   ByteReader in_;
   std::span<const Bytes> payloads_;
+  std::size_t next_payload_ = 0;
+  bool has_skipped_ = false;  ///< Skipped fields may have had payloads, so from then on the indexes can have gaps.
   bool has_failed_ = false;
 };
 

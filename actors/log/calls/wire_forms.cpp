@@ -1,6 +1,8 @@
 // Braid, Apache-2.0.
 #include "actors/log/calls/wire_forms.hpp"
 
+#include <fmt/format.h>
+
 #include <utility>
 
 #include "actors/log/calls/form_describer.hpp"
@@ -55,16 +57,15 @@ std::string FormDescriber::add_variant(const std::string& place, std::span<const
 std::string FormDescriber::add_struct(FieldTexts texts, std::span<const Describe> fields) {
   std::string name = texts.name;
   if (!begun_.insert(name).second) return name;
-  std::string line = "struct " + name + ":";
+  lines_.insert("struct " + name);
   std::string_view rest = texts.fields;
-  for (const Describe describe_field : fields) {
+  for (std::size_t number = 0; number < fields.size(); ++number) {
     const std::string_view pointer = rest.substr(0, rest.find(','));
     rest.remove_prefix(std::min(pointer.size() + 1, rest.size()));
     const std::string field(pointer.substr(pointer.rfind(':') + 1));
     const std::string place = std::string(name).append(".").append(field);
-    line.append(" ").append(field).append("=").append((this->*describe_field)(place));
+    lines_.insert(fmt::format("struct {} {}: {}={}", name, number, field, (this->*fields[number])(place)));
   }
-  lines_.insert(std::move(line));
   return name;
 }
 

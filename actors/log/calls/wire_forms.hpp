@@ -10,7 +10,7 @@
 
 namespace braid::calls {
 
-/// Each line describes one struct, one alternative of a variant, or one value of an enum.
+/// Each line describes one struct or one of its fields, one alternative of a variant, or one value of an enum.
 using FormLines = std::set<std::string>;
 
 /// A static object of this type adds a form to `describe_wire_forms`.

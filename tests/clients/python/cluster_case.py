@@ -114,10 +114,10 @@ class Node(launch.Broker):
         self.says(words)
         self.case.assertEqual(self.process.wait(PATIENCE_S), 1)
 
-    def binary_of(self, oldest, newest):
+    def binary_of(self, oldest, newest, original=None):
         """Returns a copy of the binary that speaks these versions of the cluster protocol (cluster/nodes/traits.cpp)."""
         words = b" are the versions of the protocol between Braid's nodes"
-        with open(self.binary, "rb") as own:
+        with open(original or self.binary, "rb") as own:
             before, _, behind = own.read().partition(words)
         copy, versions = self.directory / f"braid-{newest}", b"%02d to %02d" % (oldest, newest)
         copy.write_bytes(before[:-len(versions)] + versions + words + behind)

@@ -1,6 +1,7 @@
 # Braid, Apache-2.0.
 #
 # Kills, stops, pauses, lost disks and upgrades under load.
+import os
 import random
 
 from broker import eventually
@@ -36,7 +37,7 @@ class Upgrades(LoadCase):
         nodes = self.formed(*self.SETTINGS)
         one, two, three = random.sample(nodes, 3)
         own, version = one.binary, one.status()["version"]
-        next_one = one.binary_of(version, version + 1)
+        next_one = one.binary_of(version, version + 1, os.environ["BRAID_NEXT_BINARY"])
 
         def step(binary, node, in_use, *to_upgrade):
             expected = (in_use, sorted(each.id for each in to_upgrade))

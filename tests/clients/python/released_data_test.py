@@ -13,7 +13,7 @@ from broker import eventually
 from cluster_case import SECRET, ClusterCase
 from tls_case import PATIENCE_S
 
-PROTOCOL_VERSION = 18
+PROTOCOL_VERSION = 19
 
 
 def values_of(records):
@@ -237,11 +237,15 @@ class Opening(ReleasedCase):
 class Upgrade(ReleasedCase):
     """The old nodes run BRAID_OLD_BINARY, or else a copy of the new binary that greets as the old version did."""
 
+    RELEASE, OLDEST, NEWEST = "45a63ad7", 2, 16
+
     def setUp(self):
         super().setUp()
-        self.site = self.site_of("three-nodes-killed")
+        self.site = self.site_of("three-nodes-killed", self.RELEASE)
+        if self.site.peer:
+            self.site.peer.start()
         self.new = self.site.nodes[0].binary
-        self.old = os.environ.get("BRAID_OLD_BINARY") or self.site.nodes[0].binary_of(2, 16)
+        self.old = os.environ.get("BRAID_OLD_BINARY") or self.site.nodes[0].binary_of(self.OLDEST, self.NEWEST)
 
     def launch(self, binary, *nodes):
         for node in nodes:
@@ -259,7 +263,7 @@ class Upgrade(ReleasedCase):
         last.settings.remove(SECRET)  # The certificate authority in its catalog must be enough.
         self.launch(self.old, *others)
         self.launch(self.new, last)
-        self.check_waits(last, f"{self.site.address_of(1)} (version 16), {self.site.address_of(2)} (version 16)")
+        self.check_waits(last, ", ".join(f"{self.site.address_of(node.id)} (version {self.NEWEST})" for node in others))
         for node in others:
             node.says("; ready")
         self.assertEqual(last.stop(), 0)
@@ -291,3 +295,7 @@ class Upgrade(ReleasedCase):
         self.launch(self.new, three)
         self.site.wait_until_healthy()
         self.check_everything(self.site)
+
+
+class UpgradeOf010(Upgrade):
+    RELEASE, OLDEST, NEWEST = "7dd9d532", 18, 18

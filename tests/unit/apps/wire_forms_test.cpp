@@ -63,7 +63,9 @@ TEST_CASE("the frozen wire forms stay, and new ones come with a new protocol ver
   INFO("cluster/wire/README.md says how to change a wire form");
   const FormLines current = current_forms();
   const cluster::ProtocolVersions spoken = cluster::protocol_versions();
-  CHECK(spoken.oldest <= frozen_version);
+  // A release whose calls are not frozen shares only stored forms with this build.
+  const auto is_call = [](const std::string& line) { return line.starts_with("struct "); };
+  if (std::ranges::any_of(frozen, is_call)) CHECK(spoken.oldest <= frozen_version);
   CHECK(spoken.newest >= frozen_version);
   const std::vector<std::string> changed = lines_only_in(frozen, current), added = lines_only_in(current, frozen);
   CAPTURE(changed, added);
@@ -73,7 +75,7 @@ TEST_CASE("the frozen wire forms stay, and new ones come with a new protocol ver
 
 TEST_CASE("a wire form is described by the names, types and numbers of its parts") {
   const FormLines current = current_forms();
-  for (const char* line : {"struct PushFrames: from_life=int to_life=int first=int frames=list<body>",
+  for (const char* line : {"struct PushFrames 0: from_life=int", "struct PushFrames 3: frames=list<body>",
                            "variant member::Note.1: member::LeaseGrant", "enum Kind::backup_request = 50",
                            "cluster.fbs table Frame 1: body: Body (required)", "cluster.fbs union Body 0: Hello"}) {
     CAPTURE(line);
