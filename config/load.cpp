@@ -9,6 +9,7 @@
 
 #include "config/check.hpp"
 #include "config/known_names.hpp"
+#include "config/secrets.hpp"
 #include "config/suggest.hpp"
 #include "config/table.hpp"
 #include "config/yaml.hpp"
@@ -152,7 +153,7 @@ class Loader {
         mistake(place(item), name + ": expected " + item_expectation(setting) + ", not " + describe(item));
     }
     setting.set(loaded_.settings, SettingValue(std::move(items)));
-    if (setting.is_secret) origin.reference = "(secret)";
+    if (setting.is_secret) origin.reference = kSecretPlaceholder;
     loaded_.origins.insert_or_assign(name, std::move(origin));
   }
 
@@ -326,7 +327,8 @@ class Loader {
       origin.reference = given;
       text = std::move(*resolved);
     }
-    if (setting.is_secret && origin.reference.empty()) origin.reference = "(secret)";
+    if (setting.is_secret && origin.reference.empty()) origin.reference = kSecretPlaceholder;
+    if (hides_secret(text)) return mistake(std::move(origin), name + ": " + secret_problem(text));
     auto value = parse_setting(setting, text);
     if (!value) {
       // What a reference stands for is never printed.

@@ -3,6 +3,7 @@
 
 #include "config/known_names.hpp"
 #include "config/load.hpp"
+#include "config/secrets.hpp"
 
 namespace braid {
 
@@ -29,7 +30,20 @@ std::string shared_setting_text(const Setting& setting, const SettingValue& valu
 
 std::string shown_value(const Setting& setting, const SettingValue& value) {
   std::string text = shared_setting_text(setting, value);
-  return setting.is_secret && !text.empty() ? "(secret)" : text;
+  return setting.is_secret && !text.empty() ? std::string(kSecretPlaceholder) : with_secrets_hidden(text);
+}
+
+std::string setting_value_problem(const Setting& setting, const SettingValue& value) {
+  if (const auto* text = std::get_if<std::string>(&value)) return secret_problem(*text);
+  const auto* items = std::get_if<SettingList>(&value);
+  for (const SettingItem& item : items ? *items : SettingList())
+    for (const Setting& field : setting.fields) {
+      const auto found = item.find(std::string(field.name));
+      if (!field.is_secret || found == item.end() || (field.is_read_again && is_reference(found->second))) continue;
+      if (const std::string problem = secret_problem(found->second); !problem.empty())
+        return std::string(field.name) + ": " + problem;
+    }
+  return {};
 }
 
 void put_in_force(const SharedSettings& shared, const Settings& own, Settings& in_force) {

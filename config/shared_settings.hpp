@@ -18,6 +18,8 @@ Result<SettingValue, std::string> parse_shared_setting(std::string_view name, st
 std::string shared_setting_text(const Setting& setting, const SettingValue& value);
 /// For people; never a secret.
 std::string shown_value(const Setting& setting, const SettingValue& value);
+/// Returns why a value must not be set, because it has a placeholder or an unresolved reference, or an empty text.
+std::string setting_value_problem(const Setting& setting, const SettingValue& value);
 
 /// Writes only fields that change, so other threads may go on reading the rest.
 void put_in_force(const SharedSettings& shared, const Settings& own, Settings& in_force);

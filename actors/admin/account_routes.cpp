@@ -4,6 +4,7 @@
 #include "actors/admin/conditional.hpp"
 #include "actors/admin/http_login.hpp"
 #include "actors/admin/paging.hpp"
+#include "config/secrets.hpp"
 #include "model/tenant.hpp"
 #include "security/spellings/mosquitto.hpp"
 #include "security/tenant_accounts.hpp"
@@ -52,6 +53,8 @@ Outcome<std::string> read_user(const Json& body, std::uint32_t iterations, User&
   if (!body.get<Json::Object>()) return Unexpected{"expected an object"};
   for (const auto& [field, value] : *body.get<Json::Object>()) {
     const auto* text = value.get<std::string>();
+    if (const std::string problem = field == "password" && text ? secret_problem(*text) : ""; !problem.empty())
+      return Unexpected{"password: " + problem};
     if (field == "password" && text && !text->empty())
       user.password = security::Password::of(*text, iterations);
     else if (field == "password" && value.get<std::nullptr_t>())
@@ -163,6 +166,7 @@ void set_secret_key(AdminApi&, const AdminRequest& request, AdminAnswer reply) {
   std::string key = given ? request.body->text("secret_key") : "";
   if (given && (key.size() < kMinBytes || key.size() > kMaxBytes))
     return reply(invalid("secret_key: expected a text of 7 to 256 bytes"));
+  if (const std::string problem = secret_problem(key); !problem.empty()) return reply(invalid("secret_key: " + problem));
   if (wanted && !given) key = security::random_word();
   request.change_accounts(
       [name = request.names[0], tenant = request.own_tenant(), key](Accounts& accounts) {

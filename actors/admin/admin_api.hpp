@@ -171,6 +171,8 @@ class AdminApi {
   /// A node that is alone becomes a cluster of one, which others reach at `host`; empty: as its settings say.
   virtual void make_join_token(const std::string& host, std::int64_t lifetime_ms, AdminReply<Json> reply) = 0;
   virtual Json list_settings() = 0;
+  /// Returns true if this shared setting has that value.
+  virtual bool has_setting(const std::string& name, const std::string& text) = 0;
   /// All or none. Log-in is not turned on without an administrator.
   virtual void change_settings(const SettingEdits& edits, bool has_administrator, AdminReply<Json> reply) = 0;
   virtual void ask_registry(AskRegistry request, AdminReply<RegistryAnswered> reply) = 0;

@@ -3,6 +3,7 @@
 // The nodes of a cluster, as the one that is asked sees them, and the settings that they share.
 #include "actors/admin/conditional.hpp"
 #include "actors/door/caller.hpp"
+#include "config/secrets.hpp"
 #include "config/table.hpp"
 #include "config/units.hpp"
 
@@ -90,8 +91,20 @@ void change_settings(AdminApi& api, const AdminRequest& request, AdminAnswer rep
   for (const auto& [name, text] : edits)
     if (const Setting* setting = find_setting(name))
       request.caller->note_change("set " + name + " to " +
-                                  (setting->is_secret ? "a secret" : text.value_or("its default").substr(0, 200)));
+                                  (setting->is_secret ? "a secret"
+                                                      : with_secrets_hidden(text.value_or("its default")).substr(0, 200)));
   api.change_settings(edits, request.accounts->has_administrator(), as_json(std::move(reply)));
+}
+
+/// Lets `braid apply` find out whether a secret has changed, which no answer shows.
+void compare_settings(AdminApi& api, const AdminRequest& request, AdminAnswer reply) {
+  const Json* given = request.body->find("settings");
+  if (!given || !given->get<Json::Object>())
+    return reply(error_response(400, "bad_request", "expected \"settings\": names, each with a text"));
+  Json::Array differing;
+  for (const auto& [name, value] : *given->get<Json::Object>())
+    if (!value.get<std::string>() || !api.has_setting(name, *value.get<std::string>())) differing.emplace_back(name);
+  reply({200, Json::Object{{"differing", std::move(differing)}}, {}});
 }
 
 constexpr AdminRoute kMemberRoutes[] = {
@@ -106,6 +119,7 @@ constexpr AdminRoute kClusterRoutes[] = {
     {"POST", "/api/v1/cluster/join-tokens", kAdminister, make_join_token, AdminRoute::Body::needed},
     {"GET", "/api/v1/settings", kLookAtCluster, list_settings},
     {"PATCH", "/api/v1/settings", kAdminister, change_settings, AdminRoute::Body::needed, 32 << 10},
+    {"POST", "/api/v1/settings/compare", kAdminister, compare_settings, AdminRoute::Body::needed, 32 << 10},
 };
 
 }  // namespace

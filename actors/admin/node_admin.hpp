@@ -57,6 +57,7 @@ class NodeAdmin : public AdminApi {
   void drain_node(NodeId node, bool is_drained, AdminReply<Json> reply) override;
   void make_join_token(const std::string& host, std::int64_t lifetime_ms, AdminReply<Json> reply) override;
   Json list_settings() override;
+  bool has_setting(const std::string& name, const std::string& text) override;
   void change_settings(const SettingEdits& edits, bool has_administrator, AdminReply<Json> reply) override;
   void ask_registry(AskRegistry request, AdminReply<RegistryAnswered> reply) override;
   void probe(Probe probe, std::function<void(const HealthReport&)> reply) override;

@@ -220,6 +220,11 @@ Json NodeAdmin::list_settings() {
   return Json::Object{{"settings", std::move(all)}};
 }
 
+bool NodeAdmin::has_setting(const std::string& name, const std::string& text) {
+  const auto value = parse_shared_setting(name, text);
+  return value && *value == find_setting(name)->get(services_.settings);
+}
+
 Result<SetClusterSettings, AdminError> NodeAdmin::settings_command(const SettingEdits& edits,
                                                                    bool has_administrator) const {
   SetClusterSettings command;
@@ -229,6 +234,8 @@ Result<SetClusterSettings, AdminError> NodeAdmin::settings_command(const Setting
     const std::string usual = setting ? shared_setting_text(*setting, setting->get({})) : "";
     const auto value = parse_shared_setting(name, text.value_or(usual));
     if (!value) return invalid_setting(value.error());
+    if (const std::string problem = setting_value_problem(*setting, *value); !problem.empty())
+      return invalid_setting(name + ": " + problem);
     // The data node would go by its own listeners, for the clients of all nodes; and no node knows those of the others.
     if (services_.member->status() && name == "security.authentication" && *value == setting->get({}))
       return invalid_setting(name + ": a running cluster cannot be set to `auto`; use `required` or `off`");

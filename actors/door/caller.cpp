@@ -6,6 +6,7 @@
 #include "actors/door/console_sessions.hpp"
 #include "actors/door/door.hpp"
 #include "actors/hooks/hooks.hpp"
+#include "config/secrets.hpp"
 #include "config/topic_settings.hpp"
 #include "model/usage/ledger.hpp"
 #include "persistence/catalog/commands.hpp"
@@ -373,6 +374,7 @@ void Caller::change_own_password(std::string present, std::string wanted, Accoun
     const security::User* known = accounts.find_user(name);
     if (!known || known->is_disabled || !known->password.is_set() || !known->password.matches(present))
       return Unexpected{"to change your password, authenticate with your present password"};
+    if (const std::string problem = secret_problem(wanted); !problem.empty()) return Unexpected{"password: " + problem};
     security::User user = *known;
     user.password = security::Password::of(wanted, iterations);
     return accounts.put_user(name, std::move(user));

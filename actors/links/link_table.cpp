@@ -6,6 +6,7 @@
 #include <algorithm>
 
 #include "actors/access/topic_creation.hpp"
+#include "config/secrets.hpp"
 
 namespace braid::links {
 namespace {
@@ -96,6 +97,9 @@ Json LinkTable::completed(const std::string& name, const Json& given) const {
 
 void LinkTable::validate(LinkAction action, const std::string& name, const Json& given, const Respond& respond) {
   if (given.find("name") && given.text("name") != name) return respond({400, "name: it differs from the path's"});
+  for (const std::string field : {"password", "key"})
+    if (std::string problem = secret_problem(given.text(field)); !problem.empty())
+      return respond(invalid_link({field, std::move(problem)}));
   const Json definition = completed(name, given);
   const auto link = read_definition(definition);
   if (!link) return respond(invalid_link(link.error()));

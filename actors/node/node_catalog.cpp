@@ -63,6 +63,9 @@ Outcome<std::string> Node::open_catalog() {
     if (needs_login(own)) own.security.authentication = Authentication::required;
     for (const std::string& sentence : overruled_settings(whole.settings->shared, own))
       log::warning("settings", "{}", sentence);
+    for (const auto& [name, value] : whole.settings->shared)
+      if (const std::string problem = setting_value_problem(*find_setting(name), value); !problem.empty())
+        log::error("settings", "{} is unusable, so set it again: {}", name, problem);
     if (!whole.settings->shared.empty())
       for (const SettingsConflict& conflict : check_settings(views_.front().settings))
         log::warning("settings", "{}: {}", conflict.setting, conflict.text);

@@ -352,7 +352,8 @@ std::vector<Command> CommandRows::make() const {
        listing},
       {"settings set", "SETTING [VALUE...]", settings_set,
        "Change shared settings on all nodes, without a restart\n"
-       "To change several settings together, give each as NAME=VALUE.",
+       "To change several settings together, give each as NAME=VALUE. The command resolves ${env:NAME} and "
+       "${file:PATH}.",
        "braid settings set topic_defaults.retention 3d\n"
        "braid settings set kafka.default_partitions=6 'routes=[{filter: plant/#, topic: sensors}]'",
        asking},
@@ -514,7 +515,7 @@ std::vector<Command> CommandRows::make() const {
        with(asking, {{"-f, --file PATH...", "A file, or a directory of .yaml files; - is standard input", needed},
                      {"--dry-run", "Show the differences, without changing anything"},
                      {"--prune", "Delete what this owner has created and the files no longer declare"},
-                     {"--delete-messages", "Also prune topics, queues and whatever else holds messages"},
+                     {"--delete-messages", "Allow changes and pruning that can delete messages"},
                      {"--owner NAME", "Keeps sets of files apart that share a broker (default: default)"}})},
       {"export", "[SECTION...]", export_resources,
        "Print the broker's resources as a file for `braid apply`, without secrets\n"

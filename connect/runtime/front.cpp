@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include "config/secrets.hpp"
 #include "connect/built_in.hpp"
 #include "connect/files/presets.hpp"
 #include "connect/runtime/kafka_connect.hpp"
@@ -28,9 +29,11 @@ ext::Response plugins_answer(std::span<const std::string> path) {
   return json_answer(Json::Object{{"plugins", std::move(all)}});
 }
 
-/// Errors and notes can quote messages. This replaces them anywhere in an answer, including Kafka Connect's.
+/// Errors and notes can quote messages, and URLs and headers can have keys under any name. This replaces them anywhere
+/// in an answer, including Kafka Connect's.
 Json without_errors(const Json& value, bool is_withheld = false) {
-  if (const auto* text = value.get<std::string>(); text && is_withheld && !text->empty()) return ext::kWithheld;
+  if (const auto* text = value.get<std::string>(); text && !text->empty())
+    return is_withheld ? Json(ext::kWithheld) : Json(with_url_details_hidden(*text));
   if (const auto* items = value.get<Json::Array>()) {
     Json::Array kept;
     for (const Json& each : *items) kept.push_back(without_errors(each, is_withheld));
@@ -39,7 +42,9 @@ Json without_errors(const Json& value, bool is_withheld = false) {
   if (!value.get<Json::Object>()) return value;
   Json::Object kept;
   for (const auto& [name, each] : *value.get<Json::Object>())
-    kept.emplace_back(name, without_errors(each, name == "error" || name == "trace" || name == "notes"));
+    kept.emplace_back(name, name.starts_with("headers.")
+                                ? Json(kHidden)
+                                : without_errors(each, name == "error" || name == "trace" || name == "notes"));
   return kept;
 }
 

@@ -21,10 +21,6 @@ namespace {
 
 constexpr std::size_t kMostSettings = 500, kMostSettingsBytes = 64 << 10, kMostSecretBytes = 1 << 20;
 
-bool is_reference(std::string_view text) {
-  return (text.starts_with("${env:") || text.starts_with("${file:")) && text.find('}') == text.size() - 1;
-}
-
 std::string secrets_folder;
 
 /// Links within the folder are followed, since Kubernetes mounts secrets that way.
@@ -83,45 +79,10 @@ std::string suggestion(std::string_view said, const std::vector<std::string_view
   return near.empty() ? "" : ", did you mean '" + near + "'?";
 }
 
-/// Where "user:password@" stands behind "://": the password.
-std::string_view password_in(std::string_view url) {
-  const std::size_t scheme = url.find("://");
-  if (scheme == std::string_view::npos) return {};
-  url.remove_prefix(scheme + 3);
-  url = url.substr(0, url.find_first_of("/ "));
-  const std::size_t at = url.rfind('@'), colon = url.find(':');
-  return at != std::string_view::npos && colon < at ? url.substr(colon + 1, at - colon - 1) : std::string_view();
-}
-
-bool sounds_secret(std::string name) {
-  for (char& c : name) c = c >= 'A' && c <= 'Z' ? static_cast<char>(c + 32) : c;
-  for (const char* word : {"auth", "cookie", "credential", "key", "pass", "secret", "sig", "token"})
-    if (name.find(word) != std::string::npos) return true;
-  return false;
-}
-
 /// Headers and properties are whatever a user calls them, such as headers.Authorization.
 bool is_secret(const Option* option, const std::string& name) {
   return !option || option->kind == Option::Kind::secret ||
          ((name.starts_with("headers.") || name.starts_with("properties.")) && sounds_secret(name));
-}
-
-/// Of any other text, in their order: the passwords of URLs, and values in queries such as "?token=...".
-std::vector<std::string_view> secrets_in(std::string_view text) {
-  std::vector<std::string_view> found;
-  for (std::size_t at = 0; (at = text.find_first_of(":?&", at)) != std::string_view::npos; ++at) {
-    std::string_view secret;
-    if (text.substr(at).starts_with("://")) secret = password_in(text.substr(at));
-    if (text[at] != ':') {
-      const std::string_view pair = text.substr(at + 1, text.find_first_of("?& \"", at + 1) - at - 1);
-      const std::size_t is = pair.find('=');
-      if (is != std::string_view::npos && sounds_secret(std::string(pair.substr(0, is)))) secret = pair.substr(is + 1);
-    }
-    if (secret.empty() || secret.starts_with("${")) continue;
-    found.push_back(secret);
-    at = static_cast<std::size_t>(secret.data() - text.data()) + secret.size() - 1;
-  }
-  return found;
 }
 
 constexpr std::pair<std::string_view, std::string_view> kEarlierDefaults[] = {
@@ -162,6 +123,8 @@ class Filling {
       return mistakes.push_back({name, std::string(preset_.name) + " has no such option" + suggestion(name, known)});
     }
     const bool refers = is_reference(text);
+    if (!refers && contains_reference(text))
+      return mistakes.push_back({name, "${env:NAME} or ${file:PATH} must be the whole value"});
     if (refers && (option->kind > Option::Kind::pattern || find_option(runtime_options(is_sink(preset_)), name)))
       return mistakes.push_back({name, "this option cannot be given by a reference"});
     if (refers && !secrets_) unread_.insert(name);
@@ -366,15 +329,9 @@ Settings shown_settings(const Settings& given) {
   for (auto& [name, text] : shown) {
     if (text.empty() || is_reference(text)) continue;
     if (is_secret(find_option(schema, name), name)) text = kHidden;
-    const std::string whole = text;
-    for (auto secrets = secrets_in(whole); !secrets.empty(); secrets.pop_back())
-      text.replace(static_cast<std::size_t>(secrets.back().data() - whole.data()), secrets.back().size(), kHidden);
+    text = with_secrets_hidden(text);
   }
   return shown;
-}
-
-bool hides_secret(std::string_view text) {
-  return text == kHidden || std::ranges::count(secrets_in(text), kHidden) != 0;
 }
 
 Json settings_json(const Settings& settings) {

@@ -5,6 +5,7 @@
 #pragma once
 
 #include "config/name_pattern.hpp"
+#include "config/secrets.hpp"
 #include "connect/driver/pattern.hpp"
 #include "connect/runtime/presets.hpp"
 
@@ -49,11 +50,8 @@ std::string read_secret_file(const std::string& path);
 /// Reads files. `secrets` gets what nobody may see. Throws Unavailable.
 Options resolve_options(const Plan& plan, std::vector<std::string>& secrets);
 
-inline constexpr std::string_view kHidden = "[hidden]";
 /// For anybody's eyes: references stay, and secrets that were written out are hidden.
 Settings shown_settings(const Settings& given);
-/// Whether it is such a text as that shows in the place of a secret.
-bool hides_secret(std::string_view text);
 
 Json settings_json(const Settings& settings);
 /// Of an object whose members are texts, numbers, true or false. Nothing when it is none.

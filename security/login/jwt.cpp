@@ -6,6 +6,7 @@
 #include <openssl/evp.h>
 #include <openssl/hmac.h>
 
+#include "config/secrets.hpp"
 #include "model/tenant.hpp"
 #include "security/login/pem_keys.hpp"
 #include "security/text.hpp"
@@ -178,7 +179,9 @@ Result<KeySet, std::string> KeySet::parse(std::string_view text) {
 }
 
 void KeySet::add_secret(const std::string& secret) {
-  if (!secret.empty()) keys_.push_back(std::make_shared<const Key>(Key{.has_any_id = true, .secret = secret}));
+  // Version 0.1.0 stored a reference or a placeholder as the secret itself, and anybody can sign with those.
+  if (!secret.empty() && secret_problem(secret).empty())
+    keys_.push_back(std::make_shared<const Key>(Key{.has_any_id = true, .secret = secret}));
 }
 
 std::vector<const KeySet::Key*> KeySet::keys_for(std::string_view token) const {

@@ -1,6 +1,7 @@
 // Braid, Apache-2.0.
 #include "security/spellings/rabbitmq.hpp"
 
+#include "config/secrets.hpp"
 #include "security/login/jwt.hpp"
 #include "security/stored_accounts.hpp"
 #include "security/text.hpp"
@@ -53,6 +54,7 @@ Outcome<std::string> put_rabbitmq_user(Accounts& accounts, std::string_view name
   if (!user) return Unexpected{"'braid' does not have the format of an export"};
   if (body.find("tags")) user->roles = read_roles(body.find("tags"));
   if (const std::string password = body.text("password"); !password.empty()) {
+    if (const std::string problem = secret_problem(password); !problem.empty()) return Unexpected{"password: " + problem};
     user->password = Password::of(password, iterations);
   } else if (!body.find("braid") && (body.find("password_hash") || body.find("password"))) {
     const auto hash = hash_of(body);

@@ -135,7 +135,7 @@ foreach(part sparkplug saved_files management_api)
 endforeach()
 # The commands, and what the broker tells other tools; likewise.
 foreach(part commands_table_test commands_test.Messages commands_test.Diagnosis backup_test traces_test idle_test
-    apply_test history_test.OneNode history_test.ThreeNodes command_habits_test
+    apply_test apply_safety_test history_test.OneNode history_test.ThreeNodes command_habits_test
     standstill_test page_cache_test)
   string(REGEX REPLACE "_test\\.?" " " name ${part})
   string(STRIP ${name} name)

@@ -115,6 +115,7 @@ class FakeAdmin final : public AdminApi {
   void drain_node(NodeId, bool, AdminReply<Json> reply) override { reply(Json()); }
   void make_join_token(const std::string&, std::int64_t, AdminReply<Json> reply) override { reply(Json()); }
   Json list_settings() override { return {}; }
+  bool has_setting(const std::string&, const std::string&) override { return false; }
   void change_settings(const SettingEdits&, bool, AdminReply<Json> reply) override { reply(Json()); }
   void accept_damage(AdminReply<std::size_t> reply) override { reply(std::size_t{3}); }
 

@@ -2,6 +2,7 @@
 //
 // Changing a topic that is there: its settings, its partitions, where its logs begin.
 #include "actors/admin/call/positions.hpp"
+#include "config/topic_changes.hpp"
 
 namespace braid {
 namespace {
@@ -40,11 +41,15 @@ void alter_topic(AdminCall& call) {
       call.caller.note_setting(to_string(Resource{Kind::topic, said}), edit.key, edit.value);
   // Partitions cannot be taken back, so both changes are tried before either is made.
   TopicInfo& changed = call.keep<TopicInfo>(info_of(*topic));
-  const auto step = [=, &call, &changed](std::size_t i, const AdminAgent::Then& next) {
+  std::string_view& deletion = call.keep<std::string_view>();
+  const auto step = [=, &call, &changed, &deletion](std::size_t i, const AdminAgent::Then& next) {
     const bool tries = i < 2;
-    const auto have = [=, &call, &changed](const TopicsApplied& applied) {
+    const auto have = [=, &call, &changed, &deletion](const TopicsApplied& applied) {
       if (!is_applied(call, applied)) return;
-      if (const TopicRef now = applied.topics[0].topic; now && i % 2 == 0) changed.config = now->config;
+      if (const TopicRef now = applied.topics[0].topic; now && i % 2 == 0) {
+        changed.config = now->config;
+        deletion = deletion_by_change(topic->settings, now->settings);
+      }
       if (i % 2 == 1) changed.partitions = partitions;
       next();
     };
@@ -55,9 +60,11 @@ void alter_topic(AdminCall& call) {
                                          CreatePartitions{{{topic->name, partitions, {}}}, tries}, have);
     next();
   };
-  call.one_by_one(call.given.flag("dry_run") ? 2 : 4, step, [&call, &changed] {
+  call.one_by_one(call.given.flag("dry_run") ? 2 : 4, step, [&call, &changed, &deletion] {
     changed.name = call.names[0];
-    call.answer(to_json_object(changed));
+    Json::Object answer = *to_json_object(changed).get<Json::Object>();
+    if (!deletion.empty()) answer.emplace_back("can_delete", deletion);
+    call.answer(std::move(answer));
   });
 }
 

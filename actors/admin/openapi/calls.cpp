@@ -49,8 +49,11 @@ constexpr NamedShape kNamedShapes[] = {
      "decoded?:{schema_id?:int schema_type?:text json?:text error?:text}}",
      "A message from any topic or queue, with the fields that its origin provides. decoded: the value decoded by its "
      "schema"},
-    {"Topic", "{name:text id:text partitions:int internal:bool config:map(text) records?:int bytes?:int appended?:int}",
-     "A topic. config: the settings that were set on it. appended: the total number of records ever written"},
+    {"Topic",
+     "{name:text id:text partitions:int internal:bool config:map(text) records?:int bytes?:int appended?:int "
+     "can_delete?:text}",
+     "A topic. config: the settings that were set on it. appended: the total number of records ever written. "
+     "can_delete: how the change that was asked for can delete records"},
     {"Group",
      "{name:text kind:'classic'|'consumer'|'share'|'streams' protocol_type:text state:text members:int topics:[text] "
      "lag:int|null lag_seconds:number|null last_commit:int|null}",
@@ -312,6 +315,8 @@ constexpr CallText kClusterCalls[] = {
     {"GET /api/v1/settings", "The shared settings", "Settings"},
     {"PATCH /api/v1/settings", "Changes shared settings atomically; null resets a setting", "Settings", "",
      "{settings:map(text|null)}"},
+    {"POST /api/v1/settings/compare", "Names the given shared settings that have another value, also secret ones",
+     "{differing:[text]}", "", "{settings:map(text)}"},
 };
 
 constexpr CallText kAccessCalls[] = {

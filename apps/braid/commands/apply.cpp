@@ -13,7 +13,7 @@
 namespace braid::cli {
 namespace {
 
-constexpr std::size_t kMaxManifestBytes = 64 << 20, kMaxReferencedBytes = 1 << 20;
+constexpr std::size_t kMaxManifestBytes = 64 << 20;
 
 /// Returns the file itself, or the YAML files below a directory without the hidden ones.
 std::vector<std::string> manifest_files(const std::string& path) try {
@@ -30,25 +30,6 @@ std::vector<std::string> manifest_files(const std::string& path) try {
   return files;
 } catch (const std::filesystem::filesystem_error& error) {
   fail("cannot read '" + path + "': " + error.code().message());
-}
-
-/// A relative path begins at the directory of `file`.
-declarative::ReadReference references_of(const std::string& file) {
-  return [file](const std::string& field, const std::string& reference) {
-    const std::size_t start = reference.find(':') + 1;
-    const std::string name = reference.substr(start, reference.size() - start - 1);
-    if (reference.starts_with("${env:")) {
-      std::string value = from_environment(name.c_str());
-      if (value.empty()) throw declarative::Invalid{field, "the environment variable " + name + " is not set"};
-      return value;
-    }
-    try {
-      return read_input(std::filesystem::path(".") / std::filesystem::path(file).parent_path() / name,
-                        kMaxReferencedBytes);
-    } catch (const Failure& failure) {
-      throw declarative::Invalid{field, failure.text};
-    }
-  };
 }
 
 void fail_on_problems(Call& call, std::vector<declarative::Problem> problems) {
@@ -84,8 +65,10 @@ Json describe_change(const declarative::Change& change) {
   Json::Array differences;
   if (change.action == create || change.action == update)
     diff_values("", change.before, change.resource.spec, differences);
-  if (!change.resource.secret.empty())
-    differences.emplace_back(Json::Object{{"field", "password"}, {"before", Json()}, {"after", "(secret)"}});
+  const bool is_setting = change.resource.kind == &declarative::setting_kind();
+  if (!change.resource.secret.empty() && (!is_setting || differences.empty()))
+    differences.emplace_back(
+        Json::Object{{"field", is_setting ? "value" : "password"}, {"before", Json()}, {"after", kSecretPlaceholder}});
   return Json::Object{{"action", action},
                       {"resource", change.resource.id},
                       {"differences", std::move(differences)},
@@ -97,6 +80,7 @@ void print_change(std::ostream& out, const Json& change, bool is_dry_run) {
   if (action == "keep") return print_table(out, {{"kept " + resource + ": " + change.text("why")}});
   if (!is_dry_run) return print_table(out, {{action + "d " + resource}});
   print_table(out, {{(action == "create" ? "+ " : action == "update" ? "~ " : "- ") + resource}});
+  if (!change.text("why").empty()) print_table(out, {{"    ! " + change.text("why")}});
   for (const Json& each : change.items("differences"))
     for (const auto& [sign, side] : {std::pair("    - ", "before"), std::pair("    + ", "after")})
       if (const Json& value = member_of(each, side); value != Json())
@@ -128,7 +112,6 @@ void show_plan(Call& call, const declarative::Plan& plan) {
 
 void apply_resources(Call& call) {
   using namespace declarative;
-  if (call.has("delete-messages") && !call.has("prune")) fail_usage("--delete-messages requires --prune");
   Manifest manifest;
   for (const std::string& path : call.all("file"))
     for (const std::string& file : manifest_files(path)) {
@@ -143,13 +126,16 @@ void apply_resources(Call& call) {
 
   Target target(call.place());
   Inventory inventory(target.admin(), call.text("owner", "default"));
-  const Pruning pruning = call.has("delete-messages") ? Pruning::delete_messages
-                          : call.has("prune")         ? Pruning::keep_messages
-                                                      : Pruning::off;
-  Plan plan = make_plan(target, manifest.resources, inventory.owned(), pruning);
+  const bool deletes = call.has("delete-messages");
+  const Pruning pruning = !call.has("prune") ? Pruning::off : deletes ? Pruning::delete_messages : Pruning::keep_messages;
+  Plan plan = make_plan(target, manifest.resources,
+                        {inventory.owned(), inventory.declared_by_others(), pruning, deletes, "--delete-messages"});
   fail_on_problems(call, plan.problems);
   if (call.has("dry-run")) return show_plan(call, plan);
 
+  std::set<std::string> declared;
+  for (const Resource& resource : manifest.resources) declared.insert(resource.id);
+  inventory.declare(declared, pruning != Pruning::off);
   inventory.record_intent(plan);
   std::optional<Failure> failure;
   try {
@@ -175,12 +161,18 @@ void export_resources(Call& call) {
       fail_usage("there is no section '" + section + "'");
   Target target(call.place());
   std::vector<Resource> resources;
+  std::string omitted;
   for (const Kind* kind : all) {
     if (!call.operands.empty() && std::ranges::count(call.operands, kind->section) == 0) continue;
-    for (const auto& [id, resource] : target.live(*kind))
-      if (!resource.is_implicit) resources.push_back(resource);
+    for (const auto& [id, resource] : target.live(*kind)) {
+      if (resource.is_implicit) continue;
+      if (kind == &setting_kind() && hides_secret(resource.text("value")))
+        omitted += "# The " + id + " is omitted, because it has a secret.\n";
+      else
+        resources.push_back(resource);
+    }
   }
-  call.out << write_manifest(resources);
+  call.out << omitted << write_manifest(resources);
 }
 
 }  // namespace braid::cli

@@ -13,6 +13,8 @@
 #include "actors/extensions/loader.hpp"
 #include "actors/node/broker.hpp"
 #include "apps/braid/commands.hpp"
+#include "apps/braid/declarative/kinds.hpp"
+#include "apps/braid/declarative/manifest.hpp"
 #include "apps/braid/files.hpp"
 #include "config/known_names.hpp"
 #include "config/reference.hpp"
@@ -144,6 +146,16 @@ void settings_list(Call& call) {
   call.show_list(answer, answer.items("settings"), {"setting", "value", "from"});
 }
 
+std::string with_references_resolved(const std::string& name, const std::string& text) try {
+  if (!contains_reference(text)) return text;
+  const Setting* const setting = find_setting(name);
+  const Json list = setting && setting->kind == SettingKind::list ? declarative::json_of_yaml(text) : Json();
+  const Json given = Json::Object{{"name", name}, {"value", list.get<Json::Array>() ? list : Json(text)}};
+  return declarative::whole_value(declarative::setting_kind().declare(given, declarative::references_of("")).front());
+} catch (const declarative::Invalid& invalid) {
+  fail(declarative::Source().problem(invalid).text);
+}
+
 void settings_set(Call& call) {
   std::vector<std::string> words = call.operands;
   const bool sets = call.command.verb() == "set";
@@ -156,7 +168,7 @@ void settings_set(Call& call) {
     const std::size_t equals = word.find('=');
     if (sets == (equals == std::string::npos))
       fail_usage(sets ? "expected NAME VALUE, or NAME=VALUE" : "expected only names");
-    edits[word.substr(0, equals)] = sets ? Json(word.substr(equals + 1)) : Json();
+    edits[word.substr(0, equals)] = sets ? Json(with_references_resolved(word.substr(0, equals), word.substr(equals + 1))) : Json();
   }
   const Json answer =
       call.ask("PATCH", "/api/v1/settings", Json::Object{{"settings", Json::Object(edits.begin(), edits.end())}});

@@ -23,8 +23,8 @@ class UserKind final : public Kind {
              {{"name", FieldType::text, {}, true},
               {"password", FieldType::text},
               {"roles", FieldType::text_list, Json::Array()},
-              {"tenant", FieldType::text, ""},
-              {"disabled", FieldType::boolean, false}}) {}
+              kept_field("tenant", FieldType::text, ""),
+              kept_field("disabled", FieldType::boolean, false)}) {}
 
   std::vector<Resource> list(Target& target) const override {
     std::vector<Resource> all;

@@ -8,6 +8,7 @@
 #include "actors/vhosts/definitions/policy.hpp"
 #include "actors/vhosts/topology/vhost.hpp"
 #include "apps/braid/declarative/kinds.hpp"
+#include "apps/braid/declarative/policy_changes.hpp"
 #include "apps/braid/declarative/target.hpp"
 #include "config/units.hpp"
 
@@ -50,6 +51,10 @@ Bytes encoded_table(const Json& object, const std::string& field) {
   auto table = to_table(object);
   if (!table) throw Invalid{field, table.error()};
   return std::move(*table);
+}
+
+Json arguments_with_type(const Resource& queue) {
+  return with_member(queue.get("arguments"), "x-queue-type", queue.get("type"));
 }
 
 void check_amqp_name(const Resource& resource, const std::string& field) {
@@ -118,7 +123,10 @@ class ExchangeKind final : public Kind {
     if (exchange.text("name").starts_with("amq.")) return {};
     return {id_of_vhost(exchange)};
   }
-  bool holds_messages(const Resource& exchange) const override { return exchange.text("type") == "x-delayed-message"; }
+  std::string deletion_by(const Outlook&, const Change& change, std::span<const Change>) const override {
+    const bool delays = change.resource.text("type") == "x-delayed-message";
+    return delays && change.action == Change::Action::remove ? "its delayed messages are deleted with it" : "";
+  }
 
   std::vector<Resource> list(Target& target) const override {
     std::vector<Resource> all;
@@ -170,7 +178,9 @@ class QueueKind final : public Kind {
               arguments_field()}) {}
 
   std::vector<std::string> needs(const Resource& queue) const override { return {id_of_vhost(queue)}; }
-  bool holds_messages(const Resource&) const override { return true; }
+  std::string deletion_by(const Outlook&, const Change& change, std::span<const Change>) const override {
+    return change.action == Change::Action::remove ? "its messages are deleted with it" : "";
+  }
 
   std::vector<Resource> list(Target& target) const override {
     std::vector<Resource> all;
@@ -187,10 +197,7 @@ class QueueKind final : public Kind {
     if (!wanted.spec.find("type"))
       wanted.set("type", live ? live->get("type") : outlook.find(id_of_vhost(wanted))->get("default_queue_type"));
     check_unchanged(wanted, live);
-    const amqp::QueueDefinition definition{wanted.get("durable") == Json(true), false,
-                                           wanted.get("auto_delete") == Json(true),
-                                           encoded_table(arguments_with_type(wanted), "arguments")};
-    if (const auto rules = amqp::check_queue(definition, "queue '" + wanted.text("name") + "'", false); !rules)
+    if (const auto rules = amqp::check_queue(definition_of(wanted), "queue '" + wanted.text("name") + "'", false); !rules)
       throw Invalid{"arguments", rules.error().text};
   }
 
@@ -212,10 +219,6 @@ class QueueKind final : public Kind {
     if (queue.get("arguments").find("x-queue-type")) throw Invalid{"arguments.x-queue-type", "use the field 'type'"};
     if (queue.spec.find("type") && !amqp::queue_type(queue.text("type")))
       throw Invalid{"type", "expected classic, quorum or stream"};
-  }
-
-  static Json arguments_with_type(const Resource& queue) {
-    return with_member(queue.get("arguments"), "x-queue-type", queue.get("type"));
   }
 };
 
@@ -305,6 +308,9 @@ class PolicyKind final : public Kind {
               {"definition", FieldType::mapping, {}, true}}) {}
 
   std::vector<std::string> needs(const Resource& policy) const override { return {id_of_vhost(policy)}; }
+  std::string deletion_by(const Outlook& outlook, const Change& change, std::span<const Change> earlier) const override {
+    return deletion_by_policy_change(outlook.target, change, earlier);
+  }
 
   std::vector<Resource> list(Target& target) const override {
     std::vector<Resource> all;
@@ -329,13 +335,7 @@ class PolicyKind final : public Kind {
   void validate(Resource& policy, const ReadReference&) const override {
     if (policy.text("type") != "regular" && policy.text("type") != "operator")
       throw Invalid{"type", "expected regular or operator"};
-    const auto applies_to = amqp::policy_target(policy.text("apply_to"));
-    if (!applies_to)
-      throw Invalid{"apply_to", "expected all, queues, exchanges, classic_queues, quorum_queues or streams"};
-    const auto made =
-        amqp::Policy::make({policy.text("vhost"), policy.text("name"), policy.text("pattern"), *applies_to, 0,
-                            encoded_table(policy.get("definition"), "definition"), policy.text("type") == "operator"});
-    if (!made) throw Invalid{"", made.error()};
+    policy_of(policy);
   }
 
   static std::string list_of(const std::string& type) {
@@ -344,6 +344,22 @@ class PolicyKind final : public Kind {
 };
 
 }  // namespace
+
+std::shared_ptr<const amqp::Policy> policy_of(const Resource& policy) {
+  const auto applies_to = amqp::policy_target(policy.text("apply_to"));
+  if (!applies_to) throw Invalid{"apply_to", "expected all, queues, exchanges, classic_queues, quorum_queues or streams"};
+  const auto made =
+      amqp::Policy::make({policy.text("vhost"), policy.text("name"), policy.text("pattern"), *applies_to,
+                          static_cast<std::int32_t>(number_of(policy.spec, "priority")),
+                          encoded_table(policy.get("definition"), "definition"), policy.text("type") == "operator"});
+  if (!made) throw Invalid{"", made.error()};
+  return *made;
+}
+
+amqp::QueueDefinition definition_of(const Resource& queue) {
+  return {queue.get("durable") == Json(true), false, queue.get("auto_delete") == Json(true),
+          encoded_table(arguments_with_type(queue), "arguments")};
+}
 
 const Kind& vhost_kind() {
   static const VhostKind kind;

@@ -1,12 +1,11 @@
 // Braid, Apache-2.0.
 //
-// Shared settings, connectors and SQL rules as resources.
+// Connectors and SQL rules as resources.
 #include <algorithm>
 
 #include "apps/braid/declarative/kinds.hpp"
 #include "apps/braid/declarative/manifest.hpp"
 #include "apps/braid/declarative/target.hpp"
-#include "config/shared_settings.hpp"
 #include "connect/runtime/plan.hpp"
 
 namespace braid::cli::declarative {
@@ -34,55 +33,6 @@ Json check_with_extension(Target& target, const std::string& extension, const st
   throw Invalid{spec.find(field) ? field : "",
                 detail.starts_with("line ") ? detail.substr(detail.find(": ") + 2) : detail};
 }
-
-class SharedSettingKind final : public Kind {
- public:
-  SharedSettingKind()
-      : Kind("setting", "settings", {"name"}, {{"name", FieldType::text, {}, true}, {"value", FieldType::text}}) {}
-
-  std::vector<Resource> declare(const Json& given, const ReadReference&) const override {
-    const std::string setting = given.text("name");
-    const Json& value = member_of(given, "value");
-    if (value == Json()) throw Invalid{"", setting + ": expected a value"};
-    const auto parsed = parse_shared_setting(setting, scalar_text(value).value_or(to_json(value)));
-    if (!parsed) throw Invalid{"", parsed.error()};
-    return {make(Json::Object{{"name", setting}, {"value", shared_setting_text(*find_setting(setting), *parsed)}})};
-  }
-
-  /// A default retention that is reset can become shorter.
-  bool holds_messages(const Resource& setting) const override {
-    return setting.text("name").starts_with("topic_defaults.retention");
-  }
-
-  std::vector<Resource> list(Target& target) const override {
-    const Json answer = target.admin().ask("GET", "/api/v1/settings");
-    const Settings defaults;
-    std::vector<Resource> all;
-    for (const Json& each : answer.items("settings")) {
-      const Setting* known = find_setting(each.text("setting"));
-      all.emplace_back(make(with_member(each, "name", each.text("setting")))).is_implicit =
-          each.text("from") == "node" ||
-          (known && shared_setting_text(*known, known->get(defaults)) == each.text("value"));
-    }
-    return all;
-  }
-
-  void put(Target& target, Change& change) const override { put_all(target, {&change, 1}); }
-
-  /// Settings can depend on each other, so they change in one request.
-  void put_all(Target& target, std::span<Change> changes) const override {
-    Json::Object values;
-    for (const Change& change : changes)
-      values.emplace_back(change.resource.text("name"), change.resource.get("value"));
-    target.admin().ask("PATCH", "/api/v1/settings", Json::Object{{"settings", std::move(values)}});
-    for (Change& change : changes) change.is_done = true;
-  }
-
-  void remove(Target& target, const Resource& live) const override {
-    target.admin().ask("PATCH", "/api/v1/settings",
-                       Json::Object{{"settings", Json::Object{{live.text("name"), Json()}}}});
-  }
-};
 
 /// The fields are the options of the connector's type, with dots for what is nested.
 class ConnectorKind final : public Kind {
@@ -145,7 +95,7 @@ class ConnectorKind final : public Kind {
 
   static std::string find_placeholder(const connect::Settings& options) {
     for (const auto& [option, text] : options)
-      if (connect::hides_secret(text)) return option;
+      if (hides_secret(text)) return option;
     return {};
   }
 
@@ -166,7 +116,7 @@ class RuleKind final : public Kind {
              {{"name", FieldType::text, {}, true},
               {"about", FieldType::text, ""},
               {"tenant", FieldType::text, ""},
-              {"enabled", FieldType::boolean, true},
+              kept_field("enabled", FieldType::boolean, true),
               {"sql", FieldType::text, {}, true},
               {"on_failure", FieldType::text, "pass"},
               {"actions", FieldType::list, Json::Array()},
@@ -203,11 +153,6 @@ class RuleKind final : public Kind {
 };
 
 }  // namespace
-
-const Kind& setting_kind() {
-  static const SharedSettingKind kind;
-  return kind;
-}
 
 const Kind& connector_kind() {
   static const ConnectorKind kind;

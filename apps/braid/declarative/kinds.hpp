@@ -20,8 +20,11 @@ const Kind& policy_kind();
 const Kind& user_kind();
 const Kind& acl_kind();
 const Kind& quota_kind();
-// broker_kinds.cpp
+// setting_kind.cpp
 const Kind& setting_kind();
+/// Returns the value that a declared setting gets, with its secrets.
+std::string whole_value(const Resource& setting);
+// broker_kinds.cpp
 const Kind& connector_kind();
 const Kind& rule_kind();
 // link_kind.cpp

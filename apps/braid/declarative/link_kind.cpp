@@ -1,6 +1,8 @@
 // Braid, Apache-2.0.
 //
 // Links as resources.
+#include <algorithm>
+
 #include "actors/links/definition.hpp"
 #include "apps/braid/declarative/kinds.hpp"
 #include "apps/braid/declarative/target.hpp"
@@ -29,11 +31,23 @@ class LinkKind final : public Kind {
               {"free_forwarded", FieldType::boolean, false},
               {"keep_alive", FieldType::text, ""},
               {"max_lag", FieldType::text, ""},
-              {"paused", FieldType::boolean, false},
+              kept_field("paused", FieldType::boolean, false),
               {"proxy", FieldType::text, ""},
               {"ca", FieldType::text, ""},
               {"certificate", FieldType::text, ""},
               {"key", FieldType::text}}) {}
+
+  std::string deletion_by(const Outlook& outlook, const Change& change, std::span<const Change>) const override {
+    const Resource& link = change.resource;
+    if (change.action == Change::Action::remove || link.get("free_forwarded") != Json(true)) return {};
+    const bool has_freed = member_of(change.before, "free_forwarded") == Json(true);
+    for (const Json& topic : link.spec.items("push")) {
+      const std::string id = id_of("topic", {topic});
+      const bool is_freed_already = has_freed && std::ranges::count(change.before.items("push"), topic) != 0;
+      if (!is_freed_already && outlook.target.find(id)) return "the " + id + " loses the records that are forwarded";
+    }
+    return {};
+  }
 
   std::vector<Resource> list(Target& target) const override {
     const AdminClient::Answer answer = target.admin().exchange("GET", "/api/v1/links");

@@ -2,7 +2,9 @@
 #include "apps/braid/declarative/manifest.hpp"
 
 #include <algorithm>
+#include <filesystem>
 
+#include "apps/braid/call.hpp"
 #include "apps/braid/declarative/kinds.hpp"
 #include "apps/braid/output.hpp"
 #include "config/yaml.hpp"
@@ -13,6 +15,7 @@ namespace {
 
 /// The YAML reader takes 1 MiB in one document, so a larger export has several.
 constexpr std::size_t kExportedDocumentBytes = 512 << 10;
+constexpr std::size_t kMaxReferencedBytes = 1 << 20;
 
 /// A number keeps its digits, because it may turn out to be a name.
 Json json_of_scalar(const YamlNode& node) {
@@ -134,6 +137,24 @@ std::string indented(std::string_view text, const std::string& first) {
 }
 
 }  // namespace
+
+ReadReference references_of(const std::string& file) {
+  return [file](const std::string& field, const std::string& reference) {
+    const std::size_t start = reference.find(':') + 1;
+    const std::string name = reference.substr(start, reference.size() - start - 1);
+    if (reference.starts_with("${env:")) {
+      std::string value = from_environment(name.c_str());
+      if (value.empty()) throw Invalid{field, "the environment variable " + name + " is not set"};
+      return value;
+    }
+    try {
+      return read_input(std::filesystem::path(".") / std::filesystem::path(file).parent_path() / name,
+                        kMaxReferencedBytes);
+    } catch (const Failure& failure) {
+      throw Invalid{field, failure.text};
+    }
+  };
+}
 
 void Manifest::add_file(const std::string& file, std::string_view text, const ReadReference& read) {
   std::size_t start = 0;

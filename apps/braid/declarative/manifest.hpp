@@ -24,4 +24,7 @@ Json json_of_yaml(std::string_view text);
 /// Like `to_yaml`, but a text of several lines becomes a block.
 std::string yaml_text(const Json& value);
 
+/// Reads references on this machine. A relative path begins at the directory of `file`.
+ReadReference references_of(const std::string& file);
+
 }  // namespace braid::cli::declarative

@@ -20,13 +20,14 @@ std::pair<std::ptrdiff_t, std::int64_t> creation_order(const Resource& resource)
 
 class Planner {
  public:
-  explicit Planner(Target& target) : outlook_{target} {}
+  Planner(Target& target, const Scope& scope) : outlook_{target}, scope_(scope) {}
 
-  Plan make(const std::vector<Resource>& wanted, const Owned& owned, Pruning pruning) {
+  Plan make(const std::vector<Resource>& wanted) {
     for (const Resource& resource : wanted) declare(resource);
     for (const Resource& resource : wanted) compare(outlook_.wanted.at(resource.id), 0);
     std::ranges::stable_sort(plan_.changes, {}, [](const Change& each) { return creation_order(each.resource); });
-    if (pruning != Pruning::off) prune(owned, pruning);
+    find_deletions();
+    if (scope_.pruning != Pruning::off) prune();
     return std::move(plan_);
   }
 
@@ -51,6 +52,8 @@ class Planner {
         throw Invalid{"", "the " + id + " does not exist"};
     }
     const Resource* live = outlook_.target.find(wanted.id);
+    for (const std::string_view field : wanted.left_open)
+      if (live) wanted.set(field, live->get(field));
     wanted.kind->check(outlook_, wanted, live);
     if (live && live->spec == wanted.spec && wanted.secret.empty()) {
       ++plan_.unchanged;
@@ -66,9 +69,19 @@ class Planner {
     report(wanted, invalid);
   }
 
-  void prune(const Owned& owned, Pruning pruning) {
+  void find_deletions() {
+    for (std::size_t i = 0; i < plan_.changes.size(); ++i) {
+      Change& change = plan_.changes[i];
+      change.why = change.resource.kind->deletion_by(outlook_, change, std::span(plan_.changes).first(i));
+      if (change.why.empty() || scope_.may_delete_by_change) continue;
+      report(change.resource, {"", "this change of the " + change.resource.id + " can delete messages: " + change.why +
+                                       "; declare what the broker has, or allow it with " + std::string(scope_.option)});
+    }
+  }
+
+  void prune() {
     std::vector<Resource> candidates;
-    for (const auto& [id, instance] : owned) {
+    for (const auto& [id, instance] : scope_.owned) {
       if (outlook_.wanted.contains(id) || !kind_of(id)) continue;
       const Resource* live = outlook_.target.find(id);
       if (!live || (!instance.empty() && instance != live->instance) ||
@@ -79,14 +92,42 @@ class Planner {
     }
     std::ranges::stable_sort(candidates, std::greater(), creation_order);
     for (const Resource& live : candidates) {
-      const bool is_protected = pruning != Pruning::delete_messages && live.kind->holds_messages(live);
-      const std::string why = is_protected ? "deleting it can delete messages" : find_dependent(live);
-      if (why.empty()) removed_.insert(live.id);
-      plan_.changes.push_back({why.empty() ? Change::Action::remove : Change::Action::keep, live, {}, why});
+      Change change{Change::Action::remove, live, live.spec};
+      change.why = live.kind->deletion_by(outlook_, change, plan_.changes);
+      if (std::string why = why_kept(live, change.why); !why.empty())
+        change = {Change::Action::keep, live, {}, std::move(why)};
+      else
+        removed_.insert(live.id);
+      plan_.changes.push_back(std::move(change));
     }
     for (const auto& [id, resource] : outlook_.wanted)
       for (const std::string& needed : resource.kind->needs(resource))
         if (removed_.contains(needed)) report(resource, {"", "it refers to the " + needed + ", which would be pruned"});
+  }
+
+  std::string why_kept(const Resource& live, const std::string& deletion) {
+    if (const auto other = scope_.others.find(live.id); other != scope_.others.end())
+      return "the owner " + other->second + " declares it";
+    if (!deletion.empty() && scope_.pruning != Pruning::delete_messages)
+      return "deleting it can delete messages: " + deletion;
+    const std::string foreign = find_dependent_of_others(live);
+    return foreign.empty() ? find_dependent(live) : foreign;
+  }
+
+  /// The broker deletes ACLs with their user or virtual host, and bindings with their queue or exchange.
+  std::string find_dependent_of_others(const Resource& live) {
+    if (!needed_by_others_) {
+      needed_by_others_.emplace();
+      for (const auto& [id, owner] : scope_.others) {
+        const Kind* const kind = kind_of(id);
+        const Resource* dependent = kind == &acl_kind() || kind == &binding_kind() ? outlook_.target.find(id) : nullptr;
+        for (const std::string& needed : dependent ? kind->needs(*dependent) : std::vector<std::string>())
+          needed_by_others_->emplace(needed, id);
+      }
+    }
+    const auto found = needed_by_others_->find(live.id);
+    if (found == needed_by_others_->end()) return {};
+    return "the " + found->second + " of the owner " + scope_.others.at(found->second) + " depends on it";
   }
 
   /// Deleting a virtual host or an exchange would also delete what others have created in it or bound to it.
@@ -113,9 +154,11 @@ class Planner {
   }
 
   Outlook outlook_;
+  const Scope& scope_;
   Plan plan_;
   std::set<std::string> compared_, removed_;
   std::optional<std::map<std::string, std::vector<const Resource*>>> dependents_;
+  std::optional<std::map<std::string, std::string>> needed_by_others_;
 };
 
 bool is_put(const Change& change) {
@@ -144,8 +187,8 @@ void carry_out_batch(Target& target, std::span<Change> batch) try {
 
 }  // namespace
 
-Plan make_plan(Target& target, const std::vector<Resource>& wanted, const Owned& owned, Pruning pruning) {
-  return Planner(target).make(wanted, owned, pruning);
+Plan make_plan(Target& target, const std::vector<Resource>& wanted, const Scope& scope) {
+  return Planner(target, scope).make(wanted);
 }
 
 void carry_out(Target& target, Plan& plan) {

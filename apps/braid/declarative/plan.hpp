@@ -12,7 +12,19 @@ namespace braid::cli::declarative {
 /// topic that somebody else has created under the same name is not pruned.
 using Owned = std::map<std::string, std::string>;
 
+/// The owner that declares a resource, by the resource's id.
+using Declarers = std::map<std::string, std::string>;
+
 enum class Pruning { off, keep_messages, delete_messages };
+
+/// What one run may destroy.
+struct Scope {
+  Owned owned = {};
+  Declarers others = {};  ///< What other owners declare is never pruned.
+  Pruning pruning = Pruning::off;
+  bool may_delete_by_change = false;  ///< Otherwise a creation or update that can delete messages is a problem.
+  std::string_view option = {};       ///< How the user allows that, for the problem's text.
+};
 
 struct Plan {
   std::vector<Change> changes;  ///< In the order in which they are made.
@@ -21,7 +33,7 @@ struct Plan {
   std::vector<Problem> problems;      ///< A plan with problems must not be carried out.
 };
 
-Plan make_plan(Target& target, const std::vector<Resource>& wanted, const Owned& owned, Pruning pruning);
+Plan make_plan(Target& target, const std::vector<Resource>& wanted, const Scope& scope);
 
 /// Marks each change that has been made as done. The first one that the broker rejects ends the run with a Failure.
 void carry_out(Target& target, Plan& plan);

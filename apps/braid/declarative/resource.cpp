@@ -84,10 +84,6 @@ const Resource* Outlook::find(const std::string& id) const {
   return found == wanted.end() ? target.find(id) : &found->second;
 }
 
-bool is_reference(std::string_view text) {
-  return (text.starts_with("${env:") || text.starts_with("${file:")) && text.ends_with('}');
-}
-
 Json Kind::typed(const Json& given) const {
   if (!given.get<Json::Object>()) throw Invalid{"", "expected a mapping with the fields of one " + std::string(name)};
   Json::Object object;
@@ -127,6 +123,8 @@ Resource Kind::make(const Json& object) const {
 std::vector<Resource> Kind::declare(const Json& given, const ReadReference& read) const {
   Resource resource = make(typed(given));
   validate(resource, read);
+  for (const Field& field : fields)
+    if (field.is_kept && member_of(given, field.name) == Json()) resource.left_open.push_back(field.name);
   return {std::move(resource)};
 }
 

@@ -10,6 +10,7 @@
 #include <set>
 
 #include "config/json.hpp"
+#include "config/secrets.hpp"
 
 namespace braid::cli::declarative {
 
@@ -51,6 +52,7 @@ struct Resource {
   std::string instance = {};  ///< The broker's own id, where it has one.
   std::int64_t rank = 0;      ///< Resources of one kind are created by ascending rank, and deleted in reverse.
   bool is_implicit = false;   ///< It is built in, transient or at its default, so an export omits it.
+  std::vector<std::string_view> left_open = {};  ///< The omitted fields that keep the broker's value.
 
   /// Returns a field of the spec, or its default.
   const Json& get(std::string_view field) const;
@@ -65,7 +67,7 @@ struct Change {
   Action action;
   Resource resource;     ///< As wanted, or as it is on the broker if it is to be removed or kept.
   Json before = {};      ///< The spec that an update replaces.
-  std::string why = {};  ///< Why pruning keeps it.
+  std::string why = {};  ///< Why pruning keeps it, or else how the change can delete messages.
   bool is_done = false;
 };
 
@@ -81,7 +83,6 @@ struct Outlook {
 
 /// Returns the value of `${env:NAME}` or `${file:PATH}`, or throws Invalid.
 using ReadReference = std::function<std::string(const std::string& field, const std::string& reference)>;
-bool is_reference(std::string_view text);
 
 enum class FieldType { text, integer, boolean, text_list, text_map, mapping, list };
 
@@ -90,7 +91,13 @@ struct Field {
   FieldType type;
   Json fallback = {};  ///< The default. Null means that the field has none.
   bool is_required = false;
+  /// Omitting it keeps the broker's value. This is for what an operator sets in an incident, or what confines a user.
+  bool is_kept = false;
 };
+
+inline Field kept_field(std::string_view name, FieldType type, const Json& fallback) {
+  return {.name = name, .type = type, .fallback = fallback, .is_kept = true};
+}
 
 /// Everything that differs between topics, users and the other kinds. A kind has no state.
 class Kind {
@@ -110,8 +117,10 @@ class Kind {
   virtual std::vector<std::string> needs(const Resource&) const { return {}; }
   /// Returns true if those resources do not have to exist.
   virtual bool has_optional_needs() const { return false; }
-  /// Returns true if deleting the resource can delete messages.
-  virtual bool holds_messages(const Resource&) const { return false; }
+  /// Returns how the change can delete messages after the `earlier` ones have been made, or an empty text.
+  virtual std::string deletion_by(const Outlook&, const Change&, std::span<const Change> /*earlier*/) const {
+    return {};
+  }
 
   virtual std::vector<Resource> list(Target& target) const = 0;
   /// Checks `wanted` against the broker, and copies from `live` what the declaration leaves open. Throws Invalid.

@@ -2,6 +2,7 @@
 //
 // Topics and schemas as resources.
 #include <algorithm>
+#include <array>
 #include <atomic>
 #include <future>
 
@@ -17,6 +18,8 @@ namespace {
 
 /// The broker syncs its catalog once for all requests that arrive together.
 constexpr std::size_t kMaxTopicConnections = 32, kTopicsPerConnection = 8;
+/// Omitting these keeps the broker's value, as for Field::is_kept.
+constexpr std::array kKeptTopicSettings{"mirror.name", "remote.log.copy.disable"};
 
 class TopicKind final : public Kind {
  public:
@@ -26,7 +29,15 @@ class TopicKind final : public Kind {
               {"partitions", FieldType::integer},
               {"config", FieldType::text_map, Json::Object()}}) {}
 
-  bool holds_messages(const Resource&) const override { return true; }
+  /// Only the broker knows all defaults that apply to a topic.
+  std::string deletion_by(const Outlook& outlook, const Change& change, std::span<const Change>) const override {
+    const Resource& topic = change.resource;
+    if (change.action == Change::Action::remove) return "its records are deleted with it";
+    if (change.action == Change::Action::create || member_of(topic.spec, "config") == member_of(change.before, "config"))
+      return {};
+    const Json trial = with_member(alteration(topic, change.before), "dry_run", true);
+    return outlook.target.admin().ask("PATCH", path_of(topic), trial).text("can_delete");
+  }
 
   std::vector<Resource> list(Target& target) const override {
     std::vector<Resource> all;
@@ -44,6 +55,9 @@ class TopicKind final : public Kind {
     if (!wanted.spec.find("partitions")) wanted.set("partitions", live->get("partitions"));
     if (number_of(wanted.spec, "partitions") < number_of(live->spec, "partitions"))
       throw Invalid{"partitions", "the topic has " + live->text("partitions") + ", and partitions cannot be removed"};
+    for (const char* setting : kKeptTopicSettings)
+      if (const Json& config = wanted.get("config"); !config.find(setting))
+        wanted.set("config", with_member(config, setting, member_of(live->get("config"), setting)));
     if (wanted.spec == live->spec) return;
     const AdminClient::Answer trial = outlook.target.admin().exchange(
         "PATCH", path_of(wanted), with_member(alteration(wanted, live->spec), "dry_run", true));

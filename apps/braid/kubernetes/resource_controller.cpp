@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <array>
 
+#include "apps/braid/declarative/inventory.hpp"
 #include "apps/braid/declarative/kinds.hpp"
 #include "apps/braid/declarative/manifest.hpp"
 #include "apps/braid/declarative/plan.hpp"
@@ -18,6 +19,8 @@ using declarative::members_of;
 using declarative::with_member;
 
 constexpr const char* kFinalizer = "operator.braid/delete-from-broker";
+/// The owner under which `braid apply` sees what the custom resources declare.
+constexpr const char* kOperatorOwner = "(operator)";
 
 struct CustomKind {
   std::string_view kind, plural;
@@ -58,7 +61,7 @@ Json::Array items_of(const declarative::Kind& kind, const Json& object) {
       items.emplace_back(Json::Object{{"name", name}, {"value", value}});
     return items;
   }
-  const std::set<std::string> of_operator{"cluster", "deletionPolicy", "passwordSecret", "secretName", "options"};
+  const std::set<std::string> of_operator{"cluster", "deletionPolicy", "deleteMessages", "passwordSecret", "secretName", "options"};
   Json item = Json::Object(members_of(field(spec, "options")));
   for (const auto& [name, value] : members_of(spec))
     if (!of_operator.contains(name)) item = with_member(item, snake_case(name), value);
@@ -94,14 +97,28 @@ class ResourcePass {
       : pass_(pass), clusters_(clusters) {}
 
   void reconcile_kind(const CustomKind& custom, bool resyncs) {
-    Json::Array objects = pass_.api.list(custom.type());
+    objects_ = pass_.api.list(custom.type());
     managers_.clear();
-    for (const Json& object : objects)
+    for (const Json& object : objects_)
       for (const std::string& id : managed_by(object)) managers_of(object, id).insert(name_of(object));
-    for (const Json& object : objects) try {
+    for (const Json& object : objects_) try {
         if (resyncs || is_due(object)) reconcile(custom, object);
       } catch (const Failure& failure) {
         pass_.log(object, failure.text);
+      }
+    for (const auto& [managed, managers] : managers_)
+      if (!managers.empty()) declared_[managed.first].insert(managed.second);
+  }
+
+  /// Tells `braid apply` what it must not prune, on the clusters where it is used.
+  void record_declarations() {
+    for (const auto& [name, cluster] : clusters_) try {
+        if (!cluster.place || unavailable_.contains(name)) continue;
+        declarative::Inventory inventory(targets_.try_emplace(name, *cluster.place).first->second.admin(), kOperatorOwner);
+        inventory.declare(declared_[name], true);
+        if (inventory.exists()) inventory.save();
+      } catch (const Failure& failure) {
+        pass_.log(Json::Object{{"kind", "BraidCluster"}, {"metadata", Json::Object{{"name", name}}}}, failure.text);
       }
   }
 
@@ -151,6 +168,35 @@ class ResourcePass {
     return owned;
   }
 
+  /// Returns what `braid apply` and the other objects of this kind declare, also those that are in conflict.
+  declarative::Declarers declared_elsewhere(const declarative::Kind& kind, const Json& object) {
+    declarative::Declarers all = declarative::Inventory(target_of(object).admin(), kOperatorOwner).declared_by_others();
+    for (const Json& other : objects_) {
+      const bool is_beside = text_at(other, "spec.cluster") == text_at(object, "spec.cluster");
+      if (!is_beside || name_of(other) == name_of(object) || is_terminating(other)) continue;
+      declarative::Manifest manifest;
+      for (const Json& item : items_of(kind, other)) manifest.add({&kind, item}, refuse_reference);
+      for (const declarative::Resource& resource : manifest.resources)
+        all.emplace(resource.id, other.text("kind") + '/' + name_of(other));
+    }
+    return all;
+  }
+
+  declarative::Scope scope_of(const declarative::Kind& kind, const Json& object, const std::set<std::string>& declared) {
+    using enum declarative::Pruning;
+    const bool is_allowed = field(object, "spec.deleteMessages") == Json(true);
+    // An edit that drops an ACL, a binding or a setting takes it away, whatever is to happen when the resource goes.
+    const bool is_list = &kind == &declarative::acl_kind() || &kind == &declarative::binding_kind() ||
+                         &kind == &declarative::setting_kind();
+    // `Delete` is about the messages of the object itself. Policies and settings have none, but delete those of others.
+    const bool deletes_own = deletes(object) && &kind != &declarative::policy_kind() && !is_list;
+    const auto pruning = !deletes(object) && !is_list ? off : deletes_own || is_allowed ? delete_messages : keep_messages;
+    declarative::Scope scope{owned_by_it(object), {}, pruning, is_allowed, "deleteMessages: true"};
+    std::erase_if(scope.owned, [&](const auto& each) { return declared.contains(each.first); });
+    if (pruning != off && !scope.owned.empty()) scope.others = declared_elsewhere(kind, object);
+    return scope;
+  }
+
   std::vector<declarative::Resource> declare(const declarative::Kind& kind, const Json& object) {
     declarative::Manifest manifest;
     for (const Json& item : items_of(kind, object)) manifest.add({&kind, item}, refuse_reference);
@@ -169,17 +215,11 @@ class ResourcePass {
     std::vector<declarative::Resource> wanted = declare(kind, object);
     declarative::Target& target = target_of(object);
     if (&kind == &declarative::user_kind()) wanted.front().secret = write_user_secret(object, wanted.front());
-    // An edit that drops an ACL, a binding or a setting takes it away, whatever is to happen when the resource goes.
-    const bool is_list = &kind == &declarative::acl_kind() || &kind == &declarative::binding_kind() ||
-                         &kind == &declarative::setting_kind();
-    const auto pruning = deletes(object) ? declarative::Pruning::delete_messages
-                         : is_list       ? declarative::Pruning::keep_messages
-                                         : declarative::Pruning::off;
-    declarative::Plan plan = make_plan(target, wanted, owned_by_it(object), pruning);
-    check_problems(plan.problems);
-
     std::set<std::string> declared;
     for (const declarative::Resource& resource : wanted) declared.insert(resource.id);
+    declarative::Plan plan = make_plan(target, wanted, scope_of(kind, object, declared));
+    check_problems(plan.problems);
+
     if (!std::ranges::includes(managed, declared)) {
       managed.insert(declared.begin(), declared.end());
       const Json status = Json::Object{{"managed", Json::Array(managed.begin(), managed.end())}};
@@ -206,10 +246,11 @@ class ResourcePass {
   void finalize(const CustomKind& custom, const Json& object) {
     if (deletes(object) && clusters_.contains(text_at(object, "spec.cluster")) && !managed_by(object).empty()) {
       declarative::Target& target = target_of(object);
-      declarative::Plan plan = make_plan(target, {}, owned_by_it(object), declarative::Pruning::delete_messages);
+      const declarative::Scope scope = scope_of(*declarative::kind_of(custom.declares), object, {});
+      declarative::Plan plan = make_plan(target, {}, scope);
       run(object, target, plan);
       for (const declarative::Change& change : plan.changes)
-        if (!change.is_done) throw NotReady{{"InUse", change.why}};
+        if (!change.is_done && !scope.others.contains(change.resource.id)) throw NotReady{{"InUse", change.why}};
     }
     for (const std::string& id : managed_by(object)) managers_of(object, id).erase(name_of(object));
     set_finalizer(custom, object, false);
@@ -255,6 +296,8 @@ class ResourcePass {
   const std::map<std::string, ClusterAccess>& clusters_;
   std::map<std::string, declarative::Target> targets_;
   std::set<std::string> unavailable_;
+  Json::Array objects_;                                    ///< The custom resources of the current kind.
+  std::map<std::string, std::set<std::string>> declared_;  ///< The ids that the earlier kinds manage, by cluster.
   /// The custom resources of the current kind that manage something, by its cluster and id.
   std::map<std::pair<std::string, std::string>, std::set<std::string>> managers_;
 };
@@ -264,6 +307,7 @@ class ResourcePass {
 void reconcile_resources(const Pass& pass, const std::map<std::string, ClusterAccess>& clusters, bool resyncs) {
   ResourcePass current(pass, clusters);
   for (const CustomKind& custom : kCustomKinds) current.reconcile_kind(custom, resyncs);
+  if (resyncs) current.record_declarations();
 }
 
 }  // namespace braid::cli::kubernetes

@@ -50,6 +50,7 @@ def example(request, name):
         r"PUT /api/v1/(cluster|shards/.*)/leader": {"node": 1},
         r"POST /api/v1/storage/restore": {"store": "cold"},
         r"PATCH /api/v1/log": {"level": "info", "components": {"kafka": None}},
+        r"POST /api/v1/settings/compare": {"settings": {"kafka.default_partitions": "1"}},
         r"PATCH /api/v1/settings": {"settings": {"kafka.default_partitions": "1"}},
         r"POST /(subjects|compatibility)/.*": SCHEMA,
         r"PUT /config.*": {"compatibility": "BACKWARD"},

@@ -291,15 +291,31 @@ class Operator(unittest.TestCase):
         await_reason(paths[3])
         self.assertEqual([each["resource"] for each in self.exported()["acls"] if "guests" in each["subject"]],
                          ["topic:b"])
-        self.braid("topic", "alter", "orders", "--config", "retention.ms=999999999")
+        self.braid("topic", "alter", "orders", "--config", "retention.ms=99999999")
         for path in [*paths, "braidconnectors/archive", "braidrules/hot"]:
             plane.ask("DELETE", f"{CUSTOM}/{path}")
             wait_for(lambda path=path: not plane.find(f"{CUSTOM}/{path}"), f"the deletion of {path}")
-        wait_for(lambda: "999999999" not in self.braid("export", "topics"), "the topic's setting to return")
+        wait_for(lambda: "99999999" not in self.braid("export", "topics"), "the topic's setting to return")
         exported = self.exported()
         self.assertEqual([each["name"] for each in exported["topics"] if "connect" not in each["name"]],
                          ["kept", "orders", "sensors"])
         self.assertNotRegex(yaml.dump(exported), "guest|rules:|connectors:")
+
+    def test_07a_nothing_is_destroyed_by_omission_or_while_another_object_declares_it(self):
+        self.braid("topic", "create", "ledger", "--config", "retention.ms=-1")
+        first = declare("BraidTopic", "ledger", deletionPolicy="Delete")
+        self.assertIn("deleteMessages: true", await_reason(first, "Invalid"))
+        self.assertIn("retention.ms", self.braid("export", "topics").partition("ledger")[2].partition("name")[0])
+        change(first, deleteMessages=True)
+        await_reason(first)
+        second = declare("BraidTopic", "ledger-too", name="ledger", deletionPolicy="Delete")
+        await_reason(second, "Conflict")
+        self.braid("produce", "ledger", "entry")
+        plane.ask("DELETE", f"{CUSTOM}/{first}")
+        await_reason(second)
+        self.assertIn("entry", self.braid("consume", "ledger", "-o", "start:end"))
+        plane.ask("DELETE", f"{CUSTOM}/{second}")
+        wait_for(lambda: "ledger" not in self.braid("export", "topics"), "the deletion of the topic")
 
     def test_08_it_scales_to_five_nodes_and_back_while_it_is_being_killed(self):
         hosts = [f"braid-{number}.braid.default.svc" for number in range(3)]

@@ -45,6 +45,7 @@ spec:
                   description: What happens on the broker when this resource is deleted.
                   default: Retain
                   enum: [Retain, Delete]
+                deleteMessages: {type: boolean, description: Allows a change that can delete messages.}
                 name: {type: string, description: The name on the broker. The default is metadata.name.}
                 partitions: {type: integer, description: It can only grow., minimum: 1}
                 config:
@@ -408,6 +409,7 @@ spec:
                   description: What happens on the broker when this resource is deleted.
                   default: Delete
                   enum: [Retain, Delete]
+                deleteMessages: {type: boolean, description: Allows a change that can delete messages.}
                 name: {type: string, description: The name on the broker. The default is metadata.name.}
                 vhost: {type: string, description: The virtual host. The default is /.}
                 type: {type: string, enum: [regular, operator]}
@@ -918,6 +920,7 @@ spec:
                   description: What happens on the broker when this resource is deleted.
                   default: Retain
                   enum: [Retain, Delete]
+                deleteMessages: {type: boolean, description: Allows a change that can delete messages.}
                 settings:
                   type: object
                   description: Shared settings by their dotted names.
