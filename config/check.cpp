@@ -352,6 +352,7 @@ bool needs_login(const Settings& settings) {
   if (settings.security.authentication != Authentication::automatic)
     return settings.security.authentication == Authentication::required;
   if (settings.security.allow_unauthenticated) return false;
+  if (settings.has_required_login) return true;
   // A proxy on this machine is there for others.
   const auto is_reached_from_elsewhere = [](const auto& it) { return !is_loopback(it.bind) || it.proxy_protocol; };
   for (const auto& [name, listener] : listeners_of(settings))

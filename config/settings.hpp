@@ -478,6 +478,8 @@ constexpr bool is_built_in_extension(std::string_view name) {
 }
 
 struct Settings {
+  /// This is no setting: the node learns it from its data directory. It makes `auto` require a log-in on loopback too.
+  bool has_required_login = false;
   std::string cluster_id;  ///< empty: made at the first start and kept
   std::int32_t node_id = 1;
   std::uint16_t loops = 0;  ///< 0: one per core

@@ -49,7 +49,7 @@ void add_mqtt(std::vector<Setting>& t) {
   t.push_back(enumeration(
       "mqtt.session_ownership", BRAID_FIELD(mqtt_protocol.session_ownership), {"auto", "on", "off"},
       "Whether only the user who created a session may resume it, replace it or take over its connection. `auto`: on "
-      "if the data directory required authentication when it was new, else off."));
+      "wherever clients must authenticate."));
   t.push_back(size("mqtt.max_retained_bytes", BRAID_FIELD(mqtt_protocol.max_retained_bytes), 0, tib,
                    "The maximum size of all retained messages together. Above it, new ones are rejected."));
   t.push_back(integer("mqtt.topic_alias_maximum", BRAID_FIELD(mqtt_protocol.topic_alias_maximum), 0, 65535,

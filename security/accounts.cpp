@@ -89,6 +89,11 @@ void Accounts::change(const std::string& subject, const std::function<void(Accou
   if (!account.user && account.rules.empty() && !account.deleted) bucket.erase(subject);
 }
 
+void User::set_password(std::string_view text, std::uint32_t iterations) {
+  if (password.is_set() && password.matches(text)) keeps_connections = true;
+  password = Password::of(text, iterations);
+}
+
 Outcome<std::string> Accounts::put_user(std::string_view name, User user) {
   if (!is_valid_name(name) || name == kAnonymous)
     return Unexpected{

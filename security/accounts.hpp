@@ -26,6 +26,9 @@ inline constexpr std::string_view kManagement = "management", kPolicymaker = "po
 
 using Roles = std::set<std::string, std::less<>>;
 
+/// What a client has logged in with. `other` is what Braid does not store: a certificate, a JWT or a directory's password.
+enum class Credential : std::uint8_t { other, password, token, secret_key };
+
 struct User {
   /// Tells it from an earlier user of the same name. A new serial closes its connections on all nodes.
   std::string serial = random_word();
@@ -35,7 +38,13 @@ struct User {
   std::string token_digest = {};  ///< SHA-256 of its bearer token; empty: it has none
   bool is_disabled = false;
   std::string secret_key = {};  ///< RocketMQ clients sign with it. Checking a signature takes the key itself.
+  /// By Credential. A new number closes the connections that were opened with that credential (revocation.hpp).
+  std::array<std::int64_t, 4> generations = {};
+  bool keeps_connections = false;  ///< An edit sets this for a planned rotation. It is not stored.
 
+  /// The same password again closes no connection. This takes milliseconds.
+  void set_password(std::string_view text, std::uint32_t iterations);
+  std::int64_t generation_of(Credential credential) const { return generations.at(static_cast<std::size_t>(credential)); }
   bool administers_all() const { return !is_disabled && tenant.empty() && roles.contains(kAdministrator); }
   friend bool operator==(const User&, const User&) = default;
 };
@@ -102,8 +111,8 @@ class Accounts {
   std::string secret;
   /// Another with each change that is stored, so that of two nodes that change them at once one has to begin again.
   std::string revision;
-  /// What `mqtt.session_ownership=auto` means here. It is decided when the first administrator is created.
-  bool sessions_have_owners = false;
+  /// Whether a node has ever required a log-in on this data. It is never cleared.
+  bool has_required_login = false;
 
  private:
   using Bucket = std::map<std::string, std::shared_ptr<Account>, std::less<>>;

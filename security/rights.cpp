@@ -24,6 +24,7 @@ Principal complete(Principal principal, const Accounts& accounts) {
   if (const User* user = accounts.find_user(principal.name)) {
     principal.serial = user->serial;
     principal.tenant = user->tenant;
+    principal.generation = user->generation_of(principal.credential);
   }
   return principal;
 }
@@ -50,7 +51,8 @@ bool Rights::refresh(const Accounts& accounts) {
   if (revoked_) return false;
   const User* user = accounts.find_user(principal_.name);
   // Also when a user is made under the name that a source vouched for: that may be somebody else.
-  revoked_ = user ? user->serial != principal_.serial || user->tenant != principal_.tenant || user->is_disabled
+  revoked_ = user ? user->serial != principal_.serial || user->tenant != principal_.tenant || user->is_disabled ||
+ user->generation_of(principal_.credential) != principal_.generation
                   : !principal_.serial.empty();
   Roles roles = principal_.roles;
   if (user) roles.insert(user->roles.begin(), user->roles.end());
@@ -202,6 +204,11 @@ bool Rights::has_any(Verb verb, const Resource& resource) const {
   return !revoked_ && (administrator_ || first_rule(resource, [&](const Rule& rule) {
                          return rule.allows && (verb == Verb::all || is_about(rule, verb)) && applies(rule, resource);
                        }));
+}
+
+bool Rights::has_any_anywhere(Verb verb, Kind kind) const {
+  const auto allows = [&](const Rule& rule) { return rule.allows && is_about(rule, verb) && rule.from.contains(from_); };
+  return !revoked_ && (by_role(verb) || first_rule({kind}, allows));
 }
 
 }  // namespace braid::security

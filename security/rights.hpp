@@ -15,6 +15,8 @@ struct Principal {
   Roles roles = {};             ///< that its token or source gave it, beside those that it has here
   std::string serial = {};      ///< of the user that it is here; empty: it is none
   std::int64_t expires_ms = 0;  ///< wall clock; 0: never
+  Credential credential = Credential::other;
+  std::int64_t generation = 0;  ///< The user's generation of that credential at the log-in.
 };
 
 /// With what the accounts say of that name.
@@ -46,7 +48,7 @@ class Rights {
   /// True when anything is otherwise for this client.
   bool refresh(const Accounts& accounts);
   bool administers_tenant() const { return !revoked_ && administrator_ && !principal_.tenant.empty(); }
-  /// Its user is gone, disabled or has another tenant, or its time is over: nothing is allowed any more.
+  /// Its user is gone, disabled or has another tenant, or its credential is revoked or expired. Nothing is allowed.
   bool is_revoked() const { return revoked_; }
   void revoke() { revoked_ = true; }
 
@@ -62,6 +64,8 @@ class Rights {
   Decision decide_all_topics(Verb verb) const;
   /// Whether anything of this kind is allowed, denies aside. Verb::all: for any verb.
   bool has_any(Verb verb, const Resource& kind_and_place) const;
+  /// The same in any virtual host, and also by a role that needs no ACL.
+  bool has_any_anywhere(Verb verb, Kind kind) const;
 
  private:
   struct Held {

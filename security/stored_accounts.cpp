@@ -10,7 +10,8 @@ namespace {
 constexpr const char* kKeyFields[] = {"scram_sha_256", "scram_sha_512"};
 /// The values of a deleted user's key. The tenant follows the second; older versions wrote the first.
 constexpr std::string_view kWasBound = "was bound", kDeleted = "deleted:";
-constexpr std::string_view kOwnersKey = "session owners";
+/// Version 0.1.0 wrote this key for data that required a log-in when it was new.
+constexpr std::string_view kRequiredLoginKey = "session owners";
 
 std::optional<std::string> stored_deletion(const std::optional<DeletedUser>& deleted) {
   if (!deleted) return std::nullopt;
@@ -27,7 +28,7 @@ std::string user_sentence(const std::string& subject, const std::optional<User>&
   if (was && was->token_digest != is.token_digest) sentence += ", another token";
   if (was && was->secret_key != is.secret_key) sentence += ", another secret key";
   if (is.is_disabled != (was && was->is_disabled)) sentence += is.is_disabled ? ", disabled" : ", enabled";
-  if (was && was->serial != is.serial) sentence += ", disconnected";
+  if (was && (was->serial != is.serial || was->generations != is.generations)) sentence += ", disconnected";
   return sentence;
 }
 
@@ -42,6 +43,8 @@ Json stored_user(const User& user) {
   if (!user.tenant.empty()) object.emplace_back("tenant", user.tenant);
   if (!user.token_digest.empty()) object.emplace_back("token_digest", to_base64(user.token_digest));
   if (!user.secret_key.empty()) object.emplace_back("secret_key", user.secret_key);
+  if (user.generations != decltype(user.generations){})
+    object.emplace_back("generations", Json::Array(user.generations.begin(), user.generations.end()));
   if (user.is_disabled) object.emplace_back("disabled", true);
   return object;
 }
@@ -61,6 +64,9 @@ std::optional<User> read_stored_user(const Json& object) {
   }
   user.password.keys_apart = object.find("keys_apart") != nullptr;
   user.secret_key = object.text("secret_key");
+  const auto generations = object.items("generations");
+  for (std::size_t i = 0; i < std::min(generations.size(), user.generations.size()); ++i)
+    if (const auto* number = generations[i].get<std::int64_t>()) user.generations[i] = *number;
   user.is_disabled = object.find("disabled") != nullptr;
   return user;
 }
@@ -68,8 +74,8 @@ std::optional<User> read_stored_user(const Json& object) {
 std::vector<StoredChange> changes_between(const Accounts& before, const Accounts& after) {
   std::vector<StoredChange> changes;
   if (before.secret != after.secret) changes.push_back({"secret", after.secret, {}});
-  if (after.sessions_have_owners && !before.sessions_have_owners)
-    changes.push_back({std::string(kOwnersKey), "on", {}});
+  if (after.has_required_login && !before.has_required_login)
+    changes.push_back({std::string(kRequiredLoginKey), "on", {}});
   after.each_change(before, [&](const std::string& subject, const Account& was, const Account& is) {
     if (is.user && is.user != was.user)
       changes.push_back({subject, to_json(stored_user(*is.user)), user_sentence(subject, was.user, *is.user)});
@@ -91,8 +97,8 @@ Outcome<std::string> restore(Accounts& accounts, std::string_view key, std::stri
     (kind == "secret" ? accounts.secret : accounts.revision) = value;
     return ok;
   }
-  if (kind == kOwnersKey) {
-    accounts.sessions_have_owners = !is_gone;
+  if (kind == kRequiredLoginKey) {
+    accounts.has_required_login = !is_gone;
     return ok;
   }
   if (kind == "user" && (is_gone || value == kWasBound || value.starts_with(kDeleted))) {

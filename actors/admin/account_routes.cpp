@@ -48,6 +48,11 @@ const User* find_user(const Accounts& accounts, const std::string& name, const s
   return user && (tenant.empty() || user->tenant == tenant) ? user : nullptr;
 }
 
+bool keeps_connections(const AdminRequest& request) {
+  const auto given = request.query.find("keep_connections");
+  return request.route->method != "DELETE" && given != request.query.end() && given->second == "true";
+}
+
 /// What the body does not say stays.
 Outcome<std::string> read_user(const Json& body, std::uint32_t iterations, User& user) {
   if (!body.get<Json::Object>()) return Unexpected{"expected an object"};
@@ -56,7 +61,7 @@ Outcome<std::string> read_user(const Json& body, std::uint32_t iterations, User&
     if (const std::string problem = field == "password" && text ? secret_problem(*text) : ""; !problem.empty())
       return Unexpected{"password: " + problem};
     if (field == "password" && text && !text->empty())
-      user.password = security::Password::of(*text, iterations);
+      user.set_password(*text, iterations);
     else if (field == "password" && value.get<std::nullptr_t>())
       user.password = {};
     else if (field == "tenant" && text)
@@ -94,12 +99,13 @@ void put_user(AdminApi& api, const AdminRequest& request, AdminAnswer reply) {
   const bool is_new = request.names.empty();
   const std::string name = is_new ? request.body->text("name") : request.names[0];
   request.change_accounts(
-      [is_new, name, tenant = request.own_tenant(), body = request.body,
+      [is_new, name, tenant = request.own_tenant(), body = request.body, keeps = keeps_connections(request),
        iterations = request.iterations](Accounts& accounts) {
         const User* known = accounts.find_user(name);
         if (known && is_new) return error_response(409, "user_exists", "the user '" + name + "' exists");
         if (!is_new && !find_user(accounts, name, tenant)) return unknown_user(name);
         User user = known ? *known : User{.tenant = tenant};
+        user.keeps_connections = keeps;
         Outcome<std::string> done = read_user(*body, iterations, user);
         if (done) done = accounts.put_user(name, user);
         return done ? AdminResponse{is_new ? 201 : 200, user_object(name, user), {}} : invalid(done.error());
@@ -147,9 +153,10 @@ void delete_user(AdminApi&, const AdminRequest& request, AdminAnswer reply) {
 template <bool wanted>
 void set_token(AdminApi&, const AdminRequest& request, AdminAnswer reply) {
   request.change_accounts(
-      [name = request.names[0], tenant = request.own_tenant()](Accounts& accounts) {
+      [name = request.names[0], tenant = request.own_tenant(), keeps = keeps_connections(request)](Accounts& accounts) {
         if (!find_user(accounts, name, tenant)) return unknown_user(name);
         User user = *accounts.find_user(name);
+        user.keeps_connections = keeps;
         user.token_digest.clear();
         Json token;  // not by `?:`, with which GCC 12 leaves a constant without its value
         if (wanted) token = make_token(name, user);
@@ -169,9 +176,10 @@ void set_secret_key(AdminApi&, const AdminRequest& request, AdminAnswer reply) {
   if (const std::string problem = secret_problem(key); !problem.empty()) return reply(invalid("secret_key: " + problem));
   if (wanted && !given) key = security::random_word();
   request.change_accounts(
-      [name = request.names[0], tenant = request.own_tenant(), key](Accounts& accounts) {
+      [name = request.names[0], tenant = request.own_tenant(), key, keeps = keeps_connections(request)](Accounts& accounts) {
         if (!find_user(accounts, name, tenant)) return unknown_user(name);
         User user = *accounts.find_user(name);
+        user.keeps_connections = keeps;
         user.secret_key = key;
         Json::Object answer{{"access_key", name}, {"secret_key", Json()}};
         if (wanted) answer.back().second = key;
@@ -199,7 +207,7 @@ void change_own_password(AdminApi&, const AdminRequest& request, AdminAnswer rep
   std::string password = request.body->text("password");
   if (password.empty()) return reply(invalid("expected a password that is not empty"));
   request.caller->change_own_password(
-      claim ? claim->secret : "", std::move(password),
+      claim ? claim->secret : "", std::move(password), keeps_connections(request),
       [reply, name = request.rights.principal().name](Errc error, const std::string& reason) {
         reply(error == Errc::none ? AdminResponse{200, Json::Object{{"user", name}}, {}}
                                   : error_response(status_of(error), "not_changed", reason));

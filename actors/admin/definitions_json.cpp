@@ -81,7 +81,7 @@ Result<VhostInfo, std::string> read_vhost(const Json& body, const std::string& n
       if (const Json* value = metadata->find(key)) fields.emplace_back(key, *value);
   fields.insert(fields.end(), members->begin(), members->end());
   for (const auto& [key, value] : fields) {
-    if (is_nothing(value) || key == "name" || key == "vhost" || key == "metadata") continue;
+    if (is_nothing(value) || key == "name" || key == "vhost" || key == "metadata" || key == "cluster_state") continue;
     const auto* text = value.get<std::string>();
     if (key == "tags") {
       auto tags = read_tags(value);

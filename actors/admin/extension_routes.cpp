@@ -152,6 +152,10 @@ constexpr AdminRoute kExtensionRoutes[] = {
     {"POST", "/api/v1/extensions/*/reload", kAdminister, restart_extension<true>},
 };
 
+/// The test of a rule changes nothing, and sees only the message that comes with it.
+constexpr AdminRoute kRuleTestRoute{"POST", "/ext/rules/v1/test", kLookAtCluster, ask_extension,
+                                    AdminRoute::Body::optional};
+
 constexpr AdminRoute kRoutesToExtensions[] = {
     {"GET", "/ext/*", kLookAtCluster, ask_extension},
     {"POST", "/ext/*", kAdminister, ask_extension, AdminRoute::Body::optional},
@@ -169,6 +173,7 @@ std::span<const AdminRoute> extension_routes() {
 }
 
 const AdminRoute* route_to_extension(std::string_view method, std::string_view path) {
+  if (method == kRuleTestRoute.method && path == kRuleTestRoute.path) return &kRuleTestRoute;
   for (const AdminRoute& route : kRoutesToExtensions)
     if (route.method == method && path.starts_with(route.path.substr(0, route.path.size() - 1))) return &route;
   return nullptr;

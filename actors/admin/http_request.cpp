@@ -9,6 +9,7 @@
 #include "actors/admin/http_login.hpp"
 #include "actors/admin/http_session_actor.hpp"
 #include "actors/admin/live_list.hpp"
+#include "actors/admin/mcp/authorization.hpp"
 #include "actors/admin/openapi/calls.hpp"
 #include "actors/admin/page.hpp"
 #include "actors/admin/streams/cors.hpp"
@@ -111,6 +112,8 @@ std::optional<AdminResponse> HttpSession::check_head(std::optional<Login> login)
         refused(401, "not_authorized", login ? "authentication failed" : "this broker requires authentication");
     // Or a browser would come with it for ever, also to a broker that asks for none.
     if (!session_.empty()) refusal.session = "";
+    if (path_ == mcp::kPath)
+      refusal.fields = mcp::bearer_challenge(services_.settings.security, head, caller_.is_encrypted());
     return refusal;
   }
   if (!route_.route) return std::move(route_.refusal);
@@ -200,7 +203,30 @@ void HttpSession::run_stream_request() {
 }
 
 void HttpSession::run_mcp_request() {
-  auto step = mcp::take_message(parser_.head(), parser_.take_body(), services_.settings.mcp);
+  auto messages = mcp::read_messages(parser_.head(), parser_.take_body());
+  if (!messages) return respond(std::move(messages.error()));
+  if (messages->is_batch) tool_batch_ = std::make_unique<ToolBatch>(ToolBatch{messages->all});
+  run_mcp_message(messages->all.front());
+}
+
+bool HttpSession::completes_batch(AdminResponse& answer) {
+  tool_batch_->answers.push_back(std::move(answer));
+  if (tool_batch_->answers.size() == tool_batch_->messages.size()) {
+    answer = mcp::to_batch_result(std::exchange(tool_batch_, nullptr)->answers);
+    return true;
+  }
+  // A late answer to the previous message must not count for the next one.
+  ++answers_;
+  enter_phase(Phase::answering, port_.answer_ms);
+  loop().post(guard([this, number = answers_] {
+    if (number == answers_ && phase_ == Phase::answering)
+      run_mcp_message(Json(tool_batch_->messages.at(tool_batch_->answers.size())));
+  }));
+  return false;
+}
+
+void HttpSession::run_mcp_message(const Json& message) {
+  auto step = mcp::take_message(parser_.head(), message, services_.settings.mcp, caller_.rights());
   if (auto* const answer = std::get_if<AdminResponse>(&step)) return respond(std::move(*answer));
   auto& [route, envelope] = std::get<mcp::ToolCall>(step);
   ++services_.metrics.mcp_tool_calls;

@@ -87,10 +87,14 @@ std::vector<Bytes> http_response(const AdminResponse& response, const HttpFramin
   std::string head = fmt::format("HTTP/1.1 {} {}\r\nDate: {}\r\nCache-Control: {}\r\n", response.status,
                                  reason_phrase(response.status), http_date(framing.now), response.cache_control);
   head += "Content-Security-Policy: default-src 'none'; frame-ancestors 'none'";
-  if (type.starts_with("text/html")) head.append("; ").append(kPagePolicy);
+  if (!response.is_of_console)
+    head += "; sandbox";
+  else if (type.starts_with("text/html"))
+    head.append("; ").append(kPagePolicy);
   head += "\r\nCross-Origin-Resource-Policy: same-origin\r\nX-Content-Type-Options: nosniff\r\n";
   head.append(response.fields).append(framing.fields);
-  if (response.status == 401 && !framing.is_for_script)
+  // Some clients read only one challenge.
+  if (response.status == 401 && !framing.is_for_script && !response.fields.starts_with("WWW-Authenticate"))
     head += "WWW-Authenticate: Basic realm=\"Braid\", charset=\"UTF-8\"\r\n";
   if (const auto& secret = response.session)
     head += fmt::format("Set-Cookie: {}={}; Path=/; HttpOnly; SameSite=Strict{}{}\r\n", kSessionCookie, *secret,
@@ -105,7 +109,8 @@ std::vector<Bytes> http_response(const AdminResponse& response, const HttpFramin
     unanswered += fmt::format("{}{}", unanswered.empty() ? "" : ", ", node.value);
   if (!unanswered.empty()) head += fmt::format("Braid-Unanswered-Nodes: {}\r\n", unanswered);
   // A proxy is not to gather the pieces.
-  if (response.outlet) head += framing.is_1_0 ? "" : "Transfer-Encoding: chunked\r\nX-Accel-Buffering: no\r\n";
+  if (response.outlet) head += "X-Accel-Buffering: no\r\n";
+  if (response.outlet && !framing.is_1_0) head += "Transfer-Encoding: chunked\r\n";
   if (response.status != 204 && response.status != 304 && !response.outlet)
     head += fmt::format("Content-Length: {}\r\n", body.size());
   if (!framing.keep_alive)

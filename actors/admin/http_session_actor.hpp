@@ -77,6 +77,9 @@ class HttpSession final : public ConnectionActor<DrainTarget::base>, private Rou
   bool count_as_client();
   void run_stream_request();
   void run_mcp_request();
+  void run_mcp_message(const Json& message);
+  /// Takes the answer to one message of a batch. Returns true after the last, and `answer` is then that of the batch.
+  bool completes_batch(AdminResponse& answer);
   const http::RequestHead& request_head() const override { return tool_call_ ? tool_call_->head : parser_.head(); }
   void on_rights_changed() override;
 
@@ -107,6 +110,12 @@ class HttpSession final : public ConnectionActor<DrainTarget::base>, private Rou
     mcp::Envelope envelope;
   };
   std::unique_ptr<ToolRequest> tool_call_;
+  /// The messages of an MCP batch run one after the other.
+  struct ToolBatch {
+    Json::Array messages;
+    std::vector<AdminResponse> answers = {};
+  };
+  std::unique_ptr<ToolBatch> tool_batch_;
 };
 
 }  // namespace braid

@@ -245,7 +245,8 @@ Result<SetClusterSettings, AdminError> NodeAdmin::settings_command(const Setting
     if (text) shared.emplace(name, *value);
     command.edits.push_back({name, text});
   }
-  const Settings next = in_force(shared, own_settings_);
+  Settings next = in_force(shared, own_settings_);
+  next.has_required_login = services_.settings.has_required_login;
   const auto known = check_settings(services_.settings);
   for (const SettingsConflict& conflict : check_settings(next))
     if (std::none_of(known.begin(), known.end(), [&](const auto& old) { return old.setting == conflict.setting; }))

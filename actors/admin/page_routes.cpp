@@ -43,6 +43,7 @@ void serve_page(AdminApi&, const AdminRequest& request, AdminAnswer reply) {
   const std::string_view file = page_file(path);
   if (file.empty()) return reply(error_response(404, "not_found", "the console has no such file"));
   AdminResponse response{200, Json(), {}, {}, media_type_of(path)};
+  response.is_of_console = true;
   response.fields = "Vary: Accept-Encoding\r\n";
   if (!accepts_gzip(request.head->field("accept-encoding"))) {
     response.text = file;

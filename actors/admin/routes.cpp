@@ -8,6 +8,7 @@
 #include <algorithm>
 
 #include "actors/admin/http_response.hpp"
+#include "actors/admin/mcp/authorization.hpp"
 #include "actors/admin/page.hpp"
 #include "config/suggest.hpp"
 
@@ -69,6 +70,7 @@ constexpr RouteTableOf kRouteTables[] = {
     {rabbitmq_account_routes, About::cluster},
     {schema_routes, About::shard_zero},
     {iceberg_routes, About::shard_zero},
+    {mcp::authorization_routes, About::this_node},
     {page_routes, About::this_node},
 };
 

@@ -49,6 +49,7 @@ struct AdminResponse {
   std::set<NodeId> unanswered = {};            ///< The result lacks the parts of these nodes.
   std::string fields = {};                     ///< Further header lines, each with its line break.
   std::string_view cache_control = "no-store";
+  bool is_of_console = false;  ///< Any other answer is sandboxed, because users may have written it.
 };
 
 using AdminAnswer = std::function<void(AdminResponse)>;

@@ -345,7 +345,7 @@ bool Caller::allow_topic_setting(std::string_view topic, std::string_view key, s
 
 bool Caller::respects_session_owners() const {
   const SessionOwnership setting = loop_services().settings.mqtt_protocol.session_ownership;
-  return limited_ && (setting == SessionOwnership::automatic ? door_.accounts()->sessions_have_owners
+  return limited_ && (setting == SessionOwnership::automatic ? needs_login()
                                                              : setting == SessionOwnership::on);
 }
 
@@ -367,8 +367,8 @@ bool Caller::change_accounts(AccountsEdit edit, AccountsChanged done, bool admit
   return true;
 }
 
-void Caller::change_own_password(std::string present, std::string wanted, AccountsChanged done) {
-  const auto edit = [name = principal().name, present = std::move(present), wanted = std::move(wanted),
+void Caller::change_own_password(std::string present, std::string wanted, bool keeps_connections, AccountsChanged done) {
+  const auto edit = [name = principal().name, keeps_connections, present = std::move(present), wanted = std::move(wanted),
                      iterations = loop_services().settings.security.scram_iterations](
                         security::Accounts& accounts) -> Outcome<std::string> {
     const security::User* known = accounts.find_user(name);
@@ -376,7 +376,8 @@ void Caller::change_own_password(std::string present, std::string wanted, Accoun
       return Unexpected{"to change your password, authenticate with your present password"};
     if (const std::string problem = secret_problem(wanted); !problem.empty()) return Unexpected{"password: " + problem};
     security::User user = *known;
-    user.password = security::Password::of(wanted, iterations);
+    user.keeps_connections = keeps_connections;
+    user.set_password(wanted, iterations);
     return accounts.put_user(name, std::move(user));
   };
   tell_from_outside(door_.house().keeper,

@@ -49,6 +49,7 @@ class Caller {
   // Who it is.
   bool needs_login() const;
   bool takes_anonymous() const;
+  bool is_encrypted() const { return stream_ && stream_->tls(); }
   /// Whom TLS has proved; empty: nobody.
   std::string_view transport_user() const { return stream_->tls() ? stream_->tls()->user : std::string_view(); }
   /// Whether a broker that needs no log-in would look at this claim at all.
@@ -142,7 +143,7 @@ class Caller {
   security::AccountsRef read_accounts(bool admits_tenant_administrator = false);
   /// False, and `done` is not called, unless it may alter the cluster, or administers a tenant where that is enough.
   [[nodiscard]] bool change_accounts(AccountsEdit edit, AccountsChanged done, bool admits_tenant_administrator = false);
-  void change_own_password(std::string present, std::string wanted, AccountsChanged done);
+  void change_own_password(std::string present, std::string wanted, bool keeps_connections, AccountsChanged done);
   /// Returns the cookie of a new console session, or an empty string when it `has_changed`.
   std::string begin_session();
   /// `done` runs at once or later. It gets false if the node that has the session does not answer.

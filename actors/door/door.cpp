@@ -51,7 +51,9 @@ Door::Terms Door::terms_in_force() const {
 }
 
 void Door::follow_settings() {
-  if (const Terms now = terms_in_force(); std::exchange(terms_, now) != now) services_.sessions.end_all();
+  if (const Terms now = terms_in_force(); std::exchange(terms_, now) == now) return;
+  services_.sessions.end_all();
+  if (house_.keeper) tell_from_outside(house_.keeper, RememberLogin{});
 }
 
 // -- log-in -----------------------------------------------------------------------------------------------------------
@@ -209,6 +211,7 @@ void Door::store_keys(const Attempt& attempt) {
     if (!known || known->password.foreign_hash != hash) return ok;
     security::User user = *known;
     user.password = keys;
+    user.keeps_connections = true;
     return accounts.put_user(name, std::move(user));
   };
   const AuditEvent by{attempt->claim.user,           attempt->from.text(), attempt->protocol, {}, {},

@@ -11,6 +11,7 @@
 #include "runtime/log.hpp"
 #include "runtime/pinned.hpp"
 #include "runtime/rounds.hpp"
+#include "security/revocation.hpp"
 #include "security/stored_accounts.hpp"
 #include "security/tenant_accounts.hpp"
 
@@ -22,6 +23,7 @@ using security::Accounts;
 
 /// Changes that share a sync, and that may wait for one.
 constexpr std::size_t kEditsAtOnce = 64, kMostEditsWaiting = 10'000, kMostRestrictedEdits = 8;
+constexpr std::int64_t kRememberAgainMs = 1000;
 
 bool loses_last_administrator(const Accounts& before, const Accounts& after) {
   bool touches_one = false;
@@ -45,6 +47,7 @@ struct EditBatch {
     for (ChangeAccounts& change : changes) {
       Accounts tried = *after;
       Outcome<std::string> done = change.edit(tried);
+      if (done) security::revoke_replaced_credentials(*after, tried);
       if (done && needs_administrator && loses_last_administrator(*after, tried))
         done = Unexpected{"the last administrator cannot be removed; create another one first"};
       Errc error = done ? Errc::none : Errc::invalid_setting;
@@ -74,6 +77,7 @@ class Keeper : public Pinned<AccountKeeper::base> {
  protected:
   behavior_type make_behavior() override {
     refresh_keys();
+    remember_login();
     return {[this](ChangeAccounts& change) {
               if (waiting_.size() >= kMostEditsWaiting ||
                   (change.is_restricted && waiting_of(change) >= kMostRestrictedEdits))
@@ -81,10 +85,23 @@ class Keeper : public Pinned<AccountKeeper::base> {
               waiting_.push_back(std::move(change));
               if (!batch_) begin_batch();
             },
-            [this](const RefreshKeys&) { refresh_keys(); }};
+            [this](const RefreshKeys&) { refresh_keys(); }, [this](const RememberLogin&) { remember_login(); }};
   }
 
  private:
+  void remember_login() {
+    if (!door_.needs_login() || door_.accounts()->has_required_login) return;
+    const auto edit = [](Accounts& accounts) -> Outcome<std::string> {
+      accounts.has_required_login = true;
+      return ok;
+    };
+    const auto retry = guard([this](Errc error, const std::string&) {
+      if (error != Errc::none) next_remembering_ = after(kRememberAgainMs, [this] { remember_login(); });
+    });
+    waiting_.push_back({{}, edit, &loop(), retry});
+    if (!batch_) begin_batch();
+  }
+
   static void answer(ChangeAccounts& change, Errc error, std::string reason) {
     change.loop->post(
         [done = std::exchange(change.done, nullptr), error, reason = std::move(reason)] { done(error, reason); });
@@ -179,7 +196,7 @@ class Keeper : public Pinned<AccountKeeper::base> {
   Gatehouse& house_;
   std::deque<ChangeAccounts> waiting_;
   std::shared_ptr<EditBatch> batch_;  ///< under way
-  Timer next_refresh_;
+  Timer next_refresh_, next_remembering_;
 };
 
 }  // namespace

@@ -31,7 +31,9 @@ struct ChangeAccounts {
 };
 /// Reads the keys for tokens, now and from time to time.
 struct RefreshKeys {};
-using AccountKeeper = Interface<Takes<ChangeAccounts>, Takes<RefreshKeys>>;
+/// Stores Accounts::has_required_login if a log-in is required now.
+struct RememberLogin {};
+using AccountKeeper = Interface<Takes<ChangeAccounts>, Takes<RefreshKeys>, Takes<RememberLogin>>;
 /// `door`: of the same loop.
 AccountKeeper spawn_account_keeper(LogServices& services, Door& door);
 
@@ -39,3 +41,4 @@ AccountKeeper spawn_account_keeper(LogServices& services, Door& door);
 
 BRAID_MESSAGE(braid::ChangeAccounts)
 BRAID_MESSAGE(braid::RefreshKeys)
+BRAID_MESSAGE(braid::RememberLogin)

@@ -18,6 +18,10 @@ struct WireForm<security::Roles> {
   static security::Roles unpack(const Form& roles) { return {roles.begin(), roles.end()}; }
 };
 
-BRAID_FIELDS(security::Principal, &S::name, &S::tenant, &S::roles, &S::serial, &S::expires_ms);
+template <>
+inline constexpr std::optional<security::Credential> last_value<security::Credential> = security::Credential::secret_key;
+
+BRAID_FIELDS(security::Principal, &S::name, &S::tenant, &S::roles, &S::serial, &S::expires_ms, &S::credential,
+             &S::generation);
 
 }  // namespace braid::calls

@@ -280,10 +280,12 @@ void FetchWork::have(std::size_t index, const BatchesRead& read) {
   }
   source.parked = read.parked;
   if (read.parked) {
-    const std::int64_t now_ms = session_.loop().now_ms();
-    oldest_read_ms_ = std::min(oldest_read_ms_, now_ms);
+    // Behind an open transaction the high watermark moves without a Wake, so the next fetch has to ask again.
+    const bool is_held_up = committed_only() && source.next < read.high_watermark;
+    const std::int64_t since_ms = session_.loop().now_ms() - (is_held_up ? ParkedReads::kTrustedForMs : 0);
+    oldest_read_ms_ = std::min(oldest_read_ms_, since_ms);
     session_.parked().parked(source.at.id, {source.next, source.epoch, read.high_watermark, read.last_stable,
-                                            read.log_start, now_ms, true, number_, index, committed_only()});
+                                            read.log_start, since_ms, true, number_, index, committed_only()});
   }
   source.end = committed_only() ? read.last_stable : read.high_watermark;
   if (!read.aborted.empty()) add_aborted(source, read.aborted);

@@ -57,7 +57,7 @@ std::optional<Administrator> Administrator::first(const Settings& settings, cons
   const std::string password = chosen.empty() ? security::random_word() : chosen;
   Administrator made = with("admin", password, settings);
   if (chosen.empty()) made.random_password = password;
-  made.gives_sessions_owners = needs_login(settings) && !accounts.ever_had_users();
+  made.requires_login = needs_login(settings);
   return made;
 }
 
@@ -69,7 +69,7 @@ bool Administrator::is_in(const security::Accounts& accounts) const {
 Result<Bytes, std::string> Administrator::command(const security::Accounts& accounts) const {
   security::Accounts after = accounts;
   if (const auto put = after.put_user(name, user); !put) return Unexpected{put.error()};
-  after.sessions_have_owners |= gives_sessions_owners;
+  after.has_required_login |= requires_login;
   return encode(accounts_command(accounts, after));
 }
 

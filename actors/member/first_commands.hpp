@@ -39,7 +39,7 @@ struct Administrator {
   std::string name;
   security::User user;
   std::string random_password{};       ///< to be shown once; empty if somebody chose it
-  bool gives_sessions_owners = false;  ///< See Accounts::sessions_have_owners.
+  bool requires_login = false;  ///< See Accounts::has_required_login.
 
   static Administrator with(std::string name, const std::string& password, const Settings& settings);
   /// The one that a start with these settings makes, if it has to.

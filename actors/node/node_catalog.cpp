@@ -77,6 +77,7 @@ void Node::follow(std::size_t loop, const CatalogChange& change) {
   LoopView& view = views_[loop];
   if (change.settings) {
     put_in_force(change.settings->shared, settings_, view.settings);
+    if (needs_login(view.settings)) view.settings.has_required_login = true;
     view.routes.replace(view.settings.routes);
     mqtt_extensions_[loop]->follow_settings();
     if (loop == 0) gatehouse_.follow(view.settings.security);
@@ -125,6 +126,7 @@ Outcome<std::string> Node::open_doors() {
   const Settings& settings = views_.front().settings;
   security::Accounts accounts;
   if (auto read = follow_accounts(accounts, start_.contents.whole); !read) return read;
+  for (LoopView& view : views_) view.settings.has_required_login |= accounts.has_required_login;
   // In a cluster the member has seen to it.
   if (const auto first = store_ ? member::Administrator::first(settings, accounts) : std::nullopt) {
     const auto applied = store_->apply(std::vector{*first->command(accounts)});

@@ -47,6 +47,8 @@ std::string add_stream_filter(rules::Selector& to, const Value& values, bool wit
       return "it must be a string, or a list of up to 64 strings";
     wanted.push_back(selected_value(value));
   }
+  // To RabbitMQ, an empty filter value is none.
+  if (with_unfiltered) wanted.push_back(rules::Value::of_text(""));
   to.require_one_of(*selected_by(rules::Dialect::amqp, "message_annotations", "x-stream-filter-value"), wanted,
                     with_unfiltered);
   return {};

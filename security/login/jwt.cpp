@@ -60,6 +60,16 @@ std::optional<double> time_claim_ms(const Json& claims, std::string_view name) {
   return std::nullopt;
 }
 
+/// An issuer may name a claim that the client has to fetch elsewhere (OpenID Connect Core 5.6.2). Entra ID does so, or
+/// sets `hasgroups`, for a user with too many groups, also if it is configured to send them as roles.
+bool lacks_roles(const Json& claims, const std::string& roles_claim) {
+  const Json* const elsewhere = claims.find("_claim_names");
+  const auto is_elsewhere = [&](std::string_view name) { return elsewhere && elsewhere->find(name); };
+  if (is_elsewhere(roles_claim) || is_elsewhere(roles_claim.substr(0, roles_claim.find('.')))) return true;
+  const Json* const has_groups = claims.find("hasgroups");
+  return !find_claim(claims, roles_claim) && (is_elsewhere("groups") || (has_groups && *has_groups != Json(false)));
+}
+
 Result<Principal, std::string> read_claims(const Json& claims, const JwtSettings& settings, double now_ms) {
   const double expires_ms = time_claim_ms(claims, "exp").value_or(0);
   if (expires_ms <= now_ms) return Unexpected{"the token has expired, or has no exp"};
@@ -72,6 +82,9 @@ Result<Principal, std::string> read_claims(const Json& claims, const JwtSettings
                           : claims.text("aud") == settings.audience ||
                                 std::count(audiences.begin(), audiences.end(), Json(settings.audience)) != 0;
   if (!for_us) return Unexpected{"the token's aud is not security.jwt.audience"};
+  // ACLs may deny something to a role, so a user is not admitted without all of them.
+  if (!settings.roles_claim.empty() && lacks_roles(claims, settings.roles_claim))
+    return Unexpected{"the token omits the user's groups, as an issuer does when there are too many"};
 
   Principal principal{.name = text_claim(claims, settings.user_claim),
                       .expires_ms = static_cast<std::int64_t>(std::min(expires_ms, 1e15))};

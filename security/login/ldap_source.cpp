@@ -2,6 +2,7 @@
 //
 // OpenLDAP's client brings a second TLS library and ten others along, which would cost every start and every `braid`
 // command. So it is loaded when a directory is first asked.
+#include <fmt/format.h>
 #include <ldap.h>
 #include <sys/time.h>
 
@@ -9,6 +10,7 @@
 #include <set>
 #include <vector>
 
+#include "config/units.hpp"
 #include "model/ca_certificates.hpp"
 #include "model/shared_library.hpp"
 #include "security/login/cutoff.hpp"
@@ -106,8 +108,20 @@ struct Failure {
 };
 
 struct Entry {
-  std::string dn, name, group_number;
+  std::string dn, name = {}, group_number = {};
+  std::string sid = {}, primary_group = {};  ///< Active Directory's objectSid, in binary, and primaryGroupID.
 };
+
+/// Active Directory lists no user among the members of its primary group. That group's SID is the user's, with
+/// primaryGroupID as its last 32 bits, in little-endian order.
+std::string primary_group_condition(const Entry& user) {
+  const auto number = parse_integer(user.primary_group);
+  if (!number || user.sid.size() < 4) return {};
+  std::string sid = user.sid.substr(0, user.sid.size() - 4), condition = "(objectSid=";
+  for (int shift = 0; shift < 32; shift += 8) sid += static_cast<char>(*number >> shift);
+  for (const char byte : sid) condition += fmt::format("\\{:02x}", static_cast<unsigned char>(byte));
+  return condition + ')';
+}
 
 std::string with_user(std::string text, const std::string& user) {
   for (std::size_t at = 0; (at = text.find("%u", at)) != std::string::npos; at += user.size())
@@ -187,18 +201,19 @@ class Login {
   }
 
   std::vector<Entry> search(const std::string& base, int scope, const std::string& filter, const char* step) const {
-    char cn[] = "cn", gid[] = "gidNumber";
-    char* wanted[] = {cn, gid, nullptr};
+    char cn[] = "cn", gid[] = "gidNumber", sid[] = "objectSid", primary_group[] = "primaryGroupID";
+    char* wanted[] = {cn, gid, sid, primary_group, nullptr};
     LDAPMessage* found = nullptr;
     const int result = libldap().ldap_search_ext_s(directory_, base.c_str(), scope, filter.c_str(), wanted, 0, nullptr,
                                                    nullptr, nullptr, LDAP_NO_LIMIT, &found);
     const std::shared_ptr<LDAPMessage> owned(found, libldap().ldap_msgfree);
-    expect(result, step);
+    // A directory may hide a user's own entry from it.
+    if (result != LDAP_NO_SUCH_OBJECT || scope != LDAP_SCOPE_BASE) expect(result, step);
     std::vector<Entry> entries;
     for (LDAPMessage* it = libldap().ldap_first_entry(directory_, found); it;
          it = libldap().ldap_next_entry(directory_, it)) {
       const std::shared_ptr<char> dn(libldap().ldap_get_dn(directory_, it), libldap().ldap_memfree);
-      if (dn && *dn) entries.push_back({dn.get(), first_value(it, cn), first_value(it, gid)});
+      if (dn && *dn) entries.push_back({dn.get(), first_value(it, cn), first_value(it, gid), first_value(it, sid), first_value(it, primary_group)});
     }
     return entries;
   }
@@ -221,9 +236,9 @@ class Login {
   /// Active Directory binds "ada@corp.test" and "CORP\\ada", but its groups list DNs.
   Entry find_bound_user(const std::string& name) const {
     if (name.find('=') != std::string::npos) {
-      if (!settings_.ldap_posix_groups) return {name, {}, {}};
       const auto own = search(name, LDAP_SCOPE_BASE, "(objectClass=*)", "the search for the user");
       if (!own.empty()) return own.front();
+      if (!settings_.ldap_posix_groups) return {name};
     }
     const std::string domain = domain_of(settings_.ldap_groups_dn);
     auto found = find_user(domain, "(userPrincipalName=" + in_filter(name) + ")");
@@ -237,7 +252,7 @@ class Login {
   }
 
   Roles find_roles(const Entry& user) const {
-    std::string conditions = listing(user.dn);
+    std::string conditions = listing(user.dn) + primary_group_condition(user);
     if (settings_.ldap_posix_groups) {
       conditions += "(memberUid=" + user_ + ")";
       if (!user.group_number.empty())

@@ -28,6 +28,10 @@ Verdict accepted(Principal principal, const Accounts& accounts) {
   return {Verdict::Is::accepted, {}, complete(std::move(principal), accounts)};
 }
 
+Verdict accepted_with(Credential credential, std::string name, const Accounts& accounts) {
+  return accepted({.name = std::move(name), .credential = credential}, accounts);
+}
+
 const Password* password_of(std::string_view name, const Accounts& accounts) {
   const User* user = accounts.find_user(name);
   return user && user->password.is_set() ? &user->password : nullptr;
@@ -103,9 +107,9 @@ std::optional<Verdict> Verifier::recall(const Question& question) {
       return accepted({claim.user}, *accounts);
     case Claim::By::signature:
       return claim.secret.empty() ? refused("wrong signature, or the user has no secret key")
-                                  : accepted({claim.user}, *accounts);
+                                  : accepted_with(Credential::secret_key, claim.user, *accounts);
     case Claim::By::scram:
-      return password && password->stamp() == claim.secret ? accepted({claim.user}, *accounts)
+      return password && password->stamp() == claim.secret ? accepted_with(Credential::password, claim.user, *accounts)
                                                            : refused("the password has changed meanwhile");
     case Claim::By::session: {
       const auto session = sessions_.find(claim.secret);
@@ -119,13 +123,13 @@ std::optional<Verdict> Verifier::recall(const Question& question) {
       break;
   }
   if (const auto owner = owner_of_token(claim.secret, *accounts); owner && (claim.user.empty() || claim.user == owner))
-    return accepted({*owner}, *accounts);
+    return accepted_with(Credential::token, *owner, *accounts);
   if (is_jwt(claim)) return std::nullopt;
   if (claim.by == Claim::By::token) return refused("no such token");
   if (claim.secret.empty() || !is_valid_name(claim.user))
     return refused("the password is missing, or the user name is invalid");
   const auto known = passwords_.find(both_of(claim));
-  if (known && password && known->stamp == password->stamp()) return accepted({claim.user}, *accounts);
+  if (known && password && known->stamp == password->stamp()) return accepted_with(Credential::password, claim.user, *accounts);
   if (known && !password && is_of_source(*known, settings_.sources) &&
       is_within(settings_.sources.cache_ms, known->since_ms, now_ms))
     return vouched(known->principal, *accounts);
@@ -148,7 +152,7 @@ std::optional<Verdict> Verifier::compute(const Question& question) {
     stretch(Hash::sha256, claim.secret, claim.user, settings_.scram_iterations);
   if (!password) return has_sources() ? std::nullopt : std::optional(refused("no such user, or it has no password"));
   if (!password->matches(claim.secret)) return refused("wrong password");
-  Verdict verdict = accepted({claim.user}, *accounts);
+  Verdict verdict = accepted_with(Credential::password, claim.user, *accounts);
   if (!password->foreign_hash.empty()) verdict.keys = Password::of(claim.secret, settings_.scram_iterations);
   passwords_.put(both_of(claim), {{}, now_ms, (verdict.keys ? *verdict.keys : *password).stamp()});
   return verdict;

@@ -55,7 +55,7 @@ Outcome<std::string> put_rabbitmq_user(Accounts& accounts, std::string_view name
   if (body.find("tags")) user->roles = read_roles(body.find("tags"));
   if (const std::string password = body.text("password"); !password.empty()) {
     if (const std::string problem = secret_problem(password); !problem.empty()) return Unexpected{"password: " + problem};
-    user->password = Password::of(password, iterations);
+    user->set_password(password, iterations);
   } else if (!body.find("braid") && (body.find("password_hash") || body.find("password"))) {
     const auto hash = hash_of(body);
     if (!hash) return Unexpected{"'password_hash' does not match 'hashing_algorithm'"};

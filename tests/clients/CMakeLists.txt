@@ -434,6 +434,8 @@ foreach(part Opening Version010 Upgrade UpgradeOf010)
     MODULES released_data_test.${part})
   set_tests_properties("clients: python released data ${part}" PROPERTIES RESOURCE_LOCK addresses_of_fixtures)
 endforeach()
+braid_python_suite(revocation PACKAGES ${CMAKE_CURRENT_SOURCE_DIR}:${BRAID_CLIENTS_CACHE}/python/packages
+  MODULES revocation_test)
 braid_python_suite("allow unauthenticated" PACKAGES ${CMAKE_CURRENT_SOURCE_DIR} MODULES allow_unauthenticated_test)
 
 # The code of the quick start, and the README's first five minutes.

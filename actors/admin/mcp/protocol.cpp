@@ -13,6 +13,8 @@ namespace {
 constexpr std::string_view kStatelessVersion = "2026-07-28";
 /// The newest is first.
 constexpr std::array<std::string_view, 3> kHandshakeVersions{"2025-11-25", "2025-06-18", "2025-03-26"};
+constexpr std::string_view kBatchVersion = kHandshakeVersions.back();
+constexpr std::size_t kMaxBatchMessages = 32;
 constexpr std::string_view kVersionKey = "io.modelcontextprotocol/protocolVersion",
                            kCapabilitiesKey = "io.modelcontextprotocol/clientCapabilities";
 
@@ -112,28 +114,40 @@ FoundRoute find_mcp_route(const http::RequestHead& head) {
   return refused;
 }
 
-std::variant<AdminResponse, ToolCall> take_message(const http::RequestHead& head, std::string_view body,
-                                                   const McpSettings& settings) {
-  const auto message = parse_json(body);
-  if (!message) return rpc_error({}, kParseError, "the body is not JSON: " + message.error());
-  const std::string method = message->text("method");
-  const Json* const id = message->find("id");
-  if (message->text("jsonrpc") != "2.0" || method.empty() ||
+Result<Messages, AdminResponse> read_messages(const http::RequestHead& head, std::string_view body) {
+  auto parsed = parse_json(body);
+  if (!parsed) return Unexpected{rpc_error({}, kParseError, "the body is not JSON: " + parsed.error())};
+  const auto* const batch = parsed->get<Json::Array>();
+  if (!batch) return Messages{Json::Array(1, *parsed)};
+  // The header came with the version that removed batches.
+  if (const auto named = head.field("mcp-protocol-version"); !named.empty() && named != kBatchVersion)
+    return Unexpected{rpc_error({}, kInvalidRequest, "this version of the protocol has no batches")};
+  if (batch->empty() || batch->size() > kMaxBatchMessages)
+    return Unexpected{
+        rpc_error({}, kInvalidRequest, "a batch has 1 to " + std::to_string(kMaxBatchMessages) + " messages")};
+  return Messages{*batch, true};
+}
+
+std::variant<AdminResponse, ToolCall> take_message(const http::RequestHead& head, const Json& message,
+                                                   const McpSettings& settings, const security::Rights& rights) {
+  const std::string method = message.text("method");
+  const Json* const id = message.find("id");
+  if (message.text("jsonrpc") != "2.0" || method.empty() ||
       (id && !id->get<std::string>() && !id->get<std::int64_t>()))
     return rpc_error({}, kInvalidRequest, "expected one JSON-RPC 2.0 request or notification");
   if (!id) return AdminResponse{202, {}, {}};
 
-  const Json params = message->find("params") ? *message->find("params") : Json();
+  const Json params = message.find("params") ? *message.find("params") : Json();
   const std::string_view in_header = head.field("mcp-protocol-version");
   const bool is_stateless = (params.find("_meta") && params.find("_meta")->find(kVersionKey)) ||
                             (!in_header.empty() && std::ranges::count(kHandshakeVersions, in_header) == 0);
   const Envelope envelope{*id, is_stateless && method != "initialize"};
-  if (auto refusal = envelope.is_stateless ? check_stateless(head, *message, params, envelope) : std::nullopt)
+  if (auto refusal = envelope.is_stateless ? check_stateless(head, message, params, envelope) : std::nullopt)
     return std::move(*refusal);
 
   const Json capabilities = Json::Object{{"tools", Json::Object{}}};
   if (method == "tools/call") return call_tool(params, envelope, settings.allow_writes);
-  if (method == "tools/list") return rpc_result(envelope, {{"tools", list_tools(settings.allow_writes)}}, true);
+  if (method == "tools/list") return rpc_result(envelope, {{"tools", list_tools(settings.allow_writes, rights)}}, true);
   if (method == "ping" && !envelope.is_stateless) return rpc_result(envelope, {});
   if (method == "server/discover" && envelope.is_stateless)
     return rpc_result(
@@ -147,6 +161,19 @@ std::variant<AdminResponse, ToolCall> take_message(const http::RequestHead& head
                      {"capabilities", capabilities},
                      {"serverInfo", server_info()},
                      {"instructions", kInstructions}});
+}
+
+AdminResponse to_batch_result(std::vector<AdminResponse> answers) {
+  std::erase_if(answers, [](const AdminResponse& each) { return each.status == 202; });
+  if (answers.empty()) return {202, {}, {}};
+  return made_elsewhere([answers = std::move(answers)] {
+    Json::Array bodies;
+    for (AdminResponse each : answers) {
+      if (const auto make_body = each.make_body) make_body(each);
+      bodies.push_back(std::move(each.body));
+    }
+    return bodies;
+  });
 }
 
 AdminResponse to_tool_result(AdminResponse of_route, Envelope envelope, std::size_t max_bytes) {

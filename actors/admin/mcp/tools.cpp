@@ -63,6 +63,27 @@ const Tool* find_tool(std::string_view name) {
   return found == std::end(kTools) ? nullptr : found;
 }
 
+/// The routes of these tools need only a log-in, and then check this on what the call names.
+struct InnerNeed {
+  std::string_view tool;
+  Verb verb;
+  Kind kind;
+};
+constexpr InnerNeed kInnerNeeds[] = {{"describe_group", Verb::describe, Kind::group},
+                                     {"reset_offsets", Verb::read, Kind::group},
+                                     {"peek_queue", Verb::read, Kind::queue},
+                                     {"redrive_queue", Verb::read, Kind::queue},
+                                     {"produce", Verb::write, Kind::topic}};
+
+bool may_use(const Tool& tool, const security::Rights& rights) {
+  const auto* const inner = std::ranges::find(kInnerNeeds, tool.name, &InnerNeed::tool);
+  if (inner != std::end(kInnerNeeds)) return rights.has_any_anywhere(inner->verb, inner->kind);
+  const Need need = find_route(tool.method, tool.path).route->need;
+  if (need.of == Need::Of::cluster)
+    return rights.decide(need.verb, kCluster) || (need.admits_tenant_administrator && rights.administers_tenant());
+  return need.of < Need::Of::cluster || rights.has_any_anywhere(need.verb, Kind::topic);
+}
+
 FoundCall describe(const Tool& tool) {
   const FoundCall call = find_call(tool.method, tool.path);
   return call.text ? call : FoundCall{{}, tool.path, &tool.own_text};
@@ -120,10 +141,10 @@ std::string text_of_argument(const Json& value) {
 
 }  // namespace
 
-Json::Array list_tools(bool allows_writes) {
+Json::Array list_tools(bool allows_writes, const security::Rights& rights) {
   Json::Array tools;
   for (const Tool& tool : kTools) {
-    if (tool.writes && !allows_writes) continue;
+    if ((tool.writes && !allows_writes) || !may_use(tool, rights)) continue;
     const FoundCall call = describe(tool);
     const std::string description = fmt::format("{}.{}{}{}", call.text->summary, tool.advice.empty() ? "" : " ",
                                                 tool.advice, tool.advice.empty() ? "" : ".");

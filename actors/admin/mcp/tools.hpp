@@ -11,6 +11,7 @@
 
 #include "config/json.hpp"
 #include "model/result.hpp"
+#include "security/rights.hpp"
 
 namespace braid::mcp {
 
@@ -20,8 +21,8 @@ struct RouteCall {
   std::string body = {};
 };
 
-/// Returns the tools as `tools/list` describes them.
-Json::Array list_tools(bool allows_writes);
+/// Returns the tools that these rights can use on something, as `tools/list` describes them.
+Json::Array list_tools(bool allows_writes, const security::Rights& rights);
 
 bool has_tool(std::string_view name, bool allows_writes);
 

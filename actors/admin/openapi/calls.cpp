@@ -73,7 +73,8 @@ constexpr NamedShape kNamedShapes[] = {
      "{name:text vhost:text type:'classic'|'quorum'|'stream' durable:bool auto_delete:bool exclusive:bool "
      "arguments:object effective_policy_definition:object node:text state:text messages?:int messages_ready?:int "
      "messages_unacknowledged?:int message_bytes_ready?:int consumers?:int arrived?:int message_bytes?:int "
-     "policy?:text operator_policy?:text message_stats?:{publish:int publish_details:{rate:number} deliver_get:int "
+     "messages_details?:{rate:number} messages_ready_details?:{rate:number} "
+     "messages_unacknowledged_details?:{rate:number} policy?:text operator_policy?:text message_stats?:{publish:int publish_details:{rate:number} deliver_get:int "
      "deliver_get_details:{rate:number} redeliver:int redeliver_details:{rate:number} ack:int "
      "ack_details:{rate:number}} "
      "dead_letter_exchange?:text topic?:text}",
@@ -141,6 +142,7 @@ constexpr NamedShape kNamedShapes[] = {
 
 constexpr std::pair<std::string_view, std::string_view> kMeanings[] = {
     {"after", "The cursor: the value of next in the previous page"},
+    {"keep_connections", "Connections that were opened with the previous password, token or key stay open"},
     {"limit", "Maximum number of items"},
     {"search", "Text that the name must contain"},
     {"prefix", "A prefix of the name"},
@@ -170,6 +172,9 @@ constexpr std::string_view kTaggedPaths[] = {
     "/api/vhosts/*",    "/api/policies/*/*", "/api/operator-policies/*/*"};
 
 constexpr CallText kNodeCalls[] = {
+    {"GET /.well-known/oauth-protected-resource /.well-known/oauth-protected-resource/mcp",
+     "The issuers of the tokens that the MCP endpoint accepts",
+     "{resource:text resource_name:text authorization_servers:[text] bearer_methods_supported:[text]}"},
     {"GET /api/v1/overview", "The totals of the cluster, and the health, memory and disk of the node that answers",
      "{version:text cluster_id:text node:int time:int uptime_seconds:int healthy:bool problems:[text] "
      "damaged_ranges:int "
@@ -325,7 +330,7 @@ constexpr CallText kAccessCalls[] = {
     {"POST /api/v1/session", "Logs in, and sets a session cookie", "{user:text}", "", "", "201"},
     {"DELETE /api/v1/session", "Logs out"},
     {"POST /api/v1/session/password",
-     "Changes the password of the current user, who must authenticate with the present one", "{user:text}", "",
+     "Changes the password of the current user, who must authenticate with the present one", "{user:text}", "{keep_connections?:bool}",
      "{password:text}"},
     {"GET /api/v1/quotas", "A page of quotas. A name of null stands for all who have no quota of their own",
      "{quotas:[{of:map(text|null) limits:map(number)}] ..Page}", "{limit?:int(1..1000) after?:text search?:text}"},
@@ -337,13 +342,13 @@ constexpr CallText kAccessCalls[] = {
     {"GET /api/v1/users/{user}", "A user", "User"},
     {"POST /api/v1/users", "Creates a user", "User", "",
      "{name:text password?:text|null roles?:[text] tenant?:text disabled?:bool}", "201"},
-    {"PATCH /api/v1/users/{user}", "Changes the given fields of a user", "User", "",
+    {"PATCH /api/v1/users/{user}", "Changes the given fields of a user", "User", "{keep_connections?:bool}",
      "{password?:text|null roles?:[text] tenant?:text disabled?:bool}"},
     {"DELETE /api/v1/users/{user}", "Deletes a user and its ACLs", "{deleted:text}"},
-    {"POST /api/v1/users/{user}/token", "Creates a new token for a user", "{token:text}"},
+    {"POST /api/v1/users/{user}/token", "Creates a new token for a user", "{token:text}", "{keep_connections?:bool}"},
     {"DELETE /api/v1/users/{user}/token", "Revokes a user's token", "{token:null}"},
     {"POST /api/v1/users/{user}/secret-key", "Sets or generates the key with which a user signs RocketMQ requests",
-     "{access_key:text secret_key:text}", "", "{secret_key?:text}"},
+     "{access_key:text secret_key:text}", "{keep_connections?:bool}", "{secret_key?:text}"},
     {"DELETE /api/v1/users/{user}/secret-key", "Revokes a user's secret key", "{access_key:text secret_key:null}"},
     {"GET /api/v1/rules", "A page of ACLs; an ACL's name is its subject, operation and resource",
      "{rules:[Rule] ..Page}", "{..Paging}"},
@@ -461,6 +466,8 @@ constexpr CallText kRabbitmqBrokerCalls[] = {
     {"GET /api/connections /api/vhosts/{vhost}/connections", "AMQP connections", "[object]|ListingPage", "{..Listing}"},
     {"GET /api/connections/{connection}", "A connection", "object", "{columns?:text}"},
     {"DELETE /api/connections/{connection}", "Closes a connection"},
+    {"GET /api/connections/username/{user}", "A user's AMQP connections", "[object]|ListingPage", "{..Listing}"},
+    {"DELETE /api/connections/username/{user}", "Closes a user's AMQP connections"},
     {"GET /api/channels /api/vhosts/{vhost}/channels /api/connections/{connection}/channels", "Channels",
      "[object]|ListingPage", "{..Listing}"},
     {"GET /api/channels/{channel}", "A channel", "object", "{columns?:text}"},

@@ -210,6 +210,19 @@ Json::Object message_stats_json(const QueueTraffic::Figures& traffic) {
   return stats;
 }
 
+Json::Object message_counts_json(std::uint64_t ready, std::uint64_t unacknowledged, const QueueTraffic::Figures& traffic) {
+  using enum QueueTraffic::Event;
+  const auto rate = [&](QueueTraffic::Event event) { return traffic[static_cast<std::size_t>(event)].per_second; };
+  const auto details = [](double growth) { return Json::Object{{"rate", Json::Value(growth)}}; };
+  const double first_deliveries = rate(delivered) - rate(redelivered);
+  return {{"messages", count_json(ready + unacknowledged)},
+          {"messages_details", details(rate(published) - rate(acknowledged))},
+          {"messages_ready", count_json(ready)},
+          {"messages_ready_details", details(rate(published) - first_deliveries)},
+          {"messages_unacknowledged", count_json(unacknowledged)},
+          {"messages_unacknowledged_details", details(first_deliveries - rate(acknowledged))}};
+}
+
 Json::Object queue_json(const QueueRow& row) {
   const amqp::QueueDefinition definition =
       amqp::QueueDefinition::decode(row.definition).value_or(amqp::QueueDefinition{});
@@ -231,11 +244,9 @@ Json::Object queue_json(const QueueRow& row) {
                       {"effective_policy_definition", policy_rules_json(rules)},
                       {"node", node_name(row.node)},
                       {"state", row.is_down ? "down" : "running"}};
+  if (!row.is_down) std::ranges::move(message_counts_json(ready, unacknowledged, traffic), std::back_inserter(object));
   if (!row.is_down)
-    object.insert(object.end(), {{"messages", count_json(ready + unacknowledged)},
-                                 {"messages_ready", count_json(ready)},
-                                 {"messages_unacknowledged", count_json(unacknowledged)},
-                                 {"message_bytes", count_json(ready_bytes + unacknowledged * row.average_bytes)},
+    object.insert(object.end(), {{"message_bytes", count_json(ready_bytes + unacknowledged * row.average_bytes)},
                                  {"message_bytes_ready", count_json(ready_bytes)},
                                  {"consumers", count_json(row.consumers)},
                                  {"arrived", count_json(row.arrived)},

@@ -17,23 +17,35 @@ namespace {
 /// Whose API this is; tools choose their calls by it.
 constexpr std::string_view kRabbitmqVersion = "4.1.0";
 
+QueueTraffic::Figures total_traffic(const QueueRows& queues) {
+  QueueTraffic::Figures sum{};
+  for (const QueueRow& row : queues)
+    for (std::size_t i = 0; i < (row.place.type == amqp::QueueType::stream ? 1 : sum.size()); ++i)
+      sum[i] = {sum[i].count + row.traffic[i].count, sum[i].per_second + row.traffic[i].per_second};
+  return sum;
+}
+
 Json::Object queue_totals(const QueueRows& queues) {
   std::uint64_t ready = 0, unacknowledged = 0;
   for (const QueueRow& row : queues) {
     ready += row.ready;
     unacknowledged += row.unacknowledged;
   }
-  return {{"messages", count_json(ready + unacknowledged)},
-          {"messages_ready", count_json(ready)},
-          {"messages_unacknowledged", count_json(unacknowledged)}};
+  return message_counts_json(ready, unacknowledged, total_traffic(queues));
+}
+
+Json::Array exchange_types() {
+  Json::Array types;
+  for (int type = 0; type <= static_cast<int>(amqp::ExchangeType::delayed); ++type) {
+    const std::string name(amqp::name_of(static_cast<amqp::ExchangeType>(type)));
+    types.push_back(Json::Object{{"name", name}, {"description", "AMQP " + name + " exchange"}, {"enabled", true}});
+  }
+  return types;
 }
 
 /// Rates are sums over the queues. So are the counters, unless the caller may see those of all nodes.
 Json::Object overall_stats(const QueueRows& queues, const LoopMetrics* nodes) {
-  QueueTraffic::Figures sum{};
-  for (const QueueRow& row : queues)
-    for (std::size_t i = 0; i < (row.place.type == amqp::QueueType::stream ? 1 : sum.size()); ++i)
-      sum[i] = {sum[i].count + row.traffic[i].count, sum[i].per_second + row.traffic[i].per_second};
+  QueueTraffic::Figures sum = total_traffic(queues);
   if (!nodes) return message_stats_json(sum);
   const std::array counts{nodes->amqp_published, nodes->amqp_delivered, nodes->amqp_redelivered,
                           nodes->amqp_acknowledged};
@@ -63,6 +75,7 @@ void show_overview(AdminCall& call, const LoopMetrics& all) {
           {"cluster_name", call.services.cluster_id},
           {"node", node_name(call.services)},
           {"rates_mode", "basic"},
+          {"exchange_types", exchange_types()},
           {"listeners", std::move(listeners)},
           {"object_totals", Json::Object{{"connections", count_json(all.amqp_connections)},
                                          {"channels", count_json(all.amqp_channels)},
@@ -190,14 +203,15 @@ struct ConnectionRows {
   }
 };
 
-/// Of the path's virtual host, connection or channel.
+/// Of the path's virtual host, user, connection or channel.
 void gather_connections(AdminCall& call, Part part, const std::function<void(std::shared_ptr<ConnectionRows>)>& then) {
   const auto found = call.share<ConnectionRows>();
   const bool of_vhost = !call.names.empty() && (call.path.starts_with("/api/vhosts") || part == Part::consumers);
+  const bool of_user = call.path.starts_with("/api/connections/username/");
   const bool sees_all = call.caller.may(Verb::describe, kCluster);
   const auto add = [=, rights = call.caller.rights(),
                     wanted = call.names.empty() ? std::nullopt : std::optional(call.names[0])](AmqpClient& facts) {
-    if (of_vhost && facts.vhost != wanted) return;
+    if ((of_vhost && facts.vhost != wanted) || (of_user && facts.user != wanted)) return;
     // RabbitMQ's tags show a user its own connections, and the consumers of its queues.
     const bool is_own = facts.user == rights.principal().name && facts.tenant == rights.principal().tenant;
     if (!sees_all && (part == Part::consumers ? !may_manage(rights, Verb::describe, facts.vhost) : !is_own)) return;
@@ -206,7 +220,7 @@ void gather_connections(AdminCall& call, Part part, const std::function<void(std
         return !rights.decide(Verb::describe, {Kind::queue, each.queue, facts.vhost});
       });
     const std::string name = connection_name(facts);
-    if (!of_vhost && wanted && wanted != name && !wanted->starts_with(name + " (")) return;
+    if (!of_vhost && !of_user && wanted && wanted != name && !wanted->starts_with(name + " (")) return;
     const AmqpClient& client = found->clients.emplace_back(std::move(facts));
     if (part == Part::connections) found->rows.push_back({&client, 0, name});
     for (std::size_t i = 0; part == Part::channels && i < client.channels.size(); ++i)
@@ -216,7 +230,7 @@ void gather_connections(AdminCall& call, Part part, const std::function<void(std
   };
   find_vhosts(call, of_vhost ? vhost_named(call) : std::nullopt, [=, &call](const std::vector<VhostRef>&) {
     walk_amqp_clients(call, part != Part::connections, add, [=, &call] {
-      if (!of_vhost && !call.names.empty() && found->clients.empty()) return call.fail(404, "not_found", {});
+      if (!of_vhost && !of_user && !call.names.empty() && found->clients.empty()) return call.fail(404, "not_found", {});
       if (call.count_memory(found->clients.size() * sizeof(AmqpClient) + found->rows.size() * 256)) then(found);
     });
   });
@@ -243,15 +257,27 @@ void show_part(AdminCall& call) {
   });
 }
 
-void close_connection(AdminCall& call) {
-  gather_connections(call, Part::connections, [&call](const std::shared_ptr<ConnectionRows>& found) {
-    if (found->rows[0].name != call.names[0]) return call.fail(404, "not_found", {});
-    const AmqpClient& client = found->clients[0];
+void close_all(AdminCall& call, const std::shared_ptr<ConnectionRows>& found) {
+  const auto close_one = [&call, found](std::size_t i, const AdminAgent::Then& next) {
+    const AmqpClient& client = found->clients[i];
     list_clients(call, {client.node}, {.id = client.id_in_cluster, .kicks = true},
-                 [&call, node = client.node](calls::ClientsListed&) {
-                   if (!call.unanswered.contains(node)) return call.answer(Json(), 204);
+                 [&call, next, node = client.node](calls::ClientsListed&) {
+                   if (!call.unanswered.contains(node)) return next();
                    call.fail(503, "unavailable", "the node that has the connection does not answer", "try again");
                  });
+  };
+  call.one_by_one(found->clients.size(), close_one, [&call] { call.answer(Json(), 204); });
+}
+
+void close_connection(AdminCall& call) {
+  gather_connections(call, Part::connections, [&call](const std::shared_ptr<ConnectionRows>& found) {
+    found->rows[0].name == call.names[0] ? close_all(call, found) : call.fail(404, "not_found", {});
+  });
+}
+
+void close_connections_of_user(AdminCall& call) {
+  gather_connections(call, Part::connections, [&call](const std::shared_ptr<ConnectionRows>& found) {
+    close_all(call, found);
   });
 }
 
@@ -269,6 +295,8 @@ constexpr AdminRoute kRabbitmqBrokerRoutes[] = {
     {"GET", "/api/vhosts/*/connections", kLookAtVhosts, task<list_parts<Part::connections>>},
     {"GET", "/api/connections/*", kLookAtVhosts, task<show_part<Part::connections>>},
     {"DELETE", "/api/connections/*", kAdminister, task<close_connection>},
+    {"GET", "/api/connections/username/*", kLookAtVhosts, task<list_parts<Part::connections>>},
+    {"DELETE", "/api/connections/username/*", kAdminister, task<close_connections_of_user>},
     {"GET", "/api/channels", kLookAtVhosts, task<list_parts<Part::channels>>},
     {"GET", "/api/vhosts/*/channels", kLookAtVhosts, task<list_parts<Part::channels>>},
     {"GET", "/api/connections/*/channels", kLookAtVhosts, task<list_parts<Part::channels>>},

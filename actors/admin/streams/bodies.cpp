@@ -3,12 +3,18 @@
 
 #include <fmt/format.h>
 
+#include <bit>
+
 #include "config/json.hpp"
+#include "config/units.hpp"
 #include "model/batch_walker.hpp"
 #include "security/crypto.hpp"
 
 namespace braid::streams {
 namespace {
+
+/// A character of UTF-8 has at most four bytes.
+constexpr std::size_t kMaxHeldBytes = 3;
 
 std::string_view without_json_blanks(std::string_view text) {
   constexpr std::string_view kBlanks = " \t\r\n";
@@ -81,7 +87,40 @@ std::string join_messages(std::span<const std::string_view> messages, Format for
   return body;
 }
 
-void add_data_event(std::string& out, std::string_view body, Format format, const Position& next) {
+std::string hold_back(std::string& text) {
+  std::size_t held = text.ends_with('\r') ? 1 : 0;
+  for (std::size_t count = 1; count <= std::min(kMaxHeldBytes, text.size()); ++count) {
+    // The first byte of a character has a leading 1 for each of its bytes, and the others have one.
+    const auto ones = static_cast<std::size_t>(std::countl_one(static_cast<unsigned char>(text[text.size() - count])));
+    if (ones > count && ones <= kMaxHeldBytes + 1) held = count;
+    if (ones != 1) break;
+  }
+  std::string end = text.substr(text.size() - held);
+  text.resize(text.size() - held);
+  return end;
+}
+
+std::string ClientOffset::text() const {
+  std::string text = position.value_or(Position{}).text();
+  for (const char byte : held_back) text += fmt::format("_{:03}", static_cast<unsigned char>(byte));
+  return text;
+}
+
+ClientOffset parse_offset(std::string_view text) {
+  constexpr std::size_t kCharactersOfByte = 4;
+  ClientOffset offset;
+  while (offset.held_back.size() < kMaxHeldBytes && text.size() > kCharactersOfByte &&
+         text[text.size() - kCharactersOfByte] == '_') {
+    const std::int64_t byte = parse_integer(text.substr(text.size() - kCharactersOfByte + 1)).value_or(-1);
+    if (byte < 0 || byte > 0xff) return {};
+    offset.held_back.insert(0, 1, static_cast<char>(byte));
+    text.remove_suffix(kCharactersOfByte);
+  }
+  offset.position = Position::parse(text);
+  return offset;
+}
+
+void add_data_event(std::string& out, std::string_view body, Format format, const ClientOffset& next) {
   const std::string encoded = format == Format::binary ? security::to_base64(body) : std::string();
   if (format == Format::binary) body = encoded;
   out += "event: data\n";
@@ -95,8 +134,8 @@ void add_data_event(std::string& out, std::string_view body, Format format, cons
   out.append("id:").append(next.text()).append("\n\n");
 }
 
-void add_control_event(std::string& out, const Position& next, const Info& info, std::int64_t cursor) {
-  const bool is_at_tail = next >= info.tail;
+void add_control_event(std::string& out, const ClientOffset& next, const Info& info, std::int64_t cursor) {
+  const bool is_at_tail = next.position >= info.tail;
   const std::string offset = next.text();
   out.append("event: control\ndata:{\"streamNextOffset\":\"").append(offset);
   if (is_at_tail && info.is_closed)

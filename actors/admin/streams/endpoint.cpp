@@ -3,6 +3,7 @@
 
 #include <fmt/format.h>
 
+#include "actors/admin/public_url.hpp"
 #include "actors/admin/streams/exchange.hpp"
 #include "actors/admin/streams/permissions.hpp"
 
@@ -28,8 +29,7 @@ Result<std::shared_ptr<Exchange>, std::string> make_exchange(Exchange::Context c
   const bool creates = head.method == "PUT";
   auto options = creates ? parse_create_options(head, context.name) : parse_append_options(head, !request.body.empty());
   if (!options) return Unexpected{options.error()};
-  const bool is_https = request.is_encrypted || (creates && head.field("x-forwarded-proto") == "https");
-  std::string url = creates ? fmt::format("http{}://{}{}", is_https ? "s" : "", head.field("host"), request.path) : "";
+  std::string url = creates ? public_url(head, request.is_encrypted, request.path) : "";
   return make_writing(std::move(context), creates ? Action::create : Action::append, std::move(*options),
                       std::move(request.body), std::move(url));
 }

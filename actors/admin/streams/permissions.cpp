@@ -45,7 +45,8 @@ std::string issue_read_token(const Caller& issuer, const Name& name, std::int64_
   const security::Principal& principal = issuer.principal();
   const std::string claims = to_url_base64(
       to_json(Json::Array{expires_ms, principal.name, principal.tenant, principal.serial, issuer.rights().from().text(),
-                          Json::Array(principal.roles.begin(), principal.roles.end())}));
+                          Json::Array(principal.roles.begin(), principal.roles.end()),
+ static_cast<std::int64_t>(principal.credential), principal.generation}));
   // A broker without authentication needs no token, and its tokens must be worthless once it has some.
   const std::string signature = issuer.is_unlimited() ? "unsigned" : sign_token(issuer, name, claims);
   return signature.empty() ? std::string() : fmt::format("{}{}.{}", kReadTokenPrefix, claims, signature);
@@ -72,15 +73,18 @@ std::optional<std::int64_t> enter_with_read_token(Caller& reader, std::string_vi
 
   const Json parsed = parse_json(security::from_base64(encoded).value_or("")).value_or({});
   const auto* const claims = parsed.get<Json::Array>();
-  constexpr std::size_t kClaims = 6;
+  constexpr std::size_t kClaims = 8;
   if (!claims || claims->size() != kClaims) return std::nullopt;
   const auto text_of = [](const Json& value) { return value.get<std::string>() ? *value.get<std::string>() : ""; };
   const auto* const expires_ms = (*claims)[0].get<std::int64_t>();
   const auto* const roles = (*claims)[5].get<Json::Array>();
   const auto address = security::AddressRange::parse(text_of((*claims)[4]));
-  if (!expires_ms || *expires_ms <= now_ms || !roles || !address) return std::nullopt;
+  const auto *const credential = (*claims)[6].get<std::int64_t>(), *const generation = (*claims)[7].get<std::int64_t>();
+  if (!expires_ms || *expires_ms <= now_ms || !roles || !address || !credential || !generation) return std::nullopt;
   // It gets no expiry, because that would start a timer, and the caller is yet to be moved.
   security::Principal principal{text_of((*claims)[1]), text_of((*claims)[2]), {}, text_of((*claims)[3])};
+  principal.credential = static_cast<security::Credential>(*credential);
+  principal.generation = *generation;
   for (const Json& role : *roles) principal.roles.insert(text_of(role));
   return reader.enter_as_vouched(principal, *address) ? std::optional(*expires_ms) : std::nullopt;
 }

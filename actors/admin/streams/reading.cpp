@@ -36,6 +36,7 @@ class Reading final : public Exchange {
   using Live = ReadOptions::Live;
   struct Rendered {
     Page page;
+    std::string held_back;  ///< Before the page, and after it once it is rendered.
     std::size_t messages = 0;
     std::string text = {};
   };
@@ -70,7 +71,7 @@ class Reading final : public Exchange {
       // The rights may have changed during the wait, or the stream may have been replaced.
       if (!allow(Verb::read, name_)) return;
       if (outlet_ && page.info.id != stream_id_) return fail(Status::not_found);
-      render(std::make_shared<Rendered>(Rendered{std::move(page)}));
+      render(std::make_shared<Rendered>(Rendered{std::move(page), options_.held_back}));
     });
   }
 
@@ -79,8 +80,14 @@ class Reading final : public Exchange {
       const Format format = format_of(it->page.info.config.content_type);
       const std::vector<std::string_view> values = values_of(it->page.batches);
       it->messages = values.size();
-      if (!as_event) it->text = join_messages(values, format);
-      if (as_event && !values.empty()) add_data_event(it->text, join_messages(values, format), format, it->page.next);
+      std::string body = join_messages(values, format);
+      if (format == Format::text) body.insert(0, it->held_back);
+      const bool is_at_end = it->page.info.is_closed && it->page.next >= it->page.info.tail;
+      it->held_back = as_event && format == Format::text && !is_at_end ? hold_back(body) : "";
+      if (!as_event)
+        it->text = std::move(body);
+      else if (format == Format::json ? !values.empty() : !body.empty())
+        add_data_event(it->text, body, format, {it->page.next, it->held_back});
       it->page.batches.clear();
     };
     work_on(it->page.bytes, work, [this, it] {
@@ -102,10 +109,10 @@ class Reading final : public Exchange {
     if (is_at_tail) response.fields += "Stream-Up-To-Date: true\r\n";
     if (options_.live == Live::long_poll && !is_at_end)
       response.fields += fmt::format("Stream-Cursor: {}\r\n", make_cursor());
-    if (options_.live == Live::long_poll && it.messages == 0) response.status = 204;
+    if (options_.live == Live::long_poll && it.messages == 0 && options_.held_back.empty()) response.status = 204;
     if (options_.from && response.status == 200) {
       response.cache_control = "private, no-cache";
-      response.tag = fmt::format("\"{}.{}:{}:{}{}\"", place_.placement().id.value, page.info.id, options_.from->text(),
+      response.tag = fmt::format("\"{}.{}:{}:{}{}\"", place_.placement().id.value, page.info.id, ClientOffset{options_.from, options_.held_back}.text(),
                                  page.next.text(),
                                  is_at_end    ? ":c"
                                  : is_at_tail ? ""
@@ -142,12 +149,13 @@ class Reading final : public Exchange {
     if (!outlet_) return;
     cursor_ = std::max(cursor_, next_cursor(std::nullopt, wall_ms(), 0));
     if (is_first || is_at_end || page.next != options_.from)
-      add_control_event(it.text, page.next, page.info, cursor_);
+      add_control_event(it.text, {page.next, it.held_back}, page.info, cursor_);
     else
       it.text = ":\n\n";  // Proxies end a connection that is silent.
     outlet_->write(Bytes::copy(it.text));
     if (is_at_end) return outlet_->end(true);
     options_.from = page.next;
+    options_.held_back = it.held_back;
     options_.is_from_start = false;
     awaits_room_ = outlet_->is_full;
     if (!awaits_room_) read_next();

@@ -6,6 +6,7 @@
 #include <algorithm>
 
 #include "actors/admin/routes.hpp"
+#include "actors/admin/streams/bodies.hpp"
 #include "config/units.hpp"
 #include "model/utf8.hpp"
 #include "security/text.hpp"
@@ -60,7 +61,7 @@ Result<std::optional<ForkOptions>, std::string> parse_fork_options(const http::R
   auto source = parse_source_name(*path, name);
   if (!source) return invalid(source.error());
   ForkOptions fork{std::move(*source)};
-  if (offset) fork.position = *offset == "-1" ? Position{} : Position::parse(*offset);
+  if (offset) fork.position = *offset == "-1" ? Position{} : parse_offset(*offset).position;
   if (offset && !fork.position) return invalid("Stream-Fork-Offset is not an offset of this server");
   const auto number = parse_plain_number(sub_offset.value_or("0"));
   if (!number) return invalid("Stream-Fork-Sub-Offset must be a whole number from 0");
@@ -106,7 +107,9 @@ Result<ReadOptions, std::string> parse_read_options(const http::RequestHead& hea
   options.if_none_match = head.field("if-none-match");
   if (!offset || *offset == "-1") return options;
   options.is_from_start = false;
-  options.from = Position::parse(*offset);
+  ClientOffset parsed = parse_offset(*offset);
+  options.from = parsed.position;
+  options.held_back = std::move(parsed.held_back);
   if (!options.from && *offset != "now")
     return invalid("the offset must be -1, now, or one that this server has given");
   return options;

@@ -32,6 +32,7 @@ struct ReadOptions {
   bool is_from_start = true;                  ///< The client has asked for the start, and not for a position.
   std::optional<std::int64_t> cursor = {};
   std::string if_none_match = {};
+  std::string held_back = {};  ///< The bytes before `from` that the client has not got. See `hold_back`.
 };
 
 struct ForkOptions {

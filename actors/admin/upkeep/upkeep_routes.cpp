@@ -95,7 +95,7 @@ constexpr AdminRoute kUpkeepRoutes[] = {
     {"PATCH", "/api/v1/log", kAdminister, task_of_any_node<change_log_levels>, AdminRoute::Body::needed},
     {"GET", "/api/v1/log/lines", kAdminister, task_of_any_node<show_log_lines>},
     {"GET", "/api/v1/node/settings", kAdminister, task_of_any_node<show_node_settings>},
-    {"POST", "/api/v1/doctor", kAdminister, task_of_any_node<examine_node>, AdminRoute::Body::optional},
+    {"POST", "/api/v1/doctor", kLookAtCluster, task_of_any_node<examine_node>, AdminRoute::Body::optional},
 };
 
 }  // namespace

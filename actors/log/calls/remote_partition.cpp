@@ -307,14 +307,13 @@ caf::result<BatchesRead> RemotePartition::read(const ReadBatches& request) {
     --open_requests_;
     const Offset end = request.committed_only ? read.last_stable : read.high_watermark;
     read.parked = read.error == Errc::none && read.batches.empty() && !read.diverging && request.from >= end;
-    if (read.parked) park(request);
+    if (read.parked) park(request, request.committed_only && request.from < read.high_watermark);
     promise->deliver(std::move(read));
   });
   return later;
 }
 
-void RemotePartition::park(const ReadBatches& request) {
-  const bool committed_only = request.committed_only;
+void RemotePartition::park(const ReadBatches& request, bool committed_only) {
   parked_.insert_or_assign(request.park.id(), ParkedReader{request.park, request.token, request.from, committed_only});
   std::optional<Offset>& awaited = awaited_[committed_only];
   if (awaited && *awaited <= request.from) return;

@@ -68,7 +68,7 @@ class RemotePartition final : public Pinned<PartitionActor::base> {
   void answer(Waiting& waiting, const Appended& appended);
 
   caf::result<BatchesRead> read(const ReadBatches& request);
-  void park(const ReadBatches& request);
+  void park(const ReadBatches& request, bool committed_only);
   void wake(bool committed_only);
 
   void watch_idleness();

@@ -142,8 +142,10 @@ caf::result<BatchesRead> Partition::read_after_epoch(const ReadBatches& request)
 }
 
 void Partition::park(const ReadBatches& request) {
-  parked_.insert_or_assign(request.park.id(), ParkedReader{request.park, request.token, request.from,
-                                                           request.committed_only, loop().now_ms()});
+  // A reader at the very end is also woken by the first records of a transaction, which move the high watermark.
+  const bool awaits_commit = request.committed_only && request.from < readable_end(false);
+  parked_.insert_or_assign(request.park.id(),
+                           ParkedReader{request.park, request.token, request.from, awaits_commit, loop().now_ms()});
   if (parked_.size() > parked_before_next_look_) forget_ended_readers();
 }
 

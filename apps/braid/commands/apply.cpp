@@ -125,6 +125,7 @@ void apply_resources(Call& call) {
   fail_on_problems(call, manifest.problems);
 
   Target target(call.place());
+  target.keeps_connections = call.has("keep-connections");
   Inventory inventory(target.admin(), call.text("owner", "default"));
   const bool deletes = call.has("delete-messages");
   const Pruning pruning = !call.has("prune") ? Pruning::off : deletes ? Pruning::delete_messages : Pruning::keep_messages;

@@ -27,6 +27,10 @@ std::string read_password(const std::string& file) {
   return text;
 }
 
+static std::string with_rotation(const Call& call, const std::string& path) {
+  return with_query(path, "keep_connections", call.has("keep-connections") ? "true" : "");
+}
+
 void user_put(Call& call) {
   call.exclude("no-password", "password-file");
   call.exclude("no-roles", "role");
@@ -44,7 +48,7 @@ void user_put(Call& call) {
   if (const auto roles = call.all("role"); !roles.empty() || call.has("no-roles"))
     body.emplace_back("roles", Json::Array(roles.begin(), roles.end()));
   if (call.has("tenant") || call.has("no-tenant")) body.emplace_back("tenant", call.text("tenant"));
-  call.say(call.ask(is_new ? "POST" : "PATCH", is_new ? api_users : path_of_user(call), body),
+  call.say(call.ask(is_new ? "POST" : "PATCH", is_new ? api_users : with_rotation(call, path_of_user(call)), body),
            (is_new ? "created user " : "changed user ") + call.operands[0]);
 }
 
@@ -82,12 +86,13 @@ void user_disconnect(Call& call) {
 
 void user_password(Call& call) {
   const Json answer =
-      call.ask("POST", "/api/v1/session/password", Json::Object{{"password", read_password(call.operands[0])}});
+      call.ask("POST", with_rotation(call, "/api/v1/session/password"), Json::Object{{"password", read_password(call.operands[0])}});
   call.say(answer, "changed the password of " + answer.text("user"));
 }
 
 void user_secret_key(Call& call) {
-  const std::string path = path_of_user(call) + "/secret-key";
+  call.exclude("revoke", "keep-connections");
+  const std::string path = with_rotation(call, path_of_user(call) + "/secret-key");
   if (call.has("revoke") && call.has("from-file")) fail_usage("--revoke and --from-file cannot be combined");
   if (call.has("revoke")) return call.say(call.ask("DELETE", path), "revoked the secret key of " + call.operands[0]);
   Json::Object body;
@@ -97,7 +102,8 @@ void user_secret_key(Call& call) {
 }
 
 void user_token(Call& call) {
-  const Json answer = call.ask(call.has("revoke") ? "DELETE" : "POST", path_of_user(call) + "/token");
+  call.exclude("revoke", "keep-connections");
+  const Json answer = call.ask(call.has("revoke") ? "DELETE" : "POST", with_rotation(call, path_of_user(call) + "/token"));
   call.say(answer, call.has("revoke") ? "revoked the token of " + call.operands[0] : answer.text("token"));
 }
 

@@ -71,11 +71,12 @@ class SharedSettingKind final : public Kind {
     const Json& written = member_of(given, "value");
     if (written == Json()) throw Invalid{"", setting_name + ": expected a value"};
     const Setting* const setting = find_setting(setting_name);
+    // An export of 0.1.0 has placeholders, which `check` accepts if they stand for what the broker has.
+    if (written == Json(kSecretPlaceholder)) return {make(given)};
     const Json value = setting && setting->is_shared ? with_references_read(*setting, written, read) : written;
     const auto parsed = parse_shared_setting(setting_name, scalar_text(value).value_or(to_json(value)));
     if (!parsed && value != written) throw Invalid{setting_name, "what it refers to is not " + expectation(*setting)};
     if (!parsed) throw Invalid{"", parsed.error()};
-    // An export of 0.1.0 has placeholders, which `check` accepts if they stand for what the broker has.
     const std::string whole = shared_setting_text(*setting, *parsed), shown = shown_value(*setting, *parsed);
     if (const std::string problem = setting_value_problem(*setting, *parsed); !problem.empty() && !hides_secret(whole))
       throw Invalid{setting_name, problem};

@@ -13,6 +13,8 @@ class Target {
  public:
   explicit Target(const Place& place) : place_(place), admin_(place) {}
 
+  bool keeps_connections = false;  ///< Whether those stay open that a changed password has opened.
+
   const Place& place() const { return place_; }
   AdminClient& admin() { return admin_; }
   /// Quotas have no HTTP requests, so they use the Kafka port.

@@ -157,14 +157,14 @@ class WithoutLogin(SecuredCase):
         self.rules("deny * all topic:secret")
         eventually(lambda: any("warning" in line and "ACL" in line for line in self.broker.text().splitlines()))
 
-    def test_sessions_of_an_existing_directory_have_no_owner(self):
+    def test_sessions_have_owners_also_if_there_were_users_before_a_login_was_required(self):
         self.start()
         for name in ("ada", "bob"):
             self.user(name)
         self.user("admin", roles=["administrator"])
         self.assertEqual(self.broker.stop(), 0)
         self.start("security.authentication=required")
-        for name, is_resumed in (("ada", False), ("bob", True)):
+        for name, code, is_resumed in (("ada", 0, False), ("bob", NOT_AUTHORIZED, False), ("ada", 0, True)):
             device = Device(self.broker.ports["mqtt"], name, "pump", persistent=True)
             device.close()
-            self.assertEqual((device.code, device.is_resumed), (0, is_resumed))
+            self.assertEqual((device.code, device.is_resumed), (code, is_resumed))

@@ -185,6 +185,10 @@ class Secrets(ApplyCase):
         self.assertEqual(self.sh("braid export settings"),
                          "# The setting security.jwt.secret is omitted, because it has a secret.\n")
 
+    def test_an_empty_list_is_no_secret(self):
+        self.sh("braid settings set security.jwt.issuers '[]'")
+        self.assertEqual(self.sh("braid export settings"), "")
+
     def test_a_placeholder_in_an_old_export_is_no_value(self):
         text = "settings: {security.jwt.secret: (secret)}"
         self.assertIn("in place of a secret", self.apply(text, code=1))

@@ -81,7 +81,27 @@ memberUid: bob
 dn: cn=primary,ou=groups,dc=corp
 objectClass: posixGroup
 gidNumber: 70
+
+dn: cn=Cy,ou=north,dc=corp
+objectClass: inetOrgPerson
+objectClass: extensibleObject
+sn: x
+uid: cy
+userPassword: theirs
+objectSid:: AQUAAAAAAAUVAAAAKlwAKAIAAAADAAAAUQQAAA==
+primaryGroupID: 513
+
+dn: cn=primary,cn=primary,ou=groups,dc=corp
+objectClass: device
+objectClass: extensibleObject
+objectSid:: AQUAAAAAAAUVAAAAKlwAKAIAAAADAAAAAQIAAA==
 """
+# Two attributes of Active Directory, with their own identifiers.
+ATTRIBUTES = [
+    "attributetype ( 1.2.840.113556.1.4.146 NAME 'objectSid' EQUALITY octetStringMatch "
+    "SYNTAX 1.3.6.1.4.1.1466.115.121.1.40 )",
+    "attributetype ( 1.2.840.113556.1.4.98 NAME 'primaryGroupID' SYNTAX 1.3.6.1.4.1.1466.115.121.1.27 )",
+]
 
 
 class RolesCase(SecuredCase):
@@ -104,6 +124,7 @@ class Directories(RolesCase):
         here, identity, ports = self.broker.directory, self.authority.issue("directory", address=HOST), launch.Ports()
         self.addCleanup(ports.name.close)
         lines = [f"include /etc/ldap/schema/{name}.schema" for name in ("core", "cosine", "inetorgperson", "nis")]
+        lines += ATTRIBUTES
         if has_tls:
             lines += [
                 f"TLSCertificateFile {identity.certificate}",
@@ -147,6 +168,10 @@ class Directories(RolesCase):
     def test_by_default_only_direct_groups_are_roles(self):
         self.start_directory()
         self.assertEqual((self.roles_of("ada"), self.ask("bob", "theirs", "listed")[0]), (["direct"], 403))
+
+    def test_the_primary_group_of_active_directory_is_a_role(self):
+        self.start_directory()
+        self.assertEqual(self.roles_of("cy"), ["primary"])
 
     def test_a_wrong_service_password_is_logged_as_a_failure_of_the_directory(self):
         self.start_directory("bind_password=outdated")
@@ -226,6 +251,18 @@ class Issuers(RolesCase):
         self.assertEqual(self.roles_of(None, token_of(secret, "HS256", "shared", "listed")), ["outer", "listed"])
         self.assertEqual(self.roles_of(None, token_of(pem, "RS256", "file", "listed")), ["listed"])
         self.assertEqual(self.ask(None, token_of("t" * 32, "HS256", "shared", "direct"))[0], 401)
+
+    def test_a_token_that_omits_the_groups_is_refused(self):
+        secret = "s" * 40
+        self.start_with_roles(f"security.jwt.secret={secret}", "security.jwt.roles_claim=groups")
+        self.rules("allow * describe topic:direct")
+
+        def status_with(**claims):
+            return self.ask(None, jwt.encode({"sub": "ada", "exp": time.time() + 600, **claims}, secret, "HS256"))[0]
+
+        self.assertEqual([status_with(), status_with(groups=["a"]), status_with(_claim_names={"address": "src1"}),
+                          status_with(_claim_names={"groups": "src1"}), status_with(hasgroups=True)],
+                         [200, 200, 200, 401, 401])
 
     def test_keys_are_fetched_through_the_proxy_of_the_environment(self):
         key, issuer, tunnels = ed25519.Ed25519PrivateKey.generate(), "https://login.invalid/realm", []

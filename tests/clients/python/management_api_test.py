@@ -1,11 +1,14 @@
 # Braid, Apache-2.0.
 #
 # RabbitMQ's management API, as its tools use it.
+import functools
 import os
 import pathlib
 
+import pika
+
 from broker import HOST, eventually
-from secured import PASSWORD
+from secured import PASSWORD, PATIENCE_S
 from tenant_case import TenantCase
 from tls_case import run
 
@@ -46,6 +49,34 @@ class Management(TenantCase):
         self.assertEqual((queue["policy"], queue["messages"]), ("p", 9))
         self.assertAlmostEqual(queue["message_bytes"], 9500, delta=700)
         self.assertTrue(with_rates("/api/overview"))
+
+    def test_what_typed_clients_require_of_the_overview_a_queue_and_a_vhost(self):
+        channel = self.channel("admin")
+        channel.queue_declare("s1", durable=True)
+
+        def grows(path, *names):
+            for _ in range(3):
+                channel.basic_publish("", "s1", "x")
+            channel.basic_get("s1", auto_ack=True)
+            answer = self.admin("GET", path)
+            return functools.reduce(dict.get, names, answer)["messages_details"]["rate"] > 0 and answer
+
+        queue = eventually(lambda: grows("/api/queues/%2F/s1"), pause_s=0.2)
+        self.assertLess(queue["messages_details"]["rate"], queue["message_stats"]["publish_details"]["rate"])
+        overview = eventually(lambda: grows("/api/overview", "queue_totals"), pause_s=0.2)
+        self.assertLessEqual({"direct", "fanout", "topic", "headers"},
+                             {each["name"] for each in overview["exchange_types"]})
+        for vhost in (self.admin("GET", "/api/vhosts")[0], self.admin("GET", "/api/vhosts/%2F")):
+            self.assertEqual(vhost["cluster_state"], {"braid@1": "running"})
+
+    def test_the_connections_of_one_user_are_listed_and_closed(self):
+        own, others = self.channel("admin"), [self.channel("red"), self.channel("red")]
+        self.assertEqual([each["user"] for each in self.admin("GET", "/api/connections/username/red")], ["red"] * 2)
+        self.assertEqual(self.http("DELETE", "/api/connections/username/red")[0], 204)
+        for channel in others:
+            self.assertRaises(pika.exceptions.AMQPConnectionError, channel.connection.sleep, PATIENCE_S)
+        own.queue_declare("still-open")
+        eventually(lambda: self.admin("GET", "/api/connections/username/red") == [])
 
     def test_a_stream_shows_its_messages_and_follows_its_policies(self):
         self.topic("shared")

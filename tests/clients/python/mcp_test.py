@@ -7,7 +7,9 @@ import json
 import httpx2
 import jsonschema
 import mcp
+from mcp.client.auth import utils as oauth
 from mcp.client.streamable_http import streamable_http_client
+from mcp.shared.auth import ProtectedResourceMetadata
 
 from streams_case import JSON, StreamsCase, basic
 
@@ -32,8 +34,8 @@ class Current(StreamsCase):
 
         return asyncio.run(run())
 
-    def tools(self):
-        return {each.name: each for each in self.session(lambda client: client.list_tools()).tools}
+    def tools(self, user=None):
+        return {each.name: each for each in self.session(lambda client: client.list_tools(), user).tools}
 
     def result(self, tool, arguments=None, **options):
         return self.session(lambda client: client.call_tool(tool, arguments or {}), **options)
@@ -101,6 +103,19 @@ class Current(StreamsCase):
         ]:
             self.assertIn("ada may not", self.error(tool, arguments, user="ada"))
 
+    def test_a_user_is_offered_the_tools_that_it_may_use(self):
+        self.serve_secured("mcp.allow_writes=true")
+        self.user("ada", "read topic:open")
+        self.user("assistant", roles=["monitoring"])
+        of_anybody = {"health", "list_topics", "list_lag", "list_queues", "list_schemas"}
+        self.assertEqual(set(self.tools("ada")), of_anybody | {"describe_topic", "peek_topic", "get_schema"})
+        self.assertEqual(set(self.tools("admin")) - set(self.tools("assistant")),
+                         {"peek_topic", "peek_queue", "create_topic", "produce", "reset_offsets", "redrive_queue"})
+        self.assertTrue(self.data("doctor", user="assistant")["findings"])
+        message = {"topic": "plant/1", "payload": {"t": 35}}
+        self.assertIn("35", str(self.data("test_rule", {"text": RULE, "message": message}, user="assistant")))
+        self.admin("POST", "/ext/rules/v1/apply", {"text": RULE}, "assistant", 403)
+
     def test_it_only_reads_unless_a_setting_allows_more(self):
         self.serve()
         self.assertNotIn("create_topic", self.tools())
@@ -160,6 +175,30 @@ class Requests(StreamsCase):
         ]:
             self.assertEqual(self.post(ping, headers)[0], status, headers)
         self.assertEqual(self.http("GET", "/mcp", None, basic("admin")).status, 405)
+
+    def test_a_batch_of_the_oldest_version_is_answered_message_by_message(self):
+        self.serve()
+
+        def message(number, method, **params):
+            return {"jsonrpc": "2.0", "method": method, "params": params} | ({"id": number} if number else {})
+
+        batch = [message(1, "tools/call", name="list_topics"), message(None, "notifications/initialized"),
+                 message(2, "ping"), message(3, "tools/call", name="describe_topic", arguments={"topic": "none"}), 7]
+        answers = json.loads(self.http("POST", "/mcp", json.dumps(batch), JSON).body)
+        self.assertEqual([(each["id"], each.get("result", {}).get("isError"), "error" in each) for each in answers],
+                         [(1, False, False), (2, None, False), (3, True, False), (None, None, True)])
+        self.assertEqual(self.post(batch[1:2]), (202, None))
+        for refused, headers in [([], {}), (batch * 7, {}), (batch, {"MCP-Protocol-Version": "2025-06-18"})]:
+            self.assertEqual(self.post(refused, headers), (400, -32600))
+
+    def test_an_oauth_client_finds_the_issuer(self):
+        self.serve_secured("security.jwt.issuer=https://issuer.invalid", f"security.jwt.secret={'s' * 40}")
+        refusal = self.http("POST", "/mcp", "{}", JSON)
+        response = httpx2.Response(refusal.status, headers=refusal.headers.items())
+        url = oauth.extract_resource_metadata_from_www_auth(response)
+        found = ProtectedResourceMetadata.model_validate_json(httpx2.get(url, trust_env=False).text)
+        self.assertEqual((str(found.resource), [str(each).rstrip("/") for each in found.authorization_servers]),
+                         (f"http://{self.at.host}:{self.at.ports['http']}/mcp", ["https://issuer.invalid"]))
 
     def test_the_headers_must_agree_with_the_body(self):
         self.serve()

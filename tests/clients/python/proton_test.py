@@ -337,7 +337,7 @@ class Filters(ProtonCase):
     def test_a_stream_is_read_from_an_offset_and_through_filters(self):
         stream = self.queue(queue_type="stream")
         self.fill(stream, [Message(i, subject=f"order.{i % 2}", properties={"n": i, "city": "Köln" if i < 3 else "Rome"},
-                                   annotations={symbol("x-stream-filter-value"): "ab"[i % 2]} if i < 4 else None)
+                                   annotations={symbol("x-stream-filter-value"): ["a", "b", "a", "b", ""][i]} if i < 5 else None)
                            for i in range(600)])
         read = lambda **filters: drained(self.receiver(stream, filtered(**{"offset": "first"} | filters)))
         eventually(lambda: read(offset=ulong(599)), "all is in the topic")

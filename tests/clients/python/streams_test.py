@@ -7,6 +7,7 @@ import itertools
 import json
 import pathlib
 import re
+import socket
 import threading
 import time
 
@@ -14,6 +15,7 @@ import confluent_kafka
 
 from broker import eventually
 from streams_case import JSON, TEXT, StreamsCase, basic, events_of, producer
+from tls_case import PATIENCE_S
 
 CLOSED = {"Stream-Closed": "true"}
 SCHEMA_CHECK = {"confluent.value.schema.validation": "true", "schema.payload.format": "bare"}
@@ -392,3 +394,38 @@ class Cluster(StreamsCase):
             thread.join(60)
         self.assertEqual(received, {key: list(range(count)) for key, count in written.items()})
         self.assertEqual([json.loads(self.whole_text(f"chat/{key}")) for key in written], list(received.values()))
+
+
+class InBrowsersAndProxies(StreamsCase):
+    def test_what_users_have_written_is_never_a_page_of_the_console_s_origin(self):
+        self.serve()
+        for key, media_type in (("page", "text/html"), ("picture", "image/svg+xml")):
+            self.expect(201, "PUT", f"chat/{key}", "<form method=post></form>", {"Content-Type": media_type})
+            self.assertIn("; sandbox", self.expect(200, "GET", f"chat/{key}").headers["Content-Security-Policy"])
+        self.assertNotIn("sandbox", self.http("GET", "/").headers["Content-Security-Policy"])
+
+    def test_a_proxy_does_not_buffer_events_and_can_name_its_own_address(self):
+        self.serve()
+        forwarded = {"X-Forwarded-Proto": "https", "X-Forwarded-Host": "app.test", "X-Forwarded-Prefix": "/braid/"}
+        self.assertEqual(self.expect(201, "PUT", "chat/k", "Hello", TEXT | forwarded).headers["Location"],
+                         "https://app.test/braid/streams/chat/k")
+        with socket.create_connection((self.at.host, self.at.ports["http"]), PATIENCE_S) as connection:
+            connection.sendall(b"GET /streams/chat/k?offset=-1&live=sse HTTP/1.0\r\n\r\n")
+            self.assertIn(b"X-Accel-Buffering: no\r\n", iter(connection.makefile("rb").readline, b"\r\n"))
+
+    def test_events_have_whole_characters_wherever_a_message_ends_and_a_reader_resumes(self):
+        self.serve()
+        text, offsets = "a\u00e9\u20ac\U0001f600\r\nz", {}
+        self.expect(201, "PUT", "chat/k", None, TEXT)
+        events, got = self.follow("chat/k"), ""
+        next(events)
+        for byte in text.encode():
+            self.expect(204, "POST", "chat/k", bytes([byte]), TEXT)
+            while (event := next(events))[0] == "data":
+                got += event[1]
+            offsets[json.loads(event[1])["streamNextOffset"]] = got
+        self.assertEqual(got, text.replace("\r\n", "\n"))
+        self.assertEqual(list(offsets), sorted(offsets))
+        for offset, before in list(offsets.items())[:-1]:
+            self.assertEqual(before + next(self.follow("chat/k", f"offset={offset}"))[1], got)
+            self.assertEqual(before + self.whole_text("chat/k", offset=offset).replace("\r\n", "\n"), got)

@@ -2,6 +2,7 @@
 #
 # Transactions of the first generation, by librdkafka; what readers over MQTT and AMQP get of them; and its consumers
 # of KIP-848.
+import json
 import unittest
 
 import paho.mqtt.client as paho
@@ -63,6 +64,29 @@ class Transactions(unittest.TestCase):
                 expected += [f"{turn}-{i}"] * commits
         for consumer in (early, self.consumer(topic), self.consumer(topic, **{"max.partition.fetch.bytes": 200})):
             self.assertEqual(self.read_until(consumer, expected[-1]), expected)
+
+    def test_a_consumer_behind_an_open_transaction_is_told_the_high_watermark_with_each_fetch(self):
+        topic, producer, fetches = self.topic(), self.producer(), []
+        self.begin(producer, topic, "first")
+        producer.commit_transaction(30)
+
+        def note(text):
+            statistics = json.loads(text)
+            partition = statistics["topics"].get(topic, {}).get("partitions", {}).get("0", {})
+            fetches.append((sum(each["req"].get("Fetch", 0) for each in statistics["brokers"].values()),
+                            partition.get("hi_offset")))
+
+        consumer = self.consumer(topic, **{"stats_cb": note, "statistics.interval.ms": 20, "fetch.wait.max.ms": 20})
+        self.read_until(consumer, "first")
+        producer.begin_transaction()
+        for end in (3, 4):
+            producer.produce(topic, b"open", partition=0)
+            self.assertEqual(producer.flush(30), 0)
+            fetches.clear()
+            consumer.consume(1000, 0.1)
+            eventually(lambda: (consumer.poll(0.02), fetches and fetches[-1][0] > fetches[0][0] + 10)[1])
+            self.assertEqual(fetches[-1][1], end)
+        producer.abort_transaction(30)
 
     def test_a_producer_is_fenced_by_its_successor(self):
         topic, name = self.topic(), unique("id")
