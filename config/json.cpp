@@ -10,6 +10,7 @@
 #include <set>
 
 #include "config/yaml.hpp"
+#include "model/utf8.hpp"
 
 namespace braid {
 namespace {
@@ -219,7 +220,7 @@ std::string_view Json::type_name() const {
 }
 
 std::string_view without_json_padding(std::string_view text) {
-  if (text.starts_with("\xEF\xBB\xBF")) text.remove_prefix(3);
+  text = without_byte_order_mark(text);
   return text.substr(0, text.find_last_not_of('\0') + 1);
 }
 

@@ -13,6 +13,7 @@
 #include "config/suggest.hpp"
 #include "config/table.hpp"
 #include "config/yaml.hpp"
+#include "model/text_file.hpp"
 
 namespace braid {
 namespace {
@@ -357,8 +358,7 @@ class Loader {
       if (!sources_.read_file) return Unexpected{"the file '" + path + "' cannot be read here"};
       auto content = sources_.read_file(path);
       if (!content) return Unexpected{"cannot read '" + path + "': " + content.error()};
-      while (content->ends_with('\n') || content->ends_with('\r')) content->pop_back();
-      return std::move(*content);
+      return without_final_line_breaks(std::move(*content));
     }
     return Unexpected{std::string(expected)};
   }

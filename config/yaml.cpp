@@ -27,7 +27,8 @@ struct DiagnosticsDeleter {
 
 class Reader {
  public:
-  Reader(fy_parser* parser, fy_diag* diagnostics) : parser_(parser), diagnostics_(diagnostics) {}
+  Reader(std::string_view text, fy_parser* parser, fy_diag* diagnostics)
+ : text_(text), parser_(parser), diagnostics_(diagnostics) {}
 
   Result<YamlNode, YamlError> read() {
     YamlNode root;
@@ -93,14 +94,31 @@ class Reader {
         while (Event key = next()) {
           if (key->type == FYET_MAPPING_END) return true;
           if (!node(*key, into.keys.emplace_back(), depth + 1)) return false;
+          const bool has_wildcard = is_followed_by_wildcard(*key);
           Event value = next();
           if (!value) break;
           if (!node(*value, into.values.emplace_back(), depth + 1)) return false;
+          if (has_wildcard && into.values.back().kind == YamlNode::Kind::null && into.values.back().text.empty()) {
+            line_ = into.keys.back().line;
+            column_ = into.keys.back().column;
+            return fail("'#' begins a comment, so this key has no value; put the value in quotes");
+          }
         }
         return fail("the mapping is not closed");
       default:
         return fail("not expected here");
     }
+  }
+
+  /// MQTT's filters and AMQP's routing keys can begin with '#'. A comment that is meant as one has words after a blank.
+  bool is_followed_by_wildcard(fy_event& key) const {
+    const fy_mark* const end = fy_event_end_mark(&key);
+    std::string_view rest = end ? text_.substr(std::min(end->input_pos, text_.size())) : "";
+    rest.remove_prefix(std::min(rest.find_first_not_of("\"': \t"), rest.size()));
+    if (!rest.starts_with('#')) return false;
+    rest = rest.substr(1, rest.find_first_of("\r\n") - 1);
+    const std::size_t word = rest.find_first_not_of(" \t");
+    return word == 0 || word == std::string_view::npos || rest[word] == '#';
   }
 
   bool scalar(fy_event& event, YamlNode& into) {
@@ -146,6 +164,7 @@ class Reader {
     return std::nullopt;
   }
 
+  std::string_view text_;
   fy_parser* parser_;
   fy_diag* diagnostics_;
   int line_ = 1;
@@ -174,6 +193,7 @@ std::optional<YamlError> refuse_unreadable(std::string_view text) {
 }  // namespace
 
 Result<YamlNode, YamlError> parse_yaml(std::string_view text) {
+  text = without_byte_order_mark(text);
   if (auto error = refuse_unreadable(text)) return Unexpected{std::move(*error)};
   if (text.empty()) return YamlNode{};
   // Errors are collected, not printed: libfyaml writes to stderr by itself unless it is given a place for them.
@@ -192,7 +212,7 @@ Result<YamlNode, YamlError> parse_yaml(std::string_view text) {
   const std::unique_ptr<fy_parser, ParserDeleter> parser(fy_parser_create(&config));
   if (!parser || fy_parser_set_string(parser.get(), text.data(), text.size()) != 0)
     return Unexpected{YamlError{1, 1, "not readable as YAML"}};
-  return Reader(parser.get(), diagnostics.get()).read();
+  return Reader(text, parser.get(), diagnostics.get()).read();
 }
 
 }  // namespace braid

@@ -3,9 +3,10 @@
 
 #include <algorithm>
 #include <ctime>
-#include <fstream>
 #include <string_view>
 #include <utility>
+
+#include "model/text_file.hpp"
 
 namespace braid::objects {
 namespace {
@@ -25,11 +26,10 @@ std::int64_t boot_time_ms() {
 
 StoreResult<std::string> read_credential_file(const StoreExtras& extras, const std::string& path) {
   if (extras.read_file) return extras.read_file(path);
-  std::ifstream file(path, std::ios::binary);
-  std::string text(kMaxFileBytes, '\0');
-  text.resize(static_cast<std::size_t>(file.read(text.data(), std::ssize(text)).gcount()));
-  text.erase(text.find_last_not_of("\r\n") + 1);
-  if (!file.eof() || text.empty()) return Unexpected{StoreError{"'" + path + "' is empty, too long or cannot be read"}};
+  const auto content = read_text_file(path, kMaxFileBytes);
+  std::string text = without_final_line_breaks(content.value_or(""));
+  if (text.empty())
+    return Unexpected{StoreError{"'" + path + "' cannot be read: " + (content ? "it is empty" : content.error())}};
   return text;
 }
 

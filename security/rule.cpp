@@ -130,6 +130,19 @@ Json to_json_object(std::string_view subject, const Rule& rule) {
   return object;
 }
 
+std::string typing_error_in(const SubjectRule& it) {
+  const std::string& names = it.rule.names.text();
+  const bool is_regex = it.rule.names.form() == Pattern::Form::regex;
+  const std::string who = it.subject.substr(it.subject.find(':') + 1);
+  for (const std::string& name : {who, is_regex ? "" : names, it.rule.vhost, it.rule.exchange})
+    if (name.starts_with(' ') || name.ends_with(' ') || name.starts_with('\t') || name.ends_with('\t'))
+      return "'" + name + "' begins or ends with a blank";
+  const auto is_foreign = [](unsigned char c) { return c <= ' ' || c > '~' || c == ',' || c == '/' || c == '#'; };
+  if (it.rule.kind == Kind::topic && !is_regex && std::ranges::any_of(names, is_foreign))
+    return "no topic can have the name '" + names + "'";
+  return {};
+}
+
 Result<SubjectRule, std::string> read_rule(const Json& object) {
   const auto* members = object.get<Json::Object>();
   if (!members) return Unexpected{"an ACL must be an object"};

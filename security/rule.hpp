@@ -96,5 +96,7 @@ std::string to_string(std::string_view subject, const Rule& rule);
 Json to_json_object(std::string_view subject, const Rule& rule);
 /// Refuses what could never apply, a misspelt field too: a deny that is taken has to deny. The error is a sentence.
 Result<SubjectRule, std::string> read_rule(const Json& object);
+/// Returns why a new ACL cannot be meant as it is written, or an empty text. Such a deny would deny nothing.
+std::string typing_error_in(const SubjectRule& it);
 
 }  // namespace braid::security

@@ -247,6 +247,7 @@ void change_rules(AdminApi&, const AdminRequest& request, AdminAnswer reply) {
           for (const Json& each : body->items(adds ? "add" : "remove")) {
             const auto read = security::read_rule(each);
             if (!read) return invalid(read.error());
+            if (const std::string error = adds ? typing_error_in(*read) : ""; !error.empty()) return invalid(error);
             auto account = accounts.find(read->subject);
             // Before anything else, so that no answer tells which ACLs others have.
             if (!belongs_to(account ? *account : security::Account(), tenant))

@@ -15,6 +15,7 @@
 
 #include "config/units.hpp"
 #include "config/yaml.hpp"
+#include "config/yaml_boolean.hpp"
 #include "runtime/random.hpp"
 
 namespace braid::simulation {
@@ -47,7 +48,9 @@ inline std::int64_t duration_in(const YamlNode& node, std::int64_t least_ms = 0)
   return *ms;
 }
 inline std::size_t choice_in(const YamlNode& node, const Names& names) {
-  const auto found = std::ranges::find(names, text_in(node));
+  auto found = std::ranges::find(names, text_in(node));
+  if (const auto truth = parse_yaml_boolean(node.text); truth && found == names.end())
+    found = std::ranges::find(names, std::string_view(*truth ? "true" : "false"));
   expect(found != names.end(), node, fmt::format("one of {}; not '{}'", fmt::join(names, ", "), node.text));
   return static_cast<std::size_t>(found - names.begin());
 }

@@ -3,10 +3,11 @@
 
 #include <cerrno>
 #include <filesystem>
-#include <fstream>
 
 #include "codecs/tls/authority.hpp"
 #include "config/config_list.hpp"
+#include "model/text_file.hpp"
+#include "model/utf8.hpp"
 
 namespace braid::tls {
 namespace {
@@ -47,13 +48,10 @@ Result<PemFile, std::string> read_pem(const std::string& setting, const std::str
   // At a pipe the thread would wait for ever.
   if (std::error_code error; !std::filesystem::is_regular_file(path, error))
     return unreadable(error ? error.message() : "it is not a regular file");
-  std::ifstream in(path, std::ios::binary | std::ios::ate);
-  if (!in) return unreadable(std::generic_category().message(errno));
-  // Of what was opened: the path may lead to its replacement by now.
-  const auto size = static_cast<std::uintmax_t>(in.tellg());
-  if (size > kMaxPemBytes) return unreadable("it is larger than 16MiB");
-  file.text.resize(size);
-  if (!in.seekg(0).read(file.text.data(), static_cast<std::streamsize>(size))) return unreadable("it ends early");
+  // PEM allows any bytes between its blocks, and tools put names there in any encoding.
+  const auto bytes = read_file_bytes(path, kMaxPemBytes);
+  if (!bytes) return unreadable(bytes.error());
+  file.text = without_byte_order_mark(*bytes);
   return file;
 }
 

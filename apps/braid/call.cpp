@@ -2,11 +2,13 @@
 #include "apps/braid/call.hpp"
 
 #include <chrono>
-#include <fstream>
 #include <iostream>
+
+#include <strings.h>
 
 #include "apps/braid/contexts.hpp"
 #include "config/units.hpp"
+#include "model/text_file.hpp"
 
 namespace braid::cli {
 namespace {
@@ -138,14 +140,20 @@ void Call::show_list(const Json& answer, std::span<const Json> items, const Colu
 }
 
 std::string read_input(const std::string& file, std::size_t most_bytes) {
-  std::ifstream named;
-  if (file != "-") named.open(file, std::ios::binary);
-  std::istream& in = file == "-" ? std::cin : named;
-  std::string text;
-  for (char part[4096]; text.size() <= most_bytes && in.read(part, sizeof part).gcount() > 0;)
-    text.append(part, static_cast<std::size_t>(in.gcount()));
-  if (!in.eof()) fail("'" + file + "' cannot be read, or is larger than " + std::to_string(most_bytes >> 20) + "MiB");
-  return text;
+  auto bytes = file == "-" ? read_bytes(std::cin, most_bytes) : read_file_bytes(file, most_bytes);
+  if (!bytes) fail("'" + file + "' cannot be read: " + bytes.error());
+  return std::move(*bytes);
+}
+
+std::string read_text(const std::string& file, std::size_t most_bytes) {
+  auto text = decode_text(read_input(file, most_bytes));
+  if (!text) fail("'" + file + "': " + text.error());
+  return std::move(*text);
+}
+
+bool has_extension(const std::string& file, std::string_view extension) {
+  return file.size() >= extension.size() &&
+         ::strncasecmp(file.c_str() + file.size() - extension.size(), extension.data(), extension.size()) == 0;
 }
 
 std::string from_environment(const char* name) {

@@ -70,6 +70,10 @@ std::int64_t whole_number(std::string_view option, const std::string& text, std:
                           std::int64_t most = INT32_MAX);
 /// "-" is the standard input.
 std::string read_input(const std::string& file, std::size_t most_bytes = 16 << 20);
+/// Windows and macOS do not tell `.yaml` from `.YAML`.
+bool has_extension(const std::string& file, std::string_view extension);
+/// As `read_input`, for a text (model/text_file.hpp).
+std::string read_text(const std::string& file, std::size_t most_bytes = 16 << 20);
 /// Empty when it is not set.
 std::string from_environment(const char* name);
 

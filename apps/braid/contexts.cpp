@@ -20,7 +20,7 @@ Contexts Contexts::load() {
   Contexts contexts;
   const std::string path = contexts_directory() + "/contexts.json";
   if (::access(path.c_str(), F_OK) != 0) return contexts;
-  const auto stored = parse_json(read_input(path));
+  const auto stored = parse_json(read_text(path));
   if (!stored) fail(path + ": " + stored.error());
   for (const Json& each : stored->items("contexts")) {
     contexts.places[each.text("name")] = {each.text("broker"), each.text("ca"), each.text("certificate"),

@@ -2,9 +2,7 @@
 #include "connect/runtime/plan.hpp"
 
 #include <algorithm>
-#include <cstdio>
 #include <cstdlib>
-#include <cstring>
 #include <set>
 
 #include "codecs/mqtt/topic.hpp"
@@ -15,6 +13,7 @@
 #include "connect/driver/inbox.hpp"
 #include "connect/values/conversion.hpp"
 #include "model/names.hpp"
+#include "model/text_file.hpp"
 
 namespace braid::connect {
 namespace {
@@ -47,13 +46,9 @@ std::string read_reference(const std::string& reference) {
   if (secrets_folder.empty() || !name.starts_with(secrets_folder) || name.find("/../") != std::string::npos ||
       leads_out_of_secrets(name))
     throw Unavailable("'" + name + "' is not below the folder that the setting extensions.connect.secrets names");
-  std::string content(kMostSecretBytes, '\0');
-  const std::unique_ptr<std::FILE, int (*)(std::FILE*)> file(std::fopen(name.c_str(), "re"), std::fclose);
-  content.resize(file ? std::fread(content.data(), 1, content.size(), file.get()) : 0);
-  if (!file || std::ferror(file.get())) throw Unavailable("cannot read '" + name + "': " + std::strerror(errno));
-  if (content.size() == kMostSecretBytes) throw Unavailable("'" + name + "' is too long for a secret");
-  content.erase(content.find_last_not_of("\r\n") + 1);
-  return content;
+  auto content = read_text_file(name, kMostSecretBytes);
+  if (!content) throw Unavailable("cannot read '" + name + "': " + content.error());
+  return without_final_line_breaks(std::move(*content));
 }
 
 /// A pattern that yields this text.

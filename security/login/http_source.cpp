@@ -4,10 +4,10 @@
 #include <algorithm>
 #include <chrono>
 #include <filesystem>
-#include <fstream>
 #include <thread>
 
 #include "config/address.hpp"
+#include "model/text_file.hpp"
 #include "objects/http.hpp"
 #include "security/crypto.hpp"
 #include "security/login/http_post.hpp"
@@ -96,13 +96,10 @@ Result<std::string, std::string> fetch_document(const SourceSettings& settings, 
       url = answer->location;
     }
   }
-  std::error_code error;
-  const std::uintmax_t size = std::filesystem::file_size(place, error);
-  if (error) return Unexpected{error.message()};
-  std::string text(std::min<std::uintmax_t>(size, kMaxDocumentBytes), '\0');
-  if (!std::ifstream(place, std::ios::binary).read(text.data(), static_cast<std::streamsize>(text.size())))
-    return Unexpected{"it cannot be read"};
-  return text;
+  // At a pipe the thread would wait for ever.
+  if (std::error_code error; !std::filesystem::is_regular_file(place, error))
+    return Unexpected{error ? error.message() : "it is not a regular file"};
+  return read_text_file(place, kMaxDocumentBytes);
 }
 
 }  // namespace braid::security

@@ -3,6 +3,7 @@
 
 #include <utility>
 
+#include "model/utf8.hpp"
 #include "security/text.hpp"
 
 namespace braid::security {
@@ -34,7 +35,7 @@ std::string_view take_word(std::string_view& line) {
 
 template <class Take>
 Result<std::size_t, std::string> each_line(std::string_view text, Take take) {
-  if (text.starts_with("\xEF\xBB\xBF")) text.remove_prefix(3);
+  text = without_byte_order_mark(text);
   std::size_t taken = 0;
   for (std::size_t number = 1; !text.empty(); ++number) {
     const std::string_view line = trimmed(take_until(text, '\n'));

@@ -3,7 +3,6 @@
 // `braid acl ...`: the rules. The broker reads and checks them; here they are only words.
 #include "apps/braid/commands.hpp"
 #include "config/config_list.hpp"
-#include "model/utf8.hpp"
 
 namespace braid::cli {
 namespace {
@@ -56,8 +55,7 @@ void warn_of_skipped_users(Call& call, const Json& answer) {
 }
 
 void mosquitto_import(Call& call) {
-  const std::string text = read_input(call.operands[0]);
-  if (!is_mqtt_utf8(text)) fail("'" + call.operands[0] + "' is not valid UTF-8");
+  const std::string text = read_text(call.operands[0]);
   const Json answer =
       call.ask("POST", api_mosquitto, Json::Object{{call.command.noun() == "user" ? "passwords" : "acl", text}});
   warn_of_skipped_users(call, answer);

@@ -22,7 +22,7 @@ std::vector<std::string> manifest_files(const std::string& path) try {
   for (std::filesystem::recursive_directory_iterator at(path), end; at != end; ++at) {
     if (at->path().filename().string().starts_with('.'))
       at.disable_recursion_pending();
-    else if (!at->is_directory() && (at->path().extension() == ".yaml" || at->path().extension() == ".yml"))
+    else if (!at->is_directory() && (has_extension(at->path(), ".yaml") || has_extension(at->path(), ".yml")))
       files.push_back(at->path());
   }
   if (files.empty()) fail("there is no .yaml or .yml file in '" + path + "'");
@@ -115,7 +115,7 @@ void apply_resources(Call& call) {
   Manifest manifest;
   for (const std::string& path : call.all("file"))
     for (const std::string& file : manifest_files(path)) {
-      const std::string text = read_input(file, kMaxManifestBytes);
+      const std::string text = read_text(file, kMaxManifestBytes);
       // A failed command that was to write the file leaves it so.
       if (call.has("prune") && text.find_first_not_of(" \t\r\n") == std::string::npos)
         fail_usage(file +

@@ -44,7 +44,7 @@ std::string connector_path(const Call& call, const std::string& rest = {}) {
 }
 
 Json connector_file(const Call& call) {
-  return Json::Object{{"text", read_input(call.operands[0], most_connector_file_bytes)}};
+  return Json::Object{{"text", read_text(call.operands[0], most_connector_file_bytes)}};
 }
 
 void say_result(Call& call, const Json& answer) {
@@ -85,7 +85,7 @@ Json check_at_broker(Call& call, const std::string& file) try {
 
 void connect_validate(Call& call) {
   call.take_file_operand();
-  const std::string file = read_input(call.operands[0], most_connector_file_bytes);
+  const std::string file = read_text(call.operands[0], most_connector_file_bytes);
   const auto plans = connect::read_plans(file);
   if (!plans) fail_with_mistakes(call, plans.error());
   const Json checked = call.has("offline") ? Json() : check_at_broker(call, file);

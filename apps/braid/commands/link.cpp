@@ -38,7 +38,7 @@ Json::Object definition_of_options(const Call& call) {
     link.emplace_back("live", Json::Array(live.begin(), live.end()));
   if (call.has("password-file")) link.emplace_back("password", read_password(call.text("password-file")));
   for (const std::string field : {"ca", "certificate", "key"})
-    if (call.has("remote-" + field)) link.emplace_back(field, read_input(call.text("remote-" + field)));
+    if (call.has("remote-" + field)) link.emplace_back(field, read_text(call.text("remote-" + field)));
   std::map<std::string, Json> renamed, priorities;
   for (const auto& [topic, name] : call.pairs("rename")) renamed[topic] = name;
   for (const auto& [topic, number] : call.pairs("priority"))

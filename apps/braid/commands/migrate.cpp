@@ -19,12 +19,12 @@ std::vector<SettingsFile> included_files(const std::string& directory) {
   if (!exists(directory)) fail("there is no include_dir '" + directory + "'");
   for (const std::string& name : list_directory(directory))
     if (const std::string path = directory + '/' + name; name.ends_with(".conf"))
-      files.push_back({path, read_input(path)});
+      files.push_back({path, read_text(path)});
   return files;
 }
 
 std::string read_text(const std::string& file, std::string_view without_one) {
-  const std::string text = file.empty() ? std::string(without_one) : read_input(file);
+  const std::string text = file.empty() ? std::string(without_one) : read_text(file);
   if (!is_mqtt_utf8(text)) fail("'" + file + "' is not valid UTF-8");
   return text;
 }
@@ -40,7 +40,7 @@ Json finding_json(const mosquitto::Finding& finding) {
 }  // namespace
 
 void migrate_mosquitto(Call& call) {
-  const auto migration = mosquitto::migrate({call.operands[0], read_input(call.operands[0])}, included_files);
+  const auto migration = mosquitto::migrate({call.operands[0], read_text(call.operands[0])}, included_files);
   const bool has_rules = migration.settings.security.authentication == Authentication::required;
   const std::string passwords = read_text(migration.password_file, ""),
                     acl = read_text(migration.acl_file, has_rules ? everything_for_all : "");

@@ -11,40 +11,13 @@
 
 #include "apps/braid/commands.hpp"
 #include "apps/braid/files.hpp"
+#include "apps/braid/java_properties.hpp"
 #include "connect/migrate/translation.hpp"
+#include "model/text_file.hpp"
+#include "model/utf8.hpp"
 
 namespace braid::cli {
 namespace {
-
-std::string trimmed(std::string text) {
-  return text.erase(text.find_last_not_of(" \t\r") + 1).erase(0, text.find_first_not_of(" \t"));
-}
-
-/// Reads the Java properties file of a standalone worker. Of its escapes, only those that stand for themselves are
-/// known.
-connect::Settings read_properties(const std::string& file, const std::string& text) {
-  connect::Settings config;
-  std::string entry;
-  for (std::size_t at = 0; at <= text.size();) {
-    const std::size_t end = std::min(text.find_first_of("\r\n", at), text.size());
-    const std::string line = trimmed(text.substr(at, end - at));
-    at = end + (text.compare(end, 2, "\r\n") == 0 ? 2 : 1);
-    if (entry.empty() && (line.empty() || line[0] == '#' || line[0] == '!')) continue;
-    bool is_escaped = false;
-    for (const char each : line) {
-      if (is_escaped && std::string_view("utnrf").find(each) != std::string_view::npos)
-        fail(file + ": the escape \\" + each + " is not supported; give the configuration as JSON");
-      is_escaped = !is_escaped && each == '\\';
-      if (!is_escaped) entry += each;
-    }
-    if (is_escaped && at <= text.size()) continue;
-    const std::size_t separator = entry.find_first_of("=:");
-    if (separator == std::string::npos) fail(file + ": expected JSON, or a NAME=VALUE in each line");
-    config[trimmed(entry.substr(0, separator))] = trimmed(entry.substr(separator + 1));
-    entry.clear();
-  }
-  return config;
-}
 
 /// Reads a configuration, the body of `POST /connectors`, a list of those, or the answer to `GET
 /// /connectors?expand=info`.
@@ -69,12 +42,20 @@ void add_configs(const std::string& file, const Json& json, std::vector<connect:
 }
 
 std::vector<connect::Settings> read_configs(const std::string& file) {
-  std::string text = read_input(file);
-  if (text.starts_with("\xEF\xBB\xBF")) text.erase(0, 3);
-  const std::size_t first = text.find_first_not_of(" \t\r\n");
+  const std::string bytes = read_input(file);
+  const std::string_view content = without_byte_order_mark(bytes);
+  const std::size_t first = content.find_first_not_of(" \t\r\n");
   if (first == std::string::npos) fail(file + " is empty");
-  if (text[first] != '{' && text[first] != '[') return {read_properties(file, text)};
-  const auto json = parse_json(text);
+  const bool is_properties = content[first] != '{' && content[first] != '[';
+  // Properties have no zero bytes either, which is how UTF-16 shows.
+  const auto text = decode_text(bytes);
+  if (!text && (!is_properties || bytes.find('\0') != std::string::npos)) fail(file + ": " + text.error());
+  if (is_properties) {
+    const auto properties = read_java_properties(content);
+    if (!properties) fail(file + ": " + properties.error());
+    return {connect::Settings(properties->begin(), properties->end())};
+  }
+  const auto json = parse_json(*text);
   if (!json) fail(file + " is not valid JSON");
   std::vector<connect::Settings> configs;
   add_configs(file, *json, configs);

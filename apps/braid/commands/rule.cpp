@@ -82,7 +82,7 @@ void rule_show(Call& call) {
 void rule_apply(Call& call) {
   call.take_file_operand();
   const Json answer =
-      ask_rules(call, "POST", "apply", Json::Object{{"text", read_input(call.operands[0])}}, call.operands[0]);
+      ask_rules(call, "POST", "apply", Json::Object{{"text", read_text(call.operands[0])}}, call.operands[0]);
   call.show_list(answer, answer.items("rules"), {"RULE=name", "change"});
 }
 
@@ -101,7 +101,7 @@ void rule_test(Call& call) {
     fail_usage("a message requires --topic");
   Json::Object body;
   if (call.has("rule")) body.emplace_back("name", call.text("rule"));
-  if (!call.operands.empty()) body.emplace_back("text", read_input(call.operands[0]));
+  if (!call.operands.empty()) body.emplace_back("text", read_text(call.operands[0]));
   if (call.has("sql")) {
     std::string text = "name: sql\nsql: |-\n  ";
     for (const char each : call.text("sql")) text += each == '\n' ? "\n  " : std::string(1, each);

@@ -29,11 +29,11 @@ std::string subject_path(const Call& call) {
 /// Without `--type`, the end of the file's name decides.
 Json schema_in_file(const Call& call) {
   const std::string& file = call.operands[1];
-  const std::string text = read_input(file, kMaxSchemaBytes);
+  const std::string text = read_text(file, kMaxSchemaBytes);
   const bool is_json_schema =
       parse_json(text).value_or({}).find("$schema") || parse_json(text).value_or({}).find("properties");
-  const std::string type = call.text("type", file.ends_with(".proto")                     ? "protobuf"
-                                             : is_json_schema && !file.ends_with(".avsc") ? "json"
+  const std::string type = call.text("type", has_extension(file, ".proto")                     ? "protobuf"
+                                             : is_json_schema && !has_extension(file, ".avsc") ? "json"
                                                                                           : "avro");
   Json::Array references;
   for (const auto& [name, target] : call.pairs("reference")) {

@@ -8,7 +8,6 @@
 #include <cerrno>
 #include <csignal>
 #include <cstring>
-#include <fstream>
 
 #include "actors/extensions/loader.hpp"
 #include "actors/node/broker.hpp"
@@ -19,23 +18,13 @@
 #include "config/known_names.hpp"
 #include "config/reference.hpp"
 #include "config/table.hpp"
+#include "model/text_file.hpp"
 
 namespace braid::cli {
 namespace {
 
-constexpr std::streamsize max_file_bytes = 1 << 20;
-
 Result<std::string, std::string> read_file(const std::string& path) {
-  errno = 0;
-  std::ifstream file(path, std::ios::binary);
-  if (!file) return Unexpected{std::string(errno ? std::strerror(errno) : "it cannot be opened")};
-  // One byte more than is taken, so that a larger file (or a device that never ends) is seen to be one.
-  std::string text(static_cast<std::size_t>(max_file_bytes) + 1, '\0');
-  file.read(text.data(), max_file_bytes + 1);
-  if (file.bad() || (file.fail() && !file.eof())) return Unexpected{std::string("it cannot be read")};
-  if (file.gcount() > max_file_bytes) return Unexpected{std::string("it is larger than 1MiB")};
-  text.resize(static_cast<std::size_t>(file.gcount()));
-  return text;
+  return read_text_file(path, 1 << 20);
 }
 
 std::map<std::string, std::string> read_environment() {

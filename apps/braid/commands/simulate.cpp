@@ -67,7 +67,7 @@ void write_report(const Call& call, std::string_view option, const std::string& 
 
 void simulate(Call& call) {
   const auto [first, last] = wanted_seeds(call);
-  const std::string text = read_input(call.operands[0]);
+  const std::string text = read_text(call.operands[0]);
   simulation::Choices choices{0, static_cast<std::int32_t>(call.number("nodes", 0, 1, simulation::kMostNodes)),
                               call.all("set"), call.all("extension")};
   const auto read_for = [&](std::int64_t seed, std::size_t point) {

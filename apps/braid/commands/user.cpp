@@ -4,7 +4,6 @@
 #include "actors/node/broker.hpp"
 #include "apps/braid/commands.hpp"
 #include "apps/braid/password_prompt.hpp"
-#include "model/utf8.hpp"
 #include "security/crypto.hpp"
 
 namespace braid::cli {
@@ -20,10 +19,9 @@ std::string path_of_user(const Call& call) {
 
 /// The first line of the file.
 std::string read_password(const std::string& file) {
-  std::string text = read_input(file);
-  if (text.starts_with("\xEF\xBB\xBF")) text.erase(0, 3);
+  std::string text = read_text(file);
   text.resize(std::min(text.size(), text.find_first_of("\r\n")));
-  if (text.empty() || !is_mqtt_utf8(text)) fail("the first line of '" + file + "' is empty or not valid UTF-8");
+  if (text.empty()) fail("the first line of '" + file + "' is empty");
   return text;
 }
 

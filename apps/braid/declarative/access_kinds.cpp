@@ -97,6 +97,7 @@ class AclKind final : public Kind {
       const auto read = security::read_rule(rule_of(declared, operation));
       if (!read && read.error().starts_with("verb: ")) throw Invalid{"operations", read.error().substr(6)};
       if (!read) throw Invalid{"", read.error()};
+      if (const std::string error = typing_error_in(*read); !error.empty()) throw Invalid{"", error};
       all.push_back(resource_of(security::to_json_object(read->subject, read->rule)));
     }
     return all;

@@ -148,7 +148,7 @@ ReadReference references_of(const std::string& file) {
       return value;
     }
     try {
-      return read_input(std::filesystem::path(".") / std::filesystem::path(file).parent_path() / name,
+      return read_text(std::filesystem::path(".") / std::filesystem::path(file).parent_path() / name,
                         kMaxReferencedBytes);
     } catch (const Failure& failure) {
       throw Invalid{field, failure.text};

@@ -98,6 +98,9 @@ Json Kind::typed(const Json& given) const {
                                                                         text_of(Json::Array(known.begin(), known.end()))
                                                                   : "did you mean '" + near + "'?")};
     }
+    // It would be the default, which for a part of the id names another resource.
+    if (value == Json() && field->type == FieldType::text && std::ranges::count(key, field->name) != 0)
+      throw Invalid{field_name, "it has no value; write \"\" for an empty one, and put one with '#' in quotes"};
     if (value != Json()) object.emplace_back(field_name, typed_value(*field, value));
   }
   Json result = std::move(object);

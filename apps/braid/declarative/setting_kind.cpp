@@ -6,6 +6,7 @@
 #include "config/secrets.hpp"
 #include "config/shared_settings.hpp"
 #include "config/topic_changes.hpp"
+#include "model/text_file.hpp"
 
 namespace braid::cli::declarative {
 namespace {
@@ -13,8 +14,7 @@ namespace {
 Json with_reference_read(const std::string& setting, const Json& value, const ReadReference& read) {
   const auto* const text = value.get<std::string>();
   if (!text || !is_reference(*text)) return value;
-  std::string content = read(setting, *text);
-  content.erase(content.find_last_not_of("\r\n") + 1);
+  std::string content = without_final_line_breaks(read(setting, *text));
   if (content.empty()) throw Invalid{setting, *text + " is empty"};
   return content;
 }

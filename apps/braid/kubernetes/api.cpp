@@ -18,7 +18,7 @@ std::string service_account_file(const std::string& name) {
 }
 
 std::string read_service_account(const std::string& name) {
-  const std::string text = read_input(service_account_file(name));
+  const std::string text = read_text(service_account_file(name));
   return text.substr(0, text.find('\n'));
 }
 

@@ -8,7 +8,7 @@ from confluent_kafka.schema_registry import Schema, SchemaReference, SchemaRegis
 from confluent_kafka.schema_registry.error import SchemaRegistryError
 
 from broker import HOST, eventually
-from secured import PASSWORD, SecuredCase
+from secured import PASSWORD, SecuredCase, basic, run
 
 BOM = "\ufeff"
 LINES = f"{BOM}one\r\n{BOM}two\r\nthree"
@@ -54,6 +54,72 @@ class TextFiles(SecuredCase):
             self.admin("POST", "/ext/rules/v1/apply", {"text": text})
             self.assertEqual(self.admin("GET", "/ext/rules/v1/rules/r")["state"], state)
         self.assertEqual(self.http("POST", "/ext/rules/v1/apply", {"text": text.replace("TRUE", "tRue")})[0], 400)
+
+
+class Encodings(SecuredCase):
+    def setUp(self):
+        super().setUp()
+        self.start()
+
+    def saved(self, name, text, encoding="utf-8"):
+        path = self.broker.directory / name
+        path.parent.mkdir(exist_ok=True)
+        path.write_bytes(text.encode(encoding))
+        return path
+
+    def test_a_mark_is_no_part_of_a_password_and_an_extension_may_be_in_capitals(self):
+        self.saved("git/shop.txt", "of the shop\r\n", "utf-8-sig")
+        path = self.saved("git/B.YAML", "---\r\nusers:\r\n  - name: shop\r\n    password: ${file:shop.txt}\r\n", "utf-8-sig")
+        self.assertEqual(self.braid("apply", "-f", path.parent).stderr, "")
+        self.assertEqual(self.http("GET", "/api/whoami", None, basic("shop", "of the shop"))[0], 200)
+
+    def test_every_command_names_the_line_that_is_not_utf_8(self):
+        self.user("ada")
+        for encoding, line in (("cp1252", 2), ("utf-16", 1), ("utf-16-le", 1)):
+            path = self.saved("file.yaml", "# one\n# K\u00fcche\n", encoding)
+            for words in (["rule", "apply"], ["rule", "test"], ["connect", "apply"], ["connect", "validate"],
+                          ["apply", "-f"], ["simulate"], ["acl", "import"], ["user", "import"], ["migrate", "mosquitto"],
+                          ["schema", "register", "s"], ["user", "set", "ada", "--password-file"],
+                          ["settings", "check", "--config"]):
+                with self.subTest(encoding=encoding, command=words):
+                    done = run(self.broker.binary, *words, path,
+                               env={"BRAID_BROKER": f"{HOST}:{self.broker.ports['http']}", "BRAID_USER": "admin",
+                                    "BRAID_PASSWORD": PASSWORD})
+                    self.assertIn(f"line {line} is not valid UTF-8", done.stderr)
+
+    def test_a_wildcard_that_yaml_takes_for_a_comment_is_an_error(self):
+        binding = "queues: [{name: all}]\nbindings:\n  - source: amq.topic\n    destination: all\n    routing_key: %s\n"
+        for written in ("#", "#.error", "# # all of them", "# everything", ""):
+            self.assertRegex(self.braid("apply", "-f", "-", input=binding % written).stderr, "-:5: .*no value")
+        self.assertEqual(self.braid("apply", "-f", "-", input=binding % "'#'" + "    arguments: # none\n").stderr, "")
+        text = "name: c\ntype: jsonl\nfrom:\n  topics: [a]\n  filter: #\n"
+        self.assertIn("begins a comment", self.braid("connect", "validate", "-", input=text).stderr)
+
+    def test_an_acl_with_a_stray_blank_is_refused(self):
+        for subject, resource in [("user:ada", "topic: pay"), ("user:ada", "topic:pay,tax"), ("user: ada", "topic:pay"),
+                                  ("role:staff ", "topic:pay"), ("user:ada", "mqtt: pay/#"), ("user:ada", "queue:pay ")]:
+            acl = {"effect": "deny", "subject": subject, "resource": resource}
+            self.assertEqual(self.http("POST", "/api/v1/rules", {"add": [acl | {"verb": "read"}]})[0], 400, acl)
+            declared = json.dumps({"acls": [acl | {"operations": ["read"]}]})
+            self.assertRegex(self.braid("apply", "-f", "-", input=declared).stderr, "a blank|no topic can")
+
+    def test_java_properties_are_read_as_java_reads_them(self):
+        sink = ("name sink\nconnector.class=io.confluent.connect.jdbc.JdbcSinkConnector\ntopics : orders\n"
+                "connection.url=jdbc:postgresql://db/\\\n  shop\nconnection.user=ada\ntable.name.format=%s\n")
+        for number, (written, meant) in enumerate([("auftr\u00e4ge", "auftr\u00e4ge"), ("auftr\\u00E4ge", "auftr\u00e4ge"),
+                                                   ("a\\ud83d\\ude00", "a\U0001f600")]):
+            result = self.broker.directory / f"{number}.yaml"
+            done = run(self.broker.binary, "migrate", "kafka-connect", "--write", result,
+                       self.saved("sink.properties", sink % written, "latin-1"))
+            self.assertEqual(done.returncode, 0, done.stderr)
+            self.assertIn(meant, result.read_text("utf-8"))
+        done = run(self.broker.binary, "migrate", "kafka-connect", self.saved("sink.properties", sink % "\u00e4"))
+        self.assertIn("line 7: it is in UTF-8", done.stderr)
+
+    def test_a_scenario_takes_the_booleans_of_yaml(self):
+        scenario = ("nodes: 1\nshards: 4\nduration: 1s\n"
+                    "clients: [{name: a, protocol: mqtt, publish: a, count: 1, retain: False}]\n")
+        self.assertEqual(run(self.broker.binary, "simulate", self.saved("s.yaml", scenario)).returncode, 0)
 
 
 class Schemas(SecuredCase):
