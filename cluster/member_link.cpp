@@ -339,6 +339,7 @@ void MemberLink::connect(Visitor visitor) {
 }
 
 void MemberLink::show(MemberStatus status) {
+  clock_limit_ = status.replica.earlier_clock.value_or(ExpiryClock::kNoLimit);
   auto shown = std::make_shared<const MemberStatus>(std::move(status));
   const std::lock_guard lock(mutex_);
   status_.swap(shown);

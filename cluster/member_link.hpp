@@ -15,6 +15,7 @@
 #include "cluster/replica/options.hpp"
 #include "cluster/shard_move.hpp"
 #include "cluster/shards/order.hpp"
+#include "runtime/expiry_clock.hpp"
 #include "runtime/loop.hpp"
 
 namespace braid::interest {
@@ -189,8 +190,9 @@ class MemberLink final : public CatalogBackend, public std::enable_shared_from_t
   /// It is set while the node runs, and null before and after. These two may be called from any thread.
   void set_routing(std::shared_ptr<interest::RoutingLink> routing);
   std::shared_ptr<interest::RoutingLink> routing() const;
-  /// Null while the node is alone. These four from any thread.
+  /// Null while the node is alone. These five from any thread.
   std::shared_ptr<const MemberStatus> status() const;
+  const ExpiryClock::Limit& clock_limit() const { return clock_limit_; }
   /// Waits until there is a member.
   void visit(Visit visit);
   void grow(std::string host, Done done) {
@@ -230,6 +232,7 @@ class MemberLink final : public CatalogBackend, public std::enable_shared_from_t
 
   const Grow grow_;
   std::atomic<int> loops_with_bound_connections_ = 0;
+  ExpiryClock::Limit clock_limit_ = ExpiryClock::kNoLimit;
   Publish publish_;  ///< the home loop's
   // The member's.
   std::deque<std::function<void()>> unseen_;

@@ -31,7 +31,8 @@ std::string shared_setting_text(const Setting& setting, const SettingValue& valu
 std::string shown_value(const Setting& setting, const SettingValue& value) {
   std::string text = shared_setting_text(setting, value);
   const auto* const items = std::get_if<SettingList>(&value);
-  return setting.is_secret && !(items ? items->empty() : text.empty()) ? std::string(kSecretPlaceholder) : with_secrets_hidden(text);
+  return setting.is_secret && !(items ? items->empty() : text.empty()) ? std::string(kSecretPlaceholder)
+                                                                       : with_secrets_hidden(text);
 }
 
 std::string setting_value_problem(const Setting& setting, const SettingValue& value) {

@@ -28,7 +28,7 @@ struct DiagnosticsDeleter {
 class Reader {
  public:
   Reader(std::string_view text, fy_parser* parser, fy_diag* diagnostics)
- : text_(text), parser_(parser), diagnostics_(diagnostics) {}
+      : text_(text), parser_(parser), diagnostics_(diagnostics) {}
 
   Result<YamlNode, YamlError> read() {
     YamlNode root;

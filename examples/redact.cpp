@@ -56,7 +56,6 @@ BRAID_EXTENSION(redact, Definition& it) {
       it.size_bytes("max_bytes", 1 << 20, 1, 256 << 20, "Larger payloads that may have the field become null."));
   Metric& hidden = it.counter("hidden", "Deliveries that were changed.");
   if (field.empty()) it.mistake("field", "expected a name");
-  it.fail_closed();
 
   it.on_each_loop([=, &hidden](Host& host) {
     const auto show = [&hidden](Message& message, std::optional<std::string> instead) {

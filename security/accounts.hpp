@@ -26,7 +26,8 @@ inline constexpr std::string_view kManagement = "management", kPolicymaker = "po
 
 using Roles = std::set<std::string, std::less<>>;
 
-/// What a client has logged in with. `other` is what Braid does not store: a certificate, a JWT or a directory's password.
+/// What a client has logged in with. `other` is what Braid does not store: a certificate, a JWT or a directory's
+/// password.
 enum class Credential : std::uint8_t { other, password, token, secret_key };
 
 struct User {
@@ -44,7 +45,9 @@ struct User {
 
   /// The same password again closes no connection. This takes milliseconds.
   void set_password(std::string_view text, std::uint32_t iterations);
-  std::int64_t generation_of(Credential credential) const { return generations.at(static_cast<std::size_t>(credential)); }
+  std::int64_t generation_of(Credential credential) const {
+    return generations.at(static_cast<std::size_t>(credential));
+  }
   bool administers_all() const { return !is_disabled && tenant.empty() && roles.contains(kAdministrator); }
   friend bool operator==(const User&, const User&) = default;
 };

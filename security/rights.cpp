@@ -52,7 +52,7 @@ bool Rights::refresh(const Accounts& accounts) {
   const User* user = accounts.find_user(principal_.name);
   // Also when a user is made under the name that a source vouched for: that may be somebody else.
   revoked_ = user ? user->serial != principal_.serial || user->tenant != principal_.tenant || user->is_disabled ||
- user->generation_of(principal_.credential) != principal_.generation
+                        user->generation_of(principal_.credential) != principal_.generation
                   : !principal_.serial.empty();
   Roles roles = principal_.roles;
   if (user) roles.insert(user->roles.begin(), user->roles.end());
@@ -207,7 +207,9 @@ bool Rights::has_any(Verb verb, const Resource& resource) const {
 }
 
 bool Rights::has_any_anywhere(Verb verb, Kind kind) const {
-  const auto allows = [&](const Rule& rule) { return rule.allows && is_about(rule, verb) && rule.from.contains(from_); };
+  const auto allows = [&](const Rule& rule) {
+    return rule.allows && is_about(rule, verb) && rule.from.contains(from_);
+  };
   return !revoked_ && (by_role(verb) || first_rule({kind}, allows));
 }
 

@@ -190,6 +190,12 @@ bool Access::has_fewer_in_sync(const Topic& topic, ShardId shard) const {
   return in_sync < topic.settings.min_in_sync_replicas && static_cast<std::size_t>(in_sync) < status->replicas;
 }
 
+bool Access::has_lost_second_copy(const Topic& topic) const {
+  const auto status = counts_replicas(topic) ? member_status() : nullptr;
+  return status && status->default_set && status->default_set->was_second_filled &&
+         status->default_set->is_second_behind;
+}
+
 void Access::direct(cluster::Direction direction, cluster::MemberLink::Done done) {
   if (!allow(Verb::alter, kCluster)) return done({Errc::invalid_setting, "no ACL allows this operation"});
   services_.member->visit([direction, answered = services_.member->back_to(services_.loop, std::move(done))](

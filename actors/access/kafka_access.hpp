@@ -12,6 +12,9 @@
 
 namespace braid::kafka {
 
+/// See `Access::has_lost_second_copy`.
+inline constexpr std::string_view kOneCopyOnly = "it is stored, but on fewer replicas than min.insync.replicas";
+
 /// A partition of a topic that was opened.
 class OpenPartition : public PartitionPlacement {
  public:
@@ -233,6 +236,8 @@ class Access final : public ConnectionAccess {
   bool has_fewer_in_sync(const Topic& topic) const;
   /// The same, but a shard that is kept apart answers for itself.
   bool has_fewer_in_sync(const Topic& topic, ShardId shard) const;
+  /// Whether an append that has just succeeded may be on only one of two nodes, though the topic asks for more.
+  bool has_lost_second_copy(const Topic& topic) const;
   bool leads(ShardId shard) const { return services_.is_leader_of(shard); }
   calls::RemoteCoordinators remote_coordinators() const { return calls::RemoteCoordinators(services_); }
   std::size_t loop_of(ShardId shard) const { return services_.loop_of(shard); }

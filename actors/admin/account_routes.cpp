@@ -173,10 +173,12 @@ void set_secret_key(AdminApi&, const AdminRequest& request, AdminAnswer reply) {
   std::string key = given ? request.body->text("secret_key") : "";
   if (given && (key.size() < kMinBytes || key.size() > kMaxBytes))
     return reply(invalid("secret_key: expected a text of 7 to 256 bytes"));
-  if (const std::string problem = secret_problem(key); !problem.empty()) return reply(invalid("secret_key: " + problem));
+  if (const std::string problem = secret_problem(key); !problem.empty())
+    return reply(invalid("secret_key: " + problem));
   if (wanted && !given) key = security::random_word();
   request.change_accounts(
-      [name = request.names[0], tenant = request.own_tenant(), key, keeps = keeps_connections(request)](Accounts& accounts) {
+      [name = request.names[0], tenant = request.own_tenant(), key,
+       keeps = keeps_connections(request)](Accounts& accounts) {
         if (!find_user(accounts, name, tenant)) return unknown_user(name);
         User user = *accounts.find_user(name);
         user.keeps_connections = keeps;

@@ -90,9 +90,9 @@ void change_settings(AdminApi& api, const AdminRequest& request, AdminAnswer rep
   }
   for (const auto& [name, text] : edits)
     if (const Setting* setting = find_setting(name))
-      request.caller->note_change("set " + name + " to " +
-                                  (setting->is_secret ? "a secret"
-                                                      : with_secrets_hidden(text.value_or("its default")).substr(0, 200)));
+      request.caller->note_change(
+          "set " + name + " to " +
+          (setting->is_secret ? "a secret" : with_secrets_hidden(text.value_or("its default")).substr(0, 200)));
   api.change_settings(edits, request.accounts->has_administrator(), as_json(std::move(reply)));
 }
 

@@ -96,7 +96,8 @@ Json vhost_states(AdminApi& api) {
   const Json cluster = api.describe_cluster();
   Json::Object states;
   for (const Json& node : cluster.items("nodes"))
-    states.emplace_back("braid@" + to_json(*node.find("id")), node.text("state") == "unreachable" ? "nodedown" : "running");
+    states.emplace_back("braid@" + to_json(*node.find("id")),
+                        node.text("state") == "unreachable" ? "nodedown" : "running");
   return states;
 }
 
@@ -107,11 +108,13 @@ Json with_cluster_state(const Json& vhost, const Json& states) {
 }
 
 void list_vhosts(AdminApi& api, const AdminRequest& request, AdminAnswer reply) {
-  api.list_vhosts([reply, states = vhost_states(api), rights = request.rights](const Result<std::vector<VhostInfo>, AdminError>& all) {
+  api.list_vhosts([reply, states = vhost_states(api),
+                   rights = request.rights](const Result<std::vector<VhostInfo>, AdminError>& all) {
     if (!all) return reply(rabbitmq_error(all.error()));
     Json::Array list;
     for (const VhostInfo& vhost : *all)
-      if (may_manage(rights, Verb::describe, vhost.name)) list.push_back(with_cluster_state(to_json_object(vhost), states));
+      if (may_manage(rights, Verb::describe, vhost.name))
+        list.push_back(with_cluster_state(to_json_object(vhost), states));
     reply({200, Json(std::move(list)), {}});
   });
 }
@@ -155,7 +158,8 @@ void page_policies(AdminApi& api, const AdminRequest& request, AdminAnswer reply
 
 void get_vhost(AdminApi& api, const AdminRequest& request, AdminAnswer reply) {
   if (!may_manage(request.rights, Verb::describe, request.names[0])) return reply(not_its_vhost(request.rights));
-  api.list_vhosts([name = request.names[0], states = vhost_states(api), reply](const Result<std::vector<VhostInfo>, AdminError>& all) {
+  api.list_vhosts([name = request.names[0], states = vhost_states(api),
+                   reply](const Result<std::vector<VhostInfo>, AdminError>& all) {
     if (!all) return reply(rabbitmq_error(all.error()));
     for (const VhostInfo& vhost : *all)
       if (vhost.name == name) {

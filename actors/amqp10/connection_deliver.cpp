@@ -225,7 +225,9 @@ bool Connection::matches(const Link& link, const RecordView& record, const Writt
   if (decode_own_head(scratch_.view().substr(0, composed.head_bytes), head)) return false;
   const std::int64_t now_ms = loop().wall_clock().value;
   // A queue sees to that for its head only.
-  if (link.out.scans() && head.header.ttl_ms && record.timestamp.value < now_ms - *head.header.ttl_ms) return false;
+  if (link.out.scans() && head.header.ttl_ms &&
+      record.timestamp.value < services_.expiry_clock.now().value - *head.header.ttl_ms)
+    return false;
   return link.out.filter.matches(SelectedMessage(head, payload), now_ms, steps_);
 }
 

@@ -68,8 +68,10 @@ struct LoopServices {
   SessionRegistry sessions;
   LoopMetrics metrics;
   std::vector<FilterCounts> filter_counts;
-  /// Publishes the facts, an object, under "$events/" and the name (actors/sessions/events.hpp).
-  std::function<void(std::string_view name, const Json& facts)> publish_event = [](std::string_view, const Json&) {};
+  /// Publishes the facts, an object, under "$events/" and the name (actors/sessions/events.hpp). `held` is
+  /// kept until that is done.
+  std::function<void(std::string_view name, const Json& facts, std::shared_ptr<const void> held)> publish_event =
+      [](std::string_view, const Json&, std::shared_ptr<const void>) {};
   std::shared_ptr<Hooks> all_hooks;  ///< for Hooks::of
   Hooks* hooks = nullptr;            ///< the same, but null without extensions
   /// The same while anybody wants to see messages before they are stored, or delivered; else null. They change at any

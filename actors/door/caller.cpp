@@ -183,13 +183,15 @@ void Caller::announce(std::string_view client_id, ext::MqttTerms terms) {
   tell_hooks(ext::Event::Kind::connected);
 }
 
-void Caller::tell_hooks(ext::Event::Kind kind, std::string_view name, std::optional<std::uint8_t> qos) const {
+void Caller::tell_hooks(ext::Event::Kind kind, std::string_view name, std::optional<std::uint8_t> qos,
+                        std::shared_ptr<const void> order) const {
   if (!announced_ || !loop_services().hooks->has_listeners()) return;
   const CallerView client(*this);
   static const Address none;
   const Address& local = stream_ ? stream_->local_address() : none;
   const ext::ClientEvent event{
-      {kind, &client, name}, announced_->connected_ms, announced_->mqtt, local.ip, local.port, announced_->reason, qos};
+      {kind, &client, name}, announced_->connected_ms, announced_->mqtt, local.ip, local.port, announced_->reason, qos,
+      std::move(order)};
   loop_services().hooks->tell(event);
 }
 
@@ -205,9 +207,13 @@ void Caller::note_departure(const char* reason) {
   if (announced_ && *announced_->reason == 0) announced_->reason = reason;
 }
 
-void Caller::leave() {
-  tell_hooks(ext::Event::Kind::disconnected);
+void Caller::announce_departure(std::shared_ptr<const void> order) {
+  tell_hooks(ext::Event::Kind::disconnected, {}, {}, std::move(order));
   announced_.reset();
+}
+
+void Caller::leave() {
+  announce_departure(nullptr);
   attempt_.reset();
   unlimited_ = false;
   if (!limited_) return;
@@ -345,8 +351,7 @@ bool Caller::allow_topic_setting(std::string_view topic, std::string_view key, s
 
 bool Caller::respects_session_owners() const {
   const SessionOwnership setting = loop_services().settings.mqtt_protocol.session_ownership;
-  return limited_ && (setting == SessionOwnership::automatic ? needs_login()
-                                                             : setting == SessionOwnership::on);
+  return limited_ && (setting == SessionOwnership::automatic ? needs_login() : setting == SessionOwnership::on);
 }
 
 const usage::OwnerRef& Caller::owner() const {
@@ -367,9 +372,10 @@ bool Caller::change_accounts(AccountsEdit edit, AccountsChanged done, bool admit
   return true;
 }
 
-void Caller::change_own_password(std::string present, std::string wanted, bool keeps_connections, AccountsChanged done) {
-  const auto edit = [name = principal().name, keeps_connections, present = std::move(present), wanted = std::move(wanted),
-                     iterations = loop_services().settings.security.scram_iterations](
+void Caller::change_own_password(std::string present, std::string wanted, bool keeps_connections,
+                                 AccountsChanged done) {
+  const auto edit = [name = principal().name, keeps_connections, present = std::move(present),
+                     wanted = std::move(wanted), iterations = loop_services().settings.security.scram_iterations](
                         security::Accounts& accounts) -> Outcome<std::string> {
     const security::User* known = accounts.find_user(name);
     if (!known || known->is_disabled || !known->password.is_set() || !known->password.matches(present))

@@ -89,6 +89,8 @@ class Caller {
   void announce_subscription(std::string_view name, std::optional<std::uint8_t> qos = {}) const;
   /// `reason` is a literal, for the event that `leave` causes.
   void note_departure(const char* reason);
+  /// Causes that event now. `order` is as in `ext::ClientEvent`.
+  void announce_departure(std::shared_ptr<const void> order);
   void announce_unsubscription(std::string_view name) const;
   /// It is outside again. In the session's `on_exit` at the latest.
   void leave();
@@ -195,7 +197,8 @@ class Caller {
     ext::MqttTerms mqtt;
     const char* reason = "";
   };
-  void tell_hooks(ext::Event::Kind kind, std::string_view name = {}, std::optional<std::uint8_t> qos = {}) const;
+  void tell_hooks(ext::Event::Kind kind, std::string_view name = {}, std::optional<std::uint8_t> qos = {},
+                  std::shared_ptr<const void> order = {}) const;
   std::unique_ptr<Announced> announced_;  ///< null without extensions
   bool unlimited_ = false;
 };

@@ -19,7 +19,8 @@ struct WireForm<security::Roles> {
 };
 
 template <>
-inline constexpr std::optional<security::Credential> last_value<security::Credential> = security::Credential::secret_key;
+inline constexpr std::optional<security::Credential> last_value<security::Credential> =
+    security::Credential::secret_key;
 
 BRAID_FIELDS(security::Principal, &S::name, &S::tenant, &S::roles, &S::serial, &S::expires_ms, &S::credential,
              &S::generation);

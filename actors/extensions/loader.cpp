@@ -260,10 +260,13 @@ class ExtensionLoader {
       extension.is_disabled = !it.flag("enabled", true, "If false, nothing of it runs, not even what is stored.");
     else
       it.read_supervision();
-    const auto define = [&] { is_lua ? define_lua(it, it.take("lua"), fails_closed == true) : entry->define(it); };
+    const auto define = [&] {
+      is_lua ? define_lua(it, it.take("lua"), fails_closed.value_or(true)) : entry->define(it);
+    };
     extension.attempt(define) ? it.refuse_unasked() : it.mistake({}, extension.why_stopped());
     it.check_actors();
-    code->fails_closed = fails_closed.value_or(code->fails_closed);
+    // Any hook may guard something. The broker's own extensions say whether theirs do.
+    code->fails_closed = fails_closed.value_or(code->fails_closed || !extension.is_built_in);
   }
 
   const ext::Entry* find_entry(ExtensionCode& code, Defining& it, const std::optional<SettingOrigin>& named_at) {

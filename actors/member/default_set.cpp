@@ -180,6 +180,7 @@ cluster::LaneOrder order_for(const Situation& now, const cluster::Loans& loans, 
                            choose_keepers(now)};
   for (const auto replica : now.catalog.roster.enrolled()) order.enrolled.insert(replica.node);
   order.in_sync = noted.in_sync;
+  order.is_second_in_sync = noted.was_second_filled && !noted.is_second_behind;
   const std::size_t wanted = std::min(now.replicas, now.catalog.roster.with_role(&cluster::Traits::is_journal).size());
   order.may_serve = now.has_served || 2 * noted.copies.size() > cluster::voters_among_keepers(wanted);
   order.rooms.keepers = {noted.copies, noted.in_sync};

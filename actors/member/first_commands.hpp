@@ -38,8 +38,8 @@ Bytes share_settings(const Settings& own, const SharedSettings& shared);
 struct Administrator {
   std::string name;
   security::User user;
-  std::string random_password{};       ///< to be shown once; empty if somebody chose it
-  bool requires_login = false;  ///< See Accounts::has_required_login.
+  std::string random_password{};  ///< to be shown once; empty if somebody chose it
+  bool requires_login = false;    ///< See Accounts::has_required_login.
 
   static Administrator with(std::string name, const std::string& password, const Settings& settings);
   /// The one that a start with these settings makes, if it has to.

@@ -98,6 +98,7 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
 
   void follow_facts() {
     const NodeId before = service_leader();
+    const bool was_second_behind = noted_ && noted_->is_second_behind;
     known_.follow(facts_);
     wishes_ = facts_.wishes();
     placement_.follow_facts(loop().now_ms());
@@ -106,6 +107,8 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
     errands_.follow_facts();
     routing_.follow_facts();
     if (before != service_leader()) absences_.note_deposed(before, loop().now_ms());
+    // Sessions have to know that before the appends that have waited for the second node are answered.
+    if (!was_second_behind && noted_ && noted_->is_second_behind) show_and_order();
     look_soon();
   }
 
@@ -360,7 +363,7 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
     order_lanes();
     if (!is_noted_as_founder()) is_confirmed_ = false;
     if (!leads_catalog()) placement_.forget_observations();
-    if (noted_ && placement_.is_plan_due(loop().now_ms())) placement_.update_plan(placement_input(situation()));
+    if (noted_ && placement_.is_plan_due(loop().now_ms())) update_plans();
     if (const auto unfit = absences_.unfit(); unfit.contains(options_.place.node)) replica_->make_way(unfit);
     if (known_.assignments->count_of(options_.place.node) > 0)
       loop_watch_.look(*options_.link, *replica_, loop().now_ms());
@@ -373,6 +376,12 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
     replica_->read(guard([this, round](const ApplyResult& read) {
       if (read.error == Errc::none) go_on(round);
     }));
+  }
+
+  void update_plans() {
+    const auto plans = std::make_shared<Placement::Plans>();
+    loop().offload([plans, work = placement_.begin_plans(placement_input(situation()))] { *plans = work(); },
+                   guard([this, plans] { placement_.finish_plans(std::move(*plans), loop().now_ms()); }));
   }
 
   bool is_at_work() const { return replica_ && options_.ended && status_.phase == cluster::Phase::member; }

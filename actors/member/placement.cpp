@@ -74,29 +74,39 @@ std::optional<cluster::Loans> Placement::next_assignments(const Input& input) {
   return next;
 }
 
-void Placement::update_plan(const Input& input) {
+std::function<Placement::Plans()> Placement::begin_plans(const Input& input) {
   is_plan_stale_ = false;
+  is_planning_ = true;
   const cluster::Wishes& wishes = input.situation.wishes;
-  moves_ = plan(input, wishes);
   const bool has_requests = !wishes.orders.empty() || !wishes.replicas.empty();
-  moves_after_rebalance_ = has_requests ? plan(input, {.drained = wishes.drained}) : moves_;
+  return [plan = prepare_plan(input, wishes),
+          rebalance = has_requests ? prepare_plan(input, {.drained = wishes.drained}) : nullptr] {
+    const cluster::MovePlan moves = plan();
+    return Plans{moves, rebalance ? rebalance() : moves};
+  };
+}
+
+void Placement::finish_plans(Plans plans, std::int64_t now_ms) {
+  is_planning_ = false;
+  plans_ = std::move(plans);
   // With replica sets a plan has many steps.
-  plan_at_ms_ = input.now_ms + kBetweenPlansMs * (member_.facts.assignments->apart.empty() ? 1 : 10);
+  plan_at_ms_ = now_ms + kBetweenPlansMs * (member_.facts.assignments->apart.empty() ? 1 : 10);
 }
 
 void Placement::add_plan_to(cluster::MemberStatus& status) const {
-  status.moves = moves_;
-  status.moves_after_rebalance = moves_after_rebalance_;
+  status.moves = plans_.moves;
+  status.moves_after_rebalance = plans_.moves_after_rebalance;
 }
 
-cluster::MovePlan Placement::plan(const Input& input, const cluster::Wishes& wishes) const {
+std::function<cluster::MovePlan()> Placement::prepare_plan(const Input& input, const cluster::Wishes& wishes) const {
   constexpr std::int64_t kLongAfterMs = 1'000'000'000;
   const cluster::Loans& loans = *member_.facts.assignments;
   Situation now = input.situation;
   now.wishes = wishes;
   Fitness fitness{.is_settled = true, .state_shards = state_shards_};
   fitness.voters = keepers_in_the_end(now);
-  if (fitness.voters.empty() || fitness.state_shards == 0 || loans.shards.empty()) return cluster::make_move_plan();
+  if (fitness.voters.empty() || fitness.state_shards == 0 || loans.shards.empty())
+    return [] { return cluster::make_move_plan(); };
   if (fitness.voters.size() < 3) fitness.voters = now.noted.copies;  // The second of two has no vote.
   const std::set<NodeId> willing = find_candidates(input).willing;
   for (const NodeId node : fitness.voters)
@@ -114,7 +124,9 @@ cluster::MovePlan Placement::plan(const Input& input, const cluster::Wishes& wis
   fitness.sets.stalled.clear();
   fitness.sets.coordinators = coordinators_;
   fitness.sets.keepers = fitness.voters;
-  return cluster::make_move_plan(plan_moves(loans, std::move(fitness), now.noted));
+  return [assignments = member_.facts.assignments, fitness = std::move(fitness), noted = now.noted] {
+    return cluster::make_move_plan(plan_moves(*assignments, fitness, noted));
+  };
 }
 
 }  // namespace braid::member

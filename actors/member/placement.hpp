@@ -43,14 +43,19 @@ class Placement {
   Candidates find_candidates(const Input& input) const;
   std::uint32_t state_shards() const { return state_shards_; }
 
-  bool is_plan_due(std::int64_t now_ms) const { return is_plan_stale_ && now_ms >= plan_at_ms_; }
-  void update_plan(const Input& input);
+  struct Plans {
+    cluster::MovePlan moves = cluster::make_move_plan(), moves_after_rebalance = moves;
+  };
+  bool is_plan_due(std::int64_t now_ms) const { return is_plan_stale_ && !is_planning_ && now_ms >= plan_at_ms_; }
+  /// Returns work for another thread, because a plan takes tens of milliseconds and the member's loop renews leases.
+  std::function<Plans()> begin_plans(const Input& input);
+  void finish_plans(Plans plans, std::int64_t now_ms);
   void add_plan_to(cluster::MemberStatus& status) const;
 
  private:
   bool gathers(const std::set<NodeId>& voters) const;
   /// It takes every node that is willing for fit, and waits for nothing.
-  cluster::MovePlan plan(const Input& input, const cluster::Wishes& wishes) const;
+  std::function<cluster::MovePlan()> prepare_plan(const Input& input, const cluster::Wishes& wishes) const;
 
   const Sources member_;
   std::uint32_t state_shards_ = 0;
@@ -59,8 +64,8 @@ class Placement {
   SetWatch set_watch_;
   std::shared_ptr<const cluster::Loans> assignments_;
   std::int64_t assignments_changed_ms_ = INT64_MIN / 2;
-  cluster::MovePlan moves_ = cluster::make_move_plan(), moves_after_rebalance_ = moves_;
-  bool is_plan_stale_ = false;
+  Plans plans_;
+  bool is_plan_stale_ = false, is_planning_ = false;
   std::int64_t plan_at_ms_ = INT64_MIN;
 };
 

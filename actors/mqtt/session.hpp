@@ -81,7 +81,7 @@ class Session : public ConnectionActor<SessionActor::base>, public ConnectedClie
     ended,
   };
   /// What is done, in this order, while leaving.
-  enum class Leaving : std::uint8_t { publishing, rebinding, settling, done };
+  enum class Leaving : std::uint8_t { publishing, announcing, announced, rebinding, settling, done };
 
   // session_connect.cpp
   void handle(const Connect& connect);
@@ -152,7 +152,7 @@ class Session : public ConnectionActor<SessionActor::base>, public ConnectedClie
 
   // session_watch.cpp
   /// With who the client is.
-  void tell_event(std::string_view event, Json::Object facts);
+  void tell_event(std::string_view event, Json::Object facts, std::shared_ptr<const void> held = {});
   void count_dropped(const Publication& publication, std::string_view reason);
   void count_received(std::string_view topic, std::size_t bytes);
   void inspect_delivery(const Publication& publication, const OutboundPublish& publish);
@@ -198,6 +198,9 @@ class Session : public ConnectionActor<SessionActor::base>, public ConnectedClie
   /// The connection is over: sees to the will, and begins to leave.
   void leave(std::string_view why);
   void go_on_leaving();
+  /// The client identifier is kept until the events of this connection's end are stored, for four seconds at most.
+  /// Otherwise those of the next connection, which may be on another node, would overtake them.
+  void await_last_events(std::int64_t pause_ms);
   void settle_will();
   void rebind_to_registry();
   void hand_over();
@@ -481,6 +484,7 @@ class Session : public ConnectionActor<SessionActor::base>, public ConnectedClie
   bool pumps_on_ = false;  ///< in the next turn
 
   Leaving leaving_ = Leaving::publishing;
+  std::weak_ptr<const void> last_events_;
   bool claimed_ = false;       ///< the client identifier was claimed, and is to be given back
   bool closed_early_ = false;  ///< while the client identifier was being claimed
   bool will_waits_ = false;    ///< for its delay

@@ -190,8 +190,11 @@ void Session::closed(CloseReason reason) {
 
 void Session::leave(std::string_view why) {
   flush();
-  if (services_.settings.mqtt_protocol.client_events)
-    tell_event("client/disconnected", {{"reason", why}, {"connected_at", accepted_at_.value}});
+  if (services_.settings.mqtt_protocol.client_events) {
+    const auto order = std::make_shared<char>();
+    last_events_ = order;
+    tell_event("client/disconnected", {{"reason", why}, {"connected_at", accepted_at_.value}}, order);
+  }
   phase_ = Phase::leaving;
   timer_.cancel();
   if (delivery_waits_) give_up_deliveries();
@@ -222,6 +225,17 @@ void Session::go_on_leaving() {
       state_.unreleased.each([this](PacketId id, const UnreleasedIds::Publish& publish) {
         if (lasting_ && !publish.acknowledged) state_.unreleased.find(id)->uncertain = true;
       });
+      if (services_.hooks) {
+        const std::shared_ptr<const void> order =
+            last_events_.expired() ? std::make_shared<char>() : last_events_.lock();
+        last_events_ = order;
+        access_.announce_departure(order);
+      }
+      leaving_ = Leaving::announcing;
+      return await_last_events(1);
+    case Leaving::announcing:
+      return;
+    case Leaving::announced:
       settle_will();
       if (lasting_) {
         leaving_ = Leaving::done;
@@ -247,6 +261,16 @@ void Session::go_on_leaving() {
     case Leaving::done:
       return;
   }
+}
+
+void Session::await_last_events(std::int64_t pause_ms) {
+  constexpr std::int64_t longest_pause_ms = 2048;
+  if (!last_events_.expired() && pause_ms <= longest_pause_ms && !services_.abandons_sessions) {
+    timer_ = after(pause_ms, [this, pause_ms] { await_last_events(2 * pause_ms); });
+    return;
+  }
+  leaving_ = Leaving::announced;
+  go_on_leaving();
 }
 
 void Session::settle_will() {

@@ -19,13 +19,13 @@ void count_matching(std::vector<FilterCounts>& all, std::string_view whole_name,
 
 }  // namespace
 
-void Session::tell_event(std::string_view event, Json::Object facts) {
+void Session::tell_event(std::string_view event, Json::Object facts, std::shared_ptr<const void> held) {
   facts.insert(facts.begin(), {{"client_id", client_id_},
                                {"user", user()},
                                {"tenant", access_.tenant()},
                                {"peer", peer()},
                                {"listener", listener_ ? listener_->name : ""}});
-  services_.publish_event(event, std::move(facts));
+  services_.publish_event(event, std::move(facts), std::move(held));
 }
 
 void Session::count_received(std::string_view topic, std::size_t bytes) {

@@ -335,7 +335,7 @@ class Bridge : public Pinned<caf::event_based_actor> {
     message.retain = logged.is_retained;
     PropertyWriter properties;
     properties.encoded(publication.properties.view());
-    const auto expiry_s = remaining_expiry_s(publication, loop().wall_clock());
+    const auto expiry_s = remaining_expiry_s(publication, services_.expiry_clock.now());
     if (expiry_s) properties.number(PropertyId::message_expiry_interval, *expiry_s);
     const bool is_sendable = expiry_s != 0u && !parse_properties(properties.view(), place(PacketType::publish),
                                                                  Sender::client, UINT16_MAX, message.properties);

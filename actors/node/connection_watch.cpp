@@ -39,6 +39,7 @@ class ConnectionWatch final : public Pinned<WakeTarget::base> {
     const bool is_cut_off = limit_ms != 0 && services_.cluster_interest.without_lease_ms() >= limit_ms;
     const bool ends_sessions = is_cut_off || !explain_refusal(*services_.member, has_stopped_accepting_).empty();
     services_.lacks_quorum = !reaches_majority(*services_.member);
+    has_warned_ &= is_cut_off;
     if (!ends_sessions) kept_sessions_at_ms_ = loop().now_ms();
     services_.abandons_sessions = loop().now_ms() - kept_sessions_at_ms_ > kRoundEveryMs + kAwaitAnswersMs;
     if (!ends_sessions) return look_later();
@@ -49,7 +50,7 @@ class ConnectionWatch final : public Pinned<WakeTarget::base> {
     for (auto at = all.lower_bound(from); at != all.end(); ++at) {
       if (left-- == 0) return loop().post(guard([this, next = at->first] { look(next); }));
       if (!(is_cut_off ? !at->second.is_admin : can_use_any_node(at->second))) continue;
-      if (is_cut_off)
+      if (is_cut_off && !std::exchange(has_warned_, true))
         BRAID_LOG_LIMITED(
             warning, "cluster", {},
             "closing client connections: no quorum has been reachable for cluster.close_connections_after");
@@ -66,6 +67,7 @@ class ConnectionWatch final : public Pinned<WakeTarget::base> {
   Services& services_;
   const std::atomic<bool>& has_stopped_accepting_;
   std::int64_t kept_sessions_at_ms_ = loop().now_ms();  ///< The last round that ended no session.
+  bool has_warned_ = false;                             ///< Since the node was cut off.
   Timer timer_;
 };
 

@@ -112,6 +112,7 @@ Outcome<std::string> Node::open(NodeCertificates certificates) {
     if (!starts_alone()) services_.back()->shard_life.end_epoch();
     services_.back()->shard_life.watch([&own = *services_.back()] { own.cluster_interest.tell_watchers(); });
     services_.back()->member = start_.link;
+    services_.back()->expiry_clock.obey(start_.link->clock_limit());
     services_.back()->cluster_interest.open(routing_);
     services_.back()->read_barrier.emplace(*loop, *start_.link);
     services_.back()->read_catalog = [&own = *services_.back()](std::function<void(bool)> done) {

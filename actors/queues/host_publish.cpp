@@ -212,7 +212,7 @@ void QueueHostActor::append(const std::shared_ptr<PublishJob>& job, Journal& jou
                                       .targets = appending->targets,
                                       .last_offset_delta = static_cast<std::int32_t>(count) - 1,
                                       .max_timestamp = header->max_timestamp,
-                                      .arrived = services_.expiry_clock.now(),
+                                      .arrived = services_.expiry_clock.at(loop().wall_clock()),
                                       .durability = durability,
                                       .visible_at_once = true},
                                      job->is_paced(), 0,

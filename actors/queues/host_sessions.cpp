@@ -196,7 +196,7 @@ void QueueHostActor::append_for_sessions(const std::shared_ptr<StoreJob>& job, S
                                     .targets = targets,
                                     .last_offset_delta = static_cast<std::int32_t>(entry.count) - 1,
                                     .max_timestamp = read_batch_header(entry.batch)->max_timestamp,
-                                    .arrived = services_.expiry_clock.now(),
+                                    .arrived = services_.expiry_clock.at(loop().wall_clock()),
                                     .durability = durability},
                                    fans_out(job->queues), entry.names.size(),
                                    guard([this, job, arriving, ended, epochs = std::move(epochs), batch = entry.batch,

@@ -189,13 +189,17 @@ void append(Session& session, const OpenQueue& queue, Bytes batch,
   request.batch = std::move(batch);
   request.trusted = true;
   request.source = &session;
-  queue.partition.request(&session, std::move(request), [done = std::move(done)](const Appended& appended) {
-    if (appended.error == Errc::none) return done(appended.base_offset.value);
-    if (appended.error != Errc::batch_too_large && appended.error != Errc::invalid_record)
-      return done(Unexpected{unavailable(appended.error)});
-    done(Unexpected{Refusal{ResponseCode::message_illegal,
-                            appended.reason.empty() ? std::string(to_string(appended.error)) : appended.reason}});
-  });
+  queue.partition.request(
+      &session, std::move(request),
+      [&session, topic = queue.topic.ref(), done = std::move(done)](const Appended& appended) {
+        if (appended.error == Errc::none && session.access.log().has_lost_second_copy(*topic))
+          return done(Unexpected{Refusal{ResponseCode::not_available, std::string(kafka::kOneCopyOnly)}});
+        if (appended.error == Errc::none) return done(appended.base_offset.value);
+        if (appended.error != Errc::batch_too_large && appended.error != Errc::invalid_record)
+          return done(Unexpected{unavailable(appended.error)});
+        done(Unexpected{Refusal{ResponseCode::message_illegal,
+                                appended.reason.empty() ? std::string(to_string(appended.error)) : appended.reason}});
+      });
 }
 
 void confirm(Session& session, const Receipt& receipt, std::int32_t queue, Location first) {

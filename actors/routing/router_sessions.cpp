@@ -151,7 +151,8 @@ void Router::count_refused(std::uint64_t messages, bool tells) {
   services_.metrics.mqtt_dropped += messages;
   if (tells)
     services_.publish_event("message/dropped",
-                            Json::Object{{"reason", "queue_full"}, {"count", static_cast<std::int64_t>(messages)}});
+                            Json::Object{{"reason", "queue_full"}, {"count", static_cast<std::int64_t>(messages)}},
+                            nullptr);
   BRAID_LOG_LIMITED(
       warning, "mqtt", {},
       "{} messages are dropped for sessions that have reached mqtt.max_queued_bytes or mqtt.max_queued_messages",

@@ -118,9 +118,10 @@ class Registry : public Pinned<ClientRegistry::base> {
     std::size_t ending = 0;          ///< sessions that are over, which the log does not know yet
     /// Published, and not stored yet. Until it is the next connection waits, and the session's record may keep it.
     std::shared_ptr<const WillMessage> will_under_way;
-    LastingRef ended;              ///< meanwhile: its end is noted behind the will, which may go to another log
-    bool will_has_failed = false;  ///< before its connection has left: the session goes away with it
-    bool is_in_line = false;       ///< in waiting_
+    LastingRef ended;  ///< meanwhile: its end is noted behind the will, which may go to another log
+    Timer will_retry;  ///< It runs while that will waits for its next attempt.
+    std::uint8_t will_failures = 0;
+    bool is_in_line = false;  ///< in waiting_
   };
   struct Client {
     std::unique_ptr<Presence> presence;  ///< null: the client is away
@@ -227,8 +228,10 @@ class Registry : public Pinned<ClientRegistry::base> {
   /// it.
   void publish(const std::shared_ptr<const WillMessage>& will, std::string_view client_id, Entry* kept_in);
   void will_stored(const std::vector<Acknowledger::Receipt>& receipts, ReasonCode reason);
-  /// One that was not stored is due again later, as a delayed one is.
-  void end_will(Entry& entry, bool is_stored);
+  /// One that was not stored stays under way and is tried again, until its client is back.
+  void end_attempt(Entry& entry, bool is_stored);
+  void retry_will(Entry& entry);
+  void end_will(Entry& entry);
   /// Of a session that ended with its connection: what others may get.
   void bury(std::shared_ptr<SessionState> state);
   void dispose(std::uint64_t session);

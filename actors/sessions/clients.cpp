@@ -22,7 +22,9 @@ constexpr std::size_t kMostOpening = 50;
 /// Of the messages that wait for a session that is over. Several may end in one handler.
 constexpr std::size_t kDisposedAtOnce = 500;
 constexpr std::int64_t kRedispatchAgainMs = 1000;
-constexpr std::int64_t kWillAgainLeastS = 2, kWillAgainMostS = 300;
+/// Ever more seldom, because those who did get the will get it each time.
+constexpr std::int64_t kWillAgainLeastMs = 2000;
+constexpr int kWillAgainMostDoublings = 4;
 }  // namespace
 
 ShardId client_shard(const SessionServices& services, std::string_view client_id) {
@@ -184,6 +186,7 @@ void Registry::go_on(Entry& entry) {
     begin_time(entry);
     publish_due_will(entry);
   }
+  if (client.waits() && client.presence->will_retry) return retry_will(entry);  // A last attempt comes first.
   if (client.has_will_under_way()) return;
   if (client.has_lone_will()) drop_lone_will(*client.presence);
   if (!client.waits()) {
@@ -368,26 +371,33 @@ void Registry::will_stored(const std::vector<Acknowledger::Receipt>& receipts, R
     will.has_failed |= reason == ReasonCode::unspecified_error;
     if (--will.parts != 0) continue;
     const WillUnderWay over = wills_.extract(receipt).mapped();
-    if (!over.epoch->has_ended()) end_will(*over.entry, !over.has_failed);
+    if (!over.epoch->has_ended()) end_attempt(*over.entry, !over.has_failed);
   }
 }
 
-void Registry::end_will(Entry& entry, bool is_stored) {
-  const bool comes_again = !is_stored && entry.second.keeps_will_under_way();
-  const auto will = std::exchange(entry.second.presence->will_under_way, nullptr);
+void Registry::end_attempt(Entry& entry, bool is_stored) {
+  Presence& presence = *entry.second.presence;
   Shard& shard = *shards_[client_shard(services_, entry.first).value];
   --shard.wills_under_way;
-  count_storing(shard, -static_cast<std::int64_t>(will->bytes()));
-  entry.second.presence->will_has_failed = comes_again && entry.second.session && entry.second.is_connected();
+  count_storing(shard, -static_cast<std::int64_t>(presence.will_under_way->bytes()));
+  if (is_stored || !entry.second.keeps_will_under_way() || entry.second.waits()) return end_will(entry);
+  // The log keeps the will meanwhile, so the shard may move.
+  presence.will_retry =
+      after(kWillAgainLeastMs << presence.will_failures, in_epoch(shard, [this, &entry] { retry_will(entry); }));
+  if (presence.will_failures < kWillAgainMostDoublings) ++presence.will_failures;
+}
+
+void Registry::retry_will(Entry& entry) {
+  if (shards_[client_shard(services_, entry.first).value]->epoch->is_over()) return;  // The next leader publishes it.
+  entry.second.presence->will_retry.cancel();
+  publish(std::exchange(entry.second.presence->will_under_way, nullptr), entry.first, &entry);
+  if (!entry.second.has_will_under_way()) end_will(entry);
+}
+
+void Registry::end_will(Entry& entry) {
+  entry.second.presence->will_under_way = nullptr;
+  entry.second.presence->will_failures = 0;
   if (Lasting* session = entry.second.session.get(); session && session->is_away) {
-    if (comes_again) {
-      // Ever more seldom: those who did get it get it each time.
-      const std::int64_t away_s = (loop().now_us() - session->away_since_us) / 1'000'000;
-      const auto later = std::make_shared<WillMessage>(*will);
-      later->delay_s = static_cast<std::uint32_t>(away_s + std::clamp(away_s, kWillAgainLeastS, kWillAgainMostS));
-      session->will = later;
-      count_kept(entry);
-    }
     schedule(entry);
     if (!session->is_over(loop().now_us())) store(entry, [](bool) {});  // else its end is written next
   }

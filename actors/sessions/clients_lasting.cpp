@@ -102,14 +102,13 @@ void Registry::undo(Entry& entry) {
 
 void Registry::depart(Entry& entry, const Departure* departure) {
   Lasting& session = *entry.second.session;
-  const bool will_has_failed = std::exchange(entry.second.presence->will_has_failed, false);
   if (departure && departure->retained.size() != 0)
     session.retained = std::make_unique<Fifo<RetainedCursor>>(departure->retained);
   if (departure && departure->is_lost) find_retained_to_come(session);
   if (departure && !departure->accepted) return undo(entry);
   entry.second.presence->before.reset();
   // Of a connection whose actor failed there is none; its will was published.
-  if (!will_has_failed && !(departure && departure->will_waits)) session.will.reset();
+  if (!(departure && departure->will_waits)) session.will.reset();
   if (departure) {
     session.expiry_s = departure->expiry_s;
     if (!departure->is_lost) take_ids(session, departure->unreleased);
@@ -129,7 +128,7 @@ void Registry::tell_of_session(std::string_view event, const Entry& entry) {
                                                  : Kind::session_ended;
   if (services_.hooks) services_.hooks->tell_observers({kind, client_id, tenant});
   if (services_.settings.mqtt_protocol.session_events)
-    services_.publish_event(event, Json::Object{{"client_id", client_id}, {"tenant", tenant}});
+    services_.publish_event(event, Json::Object{{"client_id", client_id}, {"tenant", tenant}}, nullptr);
 }
 
 std::uint64_t Registry::count_away(int more) {

@@ -21,11 +21,14 @@ class EventPublisher : public Pinned<Interface<Takes<MessagesStored>>::base> {
 
  protected:
   behavior_type make_behavior() override {
-    services_.publish_event = guard([this](std::string_view event, const Json& facts) { add(event, facts); });
+    services_.publish_event =
+        guard([this](std::string_view event, const Json& facts, Held held) { add(event, facts, std::move(held)); });
     return {[this](const MessagesStored& told) { publisher_.stored(told, [](const auto&, ReasonCode) {}); }};
   }
 
  private:
+  using Held = std::shared_ptr<const void>;
+
   bool has_room_for(std::string_view event) {
     if (gathered_bytes_ + publisher_.in_flight_bytes() > kMostEventBytesUnderWay || services_.disk_space->low())
       return false;
@@ -34,7 +37,7 @@ class EventPublisher : public Pinned<Interface<Takes<MessagesStored>>::base> {
     return ++of_messages_ <= kMostMessageEvents;
   }
 
-  void add(std::string_view event, const Json& facts) {
+  void add(std::string_view event, const Json& facts, Held held) {
     if (!has_room_for(event)) return void(++services_.metrics.mqtt_events_dropped);
     ++services_.metrics.mqtt_events;
     const Timestamp now = loop().wall_clock();
@@ -47,16 +50,19 @@ class EventPublisher : public Pinned<Interface<Takes<MessagesStored>>::base> {
     publish.qos = QoS::at_least_once;
     Acknowledger nobody;
     publisher_.add(std::string(kEventsPrefix).append(event), publish, nobody, Acknowledger::none, now);
+    if (held) held_.push_back(std::move(held));
     if (std::exchange(gathered_bytes_, gathered_bytes_ + payload.size()) != 0) return;
     loop().post(guard([this] {
       gathered_bytes_ = 0;
-      publisher_.flush(this, [](const auto&, ReasonCode) {});
+      const auto all = std::make_shared<std::vector<Held>>(std::exchange(held_, {}));
+      publisher_.flush(this, [all](const auto&, ReasonCode) {});
     }));
   }
 
   RoutingServices& services_;
   Publisher publisher_;
   std::size_t gathered_bytes_ = 0;
+  std::vector<Held> held_;  ///< By the events that are gathered.
   std::int64_t second_ = 0;
   std::uint32_t of_messages_ = 0;  ///< in that second
 };

@@ -3,8 +3,8 @@
 // What happens to clients and sessions, as messages under "$events/": JSON, at QoS 1, published as any client's are.
 // So a route stores them in a topic for Kafka's readers, and AMQP's queues get them from amq.topic.
 //
-// Nobody waits for an event. What a turn brings goes out together; what comes while too much is on its way is counted
-// and left out.
+// Only a client's next connection waits for an event. What a turn brings goes out together; what comes while too much
+// is on its way is counted and left out.
 #pragma once
 
 #include "actors/routing/services.hpp"

@@ -17,7 +17,11 @@ constexpr std::int64_t kMaxWaitMs = 60'000;
 
 Readers::Readers(PinnedBase& actor, LogServices& services, PartitionId partition, Index& index,
                  std::function<void(const std::string&)> log_touch)
-    : actor_(actor), index_(index), log_touch_(std::move(log_touch)), pages_(actor, services, partition) {
+    : actor_(actor),
+      expiry_clock_(services.expiry_clock),
+      index_(index),
+      log_touch_(std::move(log_touch)),
+      pages_(actor, services, partition) {
   pages_.on_free = [this] {
     // One of them may be answered without a page, and then frees no place for the next.
     while (!needing_log_.empty() && pages_.has_room_for(-1)) {
@@ -86,7 +90,7 @@ void Readers::serve(Read read) {
   ReadStream& request = read.request;
   Stream* const stream = find_stream(request.key);
   if (!stream || (request.pin != 0 && !stream->has_pin(request.pin))) return read.responder.reply({Status::not_found});
-  if (request.pin == 0 && (stream->is_deleted || stream->has_expired(actor_.loop().wall_clock().value)))
+  if (request.pin == 0 && (stream->is_deleted || stream->has_expired(expiry_clock_.now().value)))
     return read.responder.reply({stream->pins().empty() ? Status::not_found : Status::deleted});
   if (request.extends_ttl) touch(*stream);
 

@@ -52,6 +52,7 @@ class Readers {
   void read_page(Read read, const Stream& stream, StreamRead reply);
 
   PinnedBase& actor_;
+  ExpiryClock& expiry_clock_;
   Index& index_;
   const std::function<void(const std::string&)> log_touch_;
   PageReader pages_;

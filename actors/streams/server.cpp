@@ -103,7 +103,7 @@ class PartitionStreams final : public Pinned<WakeTarget::base> {
       writers_.stop();
     }
     if (is_loaded_ && writers_.size() < kMaxWritesForSweep)
-      for (std::string& key : index_->sweep(loop().wall_clock().value, portion(kSweptOfTick)))
+      for (std::string& key : index_->sweep(services_.expiry_clock.now().value, portion(kSweptOfTick)))
         writers_.add({{partition_, std::move(key), Action::expire}});
     // The answer also tells where the log starts now.
     follow();

@@ -61,7 +61,8 @@ bool Writers::take(Write& write, BatchBuilder& batch, std::size_t max_batch_byte
   if (!blocked.empty() && blocked.contains(request.key)) return false;
   const Timestamp now = actor_.loop().wall_clock();
   const Stream* const stream = readers_.find_stream(request.key);
-  if (stream && !stream->is_deleted && request.action != Action::expire && stream->has_expired(now.value)) {
+  if (stream && !stream->is_deleted && request.action != Action::expire &&
+      stream->has_expired(services_.expiry_clock.now().value)) {
     Write expiry{{partition_, request.key, Action::expire}};
     memory_.set(memory_.bytes() + memory_of(expiry));
     if (!take(expiry, batch, max_batch_bytes, blocked)) memory_.set(memory_.bytes() - memory_of(expiry));

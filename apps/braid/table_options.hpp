@@ -43,7 +43,8 @@ struct SharedOptions {
   const Option of_tenant{"--tenant NAME", "The client's tenant"};
   const Option password_file{"--password-file FILE",
                              "Read the password from this file's first line; - is standard input"};
-  const Option keep_connections{"--keep-connections", "Keep the connections that a replaced password, token or key has opened"};
+  const Option keep_connections{"--keep-connections",
+                                "Keep the connections that a replaced password, token or key has opened"};
   const Option no_password{"--no-password", "The user authenticates with a certificate, key or token instead"};
   const Option role{"--role NAME...", "A role; repeat for more. administrator and monitoring need no ACLs"};
   const Option tenant{"--tenant NAME", "Restrict the user to this tenant's virtual host and names"};

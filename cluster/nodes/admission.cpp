@@ -6,6 +6,43 @@
 #include <fmt/core.h>
 
 namespace braid::cluster {
+namespace {
+
+/// Whether the replica was seen where the data directory of that start has never been.
+bool is_ruled_out(const Mark& seen, const CommittedStart& start) {
+  if (seen.start == start.mark.start) return seen.nonce != start.mark.nonce;
+  return seen.start == start.previous.start && seen.start != 0 &&
+         (seen.nonce != start.previous.nonce || seen.writes > start.previous.writes);
+}
+
+/// Returns the node whose old copy `follower` has accepted, as far as `witness` can tell.
+std::optional<NodeId> find_accepted_copy(const Hello& follower, const Hello& witness) {
+  for (const CommittedStart& start : follower.starts) {
+    const auto known = std::ranges::find(witness.starts, start.replica, &CommittedStart::replica);
+    // A witness whose catalog has that start, or a later one of the same directory, shares the history.
+    const auto is_same = [&](const Mark& it) { return it.start == start.mark.start && it.nonce == start.mark.nonce; };
+    if (known == witness.starts.end() || is_same(known->mark) || is_same(known->previous)) continue;
+    const auto contradicts = [&](const Sighting& it) {
+      return it.replica == start.replica && is_ruled_out(it.mark, start);
+    };
+    if (is_ruled_out(known->previous, start) || std::ranges::any_of(witness.sightings, contradicts))
+      return start.replica.node;
+  }
+  return std::nullopt;
+}
+
+}  // namespace
+
+std::optional<Refusal> refusal_by_history(const Hello& own, const Hello& peer) {
+  for (const auto& [follower, witness] : {std::pair(&own, &peer), std::pair(&peer, &own)})
+    if (const auto copy = find_accepted_copy(*follower, *witness))
+      return Refusal{fmt::format(
+          "node {0} continued from an old copy of node {1} while node {2} was offline, so acknowledged messages may be "
+          "lost. Node {2} keeps its own history and stays apart: empty its data directory to go on without that, or "
+          "stop all nodes and run `braid cluster recover` there",
+          follower->card.replica.node.value, copy->value, witness->card.replica.node.value)};
+  return std::nullopt;
+}
 
 std::optional<Refusal> refusal_of_stranger(const Identity& own, const std::string& cluster_id, const Hello& peer) {
   const std::string &here = own.address, &there = peer.card.address;

@@ -18,6 +18,10 @@ std::optional<Refusal> refusal_of_version(const Roster& roster, const NodeCard& 
 /// Why a replica has no place. A retired one is told only when Raft no longer counts on it.
 std::optional<Refusal> refusal_by_roster(const Roster& roster, const raft::Membership& committed, ReplicaId replica);
 
+/// Why two nodes cannot share a log: one of them has followed an old copy of a replica, and the other has seen that
+/// replica acknowledge more. Raft would make either drop what it has, so they stay apart until an operator has chosen.
+std::optional<Refusal> refusal_by_history(const Hello& own, const Hello& peer);
+
 /// For a new node: the founders, if it is to write the charter now; else whom it waits for. `seeds` are sorted.
 Result<std::vector<NodeCard>, std::string> gather_founders(const Identity& own, const std::vector<std::string>& seeds,
                                                            const std::vector<const Hello*>& peers);

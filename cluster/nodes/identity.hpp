@@ -40,6 +40,13 @@ struct NodeCard {
   std::string address;  ///< "host:port"
   Mark mark;
   Traits traits{};
+  Mark previous{};  ///< How far the start before had come in this data directory. It is all zeros for a first start.
+};
+
+/// A start of a replica that the catalog has committed.
+struct CommittedStart {
+  ReplicaId replica;
+  Mark mark, previous;
 };
 
 /// How a cluster began. It never changes, and a node takes only one in its life.
@@ -57,7 +64,9 @@ struct Identity {
   std::vector<Mark> starts{};        ///< the last ones, each as far as it came; the present one at the back
   Traits traits{};                   ///< of the present start; not stored
 
-  NodeCard card() const { return {replica, address, starts.back(), traits}; }
+  NodeCard card() const {
+    return {replica, address, starts.back(), traits, starts.size() > 1 ? starts[starts.size() - 2] : Mark{}};
+  }
 
   /// Whether somebody has seen this replica where its directory has never been.
   bool has_forgotten(const Sighting& seen) const {

@@ -31,6 +31,10 @@ class Leadership {
     return is_caretaker_ ? has_committed_in_term() : !log_.members().is_member(self_) && !log_.is_changing_members();
   }
 
+  /// While this learner is a member, what was proposed in this term is committed only when it has synced that too.
+  void await_learner(std::optional<ReplicaId> learner) { awaited_learner_ = learner; }
+  std::optional<ReplicaId> awaited_learner() const { return awaited_learner_; }
+
   /// It takes no proposal then.
   bool is_handing_over() const { return transfer_ || is_caretaker_ || !log_.members().is_member(self_); }
 
@@ -81,6 +85,7 @@ class Leadership {
   std::uint64_t ticks_ = 0;
   std::map<ReplicaId, Progress> followers_;
   std::optional<Transfer> transfer_;
+  std::optional<ReplicaId> awaited_learner_;
   bool is_caretaker_ = false;
   ReadRounds read_rounds_;
 };

@@ -39,6 +39,10 @@ class Replica {
   /// A resident names the term that it lives in, so one that has slept through an election writes nothing.
   Result<Position, Refusal> propose(Term resident_term, Bytes body, std::shared_ptr<const SharedBody> shared = {});
   Result<Position, Refusal> change_members(MemberChange change, ReplicaId id);
+  /// See Leadership. It does nothing unless this replica leads.
+  void await_learner(std::optional<ReplicaId> learner) {
+    if (leadership_) leadership_->await_learner(learner);
+  }
   /// To any other member. Given up after an election timeout.
   Outcome<Refusal> transfer_leadership(ReplicaId successor);
   /// A linearizable read, on any member: see `Output::readable`. It waits as long as there is no leader.

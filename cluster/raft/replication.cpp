@@ -15,8 +15,11 @@ Progress* Leadership::find_follower(ReplicaId id) {
 void Leadership::advance_commit() {
   // §10.2.1: the leader writes while its followers do, and like them counts once it has synced.
   const auto synced_at = [&](ReplicaId id) { return id == self_ ? log_.synced() : followers_.at(id).match(); };
+  // The term begins without the learner, or its host could never report that the learner is gone.
+  const Progress* learner = awaited_learner_ ? find_follower(*awaited_learner_) : nullptr;
+  const RaftIndex most = learner ? std::max(learner->match(), first_index_) : log_.last().index;
   for (const auto voter : log_.members().voters) {
-    const RaftIndex index = synced_at(voter);
+    const RaftIndex index = std::min(synced_at(voter), most);
     if (index < first_index_) continue;  // §3.6.2: an entry of a former term can be on a majority and still be lost
     if (log_.members().has_majority([&](ReplicaId id) { return synced_at(id) >= index; })) log_.commit_through(index);
   }

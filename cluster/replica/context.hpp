@@ -25,7 +25,10 @@ struct ReplicaContext {
   LastPulses pulses{};
   std::set<NodeId> drained{};     ///< as the catalog's facts have it, which only the host reads
   std::set<NodeId> far_clocks{};  ///< over a day from the own, which is more than certificates allow
-  std::string missing_files{};    ///< for its status
+  /// Each peer's time of day as last heard, less the loop's monotonic time.
+  std::map<NodeId, std::int64_t> clocks{};
+  std::map<NodeId, std::string> diverged{};  ///< Peers that are refused because they have another history, and why.
+  std::string missing_files{};               ///< for its status
 };
 
 }  // namespace braid::cluster

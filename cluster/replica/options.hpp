@@ -47,6 +47,8 @@ struct ReplicaStatus {
   std::optional<NodeId> founder{};   ///< of the shards: who wrote the charter, if it may keep them
   std::string missing_files{};       ///< a sentence: somebody has removed them, and the next start would miss them
   bool are_voters_changing = false;  ///< Its log has a change of the voters that `members` does not have yet.
+  /// Set while this node's clock is ahead of the majority's: their time of day, less the loops' monotonic time.
+  std::optional<std::int64_t> earlier_clock{};
 
   /// This node too.
   bool is_in_reach(NodeId node) const { return node == replica.node || peers.contains(node); }

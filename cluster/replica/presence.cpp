@@ -91,7 +91,11 @@ void Presence::try_to_form() {
 
 Hello Presence::own_hello() const {
   Hello hello{{}, own_.card(), own_.charter, context_.options.cluster_id, context_.options.seeds, context_.sightings};
-  for (const auto& row : host_.roster().rows) hello.sightings.push_back({row.card.replica, row.card.mark});
+  for (const auto& row : host_.roster().rows) {
+    const NodeCard& card = row.card;
+    hello.sightings.push_back({card.replica, card.mark});
+    if (row.standing == Standing::enrolled) hello.starts.push_back({card.replica, card.mark, card.previous});
+  }
   return hello;
 }
 
@@ -113,6 +117,12 @@ PeerIndexes Presence::peers() const {
 
 std::optional<Refusal> Presence::judge_peer(const Hello& peer) {
   if (auto refusal = refusal_of_stranger(own_, context_.options.cluster_id, peer)) return refusal;
+  // Before the next check: a copy that the cluster has continued from is needed for its quorum.
+  if (auto refusal = refusal_by_history(own_hello(), peer)) {
+    context_.diverged[peer.card.replica.node] = refusal->sentence;
+    return refusal;
+  }
+  context_.diverged.erase(peer.card.replica.node);
   for (const Sighting& seen : peer.sightings)
     if (own_.has_forgotten(seen)) notice_copy(peer, seen.mark);
   if (!own_.charter && peer.charter)
@@ -223,29 +233,45 @@ void Presence::note_sighting(Sighting seen, Source source) {
   has_new_sightings_ = true;
 }
 
-/// Who leads deletes for all, by its own clock. Which of two is right only a person can tell.
 void Presence::compare_clocks(NodeId peer, std::int64_t its_wall_ms) {
   constexpr std::int64_t minute_ms = 60'000, day_ms = 24 * 60 * minute_ms;
   const std::int64_t own_ms = loop_.wall_clock().value;
   const auto differs_by = [&](std::int64_t ms) {
     return its_wall_ms != 0 && (its_wall_ms > own_ms + ms || its_wall_ms < own_ms - ms);
   };
+  if (its_wall_ms != 0) context_.clocks[peer] = its_wall_ms - loop_.now_ms();
   other_clocks_.erase(peer);
   context_.far_clocks.erase(peer);
   if (differs_by(minute_ms)) other_clocks_[peer] = its_wall_ms > own_ms ? "ahead of" : "behind";
   if (differs_by(day_ms)) context_.far_clocks.insert(peer);
 }
 
+/// The latest time that a majority of the nodes has reached. If too few have been heard, it is the earliest of theirs.
+std::optional<std::int64_t> Presence::find_earlier_clock() const {
+  constexpr std::int64_t tolerance_ms = 5000;  // A pulse may have been that long on its way.
+  const std::int64_t own = loop_.wall_clock().value - loop_.now_ms();
+  const auto enrolled = host_.roster().enrolled();
+  std::vector<std::int64_t> all{own};
+  for (const ReplicaId peer : enrolled)
+    if (const auto heard = context_.clocks.find(peer.node); heard != context_.clocks.end())
+      all.push_back(heard->second);
+  std::ranges::sort(all, std::greater());
+  const std::int64_t reached = all[std::min(enrolled.size() / 2, all.size() - 1)];
+  return reached < own - tolerance_ms ? std::optional(reached) : std::nullopt;
+}
+
 ReplicaStatus Presence::status() const {
   ReplicaStatus status{Phase::member,          {},       mesh_.problems(),    own_.replica,
                        host_.replica().term(), leader(), committed_members(), host_.roster()};
   status.peers = peers();
+  status.earlier_clock = find_earlier_clock();
   status.are_voters_changing = host_.replica().log().members().voters != status.members.voters;
   if (own_.charter) {
     const NodeCard& author = own_.charter->founders.front();
     const auto journals = host_.roster().with_role(&Traits::is_journal);
     status.founder = author.traits.is_journal || journals.empty() ? author.replica.node : journals.front();
   }
+  const auto is_enrolled = [&](const auto& it) { return host_.roster().card_of(it.first) != nullptr; };
   if (!own_.charter || lacks_witness()) {
     status.phase = own_.charter ? Phase::joining : Phase::forming;
     status.sentence = awaited_;
@@ -257,6 +283,9 @@ ReplicaStatus Presence::status() const {
       if (status.peers.contains(node) && context_.far_clocks.contains(node))
         status.sentence = fmt::format(
             "waiting for a clock to be set: that of node {} is more than a day {} this node's", node.value, way);
+  } else if (const auto apart = std::ranges::find_if(context_.diverged, is_enrolled);
+             apart != context_.diverged.end()) {
+    status.sentence = apart->second;
   } else if (const auto other = host_.replica().contradicted_by()) {
     status.sentence = fmt::format(
         "the catalog's logs here and on node {} contradict each other, as when a data directory was restored from an "

@@ -56,6 +56,7 @@ class Presence final : Mesh::Handler {
   void save_mark();
   void look_for_log();
   void compare_clocks(NodeId peer, std::int64_t its_wall_ms);
+  std::optional<std::int64_t> find_earlier_clock() const;
   void try_to_form();
   bool lacks_witness() const;
   void wait_for(const std::string& sentence);

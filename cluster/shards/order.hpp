@@ -38,8 +38,9 @@ struct LaneOrder {
   std::set<NodeId> enrolled{};  ///< all nodes of the cluster: who is among them and silent may come back
   std::map<ShardId, Founding> foundings{};
   DiskRooms rooms{};
-  std::set<NodeId> in_sync{};  ///< These voters of the default replica set are, according to the catalog.
-  bool may_serve = true;       ///< A new cluster waits until its first message can be on a majority of nodes.
+  std::set<NodeId> in_sync{};      ///< These voters of the default replica set are, according to the catalog.
+  bool is_second_in_sync = false;  ///< So is the one of two keepers that does not vote.
+  bool may_serve = true;           ///< A new cluster waits until its first message can be on a majority of nodes.
   /// This run of the node serves only in later epochs, so that clients find out if it has lost records.
   LeaderEpoch first_epoch{0};
 

@@ -237,6 +237,9 @@ class ShardReplica final : public Quorum {
   void end_offer(raft::ReplicaId follower);
   void count_silence();
   void count_lags();
+  /// The one of two keepers that does not vote.
+  std::optional<raft::ReplicaId> find_second() const;
+  void await_second();
   void add_status_of_set_to(LaneStatus& all) const;
 
   void look_for_forgotten(raft::ReplicaId from, const RaftFrame& frame);

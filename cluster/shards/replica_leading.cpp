@@ -23,6 +23,7 @@ constexpr std::uint32_t reads_before_loss = 10;
 
 void ShardReplica::lead() {
   if (!std::exchange(is_steering_due_, false) || !leads()) return;
+  await_second();
   if (!keepers().empty() && !are_members_as_wanted()) steer_members();
   // What it has taken is answered first, so that a move leaves no outcome unknown.
   if (is_wanted() || !answers_.empty()) return;
@@ -39,6 +40,20 @@ void ShardReplica::lead() {
   }
   // A third that reaches both would stand by this leader for ever.
   if (is_cut_off) raft_->resign();
+}
+
+std::optional<raft::ReplicaId> ShardReplica::find_second() const {
+  const raft::Membership& members = raft_->log().members();
+  if (set_ || keepers().size() != 2 || members.voters.size() != 1) return std::nullopt;
+  const auto second =
+      std::ranges::find_if(members.learners, [this](raft::ReplicaId it) { return keepers().contains(it.node); });
+  return second == members.learners.end() ? std::nullopt : std::optional(*second);
+}
+
+/// The wait begins before the catalog counts the second as in sync, and ends only after it has ceased to.
+void ShardReplica::await_second() {
+  const auto second = find_second();
+  raft_->await_learner(second && (lane_.order().is_second_in_sync || has_caught_up(*second)) ? second : std::nullopt);
 }
 
 /// As nearly always; to find out that no step leads anywhere was most of what an idle shard cost.
@@ -234,12 +249,14 @@ void ShardReplica::count_silence() {
 }
 
 void ShardReplica::count_lags() {
-  const RaftIndex commit = raft_->log().commit();
   for (const auto& [follower, progress] : raft_->leadership()->followers()) {
-    if (progress.match() >= commit)
+    // The commit does not move past a learner that it waits for.
+    const RaftIndex goal =
+        follower == raft_->leadership()->awaited_learner() ? raft_->log().synced() : raft_->log().commit();
+    if (progress.match() >= goal)
       lags_.erase(follower);
     else
-      lags_.try_emplace(follower, commit).first->second.count_tick(progress.match(), commit);
+      lags_.try_emplace(follower, goal).first->second.count_tick(progress.match(), goal);
   }
 }
 
@@ -313,7 +330,9 @@ void ShardReplica::add_status_to(LaneStatus& all) const {
   for (const auto voter : voters) led->members.insert(voter.node);
   bool is_second_behind = lane_.order().keepers.size() == 2 && voters.size() == 1;
   for (const auto learner : mark_.members.learners) {
-    const bool has_all = has_caught_up(learner) && is_in_sync(learner);
+    const raft::Leadership& leadership = *raft_->leadership();
+    const bool has_all = has_caught_up(learner) && is_in_sync(learner) && learner == leadership.awaited_learner() &&
+                         leadership.followers().at(learner).match() >= raft_->log().commit();
     led->members.insert(learner.node);
     if (has_all && lane_.order().keepers.contains(learner.node)) is_second_behind = false;
   }

@@ -76,11 +76,15 @@ class Unpacker {
   Ticket unpack(const wire::Ticket& it) { return {it.start(), it.number()}; }
   Mark unpack(const wire::Mark& it) { return {it.start(), it.nonce(), it.writes()}; }
   Sighting unpack(const wire::Sighting& it) { return {unpack(it.replica()), unpack(it.mark())}; }
+  CommittedStart unpack(const wire::CommittedStart& it) {
+    return {unpack(it.replica()), unpack(it.mark()), unpack(it.previous())};
+  }
   Traits unpack(const wire::NodeTraits& it) {
     return {it.is_broker(), it.is_journal(), it.is_meta(), text(it.rack()), it.version()};
   }
   NodeCard unpack(const wire::Card& it) {
-    return {needed(it.replica()), text(it.address()), needed(it.mark()), maybe(it.traits()).value_or(Traits{})};
+    return {needed(it.replica()), text(it.address()), needed(it.mark()), maybe(it.traits()).value_or(Traits{}),
+            maybe(it.previous()).value_or(Mark{})};
   }
   Charter unpack(const wire::Charter& it) {
     require(it.founders() && it.founders()->size() > 0);
@@ -161,7 +165,8 @@ class Unpacker {
             text(it.cluster_id()),
             list(it.seeds(), max_seeds),
             list(it.sightings(), max_sightings + Roster::max_rows),
-            require(it.data_link() < max_data_links) ? it.data_link() : std::uint16_t{0}};
+            require(it.data_link() < max_data_links) ? it.data_link() : std::uint16_t{0},
+            list(it.starts(), max_nodes)};
   }
   Pulse unpack(const wire::Pulse& it) {
     Pulse pulse{text(it.leader()), it.in_force(), it.wall_ms(), it.reached(), it.loops()};

@@ -29,6 +29,9 @@ wire::Mark flat(Mark mark) {
 wire::Sighting flat(Sighting seen) {
   return {flat(seen.replica), flat(seen.mark)};
 }
+wire::CommittedStart flat(CommittedStart it) {
+  return {flat(it.replica), flat(it.mark), flat(it.previous)};
+}
 wire::LogRange flat(LogRange range) {
   return {range.partition.value, range.start.value, range.end.value};
 }
@@ -157,7 +160,7 @@ class Packer {
   }
   Offset<wire::Card> pack(const NodeCard& it) {
     return wire::CreateCard(out_, address_of(flat(it.replica)), pack(it.address), address_of(flat(it.mark)),
-                            pack(it.traits));
+                            pack(it.traits), address_of(flat(it.previous)));
   }
   Offset<wire::Charter> pack(const std::optional<Charter>& it) {
     return it ? wire::CreateCharter(out_, pack(it->cluster_id), it->nonce, it->shards, tables(it->founders)) : 0;
@@ -185,7 +188,8 @@ class Packer {
 
   Offset<wire::Hello> pack(const Hello& it) {
     return wire::CreateHello(out_, static_cast<std::uint8_t>(it.channel), pack(it.card), pack(it.charter),
-                             pack(it.cluster_id), tables(it.seeds), structs(it.sightings), it.data_link);
+                             pack(it.cluster_id), tables(it.seeds), structs(it.sightings), it.data_link,
+                             structs(it.starts));
   }
   Offset<wire::Refusal> pack(const Refusal& it) {
     return wire::CreateRefusal(out_, pack(it.sentence), static_cast<std::uint8_t>(it.standing));

@@ -30,7 +30,8 @@ struct Hello {
   std::string cluster_id{};  ///< that the sender was told to be in, or empty
   std::vector<std::string> seeds{};
   std::vector<Sighting> sightings{};
-  std::uint16_t data_link = 0;  ///< The number of the link, if the channel is `data`.
+  std::uint16_t data_link = 0;           ///< The number of the link, if the channel is `data`.
+  std::vector<CommittedStart> starts{};  ///< The last one of each enrolled replica, by the sender's catalog.
 };
 /// The last one.
 struct Refusal {

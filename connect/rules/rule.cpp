@@ -64,8 +64,6 @@ class RuleReader {
     if (const YamlNode* it = member_named(*root, "tenant"); it && !is_valid_tenant(rule.tenant = scalar(*it)))
       fail(*it, "a tenant must be 1 to 64 letters, digits and '-'");
     if (const YamlNode* it = member_named(*root, "enabled")) rule.enabled = flag(*it);
-    if (const YamlNode* it = member_named(*root, "on_failure"))
-      rule.refuses_on_failure = is_second(*it, "pass", "refuse");
     names_ = rule.statement.names();
     for (const YamlNode& each : list(*root, "actions")) {
       if (rule.actions.size() == kMostActions) fail(each, "a rule may have at most 32 actions");
@@ -73,6 +71,9 @@ class RuleReader {
       for (const rules::Origin& origin : rule.statement.origins())
         if (changes && origin.kind == rules::Origin::Kind::event) fail(each, "an event cannot be changed or dropped");
     }
+    const YamlNode* const on_failure = member_named(*root, "on_failure");
+    rule.refuses_on_failure = on_failure ? is_second(*on_failure, "pass", "refuse")
+                                         : std::ranges::count(rule.actions, Action::Kind::drop, &Action::kind) > 0;
     for (const YamlNode& each : list(*root, "tests")) rule.tests.push_back(test(each));
     return rule;
   }

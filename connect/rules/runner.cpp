@@ -148,20 +148,21 @@ void Runner::hear(const ext::Event& event) {
   const Circumstances circumstances(host_);
   const LiveSubject subject(event, host_, circumstances);
   const std::int64_t bytes = kBytesOfEvent + std::ssize(event.name) + std::ssize(event.client->id());
-  if (!book_ || !events_.empty()) return keep_event(subject.written(), name_of_event(event.kind), bytes);
-  if (!judge_event(subject, name_of_event(event.kind))) judge_event_elsewhere(subject.written(), bytes);
+  const ext::Lease& order = ext::ClientEvent::of(event).order;
+  if (!book_ || !events_.empty()) return keep_event(subject.written(), name_of_event(event.kind), bytes, order);
+  if (!judge_event(subject, name_of_event(event.kind), order)) judge_event_elsewhere(subject.written(), bytes, order);
 }
 
-bool Runner::judge_event(const Subject& subject, std::string_view name) {
+bool Runner::judge_event(const Subject& subject, std::string_view name, const ext::Lease& order) {
   const Book::Chapter* const chapter = book_->chapter_of(subject.tenant());
   if (!chapter || !chapter->index.has_event(name)) return true;
   Plan plan = make_plan(*chapter, subject, {}, 2);
   if (plan.is_over_budget && event_bytes_elsewhere_ < kMostEventBytes) return false;
-  carry_out(plan, nullptr);
+  carry_out(plan, nullptr, order);
   return true;
 }
 
-void Runner::judge_event_elsewhere(Written written, std::int64_t bytes) {
+void Runner::judge_event_elsewhere(Written written, std::int64_t bytes, const ext::Lease& order) {
   event_bytes_elsewhere_ += bytes;
   host_.broker().count_memory(bytes);
   const auto plan = std::make_shared<Plan>();
@@ -170,15 +171,15 @@ void Runner::judge_event_elsewhere(Written written, std::int64_t bytes) {
         if (const Book::Chapter* const chapter = book->chapter_of(event->tenant))
           *plan = make_plan(*chapter, WrittenSubject(*event, circumstances), Workshop::budget, kMostBudgets);
       },
-      [this, plan, book = book_, bytes] {
+      [this, plan, book = book_, bytes, order] {
         event_bytes_elsewhere_ -= bytes;
         host_.broker().count_memory(-bytes);
-        carry_out(*plan, nullptr);
+        carry_out(*plan, nullptr, order);
       });
 }
 
-void Runner::keep_event(Written written, std::string_view name, std::int64_t bytes) {
-  events_.push_back({std::move(written), name, host_.now_us(), bytes});
+void Runner::keep_event(Written written, std::string_view name, std::int64_t bytes, const ext::Lease& order) {
+  events_.push_back({std::move(written), name, host_.now_us(), bytes, order});
   event_bytes_ += bytes;
   host_.broker().count_memory(bytes);
   drop_old_events();
@@ -223,8 +224,9 @@ void Runner::judge_waiting() {
     if (host_.now_us() > until_us) return void(host_.after(0, [this] { judge_waiting(); }));
     if (!events_.empty()) {
       const Circumstances circumstances(host_);
-      if (const KeptEvent& it = events_.front(); !judge_event(WrittenSubject(it.written, circumstances), it.name))
-        judge_event_elsewhere(it.written, it.bytes);
+      if (const KeptEvent& it = events_.front();
+          !judge_event(WrittenSubject(it.written, circumstances), it.name, it.order))
+        judge_event_elsewhere(it.written, it.bytes, it.order);
       drop_first_event();
       continue;
     }
@@ -274,7 +276,7 @@ Verdict Runner::verdict_of(const Plan& plan, ext::Message* message) {
   return verdict;
 }
 
-Verdict Runner::carry_out(Plan& plan, ext::Message* message) {
+Verdict Runner::carry_out(Plan& plan, ext::Message* message, const ext::Lease& order) {
   for (const Entry* entry : plan.without_json) entry->figures->count(Figures::not_json, host_.broker());
   const Verdict verdict = verdict_of(plan, message);
   if (verdict == Verdict::refuse) return verdict;
@@ -297,7 +299,7 @@ Verdict Runner::carry_out(Plan& plan, ext::Message* message) {
       if (message && !all) all = std::make_shared<Answer>(*message);
       if (message) all->expect(deed.outgoing, *message);
       send(*entry, deed,
-           [all, is_vital, unsent, figures = entry->figures](const ext::Status& status, bool would_fail_again) {
+           [all, is_vital, unsent, order, figures = entry->figures](const ext::Status& status, bool would_fail_again) {
              if (status && (!unsent || --*unsent == 0)) figures->note_success();
              if (all) all->take(would_fail_again && !is_vital ? ext::Status() : status);
            });

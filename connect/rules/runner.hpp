@@ -6,6 +6,7 @@
 
 #include <deque>
 
+#include <braid/built_in.hpp>
 #include "connect/rules/plan.hpp"
 
 namespace braid::connect::ruling {
@@ -21,6 +22,7 @@ class Runner {
     Written written;
     std::string_view name;  ///< of its kind
     std::int64_t at_us, bytes;
+    ext::Lease order;
   };
 
   void take_changes(std::span<const ext::Record> changes, bool is_current);
@@ -31,10 +33,10 @@ class Runner {
   ext::Verdict judge(ext::Message& message, WaitingRef waiting);
   void hear(const ext::Event& event);
   /// Returns false, and does nothing, if the event needs more work than the loop may do.
-  bool judge_event(const Subject& subject, std::string_view name);
-  void judge_event_elsewhere(Written written, std::int64_t bytes);
+  bool judge_event(const Subject& subject, std::string_view name, const ext::Lease& order);
+  void judge_event_elsewhere(Written written, std::int64_t bytes, const ext::Lease& order);
   std::int64_t event_bytes_elsewhere_ = 0;
-  void keep_event(Written written, std::string_view name, std::int64_t bytes);
+  void keep_event(Written written, std::string_view name, std::int64_t bytes, const ext::Lease& order);
   void drop_first_event();
   void drop_old_events();
   WaitingRef postpone(ext::Message& message);
@@ -42,8 +44,8 @@ class Runner {
   void judge_waiting();
   void judge_elsewhere(const std::shared_ptr<Written>& written, const WaitingRef& waiting);
 
-  /// `message` is null for an event.
-  ext::Verdict carry_out(Plan& plan, ext::Message* message);
+  /// `message` is null for an event, whose `order` is kept until the outputs are stored.
+  ext::Verdict carry_out(Plan& plan, ext::Message* message, const ext::Lease& order = {});
   /// Counts the failures, too.
   ext::Verdict verdict_of(const Plan& plan, ext::Message* message);
   using Sent = std::function<void(const ext::Status&, bool would_fail_again)>;

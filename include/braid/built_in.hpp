@@ -45,6 +45,9 @@ struct MqttTerms {
   bool clean_start = false;
 };
 
+/// What it was returned for lasts until its last copy is destroyed.
+using Lease = std::shared_ptr<const void>;
+
 /// Every Event that has a client is one of these.
 struct ClientEvent : Event {
   static const ClientEvent& of(const Event& event) { return static_cast<const ClientEvent&>(event); }
@@ -55,10 +58,9 @@ struct ClientEvent : Event {
   std::uint16_t local_port = 0;
   std::string_view reason = {};          ///< It says why an MQTT client has disconnected, in EMQX's words.
   std::optional<std::uint8_t> qos = {};  ///< This is the QoS that an MQTT subscription was granted.
+  /// A disconnected MQTT client's next connection waits for this, so that its events come behind this one's outputs.
+  Lease order = {};
 };
-
-/// What it was returned for lasts until its last copy is destroyed.
-using Lease = std::shared_ptr<const void>;
 
 class BuiltInBroker : public Broker {
  public:

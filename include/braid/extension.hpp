@@ -652,8 +652,9 @@ class Definition {
   /// For groups of KIP-848 whose members ask for it, or for none. It runs on other threads, and may take its time.
   ///   it.assignor("same", [](Assignment&) {});
   virtual void assignor(std::string name, std::function<void(Assignment&)> assign) = 0;
-  /// When its hooks fail, messages are refused and withheld instead of passing: what `on_failure` is unless it is set.
-  ///   if (it.flag("strict", true, "Whether a leak is worse than a standstill.")) it.fail_closed();
+  /// When its hooks fail, messages are refused and withheld unless `on_failure` is `pass`. Only a built-in extension
+  /// has to say so: for any other this is the default.
+  ///   it.fail_closed();
   virtual void fail_closed() = 0;
 
   // From version 2 on.

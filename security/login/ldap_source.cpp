@@ -213,7 +213,9 @@ class Login {
     for (LDAPMessage* it = libldap().ldap_first_entry(directory_, found); it;
          it = libldap().ldap_next_entry(directory_, it)) {
       const std::shared_ptr<char> dn(libldap().ldap_get_dn(directory_, it), libldap().ldap_memfree);
-      if (dn && *dn) entries.push_back({dn.get(), first_value(it, cn), first_value(it, gid), first_value(it, sid), first_value(it, primary_group)});
+      if (dn && *dn)
+        entries.push_back({dn.get(), first_value(it, cn), first_value(it, gid), first_value(it, sid),
+                           first_value(it, primary_group)});
     }
     return entries;
   }

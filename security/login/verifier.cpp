@@ -129,7 +129,8 @@ std::optional<Verdict> Verifier::recall(const Question& question) {
   if (claim.secret.empty() || !is_valid_name(claim.user))
     return refused("the password is missing, or the user name is invalid");
   const auto known = passwords_.find(both_of(claim));
-  if (known && password && known->stamp == password->stamp()) return accepted_with(Credential::password, claim.user, *accounts);
+  if (known && password && known->stamp == password->stamp())
+    return accepted_with(Credential::password, claim.user, *accounts);
   if (known && !password && is_of_source(*known, settings_.sources) &&
       is_within(settings_.sources.cache_ms, known->since_ms, now_ms))
     return vouched(known->principal, *accounts);

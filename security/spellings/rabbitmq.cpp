@@ -54,7 +54,8 @@ Outcome<std::string> put_rabbitmq_user(Accounts& accounts, std::string_view name
   if (!user) return Unexpected{"'braid' does not have the format of an export"};
   if (body.find("tags")) user->roles = read_roles(body.find("tags"));
   if (const std::string password = body.text("password"); !password.empty()) {
-    if (const std::string problem = secret_problem(password); !problem.empty()) return Unexpected{"password: " + problem};
+    if (const std::string problem = secret_problem(password); !problem.empty())
+      return Unexpected{"password: " + problem};
     user->set_password(password, iterations);
   } else if (!body.find("braid") && (body.find("password_hash") || body.find("password"))) {
     const auto hash = hash_of(body);

@@ -284,6 +284,8 @@ void store_record(AdminCall& call, TopicRef topic, const HookedMessage& message,
       TopicPlace{topic, partition}.id(), std::move(append), [=, &call, &access](const Appended& appended) {
         if (appended.error != Errc::none) return call.fail(appended.error, appended.reason);
         ++call.services.metrics.kafka_produced;
+        if (access.has_lost_second_copy(*topic))
+          return call.fail(503, "unknown_outcome", std::string(kafka::kOneCopyOnly));
         call.pay(access, true, bytes, [&call, name, partition, offset = appended.base_offset.value] {
           call.answer(Json::Object{{"topic", name}, {"partition", partition}, {"offset", offset}}, 201);
         });

@@ -132,8 +132,7 @@ std::variant<AdminResponse, ToolCall> take_message(const http::RequestHead& head
                                                    const McpSettings& settings, const security::Rights& rights) {
   const std::string method = message.text("method");
   const Json* const id = message.find("id");
-  if (message.text("jsonrpc") != "2.0" || method.empty() ||
-      (id && !id->get<std::string>() && !id->get<std::int64_t>()))
+  if (message.text("jsonrpc") != "2.0" || method.empty() || (id && !id->get<std::string>() && !id->get<std::int64_t>()))
     return rpc_error({}, kInvalidRequest, "expected one JSON-RPC 2.0 request or notification");
   if (!id) return AdminResponse{202, {}, {}};
 

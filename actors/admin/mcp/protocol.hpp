@@ -1,7 +1,7 @@
 // Braid, Apache-2.0.
 //
-// The Model Context Protocol over HTTP, without sessions: each POST to /mcp has one JSON-RPC message or a batch. Version
-// 2026-07-28 names its version in each request, and the earlier ones begin with `initialize`.
+// The Model Context Protocol over HTTP, without sessions: each POST to /mcp has one JSON-RPC message or a batch.
+// Version 2026-07-28 names its version in each request, and the earlier ones begin with `initialize`.
 #pragma once
 
 #include <string_view>

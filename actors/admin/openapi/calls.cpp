@@ -74,7 +74,8 @@ constexpr NamedShape kNamedShapes[] = {
      "arguments:object effective_policy_definition:object node:text state:text messages?:int messages_ready?:int "
      "messages_unacknowledged?:int message_bytes_ready?:int consumers?:int arrived?:int message_bytes?:int "
      "messages_details?:{rate:number} messages_ready_details?:{rate:number} "
-     "messages_unacknowledged_details?:{rate:number} policy?:text operator_policy?:text message_stats?:{publish:int publish_details:{rate:number} deliver_get:int "
+     "messages_unacknowledged_details?:{rate:number} policy?:text operator_policy?:text message_stats?:{publish:int "
+     "publish_details:{rate:number} deliver_get:int "
      "deliver_get_details:{rate:number} redeliver:int redeliver_details:{rate:number} ack:int "
      "ack_details:{rate:number}} "
      "dead_letter_exchange?:text topic?:text}",
@@ -330,8 +331,8 @@ constexpr CallText kAccessCalls[] = {
     {"POST /api/v1/session", "Logs in, and sets a session cookie", "{user:text}", "", "", "201"},
     {"DELETE /api/v1/session", "Logs out"},
     {"POST /api/v1/session/password",
-     "Changes the password of the current user, who must authenticate with the present one", "{user:text}", "{keep_connections?:bool}",
-     "{password:text}"},
+     "Changes the password of the current user, who must authenticate with the present one", "{user:text}",
+     "{keep_connections?:bool}", "{password:text}"},
     {"GET /api/v1/quotas", "A page of quotas. A name of null stands for all who have no quota of their own",
      "{quotas:[{of:map(text|null) limits:map(number)}] ..Page}", "{limit?:int(1..1000) after?:text search?:text}"},
     {"GET /api/v1/usage/tenants", "What each tenant uses", "{tenants:[Usage] ..Partial}"},

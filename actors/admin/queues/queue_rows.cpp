@@ -210,7 +210,8 @@ Json::Object message_stats_json(const QueueTraffic::Figures& traffic) {
   return stats;
 }
 
-Json::Object message_counts_json(std::uint64_t ready, std::uint64_t unacknowledged, const QueueTraffic::Figures& traffic) {
+Json::Object message_counts_json(std::uint64_t ready, std::uint64_t unacknowledged,
+                                 const QueueTraffic::Figures& traffic) {
   using enum QueueTraffic::Event;
   const auto rate = [&](QueueTraffic::Event event) { return traffic[static_cast<std::size_t>(event)].per_second; };
   const auto details = [](double growth) { return Json::Object{{"rate", Json::Value(growth)}}; };

@@ -40,7 +40,8 @@ void measure_logs_of(AdminCall& call, const amqp::QueuePlace& place,
                      std::function<void(const std::vector<AdminAgent::LogFigures>&)> then);
 
 /// RabbitMQ's counts of messages. The rates at which they grow follow from the traffic.
-Json::Object message_counts_json(std::uint64_t ready, std::uint64_t unacknowledged, const QueueTraffic::Figures& traffic);
+Json::Object message_counts_json(std::uint64_t ready, std::uint64_t unacknowledged,
+                                 const QueueTraffic::Figures& traffic);
 /// RabbitMQ's `message_stats`.
 Json::Object message_stats_json(const QueueTraffic::Figures& traffic);
 /// With RabbitMQ's names.

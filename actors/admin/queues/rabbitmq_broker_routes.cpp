@@ -230,7 +230,8 @@ void gather_connections(AdminCall& call, Part part, const std::function<void(std
   };
   find_vhosts(call, of_vhost ? vhost_named(call) : std::nullopt, [=, &call](const std::vector<VhostRef>&) {
     walk_amqp_clients(call, part != Part::connections, add, [=, &call] {
-      if (!of_vhost && !of_user && !call.names.empty() && found->clients.empty()) return call.fail(404, "not_found", {});
+      if (!of_vhost && !of_user && !call.names.empty() && found->clients.empty())
+        return call.fail(404, "not_found", {});
       if (call.count_memory(found->clients.size() * sizeof(AmqpClient) + found->rows.size() * 256)) then(found);
     });
   });
@@ -276,9 +277,8 @@ void close_connection(AdminCall& call) {
 }
 
 void close_connections_of_user(AdminCall& call) {
-  gather_connections(call, Part::connections, [&call](const std::shared_ptr<ConnectionRows>& found) {
-    close_all(call, found);
-  });
+  gather_connections(call, Part::connections,
+                     [&call](const std::shared_ptr<ConnectionRows>& found) { close_all(call, found); });
 }
 
 constexpr AdminRoute kRabbitmqBrokerRoutes[] = {

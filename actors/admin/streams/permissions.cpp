@@ -46,7 +46,7 @@ std::string issue_read_token(const Caller& issuer, const Name& name, std::int64_
   const std::string claims = to_url_base64(
       to_json(Json::Array{expires_ms, principal.name, principal.tenant, principal.serial, issuer.rights().from().text(),
                           Json::Array(principal.roles.begin(), principal.roles.end()),
- static_cast<std::int64_t>(principal.credential), principal.generation}));
+                          static_cast<std::int64_t>(principal.credential), principal.generation}));
   // A broker without authentication needs no token, and its tokens must be worthless once it has some.
   const std::string signature = issuer.is_unlimited() ? "unsigned" : sign_token(issuer, name, claims);
   return signature.empty() ? std::string() : fmt::format("{}{}.{}", kReadTokenPrefix, claims, signature);

@@ -112,8 +112,8 @@ class Reading final : public Exchange {
     if (options_.live == Live::long_poll && it.messages == 0 && options_.held_back.empty()) response.status = 204;
     if (options_.from && response.status == 200) {
       response.cache_control = "private, no-cache";
-      response.tag = fmt::format("\"{}.{}:{}:{}{}\"", place_.placement().id.value, page.info.id, ClientOffset{options_.from, options_.held_back}.text(),
-                                 page.next.text(),
+      response.tag = fmt::format("\"{}.{}:{}:{}{}\"", place_.placement().id.value, page.info.id,
+                                 ClientOffset{options_.from, options_.held_back}.text(), page.next.text(),
                                  is_at_end    ? ":c"
                                  : is_at_tail ? ""
                                               : ":m");

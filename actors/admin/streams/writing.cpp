@@ -175,6 +175,8 @@ class Writing final : public Exchange {
     write(place_, request_, [this](StreamWritten& written) {
       written_ = std::move(written);
       const bool is_stored = written_.status == (request_.action == Action::create ? Status::created : Status::ok);
+      if (is_stored && access_.has_lost_second_copy(*place_.topic))
+        return fail(503, "unknown_outcome", std::string(kafka::kOneCopyOnly));
       if (is_stored) return store_routed();
       if (pin_ == 0) return respond();
       write(source_place_, {.action = Action::unpin, .pin = pin_}, [this](const StreamWritten&) { respond(); });

@@ -59,7 +59,8 @@ void show_node_settings(AdminCall& call) {
     const SettingValue value = setting.get(call.services.settings);
     std::string shown = shown_value(setting, value);
     // An address may have a password in front of its host, or a key in its query.
-    if (shown.find("://") != std::string::npos && shown.find_first_of("@?") != std::string::npos) shown = kSecretPlaceholder;
+    if (shown.find("://") != std::string::npos && shown.find_first_of("@?") != std::string::npos)
+      shown = kSecretPlaceholder;
     all.push_back(Json::Object{{"setting", setting.name}, {"value", shown}, {"default", value == setting.get(usual)}});
   }
   call.answer(Json::Object{{"settings", std::move(all)}});

@@ -93,7 +93,9 @@ struct ProduceWork : std::enable_shared_from_this<ProduceWork> {
     fail(place, refusal.error, refusal.reason);
     for (const std::int32_t record : refusal.records) place.record_errors.push_back({record, Text(refusal.reason)});
   }
-  void have(ProduceResponse::Partition& place, const PartitionPlacement& partition, const Appended& appended) {
+  /// `counted` is the topic if its min.insync.replicas applies to the request.
+  void have(ProduceResponse::Partition& place, const PartitionPlacement& partition, const Appended& appended,
+            const Topic* counted) {
     place.error_code = ErrorCode::none;
     place.base_offset = appended.base_offset.value;
     place.log_append_time_ms = appended.log_append_time.value;
@@ -102,6 +104,8 @@ struct ProduceWork : std::enable_shared_from_this<ProduceWork> {
       refused(place, partition, appended);
     else if (const NumberedBatch* batch = session.has_gap() ? numbered_at(place) : nullptr)
       session.close_gap(*batch);
+    if (counted && appended.error == Errc::none && session.access().has_lost_second_copy(*counted))
+      answer_with(place, ErrorCode::not_enough_replicas_after_append, kOneCopyOnly);
     one_done();
   }
   void refused(ProduceResponse::Partition& place, const PartitionPlacement& partition, const Appended& appended) {
@@ -382,9 +386,11 @@ class Appender {
     append.batch = std::move(batch);
     append.source = &work_->session;
     append.begins_at_zero = follows_put_off_;  // a partition that knows the producer finds the gap by itself
-    auto have = [work = work_, t = t_, p = p_, partition, records](const Appended& appended) {
+    const bool counts_copies = request_.acks == kAllAcks && known_->settings.min_in_sync_replicas > 1;
+    auto have = [work = work_, t = t_, p = p_, partition, records,
+                 counted = counts_copies ? known_.ref() : TopicRef()](const Appended& appended) {
       if (appended.error == Errc::none) work->session.services().metrics.kafka_produced += records;
-      work->have(work->response.responses[t].partition_responses[p], partition, appended);
+      work->have(work->response.responses[t].partition_responses[p], partition, appended, counted.get());
     };
     append.trusted = judged_ && judged_->is_changed();
     const bool is_in_transaction = transaction_ && peek_batch_header(append.batch.span())->is_transactional();

@@ -128,7 +128,9 @@ void apply_resources(Call& call) {
   target.keeps_connections = call.has("keep-connections");
   Inventory inventory(target.admin(), call.text("owner", "default"));
   const bool deletes = call.has("delete-messages");
-  const Pruning pruning = !call.has("prune") ? Pruning::off : deletes ? Pruning::delete_messages : Pruning::keep_messages;
+  const Pruning pruning = !call.has("prune") ? Pruning::off
+                          : deletes          ? Pruning::delete_messages
+                                             : Pruning::keep_messages;
   Plan plan = make_plan(target, manifest.resources,
                         {inventory.owned(), inventory.declared_by_others(), pruning, deletes, "--delete-messages"});
   fail_on_problems(call, plan.problems);

@@ -34,7 +34,7 @@ Json schema_in_file(const Call& call) {
       parse_json(text).value_or({}).find("$schema") || parse_json(text).value_or({}).find("properties");
   const std::string type = call.text("type", has_extension(file, ".proto")                     ? "protobuf"
                                              : is_json_schema && !has_extension(file, ".avsc") ? "json"
-                                                                                          : "avro");
+                                                                                               : "avro");
   Json::Array references;
   for (const auto& [name, target] : call.pairs("reference")) {
     const std::size_t colon = target.rfind(':');

@@ -157,7 +157,8 @@ void settings_set(Call& call) {
     const std::size_t equals = word.find('=');
     if (sets == (equals == std::string::npos))
       fail_usage(sets ? "expected NAME VALUE, or NAME=VALUE" : "expected only names");
-    edits[word.substr(0, equals)] = sets ? Json(with_references_resolved(word.substr(0, equals), word.substr(equals + 1))) : Json();
+    edits[word.substr(0, equals)] =
+        sets ? Json(with_references_resolved(word.substr(0, equals), word.substr(equals + 1))) : Json();
   }
   const Json answer =
       call.ask("PATCH", "/api/v1/settings", Json::Object{{"settings", Json::Object(edits.begin(), edits.end())}});

@@ -83,8 +83,8 @@ void user_disconnect(Call& call) {
 }
 
 void user_password(Call& call) {
-  const Json answer =
-      call.ask("POST", with_rotation(call, "/api/v1/session/password"), Json::Object{{"password", read_password(call.operands[0])}});
+  const Json answer = call.ask("POST", with_rotation(call, "/api/v1/session/password"),
+                               Json::Object{{"password", read_password(call.operands[0])}});
   call.say(answer, "changed the password of " + answer.text("user"));
 }
 
@@ -101,7 +101,8 @@ void user_secret_key(Call& call) {
 
 void user_token(Call& call) {
   call.exclude("revoke", "keep-connections");
-  const Json answer = call.ask(call.has("revoke") ? "DELETE" : "POST", with_rotation(call, path_of_user(call) + "/token"));
+  const Json answer =
+      call.ask(call.has("revoke") ? "DELETE" : "POST", with_rotation(call, path_of_user(call) + "/token"));
   call.say(answer, call.has("revoke") ? "revoked the token of " + call.operands[0] : answer.text("token"));
 }
 

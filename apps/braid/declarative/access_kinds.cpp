@@ -50,7 +50,10 @@ class UserKind final : public Kind {
     if (change.action == Change::Action::create)
       target.admin().ask("POST", "/api/v1/users", body);
     else
-      target.admin().ask("PATCH", with_query("/api/v1/users/" + escape_path(user.text("name")), "keep_connections", target.keeps_connections ? "true" : ""), body);
+      target.admin().ask("PATCH",
+                         with_query("/api/v1/users/" + escape_path(user.text("name")), "keep_connections",
+                                    target.keeps_connections ? "true" : ""),
+                         body);
   }
 
   void remove(Target& target, const Resource& live) const override {

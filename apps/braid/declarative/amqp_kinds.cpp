@@ -197,7 +197,8 @@ class QueueKind final : public Kind {
     if (!wanted.spec.find("type"))
       wanted.set("type", live ? live->get("type") : outlook.find(id_of_vhost(wanted))->get("default_queue_type"));
     check_unchanged(wanted, live);
-    if (const auto rules = amqp::check_queue(definition_of(wanted), "queue '" + wanted.text("name") + "'", false); !rules)
+    if (const auto rules = amqp::check_queue(definition_of(wanted), "queue '" + wanted.text("name") + "'", false);
+        !rules)
       throw Invalid{"arguments", rules.error().text};
   }
 
@@ -308,7 +309,8 @@ class PolicyKind final : public Kind {
               {"definition", FieldType::mapping, {}, true}}) {}
 
   std::vector<std::string> needs(const Resource& policy) const override { return {id_of_vhost(policy)}; }
-  std::string deletion_by(const Outlook& outlook, const Change& change, std::span<const Change> earlier) const override {
+  std::string deletion_by(const Outlook& outlook, const Change& change,
+                          std::span<const Change> earlier) const override {
     return deletion_by_policy_change(outlook.target, change, earlier);
   }
 
@@ -347,7 +349,8 @@ class PolicyKind final : public Kind {
 
 std::shared_ptr<const amqp::Policy> policy_of(const Resource& policy) {
   const auto applies_to = amqp::policy_target(policy.text("apply_to"));
-  if (!applies_to) throw Invalid{"apply_to", "expected all, queues, exchanges, classic_queues, quorum_queues or streams"};
+  if (!applies_to)
+    throw Invalid{"apply_to", "expected all, queues, exchanges, classic_queues, quorum_queues or streams"};
   const auto made =
       amqp::Policy::make({policy.text("vhost"), policy.text("name"), policy.text("pattern"), *applies_to,
                           static_cast<std::int32_t>(number_of(policy.spec, "priority")),

@@ -118,7 +118,7 @@ class RuleKind final : public Kind {
               {"tenant", FieldType::text, ""},
               kept_field("enabled", FieldType::boolean, true),
               {"sql", FieldType::text, {}, true},
-              {"on_failure", FieldType::text, "pass"},
+              {"on_failure", FieldType::text, ""},
               {"actions", FieldType::list, Json::Array()},
               {"tests", FieldType::list, Json::Array()}}) {}
 

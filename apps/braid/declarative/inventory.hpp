@@ -1,7 +1,8 @@
 // Braid, Apache-2.0.
 //
 // What `braid apply` has created for each owner, and what each owner declares. The lists are kept on the broker, in a
-// compacted topic, so any machine can prune. Each is split into a few records by the hash of the id, so that a small change writes little.
+// compacted topic, so any machine can prune. Each is split into a few records by the hash of the id, so that a small
+// change writes little.
 #pragma once
 
 #include "apps/braid/client.hpp"

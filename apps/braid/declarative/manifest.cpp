@@ -149,7 +149,7 @@ ReadReference references_of(const std::string& file) {
     }
     try {
       return read_text(std::filesystem::path(".") / std::filesystem::path(file).parent_path() / name,
-                        kMaxReferencedBytes);
+                       kMaxReferencedBytes);
     } catch (const Failure& failure) {
       throw Invalid{field, failure.text};
     }

@@ -74,8 +74,9 @@ class Planner {
       Change& change = plan_.changes[i];
       change.why = change.resource.kind->deletion_by(outlook_, change, std::span(plan_.changes).first(i));
       if (change.why.empty() || scope_.may_delete_by_change) continue;
-      report(change.resource, {"", "this change of the " + change.resource.id + " can delete messages: " + change.why +
-                                       "; declare what the broker has, or allow it with " + std::string(scope_.option)});
+      report(change.resource,
+             {"", "this change of the " + change.resource.id + " can delete messages: " + change.why +
+                      "; declare what the broker has, or allow it with " + std::string(scope_.option)});
     }
   }
 

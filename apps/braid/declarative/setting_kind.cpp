@@ -131,7 +131,8 @@ class SharedSettingKind final : public Kind {
   /// Settings can depend on each other, so they change in one request.
   void put_all(Target& target, std::span<Change> changes) const override {
     Json::Object values;
-    for (const Change& change : changes) values.emplace_back(change.resource.text("name"), whole_value(change.resource));
+    for (const Change& change : changes)
+      values.emplace_back(change.resource.text("name"), whole_value(change.resource));
     target.admin().ask("PATCH", "/api/v1/settings", Json::Object{{"settings", std::move(values)}});
     for (Change& change : changes) change.is_done = true;
   }

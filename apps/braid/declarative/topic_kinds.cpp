@@ -33,7 +33,8 @@ class TopicKind final : public Kind {
   std::string deletion_by(const Outlook& outlook, const Change& change, std::span<const Change>) const override {
     const Resource& topic = change.resource;
     if (change.action == Change::Action::remove) return "its records are deleted with it";
-    if (change.action == Change::Action::create || member_of(topic.spec, "config") == member_of(change.before, "config"))
+    if (change.action == Change::Action::create ||
+        member_of(topic.spec, "config") == member_of(change.before, "config"))
       return {};
     const Json trial = with_member(alteration(topic, change.before), "dry_run", true);
     return outlook.target.admin().ask("PATCH", path_of(topic), trial).text("can_delete");

@@ -61,7 +61,8 @@ Json::Array items_of(const declarative::Kind& kind, const Json& object) {
       items.emplace_back(Json::Object{{"name", name}, {"value", value}});
     return items;
   }
-  const std::set<std::string> of_operator{"cluster", "deletionPolicy", "deleteMessages", "passwordSecret", "secretName", "options"};
+  const std::set<std::string> of_operator{"cluster",        "deletionPolicy", "deleteMessages",
+                                          "passwordSecret", "secretName",     "options"};
   Json item = Json::Object(members_of(field(spec, "options")));
   for (const auto& [name, value] : members_of(spec))
     if (!of_operator.contains(name)) item = with_member(item, snake_case(name), value);
@@ -114,7 +115,8 @@ class ResourcePass {
   void record_declarations() {
     for (const auto& [name, cluster] : clusters_) try {
         if (!cluster.place || unavailable_.contains(name)) continue;
-        declarative::Inventory inventory(targets_.try_emplace(name, *cluster.place).first->second.admin(), kOperatorOwner);
+        declarative::Inventory inventory(targets_.try_emplace(name, *cluster.place).first->second.admin(),
+                                         kOperatorOwner);
         inventory.declare(declared_[name], true);
         if (inventory.exists()) inventory.save();
       } catch (const Failure& failure) {
@@ -182,7 +184,8 @@ class ResourcePass {
     return all;
   }
 
-  declarative::Scope scope_of(const declarative::Kind& kind, const Json& object, const std::set<std::string>& declared) {
+  declarative::Scope scope_of(const declarative::Kind& kind, const Json& object,
+                              const std::set<std::string>& declared) {
     using enum declarative::Pruning;
     const bool is_allowed = field(object, "spec.deleteMessages") == Json(true);
     // An edit that drops an ACL, a binding or a setting takes it away, whatever is to happen when the resource goes.
@@ -190,7 +193,9 @@ class ResourcePass {
                          &kind == &declarative::setting_kind();
     // `Delete` is about the messages of the object itself. Policies and settings have none, but delete those of others.
     const bool deletes_own = deletes(object) && &kind != &declarative::policy_kind() && !is_list;
-    const auto pruning = !deletes(object) && !is_list ? off : deletes_own || is_allowed ? delete_messages : keep_messages;
+    const auto pruning = !deletes(object) && !is_list ? off
+                         : deletes_own || is_allowed  ? delete_messages
+                                                      : keep_messages;
     declarative::Scope scope{owned_by_it(object), {}, pruning, is_allowed, "deleteMessages: true"};
     std::erase_if(scope.owned, [&](const auto& each) { return declared.contains(each.first); });
     if (pruning != off && !scope.owned.empty()) scope.others = declared_elsewhere(kind, object);

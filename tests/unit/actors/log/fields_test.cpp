@@ -69,11 +69,11 @@ TEST_CASE("a reader gives missing fields their defaults, and takes no payload fo
 TEST_CASE("a body whose lengths or payloads do not add up is malformed") {
   using namespace std::string_view_literals;
   REQUIRE(decode<OldOrder>(body_with("\x02\x00\x00"sv, 1)));
-  CHECK_FALSE(decode<OldOrder>(body_with("\x03\x00\x00"sv, 1)));      // The list is longer than the body.
-  CHECK_FALSE(decode<OldOrder>(body_with("\x02\x00\x00\x00"sv, 1)));  // A byte follows the list.
-  CHECK_FALSE(decode<OldOrder>(body_with("\x02\x00\x01"sv, 1)));      // The payload is missing.
-  CHECK_FALSE(decode<OldOrder>(body_with("\x02\x00\x00"sv, 2)));      // No field can have the second payload.
-  CHECK_FALSE(decode<OldItem>(body_with("\x02\x02no"sv, 0)));         // The text ends after its list.
+  CHECK_FALSE(decode<OldOrder>(body_with("\x03\x00\x00"sv, 1)));            // The list is longer than the body.
+  CHECK_FALSE(decode<OldOrder>(body_with("\x02\x00\x00\x00"sv, 1)));        // A byte follows the list.
+  CHECK_FALSE(decode<OldOrder>(body_with("\x02\x00\x01"sv, 1)));            // The payload is missing.
+  CHECK_FALSE(decode<OldOrder>(body_with("\x02\x00\x00"sv, 2)));            // No field can have the second payload.
+  CHECK_FALSE(decode<OldItem>(body_with("\x02\x02no"sv, 0)));               // The text ends after its list.
   CHECK_FALSE(decode<std::vector<Bytes>>(body_with("\x02\x00\x00"sv, 1)));  // One payload is used twice.
 
   const cluster::CallBody whole = encode(NewOrder{{{"first"}}, {}, NewItem{"gift"}});
