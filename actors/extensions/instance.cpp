@@ -282,6 +282,7 @@ void ExtensionInstance::start_shards() {
   starts_shards_soon_ = false;
   // What they publish has to find the stored sessions, which a single node is still reading then.
   if (services.shard_life.phase() == ShardLife::Phase::loading) return;
+  if (services.shard_lives.shards().empty()) return;  // The node still waits for its cluster.
   const TopicRef topic = services.directory.find(state_topic_of(extension));
   for (std::size_t i = 0; topic && topic->internal && i < topic->partitions.size(); ++i) {
     const ShardId shard = topic->partitions[i].shard;

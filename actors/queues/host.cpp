@@ -197,6 +197,7 @@ void QueueHostActor::declare(const DeclareQueue& request, Promise<QueueDeclared>
                               declare(request, std::move(*held));
                             });
     if (request.is_use) used(row);
+    if (request.renews) row.renewed_ms = loop().now_ms();
     if (!row.creating.empty()) return row.creating.push_back(std::move(promise));
     return promise.deliver(declared(row, false));
   }
@@ -476,7 +477,8 @@ void QueueHostActor::forget(QueueId queue, const ConsumerKey& key) {
 
 void QueueHostActor::ended(const caf::down_msg& down) {
   if (auto session = sessions_.extract(down.source.id()))
-    clean_up({session.key(), std::make_shared<Session>(std::move(session.mapped()))});
+    clean_up({session.key(), std::make_shared<Session>(std::move(session.mapped())),
+              down.reason == caf::exit_reason::unreachable});
 }
 
 void QueueHostActor::clean_up(const EndedSession& ended) {
@@ -493,8 +495,11 @@ void QueueHostActor::clean_up(const EndedSession& ended) {
     }
     const auto had = consumers.extract(consumers.begin()).value();
     const ConsumerKey key{ended.id, had.second};
-    take_back(had.first, key, true, [this, queue = had.first, key] {
-      if (Row* row = find(queue); row && row->active) stopped(*row, key);
+    take_back(had.first, key, true, [this, queue = had.first, key, is_lost = ended.is_lost] {
+      Row* const row = find(queue);
+      if (!row || !row->active) return;
+      if (is_lost && row->active->consumers.size() == row->active->consumers.count(key)) keep_if_renewed(*row);
+      stopped(*row, key);
     });
   }
 }

@@ -29,6 +29,7 @@
 #include <set>
 #include <string>
 #include <unordered_map>
+#include <unordered_set>
 #include <vector>
 
 #include "actors/log/state_log.hpp"
@@ -62,6 +63,7 @@ class QueueHostActor : public Pinned<QueueHost::base> {
  private:
   /// A queue that goes when it was unused for a year is looked at now and then, for no timer is that long.
   static constexpr std::int64_t kLongestTimerMs = 3'600'000;
+  static constexpr std::int64_t kNever = INT64_MIN / 2;
   /// What is acknowledged of messages in memory is let go when there are so many more, and not a second later.
   static constexpr std::uint64_t kTrimBytes = 256u << 10;
 
@@ -98,6 +100,7 @@ class QueueHostActor : public Pinned<QueueHost::base> {
     std::map<std::uint64_t, Read> read;
     std::uint64_t strange_records = 0;  ///< in the state, and not understood
     bool damaged = false;               ///< some of the state could not be read
+    bool has_read_names = false;
     Timer retry;
 
     bool is_lost() const { return epoch && epoch->is_over(); }
@@ -141,6 +144,7 @@ class QueueHostActor : public Pinned<QueueHost::base> {
     std::unique_ptr<QueueTraffic> traffic;     ///< Null until an AMQP queue has had some.
     bool had_consumers = false;
     std::int64_t used_ms = 0;  ///< for QueueSettings::expires_ms
+    std::int64_t renewed_ms = kNever;  ///< by a declaration since its last consumer has started
     Timer expiry;
     std::vector<Promise<QueueDeclared>> creating;  ///< waiting until the definition is on the disk
 
@@ -162,6 +166,7 @@ class QueueHostActor : public Pinned<QueueHost::base> {
   struct EndedSession {
     std::uint64_t id = 0;
     std::shared_ptr<Session> left;
+    bool is_lost = false;  ///< Its node was fenced, some time after it had failed.
   };
   struct Get {
     ConsumerKey key;
@@ -299,6 +304,13 @@ class QueueHostActor : public Pinned<QueueHost::base> {
   Durability durability_of(const Row& row, const PublishToQueues& request) const;
   void refuse(const std::shared_ptr<PublishJob>& job, Row& row, const PublishToQueues& request, std::uint32_t from);
 
+  // host_once.cpp
+  /// Returns true if the row is to get none of the batch now, because it has had some of it before.
+  bool skip_known(const std::shared_ptr<PublishJob>& job, const Row& row, const PublishToQueues& request);
+  /// Call it right before the append. After an error nothing is noted.
+  Errc note_names(const PublishJob& job, const Appending& appending);
+  void settle_names(const PublishJob& job, const Appending& appending, bool is_stored);
+
   // host_fan_out.cpp
   bool fans_out(const std::vector<QueueId>& queues) const { return queues.size() > 1 && is_replicated(); }
   /// As `RequestGate::go_on`, for a message that has further queues to go to.
@@ -340,6 +352,9 @@ class QueueHostActor : public Pinned<QueueHost::base> {
   void start_consuming(const StartConsuming& request, Promise<ConsumeStarted> promise);
   void stop_consuming(const StopConsuming& request, Promise<ConsumeStopped> promise);
   void stopped(Row& row, const ConsumerKey& key);
+  /// For consumers that are lost with their node. A client that has declared the queue since then was told that it is
+  /// there, so it counts as one that has never had a consumer.
+  void keep_if_renewed(Row& row);
   /// Deletes an auto-delete queue whose last consumer has gone.
   void delete_if_abandoned(const QueueId& queue);
   /// Tells them that their queue is gone, some each turn.
@@ -381,6 +396,7 @@ class QueueHostActor : public Pinned<QueueHost::base> {
   // host_state.cpp
   void load(Shard& shard);
   void loaded(Shard& shard, Errc error);
+  void read_names(Shard& shard);
   /// Makes rows of what was read, some in a turn.
   void start();
   /// A log that the state does not speak of is of a queue that was deleted, or has lost its name.
@@ -465,6 +481,7 @@ class QueueHostActor : public Pinned<QueueHost::base> {
   std::uint64_t copied_bytes_ = 0;    ///< paced, and not yet committed
   std::vector<std::uint32_t> sizes_;  ///< of the messages that are being published
   std::list<Arriving> arriving_;
+  std::unordered_set<std::uint64_t> arriving_names_;  ///< of dead letters that await their commit
 };
 
 QueueHost spawn_queue_host(QueueServices& services);

@@ -65,6 +65,7 @@ void QueueHostActor::start_consuming(const StartConsuming& request, Promise<Cons
   if (request.filter) active.filter = request.filter;
   if (request.bypass) bypasses_[row->id] = {request.bypass, request.consumer};
   row->had_consumers = true;
+  row->renewed_ms = kNever;
   used(*row);
   // Ahead of what is published from now on (persistence/queue/position.hpp); a queue that never had a message too.
   if (active.queue.consumers() == 1 && row->is_stored() && !is_session_queue(row->id)) {
@@ -138,6 +139,11 @@ void QueueHostActor::stopped(Row& row, const ConsumerKey& key) {
   mark_dirty(row);
   schedule_pump(row);
   if (row.had_consumers && row.queue.settings.auto_delete) delete_if_abandoned(QueueId(row.id));
+}
+
+void QueueHostActor::keep_if_renewed(Row& row) {
+  constexpr std::int64_t kLongestFencingMs = 10'000;
+  if (loop().now_ms() - row.renewed_ms < kLongestFencingMs) row.had_consumers = false;
 }
 
 void QueueHostActor::delete_if_abandoned(const QueueId& queue) {

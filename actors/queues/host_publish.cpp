@@ -10,40 +10,11 @@
 #include <algorithm>
 
 #include "actors/queues/extension_policy.hpp"
-#include "actors/queues/host.hpp"
+#include "actors/queues/publish_job.hpp"
 #include "model/portion.hpp"
 #include "model/record_batch.hpp"
 
 namespace braid {
-
-struct QueueHostActor::PublishJob {
-  Promise<Published> promise;
-  Published reply;
-  std::size_t left = 1;
-  std::size_t next = 0;  ///< of its queues
-  std::weak_ptr<const void> retention;
-  std::vector<QueueId> by_shard;  ///< the same, if it fans out
-
-  bool skips_lost_shards = false;
-
-  bool is_paced() const { return !by_shard.empty(); }
-  void note_lost_shard() {
-    if (!skips_lost_shards) reply.error = QueueErrc::unknown_outcome;
-  }
-  void finish_one() {
-    if (--left == 0) promise.deliver(std::move(reply));
-  }
-};
-
-struct QueueHostActor::Appending {
-  std::vector<PublishPart> parts;
-  // These are for the parts that await the commit.
-  std::vector<SharedAppendRequest::Target> targets = {};
-  Bytes batch = {};
-  std::uint32_t count = 0;
-  std::uint64_t bytes = 0;
-  std::vector<ShardEpochRef> epochs = {};
-};
 
 namespace {
 
@@ -82,6 +53,7 @@ void QueueHostActor::publish(const PublishToQueues& request, Promise<Published> 
     job->reply.error = QueueErrc::invalid_batch;
     return job->finish_one();
   }
+  if (is_replicated() && request.names.size() == sizes_.size()) job->names = request.names;
   if (fans_out(request.queues)) {
     job->by_shard = request.queues;
     if (!std::ranges::is_sorted(job->by_shard)) std::ranges::sort(job->by_shard);
@@ -122,6 +94,7 @@ bool QueueHostActor::publish_some(const std::shared_ptr<PublishJob>& job, const 
       continue;
     }
     if (!bypasses_.empty() && pass_by(job, *row, request.batch, count)) continue;
+    if (!job->names.empty() && skip_known(job, *row, request)) continue;
     const Queue& queue = activate(*row).queue;
     const std::uint32_t room = count_admitted(services_, row->queue.name, queue,
                                               std::span(sizes_).first(queue.room(sizes_, !request.only_if_room)));
@@ -206,6 +179,10 @@ void QueueHostActor::append(const std::shared_ptr<PublishJob>& job, Journal& jou
       if (awaits_commits && (i == from || rows[i]->shard != rows[i - 1]->shard))
         appending->epochs.push_back(rows[i]->shard->epoch);
     }
+    if (const Errc refused = note_names(*job, *appending); refused != Errc::none) {
+      job->reply.error = to_queue_error(refused);
+      continue;
+    }
     const Errc taken = append_copies(journal,
                                      {.shard = rows[from]->shard->id,
                                       .batch = batch,
@@ -218,6 +195,7 @@ void QueueHostActor::append(const std::shared_ptr<PublishJob>& job, Journal& jou
                                      job->is_paced(), 0,
                                      guard([this, job, appending](Errc error) { appended(job, *appending, error); }));
     if (taken != Errc::none) {
+      settle_names(*job, *appending, false);
       job->reply.error = to_queue_error(taken);
       continue;
     }
@@ -255,6 +233,7 @@ void QueueHostActor::appended(const std::shared_ptr<PublishJob>& job, const Appe
     error = Errc::none;
   }
   if (error != Errc::none) job->reply.error = to_queue_error(error);
+  settle_names(*job, appending, error == Errc::none);
   for (std::size_t i = 0; i < appending.parts.size(); ++i) {
     const PublishPart& part = appending.parts[i];
     if (error == Errc::none && !part.awaits_commit) continue;
@@ -296,7 +275,7 @@ void QueueHostActor::refuse(const std::shared_ptr<PublishJob>& job, Row& row, co
   // But not before that has arrived: nobody else counts it while it waits for the disk.
   ++job->left;
   ask(
-      this, listener, DeadLetters{row.id, row.queue.name, row.queue.definition, DeadReason::maxlen, {std::move(run)}},
+      this, listener, DeadLetters{row.id, row.queue.name, row.queue.definition, DeadReason::maxlen, {std::move(run)}, false, false},
       [job](const DeadLettersRouted&) { job->finish_one(); }, [job](const caf::error&) { job->finish_one(); });
 }
 

@@ -98,11 +98,24 @@ void QueueHostActor::loaded(Shard& shard, Errc error) {
                shard.id.value, shard.strange_records);
     return quit(caf::make_error(caf::exit_reason::unhandled_exception));
   }
+  // Before any append: a name counts if its queue's log goes that far.
+  if (is_replicated() && !shard.read.empty() && !std::exchange(shard.has_read_names, true)) return read_names(shard);
   shard.stage = Shard::Stage::restoring;
   // Shards that start together share one look at the journals. A single node waits for all anyway.
   const auto is_reading = [](const auto& each) { return each.second.stage == Shard::Stage::reading; };
   if ((is_replicated() || std::ranges::none_of(shards_, is_reading)) && !std::exchange(is_starting_, true))
     loop().post(guard([this] { start(); }));
+}
+
+void QueueHostActor::read_names(Shard& shard) {
+  const auto later = guard([this](const std::function<void()>& again) { loop().after(kHostRetryMs, guard(again)); });
+  const auto take = [this, id = shard.id, epoch = shard.epoch](const std::vector<std::uint64_t>& names) {
+    const auto found = shards_.find(id);
+    if (found == shards_.end() || found->second.epoch != epoch) return;
+    if (!names.empty()) services_.publish_names.know(names, services_.expiry_clock.now());
+    loaded(found->second, Errc::none);
+  };
+  services_.publish_names.load(*shard.logs, services_.expiry_clock.now(), later, guard(take));
 }
 
 void QueueHostActor::start() {

@@ -98,6 +98,7 @@ struct DeclareQueue {
   QueueConsumer exclusive_to = {};          ///< the queue goes when this session does
   bool is_use = true;                       ///< it puts off the expiry of a queue that is there
   std::optional<SessionAddress> home = {};  ///< It is a local queue of this session's node, and exclusive to it.
+  bool renews = false;  ///< A client would have created it, so it outlives consumers that turn out to be lost.
 };
 struct QueueDeclared {
   QueueErrc error = QueueErrc::none;
@@ -182,6 +183,9 @@ struct PublishToQueues {
   std::weak_ptr<const void> retention = {};  ///< While this lives the logs keep the batch, for FindBatches.
   /// Its sender finds out itself which shards have moved, and publishes there again. Otherwise that is an error.
   bool skips_lost_shards = false;
+  /// Empty, or one for each record (actors/log/publish_names.hpp). A replicated queue skips the first records as far as
+  /// it has stored them before.
+  std::vector<std::uint64_t> names = {};
 };
 struct Published {
   QueueErrc error = QueueErrc::none;  ///< for the whole batch
@@ -402,6 +406,10 @@ struct DeadLetters {
   DeadReason reason = DeadReason::rejected;
   std::vector<MessageRun> runs;
   bool keep = false;  ///< what finds nobody who takes it is not gone (QueueSettings::keep_dead_letters)
+  bool were_queued = true;  ///< Otherwise the queue has refused them, and their offsets mean nothing.
+
+  /// The same each time that this message leaves its queue, under any leader.
+  std::uint64_t name_of(const MessageRun& run, const RecordView& record) const;
 };
 struct DeadLettersRouted {
   bool done = true;                 ///< false: they go back to the queue and will be tried again

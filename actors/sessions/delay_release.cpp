@@ -48,6 +48,7 @@ class DelayRelease : public Pinned<ReleaseActor::base> {
   struct Letter {
     std::shared_ptr<Lot> lot;
     std::uint32_t place = 0;
+    std::uint64_t name = 0;
   };
 
   caf::result<DeadLettersRouted> release(const DeadLetters& waited) {
@@ -59,7 +60,7 @@ class DelayRelease : public Pinned<ReleaseActor::base> {
     for (const MessageRun& run : waited.runs) {
       RunWalker walker(run);
       for (RecordView record; walker.next(record);) {
-        const Letter letter{lot, lot->letters++};
+        const Letter letter{lot, lot->letters++, waited.name_of(run, record)};
         queue.destination.empty() ? publish(record, letter) : append(queue.destination, record, letter);
       }
     }
@@ -82,7 +83,9 @@ class DelayRelease : public Pinned<ReleaseActor::base> {
     } else {
       ++services_.metrics.delayed_released;
     }
-    publisher_.add(message->topic, *message, acknowledger_, receipt, loop().wall_clock());
+    const bool is_once = message->qos != mqtt::QoS::at_most_once;
+    publisher_.add(message->topic, *message, acknowledger_, receipt, loop().wall_clock(),
+                   {is_once ? letter.name : 0, is_once});
     acknowledger_.close(receipt);
   }
 
@@ -104,6 +107,7 @@ class DelayRelease : public Pinned<ReleaseActor::base> {
     request.batch = Bytes::copy(record.value.value_or(""));  // the partition writes into it
     request.trusted = true;
     request.sender = letter.lot->epoch;
+    request.once = {Bytes::copy(std::string_view(reinterpret_cast<const char*>(&letter.name), sizeof letter.name)), true};
     const auto header = read_batch_header(request.batch);
     if (!partition || !header) return;  // they end with their topic
     ++letter.lot->missing;

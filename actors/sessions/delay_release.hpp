@@ -1,7 +1,8 @@
 // Braid, Apache-2.0.
 //
 // Where messages of MQTT and Kafka go on when they have waited (actors/queues/delays.hpp). They leave their queue only
-// when topic and sessions have them, so a crash in between brings them twice, and never loses one.
+// when topic and sessions have them. After a crash in between they come again, and are recognized by their names
+// (actors/log/publish_names.hpp).
 //
 //   of MQTT    the queue's space is the tenant; its records are those of delayed_publishes.hpp
 //   of Kafka   its destination is the topic's id; a record's key is the partition's number, its value a whole batch

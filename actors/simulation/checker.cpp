@@ -256,10 +256,13 @@ void Checker::see_received(const Event& event, Reader& reader) {
   reader.owed.erase(event.value);
   // What is sent again to the next service host is there again, and members may read from both.
   if (is_in_memory(message)) return void(reader.seen.insert(event.value));
-  // Dead letters come in the order of their deaths, and after a crash perhaps twice.
+  // Dead letters come in the order of their deaths.
   if (reader.takes_dead_letters && !is_promised(*message.writer, *reader.plan)) {
     if (!reader.dead_letters.contains(event.value)) wrong("invented", "which nobody has rejected");
-    reader.seen.insert(event.value);
+    // What its publisher has sent again may have been in the first queue twice.
+    const bool may_be_twice = event.is_again || message.was_sent_again || message.may_be_routed_again;
+    if (!reader.seen.insert(event.value).second && !may_be_twice && !reader.was_disturbed)
+      wrong("doubled", "as a dead letter for the second time");
     return;
   }
   if (!reader.seen.insert(event.value).second) {

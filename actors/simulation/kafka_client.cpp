@@ -63,13 +63,12 @@ class KafkaProducer final : public KafkaClient {
     if (!batch.numbers.empty()) batches_.push_back(std::move(batch));
   }
 
-  void produce() {
-    const Batch& batch = batches_.back();
+  kafka::Records encode(std::int32_t partition, std::span<const std::int64_t> numbers, std::int32_t sequence) {
     BatchBuilder records;
-    for (const std::int64_t number : batch.numbers) {
+    for (const std::int64_t number : numbers) {
       Outgoing& message = unanswered_.at(number);
       const std::string key = message.key.empty() ? plan.mqtt_name() : message.key;
-      const std::string payload = note_sent(message, batch.partition, transaction_);
+      const std::string payload = note_sent(message, partition, transaction_);
       // A tombstone too has to be known by its value.
       const HeaderView known_as[] = {{"value", std::string_view(message.value)}};
       if (message.is_tombstone)
@@ -77,21 +76,30 @@ class KafkaProducer final : public KafkaClient {
       else
         records.add(stage_.loop.wall_clock(), key, payload);
     }
-    producer_.base_sequence = sequences_[batch.partition];
-    const kafka::ProduceRequest request{
-        transactional_id(),
-        -1,
-        kTimeoutMs,
-        {{plan.address, {}, {{batch.partition, kafka::Records(records.finish(Compression::none, producer_))}}}}};
-    ask_node<kafka::ProduceResponse>(leaders_.at(batch.partition), request, 12,
-                                     [this](const kafka::ProduceResponse& answer) {
-                                       const auto& produced = answer.responses.at(0).partition_responses.at(0);
-                                       if (gives_up_on(produced.error_code) || has_failed(produced.error_code)) return;
-                                       Batch& taken = batches_.back();
-                                       taken.base_offset = produced.base_offset;
-                                       sequences_[taken.partition] += static_cast<std::int32_t>(taken.numbers.size());
-                                       if (!plan.transactions) answer_batches(Event::Kind::acknowledged);
-                                     });
+    producer_.base_sequence = sequence;
+    return kafka::Records(records.finish(Compression::none, producer_));
+  }
+
+  /// A pipelined producer sends two batches at once. Like librdkafka, it takes the success of the second for both.
+  void produce() {
+    const Batch& batch = batches_.back();
+    const std::span<const std::int64_t> all = batch.numbers;
+    const std::size_t ahead = plan.is_pipelined ? all.size() / 2 : 0;
+    const std::int32_t sequence = sequences_[batch.partition];
+    kafka::ProduceRequest request{transactional_id(), -1, kTimeoutMs, {{plan.address, {}, {}}}};
+    auto& parts = request.topic_data.front().partition_data;
+    if (ahead > 0) parts.push_back({batch.partition, encode(batch.partition, all.first(ahead), sequence)});
+    parts.push_back(
+        {batch.partition, encode(batch.partition, all.subspan(ahead), sequence + static_cast<std::int32_t>(ahead))});
+    const auto take = [this, ahead](const kafka::ProduceResponse& answer) {
+      const auto& produced = answer.responses.at(0).partition_responses.at(ahead > 0);
+      if (gives_up_on(produced.error_code) || has_failed(produced.error_code)) return;
+      Batch& taken = batches_.back();
+      taken.base_offset = produced.base_offset - static_cast<std::int64_t>(ahead);
+      sequences_[taken.partition] += static_cast<std::int32_t>(taken.numbers.size());
+      if (!plan.transactions) answer_batches(Event::Kind::acknowledged);
+    };
+    ask_node<kafka::ProduceResponse>(leaders_.at(batch.partition), request, 12, take);
   }
 
   void end_transaction() {

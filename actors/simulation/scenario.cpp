@@ -55,6 +55,7 @@ Names names_for_client(Protocol protocol, bool publishes) {
   if (protocol == Protocol::mqtt) names.insert(names.end(), {"qos", "retain"});
   if (protocol == Protocol::mqtt && publishes) names.insert(names.end(), {"will", "clean"});
   if (protocol == Protocol::kafka) names.emplace_back(publishes ? "transactions" : "group");
+  if (protocol == Protocol::kafka && publishes) names.emplace_back("pipelined");
   if (protocol == Protocol::kafka && publishes) names.emplace_back("keys");
   if (protocol == Protocol::kafka && !publishes) names.emplace_back("member");
   if (protocol == Protocol::amqp) names.insert(names.end(), {"exchange", "version"});
@@ -82,6 +83,7 @@ ClientPlan read_client(const YamlNode& node, std::int64_t number, const Scenario
     if (name == "value") plan.value = text_in(*value);
     if (name == "qos") plan.qos = number_in(*value, 0, 2);
     if (name == "retain") plan.retain = choice_in(*value, {"false", "true"}) == 1;
+    if (name == "pipelined") plan.is_pipelined = choice_in(*value, {"false", "true"}) == 1;
     if (name == "transactions") plan.transactions = choice_in(*value, {"false", "true"}) == 1;
     if (name == "keys") plan.keys = number_in(drawn_from(*value, chance), 1, 1'000'000);
     if (name == "group") plan.group = text_in(*value);

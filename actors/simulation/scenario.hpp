@@ -36,7 +36,7 @@ struct ClientPlan {
   std::int32_t node = 0;  ///< whom it dials; 0: any
   std::int64_t qos = 1;
   bool retain = false;  ///< a subscriber asks again and again for what is retained, and keeps no session
-  bool transactions = false;
+  bool transactions = false, is_pipelined = false;
   std::string group{};
   std::int64_t every_ms = 100, burst = 1, count = INT64_MAX, size_bytes = 0;
   std::string value = "$client:$n";

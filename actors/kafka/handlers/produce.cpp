@@ -55,6 +55,12 @@ bool is_for_now(ErrorCode error) {
   return std::ranges::find(all, error) != std::end(all);
 }
 
+/// It is stored, and what goes with it has failed in a way that producers try again.
+bool is_half_done(const Appended& appended) {
+  constexpr Errc final[] = {Errc::none, Errc::invalid_record, Errc::batch_too_large, Errc::invalid_timestamp};
+  return appended.base_offset.value >= 0 && std::ranges::find(final, appended.error) == std::end(final);
+}
+
 struct ProduceWork : std::enable_shared_from_this<ProduceWork> {
   Session& session;
   Call call;
@@ -63,7 +69,7 @@ struct ProduceWork : std::enable_shared_from_this<ProduceWork> {
   std::size_t left = 1;        ///< appends under way, and the handler itself
   ResponseQueue::Held held;    ///< when it is answered before they are done
   ResponseQueue::Held growth;  ///< by another codec, or by hooks
-  bool failed = false;
+  bool failed = false, is_transactional = false;
   bool is_vast = false;                                                 ///< beyond kMostPlacesOnLoop
   bool may_not_be_late = false;                                         ///< see `have_sent_again`
   std::map<const ProduceResponse::Partition*, NumberedBatch> numbered;  ///< of idempotent producers
@@ -100,6 +106,8 @@ struct ProduceWork : std::enable_shared_from_this<ProduceWork> {
     place.base_offset = appended.base_offset.value;
     place.log_append_time_ms = appended.log_append_time.value;
     place.log_start_offset = appended.log_start.value;
+    if (!numbered.empty() && must_come_again(place, appended))
+      have_sent_again(appended.reason.empty() ? "the batch before it was refused for now" : appended.reason);
     if (appended.error != Errc::none)
       refused(place, partition, appended);
     else if (const NumberedBatch* batch = session.has_gap() ? numbered_at(place) : nullptr)
@@ -107,6 +115,15 @@ struct ProduceWork : std::enable_shared_from_this<ProduceWork> {
     if (counted && appended.error == Errc::none && session.access().has_lost_second_copy(*counted))
       answer_with(place, ErrorCode::not_enough_replicas_after_append, kOneCopyOnly);
     one_done();
+  }
+  /// A batch that is stored reaches its subscribers only by its retry. But librdkafka takes the success of a batch for
+  /// that of all before it, and sends those no more. So a success must not follow such an error, nor a refusal for now,
+  /// since a former leader may have stored that batch.
+  bool must_come_again(const ProduceResponse::Partition& place, const Appended& appended) {
+    const NumberedBatch* const batch = numbered_at(place);
+    if (!batch || appended.error != Errc::none) return batch && is_half_done(appended);
+    // A transaction is routed at its commit.
+    return !is_transactional && session.put_off_batches().has_earlier(*batch, session.loop().now_ms());
   }
   void refused(ProduceResponse::Partition& place, const PartitionPlacement& partition, const Appended& appended) {
     const NumberedBatch* behind_gap = appended.error == Errc::out_of_order_sequence ? numbered_at(place) : nullptr;
@@ -181,12 +198,6 @@ bool is_compressed(const Bytes& batch) {
 bool is_idempotent(const Bytes& batch) {
   const auto header = peek_batch_header(batch.span());
   return header && header->has_producer();
-}
-
-/// It is stored, and what goes with it has failed in a way that producers try again.
-bool is_half_done(const Appended& appended) {
-  constexpr Errc final[] = {Errc::none, Errc::invalid_record, Errc::batch_too_large, Errc::invalid_timestamp};
-  return appended.base_offset.value >= 0 && std::ranges::find(final, appended.error) == std::end(final);
 }
 
 /// Gives the batches of a request to their partitions, one after the other.
@@ -285,6 +296,7 @@ class Appender {
   Next append(ProduceRequest::Partition& data) {
     work_->response.responses[t_].partition_responses.emplace_back().index = data.index;
     Bytes batch = data.records ? data.records->joined() : Bytes{};
+    work_->is_transactional = transaction_ != nullptr;
     follows_put_off_ = work_->would_overtake(note_numbers(batch));
     if (refused_ != ErrorCode::none) return fail(refused_, reason_);
     if (!known_.partition(data.index)) return fail(known_.error());
@@ -409,12 +421,7 @@ class Appender {
   /// Of a batch whose answer waits for more than its partition.
   void send_with_more(const OpenPartition& partition, AppendBatch append, std::vector<DelayedRecords> delayed,
                       bool is_in_transaction, std::function<void(const Appended&)> have) {
-    if (is_idempotent(append.batch)) {
-      work_->may_not_be_late = true;
-      have = [work = work_, have](const Appended& all) {
-        is_half_done(all) ? work->have_sent_again(all.reason) : have(all);
-      };
-    }
+    if (is_idempotent(append.batch)) work_->may_not_be_late = true;
     if (has_hooks_to_finish())
       have = [judged = judged_, work = work_, have](const Appended& own) {
         finish_hooked(work->session, *judged, own, have);

@@ -48,6 +48,11 @@ class PutOffBatches {
     count_memory();
   }
 
+  bool has_earlier(const NumberedBatch& batch, std::int64_t now_ms) const {
+    const auto first = firsts_.find(batch.series);
+    return first != firsts_.end() && batch.is_behind(first->second.batch) && now_ms - first->second.noted_ms <= kept_ms;
+  }
+
   /// If not, and it is of no older epoch, nothing of its series is awaited any more.
   bool would_overtake(const NumberedBatch& batch, std::int64_t now_ms) {
     if (firsts_.empty()) return false;

@@ -413,6 +413,7 @@ class DeadLetterRouter : public Pinned<QueueListener::base> {
       for (; walker.next(record); ++place) {
         if (place < first) continue;
         reader_.read(record, run.amendment, message);
+        name_ = letters.were_queued && services_.is_replicated() ? letters.name_of(run, record) : 0;
         each(message, place);
         if (routing.interrupted_at) return;
       }
@@ -439,6 +440,7 @@ class DeadLetterRouter : public Pinned<QueueListener::base> {
     if (!group_.same(group) || batch_.bytes() > kDeadLetterBatchBytes) flush(routing);
     group_ = std::move(group);
     encoder_.add(batch_, loop().wall_clock(), publish);
+    if (name_ != 0) names_.push_back(name_);
     if (!routing->letters.empty()) places_.push_back(place);
   }
 
@@ -479,12 +481,14 @@ class DeadLetterRouter : public Pinned<QueueListener::base> {
     routing->bytes += batch.size();
     on_their_way_.set(on_their_way_.bytes() + batch.size());
     const auto places = std::make_shared<const std::vector<std::uint32_t>>(std::exchange(places_, {}));
+    const std::vector<std::uint64_t> names = std::exchange(names_, {});
     const bool several = group_.targets.size() > 1;
     for (std::uint32_t at = 0; at < services_.queue_hosts(); ++at) {
       PublishToQueues request{batch, {}, group_.priority, group_.persistent};
       for (const Target& target : group_.targets)
         if (target.loop == at) request.queues.push_back(target.queue);
       if (request.queues.empty()) continue;
+      request.names = names;
       ++routing->missing;
       // Where a queue refuses it for its length, or has gone, a letter that need not arrive is lost: "at most once".
       const auto answered = [this, routing, places, several, queues = request.queues](const Published& published) {
@@ -517,6 +521,8 @@ class DeadLetterRouter : public Pinned<QueueListener::base> {
   BatchBuilder batch_;
   Group group_;
   std::vector<std::uint32_t> places_;  ///< of the letters in the batch, when they have to arrive
+  std::uint64_t name_ = 0;  ///< of the letter that is being routed, if it has one
+  std::vector<std::uint64_t> names_;  ///< of those in the batch
   PartArrivals part_arrivals_;
   /// Some of their letters wait for `find_subscribers`, which is at the first.
   struct Unsure {

@@ -102,6 +102,7 @@ void DefinitionsKeeper::declare(const DefineQueue& given, Promise<QueueDefined> 
   if (const QueuePlace* place = view->find_queue(request.name)) {
     // It must be what is asked for, whatever else would be wrong with the question.
     DeclareQueue to_host = look_up(request.vhost, request.name, place->queue);
+    to_host.renews = true;
     declaration.type = place->type;
     declaration.found = place->queue;
     if (rules && rules->type == QueueType::stream && place->type == QueueType::stream)

@@ -37,9 +37,9 @@ SessionAgent& agent_behind(const QueueConsumer& handle) {
   return *static_cast<SessionAgent*>(caf::actor_cast<caf::abstract_actor*>(handle));
 }
 
-void end_agent(const QueueConsumer& handle) {
+void end_agent(const QueueConsumer& handle, const caf::error& reason = {}) {
   SessionAgent& agent = agent_behind(handle);
-  agent.enter([&agent] { agent.quit(); });
+  agent.enter([&] { agent.quit(reason); });
 }
 
 const Published kOutcomeUnknown{QueueErrc::unknown_outcome, {}, {}};
@@ -108,7 +108,7 @@ void ServedStandIn::close() {
   events_.reset();
   for (const auto& [id, attachment] : std::exchange(attachments_, {})) attachment->waiting.clear();
   reservations_.clear();
-  for (const auto& [session, agent] : std::exchange(agents_, {})) end_agent(agent);
+  for (const auto& [session, agent] : std::exchange(agents_, {})) end_agent(agent, caf::exit_reason::unreachable);
 }
 
 /// A frame is dropped for a shard that is not served here, because the stand-in sends it again to the next leader.

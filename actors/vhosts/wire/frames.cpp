@@ -64,7 +64,7 @@ BRAID_FIELDS(QueueSettings, &S::durable, &S::auto_delete, &S::single_active_cons
              &S::dead_letter, &S::keep_dead_letters, &S::max_priority, &S::overflow, &S::message_ttl_ms, &S::expires_ms,
              &S::max_length, &S::max_length_bytes, &S::delivery_limit, &S::delayed_retry);
 BRAID_FIELDS(SessionAddress, &S::node, &S::actor);
-BRAID_FIELDS(DeclareQueue, &S::name, &S::passive, &S::owner, &S::settings, &S::definition, &S::is_use, &S::home);
+BRAID_FIELDS(DeclareQueue, &S::name, &S::passive, &S::owner, &S::settings, &S::definition, &S::is_use, &S::home, &S::renews);
 BRAID_FIELDS(QueueDeclared, &S::error, &S::queue, &S::created, &S::owner, &S::settings, &S::definition,
              &S::exclusive_to, &S::ready, &S::consumers);
 BRAID_FIELDS(ChangeQueue, &S::queue, &S::settings);
@@ -77,7 +77,7 @@ BRAID_FIELDS(DescribeQueues, &S::queues, &S::shard);
 BRAID_FIELDS(QueueDescription, &S::queue, &S::name, &S::owner, &S::settings, &S::definition, &S::exclusive_to,
              &S::ready, &S::unacknowledged, &S::consumers, &S::bytes, &S::traffic);
 BRAID_FIELDS(QueuesDescribed, &S::queues);
-BRAID_FIELDS(PublishToQueues, &S::batch, &S::queues, &S::priority, &S::persistent, &S::only_if_room);
+BRAID_FIELDS(PublishToQueues, &S::batch, &S::queues, &S::priority, &S::persistent, &S::only_if_room, &S::names);
 BRAID_FIELDS(ClaimMessages, &S::queue, &S::consumer, &S::runs);
 BRAID_FIELDS(GetMessage, &S::queue, &S::consumer, &S::no_ack);
 BRAID_FIELDS(MessageGot, &S::error, &S::runs, &S::ready);
