@@ -117,7 +117,8 @@ struct MemberStatus {
   std::set<NodeId> keepers_in_the_end{};   ///< actors/member/default_set.hpp
   std::set<NodeId> unable{};               ///< These have reported that they cannot lead any shard now.
   std::optional<ServiceHost> service_host{};
-  bool spreads_leaders = false;  ///< the settings say so
+  bool spreads_leaders = false;                ///< the settings say so
+  std::set<std::string> differing_settings{};  ///< The names that `differences` are about, as soon as they are known.
   /// What the balancer has yet to do, and what it would do without the operators' requests.
   MovePlan moves = make_move_plan(), moves_after_rebalance = make_move_plan();
 

@@ -53,6 +53,14 @@ struct ListWords {
 constexpr ListWords kS3List{"</ListBucketResult>", "Contents", "Key", "Size", "NextContinuationToken"};
 constexpr ListWords kAzureList{"</EnumerationResults>", "Blob", "Name", "Content-Length", "NextMarker"};
 
+/// Google ignores `If-None-Match` on a write. It takes its own condition only in a request without `x-amz-` headers.
+bool is_at_google(std::string_view url) {
+  const std::string_view rest = url.substr(std::min(url.find("://") + 3, url.size()));
+  const std::string_view host = rest.substr(0, rest.find_first_of(":/"));
+  return host == "storage.googleapis.com" || host.ends_with(".storage.googleapis.com") ||
+         (host.starts_with("storage.") && host.ends_with(".rep.googleapis.com"));
+}
+
 class BucketStore final : public CommitStore {
  public:
   BucketStore(const StoreSetting& setting, Patience patience, const StoreExtras& extras)
@@ -60,7 +68,7 @@ class BucketStore final : public CommitStore {
         patience_(patience),
         extras_(extras),
         is_azure_(setting.kind == StoreKind::azure),
-        is_google_(setting.credentials == CredentialSource::google_workload),
+        is_google_(setting.credentials == CredentialSource::google_workload || is_at_google(setting.url)),
         credentials_(setting, patience, extras) {}
 
   Outcome<StoreError> put(const std::string& key, std::span<const Bytes> parts) override {
@@ -154,7 +162,8 @@ class BucketStore final : public CommitStore {
   StoreResult<HttpAnswer> send(HttpRequest request) {
     const auto credential = credentials_.get();
     if (!credential) return Unexpected{credential.error()};
-    const AwsKeys keys{setting_.region, "s3", credential->user, credential->secret, credential->session_token};
+    const AwsKeys keys{setting_.region,    is_google_ ? "storage" : "s3", credential->user,
+                       credential->secret, credential->session_token,     is_google_};
     if (is_azure_) request.headers.emplace_back("x-ms-version: 2021-08-06");
     if (!credential->bearer_token.empty()) {
       request.headers.insert(request.headers.end(),
@@ -164,7 +173,8 @@ class BucketStore final : public CommitStore {
       request.url.append(credential->secret, credential->secret.starts_with('?') ? 1 : 0);
     } else {
       request.signed_with = &keys;
-      request.headers.push_back("x-amz-content-sha256: " + hex_of(digest_of(EVP_sha256(), request.body)));
+      request.headers.push_back((is_google_ ? "x-goog-content-sha256: " : "x-amz-content-sha256: ") +
+                                hex_of(digest_of(EVP_sha256(), request.body)));
     }
     auto answer = send_http(extras_.tls, patience_, request);
     // S3 answers an expired token with 400.

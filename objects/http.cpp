@@ -109,7 +109,8 @@ curl_slist* set_headers(const Curl& curl, CURL* handle, const HttpRequest& reque
   curl_slist* headers = nullptr;
   for (const std::string& header : request.headers) headers = curl.curl_slist_append(headers, header.c_str());
   if (const AwsKeys* keys = request.signed_with) {
-    curl.curl_easy_setopt(handle, CURLOPT_AWS_SIGV4, ("aws:amz:" + keys->region + ":" + keys->service).c_str());
+    const std::string provider = keys->is_for_google ? "goog:goog:" : "aws:amz:";
+    curl.curl_easy_setopt(handle, CURLOPT_AWS_SIGV4, (provider + keys->region + ":" + keys->service).c_str());
     curl.curl_easy_setopt(handle, CURLOPT_USERNAME, keys->access_key.c_str());
     curl.curl_easy_setopt(handle, CURLOPT_PASSWORD, keys->secret_key.c_str());
     if (!keys->session_token.empty())

@@ -12,6 +12,7 @@ namespace braid::objects {
 /// For AWS Signature Version 4.
 struct AwsKeys {
   std::string region, service, access_key, secret_key, session_token;
+  bool is_for_google = false;  ///< The same algorithm under Google's names.
 };
 
 struct HttpRequest {

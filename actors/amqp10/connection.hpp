@@ -214,6 +214,7 @@ class Connection : public ConnectionActor<ConnectionHandle::base>, public Connec
   amqp::DefineQueue subscription_request();
   void subscribe(const Node& topic);
   void bind_subscription(const Node& topic, const std::string& queue);
+  void detach_orphans();
   void find_subscription();
   std::string subscription_name(bool is_global, bool is_durable) const;
   std::vector<Node> bindings_of(std::string_view queue) const;
@@ -390,6 +391,7 @@ class Connection : public ConnectionActor<ConnectionHandle::base>, public Connec
   std::shared_ptr<Gate> in_gate_;
 
   Timer lease_timer_;
+  bool has_subscriptions_ = false;           ///< or has had some
   const amqp::QueueHosts* hosts_ = nullptr;  ///< since the first consumer that was allowed
   amqp::MessageRecordReader record_reader_;
   ByteWriter scratch_;

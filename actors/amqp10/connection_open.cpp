@@ -20,7 +20,7 @@ constexpr std::string_view kRabbitmq = "RabbitMQ", kRabbitmqVersion = "4.2.0";
 /// For the client to answer `close`.
 constexpr std::int64_t kCloseMs = 1000;
 constexpr std::uint32_t kLeastIdleMs = 100;
-constexpr std::int64_t kLongestTickMs = 30'000, kTimeoutTickMs = 500;
+constexpr std::int64_t kLongestTickMs = 30'000, kSubscriptionTickMs = 2000, kTimeoutTickMs = 500;
 constexpr std::size_t kMostFactBytes = 128, kMostProperties = 16;
 /// What is cut off there is too long for a subscription's name, so two containers never meet in one.
 constexpr std::size_t kMostContainerBytes = amqp::max_short_string_bytes;
@@ -213,7 +213,7 @@ void Connection::watch_handshake() {
 
 void Connection::watch() {
   if (!is_open()) return;
-  std::int64_t period_ms = has_timeouts_ ? kTimeoutTickMs : kLongestTickMs;
+  std::int64_t period_ms = has_timeouts_ ? kTimeoutTickMs : has_subscriptions_ ? kSubscriptionTickMs : kLongestTickMs;
   if (peer_idle_ms_ != 0) period_ms = std::min<std::int64_t>(period_ms, peer_idle_ms_ / 3);
   if (settings().heartbeat_s != 0) period_ms = std::min<std::int64_t>(period_ms, settings().heartbeat_s * 500);
   timer_ = after(period_ms, [this] { go_on([this] { tick(); }); });
@@ -226,6 +226,7 @@ void Connection::tick() {
   if (patience_ms > 0 && !is_paused_ && now_ms - last_received_ms_ > patience_ms && catching_up_ms(loop()) == 0)
     return fail({condition::resource_limit_exceeded, "no frame within the idle time-out"});
   if (vhost_->deleted()) return end_with_vhost();
+  if (has_subscriptions_) detach_orphans();
   if (peer_idle_ms_ != 0 && now_ms - last_sent_ms_ >= peer_idle_ms_ / 3)
     end_frame(out().bytes(), begin_frame(out().bytes(), FrameType::amqp, 0));
   if (has_timeouts_ && !lease_timer_.running() && catching_up_ms(loop()) == 0 && !access_.is_over_any_quota())

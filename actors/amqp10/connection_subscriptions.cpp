@@ -107,11 +107,24 @@ void Connection::subscribe(const Node& topic) {
 }
 
 void Connection::bind_subscription(const Node& topic, const std::string& queue) {
+  attaching_->link.exchange = topic.exchange;
+  if (!std::exchange(has_subscriptions_, true)) watch();
   define<amqp::Defined>(
       amqp::DefineBinding{vhost_->name(), false, topic.exchange, queue, topic.key, {}, access_.connection(id())},
       [this, queue](const amqp::Defined& bound) {
         bound.refusal ? refuse_attach(error_of(*bound.refusal)) : consume(queue);
       });
+}
+
+/// A durable subscription keeps the messages that it has.
+void Connection::detach_orphans() {
+  std::vector<LinkNumber> orphans;
+  for (const auto& [number, link] : links_)
+    if (!link->exchange.empty() && !link->is_detached && !vhost_->topology().find_exchange(link->exchange))
+      orphans.push_back(number);
+  std::ranges::sort(orphans);
+  for (const LinkNumber number : orphans)
+    if (Link* const link = find(number)) fail(*link, {condition::resource_deleted, "the exchange is deleted"});
 }
 
 /// A receiver without a source asks for what its name stands for; JMS clients do, in order to close it.

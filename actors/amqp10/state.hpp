@@ -131,6 +131,7 @@ struct Link {
   std::uint32_t delivery_count = 0, credit = 0;
   std::string own_queue;          ///< goes with the link
   bool own_queue_lasts = false;   ///< only when the link is closed, and nobody else reads it
+  std::string exchange;           ///< to which it has bound its subscription
   std::string topic_marker;       ///< The queue that marks a receiver's temporary topic. It goes with the link too.
   std::uint64_t fixed_bytes = 0;  ///< what its attach makes us keep
   std::uint64_t kept_bytes = 0;   ///< what the connection has counted for it

@@ -142,6 +142,7 @@ class Member final : public Pinned<caf::event_based_actor>, cluster::MemberReque
     own.certificates = network_.certificate_figures();
     own.wishes = wishes_;
     own.differences = problems_.differences();
+    own.differing_settings = differing_settings(known_.reports, status_.roster);
     own.replicas = in_force_.cluster.replicas;
     own.shards = state_.shards;
     own.spreads_replicas = in_force_.cluster.spreads_replicas && in_force_.cluster.spreads_leaders;

@@ -30,6 +30,15 @@ std::vector<std::string> shared_addresses(const std::vector<cluster::KafkaEndpoi
   return all;
 }
 
+std::map<std::uint32_t, std::set<std::int32_t>> nodes_by_value(const std::vector<cluster::Borrower>& words,
+                                                               const cluster::Roster& roster, const std::string& name) {
+  std::map<std::uint32_t, std::set<std::int32_t>> alike;
+  for (const cluster::Borrower& word : words)
+    if (roster.card_of(word.node) && (name.starts_with(kDirectoryAt) ? word.setup.contains(name) : !word.setup.empty()))
+      alike[word.setup.contains(name) ? word.setup.at(name) : 0].insert(word.node.value);
+  return alike;
+}
+
 }  // namespace
 
 cluster::Setup setup_of(const Settings& settings, std::uint64_t memory_budget_bytes) {
@@ -54,22 +63,22 @@ cluster::Setup setup_of(const Settings& settings, std::uint64_t memory_budget_by
   return setup;
 }
 
-std::vector<std::string> differences(const std::vector<cluster::Borrower>& words,
-                                     const std::vector<cluster::KafkaEndpoints>& brokers,
-                                     const cluster::Roster& roster) {
+std::set<std::string> differing_settings(const std::vector<cluster::Borrower>& words, const cluster::Roster& roster) {
   std::set<std::string> names;
   for (const cluster::Borrower& word : words)
     for (const auto& [name, _] : word.setup) names.insert(name);
+  std::erase_if(names, [&](const std::string& name) { return nodes_by_value(words, roster, name).size() < 2; });
+  return names;
+}
+
+std::vector<std::string> differences(const std::vector<cluster::Borrower>& words,
+                                     const std::vector<cluster::KafkaEndpoints>& brokers,
+                                     const cluster::Roster& roster) {
   std::vector<std::string> all = shared_addresses(brokers, roster);
-  for (const std::string& name : names) {
-    std::map<std::uint32_t, std::set<std::int32_t>> alike;
-    for (const cluster::Borrower& word : words)
-      if (roster.card_of(word.node) &&
-          (name.starts_with(kDirectoryAt) ? word.setup.contains(name) : !word.setup.empty()))
-        alike[word.setup.contains(name) ? word.setup.at(name) : 0].insert(word.node.value);
-    if (alike.size() < 2) continue;
+  for (const std::string& name : differing_settings(words, roster)) {
     std::set<std::string> sides;
-    for (const auto& [_, nodes] : alike) sides.insert(fmt::format("{}", fmt::join(nodes, ", ")));
+    for (const auto& [_, nodes] : nodes_by_value(words, roster, name))
+      sides.insert(fmt::format("{}", fmt::join(nodes, ", ")));
     all.push_back(fmt::format("nodes differ in {}: {}", name, fmt::join(sides, " against ")));
   }
   return all;

@@ -18,4 +18,6 @@ std::vector<std::string> differences(const std::vector<cluster::Borrower>& words
                                      const std::vector<cluster::KafkaEndpoints>& brokers,
                                      const cluster::Roster& roster);
 
+std::set<std::string> differing_settings(const std::vector<cluster::Borrower>& words, const cluster::Roster& roster);
+
 }  // namespace braid::member

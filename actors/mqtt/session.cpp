@@ -118,7 +118,7 @@ void Session::received(ReceiveBuffer& buffer) {
   const std::uint64_t published = services_.metrics.mqtt_published;
   Packet packet;
   while ((phase_ == Phase::handshake || phase_ == Phase::connected) && !said_goodbye_) {
-    if (too_large_ && !pass_over(buffer)) break;
+    if (skipped_bytes_left_ != 0 && !pass_over(buffer)) break;
     const std::string_view unread = buffer.readable();
     const auto step = decoder_.next(unread, packet);
     if (step.status == Decoder::Status::need_more) {
@@ -128,8 +128,14 @@ void Session::received(ReceiveBuffer& buffer) {
     if (step.status == Decoder::Status::too_large) {
       const auto& publish = std::get<Publish>(packet);
       BRAID_LOG_LIMITED(warning, "mqtt", {{"peer", peer()}, {"client", client_id_}, {"topic", publish.topic}},
-                        "a message is dropped: {} bytes are more than mqtt.max_packet_bytes", step.bytes);
-      too_large_ = std::make_unique<TooLarge>(TooLarge{publish.packet_id, publish.qos, step.bytes});
+                        "a message is rejected: {} bytes are more than mqtt.max_packet_bytes", step.bytes);
+      ++services_.metrics.mqtt_too_large;
+      // Before MQTT 5 the only way to refuse an acknowledgement is to close the connection.
+      if (publish.qos != QoS::at_most_once) {
+        end(ReasonCode::packet_too_large, "a message is larger than mqtt.max_packet_bytes");
+        break;
+      }
+      skipped_bytes_left_ = step.bytes;
       continue;
     }
     if (step.status == Decoder::Status::failed) {
@@ -176,20 +182,12 @@ void Session::finish_read() {
   put_back_pressure();
 }
 
-/// A client that was told nothing, or cut off, would send the message again for ever: it is acknowledged when all of it
-/// has come (3.1.1: [MQTT-3.3.5-2]). False while more of it is to come.
+/// Returns false while more of the message is to come.
 bool Session::pass_over(ReceiveBuffer& buffer) {
-  const std::size_t bytes = std::min(too_large_->bytes_left, buffer.size());
+  const std::size_t bytes = std::min(skipped_bytes_left_, buffer.size());
   buffer.skip(bytes);
-  too_large_->bytes_left -= bytes;
-  if (too_large_->bytes_left != 0) return false;
-  Publish publish;
-  publish.packet_id = too_large_->packet_id;
-  publish.qos = too_large_->qos;
-  too_large_.reset();
-  ++services_.metrics.mqtt_dropped;
-  if (const auto receipt = open_receipt(publish)) acknowledger_.close(*receipt);
-  return true;
+  skipped_bytes_left_ -= bytes;
+  return skipped_bytes_left_ == 0;
 }
 
 /// While the keeper of retained messages is what is waited for, never while the client is: its acknowledgements must

@@ -462,15 +462,9 @@ class Session : public ConnectionActor<SessionActor::base>, public ConnectedClie
     std::string packets;
     Timer timer;
   };
-  std::unique_ptr<Held> held_;  ///< publishes that wait for room on the disk; nearly always null
-  /// A publish of a client before MQTT 5 that is larger than the limit, while it is passed over.
-  struct TooLarge {
-    PacketId packet_id;
-    QoS qos;
-    std::size_t bytes_left;
-  };
-  std::unique_ptr<TooLarge> too_large_;
-  PublishOnce once_;  ///< of the publish that is being handled
+  std::unique_ptr<Held> held_;          ///< publishes that wait for room on the disk; nearly always null
+  std::size_t skipped_bytes_left_ = 0;  ///< of a QoS 0 publish before MQTT 5 that is larger than the limit
+  PublishOnce once_;                    ///< of the publish that is being handled
 
   SessionState state_;
   std::unique_ptr<Lasting> lasting_;                   ///< null: the session ends with the connection

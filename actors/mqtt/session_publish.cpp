@@ -115,10 +115,10 @@ void Session::acknowledge_ready() {
       failed = true;
       return;
     }
-    // What is too large for its topic today is so tomorrow. MQTT 5 has no such reason here; before it the client, cut
-    // off, would send the message again for ever (3.1.1: [MQTT-3.3.5-2]). A bridge would wait for a quota.
+    // What is too large for its topic today is so tomorrow. MQTT 5 has no such reason here, and a bridge would wait
+    // for a quota.
     if (reason == ReasonCode::packet_too_large && !listener_) reason = ReasonCode::implementation_specific_error;
-    if (reason == ReasonCode::packet_too_large) reason = v5() ? ReasonCode::quota_exceeded : ReasonCode::success;
+    if (reason == ReasonCode::packet_too_large) reason = ReasonCode::quota_exceeded;
     if (ready.qos == QoS::exactly_once) {
       // A refused publish is over with its PUBREC (4.3.3); a repetition of it shares its fate.
       if (is_failure(reason) && state_.unreleased.erase(ready.packet_id) && lasting_) {

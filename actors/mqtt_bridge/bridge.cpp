@@ -8,6 +8,7 @@
 #include "actors/routing/broker_names.hpp"
 #include "actors/routing/mapping.hpp"
 #include "actors/sessions/only_subscribes.hpp"
+#include "cluster/member_link.hpp"
 #include "config/config_list.hpp"
 #include "runtime/backoff.hpp"
 #include "runtime/log.hpp"
@@ -108,8 +109,16 @@ class Bridge : public Pinned<caf::event_based_actor> {
                   for (const SessionFacts& session : described->sessions)
                     for (const auto& [filter, qos] : session.filters) filters.insert(filter);
                   changes_.emplace(out_, in_, std::move(filters));
+                  if (!changes_->gone_here.empty() && do_nodes_differ())
+                    return fail("this node lacks one of its filters, and the nodes differ in mqtt.bridge_topics");
                   connect_local(1);
                 });
+  }
+
+  /// A filter is removed, with its waiting messages, only when no node has it any more.
+  bool do_nodes_differ() const {
+    const auto status = services_.member ? services_.member->status() : nullptr;
+    return status && status->differing_settings.contains("mqtt.bridge_topics");
   }
 
   std::string local_client_id() const { return std::string(kBridgeClientPrefix) + settings_.name; }

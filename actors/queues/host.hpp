@@ -143,7 +143,7 @@ class QueueHostActor : public Pinned<QueueHost::base> {
     std::uint64_t amended_bytes = 0;           ///< as they are counted
     std::unique_ptr<QueueTraffic> traffic;     ///< Null until an AMQP queue has had some.
     bool had_consumers = false;
-    std::int64_t used_ms = 0;  ///< for QueueSettings::expires_ms
+    std::int64_t used_ms = 0;          ///< for QueueSettings::expires_ms
     std::int64_t renewed_ms = kNever;  ///< by a declaration since its last consumer has started
     Timer expiry;
     std::vector<Promise<QueueDeclared>> creating;  ///< waiting until the definition is on the disk
@@ -441,8 +441,9 @@ class QueueHostActor : public Pinned<QueueHost::base> {
   std::unordered_map<std::uint64_t, Session> sessions_;
   std::array<QueueListener, 3> listeners_;
   struct Bypass {
-    QueueBypass target;
+    QueueBypass target;  ///< It may be null.
     std::uint64_t consumer = 0;
+    std::function<bool()> has_destination;
   };
   std::map<QueueId, Bypass> bypasses_;
   bool routes_ = true;

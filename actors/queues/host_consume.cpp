@@ -63,7 +63,8 @@ void QueueHostActor::start_consuming(const StartConsuming& request, Promise<Cons
   active.consumers.insert(key);
   if (request.was_active) active.queue.activate_again(key);
   if (request.filter) active.filter = request.filter;
-  if (request.bypass) bypasses_[row->id] = {request.bypass, request.consumer};
+  if (request.bypass || request.has_destination)
+    bypasses_[row->id] = {request.bypass, request.consumer, request.has_destination};
   row->had_consumers = true;
   row->renewed_ms = kNever;
   used(*row);

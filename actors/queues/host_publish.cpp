@@ -133,7 +133,12 @@ bool QueueHostActor::publish_some(const std::shared_ptr<PublishJob>& job, const 
 bool QueueHostActor::pass_by(const std::shared_ptr<PublishJob>& job, Row& row, const Bytes& batch,
                              std::uint32_t count) {
   const auto bypass = bypasses_.find(row.id);
-  if (bypass == bypasses_.end() || !row.active ||
+  if (bypass == bypasses_.end()) return false;
+  if (const auto& has_destination = bypass->second.has_destination; has_destination && !has_destination()) {
+    job->reply.refused.push_back({row.id, 0});
+    return true;
+  }
+  if (!bypass->second.target || !row.active ||
       row.active->queue.ready() + row.active->queue.held() + row.active->queue.expected() > 0)
     return false;
   MessageRun run;
@@ -275,7 +280,8 @@ void QueueHostActor::refuse(const std::shared_ptr<PublishJob>& job, Row& row, co
   // But not before that has arrived: nobody else counts it while it waits for the disk.
   ++job->left;
   ask(
-      this, listener, DeadLetters{row.id, row.queue.name, row.queue.definition, DeadReason::maxlen, {std::move(run)}, false, false},
+      this, listener,
+      DeadLetters{row.id, row.queue.name, row.queue.definition, DeadReason::maxlen, {std::move(run)}, false, false},
       [job](const DeadLettersRouted&) { job->finish_one(); }, [job](const caf::error&) { job->finish_one(); });
 }
 

@@ -268,6 +268,8 @@ struct StartConsuming {
   std::optional<std::uint64_t> filter = {};
   QueueBypass bypass = {};  ///< It gets what is published while the queue is empty, so that nothing is overtaken.
   bool was_active = false;  ///< It was the single active consumer under the former leader.
+  /// Of a consumer on the host's loop that moves the messages elsewhere. While it returns false, publishes are refused.
+  std::function<bool()> has_destination = {};
 };
 struct ConsumeStarted {
   QueueErrc error = QueueErrc::none;
@@ -405,7 +407,7 @@ struct DeadLetters {
   Bytes definition;
   DeadReason reason = DeadReason::rejected;
   std::vector<MessageRun> runs;
-  bool keep = false;  ///< what finds nobody who takes it is not gone (QueueSettings::keep_dead_letters)
+  bool keep = false;        ///< what finds nobody who takes it is not gone (QueueSettings::keep_dead_letters)
   bool were_queued = true;  ///< Otherwise the queue has refused them, and their offsets mean nothing.
 
   /// The same each time that this message leaves its queue, under any leader.

@@ -14,7 +14,7 @@ struct QueueHostActor::PublishJob {
   std::size_t next = 0;  ///< of its queues
   std::weak_ptr<const void> retention;
   std::vector<std::uint64_t> names;  ///< as in PublishToQueues
-  std::vector<QueueId> by_shard;  ///< the same, if it fans out
+  std::vector<QueueId> by_shard;     ///< the same, if it fans out
 
   bool skips_lost_shards = false;
 

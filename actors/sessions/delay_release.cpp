@@ -107,7 +107,8 @@ class DelayRelease : public Pinned<ReleaseActor::base> {
     request.batch = Bytes::copy(record.value.value_or(""));  // the partition writes into it
     request.trusted = true;
     request.sender = letter.lot->epoch;
-    request.once = {Bytes::copy(std::string_view(reinterpret_cast<const char*>(&letter.name), sizeof letter.name)), true};
+    request.once = {Bytes::copy(std::string_view(reinterpret_cast<const char*>(&letter.name), sizeof letter.name)),
+                    true};
     const auto header = read_batch_header(request.batch);
     if (!partition || !header) return;  // they end with their topic
     ++letter.lot->missing;

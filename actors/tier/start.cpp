@@ -6,6 +6,7 @@
 #include "actors/tier/tier.hpp"
 #include "model/internal_topics.hpp"
 #include "objects/backup_mark.hpp"
+#include "runtime/log.hpp"
 
 namespace braid::tier {
 namespace {
@@ -63,8 +64,11 @@ void start_tiers(const std::vector<LogServices*>& loops, const std::vector<Group
   starter->coordinators = coordinators;
   starter->watch = watch;
   const LogServices& first = *loops.front();
+  const bool uses_stores = has_manifests(first) || !first.settings.tier.stores.empty();
+  if (uses_stores && objects::mark_if_copied(first.settings.storage.path) && has_manifests(first))
+    log::warning("tier", "the data directory is a copy, so this broker only reads its object stores");
   if (!has_manifests(first)) ::unlink(backup_mark_of(first.settings).c_str());
-  if (has_manifests(first) || !first.settings.tier.stores.empty()) {
+  if (uses_stores) {
     const auto archive = std::make_shared<Archive>(first, loops, coordinators);
     for (LogServices* services : loops) starter->start_on(*services, archive);
     return;

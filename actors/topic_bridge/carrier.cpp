@@ -18,6 +18,7 @@
 #include "codecs/mqtt/topic.hpp"
 #include "model/batch_builder.hpp"
 #include "model/murmur2.hpp"
+#include "persistence/queue/message_reader.hpp"
 #include "runtime/log.hpp"
 #include "runtime/pinned.hpp"
 
@@ -161,6 +162,10 @@ class Carrier : public Pinned<CarrierHandle::base> {
     request.consumer = consumer;
     request.prefetch = kPrefetch;
     if (services_.is_replicated() || calls::encodes_local_calls()) request.bypass = this;
+    if (!source.stream.empty())
+      request.has_destination = [&directory = services_.directory, topic = source.stream] {
+        return directory.find(topic) != nullptr;
+      };
     ask(
         this, host(), std::move(request), [](const ConsumeStarted&) {}, [](const caf::error&) {});
   }

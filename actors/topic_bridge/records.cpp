@@ -117,13 +117,4 @@ std::span<const HeaderView> BridgeEncoder::headers_in_queue(const braid::Publica
   return headers_;
 }
 
-Bytes select_records(const Bytes& batch, const std::vector<bool>& selected) {
-  BatchBuilder kept;
-  auto walker = BatchWalker::open(batch, batch.size());
-  RecordView record;
-  for (const bool is_selected : selected)
-    if (walker->next(record) && is_selected) kept.add(walker->message(record));
-  return kept.empty() ? Bytes() : kept.finish();
-}
-
 }  // namespace braid::amqp

@@ -47,7 +47,4 @@ class BridgeEncoder {
   std::vector<std::string> texts_;  ///< what headers_ refers to and nobody else holds
 };
 
-/// Returns a batch of the records for which `selected` is true, or nothing if there are none.
-Bytes select_records(const Bytes& batch, const std::vector<bool>& selected);
-
 }  // namespace braid::amqp

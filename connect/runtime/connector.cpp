@@ -24,11 +24,19 @@ Connector::Connector(ext::Shard& shard, NodeShare& node, std::string name, std::
     : ground_(shard, node, std::move(name)), gone_(std::move(gone)) {
   ground_.stirred = [this] { measure_soon(); };
   ground_.erred = [this] { health_.note_error(); };
-  if (exists()) change({[](const Decide& decide) { decide({}, {}); }, [](const ext::Response&) {}});
+  if (!exists()) return;
+  const Fill migrate = [this](ext::Transaction& transaction) {
+    transaction.put(ground_.key(Ground::kSettings), to_json(settings_json(settings())));
+    transaction.put(ground_.key(Ground::kCurrentDefaults), "current");
+  };
+  const Fill fill = ground_.stored(Ground::kCurrentDefaults) ? Fill() : migrate;
+  change({[fill](const Decide& decide) { decide(fill, {}); }, [](const ext::Response&) {}});
 }
 
 Settings Connector::settings() const {
-  return settings_from(parse_json(ground_.stored(Ground::kSettings).value_or("")).value_or({})).value_or(Settings());
+  const Settings stored =
+      settings_from(parse_json(ground_.stored(Ground::kSettings).value_or("")).value_or({})).value_or(Settings());
+  return ground_.stored(Ground::kCurrentDefaults) ? stored : with_earlier_time_zone(stored);
 }
 
 // -- one change after the other ---------------------------------------------------------------------------------------
@@ -87,9 +95,7 @@ void Connector::conclude_change(const Fill& fill, const ext::Response& answer) {
 
 void Connector::plan_for(Settings given, std::function<void(const Result<PlanRef, std::vector<Mistake>>&)> done) {
   const auto made = std::make_shared<Result<PlanRef, std::vector<Mistake>>>(PlanRef());
-  const Defaults defaults =
-      exists() && !ground_.stored(Ground::kCurrentDefaults) ? Defaults::earlier : Defaults::current;
-  ground_.shard.offload([made, defaults, given = std::move(given)] { *made = make_plan(given, defaults); },
+  ground_.shard.offload([made, given = std::move(given)] { *made = make_plan(given); },
                         alive([made, done] { done(*made); }));
 }
 

@@ -88,7 +88,7 @@ void Connector::apply_plan(const PlanRef& plan, bool must_be_new, const std::str
   const Fill fill = [=, this](ext::Transaction& transaction) {
     transaction.put(ground_.key(Ground::kSettings), to_json(settings_json(plan->given)));
     if (is_new) transaction.put(ground_.key(Ground::kWanted), wanted_at_first);
-    if (is_new) transaction.put(ground_.key(Ground::kCurrentDefaults), "current");
+    transaction.put(ground_.key(Ground::kCurrentDefaults), "current");
   };
   const ext::Response answer = is_new ? result_of(plan->name, "created", 201) : result_of(plan->name, "changed");
   if (!is_new) ground_.say("its settings are changed");

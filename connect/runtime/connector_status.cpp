@@ -149,7 +149,6 @@ void Connector::describe(bool with_details, std::function<void(Json)> done) {
                     {"gaps", ground_.gaps->load()},
                     {"ignored_fields", ground_.ignored_values->load()},
                     {"expiring", has_lag ? Json(ground_.expiring->load()) : Json()},
-                    {"earlier_defaults", plan_ && plan_->defaults == Defaults::earlier},
                     {"dead_letter_topic", plan_ ? plan_->dead_letters : ""},
                     {"tasks", std::move(tasks)},
                     {"settings", settings_json(shown_settings(given))}};

@@ -81,7 +81,7 @@ class Ground {
   void put_ends(ext::Transaction& transaction, const Input& input, const std::set<std::int64_t>& offsets) const;
   static constexpr std::string_view kSettings = "settings", kWanted = "wanted";
   static constexpr std::string_view kPosition = "position/", kReplayed = "replayed/", kReplayUntil = "until/";
-  /// It is stored with every new connector. Without it, the connector has Defaults::earlier.
+  /// A connector without it was stored before version 0.1.0, and has yet to get its time zone.
   static constexpr std::string_view kCurrentDefaults = "defaults";
   /// Before the number of refused messages that directly precede a position.
   static constexpr std::string_view kRefused = "refused/";

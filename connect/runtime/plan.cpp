@@ -80,14 +80,11 @@ bool is_secret(const Option* option, const std::string& name) {
          ((name.starts_with("headers.") || name.starts_with("properties.")) && sounds_secret(name));
 }
 
-constexpr std::pair<std::string_view, std::string_view> kEarlierDefaults[] = {
-    {"escape_formulas", "false"}, {"round", "true"}, {"time_zone", "target"}};
-
 /// Makes Options of settings.
 class Filling {
  public:
   /// With `secrets` references are read; without, what rests on one is taken on trust.
-  Filling(const Preset& preset, const Settings& given, Defaults defaults, std::vector<std::string>* secrets)
+  Filling(const Preset& preset, const Settings& given, std::vector<std::string>* secrets)
       : preset_(preset), schema_(schema_of(preset)), secrets_(secrets) {
     for (const auto& [name, text] : given) take_given(name, text);
     if (!preset.driver->url_schemes.empty() && values.contains("url")) take_url(given);
@@ -96,9 +93,6 @@ class Filling {
       if (!each.name.ends_with('*') && !is_given(each.name)) take_usual(each);
     for (const auto& [name, text] : preset.usual)
       if (!is_given(name)) values.insert_or_assign(std::string(name), with_others(name, text));
-    for (const auto& [name, text] : kEarlierDefaults)
-      if (defaults == Defaults::earlier && !given.contains(name) && values.contains(name))
-        values[std::string(name)] = text;
     for (auto& [name, text] : values) convert(name, text);
     if (const auto zone = values.find("time_zone");
         zone != values.end() && !unread_.contains("time_zone") && !values::Conversion::is_time_zone(zone->second))
@@ -288,12 +282,19 @@ std::optional<Mistake> check_whole(const Settings& given) {
 
 }  // namespace
 
-Result<PlanRef, std::vector<Mistake>> make_plan(const Settings& given, Defaults defaults) {
+Settings with_earlier_time_zone(Settings stored) {
+  const auto type = stored.find("type");
+  const Preset* const preset = type == stored.end() ? nullptr : find_preset(type->second);
+  if (preset && find_option(schema_of(*preset), "time_zone")) stored.try_emplace("time_zone", "target");
+  return stored;
+}
+
+Result<PlanRef, std::vector<Mistake>> make_plan(const Settings& given) {
   if (const auto mistake = check_whole(given)) return Unexpected{std::vector{*mistake}};
   const Preset& preset = *find_preset(given.find("type")->second);
-  Filling filled(preset, given, defaults, nullptr);
+  Filling filled(preset, given, nullptr);
   if (!filled.mistakes.empty()) return Unexpected{filled.mistakes};
-  const auto plan = std::make_shared<Plan>(Plan{given, &preset, Options(std::move(filled.values)), defaults});
+  const auto plan = std::make_shared<Plan>(Plan{given, &preset, Options(std::move(filled.values))});
   plan_common(*plan, filled.mistakes);
   is_sink(preset) ? plan_sink(*plan, filled.mistakes) : plan_source(*plan, filled.mistakes);
   if (!filled.mistakes.empty()) return Unexpected{filled.mistakes};
@@ -309,7 +310,7 @@ std::string read_secret_file(const std::string& path) {
 }
 
 Options resolve_options(const Plan& plan, std::vector<std::string>& secrets) {
-  Filling filled(*plan.preset, plan.given, plan.defaults, &secrets);
+  Filling filled(*plan.preset, plan.given, &secrets);
   // One may be a part of another, whose rest would be left to be seen.
   std::ranges::sort(secrets, std::greater(), [](const std::string& each) { return each.size(); });
   if (!filled.mistakes.empty()) throw Unavailable(describe_mistakes(filled.mistakes));

@@ -19,15 +19,11 @@ struct Mistake {
   int line = 0, column = 0;  ///< 0: it has not come in a file
 };
 
-/// A connector that an earlier release stored keeps the defaults that give the output of that release.
-enum class Defaults : std::uint8_t { current, earlier };
-
 /// For any thread.
 struct Plan {
   Settings given;
   const Preset* preset;
   Options options;  ///< without what references stand for
-  Defaults defaults = Defaults::current;
   std::string name = {}, dead_letters = {};
   std::optional<Condition> filter = {};
   std::optional<Pattern> transform = {};
@@ -41,7 +37,10 @@ struct Plan {
 using PlanRef = std::shared_ptr<const Plan>;
 
 /// It may take milliseconds.
-Result<PlanRef, std::vector<Mistake>> make_plan(const Settings& given, Defaults defaults = Defaults::current);
+Result<PlanRef, std::vector<Mistake>> make_plan(const Settings& given);
+
+/// Before version 0.1.0, times without a zone were left to the target. This says so where a definition is silent.
+Settings with_earlier_time_zone(Settings stored);
 
 /// Of the process, before any connector starts: `${file:PATH}` has to lie below it.
 void set_secrets_folder(std::string folder);

@@ -128,6 +128,15 @@ bool measure_batch(const Bytes& batch, std::vector<std::uint32_t>& sizes) {
   return cursor.at_end();
 }
 
+Bytes select_records(const Bytes& batch, const std::vector<bool>& selected) {
+  BatchBuilder kept;
+  auto walker = BatchWalker::open(batch, batch.size());
+  RecordView record;
+  for (const bool is_selected : selected)
+    if (walker->next(record) && is_selected) kept.add(walker->message(record));
+  return kept.empty() ? Bytes() : kept.finish();
+}
+
 Bytes front_of(const Bytes& batch, std::uint32_t count) {
   auto walker = BatchWalker::open(batch, batch.size());
   BatchBuilder builder;

@@ -78,5 +78,7 @@ class MessageReader {
 bool measure_batch(const Bytes& batch, std::vector<std::uint32_t>& sizes);
 /// The first records of a batch, for a queue that has no room for all.
 Bytes front_of(const Bytes& batch, std::uint32_t count);
+/// Returns a batch of the records for which `selected` is true, or nothing if there are none.
+Bytes select_records(const Bytes& batch, const std::vector<bool>& selected);
 
 }  // namespace braid

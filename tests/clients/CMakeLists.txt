@@ -162,6 +162,7 @@ foreach(part nodes_test.Forming nodes_test.GoingOn refusing_test settings_test a
     state_shards_test.StateShards session_shards_test.SessionShards balancer_test.Balancer
     admin_test.Totals admin_test.Stalled equal_nodes_test.EqualNodes
     placement_test.WithoutDataNode placement_test.AdminOnAnyNode placement_test.InMemory
+    safety_test.Clocks safety_test.Histories safety_test.Clients safety_test.Operators
     placement_test.SharedRecords backup_test recover_test confinement_test scale_test.DataLinks scale_test.Crowd)
   string(REGEX REPLACE "^[a-z_]*_test\\.|_test" "" name ${part})
   braid_python_suite("cluster ${name}" PACKAGES ${CMAKE_CURRENT_SOURCE_DIR}:${BRAID_CLIENTS_CACHE}/python/packages

@@ -38,6 +38,8 @@ constexpr std::size_t kMostLookedAtBytes = 4 * inflated_here_bytes, kUsualInflat
 /// A request whose batches have grown by so much waits for their appends before it goes on.
 constexpr std::size_t kMostGrowthBytes = 8u << 20;
 constexpr std::int32_t kLookAtAppendsMs = 10;
+/// A batch that comes this long after a refusal was sent by a producer that had heard of it.
+constexpr std::int64_t kInFlightMs = 2000;
 
 /// Refusals behind which a producer sends the same batch again.
 bool is_for_now(ErrorCode error) {
@@ -65,6 +67,7 @@ struct ProduceWork : std::enable_shared_from_this<ProduceWork> {
   Session& session;
   Call call;
   std::int16_t acks;
+  const std::int64_t began_ms = session.loop().now_ms();
   ProduceResponse response;
   std::size_t left = 1;        ///< appends under way, and the handler itself
   ResponseQueue::Held held;    ///< when it is answered before they are done
@@ -123,7 +126,7 @@ struct ProduceWork : std::enable_shared_from_this<ProduceWork> {
     const NumberedBatch* const batch = numbered_at(place);
     if (!batch || appended.error != Errc::none) return batch && is_half_done(appended);
     // A transaction is routed at its commit.
-    return !is_transactional && session.put_off_batches().has_earlier(*batch, session.loop().now_ms());
+    return !is_transactional && session.put_off_batches().has_earlier(*batch, began_ms - kInFlightMs);
   }
   void refused(ProduceResponse::Partition& place, const PartitionPlacement& partition, const Appended& appended) {
     const NumberedBatch* behind_gap = appended.error == Errc::out_of_order_sequence ? numbered_at(place) : nullptr;

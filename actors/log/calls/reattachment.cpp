@@ -8,6 +8,7 @@ namespace braid::calls {
 
 void Reattachment::note_report(leases::Incarnation from, std::uint32_t stand_ins) {
   const std::lock_guard lock(mutex_);
+  if (passed_over_ == from) passed_over_.reset();
   if (awaited_ && awaited_->empty()) return;
   if (++reports_[from] >= stand_ins) complete_.insert(from);
 }
@@ -22,8 +23,10 @@ Reattachment::Progress Reattachment::look(LogServices& services) {
   if (!awaited_ && membership) awaited_ = membership->all.unfenced();
   if (!awaited_ || !membership) return Progress::none;
   std::erase_if(*awaited_, [&](leases::Incarnation each) {
-    return (each.node == former_ && cluster::does_port_refuse(status->replica, former_)) || complete_.contains(each) ||
-           membership->all.is_over(each);
+    if (complete_.contains(each) || membership->all.is_over(each)) return true;
+    if (each.node != former_ || !cluster::does_port_refuse(status->replica, former_)) return false;
+    passed_over_ = each;
+    return true;
   });
   if (awaited_->empty()) return Progress::all;
   const auto is_reachable = [&](leases::Incarnation each) {
@@ -31,6 +34,12 @@ Reattachment::Progress Reattachment::look(LogServices& services) {
   };
   const bool waits = now_ms - *began_at_ms_ < kAwaitReachableMs && std::ranges::any_of(*awaited_, is_reachable);
   return waits ? Progress::none : Progress::reachable;
+}
+
+bool Reattachment::may_former_serve(LogServices& services) {
+  const auto membership = services.cluster_interest.membership();
+  const std::lock_guard lock(mutex_);
+  return passed_over_ && !(membership && membership->all.is_over(*passed_over_));
 }
 
 }  // namespace braid::calls

@@ -29,6 +29,9 @@ class Reattachment {
   void note_report(leases::Incarnation from, std::uint32_t stand_ins);
   /// The first call begins the wait.
   Progress look(LogServices& services);
+  /// Whether the former leader was passed over for its port, and may still have its lease. A firewall can refuse
+  /// connections too.
+  bool may_former_serve(LogServices& services);
 
  private:
   static constexpr std::int64_t kAwaitReachableMs = 2000;
@@ -38,6 +41,7 @@ class Reattachment {
   std::optional<std::vector<leases::Incarnation>> awaited_;
   std::map<leases::Incarnation, std::uint32_t> reports_;
   std::set<leases::Incarnation> complete_;
+  std::optional<leases::Incarnation> passed_over_;
   std::optional<std::int64_t> began_at_ms_;
 };
 

@@ -48,9 +48,9 @@ class PutOffBatches {
     count_memory();
   }
 
-  bool has_earlier(const NumberedBatch& batch, std::int64_t now_ms) const {
+  bool has_earlier(const NumberedBatch& batch, std::int64_t since_ms) const {
     const auto first = firsts_.find(batch.series);
-    return first != firsts_.end() && batch.is_behind(first->second.batch) && now_ms - first->second.noted_ms <= kept_ms;
+    return first != firsts_.end() && batch.is_behind(first->second.batch) && first->second.noted_ms >= since_ms;
   }
 
   /// If not, and it is of no older epoch, nothing of its series is awaited any more.

@@ -521,8 +521,8 @@ class DeadLetterRouter : public Pinned<QueueListener::base> {
   BatchBuilder batch_;
   Group group_;
   std::vector<std::uint32_t> places_;  ///< of the letters in the batch, when they have to arrive
-  std::uint64_t name_ = 0;  ///< of the letter that is being routed, if it has one
-  std::vector<std::uint64_t> names_;  ///< of those in the batch
+  std::uint64_t name_ = 0;             ///< of the letter that is being routed, if it has one
+  std::vector<std::uint64_t> names_;   ///< of those in the batch
   PartArrivals part_arrivals_;
   /// Some of their letters wait for `find_subscribers`, which is at the first.
   struct Unsure {

@@ -103,7 +103,7 @@ class Feed final : public Pinned<DefinitionFeed::base> {
   }
 
   void spread(const DefinitionsChanged& changed) {
-    ++batch_;
+    has_changes_ = ++batch_ > 1 && changed.changes && !changed.changes->empty();
     std::vector<calls::StreamEnds> following, joining;
     for (auto& [ends, follower] : followers_) {
       if (!follower.updates || (!follower.has_snapshot && !changed.snapshot)) continue;
@@ -129,6 +129,7 @@ class Feed final : public Pinned<DefinitionFeed::base> {
   }
 
   void answer_if_seen() {
+    if (has_changes_ && reattachment_ && reattachment_->may_former_serve(services_)) return;
     if (std::ranges::none_of(followers_, [](const auto& each) { return each.second.awaited != 0; })) seen_.deliver({});
   }
 
@@ -148,6 +149,7 @@ class Feed final : public Pinned<DefinitionFeed::base> {
   Promise<NodeReport> reported_;
   Timer await_timer_;
   std::uint64_t batch_ = 0;
+  bool has_changes_ = false;       ///< The last batch has, and is not the one with which the store begins.
   Promise<DefinitionsSeen> seen_;  ///< The store has one batch under way at a time.
 };
 

@@ -64,7 +64,8 @@ BRAID_FIELDS(QueueSettings, &S::durable, &S::auto_delete, &S::single_active_cons
              &S::dead_letter, &S::keep_dead_letters, &S::max_priority, &S::overflow, &S::message_ttl_ms, &S::expires_ms,
              &S::max_length, &S::max_length_bytes, &S::delivery_limit, &S::delayed_retry);
 BRAID_FIELDS(SessionAddress, &S::node, &S::actor);
-BRAID_FIELDS(DeclareQueue, &S::name, &S::passive, &S::owner, &S::settings, &S::definition, &S::is_use, &S::home, &S::renews);
+BRAID_FIELDS(DeclareQueue, &S::name, &S::passive, &S::owner, &S::settings, &S::definition, &S::is_use, &S::home,
+             &S::renews);
 BRAID_FIELDS(QueueDeclared, &S::error, &S::queue, &S::created, &S::owner, &S::settings, &S::definition,
              &S::exclusive_to, &S::ready, &S::consumers);
 BRAID_FIELDS(ChangeQueue, &S::queue, &S::settings);

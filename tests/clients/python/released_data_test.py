@@ -117,7 +117,7 @@ class ReleasedCase(ClusterCase):
             self.assertEqual(device.take(1), [("alarms/hot", '{"t":40}')])
         eventually(lambda: site.written_by_connector() == [*data.READINGS, '{"t": 40}'], site.written_by_connector)
         described = site.nodes[0].braid("connect", "describe", "archive")
-        self.assertEqual(bool(described.get("earlier_defaults")), site.fixture.release == "45a63ad7")
+        self.assertNotIn("escape_formulas", described["settings"])
 
     def opens(self, name, release="45a63ad7"):
         site = self.site_of(name, release)

@@ -30,6 +30,18 @@ TEST_CASE("The time for deletions is the time of day, however seldom somebody lo
   CHECK(clocks.ahead_ms() == 0);
 }
 
+TEST_CASE("The time for deletions is never later than the majority's") {
+  Clocks clocks;
+  Loop& loop = clocks.node.loop();
+  ExpiryClock::Limit limit = loop.wall_clock().value - loop.now_ms() - kDayMs;
+  clocks.clock.obey(limit);
+  clocks.world.run_for(kDayMs);
+  CHECK(clocks.ahead_ms() == -kDayMs);
+  CHECK(clocks.clock.at(loop.wall_clock()) == loop.wall_clock());
+  limit += 2 * kDayMs;
+  CHECK(clocks.ahead_ms() == 0);
+}
+
 TEST_CASE("A jump ahead counts when it has lasted, a step back at once") {
   Clocks clocks;
   CHECK(clocks.ahead_ms() == 0);

@@ -96,7 +96,7 @@ TEST_CASE_METHOD(NodesWithShards, "a node that was away notices a copy by what a
   CHECK(!forgetful.says("may be lost"));
 }
 
-TEST_CASE_METHOD(NodesWithShards, "a copy that is noticed behind its majority says so until the witness is emptied",
+TEST_CASE_METHOD(NodesWithShards, "the witness of a copy that has found a majority stays apart until it is emptied",
                  "[nodes]") {
   Machine &forgetful = n1, &witness = n2, &unaware = n3;
   form();
@@ -118,9 +118,11 @@ TEST_CASE_METHOD(NodesWithShards, "a copy that is noticed behind its majority sa
     run_for(3000);
   }
   start_all();
-  require_says(forgetful, "may be lost");
-  require_whole();
-  CHECK(forgetful.says("may be lost"));
+  for (Machine& machine : machines) require_says(machine, "keeps its own history");
+  run_for(10'000);
+  CHECK(witness.status.peers.empty());
+  CHECK(!witness.status.leader);
+  CHECK(await(create_topic(forgetful)) == Errc::none);
   put_files(witness, {});
   form();
   CHECK(run_until([&] { return !forgetful.says("may be lost"); }));
