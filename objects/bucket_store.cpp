@@ -53,14 +53,6 @@ struct ListWords {
 constexpr ListWords kS3List{"</ListBucketResult>", "Contents", "Key", "Size", "NextContinuationToken"};
 constexpr ListWords kAzureList{"</EnumerationResults>", "Blob", "Name", "Content-Length", "NextMarker"};
 
-/// Google ignores `If-None-Match` on a write. It takes its own condition only in a request without `x-amz-` headers.
-bool is_at_google(std::string_view url) {
-  const std::string_view rest = url.substr(std::min(url.find("://") + 3, url.size()));
-  const std::string_view host = rest.substr(0, rest.find_first_of(":/"));
-  return host == "storage.googleapis.com" || host.ends_with(".storage.googleapis.com") ||
-         (host.starts_with("storage.") && host.ends_with(".rep.googleapis.com"));
-}
-
 class BucketStore final : public CommitStore {
  public:
   BucketStore(const StoreSetting& setting, Patience patience, const StoreExtras& extras)
@@ -194,6 +186,13 @@ class BucketStore final : public CommitStore {
 
 std::unique_ptr<CommitStore> open_bucket(const StoreSetting& setting, Patience patience, const StoreExtras& extras) {
   return std::make_unique<BucketStore>(setting, patience, extras);
+}
+
+bool is_at_google(std::string_view url) {
+  const std::string_view rest = url.substr(std::min(url.find("://") + 3, url.size()));
+  const std::string_view host = rest.substr(0, rest.find_first_of(":/"));
+  return host == "storage.googleapis.com" || host.ends_with(".storage.googleapis.com") ||
+         (host.starts_with("storage.") && host.ends_with(".rep.googleapis.com"));
 }
 
 }  // namespace braid::objects

@@ -78,6 +78,9 @@ struct StoreExtras {
 /// Asks the store nothing yet.
 std::unique_ptr<Store> open_store(const StoreSetting& setting, Patience patience, StoreExtras extras = {});
 
+/// Google ignores `If-None-Match` on a write. It takes its own condition only in a request without `x-amz-` headers.
+bool is_at_google(std::string_view url);
+
 // What that chooses from.
 std::unique_ptr<CommitStore> open_bucket(const StoreSetting& setting, Patience patience, const StoreExtras& extras);
 std::unique_ptr<CommitStore> open_webhdfs(const StoreSetting& setting, Patience patience, const StoreExtras& extras);

@@ -239,6 +239,11 @@ void HttpSession::run_mcp_message(const Json& message) {
 }
 
 void HttpSession::check_rights_and_run() {
+  constexpr std::int64_t kRepeatReadsMs = 5000;
+  const bool is_probe =
+      path_ == "/livez" || path_ == "/readyz" || path_ == "/healthz" || path_.starts_with("/api/health");
+  if (!read_ && route_.route->method == "GET" && !is_probe && !services_.serves_directly && port_.knows_users)
+    read_ = std::make_unique<Read>(Read{query_values_, loop().now_ms() + kRepeatReadsMs});
   // A node that waits for its cluster cannot tell that nobody has to log in: it may have only its own file to go by.
   const bool doubts_rights = !port_.knows_users && route_.route->need.verb == Verb::alter;
   if (!route_.asks_cluster && !doubts_rights) return run_or_forward();
@@ -272,6 +277,19 @@ void HttpSession::run_or_forward() {
   });
   if (wants_live_list()) return forward_live_list(reply);
   port_.forwarder->forward(caller_, head, path_, std::move(query_values_), body, reply);
+}
+
+bool HttpSession::repeats_read(const AdminResponse& answer) {
+  constexpr std::int64_t kPauseMs = 50;
+  if (!read_ || answer.status != 503 || loop().now_ms() >= read_->until_ms) return false;
+  // These do not pass in a moment.
+  if (!answer.unanswered.empty() || services_.lacks_quorum || services_.budget.exceeded() || draining_) return false;
+  loop().after(kPauseMs, guard([this, number = ++answers_] {
+                 if (number != answers_ || phase_ != Phase::answering) return;
+                 query_values_ = read_->query;
+                 check_rights_and_run();
+               }));
+  return true;
 }
 
 /// The stream runs on this node, and forwards an ordinary request for each of its pages.

@@ -168,6 +168,8 @@ void HttpSession::count_answer(int status) {
 }
 
 void HttpSession::respond(AdminResponse response) {
+  if (repeats_read(response)) return;
+  read_.reset();
   if (const auto call = std::move(tool_call_))
     response = mcp::to_tool_result(std::move(response), call->envelope, services_.settings.mcp.max_answer_bytes);
   if (tool_batch_ && !completes_batch(response)) return;

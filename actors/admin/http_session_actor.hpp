@@ -72,6 +72,8 @@ class HttpSession final : public ConnectionActor<DrainTarget::base>, private Rou
   bool is_addressed_to_us(std::string_view host);
   void finish_request();
   void run_or_forward();
+  /// Returns true if the request will run again, in place of this answer.
+  bool repeats_read(const AdminResponse& answer);
   void forward_live_list(AdminAnswer reply);
   void check_rights_and_run();
   bool count_as_client();
@@ -101,6 +103,12 @@ class HttpSession final : public ConnectionActor<DrainTarget::base>, private Rou
   // Of the request that is under way.
   std::string query_;
   std::optional<AdminResponse> refusal_;
+  /// A GET in a cluster runs again while a shard that it needs is between two leaders.
+  struct Read {
+    std::map<std::string, std::string> query;
+    std::int64_t until_ms = 0;
+  };
+  std::unique_ptr<Read> read_;
   std::shared_ptr<AdminOutlet> outlet_;
   std::shared_ptr<streams::Exchange> exchange_;
   /// A call of an MCP tool goes on as the request of the tool's route.

@@ -355,6 +355,7 @@ class QueueHostActor : public Pinned<QueueHost::base> {
   /// For consumers that are lost with their node. A client that has declared the queue since then was told that it is
   /// there, so it counts as one that has never had a consumer.
   void keep_if_renewed(Row& row);
+  void delete_unless_renewed(const QueueId& queue);
   /// Deletes an auto-delete queue whose last consumer has gone.
   void delete_if_abandoned(const QueueId& queue);
   /// Tells them that their queue is gone, some each turn.

@@ -147,6 +147,16 @@ void QueueHostActor::keep_if_renewed(Row& row) {
   if (loop().now_ms() - row.renewed_ms < kLongestFencingMs) row.had_consumers = false;
 }
 
+void QueueHostActor::delete_unless_renewed(const QueueId& queue) {
+  Row* const row = find(queue);
+  if (!row || (row->active && !row->active->consumers.empty())) return;
+  keep_if_renewed(*row);
+  if (row->had_consumers) return delete_if_abandoned(queue);
+  // The next leader must not find the consumers in its position.
+  activate(*row).queue.touch_positions();
+  mark_dirty(*row);
+}
+
 void QueueHostActor::delete_if_abandoned(const QueueId& queue) {
   const Row* const row = find(queue);
   // A shard that is lost would tell the owner of an end that it cannot store.

@@ -78,9 +78,8 @@ void QueueHostActor::resume_deliveries(const ResumeDeliveries& request, Promise<
     for (const QueueId id : shard->rows) {
       Row& row = *find(id);
       schedule_pump(row);
-      if (!row.active || row.active->consumers.empty()) keep_if_renewed(row);
       if (row.had_consumers && row.queue.settings.auto_delete && request.is_transient(row.queue.definition))
-        loop().post(guard([this, id] { gate_.when_open(this, id, &QueueHostActor::delete_if_abandoned); }));
+        loop().post(guard([this, id] { gate_.when_open(this, id, &QueueHostActor::delete_unless_renewed); }));
     }
   }
   promise.deliver({});

@@ -2,7 +2,6 @@
 //
 // OpenLDAP's client brings a second TLS library and ten others along, which would cost every start and every `braid`
 // command. So it is loaded when a directory is first asked.
-#include <fmt/format.h>
 #include <ldap.h>
 #include <sys/time.h>
 
@@ -119,7 +118,8 @@ std::string primary_group_condition(const Entry& user) {
   if (!number || user.sid.size() < 4) return {};
   std::string sid = user.sid.substr(0, user.sid.size() - 4), condition = "(objectSid=";
   for (int shift = 0; shift < 32; shift += 8) sid += static_cast<char>(*number >> shift);
-  for (const char byte : sid) condition += fmt::format("\\{:02x}", static_cast<unsigned char>(byte));
+  constexpr std::string_view digits = "0123456789abcdef";
+  for (const char byte : sid) condition += {'\\', digits[byte >> 4 & 15], digits[byte & 15]};
   return condition + ')';
 }
 

@@ -33,17 +33,22 @@ TEST_CASE("messages of 3 MB reach subscribers, retained ones too, and topics") {
   for (const auto& message : stored) CHECK(message.value == list);
 }
 
-TEST_CASE("what is too large is acknowledged and dropped before MQTT 5, whose clients are told") {
+TEST_CASE("what is too large is never acknowledged, and clients of MQTT 5 are told") {
   Broker broker({"mqtt.max_packet_bytes=100KiB"});
   broker.create_topic("small", 1, {"max.message.bytes=1000"});
   MqttClient subscriber(broker.mqtt());
   subscriber.subscribe("#", 1);
   for (const int version : {3, 4}) {
+    for (const unsigned qos : {1u, 2u})
+      for (const auto& [topic, bytes] : {std::pair("devices", 200'000u), std::pair("small/x", 2000u)}) {
+        wire::Client rejected(broker.mqtt(), {.level = version});
+        const std::string packet = wire::encode(
+            wire::Publish{.level = version, .topic = topic, .payload = std::string(bytes, 'd'), .qos = qos, .id = 1});
+        rejected.send(packet.substr(0, 4000));
+        CHECK(!rejected.read());
+        CHECK(rejected.ends());
+      }
     MqttClient publisher(broker.mqtt(), {.client_id = "gateway", .version = version});
-    for (const int qos : {1, 2}) {
-      CHECK(publisher.publish_and_wait("devices", std::string(5'000'000, 'd'), qos));
-      CHECK(publisher.publish_and_wait("small/x", std::string(2000, 'd'), qos));
-    }
     publisher.publish("devices", std::string(200'000, 'd'), 0);
     // On the same connection, behind all of it.
     CHECK(publisher.publish_and_wait("devices", "still here"));

@@ -70,8 +70,11 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   apply_notes(text.substr(0, 2000));
   parse_request(text);
   split_and_join(text);
-  const auto step = mcp::take_message({}, text, {});
-  if (const auto* const call = std::get_if<mcp::ToolCall>(&step))
-    require(find_route(call->route.method, call->route.path).route);
+  const auto messages = mcp::read_messages({}, text);
+  for (const Json& message : messages ? messages->all : Json::Array()) {
+    const auto step = mcp::take_message({}, message, {}, security::Rights::unlimited());
+    if (const auto* const call = std::get_if<mcp::ToolCall>(&step))
+      require(find_route(call->route.method, call->route.path).route);
+  }
   return 0;
 }

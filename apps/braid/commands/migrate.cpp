@@ -23,7 +23,7 @@ std::vector<SettingsFile> included_files(const std::string& directory) {
   return files;
 }
 
-std::string read_text(const std::string& file, std::string_view without_one) {
+std::string read_text_or(const std::string& file, std::string_view without_one) {
   const std::string text = file.empty() ? std::string(without_one) : read_text(file);
   if (!is_mqtt_utf8(text)) fail("'" + file + "' is not valid UTF-8");
   return text;
@@ -42,8 +42,8 @@ Json finding_json(const mosquitto::Finding& finding) {
 void migrate_mosquitto(Call& call) {
   const auto migration = mosquitto::migrate({call.operands[0], read_text(call.operands[0])}, included_files);
   const bool has_rules = migration.settings.security.authentication == Authentication::required;
-  const std::string passwords = read_text(migration.password_file, ""),
-                    acl = read_text(migration.acl_file, has_rules ? everything_for_all : "");
+  const std::string passwords = read_text_or(migration.password_file, ""),
+                    acl = read_text_or(migration.acl_file, has_rules ? everything_for_all : "");
   security::Accounts tried;
   const auto users = security::import_mosquitto_passwords(tried, passwords);
   if (!users) fail(migration.password_file + ": " + users.error());

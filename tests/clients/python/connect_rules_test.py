@@ -324,9 +324,9 @@ class Hostile(RulesCase):
 
     def test_no_way_around_a_rule_that_drops(self):
         self.start()
-        self.put(rule("guard", 'SELECT * FROM "in/#" WHERE payload.secret', "drop", on_failure="refuse"),
+        self.put(rule("guard", 'SELECT * FROM "in/#" WHERE payload.secret', "drop"),
                  rule("stamp", 'SELECT * FROM "in/#"', {"set_headers": {"who": "${clientid}"}}, {"publish": {"name": "in/copy"}}),
-                 rule("lax-guard", 'SELECT * FROM "lax"', "drop"), rule("a-hog", 'FOREACH payload DO item FROM "lax"', "drop"))
+                 rule("lax-guard", 'SELECT * FROM "lax"', "drop"), rule("a-hog", 'FOREACH payload DO item FROM "lax"', "drop", on_failure="pass"))
         channel = self.channel()
         too_deep = f'{{"secret": true, "x": {"[" * 70 + "]" * 70}}}'
         self.assertRaises(pika.exceptions.NackError, channel.basic_publish, "amq.topic", "in.1", too_deep)

@@ -6,6 +6,7 @@ import datetime
 import time
 
 from pika import BasicProperties
+from pika.exceptions import NackError
 from confluent_kafka import Consumer as KafkaConsumer, Producer, TopicPartition
 from confluent_kafka.admin import AdminClient, ConfigResource, NewTopic
 
@@ -117,6 +118,16 @@ class Declaring(StreamTest):
         self.arrived(topic, 1)
         self.using.queue_delete(topic)
         self.assertEqual(self.read(topic, 1), [b"kept"])  # nobody has to declare a topic for reading
+
+    def test_it_rejects_messages_while_its_topic_is_deleted(self):
+        stream = self.stream()
+        admin = AdminClient({"bootstrap.servers": BOOTSTRAP})
+        admin.delete_topics([stream])[stream].result()
+        with self.assertRaises(NackError):
+            self.publish(stream, b"rejected")
+        self.stream(stream)
+        self.publish(stream, b"kept")
+        self.assertEqual(self.read(stream, 1), [b"kept"])
 
     def test_deleting_it_deletes_the_topic_that_it_has_made(self):
         stream = self.stream()

@@ -275,6 +275,13 @@ class Addresses(ProtonCase):
         by_name = back.create_receiver(None, 0, name=name, options=Option(source__type=Terminus.UNSPECIFIED))
         self.assertEqual(bodies(drained(by_name)), [b"kept"])
 
+    def test_a_subscription_is_detached_when_its_exchange_is_deleted(self):
+        exchange = unique("e")
+        self.channel.exchange_declare(exchange, "fanout")
+        receiver = self.connection.create_receiver(f"/exchanges/{exchange}/key", 1)
+        self.channel.exchange_delete(exchange)
+        self.assert_refused("amqp:resource-deleted", receiver.receive, 30)
+
     def test_links_of_a_shared_subscription_have_one_filter(self):
         class Shared(Option):
             def apply(self, link):

@@ -2,6 +2,7 @@
 #
 # Going on from what a store holds: in a new cluster, and after mishaps. BRAID_STORE says which store it is.
 import os
+import shutil
 import socket
 import time
 
@@ -91,6 +92,21 @@ class Mishaps(TierCase):
         self.assertEqual(self.problems_found(node), ["unlisted"])
         node.braid("storage", "check", "--repair", "--yes")
         self.assertReads("t", [b"old", b"new"])
+
+    def test_a_copied_data_directory_deletes_no_object(self):
+        node = self.alone()
+        self.create("cold")
+        self.produce("cold", [b"old"])
+        self.wait_until_cold("cold")
+        node.kill()
+        there = self.store.keys(self.prefix)
+        shutil.copytree(node.data.rename(node.directory / "original"), node.data)
+        self.start(node)
+        self.assertReads("cold", [b"old"])
+        self.admin().delete_topics(["cold"])["cold"].result()
+        eventually(lambda: "started from a backup" in self.problems(node) and node.tells("storage", "status")["loose_objects"])
+        time.sleep(1)  # ten sweeps
+        self.assertEqual(self.store.keys(self.prefix), there)
 
     def test_a_copy_from_a_backup_changes_nothing_until_it_takes_over(self):
         node = self.alone()
