@@ -9,7 +9,7 @@ namespace braid::rows {
 void add_mqtt(std::vector<Setting>& t) {
   t.push_back(size("mqtt.max_packet_bytes", BRAID_FIELD(mqtt_protocol.max_packet_bytes), 128, 256 * mib,
                    "The maximum size of a packet from a client (MQTT's own limit is 256 MiB). A larger packet closes "
-                   "an MQTT 5 connection. A larger publish from an older client is acknowledged and dropped."));
+                   "the connection. Before MQTT 5, a larger publish of QoS 0 is dropped instead."));
   t.push_back(integer("mqtt.receive_maximum", BRAID_FIELD(mqtt_protocol.receive_maximum), 1, 65535,
                       "The maximum number of unacknowledged QoS 1 publishes from a client."));
   t.push_back(integer("mqtt.max_inflight", BRAID_FIELD(mqtt_protocol.max_inflight), 1, 65535,

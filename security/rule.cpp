@@ -135,8 +135,8 @@ std::string typing_error_in(const SubjectRule& it) {
   const bool is_regex = it.rule.names.form() == Pattern::Form::regex;
   const std::string who = it.subject.substr(it.subject.find(':') + 1);
   for (const std::string& name : {who, is_regex ? "" : names, it.rule.vhost, it.rule.exchange})
-    if (name.starts_with(' ') || name.ends_with(' ') || name.starts_with('\t') || name.ends_with('\t'))
-      return "'" + name + "' begins or ends with a blank";
+    for (const std::string_view blank : {" ", "\t", "\u00a0"})
+      if (name.starts_with(blank) || name.ends_with(blank)) return "'" + name + "' begins or ends with a blank";
   const auto is_foreign = [](unsigned char c) { return c <= ' ' || c > '~' || c == ',' || c == '/' || c == '#'; };
   if (it.rule.kind == Kind::topic && !is_regex && std::ranges::any_of(names, is_foreign))
     return "no topic can have the name '" + names + "'";

@@ -111,9 +111,7 @@ bool Access::publish_later(DelayedName delayed, const Publish& message, Acknowle
                            Acknowledger::Receipt receipt, Timestamp now) {
   if (!allow_publish(delayed.name)) return false;
   if (check_disk()) return refuse_over_quota(acknowledger, receipt);
-  if (!delays_)
-    delays_ =
-        std::make_unique<CheckedDelays>(services_, is_remote_ ? DelayActor(*stand_in_) : services_.delays, tenant());
+  if (!delays_) delays_ = std::make_unique<CheckedDelays>(services_, services_.reach_delays(), tenant());
   acknowledger.expect(receipt);
   // Later there is nobody to tell.
   const TopicRef topic = services_.routes.topic_for(delayed.name, services_.directory);

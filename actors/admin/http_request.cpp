@@ -9,7 +9,7 @@
 #include "actors/admin/http_login.hpp"
 #include "actors/admin/http_session_actor.hpp"
 #include "actors/admin/live_list.hpp"
-#include "actors/admin/mcp/authorization.hpp"
+#include "actors/admin/mcp/authorization_routes.hpp"
 #include "actors/admin/openapi/calls.hpp"
 #include "actors/admin/page.hpp"
 #include "actors/admin/streams/cors.hpp"
@@ -245,7 +245,8 @@ void HttpSession::check_rights_and_run() {
   if (!read_ && route_.route->method == "GET" && !is_probe && !services_.serves_directly && port_.knows_users)
     read_ = std::make_unique<Read>(Read{query_values_, loop().now_ms() + kRepeatReadsMs});
   // A node that waits for its cluster cannot tell that nobody has to log in: it may have only its own file to go by.
-  const bool doubts_rights = !port_.knows_users && route_.route->need.verb == Verb::alter;
+  const bool doubts_rights =
+      !port_.knows_users && (route_.route->need.verb == Verb::alter || route_.route->method != "GET");
   if (!route_.asks_cluster && !doubts_rights) return run_or_forward();
   port_.api.catch_up(guard([this, number = answers_](const Outcome<AdminError>& caught) {
     if (number != answers_) return;

@@ -8,7 +8,7 @@
 #include <algorithm>
 
 #include "actors/admin/http_response.hpp"
-#include "actors/admin/mcp/authorization.hpp"
+#include "actors/admin/mcp/authorization_routes.hpp"
 #include "actors/admin/page.hpp"
 #include "config/suggest.hpp"
 

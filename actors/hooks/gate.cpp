@@ -130,8 +130,10 @@ inline bool Gate::take_verdict(HookedMessage& message, Extension& of, std::optio
     if (!message.parts_.has_more_keys || of.is_the_brokers || !message.show_next_key()) ++message.next_rank_;
     return true;
   }
-  // A refusal is final, and to MQTT 3 an acknowledgement. This one is to come again.
-  if (!verdict && of.is_the_brokers && !message.is_will()) {
+  if (!verdict) message.note_failure();
+  // A refusal is final, and a link would go on without the record. This one is to come again.
+  if (!verdict && (of.is_the_brokers || (way_ == Way::in && message.client().protocol() == "link")) &&
+      !message.is_will()) {
     message.hold()({ext::Status::Code::unavailable, "the message has not been checked in time"});
     verdict = ext::Verdict::drop;
   }

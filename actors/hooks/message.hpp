@@ -4,7 +4,7 @@
 // and no allocation; changes lie beside it, and the session takes them over in its protocol's form.
 #pragma once
 
-#include <braid/extension.hpp>
+#include <braid/built_in.hpp>
 
 #include "actors/hooks/fate.hpp"
 #include "model/record_format.hpp"
@@ -37,7 +37,7 @@ struct Destinations {
   std::vector<std::string> queues;
 };
 
-class HookedMessage final : public ext::Message {
+class HookedMessage final : public ext::BuiltInMessage {
  public:
   /// What kind of name `topic` is.
   enum class Named : std::uint8_t { by_mqtt, by_topic, by_routing_key };
@@ -75,6 +75,7 @@ class HookedMessage final : public ext::Message {
   std::vector<std::string> queues() const override { return destinations().queues; }
   void set_reason(std::string text) override;
   ext::Done hold() override;
+  void note_failure() override { has_failed_ = true; }
 
   /// As it came.
   const Parts& parts() const { return parts_; }
@@ -83,6 +84,8 @@ class HookedMessage final : public ext::Message {
   Destinations destinations() const;
 
   Fate fate() const { return fate_; }
+  /// It is refused because a hook could not judge it.
+  bool has_failed() const { return has_failed_; }
   /// Of a refusal: short, and text that any protocol can carry.
   std::string_view reason() const;
   /// It has waited, and what its session showed of it is gone.
@@ -126,7 +129,7 @@ class HookedMessage final : public ext::Message {
   std::shared_ptr<class WaitingMessage> waiting_;  ///< what the hook that has it has postponed
   std::uint64_t next_rank_ = 0;                    ///< hooks before that have let it pass
   Fate fate_ = Fate::passed;
-  bool is_inbound_ = false, is_copy_ = false, is_in_hook_ = false;
+  bool is_inbound_ = false, is_copy_ = false, is_in_hook_ = false, has_failed_ = false;
 };
 
 }  // namespace braid

@@ -238,6 +238,19 @@ void PublishNames::take(Reading& reading, const Bytes& batch, Offset log_start) 
   }
 }
 
+void PublishNames::load_shared(const ShardEpochRef& epoch, ShardLog& log, Timestamp now, Later later,
+                               std::function<void(std::vector<std::uint64_t>)> finished) {
+  if (const auto first = shared_loads_.extract(log.shard()); first && first.mapped()->epoch == epoch) {
+    SharedLoad& begun = *first.mapped();
+    return begun.names ? finished(std::move(*begun.names)) : void(begun.second = std::move(finished));
+  }
+  const auto shared = shared_loads_[log.shard()] = std::make_shared<SharedLoad>(SharedLoad{epoch});
+  load(log, now, std::move(later), [shared, finished = std::move(finished)](std::vector<std::uint64_t> names) {
+    shared->second ? shared->second(names) : void(shared->names = names);
+    finished(std::move(names));
+  });
+}
+
 void PublishNames::know(std::span<const std::uint64_t> names, Timestamp now) {
   const auto added = known_.insert(known_.end(), names.begin(), names.end());
   std::sort(added, known_.end());

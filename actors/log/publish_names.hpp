@@ -32,6 +32,7 @@
 #include <unordered_map>
 #include <vector>
 
+#include "actors/core/shard_epoch.hpp"
 #include "model/bytes.hpp"
 #include "model/errors.hpp"
 #include "persistence/queue/types.hpp"
@@ -87,6 +88,10 @@ class PublishNames {
   /// Reads what was noted in a shard before this start. `finished` runs on the loop, at once when all is in memory.
   /// A disk that fails to read is asked again `later`, as often as for a StateLog.
   void load(ShardLog& log, Timestamp now, Later later, std::function<void(std::vector<std::uint64_t>)> finished);
+  /// The same for the two that need a replicated state shard's names when it is loaded: its sessions and its queues.
+  /// They share one reading, because a reading trims the notes under another.
+  void load_shared(const ShardEpochRef& epoch, ShardLog& log, Timestamp now, Later later,
+                   std::function<void(std::vector<std::uint64_t>)> finished);
   /// Of any loop.
   void know(std::span<const std::uint64_t> names, Timestamp now);
   /// Whether the message was stored there before this start.
@@ -142,6 +147,12 @@ class PublishNames {
   std::vector<std::uint64_t> known_;    ///< ascending
   Timestamp known_since_{-1};
   std::unordered_map<ShardId, Owed> owed_;
+  struct SharedLoad {
+    ShardEpochRef epoch;
+    std::optional<std::vector<std::uint64_t>> names = {};
+    std::function<void(std::vector<std::uint64_t>)> second = {};
+  };
+  std::unordered_map<ShardId, std::shared_ptr<SharedLoad>> shared_loads_;  ///< until the second has asked
 };
 
 }  // namespace braid

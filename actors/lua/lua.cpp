@@ -8,6 +8,7 @@
 
 #include <stdexcept>
 
+#include <braid/built_in.hpp>
 #include "actors/lua/actors.hpp"
 #include "actors/lua/sandbox.hpp"
 
@@ -225,7 +226,9 @@ void define_lua(ext::Definition& it, const std::string& text, bool fails_closed)
       return [=, &script](ext::Message& message) {
         ext::Verdict verdict = ext::Verdict::pass;
         const bool failed = has_failed(script.judge(function, message, is_storing, verdict));
-        return failed && fails_closed ? ext::Verdict::refuse : verdict;
+        if (!failed || !fails_closed) return verdict;
+        ext::BuiltInMessage::of(message).note_failure();
+        return ext::Verdict::refuse;
       };
     };
     if (script.has("before_store")) host.before_store(hook("before_store", true));

@@ -53,7 +53,7 @@ ReasonCode Session::store_hooked(DelayedName meant, const Publish& publish, Ackn
     const ReasonCode reason = store_judged(judged, delay_ms, publish, receipt);
     if (reason == ReasonCode::not_authorized && is_revoked())  // while a hook had it
       return acknowledger_.finish(receipt, ReasonCode::unspecified_error);
-    acknowledger_.finish(receipt, v5() ? reason : ReasonCode::success);
+    acknowledger_.finish(receipt, v5() || judged.has_failed() ? reason : ReasonCode::success);
   });
   if (in.is_waiting()) awaits_hook_ = is_limited_ = true;
   return ReasonCode::success;

@@ -251,6 +251,7 @@ bool QueueHostActor::settle_some(const Settle& settle, SettlePlace& place) {
       place.messages += count;
       if (!settle.amendment.empty()) amend(*row, settle, {range.queue, range.consumer, first, count, range.priority});
       if (range.settlement == Settlement::acknowledge) count_traffic(*row, QueueTraffic::Event::acknowledged, count);
+      if (range.settlement == Settlement::reject) count_traffic(*row, QueueTraffic::Event::discarded, count);
       if (!row->active->queue.settle(key, range.priority, first, count, range.settlement)) continue;
       forget(row->id, key);
       break;
@@ -323,7 +324,10 @@ void QueueHostActor::pump(Row& row) {
   QueueOutput out;
   active.queue.dead_letters_crowded(dead_outputs_ >= portion(kManyDeadOutputs));
   const Queue::DropPolicy drop_policy = find_drop_policy(services_, row.queue.name, active.queue, now);
+  const std::uint64_t depth = active.queue.ready() + active.queue.held();
   active.queue.pump(now, out, drop_policy ? &drop_policy : nullptr);
+  if (const std::uint64_t left = active.queue.ready() + active.queue.held(); left < depth)
+    count_traffic(row, QueueTraffic::Event::discarded, depth - left);
   for (auto& delivery : out.deliveries) {
     const auto session = sessions_.find(delivery.to.session);
     if (session == sessions_.end()) continue;  // its end is in our mailbox, and gives them back

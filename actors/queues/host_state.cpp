@@ -99,7 +99,7 @@ void QueueHostActor::loaded(Shard& shard, Errc error) {
     return quit(caf::make_error(caf::exit_reason::unhandled_exception));
   }
   // Before any append: a name counts if its queue's log goes that far.
-  if (is_replicated() && !shard.read.empty() && !std::exchange(shard.has_read_names, true)) return read_names(shard);
+  if (is_replicated() && !std::exchange(shard.has_read_names, true)) return read_names(shard);
   shard.stage = Shard::Stage::restoring;
   // Shards that start together share one look at the journals. A single node waits for all anyway.
   const auto is_reading = [](const auto& each) { return each.second.stage == Shard::Stage::reading; };
@@ -115,7 +115,7 @@ void QueueHostActor::read_names(Shard& shard) {
     if (!names.empty()) services_.publish_names.know(names, services_.expiry_clock.now());
     loaded(found->second, Errc::none);
   };
-  services_.publish_names.load(*shard.logs, services_.expiry_clock.now(), later, guard(take));
+  services_.publish_names.load_shared(shard.epoch, *shard.logs, services_.expiry_clock.now(), later, guard(take));
 }
 
 void QueueHostActor::start() {

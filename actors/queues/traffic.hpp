@@ -11,12 +11,13 @@ namespace braid {
 
 class QueueTraffic {
  public:
-  enum class Event : std::uint8_t { published, delivered, redelivered, acknowledged };
+  /// `discarded` messages have left without an acknowledgement: to a no-ack consumer, by a limit, or rejected.
+  enum class Event : std::uint8_t { published, delivered, redelivered, acknowledged, discarded };
   struct Figure {
     std::uint64_t count = 0;
     double per_second = 0;
   };
-  using Figures = std::array<Figure, 4>;  ///< By Event.
+  using Figures = std::array<Figure, 5>;  ///< By Event.
 
   void add(Event event, std::uint64_t count, std::int64_t now_ms) {
     if (const std::int64_t period = now_ms / kPeriodMs; period != period_) {
@@ -44,7 +45,7 @@ class QueueTraffic {
     std::uint64_t total = 0, current = 0, previous = 0;
   };
 
-  std::array<Counter, 4> counters_{};
+  std::array<Counter, 5> counters_{};
   std::int64_t period_ = 0;
 };
 

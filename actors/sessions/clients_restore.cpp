@@ -299,7 +299,11 @@ void Registry::adopt_some(Shard& shard) {
 
 void Registry::load_names(ShardId shard, const std::function<void(const std::vector<std::uint64_t>&)>& then) {
   const auto later = guard([this](const std::function<void()>& again) { loop().after(kRetryMs, guard(again)); });
-  services_.publish_names.load(services_.log_of(shard), services_.expiry_clock.now(), later, guard(then));
+  const Timestamp now = services_.expiry_clock.now();
+  if (services_.is_replicated() && shard.value < shards_.size() && shards_[shard.value])
+    return services_.publish_names.load_shared(shards_[shard.value]->epoch, services_.log_of(shard), now, later,
+                                               guard(then));
+  services_.publish_names.load(services_.log_of(shard), now, later, guard(then));
 }
 
 void Registry::adopt(Shard& shard, Loading loading) {

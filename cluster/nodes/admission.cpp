@@ -18,15 +18,18 @@ bool is_ruled_out(const Mark& seen, const CommittedStart& start) {
 /// Returns the node whose old copy `follower` has accepted, as far as `witness` can tell.
 std::optional<NodeId> find_accepted_copy(const Hello& follower, const Hello& witness) {
   for (const CommittedStart& start : follower.starts) {
-    const auto known = std::ranges::find(witness.starts, start.replica, &CommittedStart::replica);
-    // A witness whose catalog has that start, or a later one of the same directory, shares the history.
     const auto is_same = [&](const Mark& it) { return it.start == start.mark.start && it.nonce == start.mark.nonce; };
-    if (known == witness.starts.end() || is_same(known->mark) || is_same(known->previous)) continue;
-    const auto contradicts = [&](const Sighting& it) {
-      return it.replica == start.replica && is_ruled_out(it.mark, start);
-    };
-    if (is_ruled_out(known->previous, start) || std::ranges::any_of(witness.sightings, contradicts))
-      return start.replica.node;
+    bool is_enrolled = false, is_shared = false, is_contradicted = false;
+    for (const CommittedStart& known : witness.starts) {
+      if (known.replica != start.replica) continue;
+      is_enrolled = true;
+      is_shared |= is_same(known.mark) || is_same(known.previous);
+      is_contradicted |= is_ruled_out(known.previous, start);
+    }
+    if (!is_enrolled || is_shared) continue;
+    for (const Sighting& seen : witness.sightings)
+      is_contradicted |= seen.replica == start.replica && is_ruled_out(seen.mark, start);
+    if (is_contradicted) return start.replica.node;
   }
   return std::nullopt;
 }

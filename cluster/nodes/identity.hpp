@@ -19,7 +19,7 @@ using raft::ReplicaId;
 inline constexpr std::size_t max_nodes = 64;
 inline constexpr std::size_t max_sightings = 2 * max_nodes;
 inline constexpr std::size_t max_seeds = 16;
-inline constexpr std::size_t max_remembered_starts = 32;
+inline constexpr std::size_t max_remembered_starts = 32, max_earlier_starts_in_card = 8;
 inline constexpr std::size_t max_name_bytes = 300;  ///< of an address or a cluster id
 
 /// How far a data directory has come: the node's epoch.
@@ -40,10 +40,10 @@ struct NodeCard {
   std::string address;  ///< "host:port"
   Mark mark;
   Traits traits{};
-  Mark previous{};  ///< How far the start before had come in this data directory. It is all zeros for a first start.
+  std::vector<Mark> earlier{};  ///< The last starts before this one in its data directory, each as far as it came.
 };
 
-/// A start of a replica that the catalog has committed.
+/// A start that the catalog has committed, or that has led to one. `previous` is how far the start before it had come.
 struct CommittedStart {
   ReplicaId replica;
   Mark mark, previous;
@@ -65,7 +65,8 @@ struct Identity {
   Traits traits{};                   ///< of the present start; not stored
 
   NodeCard card() const {
-    return {replica, address, starts.back(), traits, starts.size() > 1 ? starts[starts.size() - 2] : Mark{}};
+    const auto earlier = static_cast<std::ptrdiff_t>(std::min(starts.size() - 1, max_earlier_starts_in_card));
+    return {replica, address, starts.back(), traits, {starts.end() - 1 - earlier, starts.end() - 1}};
   }
 
   /// Whether somebody has seen this replica where its directory has never been.

@@ -94,7 +94,11 @@ Hello Presence::own_hello() const {
   for (const auto& row : host_.roster().rows) {
     const NodeCard& card = row.card;
     hello.sightings.push_back({card.replica, card.mark});
-    if (row.standing == Standing::enrolled) hello.starts.push_back({card.replica, card.mark, card.previous});
+    if (row.standing != Standing::enrolled) continue;
+    if (card.earlier.empty()) hello.starts.push_back({card.replica, card.mark, {}});
+    for (std::size_t i = 1; i <= card.earlier.size(); ++i)
+      hello.starts.push_back(
+          {card.replica, i < card.earlier.size() ? card.earlier[i] : card.mark, card.earlier[i - 1]});
   }
   return hello;
 }

@@ -84,7 +84,7 @@ class Unpacker {
   }
   NodeCard unpack(const wire::Card& it) {
     return {needed(it.replica()), text(it.address()), needed(it.mark()), maybe(it.traits()).value_or(Traits{}),
-            maybe(it.previous()).value_or(Mark{})};
+            list(it.earlier(), max_earlier_starts_in_card)};
   }
   Charter unpack(const wire::Charter& it) {
     require(it.founders() && it.founders()->size() > 0);
@@ -166,7 +166,7 @@ class Unpacker {
             list(it.seeds(), max_seeds),
             list(it.sightings(), max_sightings + Roster::max_rows),
             require(it.data_link() < max_data_links) ? it.data_link() : std::uint16_t{0},
-            list(it.starts(), max_nodes)};
+            list(it.starts(), max_nodes * max_earlier_starts_in_card)};
   }
   Pulse unpack(const wire::Pulse& it) {
     Pulse pulse{text(it.leader()), it.in_force(), it.wall_ms(), it.reached(), it.loops()};

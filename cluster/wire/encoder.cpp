@@ -160,7 +160,7 @@ class Packer {
   }
   Offset<wire::Card> pack(const NodeCard& it) {
     return wire::CreateCard(out_, address_of(flat(it.replica)), pack(it.address), address_of(flat(it.mark)),
-                            pack(it.traits), address_of(flat(it.previous)));
+                            pack(it.traits), structs(it.earlier));
   }
   Offset<wire::Charter> pack(const std::optional<Charter>& it) {
     return it ? wire::CreateCharter(out_, pack(it->cluster_id), it->nonce, it->shards, tables(it->founders)) : 0;

@@ -31,7 +31,7 @@ struct Hello {
   std::vector<std::string> seeds{};
   std::vector<Sighting> sightings{};
   std::uint16_t data_link = 0;           ///< The number of the link, if the channel is `data`.
-  std::vector<CommittedStart> starts{};  ///< The last one of each enrolled replica, by the sender's catalog.
+  std::vector<CommittedStart> starts{};  ///< The last ones of each enrolled replica, by the sender's catalog.
 };
 /// The last one.
 struct Refusal {

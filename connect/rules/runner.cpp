@@ -271,6 +271,7 @@ Verdict Runner::verdict_of(const Plan& plan, ext::Message* message) {
     entry->figures->note_failure(outcome.failure, host_.broker());
     if (!entry->rule->refuses_on_failure || !message) continue;
     message->set_reason("rule " + entry->rule->name + ": " + outcome.failure);
+    ext::BuiltInMessage::of(*message).note_failure();
     verdict = Verdict::refuse;
   }
   return verdict;

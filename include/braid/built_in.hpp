@@ -62,6 +62,16 @@ struct ClientEvent : Event {
   Lease order = {};
 };
 
+class BuiltInMessage : public Message {
+ public:
+  static BuiltInMessage& of(Message& message) { return static_cast<BuiltInMessage&>(message); }
+  /// The refusal that follows is no judgement of the message. MQTT 3 gets no acknowledgement for it.
+  virtual void note_failure() = 0;
+
+ protected:
+  ~BuiltInMessage() = default;
+};
+
 class BuiltInBroker : public Broker {
  public:
   static BuiltInBroker& of(Broker& broker) { return static_cast<BuiltInBroker&>(broker); }

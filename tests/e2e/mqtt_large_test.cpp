@@ -41,7 +41,7 @@ TEST_CASE("what is too large is never acknowledged, and clients of MQTT 5 are to
   for (const int version : {3, 4}) {
     for (const unsigned qos : {1u, 2u})
       for (const auto& [topic, bytes] : {std::pair("devices", 200'000u), std::pair("small/x", 2000u)}) {
-        wire::Client rejected(broker.mqtt(), {.level = version});
+        wire::Client rejected(broker.mqtt(), {.level = version, .client_id = "gateway"});
         const std::string packet = wire::encode(
             wire::Publish{.level = version, .topic = topic, .payload = std::string(bytes, 'd'), .qos = qos, .id = 1});
         rejected.send(packet.substr(0, 4000));

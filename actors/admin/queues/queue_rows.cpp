@@ -214,14 +214,16 @@ Json::Object message_counts_json(std::uint64_t ready, std::uint64_t unacknowledg
                                  const QueueTraffic::Figures& traffic) {
   using enum QueueTraffic::Event;
   const auto rate = [&](QueueTraffic::Event event) { return traffic[static_cast<std::size_t>(event)].per_second; };
-  const auto details = [](double growth) { return Json::Object{{"rate", Json::Value(growth)}}; };
-  const double first_deliveries = rate(delivered) - rate(redelivered);
+  const auto details = [](double per_second) { return Json::Object{{"rate", Json::Value(per_second)}}; };
+  const double growth = rate(published) - rate(acknowledged) - rate(discarded);
+  // What is discarded may have been ready or delivered, so this part is an estimate.
+  const double of_held = unacknowledged == 0 ? 0 : rate(delivered) - rate(redelivered) - rate(acknowledged);
   return {{"messages", count_json(ready + unacknowledged)},
-          {"messages_details", details(rate(published) - rate(acknowledged))},
+          {"messages_details", details(growth)},
           {"messages_ready", count_json(ready)},
-          {"messages_ready_details", details(rate(published) - first_deliveries)},
+          {"messages_ready_details", details(growth - of_held)},
           {"messages_unacknowledged", count_json(unacknowledged)},
-          {"messages_unacknowledged_details", details(first_deliveries - rate(acknowledged))}};
+          {"messages_unacknowledged_details", details(of_held)}};
 }
 
 Json::Object queue_json(const QueueRow& row) {

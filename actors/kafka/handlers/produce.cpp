@@ -109,24 +109,24 @@ struct ProduceWork : std::enable_shared_from_this<ProduceWork> {
     place.base_offset = appended.base_offset.value;
     place.log_append_time_ms = appended.log_append_time.value;
     place.log_start_offset = appended.log_start.value;
-    if (!numbered.empty() && must_come_again(place, appended))
-      have_sent_again(appended.reason.empty() ? "the batch before it was refused for now" : appended.reason);
+    const NumberedBatch* const of_producer = numbered_at(place);
+    // A single node may have answered the next batch already.
+    if (of_producer && !session.access().member_status() && is_half_done(appended)) have_sent_again(appended.reason);
     if (appended.error != Errc::none)
       refused(place, partition, appended);
     else if (const NumberedBatch* batch = session.has_gap() ? numbered_at(place) : nullptr)
       session.close_gap(*batch);
+    if (of_producer && appended.error == Errc::none) withhold_if_overtaking(place, *of_producer);
     if (counted && appended.error == Errc::none && session.access().has_lost_second_copy(*counted))
       answer_with(place, ErrorCode::not_enough_replicas_after_append, kOneCopyOnly);
     one_done();
   }
-  /// A batch that is stored reaches its subscribers only by its retry. But librdkafka takes the success of a batch for
-  /// that of all before it, and sends those no more. So a success must not follow such an error, nor a refusal for now,
-  /// since a former leader may have stored that batch.
-  bool must_come_again(const ProduceResponse::Partition& place, const Appended& appended) {
-    const NumberedBatch* const batch = numbered_at(place);
-    if (!batch || appended.error != Errc::none) return batch && is_half_done(appended);
-    // A transaction is routed at its commit.
-    return !is_transactional && session.put_off_batches().has_earlier(*batch, began_ms - kInFlightMs);
+  /// A batch that was refused for now may be stored all the same, here or by a former leader, and then only its retry
+  /// brings it to the subscribers. But librdkafka takes a later batch's success for that of all before it, and sends
+  /// those no more. So the later one has to come again too. A transaction is routed at its commit.
+  void withhold_if_overtaking(ProduceResponse::Partition& place, const NumberedBatch& batch) {
+    if (!is_transactional && session.put_off_batches().put_off_behind(batch, began_ms - kInFlightMs))
+      answer_with(place, ErrorCode::request_timed_out, "it is stored, but the previous batch has to be sent again");
   }
   void refused(ProduceResponse::Partition& place, const PartitionPlacement& partition, const Appended& appended) {
     const NumberedBatch* behind_gap = appended.error == Errc::out_of_order_sequence ? numbered_at(place) : nullptr;
@@ -424,7 +424,12 @@ class Appender {
   /// Of a batch whose answer waits for more than its partition.
   void send_with_more(const OpenPartition& partition, AppendBatch append, std::vector<DelayedRecords> delayed,
                       bool is_in_transaction, std::function<void(const Appended&)> have) {
-    if (is_idempotent(append.batch)) work_->may_not_be_late = true;
+    if (is_idempotent(append.batch)) {
+      work_->may_not_be_late = true;
+      have = [work = work_, have](const Appended& all) {
+        is_half_done(all) ? work->have_sent_again(all.reason) : have(all);
+      };
+    }
     if (has_hooks_to_finish())
       have = [judged = judged_, work = work_, have](const Appended& own) {
         finish_hooked(work->session, *judged, own, have);

@@ -48,9 +48,14 @@ class PutOffBatches {
     count_memory();
   }
 
-  bool has_earlier(const NumberedBatch& batch, std::int64_t since_ms) const {
+  /// Returns true if an earlier batch of the series was noted since then. This one is awaited in its place, because the
+  /// producer may have sent that one to another node.
+  bool put_off_behind(const NumberedBatch& batch, std::int64_t since_ms) {
     const auto first = firsts_.find(batch.series);
-    return first != firsts_.end() && batch.is_behind(first->second.batch) && first->second.noted_ms >= since_ms;
+    if (first == firsts_.end() || !batch.is_behind(first->second.batch) || first->second.noted_ms < since_ms)
+      return false;
+    first->second.batch = batch;
+    return true;
   }
 
   /// If not, and it is of no older epoch, nothing of its series is awaited any more.

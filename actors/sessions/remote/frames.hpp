@@ -56,10 +56,10 @@ struct ConnectionsResumed {
 };
 
 struct SessionRequest {
-  using Body = std::variant<RemoteClaim, ResumeConnection, EndConnection, SettleClient, ConnectionsResumed,
-                            ChangeSubscriptions, RetainedSent, NoteIds, braid::Subscribe, braid::Unsubscribe,
-                            MemberBusy, Redispatch, DeliveriesTaken, FindRetained, QueueRetained, StartConsuming,
-                            StopConsuming, Settle, GrantCredit, SyncSettlements, DelayMessages>;
+  using Body =
+      std::variant<RemoteClaim, ResumeConnection, EndConnection, SettleClient, ConnectionsResumed, ChangeSubscriptions,
+                   RetainedSent, NoteIds, braid::Subscribe, braid::Unsubscribe, MemberBusy, Redispatch, DeliveriesTaken,
+                   FindRetained, QueueRetained, StartConsuming, StopConsuming, Settle, GrantCredit, SyncSettlements>;
   std::uint64_t connection = 0;  ///< The id of the session's actor.
   std::uint64_t number = 0;      ///< Its answer has the same. It is 0 if there is none.
   Body body = {};
@@ -71,8 +71,7 @@ struct RequestFailed {};
 struct SessionEvent {
   using Body = std::variant<RequestFailed, ClientClaimed, ClientSettled, SubscriptionsChanged, IdsNoted, Subscribed,
                             Unsubscribed, Redispatched, RetainedFound, RetainedQueued, ConsumeStarted, ConsumeStopped,
-                            SettlementsSynced, Published, TakenOver, Deliver, OfferDeliveries, DeliverMessages,
-                            ConsumerCancelled>;
+                            SettlementsSynced, TakenOver, Deliver, OfferDeliveries, DeliverMessages, ConsumerCancelled>;
   std::uint64_t connection = 0;
   std::uint64_t number = 0;  ///< Of the request that it answers. An offer has one of its own, for DeliveriesTaken.
   Body body = {};

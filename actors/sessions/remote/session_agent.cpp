@@ -324,10 +324,6 @@ class Agent final : public Pinned<AgentHandle::base> {
   void handle(std::uint64_t number, FindRetained& request) {
     relay<RetainedFound>(number, services_.retained, std::move(request));
   }
-  void handle(std::uint64_t number, DelayMessages& request) {
-    request.batch = Bytes::copy(request.batch.view());
-    relay<Published>(number, services_.reach_delays(), std::move(request));
-  }
   /// The server takes these itself.
   void handle(std::uint64_t, const SettleClient&) {}
   void handle(std::uint64_t, const ConnectionsResumed&) {}

@@ -79,7 +79,6 @@ class StandIn final : public Pinned<SessionStandIn::base> {
         [this](const Settle& told) { tell_queue(told); },
         [this](const GrantCredit& told) { tell_queue(told); },
         [this](const SyncSettlements& it) { return forward<SettlementsSynced>(it); },
-        [this](const DelayMessages& it) { return forward<Published>(it); },
     };
   }
   void on_exit() override {

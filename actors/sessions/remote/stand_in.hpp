@@ -19,7 +19,7 @@ using SessionStandIn =
               Answers<Rebind, Rebound>, Takes<MemberBusy>, Answers<Redispatch, Redispatched>, Takes<Deliver>,
               Answers<FindRetained, RetainedFound>, Answers<QueueRetained, RetainedQueued>,
               Answers<StartConsuming, ConsumeStarted>, Answers<StopConsuming, ConsumeStopped>, Takes<Settle>,
-              Takes<GrantCredit>, Answers<SyncSettlements, SettlementsSynced>, Answers<DelayMessages, Published>>;
+              Takes<GrantCredit>, Answers<SyncSettlements, SettlementsSynced>>;
 
 /// It serves the sessions whose shards belong to the loop of `services`.
 SessionStandIn spawn_session_stand_in(SessionServices& services);

@@ -42,17 +42,19 @@ struct WireForm<usage::Charge> {
 template <>
 struct WireForm<QueueTraffic::Figures> {
   using Figure = std::pair<std::uint64_t, std::uint32_t>;
-  using Form = std::pair<std::pair<Figure, Figure>, std::pair<Figure, Figure>>;
+  using Form = std::vector<Figure>;
   static Form pack(const QueueTraffic::Figures& all) {
-    const auto at = [&](std::size_t i) {
-      return Figure{all[i].count,
-                    static_cast<std::uint32_t>(std::min<double>(all[i].per_second * 1000 + 0.5, UINT32_MAX))};
-    };
-    return {{at(0), at(1)}, {at(2), at(3)}};
+    Form form;
+    for (const QueueTraffic::Figure& each : all)
+      form.emplace_back(each.count,
+                        static_cast<std::uint32_t>(std::min<double>(each.per_second * 1000 + 0.5, UINT32_MAX)));
+    return form;
   }
   static QueueTraffic::Figures unpack(const Form& form) {
-    const auto of = [](const Figure& it) { return QueueTraffic::Figure{it.first, it.second / 1000.0}; };
-    return {of(form.first.first), of(form.first.second), of(form.second.first), of(form.second.second)};
+    QueueTraffic::Figures all;
+    for (std::size_t i = 0; i < std::min(all.size(), form.size()); ++i)
+      all[i] = {form[i].first, form[i].second / 1000.0};
+    return all;
   }
 };
 

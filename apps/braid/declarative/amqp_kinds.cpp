@@ -107,6 +107,13 @@ class VhostKind final : public Kind {
   }
 };
 
+std::string deletion_of_route(const Outlook& outlook, const Change& change, const std::string& exchange,
+                              std::span<const Change> earlier) {
+  if (change.action != Change::Action::remove) return {};
+  const std::string messages = messages_routed_by(outlook, exchange, earlier);
+  return messages.empty() ? "" : messages + " need it";
+}
+
 class ExchangeKind final : public Kind {
  public:
   ExchangeKind()
@@ -123,9 +130,9 @@ class ExchangeKind final : public Kind {
     if (exchange.text("name").starts_with("amq.")) return {};
     return {id_of_vhost(exchange)};
   }
-  std::string deletion_by(const Outlook&, const Change& change, std::span<const Change>) const override {
-    const bool delays = change.resource.text("type") == "x-delayed-message";
-    return delays && change.action == Change::Action::remove ? "its delayed messages are deleted with it" : "";
+  std::string deletion_by(const Outlook& outlook, const Change& change,
+                          std::span<const Change> earlier) const override {
+    return deletion_of_route(outlook, change, change.resource.id, earlier);
   }
 
   std::vector<Resource> list(Target& target) const override {
@@ -242,6 +249,10 @@ class BindingKind final : public Kind {
     if (!built_in.contains(binding.text("destination"))) ids.push_back(id_of_destination(binding));
     return ids;
   }
+  std::string deletion_by(const Outlook& outlook, const Change& change,
+                          std::span<const Change> earlier) const override {
+    return deletion_of_route(outlook, change, id_of_source(change.resource), earlier);
+  }
 
   std::vector<Resource> list(Target& target) const override {
     std::vector<Resource> all;
@@ -311,7 +322,7 @@ class PolicyKind final : public Kind {
   std::vector<std::string> needs(const Resource& policy) const override { return {id_of_vhost(policy)}; }
   std::string deletion_by(const Outlook& outlook, const Change& change,
                           std::span<const Change> earlier) const override {
-    return deletion_by_policy_change(outlook.target, change, earlier);
+    return deletion_by_policy_change(outlook, change, earlier);
   }
 
   std::vector<Resource> list(Target& target) const override {

@@ -44,6 +44,22 @@ std::string_view deletion_in_stream(const amqp::PolicyRules& before, const amqp:
   return is_tighter(before.max_stream_bytes, after.max_stream_bytes) ? "gets a lower max-length-bytes" : "";
 }
 
+/// Returns the id, or an empty text if there is none or it is the default exchange.
+std::string find_dead_letter_exchange(const Resource& queue, const amqp::PolicyRules& rules) {
+  const amqp::QueueDefinition definition = definition_of(queue);
+  const auto target = amqp::dead_letter_target(definition, rules);
+  return target && !target->exchange.empty() ? id_of("exchange", {queue.get("vhost"), Json(target->exchange)}) : "";
+}
+
+Policies policies_after(Target& target, const Json& vhost, std::span<const Change> changes) {
+  Policies all;
+  for (const auto& [id, policy] : target.live(policy_kind()))
+    if (policy.get("vhost") == vhost) all[id] = policy_of(policy);
+  for (const Change& each : changes)
+    if (each.resource.kind == &policy_kind() && each.resource.get("vhost") == vhost) apply_to_policies(all, each);
+  return all;
+}
+
 std::string_view deletion_in_queue(const QueueSettings& before, const QueueSettings& after) {
   const auto dropping = [](const QueueSettings& it, auto limit) {
     return it.overflow == Overflow::drop_head ? it.*limit : std::nullopt;
@@ -58,26 +74,50 @@ std::string_view deletion_in_queue(const QueueSettings& before, const QueueSetti
   return has_limit && before.dead_letter && !after.dead_letter ? "loses its dead-letter exchange" : "";
 }
 
-std::string_view deletion_in(const Resource& queue, const Policies& before, const Policies& after) {
+std::string_view deletion_in(const Outlook& outlook, const Resource& queue, const Policies& before,
+                             const Policies& after) {
   const amqp::QueueType type = amqp::queue_type(queue.text("type")).value_or(amqp::QueueType::classic);
   const amqp::PolicyRules old_rules = rules_of_queue(before, queue.text("name"), type),
                           new_rules = rules_of_queue(after, queue.text("name"), type);
   if (type == amqp::QueueType::stream) return deletion_in_stream(old_rules, new_rules);
   const amqp::QueueDefinition definition = definition_of(queue);
   const QueueSettings own = amqp::check_queue(definition, queue.id, false).value_or({}).settings;
-  return deletion_in_queue(amqp::with_policy(definition, own, old_rules),
-                           amqp::with_policy(definition, own, new_rules));
+  const auto settings_under = [&](const amqp::PolicyRules& rules) {
+    QueueSettings settings = amqp::with_policy(definition, own, rules);
+    const std::string exchange = find_dead_letter_exchange(queue, rules);
+    if (!exchange.empty() && !outlook.find(exchange)) settings.dead_letter = false;
+    return settings;
+  };
+  return deletion_in_queue(settings_under(old_rules), settings_under(new_rules));
 }
 
 }  // namespace
 
-std::string deletion_by_policy_change(Target& target, const Change& change, std::span<const Change> earlier) {
+std::string messages_routed_by(const Outlook& outlook, const std::string& exchange, std::span<const Change> earlier) {
+  if (const Resource* live = outlook.target.find(exchange); live && live->text("type") == "x-delayed-message")
+    return "the delayed messages of the " + exchange;
+  if (!outlook.dead_letter_sources) {
+    auto& sources = outlook.dead_letter_sources.emplace();
+    std::map<std::string, Policies> by_vhost;
+    const auto add = [&](const Resource& queue) {
+      const auto [policies, is_new] = by_vhost.try_emplace(queue.text("vhost"));
+      if (is_new) policies->second = policies_after(outlook.target, queue.get("vhost"), earlier);
+      const auto type = amqp::queue_type(queue.text("type")).value_or(amqp::QueueType::classic);
+      sources.emplace(find_dead_letter_exchange(queue, rules_of_queue(policies->second, queue.text("name"), type)),
+                      queue.id);
+    };
+    for (const auto& [id, queue] : outlook.target.live(queue_kind())) add(queue);
+    for (const auto& [id, resource] : outlook.wanted)
+      if (resource.kind == &queue_kind()) add(resource);
+  }
+  const auto found = outlook.dead_letter_sources->find(exchange);
+  return found == outlook.dead_letter_sources->end() ? "" : "the dead letters of the " + found->second;
+}
+
+std::string deletion_by_policy_change(const Outlook& outlook, const Change& change, std::span<const Change> earlier) {
+  Target& target = outlook.target;
   const auto is_in_vhost = [&](const Resource& it) { return it.get("vhost") == change.resource.get("vhost"); };
-  Policies before;
-  for (const auto& [id, policy] : target.live(policy_kind()))
-    if (is_in_vhost(policy)) before[id] = policy_of(policy);
-  for (const Change& each : earlier)
-    if (each.resource.kind == &policy_kind() && is_in_vhost(each.resource)) apply_to_policies(before, each);
+  const Policies before = policies_after(target, change.resource.get("vhost"), earlier);
   Policies after = before;
   apply_to_policies(after, change);
 
@@ -88,7 +128,7 @@ std::string deletion_by_policy_change(Target& target, const Change& change, std:
       return changed != all.end() && changed->second->is_for_queue(queue.text("name"), type);
     };
     if (!is_in_vhost(queue) || (!is_matched_in(before) && !is_matched_in(after))) continue;
-    if (const std::string_view how = deletion_in(queue, before, after); !how.empty())
+    if (const std::string_view how = deletion_in(outlook, queue, before, after); !how.empty())
       return "the " + id + ' ' + std::string(how);
   }
   return {};

@@ -14,6 +14,9 @@ std::shared_ptr<const amqp::Policy> policy_of(const Resource& policy);
 amqp::QueueDefinition definition_of(const Resource& queue);
 
 /// As Kind::deletion_by.
-std::string deletion_by_policy_change(Target& target, const Change& change, std::span<const Change> earlier);
+std::string deletion_by_policy_change(const Outlook& outlook, const Change& change, std::span<const Change> earlier);
+
+/// Returns which messages would be lost if nothing were bound to the exchange of this id, or an empty text.
+std::string messages_routed_by(const Outlook& outlook, const std::string& exchange, std::span<const Change> earlier);
 
 }  // namespace braid::cli::declarative

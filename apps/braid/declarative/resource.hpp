@@ -76,6 +76,8 @@ struct Outlook {
   Target& target;
   std::map<std::string, Resource> wanted = {};
   std::set<std::string> changing = {};  ///< The ids of the resources that are known to be created or updated.
+  /// By the id of an exchange, a queue whose dead letters go there. It is filled at its first use.
+  mutable std::optional<std::map<std::string, std::string>> dead_letter_sources = {};
 
   /// Returns the wanted resource, or else the broker's, or else null.
   const Resource* find(const std::string& id) const;

@@ -7,9 +7,9 @@ import time
 import urllib.error
 import urllib.request
 
-import confluent_kafka.admin
 import yaml
 
+import kafka_requests
 from broker import HOST
 from command_case import CommandCase
 
@@ -61,11 +61,7 @@ class Omissions(ApplyCase):
         self.assertIn("1 updated", self.apply("topics: [{name: t, config: {retention.ms: -1}}]"))
 
     def test_a_default_that_kafka_has_set_counts(self):
-        admin = self.kafka(confluent_kafka.admin.AdminClient)
-        entry = confluent_kafka.admin.ConfigEntry("log.retention.ms", "60000",
-                                                  incremental_operation=confluent_kafka.admin.AlterConfigOpType.SET)
-        resource = confluent_kafka.admin.ConfigResource("broker", "", incremental_configs=[entry])
-        admin.incremental_alter_configs([resource], request_timeout=30)[resource].result()
+        kafka_requests.set_default(self.broker, "log.retention.ms", "60000")
         self.sh("braid topic create t --config retention.ms=3600000")
         self.needs_the_flag("topics: [{name: t}]", "sooner")
 
@@ -127,6 +123,18 @@ class Omissions(ApplyCase):
         self.apply("users: [{name: from-another-file}]", "--owner b")
         self.assertEqual(len(self.exported("topics")), 1)
         self.assertIn("deleted topic shared", self.apply(NOTHING, f"--owner b {prune}"))
+
+    def test_pruning_keeps_the_ways_of_delayed_messages_and_dead_letters(self):
+        policy = "policies: [{name: p, pattern: limited, definition: {max-length: 1, dead-letter-exchange: %s}}]\n"
+        queues = "queues: [{name: out}, {name: limited}, {name: work, arguments: {x-dead-letter-exchange: own}}]\n"
+        names = ("late", "own", "of-policy", "plain")
+        exchanges = [{"name": name, "type": "fanout"} for name in names]
+        exchanges[0].update(type="x-delayed-message", arguments={"x-delayed-type": "fanout"})
+        bindings = [{"source": name, "destination": "out"} for name in names]
+        self.apply(queues + policy % "of-policy" + yaml.safe_dump({"exchanges": exchanges, "bindings": bindings}))
+        self.assertIn("2 deleted, 4 unchanged, 6 kept", self.apply(queues + policy % "of-policy", "--prune"))
+        self.assertEqual({each["source"] for each in self.exported("bindings")}, set(names[:3]))
+        self.needs_the_flag(queues + policy % "missing", "loses its dead-letter exchange")
 
     def test_pruning_keeps_what_the_resources_of_another_owner_would_go_with(self):
         self.apply("users: [{name: ada}]\nqueues: [{name: jobs}]", "--owner a")
@@ -210,19 +218,19 @@ class Secrets(ApplyCase):
                 ("POST", "/api/definitions", {"users": [{"name": "bob", "password": text, "tags": ""}]}),
                 ("PUT", "/api/v1/links/up", {"to": own, "user": "u", "password": text, "push": ["t"]}),
                 ("PUT", "/api/v1/mirrors/m", {"from": own, "topics": "t", "user": "u", "password": text}),
-                ("PUT", "/ext/connect/v1/connectors/c", {"name": "c", "type": "http", "from.topics": "t", "url": own,
+                ("PUT", "/ext/connect/v1/connectors/c", {"name": "c", "type": "webhook", "from.topics": "t", "url": own,
                                                          "token": text if text[0] != "$" else "Bearer " + text}),
             ]:
                 with self.subTest(text=text, path=path):
                     status, answer = self.request(method, path, body)
                     self.assertEqual(status, 400, answer)
                     self.assertRegex(answer, "in place of a secret|not resolved|whole value|hidden value")
-        self.assertIn("in place of a secret", self.sh("braid settings check --set 'cluster.secret=(secret)'", 2))
+        self.assertIn("in place of a secret", self.sh("braid settings show --set 'cluster.secret=(secret)'", 2))
 
     def test_monitoring_sees_no_key_in_a_connector_s_url(self):
         own = self.env["BRAID_BROKER"]
         self.sh("braid user create eve --role monitoring --password-file -", input="her password")
-        connector = {"name": "c", "type": "http", "from.topics": "t", "headers.X-Team": "CANARY",
+        connector = {"name": "c", "type": "webhook", "from.topics": "t", "headers.X-Team": "CANARY",
                      "url": f"http://{own}/hooks/CANARY?code=CANARY-CODE&id=CANARY"}
         self.assertEqual(self.request("PUT", "/ext/connect/v1/connectors/c", connector)[0], 201)
         login = "Basic " + base64.b64encode(b"eve:her password").decode()

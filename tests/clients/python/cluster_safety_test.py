@@ -36,9 +36,9 @@ def problems(node):
 class Clocks(ShardsCase):
     def test_a_node_whose_clock_is_ahead_deletes_nothing_early(self):
         one, _, ahead = nodes = self.formed("storage.retention_check_interval=200ms")
-        for name, retention_ms in (("fresh", 3_600_000), ("brief", 1000)):
-            one.braid("topic", "create", name, "--partitions", 6, "--config", f"retention.ms={retention_ms}")
-        self.fill(one, "fresh", [f"{n}:{n}" for n in range(60)], "-K", ":")
+        for name in ("fresh", "brief"):
+            one.braid("topic", "create", name, "--partitions", 6, "--config", "retention.ms=3600000")
+            self.fill(one, name, [f"{n}:{n}" for n in range(60)], "-K", ":")
         self.assertEqual(ahead.stop(), 0)
         fake = {"LD_PRELOAD": glob.glob("/usr/lib/*/faketime/libfaketimeMT.so.1")[0], "FAKETIME": "+2h", "NO_FAKE_STAT": "1",
                 "DONT_FAKE_MONOTONIC": "1", "ASAN_OPTIONS": "verify_asan_link_order=0"}
@@ -48,7 +48,7 @@ class Clocks(ShardsCase):
         self.assertIn("clock", problems(ahead))
 
         # When these are gone, retention has run at every leader.
-        self.fill(one, "brief", [f"{n}:{n}" for n in range(60)], "-K", ":")
+        one.braid("topic", "alter", "brief", "--config", "retention.ms=1")
         eventually(lambda: not self.records(one, "brief"))
         self.assertEqual(len(self.records(one, "fresh")), 60)
 

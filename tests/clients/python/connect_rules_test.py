@@ -9,6 +9,7 @@ import pathlib
 import queue
 import socket
 import struct
+import subprocess
 import threading
 import time
 import unittest
@@ -321,6 +322,14 @@ class Hostile(RulesCase):
         self.produce("in", ["{}"])
         self.assertEqual(self.braid("rule", "show", "r")["failed"], 0)
         self.assertEqual([each.key() for each in self.records("keyed", 1)], [None])
+
+    def test_mqtt_3_gets_no_acknowledgement_for_a_message_on_which_a_guard_fails(self):
+        self.start("extensions.strict.lua=function before_store(m) if m.topic == 'lua' then error('no') end end")
+        self.put(rule("guard", 'SELECT * FROM "in" WHERE payload.n * 2 > 10', "drop"))
+        for name, payload, is_acknowledged in (("in", '{"n": 6}', True), ("in", '{"n": "a"}', False), ("lua", "x", False)):
+            sent = subprocess.run(["mosquitto_pub", "-h", HOST, "-p", str(self.broker.ports["mqtt"]), "-V", "311", "-q", "1",
+                                   "-t", name, "-m", payload], capture_output=True, text=True, timeout=40)
+            self.assertEqual(sent.returncode == 0, is_acknowledged, (name, payload, sent.stderr))
 
     def test_no_way_around_a_rule_that_drops(self):
         self.start()

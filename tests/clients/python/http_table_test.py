@@ -20,10 +20,11 @@ REFUSED = {"DELETE /api/v1/nodes/*": 400, "POST /api/v1/cluster/join-tokens": 40
            "DELETE /api/v1/nodes/*/drain": 400, "PUT /api/v1/cluster/replicas": 400, "DELETE /api/v1/cluster/replicas": 400,
            "PUT /api/v1/cluster/leader": 400, "PUT /api/v1/shards/*/leader": 404, "POST /api/v1/storage/restore": 404,
            "DELETE /api/v1/sites/*": 404, "POST /api/v1/extensions/*/restart": 404, "POST /api/v1/extensions/*/reload": 404,
-           "POST /api/v1/mirrors/*/promote": 409, "POST /api/v1/mirrors/*/failover": 409, "POST /api/v1/mirrors/*/reverse": 400}
+           "POST /api/v1/mirrors/*/promote": 409, "POST /api/v1/mirrors/*/failover": 409, "POST /api/v1/mirrors/*/reverse": 400,
+           "GET /.well-known/oauth-protected-resource": 404, "GET /.well-known/oauth-protected-resource/mcp": 404}  # no issuer
 # Not a GET, and no change of anything but the caller's own session or password.
 HARMLESS = {"POST /api/v1/session", "DELETE /api/v1/session", "POST /api/v1/session/password",
-            "POST /api/v1/rules/test", "POST /subjects/*",
+            "POST /api/v1/rules/test", "POST /api/v1/doctor", "POST /subjects/*",
             "POST /compatibility/subjects/*/versions", "POST /compatibility/subjects/*/versions/*"}
 
 

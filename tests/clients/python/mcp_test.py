@@ -108,7 +108,7 @@ class Current(StreamsCase):
         self.user("ada", "read topic:open")
         self.user("assistant", roles=["monitoring"])
         of_anybody = {"health", "list_topics", "list_lag", "list_queues", "list_schemas"}
-        self.assertEqual(set(self.tools("ada")), of_anybody | {"describe_topic", "peek_topic", "get_schema"})
+        self.assertEqual(set(self.tools("ada")), of_anybody | {"peek_topic", "get_schema"})
         self.assertEqual(set(self.tools("admin")) - set(self.tools("assistant")),
                          {"peek_topic", "peek_queue", "create_topic", "produce", "reset_offsets", "redrive_queue"})
         self.assertTrue(self.data("doctor", user="assistant")["findings"])

@@ -152,7 +152,8 @@ class Mirror(Feature):
     def check(self):
         self.append("mirrored", "new", site=self.site.peer)
         self.awaits("mirrored", ["copied", "new"])
-        self.case.assertIn("mirror", self.node.tries("produce", "mirrored", "refused").stderr)
+        refused = self.node.tries("produce", "mirrored", "refused", "--address", f"{HOST}:{self.node.ports['kafka']}")
+        self.case.assertIn("mirror", refused.stderr)
 
 
 class Actors(Feature):

@@ -80,7 +80,7 @@ class Encodings(SecuredCase):
             for words in (["rule", "apply"], ["rule", "test"], ["connect", "apply"], ["connect", "validate"],
                           ["apply", "-f"], ["simulate"], ["acl", "import"], ["user", "import"], ["migrate", "mosquitto"],
                           ["schema", "register", "s"], ["user", "set", "ada", "--password-file"],
-                          ["settings", "check", "--config"]):
+                          ["settings", "show", "--config"]):
                 with self.subTest(encoding=encoding, command=words):
                     done = run(self.broker.binary, *words, path,
                                env={"BRAID_BROKER": f"{HOST}:{self.broker.ports['http']}", "BRAID_USER": "admin",

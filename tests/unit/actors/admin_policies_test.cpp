@@ -96,18 +96,18 @@ TEST_CASE("admin: a virtual host is made, listed and deleted") {
   PolicyAdmin admin;
   CHECK(admin("GET", "/api/vhosts") ==
         R"(200 [{"name":"/","description":"","tags":[],"default_queue_type":"classic"},)"
-        R"({"name":"other","description":"","tags":[],"default_queue_type":"classic"}])");
+        R"({"name":"other","description":"","tags":[],"default_queue_type":"classic","cluster_state":{}}])");
   CHECK(admin("PUT", "/api/vhosts/a%2Fb") == "201 null");
   CHECK(admin("PUT", "/api/vhosts/a%2Fb", R"({"description":"","default_queue_type":"classic","tracing":false})") ==
         "204 null");
   CHECK(admin("GET", "/api/vhosts/a%2Fb") ==
-        R"(200 {"name":"a/b","description":"","tags":[],"default_queue_type":"classic"})");
+        R"(200 {"name":"a/b","description":"","tags":[],"default_queue_type":"classic","cluster_state":{}})");
   CHECK(
       admin("PUT", "/api/vhosts/a%2Fb",
             R"({"description":"d","tags":"x,y","default_queue_type":"rabbit_quorum_queue","metadata":{"tags":[]}})") ==
       "204 null");
   CHECK(admin("GET", "/api/vhosts/a%2Fb") ==
-        R"(200 {"name":"a/b","description":"d","tags":["x","y"],"default_queue_type":"quorum"})");
+        R"(200 {"name":"a/b","description":"d","tags":["x","y"],"default_queue_type":"quorum","cluster_state":{}})");
   CHECK(admin("GET", "/api/policies/a%2Fb") == "200 []");
   CHECK(admin("DELETE", "/api/vhosts/a%2Fb") == "204 null");
   CHECK(admin("DELETE", "/api/vhosts/a%2Fb").starts_with("404"));

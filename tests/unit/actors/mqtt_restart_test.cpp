@@ -202,7 +202,7 @@ TEST_CASE("a delayed will comes after a restart when it is due, once, unless its
   CHECK(watcher.received.size() == 3);
 }
 
-TEST_CASE("a session's will that its topic refuses is tried again, unless its client is back") {
+TEST_CASE("a session's will that its topic refuses is tried again, at the latest when its client is back") {
   const bool comes_back = GENERATE(false, true), restarts = GENERATE(false, true);
   MqttWorld world(test_seed());
   world.create_topic("will", 1);
@@ -216,13 +216,17 @@ TEST_CASE("a session's will that its topic refuses is tried again, unless its cl
   world.run_for(20'000);
   REQUIRE(watcher.received.empty());
   world.machine().disk().heal();
-  if (comes_back) client.connect(kept("s"));
+  if (comes_back) {
+    client.connect(kept("s"));
+    world.run_for(1000);
+    CHECK(watcher.received.size() == 1);
+  }
   if (restarts) {
     world.restart();
     watcher.connect(kept("watcher"));
   }
   world.run_for(100'000);
-  CHECK(watcher.received.size() == (comes_back ? 0 : 1));
+  CHECK(watcher.received.size() == 1);
 }
 
 TEST_CASE("a session's will that finds its journal busy is tried again") {

@@ -50,8 +50,9 @@ TEST_CASE("every field of the settings has a row in the table") {
   CHECK(rows_of("tier") == field_count<TierSettings>());
   CHECK(rows_of("topic_defaults") == field_count<TopicDefaults>());
   CHECK(rows_of("traces") == field_count<TraceSettings>());
-  // Six listeners and sixteen sections of their own, then node, routes, more listeners, proxies, log.
-  CHECK(field_count<Settings>() == 6 + 16 + rows_of("node") + 3 + rows_of("log"));
+  // Six listeners and sixteen sections of their own, then node, routes, more listeners, proxies, log, and the log-in
+  // mark.
+  CHECK(field_count<Settings>() == 6 + 16 + rows_of("node") + 3 + rows_of("log") + 1);
 }
 
 TEST_CASE("names are lower case, dotted, and each stands once") {

@@ -1,5 +1,5 @@
 // Braid, Apache-2.0.
-#include "actors/admin/mcp/authorization.hpp"
+#include "actors/admin/mcp/authorization_routes.hpp"
 
 #include "actors/admin/mcp/protocol.hpp"
 #include "actors/admin/public_url.hpp"
@@ -34,7 +34,7 @@ void describe_resource(AdminApi&, const AdminRequest& request, AdminAnswer reply
 }
 
 constexpr AdminRoute kAuthorizationRoutes[] = {
-    {"GET", kMetadataPath, kNothing, describe_resource},
+    {"GET", "/.well-known/oauth-protected-resource", kNothing, describe_resource},
     {"GET", "/.well-known/oauth-protected-resource/mcp", kNothing, describe_resource},
 };
 
