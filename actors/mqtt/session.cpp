@@ -90,9 +90,10 @@ Session::behavior_type Session::make_behavior() {
       [this](const DrainSession&) { drain(); },
       [this](const MessagesStored& message) {
         if (!access_.publisher()) return;
-        // No room among retained messages may last, and subscribers have it: a bridge is not to bring it again.
-        const bool is_let_go =
-            !listener_ && (message.error == Errc::batch_too_large || message.error == Errc::overloaded);
+        // No room among retained messages may last, and subscribers have it. So a bridge is not to bring it again, nor
+        // is a client that cannot be told of the operator's limit.
+        const bool is_let_go = message.error == Errc::batch_too_large ? !listener_ || !v5()
+                                                                      : !listener_ && message.error == Errc::overloaded;
         access_.publisher()->stored({message.token, is_let_go ? Errc::none : message.error},
                                     [this](const auto& receipts, ReasonCode reason) { finished(receipts, reason); });
         flush();

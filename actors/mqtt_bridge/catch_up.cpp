@@ -117,9 +117,11 @@ void BridgeCatchUp::take_bounds(std::uint64_t replaced_before) {
   Ends& ends = ends_[measured_ms_];
   bool is_all_forwarded = true;
   for (auto& [id, log] : logs_.all()) {
-    // What a log had before the bridge started is not the bridge's to send.
+    // What a log had before the bridge started is not the bridge's to send. But a full queue shows that the bridge has
+    // run before, and has ended before it could store its first positions.
     if (log.forwarded < 0) {
-      log.next = log.forwarded = ready_ ? log.end : log.start;
+      const bool is_resumed = saved_.empty() && watch_.may_have_overflowed();
+      log.next = log.forwarded = ready_ && !is_resumed ? log.end : log.start;
       save_at_ms_ = 0;
     }
     if (!reads_logs_) log.next = log.forwarded = std::min(log.forwarded, log.end);
@@ -154,7 +156,6 @@ void BridgeCatchUp::finish_sample() {
 
 void BridgeCatchUp::choose_source() {
   if (is_loaded_ && !has_overflowed_ && watch_.may_have_overflowed() && !logs_.all().empty()) {
-    log::info("mqtt", {{"bridge", name_}}, "its queue may be full, so it will catch up from the topics");
     has_overflowed_ = true;
     save();
   }
@@ -181,7 +182,8 @@ void BridgeCatchUp::save() {
     is_saving_ = false;
     saved_ = is_saved ? text : "";
     if (!is_saved) return void(save_at_ms_ = 0);
-    is_overflow_saved_ = had_overflowed && has_overflowed_;
+    if (!std::exchange(is_overflow_saved_, had_overflowed && has_overflowed_) && is_overflow_saved_)
+      log::info("mqtt", {{"bridge", name_}}, "its queue may be full, so it will catch up from the topics");
     had_overflowed == has_overflowed_ ? choose_source() : save();
   }));
 }

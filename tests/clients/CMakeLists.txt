@@ -177,6 +177,8 @@ set_tests_properties("clients: python cluster cuts" "clients: python cluster tra
 # It writes gigabytes, and a leader whose sync takes a second makes way: here, or in a test beside it.
 set_tests_properties("clients: python cluster inflating" "clients: python cluster floods" "clients: python cluster crowds"
   "clients: python cluster confinement" "clients: python cluster Crowd" PROPERTIES RUN_SERIAL ON)
+# A planned move waits only so long for acknowledgements and answers, and then counts as a failure.
+set_tests_properties("clients: python cluster Transfers" PROPERTIES RUN_SERIAL ON)
 if(BRAID_SANITIZE)  # five such nodes need both cores
   set_tests_properties("clients: python cluster Sharing" "clients: python cluster Gathering"
     "clients: python cluster Losing" "clients: python cluster Features" "clients: python cluster Storm"
@@ -358,6 +360,7 @@ foreach(part AdminRequests ExtensionClients)
   braid_python_suite("cluster ${part}" PACKAGES ${CMAKE_CURRENT_SOURCE_DIR}:${BRAID_CLIENTS_CACHE}/python/packages
     MODULES cluster_shard_zero_test.${part} ENVIRONMENT BRAID_EXAMPLES=${CMAKE_BINARY_DIR}/examples)
 endforeach()
+set_tests_properties("clients: python cluster AdminRequests" PROPERTIES RUN_SERIAL ON)  # as for Transfers
 
 # Connectors: the runtime, and each family with its real server. `./dev test long connect` has them away for longer.
 foreach(part

@@ -196,6 +196,7 @@ class QueueKind final : public Kind {
       queue.set("arguments", with_member(queue.get("arguments"), "x-queue-type", {}));
       queue.is_implicit = member_of(each, "exclusive") == Json(true) || queue.get("durable") == Json(false) ||
                           queue.text("name").starts_with("amq.");
+      queue.is_empty = to_json(member_of(each, "messages")) == "0";
     }
     return all;
   }

@@ -128,6 +128,8 @@ std::string deletion_by_policy_change(const Outlook& outlook, const Change& chan
       return changed != all.end() && changed->second->is_for_queue(queue.text("name"), type);
     };
     if (!is_in_vhost(queue) || (!is_matched_in(before) && !is_matched_in(after))) continue;
+    // The operator creates a queue and its policy in any order.
+    if (queue.is_empty && change.action == Change::Action::create) continue;
     if (const std::string_view how = deletion_in(outlook, queue, before, after); !how.empty())
       return "the " + id + ' ' + std::string(how);
   }

@@ -53,6 +53,7 @@ struct Resource {
   std::int64_t rank = 0;      ///< Resources of one kind are created by ascending rank, and deleted in reverse.
   bool is_implicit = false;   ///< It is built in, transient or at its default, so an export omits it.
   std::vector<std::string_view> left_open = {};  ///< The omitted fields that keep the broker's value.
+  bool is_empty = false;                         ///< It is a queue that is known to have no messages.
 
   /// Returns a field of the spec, or its default.
   const Json& get(std::string_view field) const;

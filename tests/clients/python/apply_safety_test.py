@@ -80,7 +80,7 @@ class Omissions(ApplyCase):
         def policies(*each):
             return yaml.dump({"policies": list(each)})
 
-        self.sh("braid queue create jobs; braid amqp publish jobs first; braid amqp publish jobs second")
+        self.sh("braid exchange create x; braid queue create jobs; braid amqp publish jobs first; braid amqp publish jobs second")
         self.apply(policies(policy("upper", 5, max_length=1, overflow="reject-publish"), policy("lower", max_length=1)))
         self.assertIn("kept policy / upper", self.apply(policies(policy("lower", max_length=1)), "--prune"))
         self.assertEqual(self.channel().queue_declare("jobs", passive=True).method.message_count, 2)
@@ -225,7 +225,7 @@ class Secrets(ApplyCase):
                     status, answer = self.request(method, path, body)
                     self.assertEqual(status, 400, answer)
                     self.assertRegex(answer, "in place of a secret|not resolved|whole value|hidden value")
-        self.assertIn("in place of a secret", self.sh("braid settings show --set 'cluster.secret=(secret)'", 2))
+        self.assertIn("in place of a secret", self.sh("braid settings show --set 'cluster.secret=(secret)'", 1))
 
     def test_monitoring_sees_no_key_in_a_connector_s_url(self):
         own = self.env["BRAID_BROKER"]

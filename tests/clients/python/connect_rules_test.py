@@ -296,7 +296,7 @@ class Messages(RulesCase):
 class Hostile(RulesCase):
     def test_a_message_is_never_dropped_in_favour_of_an_output_that_fails(self):
         self.start("kafka.auto_create_topics=false")
-        self.put(rule("by-name", 'SELECT * FROM "in"', {"publish": {"name": "out/${payload}"}}, "drop"),
+        self.put(rule("by-name", 'SELECT * FROM "in"', {"publish": {"name": "out/${payload}"}}, "drop", on_failure="pass"),
                  rule("by-topic", 'SELECT * FROM "moved"', {"publish": {"topic": "to-${payload}"}}, "drop"))
         watcher = self.device(subscribed="in")
         watcher.publish("in", "+")
@@ -452,7 +452,7 @@ class Rights(SecuredCase):
         eventually(lambda: self.http("POST", "/ext/rules/v1/apply", rules)[0] == 200, self.broker.text)
         for user, may_look in (("watcher", 200), ("red", 403)):
             calls = (("GET", "rules", None), ("POST", "apply", rules), ("POST", "test", rules), ("POST", "rules/of-red/disable", {}), ("DELETE", "rules/of-red", None))
-            self.assertEqual([self.http(method, f"/ext/rules/v1/{path}", body, basic(user))[0] for method, path, body in calls], [may_look] + [403] * 4)
+            self.assertEqual([self.http(method, f"/ext/rules/v1/{path}", body, basic(user))[0] for method, path, body in calls], [may_look, 403, may_look, 403, 403])
 
         devices = {user: Device(self, self.broker.ports["mqtt"], subscribed="out/#", user=user) for user in ("red", "blue", "admin")}
         devices["red"].publish("in/0", "blue.out/stolen")

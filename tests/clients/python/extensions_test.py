@@ -98,7 +98,7 @@ class Failing(ProbeCase):
         return json.loads(self.braid("extension", "list", "-o", "json").stdout)["extensions"][0]
 
     def test_one_that_throws_is_stopped_and_the_broker_goes_on(self):
-        self.start()
+        self.start("extensions.probe.on_failure=pass")
         device = self.device(subscribed="t")
         self.assertEqual((self.listed()["state"], self.http("GET", "/healthz")[0]), ("running", 200))
         for value in ("throw", "drop"):
@@ -165,7 +165,7 @@ class Failing(ProbeCase):
         self.assertEqual(self.device(client_id="kept", lasting=True).next(), ("out/1", "kept"))
 
     def test_who_waits_for_an_answer_holds_up_nobody_else_and_not_for_ever(self):
-        self.start("node.loops=1")
+        self.start("node.loops=1", "extensions.probe.on_failure=pass")
         waiting, other = self.device(), self.device(subscribed="t")
         waiting.client.publish("t", "never", 1)
         waiting.client.publish("t", "behind it", 1)

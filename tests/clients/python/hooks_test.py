@@ -133,7 +133,7 @@ class EveryWay(GateCase):
 
 class Later(GateCase):
     def test_a_reader_that_waits_holds_up_nobody_and_loses_nothing_when_it_goes(self):
-        self.start("node.loops=1")
+        self.start("node.loops=1", "extensions.probe.on_failure=pass")
         waiting, channel = self.device(subscribed="a"), self.channel()
         other = self.device(subscribed="b")
         for value in ("stuck", "behind it"):

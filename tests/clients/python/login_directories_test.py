@@ -255,7 +255,7 @@ class Issuers(RolesCase):
     def test_a_token_that_omits_the_groups_is_refused(self):
         secret = "s" * 40
         self.start_with_roles(f"security.jwt.secret={secret}", "security.jwt.roles_claim=groups")
-        self.rules("allow user:ada describe topic:direct")
+        self.rules("allow user:ada describe_configs topic:direct")
 
         def status_with(**claims):
             return self.ask(None, jwt.encode({"sub": "ada", "exp": time.time() + 600, **claims}, secret, "HS256"))[0]

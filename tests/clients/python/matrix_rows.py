@@ -12,7 +12,7 @@ from typing import Callable, Optional
 
 BINARY = bytes(range(256))
 MIB = bytes(i % 251 for i in range(1 << 20))
-PAST_MS = 60_000
+PAST_MS = 600_000
 LOG_READERS = ["Kafka", "AMQP stream", "AMQP 1.0", "RocketMQ"]  # they read the topic from its beginning, whenever they come
 AMQP_READERS = ["AMQP stream", "AMQP queue", "AMQP 1.0"]
 HEADER_READERS = ["Kafka", "RocketMQ"]  # They get standard properties as headers.

@@ -74,7 +74,7 @@ class Hooks(ActorCase):
         device.publish("t", "throw")
 
     def test_a_hook_that_throws_runs_again(self):
-        self.start(loading("probe"))
+        self.start(loading("probe"), "extensions.probe.on_failure=pass")
         device = self.device()
         self.fail_until_the_pause_is_long(device)
         self.assertEqual(device.publish("t", "refuse"), NO_SUBSCRIBERS)

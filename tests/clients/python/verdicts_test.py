@@ -63,7 +63,7 @@ class BeforeStore(ProbeCase):
         self.assertEqual(self.device("ada").publish("old", "no will"), NO_SUBSCRIBERS)
 
     def test_rights_change_while_a_hook_has_the_will(self):
-        self.start()
+        self.start("extensions.probe.on_failure=pass")
         self.user("ada", "write mqtt:w", tenant="dev")
         reader, connection = self.device(subscribed="dev.w"), self.tcp(self.broker.ports["mqtt"])
         texts = b"".join(bytes([0, len(each)]) + each.encode() for each in ("c", "w", "never", "ada", PASSWORD))

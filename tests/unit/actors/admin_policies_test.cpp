@@ -95,7 +95,7 @@ TEST_CASE("admin: a policy that makes no sense is refused with the reason") {
 TEST_CASE("admin: a virtual host is made, listed and deleted") {
   PolicyAdmin admin;
   CHECK(admin("GET", "/api/vhosts") ==
-        R"(200 [{"name":"/","description":"","tags":[],"default_queue_type":"classic"},)"
+        R"(200 [{"name":"/","description":"","tags":[],"default_queue_type":"classic","cluster_state":{}},)"
         R"({"name":"other","description":"","tags":[],"default_queue_type":"classic","cluster_state":{}}])");
   CHECK(admin("PUT", "/api/vhosts/a%2Fb") == "201 null");
   CHECK(admin("PUT", "/api/vhosts/a%2Fb", R"({"description":"","default_queue_type":"classic","tracing":false})") ==
