@@ -77,7 +77,8 @@ class Definitions(AmqpTest):
         self.assertIn(http("PUT", "/api/vhosts/dev", {"description": "of developers", "tags": "a,b",
                                                       "default_queue_type": "quorum"})[0], (201, 204))
         self.assertEqual(http("GET", "/api/vhosts/dev")[1], {"name": "dev", "description": "of developers", "tags": ["a", "b"],
-                                                             "default_queue_type": "quorum"})
+                                                             "default_queue_type": "quorum",
+                                                             "cluster_state": {"braid@1": "running"}})
         status, answer = http("POST", "/api/definitions/dev", {
             "queues": [{"name": "q", "durable": True, "auto_delete": False, "arguments": {}}],
             "exchanges": [{"name": "e", "type": "topic", "durable": True, "auto_delete": False, "internal": False,
