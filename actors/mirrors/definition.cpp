@@ -65,9 +65,9 @@ std::optional<std::string> find_contradiction(const Definition& it) {
 }  // namespace
 
 Result<Definition, std::string> read_definition(const Json& json) {
-  for (const std::string field : {"password", "registry_password"})
+  for (std::string field : {"password", "registry_password"})
     if (const std::string problem = secret_problem(json.text(field)); !problem.empty())
-      return Unexpected{field + ": " + problem};
+      return Unexpected{field.append(": ").append(problem)};
   if (json.text("topics").empty()) return Unexpected{"topics: expected a regular expression for the names of topics"};
   const auto topics = NamePattern::compile(json.text("topics"));
   const auto groups = NamePattern::compile(json.find("groups") ? json.text("groups") : ".*");

@@ -21,6 +21,7 @@ Json::Array authorization_servers(const SecuritySettings& settings) {
   return servers;
 }
 
+// NOLINTNEXTLINE(performance-unnecessary-value-param): the type of a route fixes the parameters
 void describe_resource(AdminApi&, const AdminRequest& request, AdminAnswer reply) {
   Json::Array servers = authorization_servers(request.caller->loop_services().settings.security);
   if (servers.empty())

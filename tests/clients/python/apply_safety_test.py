@@ -80,7 +80,8 @@ class Omissions(ApplyCase):
         def policies(*each):
             return yaml.dump({"policies": list(each)})
 
-        self.sh("braid exchange create x; braid queue create jobs; braid amqp publish jobs first; braid amqp publish jobs second")
+        self.sh("braid exchange create x; braid queue create jobs")
+        self.sh("braid amqp publish jobs first; braid amqp publish jobs second")
         self.apply(policies(policy("upper", 5, max_length=1, overflow="reject-publish"), policy("lower", max_length=1)))
         self.assertIn("kept policy / upper", self.apply(policies(policy("lower", max_length=1)), "--prune"))
         self.assertEqual(self.channel().queue_declare("jobs", passive=True).method.message_count, 2)

@@ -40,7 +40,8 @@ class Clocks(ShardsCase):
             one.braid("topic", "create", name, "--partitions", 6, "--config", "retention.ms=3600000")
             self.fill(one, name, [f"{n}:{n}" for n in range(60)], "-K", ":")
         self.assertEqual(ahead.stop(), 0)
-        fake = {"LD_PRELOAD": glob.glob("/usr/lib/*/faketime/libfaketimeMT.so.1")[0], "FAKETIME": "+2h", "NO_FAKE_STAT": "1",
+        fake = {"LD_PRELOAD": glob.glob("/usr/lib/*/faketime/libfaketimeMT.so.1")[0],
+                "FAKETIME": "+2h", "NO_FAKE_STAT": "1",
                 "DONT_FAKE_MONOTONIC": "1", "ASAN_OPTIONS": "verify_asan_link_order=0"}
         with unittest.mock.patch.dict(os.environ, fake):
             ahead.launch()
@@ -104,7 +105,7 @@ class Histories(ShardsCase):
 
         witness.launch()
         for node in nodes:
-            eventually(lambda: f"Node {witness.id} keeps its own history" in problems(node), node.status)
+            eventually(lambda node=node: f"Node {witness.id} keeps its own history" in problems(node), node.status)
         self.fill(unaware, "kept", ["more"])
         self.only_with_what_it_has(witness, nodes)
         self.assertEqual(self.records(witness, "kept"), ["before", "acknowledged"])
@@ -130,7 +131,8 @@ class Clients(ShardsCase):
         nodes = self.formed()
         nodes[0].braid("topic", "create", "presence", "--partitions", 1)
         rule = {"name": "presence", "actions": [{"publish": {"topic": "presence", "key": "${clientid}"}}],
-                "sql": 'SELECT event, clientid AS client_id FROM "$events/client_connected", "$events/client_disconnected"'
+                "sql": 'SELECT event, clientid AS client_id '
+                       'FROM "$events/client_connected", "$events/client_disconnected"'
                        " WHERE protocol = 'mqtt'"}
         nodes[0].braid("rule", "apply", "-", input=json.dumps(rule))
         connected = []
@@ -182,7 +184,8 @@ class Clients(ShardsCase):
         eventually(lambda: len(set(self.records(nodes[0], "due"))) == count)
         self.assertEqual(sorted(self.records(nodes[0], "due")), expected)
         channel = amqp_channel(nodes[0])
-        eventually(lambda: not any(channel.queue_declare(f"dying{n}", passive=True).method.message_count for n in range(12)))
+        eventually(lambda: not any(channel.queue_declare(f"dying{n}", passive=True).method.message_count
+                                   for n in range(12)))
         eventually(lambda: channel.queue_declare("dead", passive=True).method.message_count >= count)
         self.assertEqual(sorted(drained(channel, "dead")), expected)
 
@@ -205,9 +208,10 @@ class Operators(ShardsCase):
             for _ in range(8):
                 former = self.serving(*nodes)
                 target = nodes[(nodes.index(former) + 1) % 3]
-                eventually(lambda: former.tries("partition", "transfer", target.id).returncode == 0)
+                eventually(lambda former=former, target=target:
+                           former.tries("partition", "transfer", target.id).returncode == 0)
                 eventually(target.leads)
-                eventually(lambda: not former.leads())
+                eventually(lambda former=former: not former.leads())
         finally:
             done.set()
             for reader in readers:
@@ -244,7 +248,8 @@ class Operators(ShardsCase):
         self.whole(*self.start(*nodes))
         self.assertIs(self.serving(*nodes), knowing)
         knowing.says("not connected")
-        sent = run("mosquitto_pub", "-h", knowing.host, "-p", knowing.ports["mqtt"], "-q", 1, "-t", "readings/a", "-m", "waits")
+        sent = run("mosquitto_pub", "-h", knowing.host, "-p", knowing.ports["mqtt"], "-q", 1,
+                   "-t", "readings/a", "-m", "waits")
         self.assertEqual(sent.returncode, 0, sent.stderr)
         knowing.braid("partition", "transfer", lacking.id)
         lacking.says("this node lacks one of its filters")

@@ -2,7 +2,8 @@
 """The state of the features that came with 0.1.0. Each class writes one feature's state with the released binary, and
 checks it after a later binary has opened it.
 
-The peer is a second broker with a link to the fixture's nodes. They have a link to it too, and mirror one of its topics.
+The peer is a second broker with a link to the fixture's nodes. They have a link to it too, and mirror one of its
+topics.
 """
 import base64
 import contextlib

@@ -69,7 +69,8 @@ class Encodings(SecuredCase):
 
     def test_a_mark_is_no_part_of_a_password_and_an_extension_may_be_in_capitals(self):
         self.saved("git/shop.txt", "of the shop\r\n", "utf-8-sig")
-        path = self.saved("git/B.YAML", "---\r\nusers:\r\n  - name: shop\r\n    password: ${file:shop.txt}\r\n", "utf-8-sig")
+        path = self.saved("git/B.YAML", "---\r\nusers:\r\n  - name: shop\r\n    password: ${file:shop.txt}\r\n",
+                          "utf-8-sig")
         self.assertEqual(self.braid("apply", "-f", path.parent).stderr, "")
         self.assertEqual(self.http("GET", "/api/whoami", None, basic("shop", "of the shop"))[0], 200)
 
@@ -78,7 +79,8 @@ class Encodings(SecuredCase):
         for encoding, line in (("cp1252", 2), ("utf-16", 1), ("utf-16-le", 1)):
             path = self.saved("file.yaml", "# one\n# K\u00fcche\n", encoding)
             for words in (["rule", "apply"], ["rule", "test"], ["connect", "apply"], ["connect", "validate"],
-                          ["apply", "-f"], ["simulate"], ["acl", "import"], ["user", "import"], ["migrate", "mosquitto"],
+                          ["apply", "-f"], ["simulate"], ["acl", "import"], ["user", "import"],
+                          ["migrate", "mosquitto"],
                           ["schema", "register", "s"], ["user", "set", "ada", "--password-file"],
                           ["settings", "show", "--config"]):
                 with self.subTest(encoding=encoding, command=words):
@@ -97,7 +99,8 @@ class Encodings(SecuredCase):
 
     def test_an_acl_with_a_stray_blank_is_refused(self):
         for subject, resource in [("user:ada", "topic: pay"), ("user:ada", "topic:pay,tax"), ("user: ada", "topic:pay"),
-                                  ("role:staff ", "topic:pay"), ("user:ada", "mqtt: pay/#"), ("user:ada", "queue:pay ")]:
+                                  ("role:staff ", "topic:pay"), ("user:ada", "mqtt: pay/#"),
+                                  ("user:ada", "queue:pay ")]:
             acl = {"effect": "deny", "subject": subject, "resource": resource}
             self.assertEqual(self.http("POST", "/api/v1/rules", {"add": [acl | {"verb": "read"}]})[0], 400, acl)
             declared = json.dumps({"acls": [acl | {"operations": ["read"]}]})
@@ -106,7 +109,8 @@ class Encodings(SecuredCase):
     def test_java_properties_are_read_as_java_reads_them(self):
         sink = ("name sink\nconnector.class=io.confluent.connect.jdbc.JdbcSinkConnector\ntopics : orders\n"
                 "connection.url=jdbc:postgresql://db/\\\n  shop\nconnection.user=ada\ntable.name.format=%s\n")
-        for number, (written, meant) in enumerate([("auftr\u00e4ge", "auftr\u00e4ge"), ("auftr\\u00E4ge", "auftr\u00e4ge"),
+        for number, (written, meant) in enumerate([("auftr\u00e4ge", "auftr\u00e4ge"),
+                                                   ("auftr\\u00E4ge", "auftr\u00e4ge"),
                                                    ("a\\ud83d\\ude00", "a\U0001f600")]):
             result = self.broker.directory / f"{number}.yaml"
             done = run(self.broker.binary, "migrate", "kafka-connect", "--write", result,
