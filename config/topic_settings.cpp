@@ -221,7 +221,8 @@ constexpr std::array<Row, 33> rows{{
      [](TopicSettings& s, std::string_view text) { return set_flag(s.remote_storage, text); },
      [](const TopicSettings& s) { return flag_text(s.remote_storage); }},
     {{"mirror.name", Type::text, "the name of a mirror, or nothing", "nothing",
-      "The [mirror](mirrors.md) that writes this topic. Until it is promoted, the topic is read-only for clients."},
+      "The [mirror](mirrors.md) that writes this topic. Until it is promoted, the topic is read-only for clients. Only "
+      "the mirror sets it."},
      [](TopicSettings& s, std::string_view text) { return s.mirror = text, text.size() <= 64; },
      [](const TopicSettings& s) { return s.mirror; }},
     {{"remote.storage.name", Type::text, "a name in `tier.stores`, or nothing (the first)", "the first",

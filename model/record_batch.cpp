@@ -125,7 +125,8 @@ Result<BatchHeader, BatchError> validate_batch(const Bytes& batch, const BatchLi
   if (auto checked = check_header(header); !checked) return error(checked.error());
   if (!is_known(header.compression())) return error(BatchError::unknown_codec);
   if (limits.from_client) {
-    if (header.is_control() || header.base_offset.value != 0) return error(BatchError::not_for_clients);
+    if (header.is_control() || header.is_linked() || header.base_offset.value != 0)
+      return error(BatchError::not_for_clients);
     if (header.record_count != header.last_offset_delta + std::int64_t{1}) return error(BatchError::count_mismatch);
   }
   Bytes records = batch.slice(kBatchHeaderBytes);

@@ -65,6 +65,8 @@ struct BatchHeader {
 
   static constexpr std::int16_t kCompressionMask = 0x07, kLogAppendTimeBit = 0x08, kTransactionalBit = 0x10,
                                 kControlBit = 0x20, kDeleteHorizonBit = 0x40;
+  /// A link has written the batch. Kafka does not use this bit, and a client may not set it.
+  static constexpr std::int16_t kLinkedBit = 0x4000;
 
   Compression compression() const { return static_cast<Compression>(attributes & kCompressionMask); }
   TimestampType timestamp_type() const {
@@ -72,6 +74,7 @@ struct BatchHeader {
   }
   bool is_transactional() const { return attributes & kTransactionalBit; }
   bool is_control() const { return attributes & kControlBit; }
+  bool is_linked() const { return attributes & kLinkedBit; }
   bool has_producer() const { return producer_id.value >= 0; }
   Offset last_offset() const { return Offset(base_offset.value + last_offset_delta); }
   Offset next_offset() const { return Offset(base_offset.value + last_offset_delta + 1); }

@@ -74,6 +74,11 @@ class MemoryBudget {
   std::uint64_t used_bytes() const { return moving_bytes() + cached_bytes() + defined_bytes() + inherited_bytes(); }
   std::uint64_t inherited_bytes() const { return inherited_bytes_.load(std::memory_order_relaxed); }
   std::uint64_t kept_bytes() const { return kept_bytes_.load(std::memory_order_relaxed); }
+  std::uint64_t defined_bytes() const {
+    std::uint64_t bytes = 0;
+    for (const auto& kind : defined_bytes_) bytes += kind.load(std::memory_order_relaxed);
+    return bytes;
+  }
   std::uint64_t limit_bytes() const { return limit_bytes_; }
   /// What one of `count` that keep messages in memory to be quick (journals, queues) may take: a sixteenth together.
   std::uint64_t cache_bytes(std::size_t count = 1) const { return limit_bytes_ / 16 / count; }
@@ -107,11 +112,6 @@ class MemoryBudget {
 
   std::uint64_t moving_bytes() const { return in_flight_bytes_.load(std::memory_order_relaxed) + kept_bytes(); }
   std::uint64_t cached_bytes() const { return cached_bytes_.load(std::memory_order_relaxed); }
-  std::uint64_t defined_bytes() const {
-    std::uint64_t bytes = 0;
-    for (const auto& kind : defined_bytes_) bytes += kind.load(std::memory_order_relaxed);
-    return bytes;
-  }
   std::uint64_t standing_bytes() const { return cached_bytes() + std::min(defined_bytes(), limit_bytes_ / 4); }
   /// A largest request always fits.
   std::uint64_t least_room_to_keep() const { return limit_bytes_ / 16 * 3; }

@@ -1,18 +1,28 @@
 // Braid, Apache-2.0.
 #include "security/rights.hpp"
 
+#include <algorithm>
 #include "codecs/mqtt/topic.hpp"
 #include "model/names.hpp"
+#include "model/reserved_topics.hpp"
 #include "security/effort.hpp"
 
 namespace braid::security {
 
 namespace {
 
+bool is_reading(Verb verb) {
+  return verb == Verb::read || verb == Verb::replay;
+}
+
 /// As in Kafka, who may use a thing may see it; but a deny takes only what it names.
 bool is_about(const Rule& rule, Verb verb) {
+  // History is a part of reading a topic. For MQTT topics only an ACL that names it allows it, and `all` does not.
+  if (verb == Verb::replay && rule.verb != Verb::replay)
+    return !(rule.allows && rule.kind == Kind::mqtt) && is_about(rule, Verb::read);
   if (rule.verb == Verb::all || rule.verb == verb) return true;
   if (!rule.allows) return false;
+  if (verb == Verb::read) return rule.verb == Verb::replay;
   if (verb == Verb::describe_configs) return rule.verb == Verb::alter_configs;
   return verb == Verb::describe &&
          (rule.verb == Verb::read || rule.verb == Verb::write || rule.verb == Verb::remove || rule.verb == Verb::alter);
@@ -32,7 +42,8 @@ Principal complete(Principal principal, const Accounts& accounts) {
 std::string Decision::why() const {
   if (rule) return to_string(subject, *rule);
   if (!subject.empty() && !allowed)
-    return std::string(subject) + " may write only some of its MQTT topics, and only over MQTT";
+    return std::string(subject) +
+           " may write only some of its MQTT topics, and a whole batch is not checked key by key";
   if (!subject.empty()) return "the role " + std::string(subject);
   return allowed ? "no ACL limits it" : "no ACL allows it";
 }
@@ -96,6 +107,10 @@ Decision Rights::by_role(Verb verb) const {
 
 Decision Rights::by_rules(Verb verb, const Resource& resource, Overlap to_allow, Overlap to_deny) const {
   if (revoked_) return {};
+  const bool is_topic = resource.kind == Kind::topic;
+  if (const auto source = is_topic && is_reading(verb) ? source_of_dead_letters(resource.name) : std::nullopt)
+    if (const Decision of_source = decide_topic(verb, *source); of_source.is_forbidden()) return of_source;
+  const bool needs_own_acl = is_topic && is_inventory_topic(resource.name);
   Decision decision = by_role(verb);
   for (const Held& held : held_) {
     const auto consider = [&](const Rule& rule) {
@@ -103,6 +118,7 @@ Decision Rights::by_rules(Verb verb, const Resource& resource, Overlap to_allow,
       if (decision.is_forbidden() || (decision.allowed && rule.allows) || !is_about(rule, verb) ||
           !applies(rule, resource))
         return;
+      if (needs_own_acl && rule.allows && rule.names.form() != Pattern::Form::literal) return;
       if (rule.names.overlap(resource.name, values(resource)) >= (rule.allows ? to_allow : to_deny))
         decision = {rule.allows, held.subject, &rule};
     };
@@ -164,14 +180,27 @@ Decision Rights::decide(Verb verb, const Resource& resource) const {
   })};
 }
 
+Decision Rights::decide_topic(Verb verb, std::string_view topic) const {
+  return by_rules(verb, {Kind::topic, topic}, Overlap::all, Overlap::some);
+}
+
+bool Rights::has_denial() const {
+  return std::ranges::any_of(held_, [](const Held& each) { return each.account->rules.has_denial(); });
+}
+
+Decision Rights::find_denial(Verb verb, Kind kind) const {
+  return first_rule({kind},
+                    [&](const Rule& rule) { return !rule.allows && is_about(rule, verb) && applies(rule, {kind}); });
+}
+
 Decision Rights::decide_kept(Verb verb, std::string_view names, std::string_view topic) const {
   const Resource asked{Kind::mqtt, names};
-  const Decision by_name = decide(verb, asked),
-                 by_topic = by_rules(verb, {Kind::topic, topic}, Overlap::all, Overlap::some);
+  const Decision by_name = decide(verb, asked), by_topic = decide_topic(verb, topic);
   if (by_name.is_forbidden()) return by_name;
-  if (by_topic.is_forbidden() || (verb == Verb::write && !by_topic)) return by_topic;
+  if (by_topic.is_forbidden() || (!by_topic && (verb == Verb::write || is_inventory_topic(topic)))) return by_topic;
   if (by_name || !by_topic) return by_name;
-  // The topic's rule is enough, unless rules of MQTT say which of its names are meant.
+  if (is_reading(verb)) return by_topic;
+  // For a writer the topic's ACL is enough, unless ACLs of MQTT say which of its names are meant.
   const std::string all_names = std::string(mqtt::first_level(names)) + "/#";
   const Decision narrowed = first_rule(asked, [&](const Rule& rule) {
     return rule.allows && is_about(rule, verb) && rule.names.overlap(all_names, values(asked)) != Overlap::none;
@@ -180,7 +209,7 @@ Decision Rights::decide_kept(Verb verb, std::string_view names, std::string_view
 }
 
 Decision Rights::decide_live(Verb verb, std::string_view names, std::string_view topic) const {
-  const Decision by_topic = by_rules(verb, {Kind::topic, topic}, Overlap::all, Overlap::some);
+  const Decision by_topic = decide_topic(verb, topic);
   return by_topic.is_forbidden() && is_valid_topic_name(topic) ? by_topic : decide(verb, {Kind::mqtt, names});
 }
 

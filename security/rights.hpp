@@ -54,6 +54,11 @@ class Rights {
 
   /// A filter of MQTT is allowed when all of its names are. A routing key is unless its exchange has rules for keys.
   Decision decide(Verb verb, const Resource& resource) const;
+  /// By the topic's own ACLs alone, whatever ACLs say about its MQTT names.
+  Decision decide_topic(Verb verb, std::string_view topic) const;
+  bool has_denial() const;
+  /// The result is forbidden if any ACL denies the operation on something of that kind.
+  Decision find_denial(Verb verb, Kind kind) const;
   /// For MQTT names that `topic` keeps, whose rules count as well (docs/security.md).
   Decision decide_kept(Verb verb, std::string_view names, std::string_view topic) const;
   /// For those that `topic` would keep if it were there. A deny for it holds: messages outlive it, and wait for it.

@@ -24,6 +24,7 @@ constexpr Word<Verb> kVerbs[] = {{Verb::all, "all"},
                                  {Verb::alter_configs, "alter_configs"},
                                  {Verb::idempotent_write, "idempotent_write"},
                                  {Verb::configure, "configure"},
+                                 {Verb::replay, "replay"},
                                  {Verb::read, "subscribe"},
                                  {Verb::read, "consume"},
                                  {Verb::read, "join"},
@@ -52,6 +53,7 @@ std::optional<Value> value_for(std::span<const Word<Value>> words, std::string_v
 
 bool applies_to(Verb verb, Kind kind) {
   if (verb == Verb::configure) return kind == Kind::queue || kind == Kind::exchange;
+  if (verb == Verb::replay) return kind == Kind::mqtt;
   return kind < Kind::mqtt || verb <= Verb::write;  // Kafka takes any of its operations on any of its resources
 }
 

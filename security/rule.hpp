@@ -30,6 +30,7 @@ enum class Verb : std::int8_t {
   alter_configs,
   idempotent_write,
   configure = 64,  ///< declare and delete a queue or an exchange
+  replay,          ///< read the stored records of MQTT topics; it includes `read`
 };
 
 /// Likewise for its types of resources.

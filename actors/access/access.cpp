@@ -34,7 +34,27 @@ security::Decision ConnectionAccess::decide_names(Verb verb, std::string_view na
   const auto said = name_within(tenant(), services_.routes.home_of(whole));  // a route may lead out of the tenant
   if (!services_.routes.topic_for(whole, services_.directory))
     return rights().decide_live(verb, names, said.value_or(""));
-  return said ? rights().decide_kept(verb, names, *said) : security::Decision{};
+  if (!said) return {};
+  // A live message does not show whose copy it is.
+  if (verb == Verb::read && holds_copies(*said) && rights().has_denial())
+    if (const auto denial = acls().find_denial(verb, *said); denial.is_forbidden()) return denial;
+  return rights().decide_kept(verb, names, *said);
+}
+
+Grant ConnectionAccess::grant(Verb verb, std::string_view topic) {
+  constexpr std::size_t kMaxKeptGrants = 16;
+  if (is_unlimited()) return {};
+  const std::pair versions{rights_version(), services_.directory.version()};
+  if (!grants_ || grants_->versions != versions || grants_->by_topic.size() > kMaxKeptGrants)
+    grants_ = std::make_unique<Grants>(Grants{versions});
+  const auto [kept, is_new] = grants_->by_topic.try_emplace({verb, std::string(topic)});
+  if (is_new) kept->second = acls().grant(verb, topic);
+  return kept->second;
+}
+
+Grant ConnectionAccess::grant(Verb verb, const Topic& topic) {
+  const auto said = name_within(tenant(), topic.name);
+  return said ? grant(verb, *said) : Grant::nothing();
 }
 
 }  // namespace braid

@@ -5,7 +5,9 @@
 // needs no check, such as giving back what a verb has handed out, comes as a handle that takes nothing else.
 #pragma once
 
+#include <map>
 #include "actors/access/quotas.hpp"
+#include "actors/access/record_acls.hpp"
 #include "actors/door/caller.hpp"
 #include "actors/log/services.hpp"
 #include "actors/queues/interface.hpp"
@@ -43,11 +45,17 @@ class ConnectionAccess : public Caller {
   /// Counts the connection for `owner`, unless that has too many. Only the first call that succeeds has an effect.
   std::optional<usage::Excess> count_connection(const usage::OwnerRef& owner);
 
+  /// The result is good until the rights change.
+  RecordAcls acls() const { return {rights(), services_.routes}; }
+  /// `verb` is `replay` or `write`. A grant is computed again only when the ACLs or the topics have changed.
+  Grant grant(Verb verb, std::string_view topic);
+  Grant grant(Verb verb, const Topic& topic);
+  /// Of MQTT names as the client says them, and as they are `whole`.
+  security::Decision decide_names(Verb verb, std::string_view names, std::string_view whole) const;
+
  protected:
   /// Null while the cluster has none. Without a client id only those of users count.
   const SessionQuotas* quotas_for(std::optional<std::string_view> client_id);
-  /// Of MQTT names as the client says them, and as they are `whole`.
-  security::Decision decide_names(Verb verb, std::string_view names, std::string_view whole) const;
 
  private:
   QuotaBucket* find_bucket(Direction direction);
@@ -68,6 +76,11 @@ class ConnectionAccess : public Caller {
     std::array<Timer, 2> pauses;
   };
   std::unique_ptr<Meter> meter_;
+  struct Grants {
+    std::pair<std::uint64_t, std::uint64_t> versions;  ///< These are of the rights and the topics.
+    std::map<std::pair<Verb, std::string>, Grant> by_topic = {};
+  };
+  std::unique_ptr<Grants> grants_;
   std::unique_ptr<usage::Charge> connection_;
 };
 

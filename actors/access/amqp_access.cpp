@@ -104,7 +104,14 @@ std::string Access::topic_of(std::string_view queue) const {
 
 bool Access::need_topic(Verb verb, std::string_view queue) {
   const std::string topic = topic_of(queue);
-  return need(verb, {Kind::topic, topic}, rights().decide(verb, {Kind::topic, topic}));
+  const Resource resource{Kind::topic, topic};
+  // A queue's messages reach the topic later, and are not checked one by one.
+  return need(verb, resource, verb == Verb::write ? acls().decide_whole(verb, topic) : rights().decide(verb, resource));
+}
+
+bool Access::allow_stream(std::string_view queue) {
+  const std::string topic = topic_of(queue);
+  return need(Verb::read, {Kind::topic, topic}, acls().decide_some(Verb::replay, topic));
 }
 
 /// The right to amq.topic is enough for live names, as in RabbitMQ. Not for what topics keep, nor for the broker's own
@@ -114,6 +121,11 @@ bool Access::need_names(Verb verb, std::string_view filter) {
   const security::Decision by_name = rights().decide(verb, names);
   const std::string_view first = first_level(filter);
   if (by_name.is_forbidden()) return need(verb, names, by_name);
+  // A record whose key is no name goes by the name of its topic, whatever is denied of its stream.
+  if (verb == Verb::read && filter == first && rights().has_denial())
+    if (const auto denial = first == "+" ? rights().find_denial(verb, Kind::mqtt) : acls().find_denial(verb, first);
+        denial.is_forbidden())
+      return need(verb, names, denial);
   if (first == "+" || first == "#") {
     const security::Decision topics = rights().decide_all_topics(verb);
     return (verb == Verb::read && by_name && !topics.is_forbidden()) || need(verb, {Kind::topic, "*"}, topics);
@@ -424,14 +436,23 @@ Granted<QueueHosts> Access::consume(std::string_view queue) {
 TopicRef Access::find_stream(std::string_view queue) const {
   const std::string whole = stream_topic(vhost_name_, queue);
   TopicRef topic = services_.directory.find(whole);
-  if (!topic || topic->internal || !may(Verb::describe, {Kind::topic, topic_of(queue)})) return nullptr;
+  const std::string said = topic_of(queue);
+  if (!topic || topic->internal ||
+      (!may(Verb::describe, {Kind::topic, said}) && !acls().decide_some(Verb::replay, said)))
+    return nullptr;
   const VhostView* owner = services_.amqp.stream_owner(whole);
   return !owner || owner->name() == vhost_name_ ? topic : nullptr;
 }
 
 StreamReader Access::read_stream(std::string_view queue, StreamConsumer consumer) {
   consumer.topic = find_stream(queue);
-  return consumer.topic && allow_stream(queue) ? spawn_stream_reader(services_, std::move(consumer)) : StreamReader();
+  if (!consumer.topic || !allow_stream(queue)) return {};
+  // The reader may outlive the session for a moment.
+  if (!is_unlimited())
+    consumer.grant = [own = std::make_shared<ConnectionAccess>(deputy(), services_), topic = topic_of(queue)] {
+      return own->grant(Verb::replay, topic);
+    };
+  return spawn_stream_reader(services_, std::move(consumer));
 }
 
 }  // namespace braid::amqp

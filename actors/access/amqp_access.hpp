@@ -107,7 +107,7 @@ class Access final : public ConnectionAccess {
   /// The topic that a queue of this name stands for; null when there is none that the client may know of.
   TopicRef find_stream(std::string_view queue) const;
   /// For a consumer of a stream, now and whenever rights have changed.
-  bool allow_stream(std::string_view queue) { return need_topic(Verb::read, queue); }
+  bool allow_stream(std::string_view queue);
   StreamReader read_stream(std::string_view queue, StreamConsumer consumer);
 
   DeliveryUpkeep queue_host(std::size_t number) const { return ways_.hosts_[number]; }

@@ -1,6 +1,7 @@
 // Braid, Apache-2.0.
 #include "actors/access/extension_calls.hpp"
 
+#include "actors/access/record_acls.hpp"
 #include "actors/door/caller.hpp"
 #include "actors/door/door.hpp"
 #include "actors/hooks/hooks.hpp"
@@ -23,10 +24,11 @@ namespace {
 struct MayAppend {
   std::shared_ptr<const security::Rights> rights;
   bool is_unlimited = false;
+  std::shared_ptr<const RouteTable> routes = {};
 
   /// An extension uses whole names, and a tenant's ACLs are about its own.
   bool operator()(std::string_view topic) const {
-    return rights->principal().tenant.empty() && rights->decide(Verb::write, {Kind::topic, topic}).allowed;
+    return rights->principal().tenant.empty() && RecordAcls(*rights, *routes).decide_whole(Verb::write, topic).allowed;
   }
 };
 
@@ -129,11 +131,12 @@ class ShardRequest final : public Pinned<WakeTarget::base> {
 void add_sender_rights(ext::Request& request, const security::Rights& rights, bool is_unlimited,
                        const Settings& settings) {
   const auto kept = std::make_shared<const security::Rights>(rights);
-  request.may_append = MayAppend{kept, is_unlimited};
   // The routes are copied, because the extension asks on another thread, and settings change.
-  request.may_publish = [kept, routes = RouteTable(settings.routes)](std::string_view name, std::string_view topic) {
+  const auto routes = std::make_shared<const RouteTable>(settings.routes, settings.mqtt_protocol.max_topic_levels);
+  request.may_append = MayAppend{kept, is_unlimited, routes};
+  request.may_publish = [kept, routes](std::string_view name, std::string_view topic) {
     if (!kept->principal().tenant.empty()) return false;
-    return (topic.empty() ? kept->decide_live(Verb::write, name, routes.home_of(name))
+    return (topic.empty() ? kept->decide_live(Verb::write, name, routes->home_of(name))
                           : kept->decide_kept(Verb::write, name, topic))
         .allowed;
   };

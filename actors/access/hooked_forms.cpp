@@ -75,6 +75,26 @@ void revise(amqp::MessageRecord& stored, const HookedMessage& judged, Bytes& pro
   if (judged.has_other_value()) stored.body = (body = Bytes::copy(judged.value())).view();
 }
 
+/// Returns whether the message goes to a stream whose topic stores that name, and so is a record with that name.
+static bool is_named_in_stream(Services& services, const HookedMessage& message, std::string_view name) {
+  const TopicRef topic =
+      services.routes.topic_for(whole_mqtt_name(message.client().tenant(), name), services.directory);
+  return topic && std::ranges::count(find_destinations(services, message).topics, topic->name) != 0;
+}
+
+std::string find_name(Services& services, const HookedMessage& message) {
+  const std::string_view topic = message.topic(), tenant = message.client().tenant();
+  if (message.parts().named == HookedMessage::Named::by_routing_key) {
+    auto name = amqp::to_topic_name(topic);
+    const bool is_named =
+        name && (message.exchange() == amqp::bridge_exchange || is_named_in_stream(services, message, *name));
+    return is_named ? std::move(*name) : std::string(topic);
+  }
+  if (tenant.empty()) return services.routes.name_of(message.key(), topic);
+  return mqtt_name_within(tenant, services.routes.name_of(message.key(), whole_name(tenant, topic)))
+      .value_or(std::string(topic));
+}
+
 Destinations find_destinations(Services& services, const HookedMessage& message) {
   Destinations found;
   const auto add_topic_of = [&](std::string_view name) {

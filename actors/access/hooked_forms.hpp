@@ -30,6 +30,8 @@ HookedMessage::Parts hooked_amqp(const amqp::MessageRecord& stored, std::string_
 /// Makes `stored` show what a hook has made of it, which is in the two others.
 void revise(amqp::MessageRecord& stored, const HookedMessage& judged, Bytes& properties, Bytes& body);
 
+/// For Hooks::find_name.
+std::string find_name(Services& services, const HookedMessage& message);
 /// For Hooks::find_destinations.
 Destinations find_destinations(Services& services, const HookedMessage& message);
 

@@ -17,8 +17,35 @@ namespace braid::kafka {
 Access::Access(Caller caller, Services& services)
     : ConnectionAccess(std::move(caller), services), services_(services) {}
 
+bool Access::allow_whole(Verb verb, std::string_view topic) {
+  if (is_unlimited() || (verb != Verb::read && verb != Verb::write)) return allow(verb, {Kind::topic, topic});
+  return note(verb, {Kind::topic, topic}, acls().decide_whole(verb == Verb::read ? Verb::replay : verb, topic));
+}
+
+OpenTopic Access::open_records(Verb verb, std::string_view name) {
+  if (is_unlimited()) return opened(ClientTopics(services_.directory).find(name));
+  Grant given = grant(verb, name);
+  if (!given) {
+    note(verb == Verb::replay ? Verb::read : verb, {Kind::topic, name}, acls().decide_some(verb, name));
+    return opened(nullptr, ErrorCode::topic_authorization_failed);
+  }
+  OpenTopic open = opened(ClientTopics(services_.directory).find(whole_name(tenant(), name)));
+  open.grant_ = std::move(given);
+  return open;
+}
+
+OpenTopic Access::open_topic_of_group(Verb verb, std::string_view group, std::string_view name) {
+  const security::Decision of_topic = rights().decide_topic(Verb::read, name);
+  if (!allow(Verb::read, {Kind::group, group}) ||
+      (of_topic.is_forbidden() && !note(Verb::read, {Kind::topic, name}, of_topic)))
+    return opened(nullptr, ErrorCode::topic_authorization_failed);
+  OpenTopic open = opened(ClientTopics(services_.directory).find(whole_topic(name)));
+  if (verb == Verb::read && !is_unlimited()) open.grant_ = acls().grant_of_retries();
+  return open;
+}
+
 OpenTopic Access::open_limited(Verb verb, std::string_view name) {
-  if (!allow(verb, {Kind::topic, name})) return opened(nullptr, ErrorCode::topic_authorization_failed);
+  if (!allow_whole(verb, name)) return opened(nullptr, ErrorCode::topic_authorization_failed);
   return opened(ClientTopics(services_.directory).find(whole_name(tenant(), name)));
 }
 
@@ -26,8 +53,7 @@ OpenTopic Access::open_topic(Verb verb, const TopicId& id) {
   TopicRef topic = ClientTopics(services_.directory).find(id);
   const auto said = topic ? name_within(tenant(), topic->name) : std::nullopt;
   if (!said) return opened(nullptr, ErrorCode::unknown_topic_id);
-  return allow(verb, {Kind::topic, *said}) ? opened(std::move(topic))
-                                           : opened(nullptr, ErrorCode::topic_authorization_failed);
+  return allow_whole(verb, *said) ? opened(std::move(topic)) : opened(nullptr, ErrorCode::topic_authorization_failed);
 }
 
 TopicList Access::list_topics() const {
@@ -106,10 +132,11 @@ MayDescribeRef Access::topic_filter() {
 
 std::function<ErrorCode(std::string_view)> Access::read_refusals() const {
   if (is_unlimited()) return nullptr;
-  return [own = rights()](std::string_view whole) {
+  return [own = rights(), routes = services_.routes](std::string_view whole) {
     const auto said = name_within(own.principal().tenant, whole);
     if (!said) return ErrorCode::unknown_topic_id;
-    return own.decide(Verb::read, {Kind::topic, *said}) ? ErrorCode::none : ErrorCode::topic_authorization_failed;
+    return RecordAcls(own, routes).decide_whole(Verb::replay, *said) ? ErrorCode::none
+                                                                     : ErrorCode::topic_authorization_failed;
   };
 }
 

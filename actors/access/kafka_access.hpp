@@ -38,6 +38,8 @@ class OpenTopic {
   const Topic* operator->() const { return topic_.get(); }
   const Topic& operator*() const { return *topic_; }
   const TopicRef& ref() const { return topic_; }
+  /// It is the whole topic, unless the topic was opened for its records.
+  const Grant& grant() const { return grant_; }
   bool is_denied() const { return error_ == ErrorCode::topic_authorization_failed; }
   /// Why it is false, or has no such partition.
   ErrorCode error() const { return error_; }
@@ -49,6 +51,7 @@ class OpenTopic {
  private:
   friend class Access;
   TopicRef topic_;
+  Grant grant_;
   PartitionClient* client_ = nullptr;
   ErrorCode error_ = ErrorCode::unknown_topic_or_partition;
 };
@@ -96,15 +99,16 @@ class Access final : public ConnectionAccess {
   /// For a user inside the broker, which cannot turn to another node: its partitions are reached by calls.
   void reach_all_leaders() { reaches_all_leaders_ = true; }
 
+  /// For `read` and `write` the client needs the whole topic, since batches pass unopened.
   OpenTopic open_topic(Verb verb, std::string_view name) {
     return is_unlimited() ? opened(ClientTopics(services_.directory).find(name)) : open_limited(verb, name);
   }
   OpenTopic open_topic(Verb verb, const TopicId& id);
-  /// For a topic that belongs to a group, as RocketMQ's retry topics do. Whoever may read the group may use it.
-  OpenTopic open_topic_of_group(std::string_view group, std::string_view name) {
-    if (!allow(Verb::read, {Kind::group, group})) return opened(nullptr, ErrorCode::topic_authorization_failed);
-    return opened(ClientTopics(services_.directory).find(whole_topic(name)));
-  }
+  /// For those who apply the result's grant to each record. `verb` is `replay` or `write`.
+  OpenTopic open_records(Verb verb, std::string_view name);
+  /// For a topic that belongs to a group, as RocketMQ's retry topics do. Whoever may read the group may use it, unless
+  /// that is denied.
+  OpenTopic open_topic_of_group(Verb verb, std::string_view group, std::string_view name);
   TopicList list_topics() const;
   /// Where the records wait that are delayed on their way to a topic that was opened for writing.
   const DelayActor& delays(const OpenTopic&) const { return services_.reach_delays(); }
@@ -253,6 +257,7 @@ class Access final : public ConnectionAccess {
     open.client_ = reaches_all_leaders_ ? &services_.partitions : &services_.led_partitions;
     return open;
   }
+  bool allow_whole(Verb verb, std::string_view topic);
   OpenTopic open_limited(Verb verb, std::string_view name);
   void keep_visible(GroupsListed& listed) const;
   OpenTransaction find_transaction(std::string whole, ErrorCode without_topic) const;

@@ -9,6 +9,7 @@
 #include "codecs/mqtt/sparkplug.hpp"
 #include "codecs/mqtt/topic.hpp"
 #include "model/names.hpp"
+#include "model/usage/ledger.hpp"
 #include "runtime/log.hpp"
 
 namespace braid::mqtt {
@@ -83,6 +84,13 @@ void Access::make_publisher() {
   publisher_->set_owner(owner());
 }
 
+void Access::speak_for_tenant_of(std::string_view whole_name) {
+  if (services_.usage->tenant_count() == 0) return;
+  if (!publisher_) make_publisher();
+  const usage::AccountRef account = services_.usage->tenant_of(first_level(whole_name));
+  publisher_->speak_for(client_number(whole_id_), account ? std::string_view(account->name()) : std::string_view());
+}
+
 bool Access::takes_disk(std::string_view whole_name, const Publish& message) const {
   if (message.retain) return !message.payload.empty();
   return message.qos != QoS::at_most_once || services_.settings.mqtt_protocol.queue_qos0 ||
@@ -95,6 +103,13 @@ bool Access::refuse_over_quota(Acknowledger& acknowledger, Acknowledger::Receipt
   acknowledger.expect(receipt);
   acknowledger.finish(receipt, ReasonCode::quota_exceeded);
   return true;
+}
+
+bool Access::has_room_for_will(std::string_view whole_name, bool is_retained) {
+  if (!check_disk() || (!is_retained && !services_.routes.topic_for(whole_name, services_.directory))) return true;
+  BRAID_LOG_LIMITED(warning, "mqtt", {{"user", principal().name}}, "a will is dropped: max_disk_bytes is reached");
+  ++services_.metrics.mqtt_dropped;
+  return false;
 }
 
 void Access::retain_if_birth(std::string_view name, const Publish& message, Acknowledger& acknowledger, Timestamp now) {
@@ -144,6 +159,15 @@ bool Access::may_receive(std::string_view& name) {
   return last.decision.allowed;
 }
 
+bool Access::is_key_denied(std::string_view name, const Publication& message) const {
+  if (message.publisher != 0 || message.retain || name.find('/') != std::string_view::npos || !rights().has_denial())
+    return false;
+  if (message.record_key) return acls().decide_record(Verb::read, name, *message.record_key).is_forbidden();
+  // A session's queue does not keep the key, which may have been any.
+  return services_.routes.topic_for(message.topic.view(), services_.directory) &&
+         acls().find_denial(Verb::read, name).is_forbidden();
+}
+
 security::Decision Access::decide_filter(std::string_view filter, bool shared) const {
   const bool any_topic = is_for_any_topic(filter);
   const std::string whole = any_topic ? std::string() : whole_mqtt_name(tenant(), filter);
@@ -181,15 +205,24 @@ bool Access::may_keep_shared(std::string_view whole) {
   return note(Verb::read, {Kind::mqtt, said}, decide_filter(said, true));
 }
 
+bool Access::allow_replay(std::string_view topic, std::string_view filter) {
+  if (is_unlimited()) return true;
+  security::Decision decision = acls().decide_some(Verb::replay, topic);
+  if (const security::Decision of_filter = rights().decide_some(Verb::replay, filter);
+      decision && (of_filter.is_forbidden() || !rights().decide_topic(Verb::replay, topic)))
+    decision = of_filter;
+  return note(Verb::replay, {Kind::mqtt, filter}, decision);
+}
+
 TopicRef Access::find_replayed_topic(std::string_view name) const {
   const TopicRef topic = services_.directory.find(whole_name(tenant(), name));
   return topic && !topic->internal ? topic : nullptr;
 }
 
 std::unique_ptr<Replay> Access::begin_replay(const TopicRef& topic, std::string_view filter, std::int64_t start,
-                                             Replay::Callbacks callbacks) const {
-  return std::make_unique<Replay>(services_, topic, std::string(tenant()), std::string(filter), start,
-                                  std::move(callbacks));
+                                             Replay::Callbacks callbacks) {
+  return std::make_unique<Replay>(services_, topic, grant(Verb::replay, *topic), std::string(tenant()),
+                                  std::string(filter), start, std::move(callbacks));
 }
 
 Bytes Access::whole_filter(std::string_view filter) const {

@@ -73,6 +73,8 @@ class Access final : public ConnectionAccess {
     publisher_->add(name, message, acknowledger, receipt, now, once);
     return true;
   }
+  /// For an extension, which uses whole names: its next record gets the key that the name's tenant would give it.
+  void speak_for_tenant_of(std::string_view whole_name);
   /// After `publish` has allowed it: retains a copy of a Sparkplug birth. The client needs no permission for the copy.
   void retain_if_birth(std::string_view name, const Publish& message, Acknowledger& acknowledger, Timestamp now);
   /// The same as `publish` for a message that is to come later. What counts is what the client may now.
@@ -80,6 +82,8 @@ class Access final : public ConnectionAccess {
                      Acknowledger::Receipt receipt, Timestamp now);
   /// The same check for a will. `name` becomes the whole one, until the next call.
   bool allow_publish(std::string_view& name);
+  /// Returns false, and counts the will as dropped, if it would be stored beyond the disk quota.
+  bool has_room_for_will(std::string_view whole_name, bool is_retained);
   /// Null until something was published.
   CheckedPublisher* publisher() const { return publisher_.get(); }
   CheckedDelays* delays() const { return delays_.get(); }
@@ -100,12 +104,13 @@ class Access final : public ConnectionAccess {
   /// For a filter of which the client may have any name. Of a shared one it needs all, since what it does not get
   /// nobody gets.
   Subscriber subscribe(std::string_view filter);
-  /// For a replay, whose filter has to be granted by `subscribe`. Returns null if the client's tenant has no such
-  /// topic.
+  /// Returns whether the client may replay any record of the topic that matches the filter.
+  bool allow_replay(std::string_view topic, std::string_view filter);
+  /// Returns null if the client's tenant has no such topic.
   TopicRef find_replayed_topic(std::string_view name) const;
   /// What it reads passes `receive`.
   std::unique_ptr<Replay> begin_replay(const TopicRef& topic, std::string_view filter, std::int64_t start,
-                                       Replay::Callbacks callbacks) const;
+                                       Replay::Callbacks callbacks);
   /// For filters that were granted before. What comes of them passes `receive`.
   Subscriber subscribe_again() const { return Subscriber(*this); }
   bool may_keep_shared(std::string_view whole_filter);
@@ -113,6 +118,10 @@ class Access final : public ConnectionAccess {
   Bytes whole_filter(std::string_view filter) const;
   /// Whether the client gets a message. `name` becomes what it is told, until the next call.
   bool receive(std::string_view& name) { return is_unlimited() || may_receive(name); }
+  /// The same for a message that may be a record whose key is no name. The denies of its stream hold too.
+  bool receive(std::string_view& name, const Publication& message) {
+    return is_unlimited() || (may_receive(name) && !is_key_denied(name, message));
+  }
 
   SessionUpkeep registry() const { return registry_or_stand_in<SessionUpkeep>(); }
 
@@ -140,6 +149,7 @@ class Access final : public ConnectionAccess {
   /// Forgotten when anything has changed.
   LastName& last_name(Verb verb);
   bool may_receive(std::string_view& name);
+  bool is_key_denied(std::string_view name, const Publication& message) const;
   void make_publisher();
   /// Whether a topic, a session or the keeper of retained messages may store it.
   bool takes_disk(std::string_view whole_name, const Publish& message) const;

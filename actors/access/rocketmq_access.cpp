@@ -34,14 +34,25 @@ Result<kafka::OpenTopic, Refusal> Access::open_topic(Verb verb, std::string_view
   const auto group =
       verb == Verb::read || verb == Verb::write || verb == Verb::describe ? group_of_retry_topic(name) : std::nullopt;
   if (group && !is_valid_group(*group)) return invalid_group();
-  return checked(
-      group ? log_.open_topic_of_group(*group, braid_topic_of(name)) : log_.open_topic(verb, braid_topic_of(name)),
-      name);
+  const std::string topic = braid_topic_of(name);
+  if (group) return checked(log_.open_topic_of_group(verb, *group, topic), name);
+  if (verb == Verb::read) return checked(log_.open_records(Verb::replay, topic), name);
+  return checked(verb == Verb::write ? log_.open_records(verb, topic) : log_.open_topic(verb, topic), name);
 }
 
 Result<kafka::OpenTopic, Refusal> Access::open_dead_letters(const std::string& group) {
   const std::string name = std::string(kDeadLetterPrefix) + group;
-  return checked(log_.open_topic_of_group(group, braid_topic_of(name)), name);
+  return checked(log_.open_topic_of_group(Verb::write, group, braid_topic_of(name)), name);
+}
+
+std::optional<Refusal> Access::check_retry(std::span<const Message> messages) {
+  if (log_.is_unlimited()) return std::nullopt;
+  for (const Message& each : messages) {
+    const std::string original = braid_topic_of(find_property(each.properties, property::retry_topic));
+    if (original.empty() || !log_.open_records(Verb::replay, original))
+      return Refusal{ResponseCode::no_permission, "RETRY_TOPIC must name a topic that this user may read"};
+  }
+  return std::nullopt;
 }
 
 Result<OpenQueue, Refusal> Access::open_queue(Verb verb, std::string_view topic, std::int64_t id) {

@@ -6,7 +6,9 @@
 
 #include "actors/access/kafka_access.hpp"
 #include "actors/hooks/extension.hpp"
+#include "actors/log/partition/follower.hpp"
 #include "codecs/rocketmq/codes.hpp"
+#include "codecs/rocketmq/message.hpp"
 #include "codecs/rocketmq/state_messages.hpp"
 
 namespace braid::rocketmq {
@@ -42,6 +44,13 @@ class Access {
   /// A group's members may append to its dead-letter topic, but need an ACL of their own to read it.
   Result<kafka::OpenTopic, Refusal> open_dead_letters(const std::string& group);
 
+  /// A member may give its group only messages of topics that it may read.
+  std::optional<Refusal> check_retry(std::span<const Message> messages);
+  /// Reads what the client may see of a queue that was opened for reading.
+  void follow(PinnedBase& self, const OpenQueue& queue, const ReadBatches& request,
+              std::function<void(PlainRead)> done) {
+    follow_partition(self, services_, queue.partition.id, request, {queue.topic.grant()}, std::move(done));
+  }
   template <class Self>
   void unpark(Self& self, PartitionId partition) {
     services_.partitions.tell(&self, partition, Unpark{self.id()});

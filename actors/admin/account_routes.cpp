@@ -1,6 +1,7 @@
 // Braid, Apache-2.0.
 //
 // Users, rules and sessions, in our own words.
+#include "actors/access/record_acls.hpp"
 #include "actors/admin/conditional.hpp"
 #include "actors/admin/http_login.hpp"
 #include "actors/admin/paging.hpp"
@@ -291,10 +292,14 @@ void test_rules(AdminApi& api, const AdminRequest& request, AdminAnswer reply) {
   const auto [topic, is_kept] =
       *kind == Kind::mqtt ? api.topic_keeping(whole_mqtt_name(tenant, name)) : std::pair<std::string, bool>();
   const auto said = name_within(tenant, topic);
-  const security::Decision decision = *kind != Kind::mqtt ? rights.decide(*verb, {*kind, name, vhost, exchange})
-                                      : !is_kept          ? rights.decide_live(*verb, name, said.value_or(""))
-                                      : said              ? rights.decide_kept(*verb, name, *said)
-                                                          : security::Decision{};
+  const bool is_of_records = *kind == Kind::topic && (*verb == Verb::read || *verb == Verb::write);
+  const RouteTable routes(request.caller->loop_services().settings.routes);
+  const security::Decision decision =
+      is_of_records         ? RecordAcls(rights, routes).decide_whole(*verb == Verb::read ? Verb::replay : *verb, name)
+      : *kind != Kind::mqtt ? rights.decide(*verb, {*kind, name, vhost, exchange})
+      : !is_kept            ? rights.decide_live(*verb, name, said.value_or(""))
+      : said                ? rights.decide_kept(*verb, name, *said)
+                            : security::Decision{};
   std::string why = decision.why();
   if (is_kept) why += "; the topic " + topic + " stores that MQTT topic, so its ACLs apply too";
   if (!request.accounts->find_user(user) && user != security::kAnonymous) why += "; there is no user " + user + " here";

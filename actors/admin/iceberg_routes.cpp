@@ -6,6 +6,7 @@
 
 #include <algorithm>
 
+#include "actors/access/record_acls.hpp"
 #include "actors/admin/routes.hpp"
 #include "actors/hooks/hooks.hpp"
 #include "actors/log/services.hpp"
@@ -16,12 +17,22 @@ namespace {
 constexpr std::string_view kTableNamespace = "braid";
 constexpr std::size_t kTableMetadataDepth = 132;
 
-/// Returns a topic of the list that the user may not read, if there is one.
-std::optional<std::string> forbidden_topic(const security::Rights& rights, std::span<const Json> topics) {
+/// It is a copy, since answers are made on another thread.
+struct TableReader {
+  explicit TableReader(const AdminRequest& request)
+      : rights(request.rights), routes(request.caller->loop_services().settings.routes) {}
+
+  security::Rights rights;
+  RouteTable routes;
+};
+
+/// Returns a topic of the list that the user may not read as a whole, if there is one.
+std::optional<std::string> forbidden_topic(const TableReader& reader, std::span<const Json> topics) {
   for (const Json& each : topics) {
     const std::string topic = each.get<std::string>() ? *each.get<std::string>() : "";
     // A connector's topics have whole names, whereas a tenant's ACLs are about its own.
-    if (!rights.principal().tenant.empty() || !rights.decide(Verb::read, {Kind::topic, topic}).allowed) return topic;
+    const auto said = name_within(reader.rights.principal().tenant, topic);
+    if (!said || !RecordAcls(reader.rights, reader.routes).decide_whole(Verb::replay, *said)) return topic;
   }
   return std::nullopt;
 }
@@ -103,13 +114,13 @@ void load_namespace(AdminApi&, const AdminRequest& request, AdminAnswer reply) {
 
 void list_tables(AdminApi&, const AdminRequest& request, AdminAnswer reply) {
   if (request.names[0] != kTableNamespace) return reply(no_such_namespace());
-  ConnectorsClient(request).get("", [reply, rights = request.rights](const ext::Response& response) {
-    if (response.status != 200 && response.status != 404) return reply(catalog_unavailable(response, rights));
-    reply(made_elsewhere([body = response.body, rights] {
+  ConnectorsClient(request).get("", [reply, reader = TableReader(request)](const ext::Response& response) {
+    if (response.status != 200 && response.status != 404) return reply(catalog_unavailable(response, reader.rights));
+    reply(made_elsewhere([body = response.body, reader] {
       const Json all = parse_json(body).value_or({});
       Json::Array tables;
       for (const Json& each : all.items("connectors"))
-        if (each.find("table_topics") && !forbidden_topic(rights, each.items("table_topics")))
+        if (each.find("table_topics") && !forbidden_topic(reader, each.items("table_topics")))
           tables.emplace_back(Json::Object{{"namespace", namespace_json()}, {"name", each.text("name")}});
       return Json::Object{{"identifiers", std::move(tables)}};
     }));
@@ -117,11 +128,11 @@ void list_tables(AdminApi&, const AdminRequest& request, AdminAnswer reply) {
 }
 
 /// The table may also hold rows of topics that its connector no longer reads, so those are checked too.
-AdminResponse loaded_table(const std::string& body, const security::Rights& rights) {
+AdminResponse loaded_table(const std::string& body, const TableReader& reader) {
   AdminResponse response;
-  response.make_body = [body, rights](AdminResponse& made) {
+  response.make_body = [body, reader](AdminResponse& made) {
     const Json loaded = parse_json(body, kTableMetadataDepth).value_or({});
-    if (const Json* table = loaded.find("table"); table && !forbidden_topic(rights, loaded.items("topics")))
+    if (const Json* table = loaded.find("table"); table && !forbidden_topic(reader, loaded.items("topics")))
       return void(made.body = *table);
     AdminResponse refusal = iceberg_error(403, "no ACL allows reading all topics that the table has rows of");
     made.status = refusal.status;
@@ -134,17 +145,17 @@ void load_catalog_table(AdminApi&, const AdminRequest& request, AdminAnswer repl
   const std::string& name = request.names[1];
   if (request.names[0] != kTableNamespace || name.empty() || name.find('/') != std::string::npos)
     return reply(table_not_found(name));
-  const auto failure = [name, rights = request.rights](const ext::Response& response) {
-    return response.status == 404 ? table_not_found(name) : catalog_unavailable(response, rights);
+  const auto failure = [name, reader = TableReader(request)](const ext::Response& response) {
+    return response.status == 404 ? table_not_found(name) : catalog_unavailable(response, reader.rights);
   };
   const ConnectorsClient connectors(request);
   // The ACLs are checked first, so that a user without the right causes no request to the store.
-  connectors.get('/' + name + "/table-topics", [=, rights = request.rights](const ext::Response& described) {
+  connectors.get('/' + name + "/table-topics", [=, reader = TableReader(request)](const ext::Response& described) {
     if (described.status != 200) return reply(failure(described));
-    if (const auto topic = forbidden_topic(rights, parse_json(described.body).value_or({}).items("topics")))
+    if (const auto topic = forbidden_topic(reader, parse_json(described.body).value_or({}).items("topics")))
       return reply(table_denied(*topic));
     connectors.get('/' + name + "/table", [=](const ext::Response& loaded) {
-      reply(loaded.status == 200 ? loaded_table(loaded.body, rights) : failure(loaded));
+      reply(loaded.status == 200 ? loaded_table(loaded.body, reader) : failure(loaded));
     });
   });
 }

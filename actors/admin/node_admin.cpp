@@ -402,6 +402,7 @@ void NodeAdmin::gather_figures(std::function<void(const NodeFigures&)> done) {
   as_agent([&](AdminAgent* self) {
     gather_metrics({all_.begin(), all_.end()}, services_.loop, self->guard([this, done](NodeFigures node) {
       node.pushed = services_.telemetry->figures(services_.loop.now_ms());
+      node.pools = pool_levels(services_, node.counted());
       node.started_s = static_cast<std::uint64_t>(started_.value / 1000);
       services_.amqp.for_each([&](amqp::VhostView& vhost) {
         const amqp::QueuePlace* bridge = vhost.find_queue(amqp::bridge_queue);

@@ -9,6 +9,7 @@
 #include "actors/admin/routes.hpp"
 #include "config/suggest.hpp"
 #include "model/names.hpp"
+#include "model/reserved_topics.hpp"
 #include "model/tenant.hpp"
 
 namespace braid {
@@ -97,8 +98,10 @@ void create_topic(AdminApi& api, const AdminRequest& request, AdminAnswer reply)
   auto wanted = read_new_topic(*request.body);
   if (!wanted) return reply(bad_request(wanted.error()));
   for (const auto& [key, value] : wanted->config)
-    if (request.caller && !request.caller->allow_topic_setting(wanted->name, key, value))
-      return reply(error_response(403, "denied", "no ACL allows writing to the topic " + wanted->name + "-dlq"));
+    if (const std::string why = request.caller ? request.caller->check_topic_setting(wanted->name, key, value) : "";
+        !why.empty())
+      return reply(
+          error_response(key == kMirrorSetting ? 400 : 403, key == kMirrorSetting ? "invalid_setting" : "denied", why));
   if (request.caller) wanted->owner = request.caller->owner_key();
   const std::string said = std::exchange(wanted->name, whole_name(request.rights.principal().tenant, wanted->name));
   api.create_topic(*wanted, [reply = std::move(reply), said](Result<TopicInfo, AdminError> created) {

@@ -64,6 +64,8 @@ struct LoopMetrics {
 
   std::uint64_t stream_appended = 0, stream_delivered = 0;  ///< These count messages.
   std::uint64_t streams_indexed = 0, stream_index_bytes = 0;
+  std::uint64_t reader_gap_records = 0, dead_letters = 0, dead_letters_lost = 0;
+  std::uint64_t state_shards = 0, shard_state_bytes = 0;  ///< These are the shards of extensions.
   std::uint64_t mqtt_replays = 0, mcp_tool_calls = 0;
 
   std::uint64_t kafka_connections = 0;

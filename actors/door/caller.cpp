@@ -8,6 +8,7 @@
 #include "actors/hooks/hooks.hpp"
 #include "config/secrets.hpp"
 #include "config/topic_settings.hpp"
+#include "model/reserved_topics.hpp"
 #include "model/usage/ledger.hpp"
 #include "persistence/catalog/commands.hpp"
 
@@ -294,7 +295,7 @@ AuditEvent Caller::as_event() const {
 }
 
 bool Caller::note(Verb verb, const Resource& resource, const security::Decision& decision) {
-  if (!limited_ || (decision && !is_change(verb, resource.kind))) return decision.allowed;
+  if (!limited_ || !is_audited_ || (decision && !is_change(verb, resource.kind))) return decision.allowed;
   if (!decision) {
     ++loop_services().metrics.access_denied;
     if (const std::int64_t now_ms = loop_services().loop.now_ms(); now_ms - limited_->refusals_since_ms >= 1000) {
@@ -343,10 +344,16 @@ void Caller::note_denial(std::string what, std::string why) {
   door_.audit().note({principal().name, address().text(), protocol_, "denied", std::move(what), std::move(why)});
 }
 
-bool Caller::allow_topic_setting(std::string_view topic, std::string_view key, std::string_view value) {
-  if (unlimited_ || key != "schema.validation.action") return true;
-  if (const auto action = normalize_topic_config(key, value); !action || *action != "dead-letter") return true;
-  return allow(Verb::write, {Kind::topic, std::string(topic) + "-dlq"});
+std::string Caller::check_topic_setting(std::string_view topic, std::string_view key, std::string_view value,
+                                        std::string_view mirror) {
+  // The topics of a mirror that was deleted have no other way to become writable while its source is down.
+  const bool may_open = value.empty() && may(Verb::alter, kCluster);
+  if (key == kMirrorSetting && value != mirror && protocol_ != kMirrorsExtension && !may_open)
+    return "only a mirror sets mirror.name, and only an administrator removes it; see `braid mirror promote`";
+  if (unlimited_ || key != "schema.validation.action") return {};
+  if (const auto action = normalize_topic_config(key, value); !action || *action != "dead-letter") return {};
+  const std::string dead_letters = std::string(topic).append(kDeadLetterSuffix);
+  return allow(Verb::write, {Kind::topic, dead_letters}) ? "" : "no ACL allows writing to the topic " + dead_letters;
 }
 
 bool Caller::respects_session_owners() const {

@@ -58,6 +58,8 @@ class Caller {
   bool enter_unnamed();
   /// For a connection that the broker has made to itself.
   void enter_as_broker() { unlimited_ = true; }
+  /// For a trace: from now on its refusals are neither counted nor audited.
+  void stop_auditing() { is_audited_ = false; }
   /// For a request whose sender another node has authenticated: as `proved`, or else without limits. Returns false if
   /// this node's users and settings do not allow that.
   bool enter_as_vouched(const std::optional<security::Principal>& proved, const security::AddressRange& from);
@@ -138,9 +140,11 @@ class Caller {
   void note_quota_change(const QuotaChange& change);
   /// Audits a refusal that no ACL has decided.
   void note_denial(std::string what, std::string why);
-  /// For a setting of a topic that it creates or alters. Whoever sends dead letters to a topic must be allowed to write
-  /// there, since they are not checked later.
-  bool allow_topic_setting(std::string_view topic, std::string_view key, std::string_view value);
+  /// Returns why it may not give a topic that setting, or an empty text. `mirror` is the topic's present mirror, which
+  /// only a mirror may change. Whoever sends dead letters to a topic must be allowed to write there, since they are not
+  /// checked later.
+  std::string check_topic_setting(std::string_view topic, std::string_view key, std::string_view value,
+                                  std::string_view mirror = {});
   /// Null unless it may describe the cluster, or administers a tenant where that is enough.
   security::AccountsRef read_accounts(bool admits_tenant_administrator = false);
   /// False, and `done` is not called, unless it may alter the cluster, or administers a tenant where that is enough.
@@ -200,7 +204,7 @@ class Caller {
   void tell_hooks(ext::Event::Kind kind, std::string_view name = {}, std::optional<std::uint8_t> qos = {},
                   std::shared_ptr<const void> order = {}) const;
   std::unique_ptr<Announced> announced_;  ///< null without extensions
-  bool unlimited_ = false;
+  bool unlimited_ = false, is_audited_ = true;
 };
 
 }  // namespace braid

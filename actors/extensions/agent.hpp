@@ -13,6 +13,7 @@
 #include "actors/access/services.hpp"
 #include "actors/extensions/shared_member.hpp"
 #include "actors/hooks/hooks.hpp"
+#include "actors/log/partition/follower.hpp"
 #include "actors/routing/offer.hpp"
 #include "runtime/connection_actor.hpp"
 
@@ -168,7 +169,7 @@ class ExtensionAgent : public ConnectionActor<AgentActor::base> {
   /// False when its client is so far behind that it is about to be closed.
   bool deliver(const Delivery& delivery);
   void hand_out(const Delivery& delivery, const HookedMessage& message);
-  void have_read(Reading reading, const BatchesRead& read);
+  void have_read(Reading reading, PlainRead read);
   void wake(PartitionId partition);
   void cancel_fetch(std::uint64_t number);
 

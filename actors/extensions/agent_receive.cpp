@@ -2,7 +2,6 @@
 //
 // What an extension, or a client of its protocol, gets: by subscriptions, and from logs.
 #include "actors/access/hooked_forms.hpp"
-#include "actors/core/inflation.hpp"
 #include "actors/core/work_elsewhere.hpp"
 #include "actors/door/caller_view.hpp"
 #include "actors/extensions/agent.hpp"
@@ -14,57 +13,34 @@ namespace {
 
 constexpr std::uint32_t kReadBytes = 128u << 10, kMostFetchBytes = 1u << 20;
 /// No further batch of a read is opened behind so many.
-constexpr std::size_t kEnoughRecords = 2000, kEnoughFetchedRecords = 10'000, kEnoughInflatedBytes = 1u << 20;
+constexpr std::size_t kEnoughRecords = 2000, kEnoughFetchedRecords = 10'000;
 constexpr std::int64_t kLookAgainMs = 100;
 constexpr std::uint64_t kMostIdentifier = 0x0FFF'FFFF;
 constexpr std::size_t kSubscriptionBytes = 512;
 /// Of one message for a connection, each of whose subscriptions gets its own.
 constexpr std::size_t kMostCopies = 16;
 
-void add_records(BatchWalker& walker, Offset from, const ext::Record& like, ExtensionAgent::RecordsRead& into) {
-  for (RecordView record; walker.next(record);) {
-    if (record.offset < from) continue;
-    ext::Record& seen = into.records.emplace_back(like);
-    if (record.key) seen.key = *record.key;
-    if (record.value) seen.value = *record.value;
-    seen.time_ms = record.timestamp.value;
-    seen.offset = record.offset.value;
-    for (HeaderView each; record.headers.next(each);) seen.headers.push_back({each.key, each.value.value_or("")});
-  }
-}
-
-/// For another thread. A fetch ends before a batch that inflates to too much: its position would pass sound records.
-void decode_read(const BatchesRead& read, std::string_view topic, std::int32_t partition, std::size_t most_bytes,
-                 bool is_fetch, ExtensionAgent::RecordsRead& into) {
-  const std::size_t enough_records = is_fetch ? kEnoughFetchedRecords : kEnoughRecords;
-  const Offset asked = into.next;
+/// Any thread may run it.
+void decode_read(const PlainRead& read, std::string_view topic, std::int32_t partition, std::size_t enough_records,
+                 ExtensionAgent::RecordsRead& into) {
   const ext::Record like{into.memory.emplace_back(Bytes::copy(topic)).view(), {}, {}, {}, -1, partition};
-  for (const Bytes& some : read.batches)
-    for (BatchSequence batches(some); batches.next();) {
-      if (into.records.size() >= enough_records || into.bytes >= kEnoughInflatedBytes) return;
-      const BatchHeader& header = batches.header();
-      const Offset from = std::exchange(into.next, std::max(into.next, header.next_offset()));
-      into.epoch = header.partition_leader_epoch;
-      if (header.is_control() || is_aborted(read.aborted, header)) continue;
-      const auto records = batch_records(batches.batch(), header, most_bytes);
-      if (!records && is_fetch && records.error() == BatchError::inflates_too_large) {
-        into.next = from;
-        if (from == asked)
-          into.status = {
-              ext::Status::Code::invalid,
-              fmt::format("offsets {} to {} of partition {} inflate to over {} bytes: raise max.message.bytes",
-                          header.base_offset.value, header.next_offset().value - 1, partition, most_bytes)};
-        return;
-      }
-      if (!records) {
-        BRAID_LOG_LIMITED(warning, "extension", {{"topic", topic}}, "skipping the batch at offset {}: {}",
-                          header.base_offset.value, to_string(records.error()));
-        continue;
-      }
-      into.bytes += into.memory.emplace_back(*records).size();
-      BatchWalker walker(header, *records);
-      add_records(walker, from, like, into);
+  for (const PlainBatch& batch : read.batches) {
+    if (into.records.size() >= enough_records) return;
+    into.next = batch.header.next_offset();
+    into.epoch = batch.header.partition_leader_epoch;
+    into.bytes += into.memory.emplace_back(batch.records).size();
+    BatchWalker walker = batch.walk();
+    for (RecordView record; walker.next(record);) {
+      ext::Record& seen = into.records.emplace_back(like);
+      if (record.key) seen.key = *record.key;
+      if (record.value) seen.value = *record.value;
+      seen.time_ms = record.timestamp.value;
+      seen.offset = record.offset.value;
+      for (HeaderView each; record.headers.next(each);) seen.headers.push_back({each.key, each.value.value_or("")});
     }
+  }
+  into.next = read.next;
+  into.epoch = read.epoch;
 }
 
 }  // namespace
@@ -193,7 +169,7 @@ void ExtensionAgent::unsubscribe(std::uint64_t number) {
 bool ExtensionAgent::deliver(const Delivery& delivery) {
   const Publication& publication = *delivery.publication;
   std::string_view said = publication.topic.view();
-  if (!mqtt_->receive(said)) return true;
+  if (!mqtt_->receive(said, publication)) return true;
   if (has_stream() && unsent_bytes() > services.settings.limits.max_send_buffer_bytes) return false;
   const CallerView client(caller_);
   HookedMessage message(client, hooked_mqtt(delivery, said));
@@ -245,7 +221,7 @@ void ExtensionAgent::read_topic(std::string topic, std::int32_t partition, Offse
       fail({ext::Status::Code::denied, "the client is not authenticated, or delivery hooks are active"});
     });
   when_readable([=, this] {
-    const kafka::OpenTopic open = kafka_->open_topic(Verb::read, topic);
+    const kafka::OpenTopic open = kafka_->open_records(Verb::replay, topic);
     open.partition(partition) ? read_on({open.ref(), topic, partition, from, true, then})
                               : fail(status_from(open, topic));
   });
@@ -260,7 +236,7 @@ std::uint64_t ExtensionAgent::start_fetch(std::string topic, std::int32_t partit
   };
   const auto bytes = static_cast<std::uint32_t>(std::clamp<std::size_t>(most_bytes, 1, kMostFetchBytes));
   when_readable([=, this] {
-    const kafka::OpenTopic open = kafka_->open_topic(Verb::read, topic);
+    const kafka::OpenTopic open = kafka_->open_records(Verb::replay, topic);
     const auto found = open.partition(partition);
     if (!found) return once(std::make_shared<RecordsRead>(RecordsRead{status_from(open, topic), {}, from}));
     if (fetches_.contains(number)) fetches_[number] = found->id;
@@ -281,10 +257,18 @@ void ExtensionAgent::read_on(const Reading& reading) {
   const ReadBatches request{.from = reading.from,
                             .max_bytes = reading.fetch != 0 ? reading.most_bytes : kReadBytes,
                             .park = reading.waits ? WakeTarget(this) : WakeTarget(),
-                            .token = partition.value,
-                            .committed_only = true};
-  services.partitions.request(this, partition, request, [this, partition, reading](const BatchesRead& read) {
-    read.parked ? parked_[partition].push_back(reading) : have_read(reading, read);
+                            .token = partition.value};
+  // A fetch's position would pass sound records. A reader at offset 0 has no position yet.
+  const FollowTerms terms{.grant = kafka_ ? kafka_->grant(Verb::replay, *reading.topic) : Grant::nothing(),
+                          .reports_gaps = reading.from.value != 0,
+                          .stops_at_oversize = reading.fetch != 0};
+  if (!terms.grant)
+    return soon([reading] {
+      const ext::Status denied{ext::Status::Code::denied, "no ACL allows reading the topic any more"};
+      reading.then(std::make_shared<RecordsRead>(RecordsRead{denied, {}, reading.from}));
+    });
+  follow_partition(*this, services, partition, request, terms, [this, partition, reading](PlainRead read) {
+    read.is_parked ? parked_[partition].push_back(reading) : have_read(reading, std::move(read));
   });
 }
 
@@ -293,35 +277,32 @@ void ExtensionAgent::wake(PartitionId partition) {
     for (const Reading& each : woken.mapped()) read_on(each);
 }
 
-void ExtensionAgent::have_read(Reading reading, const BatchesRead& read) {
+void ExtensionAgent::have_read(Reading reading, PlainRead read) {
+  const bool is_fetch = reading.fetch != 0;
   // Who keeps a position hears at once that the log has it no more, at either end: a record may never follow.
-  if (read.error == Errc::offset_out_of_range && reading.fetch != 0 &&
-      (reading.from < read.log_start || reading.from > read.high_watermark))
+  if (read.error == Errc::offset_out_of_range && is_fetch && (read.gap != 0 || reading.from > read.high_watermark))
     return reading.then(
         std::make_shared<RecordsRead>(RecordsRead{{}, {}, read.log_start, {}, 0, read.log_start, read.last_stable}));
-  if (read.error == Errc::offset_out_of_range && reading.from < read.log_start) {
-    reading.from = read.log_start;
-    return read_on(reading);
-  }
-  if (read.error == Errc::damaged) {  // which the node's health reports
-    reading.from = read.readable_from;
-    return read_on(reading);
-  }
   const auto result = std::make_shared<RecordsRead>(RecordsRead{status_from(read.error), {}, reading.from});
-  if (read.error != Errc::none) return reading.then(result);
+  if (read.error == Errc::batch_too_large && is_fetch) {
+    result->status = {ext::Status::Code::invalid,
+                      fmt::format("offsets {} to {} of partition {} inflate to too much: raise max.message.bytes",
+                                  reading.from.value, read.next.value - 1, reading.partition)};
+  } else if (read.gap != 0) {
+    reading.from = read.next;
+    return read_on(reading);
+  }
   result->first = read.log_start;
   result->end = read.last_stable;
-  if (read.batches.empty()) {
+  if (read.error != Errc::none) return reading.then(result);
+  if (read.is_at_end) {
     if (!reading.waits && read.last_stable == read.high_watermark) return reading.then(result);
     return void(start_timer(kLookAgainMs, [this, reading] { read_on(reading); }));
   }
-  const TopicRef of_now = services.directory.find(reading.topic->id);  // its limit may have been raised meanwhile
-  const std::size_t most = max_inflated_bytes((of_now ? of_now : reading.topic)->settings, services.budget);
-  const bool is_fetch = reading.fetch != 0;
   work_elsewhere(
       this,
-      [=, said = reading.said, partition = reading.partition] {
-        decode_read(read, said, partition, most, is_fetch, *result);
+      [result, is_fetch, read = std::move(read), said = reading.said, partition = reading.partition] {
+        decode_read(read, said, partition, is_fetch ? kEnoughFetchedRecords : kEnoughRecords, *result);
       },
       [this, reading, result]() mutable {
         reading.from = result->next;

@@ -146,6 +146,7 @@ ext::Status ExtensionAgent::publish_now(const Sending& sending) {
     return {ext::Status::Code::invalid, "the message has too many headers"};
   const Acknowledger::Receipt receipt = acknowledger_.open(PacketId(1), publish.qos);
   unacknowledged_.push_back(sending.then);
+  if (!has_stream() && mqtt_->tenant().empty()) mqtt_->speak_for_tenant_of(message.topic);
   mqtt_->publish(message.topic, publish, acknowledger_, receipt, loop().wall_clock(), {});
   acknowledger_.close(receipt);
   return {};

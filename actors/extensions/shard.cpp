@@ -3,6 +3,7 @@
 
 #include "actors/extensions/output_tap.hpp"
 #include "actors/log/partition/batch_check.hpp"
+#include "actors/log/pools.hpp"
 #include "actors/registry/topic_schemas.hpp"
 #include "config/units.hpp"
 #include "model/internal_topics.hpp"
@@ -98,8 +99,10 @@ class ShardState::Draft final : public BatchTransaction {
       if (const auto was = shard_.values_.find(key.substr(1)); was != shard_.values_.end())
         bytes -= kStateEntryBytes + key.size() + was->second.size();
     }
-    if (bytes > shard_.memory_.bytes() && bytes > shard_.it_.services.budget.limit_bytes() / 16)
+    if (bytes > shard_.memory_.bytes() && bytes > pool_size(shard_.it_.services, SharedPool::actor_state_bytes)) {
       status = {ext::Status::Code::unavailable, "the state of a shard may have a sixteenth of limits.memory_budget"};
+      report_full_pool(shard_.it_.services, SharedPool::actor_state_bytes);
+    }
     for (auto& [id, part] : parts_) close(part);
   }
 
@@ -163,7 +166,14 @@ ShardState::ShardState(ExtensionInstance& instance)
       topic_(it_.services.directory.find(state_topic_of(it_.extension))),
       partition_(static_cast<std::int32_t>(it_.place_.index)),
       producer_{fmt::format("{}.{}", topic_->name, partition_), {}, true},
-      memory_(it_.services.budget, true) {}
+      memory_(it_.services.budget, true) {
+  ++it_.services.metrics.state_shards;
+}
+
+ShardState::~ShardState() {
+  --it_.services.metrics.state_shards;
+  it_.services.metrics.shard_state_bytes -= memory_.bytes();
+}
 
 void ShardState::give_up(std::string_view why) {
   if (std::exchange(has_given_up_, true)) return;
@@ -219,7 +229,9 @@ void ShardState::apply(std::string_view key, std::optional<std::string_view> val
   } else if (value) {
     table.emplace(key.substr(1), *value);
   }
-  memory_.set(bytes + (value ? kStateEntryBytes + key.size() + value->size() : 0));
+  if (value) bytes += kStateEntryBytes + key.size() + value->size();
+  it_.services.metrics.shard_state_bytes += bytes - memory_.bytes();
+  memory_.set(bytes);
 }
 
 std::string ShardState::position_key(std::string_view topic, std::int32_t partition) const {

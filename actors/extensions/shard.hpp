@@ -33,6 +33,7 @@ class BatchTransaction : public ext::Transaction {
 class ShardState {
  public:
   explicit ShardState(ExtensionInstance& instance);
+  ~ShardState();
 
   /// Ends what an earlier instance has left open, and reads what is committed.
   void recover(std::function<void()> done);

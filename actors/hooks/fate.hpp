@@ -11,6 +11,13 @@ class Gate;
 class HeldAnswer;
 class HookedMessage;
 
+/// What the sender of a message can be told.
+enum class Feedback : std::uint8_t {
+  refusals,
+  failures,  ///< It only sends a message again that is not acknowledged, as an MQTT 3 client does.
+  none,
+};
+
 /// What has become of a message at a gate.
 enum class Fate : std::uint8_t {
   passed,

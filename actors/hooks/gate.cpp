@@ -79,10 +79,10 @@ Gate::Gate(LoopServices& services, Way way, Enter enter)
 
 bool Gate::judge(HookedMessage& message) {
   message.gate_ = this;
-  if (way_ == Way::from_extension) message.next_rank_ = std::max(message.next_rank_, Hooks::kRankOfOwnCheck);
+  if (way_ == Way::from_extension || way_ == Way::trial)
+    message.next_rank_ = std::max(message.next_rank_, Hooks::kRankOfOwnCheck);
   if (message.parts_.has_more_keys && !message.changes_ && !message.find_more_keys()) [[unlikely]] {
-    message.set_reason("the message has more routing keys than hooks look at");
-    message.fate_ = Fate::refused;
+    refuse(message, "the message has more routing keys than hooks look at");
     return true;
   }
   for (const auto& hook : way_ == Way::out ? hooks_.before_delivery_ : hooks_.before_store_)
@@ -141,12 +141,33 @@ inline bool Gate::take_verdict(HookedMessage& message, Extension& of, std::optio
     message.fate_ = verdict ? Fate::dropped : Fate::kept;
   else
     message.fate_ = verdict == ext::Verdict::drop ? Fate::dropped : Fate::refused;
+  if (way_ == Way::trial) return false;
   ++(message.fate_ == Fate::refused ? of.refused : of.dropped);
+  if (message.fate_ == Fate::refused) settle_refusal(message);
   // Its batch may not be stored without it: when that came again it would be taken for a duplicate.
   if (message.fate_ == Fate::dropped && message.parts_.named == HookedMessage::Named::by_topic && has_new_holds_ &&
       (!failure_ || (!holds_.empty() && !holds_.back().status.value_or(ext::Status{}))))
     message.fate_ = Fate::kept;
   return false;
+}
+
+/// A refused message whose sender will neither learn of that nor send it again must not vanish.
+void Gate::settle_refusal(HookedMessage& message) {
+  const Feedback feedback = message.parts_.feedback;
+  if (feedback == Feedback::refusals || (feedback == Feedback::failures && message.has_failed_) || !hooks_.keep_refused)
+    return;
+  message.fate_ = Fate::dropped;
+  message.changes().is_dead_letter = true;
+  hooks_.keep_refused(message, message.hold());
+}
+
+Fate Gate::refuse(HookedMessage& message, std::string reason) {
+  message.gate_ = this;
+  message.is_inbound_ = true;
+  message.set_reason(std::move(reason));
+  message.fate_ = Fate::refused;
+  settle_refusal(message);
+  return message.fate_;
 }
 
 // -- the line ---------------------------------------------------------------------------------------------------------

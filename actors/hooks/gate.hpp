@@ -56,6 +56,7 @@ class Gate : public std::enable_shared_from_this<Gate> {
     in,
     out,
     from_extension,  ///< in, past the broker's own check only
+    trial,           ///< The same, for a message that is only traced.
   };
   using Work = std::function<void()>;
   /// Runs the work in the owner's context, and then finishes the owner's turn; does nothing when that has ended.
@@ -74,6 +75,8 @@ class Gate : public std::enable_shared_from_this<Gate> {
   Fate ask(HookedMessage& message, Mark mark = {}) {
     return !answered_ && judge_at_once(message) ? message.fate_ : ask_slowly(message, mark);
   }
+  /// Refuses a message that has passed, for a reason that its entrance has found. Returns its new fate.
+  Fate refuse(HookedMessage& message, std::string reason);
   /// In the place of the one before.
   void when_free(Work work) { when_free_ = std::move(work); }
   bool is_waiting() const { return !line_.empty(); }
@@ -100,6 +103,7 @@ class Gate : public std::enable_shared_from_this<Gate> {
   bool judge(HookedMessage& message);
   /// Of the hook at the message's rank; nothing: it has failed. False: the message has its fate.
   bool take_verdict(HookedMessage& message, Extension& of, std::optional<ext::Verdict> verdict);
+  void settle_refusal(HookedMessage& message);
   /// Returns true if the message is to wait until the extension runs again.
   bool await_restart(HookedMessage& message, Extension& of);
   Fate ask_slowly(HookedMessage& message, Mark mark);

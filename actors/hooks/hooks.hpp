@@ -28,6 +28,11 @@ class Hooks {
   // From the node, before the loop runs.
   void set_extensions(ExtensionList extensions);
   std::function<Destinations(const HookedMessage&)> find_destinations;
+  std::function<std::string(const HookedMessage&)> find_name = [](const HookedMessage& it) {
+    return std::string(it.topic());
+  };
+  /// Stores a refused message as a dead letter. `done` gets an error only if the message should be sent again.
+  std::function<void(const HookedMessage&, ext::Done done)> keep_refused;
   std::function<void()> store_hooks_changed = [] {};
   /// Restarts an extension on all loops, with its code loaded again if `reloads`. `done` runs on any thread, and gets
   /// the reason if the extension does not run as it was asked to.

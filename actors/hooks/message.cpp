@@ -79,6 +79,19 @@ std::string_view HookedMessage::changed_topic() const {
   return changes_->topic ? *changes_->topic : parts_.topic;
 }
 
+std::string_view HookedMessage::name_of_record() const {
+  if (!gate_) return topic();
+  std::string name = gate_->hooks().find_name(*this);
+  if (name == key()) return key();
+  if (name == topic()) return topic();
+  if (!name_ || *name_ != name) name_ = std::make_unique<std::string>(std::move(name));
+  return *name_;
+}
+
+bool HookedMessage::is_trial() const {
+  return gate_ && gate_->way_ == Gate::Way::trial;
+}
+
 bool HookedMessage::find_more_keys() {
   const amqp::Table table = decoded_or_none(parts_.headers.encoded).headers;
   std::vector<std::string>& keys = changes().more_keys;

@@ -50,6 +50,7 @@ class HookedMessage final : public ext::BuiltInMessage {
     std::uint8_t qos = 1;
     bool is_retained = false, is_will = false;
     bool has_more_keys = false;  ///< on its way in, with CC or BCC
+    Feedback feedback = Feedback::refusals;
   };
   HookedMessage(const ext::Client& client, const Parts& parts) : client_(client), parts_(parts) {}
   /// Makes them in place. To copy what was just written stalls the CPU for longer than all else of a hook takes.
@@ -75,6 +76,7 @@ class HookedMessage final : public ext::BuiltInMessage {
   std::vector<std::string> queues() const override { return destinations().queues; }
   void set_reason(std::string text) override;
   ext::Done hold() override;
+  std::string_view name() const override { return parts_.named == Named::by_mqtt ? topic() : name_of_record(); }
   void note_failure() override { has_failed_ = true; }
 
   /// As it came.
@@ -86,6 +88,10 @@ class HookedMessage final : public ext::BuiltInMessage {
   Fate fate() const { return fate_; }
   /// It is refused because a hook could not judge it.
   bool has_failed() const { return has_failed_; }
+  /// It was refused, and is kept as a dead letter because its sender cannot be told. Its fate is `dropped`.
+  bool is_dead_letter() const { return changes_ && changes_->is_dead_letter; }
+  /// It is only traced, so judging it must have no effect.
+  bool is_trial() const;
   /// Of a refusal: short, and text that any protocol can carry.
   std::string_view reason() const;
   /// It has waited, and what its session showed of it is gone.
@@ -112,10 +118,12 @@ class HookedMessage final : public ext::BuiltInMessage {
     std::string reason;
     std::vector<std::string> more_keys;  ///< CC and BCC
     std::size_t shown_key = 0;           ///< 0: the routing key
+    bool is_dead_letter = false;
   };
   Changes& changes() { return *(changes_ ? changes_ : changes_ = std::make_unique<Changes>()); }
   bool is_replaced(std::string_view name) const { return changes_ && changes_->headers.contains(name); }
   std::string_view changed_topic() const;
+  std::string_view name_of_record() const;
   /// False: they are too many.
   bool find_more_keys();
   /// False behind the last, when it shows the routing key again.
@@ -125,6 +133,7 @@ class HookedMessage final : public ext::BuiltInMessage {
   const Parts parts_;
   std::unique_ptr<Changes> changes_;
   mutable std::optional<std::vector<ext::Header>> headers_;
+  mutable std::unique_ptr<std::string> name_;      ///< It is set if the name is neither the key nor the topic.
   Gate* gate_ = nullptr;                           ///< while it is there
   std::shared_ptr<class WaitingMessage> waiting_;  ///< what the hook that has it has postponed
   std::uint64_t next_rank_ = 0;                    ///< hooks before that have let it pass

@@ -71,7 +71,11 @@ Next HookedProduce::judge_record() {
     if (!is_asking_ && !batch_->next()) return close();
     if (batch_->record().header_count > HookedBatch::kMostHeaders)
       return refuse(ErrorCode::invalid_record, "the record has more headers than an extension looks at"), Next{};
-    HookedMessage message = batch_->show(client_, name_, is_answered_);
+    HookedMessage message(client_, [this] {
+      HookedMessage::Parts parts = batch_->parts(name_, is_answered_);
+      parts.feedback = is_answered_ ? Feedback::refusals : Feedback::none;
+      return parts;
+    });
     const Fate fate = producer_.gate->ask(message);
     if ((is_asking_ = fate == Fate::open)) return {.waits_at = producer_.gate.get()};
     if (fate == Fate::refused) return refuse(ErrorCode::invalid_record, reason_ = message.reason()), Next{};

@@ -78,8 +78,8 @@ void Backlog::measure(PinnedBase& self, kafka::Access& access) {
   std::size_t asked = 0;
   for (const Flow& flow : flows_) {
     // The sender's own check audits a denial, and this one would repeat that every second.
-    if (!access.may(Verb::read, {Kind::topic, flow.source})) continue;
-    const kafka::OpenTopic topic = access.open_topic(Verb::read, flow.source);
+    if (!access.grant(Verb::replay, flow.source)) continue;
+    const kafka::OpenTopic topic = access.open_records(Verb::replay, flow.source);
     const TopicProgress& progress = follow(flow.source, topic);
     for (std::int32_t i = 0; topic && i < std::ssize(topic->partitions) && asked < kMaxStreams; ++i) {
       if (progress.partitions[static_cast<std::size_t>(i)].is_caught_up) continue;

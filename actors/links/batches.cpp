@@ -11,24 +11,17 @@
 #include "model/crc32c.hpp"
 #include "model/murmur2.hpp"
 #include "model/recompression.hpp"
-#include "model/transaction_marker.hpp"
 
 namespace braid::links {
 namespace {
 
 /// A header takes 2 bytes in a record and 40 when it is decoded.
 constexpr std::int32_t kMaxHeaders = 100'000;
-/// A cut ends after this much, even if it has skipped all of it.
-constexpr std::size_t kEnoughInflatedBytes = 4 << 20;
+/// Batches that links wrote in version 0.1.0 do not say so. Their `braid.via` is known by lacking this last character.
+constexpr char kEndOfVia = '.';
 
 std::string via_token(const TopicId& topic) {
   return fmt::format("{:016x}", load_big<std::uint64_t>(topic.bytes.data()));
-}
-
-bool has_been_in(HeaderReader headers, std::string_view token) {
-  for (HeaderView each; headers.next(each);)
-    if (each.key == kViaHeader && each.value && each.value->find(token) != std::string_view::npos) return true;
-  return false;
 }
 
 /// Removes all headers of that name, and returns the value of the last.
@@ -44,16 +37,11 @@ class BatchCutter {
  public:
   explicit BatchCutter(const CutTerms& terms) : terms_(terms), cut_{.next = terms.from} {}
 
-  Cut cut(const BatchesRead& read) {
-    bool has_room = true;
-    for (const Bytes& some : read.batches)
-      for (BatchSequence batches(some); has_room && batches.next();) {
-        const BatchHeader& header = batches.header();
-        if (header.next_offset().value <= cut_.next) continue;
-        const bool is_visible = !header.is_control() && !is_aborted(read.aborted, header);
-        has_room = !is_visible || take_records(batches.batch(), header);
-        if (has_room) move_to(header.next_offset().value, header);
-      }
+  Cut cut(const PlainRead& read) {
+    if (std::ranges::all_of(read.batches, [this](const PlainBatch& each) { return take_records(each); })) {
+      cut_.next = read.next.value;
+      cut_.epoch = read.epoch.value;
+    }
     if (!builder_.empty()) cut_.records = builder_.finish();
     return std::move(cut_);
   }
@@ -65,39 +53,36 @@ class BatchCutter {
   }
 
   /// Returns false if the cut ends before the end of this batch.
-  bool take_records(const Bytes& batch, const BatchHeader& header) {
-    if (inflated_bytes_ >= kEnoughInflatedBytes || cut_.marks.size() >= kMaxMarks / 2) return false;
-    const auto records = batch_records(batch, header, terms_.max_inflated_bytes);
-    if (!records && records.error() == BatchError::inflates_too_large) {
-      if (cut_.next == terms_.from)
-        cut_.error =
-            fmt::format("the batch at offset {} inflates to over {} bytes; raise the source's max.message.bytes",
-                        header.base_offset.value, terms_.max_inflated_bytes);
-      return false;
-    }
-    const Bytes inflated = records.value_or(Bytes());
-    inflated_bytes_ += inflated.size();
-    BatchWalker walker(header, inflated);
+  bool take_records(const PlainBatch& batch) {
+    if (cut_.marks.size() >= kMaxMarks / 2) return false;
+    const BatchHeader& header = batch.header;
+    BatchWalker walker = batch.walk();
     std::optional<RecordView> last;
     bool is_full = false;
-    for (RecordView record; !is_full && walker.next(record);) {
-      if (record.offset.value < cut_.next) continue;
-      is_full = !take_record(record);
+    for (RecordView record; walker.next(record);) {
+      is_full = !take_record(record, header.is_linked());
       if (is_full) break;
       if (cut_.marks.empty() || cut_.marks.back().epoch != header.partition_leader_epoch.value) mark(record, header);
       move_to(record.offset.value + 1, header);
       last = record;
     }
     if (last) mark(*last, header);
-    if (!is_full && (!records || walker.failed()))
-      cut_.unreadable += header.next_offset().value - std::max(cut_.next, header.base_offset.value);
-    return !is_full;
+    if (is_full) return false;
+    if (walker.failed()) cut_.unreadable += header.next_offset().value - std::max(cut_.next, header.base_offset.value);
+    move_to(header.next_offset().value, header);
+    return true;
   }
 
-  bool take_record(const RecordView& record) {
+  bool take_record(const RecordView& record, bool is_linked) {
     if (record.headers.left() > kMaxHeaders - 2) return ++cut_.unreadable, true;
-    if (has_been_in(record.headers, token_)) return true;
-    const std::vector<HeaderView> headers = read_headers(record.headers);
+    std::vector<HeaderView> headers = read_headers(record.headers);
+    const std::string_view via = take_header(headers, kViaHeader);
+    if (!via.empty() && (is_linked || !via.ends_with(kEndOfVia))) {
+      if (via.find(token_) != std::string_view::npos) return true;
+      headers.push_back({kViaHeader, via});
+    } else {
+      take_header(headers, kSiteHeader);
+    }
     std::size_t bytes = record.key.value_or("").size() + record.value.value_or("").size();
     for (const HeaderView& each : headers) bytes += each.key.size() + each.value.value_or("").size() + 2;
     if (!builder_.empty() && (builder_.bytes() + bytes > terms_.max_bytes || builder_.count() == kMaxBatchRecords))
@@ -118,7 +103,6 @@ class BatchCutter {
   const std::string token_ = via_token(terms_.target);
   Cut cut_;
   BatchBuilder builder_;
-  std::size_t inflated_bytes_ = 0;
 };
 
 }  // namespace
@@ -139,7 +123,7 @@ std::string site_path(std::string_view site, std::string_view earlier) {
   return earlier.empty() ? std::string(site) : fmt::format("{}/{}", site, earlier);
 }
 
-Cut cut_batch(const BatchesRead& read, const CutTerms& terms) {
+Cut cut_batch(const PlainRead& read, const CutTerms& terms) {
   return BatchCutter(terms).cut(read);
 }
 
@@ -166,7 +150,8 @@ Result<Bytes, BatchError> add_origin(const Bytes& received, const TopicId& sourc
     const std::string path = site.empty() ? "" : site_path(site, take_header(headers, kSiteHeader));
     if (!site.empty()) headers.push_back({kSiteHeader, path});
     std::string via(take_header(headers, kViaHeader));
-    via.append(via.empty() ? "" : ",").append(token);
+    if (via.ends_with(kEndOfVia)) via.pop_back();
+    via.append(via.empty() ? "" : ",").append(token).push_back(kEndOfVia);
     headers.push_back({kViaHeader, via});
     const Timestamp time(std::max<std::int64_t>(record.timestamp.value, -1));
     if (!builder.add(time, record.key, record.value, headers)) return Unexpected{BatchError::too_large};
@@ -208,6 +193,11 @@ Result<std::vector<PlacedBatch>, std::string> place_records(const Bytes& plain, 
   }
   for (auto& [partition, builder] : builders)
     if (!builder.empty()) placed.push_back({topic.id, partition, builder.finish(codec)});
+  for (PlacedBatch& each : placed) {
+    BatchHeader header = *peek_batch_header(each.batch.span());
+    header.attributes |= BatchHeader::kLinkedBit;
+    write_batch_header(each.batch.stamp(), header);
+  }
   return placed;
 }
 

@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "actors/log/partition/follower.hpp"
 #include "actors/log/partition/interface.hpp"
 #include "cluster/directory.hpp"
 #include "codecs/link/frames.hpp"
@@ -15,7 +16,8 @@ namespace braid::links {
 
 /// The site that a record came from. Subscribers of every protocol see this header.
 inline constexpr std::string_view kSiteHeader = "braid-site";
-/// The topics that a record has been in. Like all reserved headers, only Kafka clients see it.
+/// The topics that a record has been in. Like all reserved headers, only Kafka clients see it. It and the
+/// site count only in a batch that a link has written, since a client may copy them from another record.
 inline constexpr std::string_view kViaHeader = "braid.via";
 /// It marks a current value that was sent ahead of its turn.
 inline constexpr std::string_view kPreviewHeader = "braid-preview";
@@ -34,8 +36,7 @@ std::string site_path(std::string_view site, std::string_view earlier);
 struct CutTerms {
   std::int64_t from;
   std::size_t max_bytes;  ///< A single record may be larger.
-  std::size_t max_inflated_bytes;
-  TopicId target;  ///< Records that have been in this topic are skipped.
+  TopicId target;         ///< Records that have been in this topic are skipped.
 };
 
 struct Cut {
@@ -44,11 +45,10 @@ struct Cut {
   std::int32_t epoch = -1;
   std::int64_t unreadable = 0;  ///< The number of records that were skipped because they cannot be decoded.
   std::vector<Mark> marks = {};
-  std::string error = {};
 };
 
-/// Takes the next committed records out of what was read from a log.
-Cut cut_batch(const BatchesRead& read, const CutTerms& terms);
+/// Takes the next records out of what was read from a log.
+Cut cut_batch(const PlainRead& read, const CutTerms& terms);
 
 /// Returns the batch with zstd, unless that is larger. A batch without records becomes nothing.
 Bytes compress_batch(const Bytes& plain);

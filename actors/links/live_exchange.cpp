@@ -247,8 +247,9 @@ void LiveExchange::take(const Live& frame) {
       std::ranges::none_of(connection_.terms().live, matches))
     return connection_.end("protocol error: a live message is malformed, or is not within the link's patterns");
   if (std::string_view whole = frame.name; !access_.allow_publish(whole)) return;
-  HookedMessage message(client_, hooked_mqtt(frame.name, frame.payload.view(), properties->view(),
-                                             frame.is_at_least_once ? 1 : 0, false));
+  auto parts = hooked_mqtt(frame.name, frame.payload.view(), properties->view(), frame.is_at_least_once ? 1 : 0, false);
+  parts.feedback = Feedback::none;
+  HookedMessage message(client_, parts);
   if (!connection_.services.store_hooks) return publish(message);
   in_gate_->pass(message, [this](const HookedMessage& judged) {
     // Nobody waits for the answer that a hook may hold.

@@ -11,7 +11,7 @@
 #include "actors/links/send_window.hpp"
 #include "actors/links/subscribed_filters.hpp"
 #include "actors/routing/preview_flag.hpp"
-#include "actors/routing/record_name.hpp"
+#include "codecs/mqtt/topic.hpp"
 #include "model/names.hpp"
 #include "runtime/log.hpp"
 
@@ -103,7 +103,7 @@ void RecordReceiver::prepare_open(const Open& frame, bool may_create) {
   const auto& accepted = connection_.terms().accepted;
   const auto is_this = [&](const Flow& flow) { return flow.source == frame.source && flow.target == frame.target; };
   if (accepted && std::ranges::none_of(*accepted, is_this)) return refuse_current("the link does not pull this topic");
-  const kafka::OpenTopic topic = connection_.topics().open_topic(Verb::write, frame.target);
+  const kafka::OpenTopic topic = connection_.topics().open_records(Verb::write, frame.target);
   if (topic.is_denied()) return refuse_current(fmt::format("no ACL allows writing to the topic '{}'", frame.target));
   if (!topic && may_create)
     return create_topic(connection_, connection_.topics(), frame.target, frame.partitions, frame.is_compacted,
@@ -127,12 +127,11 @@ void RecordReceiver::prepare_batch(const Batch& frame) {
   const Stream* const stream = find(frame.stream);
   if (!stream) return finish_preparing();
   if (!stream->is_open) return connection_.end("protocol error: a batch has come before its stream's position");
-  const kafka::OpenTopic topic = connection_.topics().open_topic(Verb::write, stream->source.target);
+  const kafka::OpenTopic topic = connection_.topics().open_records(Verb::write, stream->source.target);
   if (!topic || topic->id != stream->target)
     return refuse_current(topic.is_denied()
                               ? fmt::format("no ACL allows writing to the topic '{}'", stream->source.target)
                               : "the target topic was deleted");
-  if (const auto excess = connection_.caller().check_disk()) return refuse_current(excess->text());
   if (frame.records.empty())
     return frame.is_preview ? finish_preparing(Prepared{frame.stream, {}, kBytesBesideFrame}) : prepare_entry({}, 0);
 
@@ -144,31 +143,27 @@ void RecordReceiver::prepare_batch(const Batch& frame) {
                      max_bytes = max_inflated_bytes(topic->settings, connection_.services.budget)] {
     *result = add_origin(records, source, site, max_bytes);
   };
-  connection_.compute(is_small, work, [this, result, target = topic.ref()] {
-    if (*result) return pass_hooks(target, **result);
+  connection_.compute(is_small, work, [this, result, topic] {
+    if (*result) return admit(topic, **result);
     if (result->error() == BatchError::inflates_too_large)
       return refuse_current("a record is too large when it is inflated; raise the target's max.message.bytes");
     connection_.end(fmt::format("protocol error: a record batch is malformed: {}", to_string(result->error())));
   });
 }
 
-void RecordReceiver::pass_hooks(const TopicRef& topic, const Bytes& plain) {
-  const Hooks* const hooks = connection_.services.store_hooks;
-  const bool is_hooked = hooks && hooks->looks_at(topic->name);
-  const std::uint32_t stream = current_batch().stream;
-  // Hooks must see each record once, and subscribers must get none that hooks have not seen.
-  if (current_batch().is_preview && is_hooked) return finish_preparing(Prepared{stream, {}, kBytesBesideFrame});
+void RecordReceiver::admit(const kafka::OpenTopic& topic, const Bytes& plain) {
+  // Hooks must see each record once, and subscribers must get none that has not been judged.
+  if (current_batch().is_preview && opens_batches(connection_.topics(), topic))
+    return finish_preparing(Prepared{current_batch().stream, {}, kBytesBesideFrame});
   if (current_batch().is_preview) return publish_preview(*topic, plain);
-  if (!is_hooked) return place(topic, {plain});
-  hooks_ = HookPass::begin(connection_, connection_.caller(), Gate::Way::in,
-                           std::string(connection_.topics().name_of(*topic)), plain,
-                           [this, topic](HookedRecords records) { place(topic, std::move(records)); });
+  hooks_ = braid::admit(connection_, connection_.topics(), topic, Feedback::none, plain,
+                        [this, target = topic.ref()](const HookedRecords& records) { place(target, records); });
 }
 
-void RecordReceiver::place(const TopicRef& topic, HookedRecords records) {
+void RecordReceiver::place(const TopicRef& topic, const HookedRecords& records) {
   const Stream* const stream = find(current_batch().stream);
   if (!stream) return finish_preparing();
-  if (records.must_retry) return refuse_current("a hook cannot check a record now");
+  if (records.must_retry) return refuse_current(records.reason);
   struct Part {
     TopicRef topic;
     Bytes records;
@@ -176,20 +171,14 @@ void RecordReceiver::place(const TopicRef& topic, HookedRecords records) {
   };
   std::vector<Part> parts{{topic, records.records, {stream->source.partition, stream->source.partitions}}};
   std::size_t bytes = records.records.size();
-  for (const auto& [name, routed] : records.routed) {
-    const kafka::OpenTopic other = connection_.topics().open_topic(Verb::write, name);
+  for (const auto& [target, routed] : records.routed) {
     bytes += routed.size();
-    if (other && !other->internal) {
-      parts.push_back({other.ref(), routed, {stream->source.partition, 0}});
-    } else {
-      records.refused += read_batch_header(routed)->record_count;
-      records.reason = "a hook routed it to a topic that does not accept it";
-    }
+    parts.push_back({target, routed, {stream->source.partition, 0}});
   }
-  if (records.refused != 0)
+  const std::int64_t rejected = records.denied + records.refused + records.dead_letters;
+  if (rejected != 0)
     BRAID_LOG_LIMITED(warning, "link", {{"link", connection_.terms().name}, {"topic", topic->name}},
-                      "{} records are rejected: {}", records.refused, records.reason);
-
+                      "{} records are rejected: {}", rejected, records.reason);
   const auto result = std::make_shared<Result<std::vector<PlacedBatch>, std::string>>(std::vector<PlacedBatch>());
   const auto work = [result, parts, now = connection_.loop().wall_clock()] {
     for (const Part& part : parts) {
@@ -198,7 +187,7 @@ void RecordReceiver::place(const TopicRef& topic, HookedRecords records) {
       std::ranges::move(*placed, std::back_inserter(**result));
     }
   };
-  connection_.compute(bytes <= kPreparedHereBytes, work, [this, result, rejected = records.refused] {
+  connection_.compute(bytes <= kPreparedHereBytes, work, [this, result, rejected] {
     *result ? prepare_entry(std::move(**result), rejected) : refuse_current(result->error());
   });
 }
@@ -223,7 +212,7 @@ void RecordReceiver::publish_preview(const Topic& topic, const Bytes& plain) {
   for (RecordView record; plain.size() <= 4 * kMaxPlainBytes && walker && walker->next(record);) {
     std::vector<HeaderView> headers = read_headers(record.headers);
     headers.push_back({kPreviewHeader, "true"});
-    live.add(record.timestamp, mqtt::name_of_record(record.key, topic, services), record.value, headers);
+    live.add(record.timestamp, services.routes.name_of(record.key, topic.name), record.value, headers);
   }
   const auto done = [this, stream = current_batch().stream](const auto&) {
     finish_preparing(Prepared{stream, {}, kBytesBesideFrame});
@@ -285,7 +274,7 @@ void RecordReceiver::take_results(const std::vector<Prepared>& committed, const 
 
 void RecordReceiver::resume(Stream& stream, const StoreResult& result) {
   auto positions = decode_positions(result.value);
-  const kafka::OpenTopic topic = connection_.topics().open_topic(Verb::write, stream.source.target);
+  const kafka::OpenTopic topic = connection_.topics().open_records(Verb::write, stream.source.target);
   if (!positions) return refuse(stream.source.stream, "the stored position cannot be read");
   if (!topic) return refuse(stream.source.stream, "the target topic was deleted");
 

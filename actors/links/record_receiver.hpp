@@ -1,7 +1,7 @@
 // Braid, Apache-2.0.
 //
-// Receives a link's topics. Frames pass two stages in order. The first checks a batch, adds the link's headers, shows
-// its records to the hooks and splits it by partition. The second commits all prepared batches and their positions
+// Receives a link's topics. Frames pass two stages in order. The first checks a batch, adds the link's headers, has
+// its records admitted and splits it by partition. The second commits all prepared batches and their positions
 // with one request, and acknowledges them.
 #pragma once
 
@@ -10,7 +10,7 @@
 #include <memory>
 #include <variant>
 
-#include "actors/access/hook_pass.hpp"
+#include "actors/access/intake.hpp"
 #include "actors/links/connection.hpp"
 #include "actors/links/position_store.hpp"
 
@@ -56,8 +56,8 @@ class RecordReceiver {
   void finish_preparing(std::optional<Prepared> prepared = {});
   void prepare_open(const Open& frame, bool may_create);
   void prepare_batch(const Batch& frame);
-  void pass_hooks(const TopicRef& topic, const Bytes& plain);
-  void place(const TopicRef& topic, HookedRecords records);
+  void admit(const kafka::OpenTopic& topic, const Bytes& plain);
+  void place(const TopicRef& topic, const HookedRecords& records);
   void prepare_entry(std::vector<PlacedBatch> batches, std::int64_t rejected);
   void publish_preview(const Topic& topic, const Bytes& plain);
   const Batch& current_batch() const { return std::get<Batch>(waiting_.front().frame); }

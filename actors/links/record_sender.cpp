@@ -19,14 +19,6 @@ constexpr double kMaxCompressionRatio = 20;
 /// A batch is in memory as it was read, uncompressed, and as a frame.
 constexpr std::size_t kCopiesOfBatch = 3;
 
-bool is_quickly_cut(const BatchesRead& read) {
-  if (read.bytes > kComputedHereBytes) return false;
-  for (const Bytes& some : read.batches)
-    for (BatchSequence batches(some); batches.next();)
-      if (batches.header().compression() != Compression::none) return false;
-  return true;
-}
-
 std::string read_failure(Errc error) {
   return fmt::format("the source cannot be read: {}", to_string(error));
 }
@@ -66,7 +58,7 @@ void RecordSender::start() {
   // The edge has created its sources together with the link.
   if (connection_.terms().accepted || !connection_.may_create_topics()) return;
   for (const Flow& flow : connection_.terms().sent)
-    if (const auto topic = connection_.topics().open_topic(Verb::read, flow.source); !topic && !topic.is_denied())
+    if (const auto topic = connection_.topics().open_records(Verb::replay, flow.source); !topic && !topic.is_denied())
       create_topic(connection_, connection_.topics(), flow.source,
                    connection_.services.settings.kafka_protocol.default_partitions, false,
                    [this](const std::string&) { tick(); });
@@ -90,7 +82,7 @@ void RecordSender::tick() {
 void RecordSender::follow_topics() {
   const std::vector<Flow>& flows = connection_.terms().sent;
   std::map<const Flow*, kafka::OpenTopic> topics;
-  for (const Flow& flow : flows) topics[&flow] = connection_.topics().open_topic(Verb::read, flow.source);
+  for (const Flow& flow : flows) topics[&flow] = connection_.topics().open_records(Verb::replay, flow.source);
   std::map<const Flow*, std::int32_t> counts;
   for (auto at = streams_.begin(); at != streams_.end();) {
     const kafka::OpenTopic& topic = topics[at->second.flow];
@@ -119,7 +111,7 @@ void RecordSender::follow_topics() {
 
 void RecordSender::open(std::uint32_t number) {
   Stream& stream = streams_.at(number);
-  const kafka::OpenTopic topic = connection_.topics().open_topic(Verb::read, stream.flow->source);
+  const kafka::OpenTopic topic = connection_.topics().open_records(Verb::replay, stream.flow->source);
   if (!topic || topic->id != stream.topic) return;
   stream.phase = Stream::Phase::opening;
   stream.max_inflated_bytes = max_inflated_bytes(topic->settings, connection_.services.budget);
@@ -244,7 +236,7 @@ void RecordSender::send_next() {
   const std::size_t bytes = kCopiesOfBatch * (previews ? kMaxPlainBytes : plain_bytes_for(*stream));
   if (!connection_.services.budget.has_room_for(bytes)) return;
   // Rights may have changed since the last tick, which then closes the stream.
-  if (!connection_.topics().may(Verb::read, {Kind::topic, stream->flow->source})) return;
+  if (!grant_of(*stream)) return;
   memory_.set(bytes + (preview_ ? preview_->bytes : 0));
   stream->is_working = true;
   stream->last_turn = ++last_turn_;
@@ -283,6 +275,10 @@ std::size_t RecordSender::plain_bytes_for(const Stream& stream) {
   return std::clamp(static_cast<std::size_t>(bytes), kMinPlainBytes, kMaxPlainBytes);
 }
 
+Grant RecordSender::grant_of(const Stream& stream) {
+  return connection_.topics().grant(Verb::replay, stream.flow->source);
+}
+
 void RecordSender::read_backlog(Stream& stream) {
   stream.may_have_records = false;
   stream.is_parked = true;
@@ -290,21 +286,22 @@ void RecordSender::read_backlog(Stream& stream) {
   const ReadBatches request{.from = Offset(stream.next),
                             .max_bytes = static_cast<std::uint32_t>(2 * plain_bytes_for(stream)),
                             .park = WakeTarget(&connection_),
-                            .token = stream.partition.id.value,
-                            .committed_only = true};
-  stream.partition.request(&connection_, request,
-                           for_stream(stream, [this](Stream& it, const BatchesRead& read) { take_read(it, read); }));
+                            .token = stream.partition.id.value};
+  follow_partition(connection_, connection_.services, stream.partition.id, request,
+                   {.grant = grant_of(stream), .stops_at_oversize = true},
+                   for_stream(stream, [this](Stream& it, PlainRead read) { take_read(it, std::move(read)); }));
 }
 
-void RecordSender::take_read(Stream& stream, const BatchesRead& read) {
+void RecordSender::take_read(Stream& stream, PlainRead read) {
   // A wake-up may have overtaken this answer.
-  stream.is_parked &= read.parked;
-  if (read.error == Errc::offset_out_of_range && stream.next < read.log_start.value)
-    return skip_gap(stream, read.log_start.value, "retention has deleted them");
-  if (read.error == Errc::damaged && read.readable_from.value > stream.next)
-    return skip_gap(stream, read.readable_from.value, "they are damaged");
+  stream.is_parked &= read.is_parked;
+  if (read.error == Errc::batch_too_large)
+    return close(stream,
+                 fmt::format("the batch at offset {} inflates to over {} bytes; raise the source's max.message.bytes",
+                             stream.next, stream.max_inflated_bytes));
+  if (read.gap != 0) return skip_gap(stream, read.next.value);
   if (read.error != Errc::none) return close(stream, read_failure(read.error));
-  if (read.batches.empty()) {
+  if (read.is_at_end) {
     PartitionProgress& progress = progress_of(stream);
     progress.is_caught_up = stream.is_parked && stream.unacknowledged.empty();
     if (progress.is_caught_up) progress.error.clear();
@@ -312,9 +309,8 @@ void RecordSender::take_read(Stream& stream, const BatchesRead& read) {
     return finish_work(stream);
   }
   const auto cut = std::make_shared<Cut>();
-  const CutTerms terms{stream.next, plain_bytes_for(stream), stream.max_inflated_bytes, stream.target};
+  const CutTerms terms{stream.next, plain_bytes_for(stream), stream.target};
   const auto take_cut = [this, cut, end = read.last_stable.value](Stream& it) {
-    if (!cut->error.empty()) return close(it, cut->error);
     if (cut->next == it.next) return finish_work(it);
     if (cut->unreadable != 0)
       BRAID_LOG_LIMITED(warning, "link", {{"link", connection_.terms().name}, {"topic", it.flow->source}},
@@ -325,14 +321,12 @@ void RecordSender::take_read(Stream& stream, const BatchesRead& read) {
       it.preview_at_ms = connection_.loop().now_ms() + kPreviewEveryMs;
     pass_hooks(it, {0, false, it.next, cut->next, cut->epoch, it.lost + cut->unreadable, cut->marks, cut->records});
   };
+  const bool is_small = read.bytes <= kComputedHereBytes;
   connection_.compute(
-      is_quickly_cut(read), [cut, read, terms] { *cut = cut_batch(read, terms); }, for_stream(stream, take_cut));
+      is_small, [cut, read = std::move(read), terms] { *cut = cut_batch(read, terms); }, for_stream(stream, take_cut));
 }
 
-void RecordSender::skip_gap(Stream& stream, std::int64_t to, std::string_view why) {
-  BRAID_LOG_LIMITED(warning, "link", {{"link", connection_.terms().name}, {"topic", stream.flow->source}},
-                    "offsets {} to {} of partition {} were never forwarded: {}", stream.next, to - 1, stream.index,
-                    why);
+void RecordSender::skip_gap(Stream& stream, std::int64_t to) {
   send(stream, {.from = stream.next, .next = to, .lost = stream.lost + to - stream.next});
   stream.may_have_records = true;
   stream.is_at_end = false;
@@ -348,8 +342,8 @@ void RecordSender::pass_hooks(Stream& stream, Batch batch) {
     it.hooks.reset();
     compress_and_send(it, std::move(passed));
   };
-  stream.hooks = HookPass::begin(connection_, connection_.caller(), Gate::Way::out, stream.flow->source, batch.records,
-                                 for_stream(stream, judged));
+  stream.hooks = HookPass::begin(connection_, connection_.caller(), {Gate::Way::out, stream.flow->source},
+                                 batch.records, for_stream(stream, judged));
 }
 
 void RecordSender::compress_and_send(Stream& stream, Batch batch) {
@@ -403,10 +397,11 @@ bool RecordSender::wants_preview(const Stream& stream) const {
 void RecordSender::continue_preview(Stream& stream) {
   if (!preview_) preview_ = Preview{stream.number, std::max(stream.next, stream.previewed_to)};
   if (!preview_->is_complete()) {
-    const ReadBatches request{.from = Offset(preview_->next), .max_bytes = kMaxPlainBytes, .committed_only = true};
-    return stream.partition.request(
-        &connection_, request,
-        for_stream(stream, [this](Stream& it, const BatchesRead& read) { scan_for_preview(it, read); }));
+    return follow_partition(
+        connection_, connection_.services, stream.partition.id,
+        {.from = Offset(preview_->next), .max_bytes = kMaxPlainBytes},
+        {.grant = grant_of(stream), .reports_gaps = false},
+        for_stream(stream, [this](Stream& it, PlainRead read) { scan_for_preview(it, std::move(read)); }));
   }
   Batch batch{.is_preview = true, .records = preview_->values->take_batch(plain_bytes_for(stream))};
   preview_->bytes = preview_->values->bytes();
@@ -414,16 +409,16 @@ void RecordSender::continue_preview(Stream& stream) {
   pass_hooks(stream, std::move(batch));
 }
 
-void RecordSender::scan_for_preview(Stream& stream, const BatchesRead& read) {
+void RecordSender::scan_for_preview(Stream& stream, PlainRead read) {
   if (preview_->end < 0) preview_->end = read.last_stable.value;
   if (read.error == Errc::offset_out_of_range && preview_->next < read.log_start.value) {
     preview_->next = read.log_start.value;
     preview_->end = std::max(preview_->end, preview_->next + 1);
     return finish_work(stream);
   }
-  if (read.error != Errc::none || read.batches.empty()) return end_preview(stream), finish_work(stream);
+  if (read.error != Errc::none || read.is_at_end) return end_preview(stream), finish_work(stream);
   const auto cut = std::make_shared<Cut>();
-  const CutTerms terms{preview_->next, kMaxPlainBytes, stream.max_inflated_bytes, stream.target};
+  const CutTerms terms{preview_->next, kMaxPlainBytes, stream.target};
   const auto scanned = [this, cut](Stream& it) {
     const bool has_failed = cut->next == preview_->next;
     preview_->next = cut->next;
@@ -436,7 +431,7 @@ void RecordSender::scan_for_preview(Stream& stream, const BatchesRead& read) {
   };
   connection_.compute(
       false,
-      [cut, read, terms, values = preview_->values] {
+      [cut, read = std::move(read), terms, values = preview_->values] {
         *cut = cut_batch(read, terms);
         if (!cut->records.empty()) values->add(cut->records);
       },

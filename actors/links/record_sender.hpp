@@ -16,6 +16,7 @@
 #include "actors/links/latest_values.hpp"
 #include "actors/links/resume_search.hpp"
 #include "actors/links/send_window.hpp"
+#include "actors/log/partition/follower.hpp"
 #include "runtime/backoff.hpp"
 
 namespace braid::links {
@@ -97,9 +98,10 @@ class RecordSender {
   Stream* choose_stream();
   void finish_work(Stream& stream);
   std::size_t plain_bytes_for(const Stream& stream);
+  Grant grant_of(const Stream& stream);
   void read_backlog(Stream& stream);
-  void take_read(Stream& stream, const BatchesRead& read);
-  void skip_gap(Stream& stream, std::int64_t to, std::string_view why);
+  void take_read(Stream& stream, PlainRead read);
+  void skip_gap(Stream& stream, std::int64_t to);
   void pass_hooks(Stream& stream, Batch batch);
   void compress_and_send(Stream& stream, Batch batch);
   void send(Stream& stream, Batch batch);
@@ -107,7 +109,7 @@ class RecordSender {
   // Previews.
   bool wants_preview(const Stream& stream) const;
   void continue_preview(Stream& stream);
-  void scan_for_preview(Stream& stream, const BatchesRead& read);
+  void scan_for_preview(Stream& stream, PlainRead read);
   void end_preview(Stream& stream);
 
   Connection& connection_;

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "actors/log/shard_set.hpp"
+#include "cluster/directory.hpp"
 #include "model/bytes.hpp"
 #include "model/errors.hpp"
 #include "model/ids.hpp"
@@ -88,6 +89,9 @@ struct PublishBatch {
   NodeId origin{-1};                            ///< The node of its publisher, unless that is this one.
   std::shared_ptr<const ShardSet> shards = {};  ///< In a cluster, the sessions are only those of these shards.
   std::shared_ptr<const delivery::Admission> admission = {};  ///< It is set with `shards`, and has all of them.
+
+  /// A mirror has copied such a batch from another cluster, where its records may be old.
+  bool is_mirrored() const { return topic && !topic->settings.mirror.empty(); }
 };
 
 /// A batch with retained messages, which are kept, on its way to all routers that it concerns: both in one step, so

@@ -8,10 +8,12 @@
 
 namespace braid {
 
-RouteTable::RouteTable(const std::vector<RouteSetting>& routes) : routes_(routes) {}
+RouteTable::RouteTable(const std::vector<RouteSetting>& routes, std::uint32_t max_topic_levels)
+    : routes_(routes), max_topic_levels_(max_topic_levels) {}
 
-void RouteTable::replace(const std::vector<RouteSetting>& routes) {
+void RouteTable::replace(const std::vector<RouteSetting>& routes, std::uint32_t max_topic_levels) {
   constexpr std::ptrdiff_t most_of_earlier_changes = 64;
+  max_topic_levels_ = max_topic_levels;
   if (routes == routes_) return;
   former_.erase(former_.begin(), former_.end() - std::min(std::ssize(former_), most_of_earlier_changes));
   std::set<std::pair<std::string_view, std::string_view>> staying;
@@ -31,14 +33,32 @@ TopicRef RouteTable::topic_for(std::string_view name, const Directory& directory
   return topic && topic->internal ? nullptr : topic;
 }
 
-bool RouteTable::belongs(std::string_view name, const Topic& topic) const {
-  return topic.name == home_of(name);
+Naming RouteTable::naming_of(std::optional<std::string_view> key, std::string_view topic) const {
+  if (!key) return Naming::by_topic;
+  Naming naming = Naming::by_key;
+  if (home_of(*key) != topic) {
+    const std::size_t dot = topic.find('.');
+    if (dot == std::string_view::npos || !is_valid_tenant(topic.substr(0, dot)) || key->starts_with('$') ||
+        home_of(whole_name_of_key(*key, topic).view()) != topic)
+      return Naming::by_topic;
+    naming = Naming::by_key_within_tenant;
+  }
+  // A lower limit is for MQTT's clients, whom it refuses. A record would silently go by its topic's name.
+  const std::uint32_t levels = std::max(mqtt::default_max_topic_levels, max_topic_levels_);
+  return mqtt::check_topic_name(*key, levels) == mqtt::TopicFault::none ? naming : Naming::by_topic;
 }
 
-bool RouteTable::belongs_within(std::string_view said, const Topic& topic) const {
-  const std::size_t dot = topic.name.find('.');
-  return dot != std::string::npos && is_valid_tenant(std::string_view(topic.name).substr(0, dot)) &&
-         !said.starts_with('$') && belongs(whole_name_of_key(said, topic).view(), topic);
+std::string RouteTable::name_of(std::optional<std::string_view> key, std::string_view topic) const {
+  const Naming naming = naming_of(key, topic);
+  if (!key || naming == Naming::by_topic) return std::string(topic);
+  return naming == Naming::by_key ? std::string(*key) : whole_name_of_key(*key, topic).str();
+}
+
+std::vector<std::string_view> RouteTable::filters_of(std::string_view topic) const {
+  std::vector<std::string_view> filters;
+  for (const RouteSetting& route : routes_)
+    if (route.topic == topic) filters.emplace_back(route.filter);
+  return filters;
 }
 
 void RouteTable::first_levels(const Topic& topic, bool with_former, std::vector<std::string_view>& levels,

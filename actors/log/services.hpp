@@ -34,6 +34,7 @@ class NodeHealth;
 class QuotaBuckets;
 class ShardLog;
 struct SharedAppendRequest;
+class DeadLetterWriter;
 class TopicSchemas;
 namespace cluster {
 class Lane;
@@ -83,7 +84,8 @@ struct LogServices : LoopServices {
   /// What is in object stores, of this loop's partitions and of the node. Null until the cluster uses stores.
   std::shared_ptr<ColdLogs> cold;
   std::shared_ptr<tier::Archive> archive;
-  TopicSchemas* schemas = nullptr;  ///< checks and decodes payloads (actors/registry/); null without journals
+  TopicSchemas* schemas = nullptr;           ///< checks and decodes payloads (actors/registry/); null without journals
+  DeadLetterWriter* dead_letters = nullptr;  ///< It is there when `schemas` is.
 
   /// The catalog's index when this run of the node began. A single node leads all shards in this epoch: what was not
   /// durable may be gone, and clients find out by the change (KIP-320).

@@ -103,6 +103,7 @@ class Script {
   }
   static std::optional<std::string_view> of_message(const ext::Message& message, std::string_view name) {
     if (name == "topic") return message.topic();
+    if (name == "name") return message.name();
     if (name == "value") return message.value();
     if (name == "key") return message.key();
     if (name == "exchange") return message.exchange();

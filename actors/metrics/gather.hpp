@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "actors/core/metrics.hpp"
+#include "actors/log/pools.hpp"
 #include "actors/log/tier_figures.hpp"
 #include "actors/metrics/client_figures.hpp"
 #include "cluster/shards/order.hpp"
@@ -36,6 +37,7 @@ struct NodeFigures {
   TierFigures tier;
   // Not gathered from the loops: who shows them fills them in.
   ClientFigures pushed;
+  std::vector<PoolLevel> pools;
   std::uint64_t started_s = 0;  ///< since 1970
   std::uint64_t vhosts = 0, queues = 0, exchanges = 0;
   std::uint64_t nodes = 0, nodes_unreachable = 0, has_leader = 0, healthy = 0;

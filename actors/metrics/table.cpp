@@ -55,6 +55,11 @@ void write_of_shards(PrometheusText& text, const NodeFigures& node) {
   for (const LoopFigures& loop : node.loops) all += loop.shards.*figure;
   text.sample(all);
 }
+template <std::uint64_t PoolLevel::*amount>
+void write_pools(PrometheusText& text, const NodeFigures& node) {
+  for (const PoolLevel& each : node.pools) text.sample(each.*amount, metric_label("pool", each.name));
+}
+
 void write_behind(PrometheusText& text, const NodeFigures& node) {
   for (const auto& [id, is_behind] : node.is_behind)
     text.sample(is_behind, metric_label("node", std::to_string(id.value)));
@@ -319,6 +324,20 @@ const Metric kTable[] = {
      &LoopMetrics::rocketmq_unsupported},
     {"streams", kNone, kGauge, "", "Streams in the indexes that this node has loaded", &LoopMetrics::streams_indexed},
     {"stream_index", kBytes, kGauge, "", "Memory of those indexes", &LoopMetrics::stream_index_bytes},
+    {"reader_gap_records", kNone, kCounter, "",
+     "Offsets that a reader inside the broker has skipped, because they were deleted or cannot be read",
+     &LoopMetrics::reader_gap_records},
+    {"refused_records", kNone, kCounter, "outcome=\"dead_letter\"",
+     "Refused records whose senders could not be told, by whether they were stored as dead letters",
+     &LoopMetrics::dead_letters},
+    {"refused_records", kNone, kCounter, "outcome=\"lost\"", "", &LoopMetrics::dead_letters_lost},
+    {"pool_used", kNone, kGauge, "pool=\"connections\"", "What is used of each pool that all tenants share",
+     &write_pools<&PoolLevel::used>},
+    {"pool_size", kNone, kGauge, "pool=\"connections\"", "The size of each such pool, or 0 if it has no limit",
+     &write_pools<&PoolLevel::size>},
+    {"extension_shards", kNone, kGauge, "", "Shards of extensions that keep their state on this node",
+     &LoopMetrics::state_shards},
+    {"extension_state", kBytes, kGauge, "", "Memory of that state", &LoopMetrics::shard_state_bytes},
     {"mqtt_replays", kNone, kGauge, "", "MQTT subscriptions to `$stream/`", &LoopMetrics::mqtt_replays},
     {"mcp_tool_calls", kNone, kCounter, "", "Calls of MCP tools", &LoopMetrics::mcp_tool_calls},
 

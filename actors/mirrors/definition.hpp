@@ -12,10 +12,9 @@
 
 #include "config/json.hpp"
 #include "config/name_pattern.hpp"
+#include "model/reserved_topics.hpp"
 
 namespace braid::mirrors {
-
-inline constexpr const char* kMirrorSetting = "mirror.name";
 
 /// Something has failed for now, and the mirror tries again.
 struct Failure : std::runtime_error {

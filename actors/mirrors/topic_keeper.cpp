@@ -1,5 +1,6 @@
 // Braid, Apache-2.0.
 #include "actors/mirrors/topic_keeper.hpp"
+#include "model/reserved_topics.hpp"
 
 #include <cstddef>
 #include <string_view>
@@ -61,7 +62,9 @@ void TopicKeeper::follow(const Topics& of_source) {
       obstacles_[name] = "the source has no such topic, or the mirror may not see it";
   for (const auto& [name, source] : of_source) try {
       // The registry's own log is copied through its API. A topic that mirrors this cluster would come back.
-      if (name == "_schemas" || name.starts_with("__") || source.mirror() == definition_.name) continue;
+      if (name == "_schemas" || is_inventory_topic(name) || is_reserved_as(kDeadLetterTopic, name) ||
+          name.starts_with("__") || source.mirror() == definition_.name)
+        continue;
       const auto found = own.find(name);
       follow_topic(name, source, found == own.end() ? nullptr : &found->second);
     } catch (const Failure& failure) {

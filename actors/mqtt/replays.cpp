@@ -24,6 +24,7 @@ void Replays::add(const Request& request, std::function<void(bool)> started) {
                               session_.guard([this, number](std::string_view reason) {
                                 if (const auto at = find(number); at != by_filter_.end()) note_failed(at, reason);
                               })};
+  entry.topic = request.topic;
   entry.replay = access_.begin_replay(request.topic, request.filter, request.start, std::move(callbacks));
 }
 
@@ -34,6 +35,14 @@ bool Replays::remove(std::string_view whole_filter) {
   if (at->second.started) session_.loop().post(session_.guard([started = at->second.started] { started(true); }));
   by_filter_.erase(at);
   return true;
+}
+
+void Replays::follow_rights() {
+  for (auto at = by_filter_.begin(); at != by_filter_.end(); ++at) {
+    const Grant grant = access_.grant(Verb::replay, *at->second.topic);
+    at->second.replay->set_grant(grant);
+    if (!grant && !at->second.started) return note_failed(at, "no ACL allows replaying the topic any more");
+  }
 }
 
 void Replays::note_started(Entry& entry) {

@@ -33,7 +33,7 @@ class Replays {
     std::function<void(std::string_view reason)> on_failed;  ///< The replay had started.
   };
 
-  Replays(PinnedBase& session, const Access& access, Callbacks callbacks)
+  Replays(PinnedBase& session, Access& access, Callbacks callbacks)
       : session_(session), access_(access), callbacks_(std::move(callbacks)) {}
 
   bool has_room_for(std::string_view whole_filter) const {
@@ -42,6 +42,8 @@ class Replays {
   /// Replaces a replay with the same filter. `started` runs once and later, with false if the replay could not start.
   void add(const Request& request, std::function<void(bool)> started);
   bool remove(std::string_view whole_filter);
+  /// The ACLs have changed.
+  void follow_rights();
 
   /// Returns the next message of any replay, in turn. Those of QoS 1 wait unless the client's window is open.
   std::optional<Delivery> take_next(bool is_window_open);
@@ -59,6 +61,7 @@ class Replays {
     Replay::Messages messages = {};
     std::size_t taken = 0;
     std::uint64_t bytes = 0;
+    TopicRef topic = {};
   };
   using Entries = std::map<std::string, Entry, std::less<>>;
 
@@ -68,7 +71,7 @@ class Replays {
   void note_failed(Entries::iterator at, std::string_view reason);
 
   PinnedBase& session_;
-  const Access& access_;
+  Access& access_;
   const Callbacks callbacks_;
   Entries by_filter_;
   std::uint64_t last_number_ = 0;

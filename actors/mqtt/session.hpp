@@ -327,7 +327,9 @@ class Session : public ConnectionActor<SessionActor::base>, public ConnectedClie
       Delivery delivery;
       bool again = false;  ///< may have been sent before
     };
-    Fifo<Message> waiting;               ///< for their packet identifiers
+    Fifo<Message> waiting;          ///< for their packet identifiers
+    std::vector<Offset> set_aside;  ///< No ACL allows these now.
+    std::uint64_t set_aside_bytes = 0;
     std::vector<Settle::Range> settled;  ///< not told to the queue yet, and so are these:
     std::int32_t credit = 0;             ///< below 0: more awaits PUBCOMP than this connection's window has
     std::uint32_t granted = 0;           ///< credit that the queue has
@@ -354,6 +356,9 @@ class Session : public ConnectionActor<SessionActor::base>, public ConnectedClie
   void send_stored();
   void send_stored(const Lasting::Message& message, const Publication* judged = nullptr);
   void drop_stored(const Lasting::Message& message);
+  void set_aside(const Lasting::Message& message);
+  /// Has the queue deliver them again, because the ACLs have changed.
+  void offer_set_aside();
   void settle(Offset offset, Settlement settlement);
   void finish_stored(PacketId id, Settlement settlement);
   /// Tells the queue what the turn settled.

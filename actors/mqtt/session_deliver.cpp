@@ -57,7 +57,8 @@ bool Session::send_or_enqueue(const Delivery& delivery) {
 
 bool Session::enqueue(const Delivery& delivery) {
   // What it will not get takes no room from what it will.
-  if (std::string_view name = delivery.publication->topic.view(); delivery.share == 0 && !access_.receive(name))
+  if (std::string_view name = delivery.publication->topic.view();
+      delivery.share == 0 && !access_.receive(name, *delivery.publication))
     return true;
   const auto& settings = services_.settings.mqtt_protocol;
   if (delivery.qos == 0 && !settings.queue_qos0) return false;
@@ -108,7 +109,7 @@ void Session::write_publish(const Delivery& delivery, const Publication* judged)
   const Publication* shown = delivery.publication.get();
   OutboundPublish publish;
   publish.topic = shown->topic.view();
-  if (!access_.receive(publish.topic)) return;
+  if (!access_.receive(publish.topic, *shown)) return;
   if (services_.delivery_hooks || judged) [[unlikely]]
     if (!(shown = judged)) return hook_delivery(delivery, publish.topic, std::nullopt);
   const Publication& publication = *shown;

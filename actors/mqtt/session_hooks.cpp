@@ -44,8 +44,12 @@ std::size_t Session::gated_bytes() const {
 ReasonCode Session::store_hooked(DelayedName meant, const Publish& publish, Acknowledger::Receipt receipt) {
   if (std::string_view name = meant.name; !access_.allow_publish(name)) return ReasonCode::not_authorized;
   const CallerView client(access_);
-  HookedMessage message(client, hooked_mqtt(meant.name, publish.payload, publish.properties.block,
-                                            static_cast<std::uint8_t>(publish.qos), publish.retain));
+  HookedMessage message(client, [&] {
+    auto parts = hooked_mqtt(meant.name, publish.payload, publish.properties.block,
+                             static_cast<std::uint8_t>(publish.qos), publish.retain);
+    parts.feedback = publish.qos == QoS::at_most_once ? Feedback::none : v5() ? Feedback::refusals : Feedback::failures;
+    return parts;
+  });
   acknowledger_.expect(receipt);
   Gate& in = gate(true);
   in.pass(message, [this, delay_ms = meant.delay_ms, publish, receipt, once = once_](const HookedMessage& judged) {
@@ -130,6 +134,7 @@ void Session::hook_will() {
   auto parts = hooked_mqtt(name, said->payload.view(), said->properties.view(), static_cast<std::uint8_t>(said->qos),
                            said->retain);
   parts.is_will = true;
+  parts.feedback = v5() ? Feedback::refusals : Feedback::none;
   HookedMessage message(client, parts);
   gate(true).pass(message, [this](const HookedMessage& judged) {
     gates_->in->take_holds();  // nobody is answered

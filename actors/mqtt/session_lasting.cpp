@@ -111,9 +111,9 @@ void Session::send_stored(const Lasting::Message& message, const Publication* ju
   if (delivery.retain && !judged && lasting_->retained_waiting != 0) --lasting_->retained_waiting;
   OutboundPublish publish;
   publish.topic = shown->topic.view();
-  if (!access_.receive(publish.topic)) {
+  if (!access_.receive(publish.topic, *shown)) {
     // A connection that is about to end leaves it for the next.
-    if (!is_revoked()) drop_stored(message);
+    if (!is_revoked()) set_aside(message);
     return;
   }
   if (services_.delivery_hooks || judged) [[unlikely]]
@@ -153,6 +153,32 @@ void Session::send_stored(const Lasting::Message& message, const Publication* ju
   write(publication, publish);
   ++services_.metrics.mqtt_delivered;
   if (publish.duplicate) ++services_.metrics.mqtt_redelivered;
+}
+
+/// The message stays in the queue, unsettled, and its place in the client's window goes to the next one. Such messages
+/// may take half of the session's limits, so that a subscription that is wider than its ACLs crowds out nothing.
+void Session::set_aside(const Lasting::Message& message) {
+  const MqttSettings& limits = services_.settings.mqtt_protocol;
+  const std::uint64_t bytes = queue_cost(message.delivery);
+  if (lasting_->set_aside.size() >= (limits.max_queued_messages + 1) / 2 ||
+      lasting_->set_aside_bytes + bytes > limits.max_queued_bytes / 2) {
+    ++services_.metrics.mqtt_dropped;
+    count_dropped(*message.delivery.publication, "not_authorized");
+    return drop_stored(message);
+  }
+  lasting_->set_aside.push_back(message.offset);
+  lasting_->set_aside_bytes += bytes;
+  ++lasting_->credit;
+}
+
+void Session::offer_set_aside() {
+  if (lasting_->set_aside.empty()) return;
+  for (const Offset offset : std::exchange(lasting_->set_aside, {})) {
+    settle(offset, Settlement::requeue_uncounted);
+    --lasting_->credit;  // It was given back when the message was set aside.
+  }
+  lasting_->set_aside_bytes = 0;
+  tell_queue();
 }
 
 /// A client that has had the message holds its identifier until PUBREL, and would take the next message under it for

@@ -275,6 +275,7 @@ void Session::await_last_events(std::int64_t pause_ms) {
 
 void Session::settle_will() {
   // Of a connection that was never accepted there is none, and that of the one before it still counts.
+  if (will_ && !access_.has_room_for_will(will_->topic.view(), will_->retain)) will_.reset();
   if (!will_) return;
   if (session_ends() || will_->delay_s == 0) {
     // By who lets the client's next connection in, or that one's "online" would overtake it.

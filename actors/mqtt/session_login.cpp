@@ -95,6 +95,8 @@ void Session::rights_changed() {
   if (accepted_) judge_will();
   if (is_revoked()) return end(ReasonCode::not_authorized, "the user was deleted, disabled or disconnected");
   if (phase_ == Phase::connected) judge_shares();
+  if (phase_ == Phase::connected && replays_) replays_->follow_rights();
+  if (phase_ == Phase::connected && lasting_) offer_set_aside();
 }
 
 void Session::judge_will() {

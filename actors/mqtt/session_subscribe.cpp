@@ -255,7 +255,7 @@ std::optional<ReasonCode> Session::subscribe_to_replay(const std::shared_ptr<Sub
   const TopicRef topic = access_.find_replayed_topic(name->topic);
   // Earlier releases took any such filter for an ordinary one.
   if (!topic && !work->stream_offset) return std::nullopt;
-  if (!access_.subscribe(name->filter)) return ReasonCode::not_authorized;
+  if (!access_.allow_replay(name->topic, name->filter)) return ReasonCode::not_authorized;
   const auto start = parse_replay_start(work->stream_offset.value_or("latest"));
   if (!topic || !start) return ReasonCode::topic_filter_invalid;
   if (!replays_) {

@@ -4,17 +4,15 @@
 #include <algorithm>
 #include <set>
 
-#include "actors/core/inflation.hpp"
 #include "actors/routing/mapping.hpp"
-#include "actors/routing/record_name.hpp"
-#include "model/transaction_marker.hpp"
+#include "codecs/mqtt/topic.hpp"
 #include "runtime/log.hpp"
 
 namespace braid::mqtt {
 namespace {
 
 constexpr std::uint32_t kLogReadBytes = 64 << 10;
-constexpr std::size_t kRecordsOfRead = 1000, kEnoughInflatedLogBytes = 1 << 20, kMaxRememberedInbound = 20'000;
+constexpr std::size_t kRecordsOfRead = 1000, kMaxRememberedInbound = 20'000;
 /// An inbound message is stored within this time.
 constexpr std::int64_t kInboundDelayMs = 2000;
 
@@ -81,76 +79,47 @@ void BridgeLogReader::read_next() {
   is_reading_ = true;
   last_read_ = log->first;
   log->second.may_have_more = false;
-  const ReadBatches request{.from = Offset(log->second.next), .max_bytes = kLogReadBytes, .committed_only = true};
-  services_.partitions.request(&bridge_, log->first, request,
-                               [this, partition = log->first, generation = generation_](const BatchesRead& read) {
-                                 if (generation == generation_) take_read(partition, read);
-                               });
+  follow_partition(bridge_, services_, log->first, {.from = Offset(log->second.next), .max_bytes = kLogReadBytes}, {},
+                   [this, partition = log->first, generation = generation_](const PlainRead& read) {
+                     if (generation == generation_) take_read(partition, read);
+                   });
 }
 
-void BridgeLogReader::take_read(PartitionId partition, const BatchesRead& read) {
+void BridgeLogReader::take_read(PartitionId partition, const PlainRead& read) {
   const auto found = logs_.all().find(partition);
-  if (found == logs_.all().end()) return finish_reading({});
-  const BridgedLogs::Log& log = found->second;
-  if (read.error == Errc::offset_out_of_range || read.error == Errc::damaged) {
-    const Offset next = read.error == Errc::damaged       ? read.readable_from
-                        : log.next < read.log_start.value ? read.log_start
-                                                          : read.last_stable;
-    BRAID_LOG_LIMITED(warning, "mqtt", {{"topic", log.topic->name}},
-                      "a bridge cannot read offset {} of partition {} any more, and continues at {}", log.next,
-                      log.index, next.value);
-    return finish_reading({{partition, next.value}});
-  }
   // After an error, the next measurement finds that there is more.
-  if (read.batches.empty()) return finish_reading({});
-
-  const auto batches = std::make_shared<Inflated>();
-  const auto inflate = [batches, read, max_bytes = max_inflated_bytes(log.topic->settings, services_.budget)] {
-    std::size_t bytes = 0;
-    for (const Bytes& some : read.batches)
-      for (BatchSequence each(some); bytes < kEnoughInflatedLogBytes && each.next();) {
-        const bool is_visible = !each.header().is_control() && !is_aborted(read.aborted, each.header());
-        Bytes records = is_visible ? batch_records(each.batch(), each.header(), max_bytes).value_or({}) : Bytes();
-        bytes += batches->emplace_back(each.header(), std::move(records)).second.size();
-      }
-  };
-  work_elsewhere(&bridge_, inflate, [this, batches, partition, generation = generation_] {
-    if (generation != generation_) return;
-    const auto it = logs_.all().find(partition);
-    if (it == logs_.all().end()) return finish_reading({});
-    const auto entries = std::make_shared<std::vector<Entry>>(entries_of(partition, it->second, *batches));
-    std::set<std::string_view> names;
-    FindRetained request;
-    for (const Entry& each : *entries)
-      if (each.message.publication && names.insert(each.message.publication->topic.view()).second)
-        request.names.push_back(each.message.publication->topic);
-    request.limit = static_cast<std::uint32_t>(names.size());
-    names.empty() ? finish_reading(std::move(*entries)) : find_retained(entries, request);
-  });
+  if (found == logs_.all().end() || read.next.value == found->second.next) return finish_reading({});
+  const auto entries = std::make_shared<std::vector<Entry>>(entries_of(partition, found->second, read));
+  std::set<std::string_view> names;
+  FindRetained request;
+  for (const Entry& each : *entries)
+    if (each.message.publication && names.insert(each.message.publication->topic.view()).second)
+      request.names.push_back(each.message.publication->topic);
+  request.limit = static_cast<std::uint32_t>(names.size());
+  names.empty() ? finish_reading(std::move(*entries)) : find_retained(entries, request);
 }
 
 std::vector<BridgeLogReader::Entry> BridgeLogReader::entries_of(PartitionId partition, const BridgedLogs::Log& log,
-                                                                const Inflated& batches) {
+                                                                const PlainRead& read) {
   std::vector<Entry> entries;
   std::size_t records = 0;
-  std::int64_t next = log.next;
-  for (const auto& [header, inflated] : batches) {
-    BatchWalker walker(header, inflated);
-    for (RecordView record; records < kRecordsOfRead && walker.next(record);) {
-      if (record.offset.value < next) continue;
-      ++records;
-      next = record.offset.value + 1;
-      const std::string name = name_of_record(record.key, *log.topic, services_);
+  for (const PlainBatch& batch : read.batches) {
+    BatchWalker walker = batch.walk();
+    for (RecordView record; walker.next(record);) {
+      if (++records > kRecordsOfRead) {
+        entries.push_back({partition, record.offset.value});
+        return entries;
+      }
+      const std::string name = services_.routes.name_of(record.key, log.topic->name);
       if (!logs_.is_forwarded_reliably(name)) continue;
       auto publication = to_publication(Bytes::copy(name), walker, record, 1, 0);
       // An empty message clears a retained one, unless the name still has one.
       const bool clears = publication->payload.empty();
-      if (!is_inbound(*publication)) entries.push_back({partition, next, {std::move(publication), clears}});
+      if (!is_inbound(*publication))
+        entries.push_back({partition, record.offset.value + 1, {std::move(publication), clears}});
     }
-    if (records >= kRecordsOfRead) break;
-    next = std::max(next, header.next_offset().value);
   }
-  entries.push_back({partition, next});
+  entries.push_back({partition, read.next.value});
   return entries;
 }
 

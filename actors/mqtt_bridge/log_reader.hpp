@@ -12,6 +12,7 @@
 #include <unordered_map>
 #include <vector>
 
+#include "actors/log/partition/follower.hpp"
 #include "actors/mqtt_bridge/bridged_logs.hpp"
 
 namespace braid::mqtt {
@@ -44,11 +45,10 @@ class BridgeLogReader {
     std::int64_t next;
     Message message = {};
   };
-  using Inflated = std::vector<std::pair<BatchHeader, Bytes>>;
 
   void read_next();
-  void take_read(PartitionId partition, const BatchesRead& read);
-  std::vector<Entry> entries_of(PartitionId partition, const BridgedLogs::Log& log, const Inflated& batches);
+  void take_read(PartitionId partition, const PlainRead& read);
+  std::vector<Entry> entries_of(PartitionId partition, const BridgedLogs::Log& log, const PlainRead& read);
   bool is_inbound(const Publication& publication);
   void find_retained(const std::shared_ptr<std::vector<Entry>>& entries, const FindRetained& request);
   void finish_reading(std::vector<Entry> entries);

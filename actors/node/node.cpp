@@ -37,6 +37,7 @@
 #include "actors/node/connection_watch.hpp"
 #include "actors/node/stall_guard.hpp"
 #include "actors/queues/host.hpp"
+#include "actors/registry/dead_letters.hpp"
 #include "actors/rocketmq/spawn.hpp"
 #include "actors/routing/origin/origin.hpp"
 #include "actors/routing/router.hpp"
@@ -423,6 +424,10 @@ Outcome<std::string> Node::open_extensions() {
   for (std::size_t i = 0; i < loops_.size(); ++i) {
     Hooks& hooks = Hooks::of(*services_[i]);
     hooks.find_destinations = std::bind_front(find_destinations, std::ref(*services_[i]));
+    hooks.find_name = std::bind_front(find_name, std::ref(*services_[i]));
+    hooks.keep_refused = [&services = *services_[i]](const HookedMessage& message, const ext::Done& done) {
+      services.dead_letters ? services.dead_letters->keep_refused(message, done) : done({});
+    };
     hooks.store_hooks_changed = [this, i] { mqtt_extensions_[i]->follow_hooks(); };
     hooks.store_hooks_changed();
   }

@@ -109,7 +109,7 @@ class Node {
   /// What follows from the catalog on one loop, beside its directory.
   struct LoopView {
     Settings settings;
-    RouteTable routes{settings.routes};
+    RouteTable routes{settings.routes, settings.mqtt_protocol.max_topic_levels};
     cluster::Facts facts{};
   };
 

@@ -78,7 +78,7 @@ void Node::follow(std::size_t loop, const CatalogChange& change) {
   if (change.settings) {
     put_in_force(change.settings->shared, settings_, view.settings);
     if (needs_login(view.settings)) view.settings.has_required_login = true;
-    view.routes.replace(view.settings.routes);
+    view.routes.replace(view.settings.routes, view.settings.mqtt_protocol.max_topic_levels);
     mqtt_extensions_[loop]->follow_settings();
     if (loop == 0) gatehouse_.follow(view.settings.security);
     if (!doors_.empty()) doors_[loop]->follow_settings();

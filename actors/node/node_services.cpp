@@ -61,9 +61,8 @@ void Node::spawn_shard_hosts() {
   std::vector<TransactionCoordinator> transactions;
   std::vector<QueueHost> queues;
   std::vector<amqp::QueueServer> servers;
-  const auto stream_index_bytes = std::make_shared<std::atomic<std::uint64_t>>(0);
   for (auto& services : services_) {
-    streams::serve_streams(*services, stream_index_bytes);
+    streams::serve_streams(*services);
     guard_against_failure("the queue host", queues.emplace_back(spawn_queue_host(*services)));
     guard_against_failure("the group coordinator", groups.emplace_back(spawn_group_dispatcher(*services)));
     guard_against_failure("the coordinator of transactions",

@@ -12,6 +12,7 @@ SchemaChecker::SchemaChecker(caf::actor_config& config, Loop& loop, LogServices&
       known_memory_(std::in_place, services.budget, true),
       moving_memory_(std::in_place, services.budget) {
   services_.schemas = this;
+  services_.dead_letters = &dead_letters_.emplace(*this, services, std::bind_front(&SchemaChecker::soon, this));
 }
 
 SchemaChecker::behavior_type SchemaChecker::make_behavior() {
@@ -25,7 +26,8 @@ void SchemaChecker::on_exit() {
   fetching_.clear();
   line_ = {};
   siftings_.clear();
-  creating_.clear();
+  services_.dead_letters = nullptr;
+  dead_letters_.reset();
   known_memory_.reset();
   moving_memory_.reset();
   Pinned::on_exit();

@@ -9,6 +9,7 @@
 
 #include "actors/hooks/hooks.hpp"
 #include "actors/log/services.hpp"
+#include "actors/registry/dead_letters.hpp"
 #include "actors/registry/registry.hpp"
 #include "actors/registry/topic_schemas.hpp"
 #include "actors/registry/turns.hpp"
@@ -80,18 +81,6 @@ class SchemaChecker final : public Pinned<CheckerActor::base>, public TopicSchem
   void note_sifted(const std::shared_ptr<Sifting>& sifting, const schemas::Reading& reading);
   void finish_sifting_part(const std::shared_ptr<Sifting>& sifting);
 
-  // checker_dead_letters.cpp
-  struct Letter {
-    std::optional<std::string_view> key, value;
-    std::vector<HeaderView> headers;
-    std::string_view reason, user;
-    std::uint64_t publisher = 0;
-  };
-  using Written = std::function<void(Errc, const std::string& why_not)>;
-  void write_dead_letter(const Topic& of, Letter letter, Written then);
-  void append_dead_letter(const std::string& to, Bytes batch, std::uint64_t publisher, const Written& then);
-  void create_dead_letter_topic(const std::string& to, std::int32_t of_message_bytes, Written then);
-
   LogServices& services_;
   const SchemaRegistry registry_;
   const RegistryChanges changes_;
@@ -111,7 +100,7 @@ class SchemaChecker final : public Pinned<CheckerActor::base>, public TopicSchem
 
   std::unordered_set<TopicId> asking_;
   std::map<std::string, std::deque<std::shared_ptr<Sifting>>> siftings_;
-  std::map<std::string, std::vector<Written>> creating_;
+  std::optional<DeadLetterWriter> dead_letters_;
   std::optional<BudgetShare> known_memory_, moving_memory_;
 };
 

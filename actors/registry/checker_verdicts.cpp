@@ -32,6 +32,10 @@ void log_failure(const Topic& topic, const schemas::Reading& failed) {
       failed.is == schemas::Reading::Is::mismatch ? "it does not match its schema" : std::string_view(failed.reason));
 }
 
+const HookedMessage& hooked(const ext::Message& message) {
+  return static_cast<const HookedMessage&>(message);
+}
+
 /// A partition refuses writes to a mirror too, but a message that waits in a queue first would be acknowledged by then.
 TopicRef find_mirrored(const LogServices& services, std::string_view name) {
   TopicRef topic = services.directory.find(name);
@@ -69,8 +73,13 @@ ext::Verdict SchemaChecker::judge(HookedMessage& message) {
   for (const std::string& name : message.destinations().topics)
     if (const TopicRef topic = find_mirrored(services_, name)) {
       message.set_reason("the topic is read-only until the mirror '" + topic->settings.mirror + "' is promoted");
-      return ext::Verdict::refuse;
+      // This refusal will pass, so a sender that can try again must not get an acknowledgement.
+      if (message.parts().feedback == Feedback::refusals) return ext::Verdict::refuse;
+      if (message.is_will()) return ext::Verdict::pass;
+      message.hold()({ext::Status::Code::unavailable, std::string(message.reason())});
+      return ext::Verdict::drop;
     }
+  if (message.is_trial() && !message.value().data()) return ext::Verdict::pass;
   if (message.is_retained() && message.value().empty()) return ext::Verdict::pass;
   // AMQP's get to a topic through a queue, behind which they are sifted. Other queues may want them, so here they are
   // only refused.
@@ -93,7 +102,7 @@ ext::Verdict SchemaChecker::judge_for(std::vector<TopicRef> topics, bool is_queu
       return judge_after_catching_up(std::move(others), is_queued, it, waiting);
     }
     if (reading.is != schemas::Reading::Is::fits) return act(*topic, reading, it, waiting);
-    if (!is_queued) ++services_.metrics.schema_passed;
+    if (!is_queued && !hooked(it).is_trial()) ++services_.metrics.schema_passed;
     return ext::Verdict::pass;
   };
   while (!topics.empty()) {
@@ -141,8 +150,12 @@ ext::Verdict SchemaChecker::judge_after_catching_up(std::vector<TopicRef> topics
 
 ext::Verdict SchemaChecker::act(const Topic& topic, const schemas::Reading& reading, ext::Message& message,
                                 std::shared_ptr<ext::Postponed> postponed) {
-  log_failure(topic, reading);
   const Action action = action_for(topic, reading);
+  if (hooked(message).is_trial()) {
+    message.set_reason((action == Action::dead_letter ? "it becomes a dead letter: " : "") + reading.reason);
+    return action == Action::refuse ? ext::Verdict::refuse : ext::Verdict::drop;
+  }
+  log_failure(topic, reading);
   // Its schema may have been registered with this node's successor, and its publisher would not send it again.
   const bool is_in_doubt =
       services_.is_replicated() && services_.shard_life.is_here() && message.qos() > 0 && !message.is_will();
@@ -158,13 +171,16 @@ ext::Verdict SchemaChecker::act(const Topic& topic, const schemas::Reading& read
     }));
     return ext::Verdict::later;
   }
-  // A will may never be published, and is no letter yet.
-  if (action == Action::refuse || message.is_will()) return refuse(reading.reason, message);
-  Letter letter{unless_null(message.key()), unless_null(message.value()), {}, reading.reason, message.client().user()};
+  // A will may never be published, so its sender is told if that is possible.
+  if (action == Action::refuse || (message.is_will() && hooked(message).parts().feedback == Feedback::refusals))
+    return refuse(reading.reason, message);
+  DeadLetterWriter::Record letter{
+      unless_null(message.key()), unless_null(message.value()), {}, reading.reason, message.client().user()};
   for (const ext::Header& each : message.headers()) letter.headers.push_back({each.name, each.value});
-  write_dead_letter(topic, std::move(letter), [held = message.hold()](Errc error, const std::string& why_not) {
-    held({error == Errc::none ? ext::Status::Code::ok : ext::Status::Code::unavailable, why_not});
-  });
+  dead_letters_->keep_mismatch(
+      topic, std::move(letter), [held = message.hold()](Errc error, const std::string& why_not) {
+        held({error == Errc::none ? ext::Status::Code::ok : ext::Status::Code::unavailable, why_not});
+      });
   return ext::Verdict::drop;
 }
 
@@ -230,11 +246,12 @@ void SchemaChecker::note_sifted(const std::shared_ptr<Sifting>& sifting, const s
     sifting->result.reason = reading.reason;
     return;
   }
-  Letter letter{sifting->record.key, sifting->record.value, {}, reading.reason, {}, sifting->publisher};
+  DeadLetterWriter::Record letter{sifting->record.key, sifting->record.value, {}, reading.reason, {},
+                                  sifting->publisher};
   HeaderReader headers = sifting->record.headers;
   for (HeaderView each; headers.next(each);) letter.headers.push_back(each);
   ++sifting->missing;
-  write_dead_letter(topic, std::move(letter), [this, sifting](Errc error, const std::string& why_not) {
+  dead_letters_->keep_mismatch(topic, std::move(letter), [this, sifting](Errc error, const std::string& why_not) {
     if (error != Errc::none && sifting->result.error == Errc::none) {
       sifting->result.error = error;
       sifting->result.reason = why_not;

@@ -166,12 +166,12 @@ void Memberships::pass_on(const OpenGroup& group, const News& news) {
   for (const TransactionCheck& check : news.checks) {
     // The shard repeats a check that has no outcome.
     if (!session_.may_deliver()) return;
-    const Page page = make_page(std::span(&check.batch, 1), {},
-                                {.topic = check.queue.topic,
-                                 .queue = check.queue.id,
-                                 .store_host = session_.store_host(),
-                                 .max_messages = 1,
-                                 .max_inflated_bytes = kMaxInflatedBytes});
+    const auto header = read_batch_header(check.batch);
+    if (!header) continue;
+    const PlainBatch batch{*header, batch_records(check.batch, *header, kMaxInflatedBytes).value_or(Bytes())};
+    const Page page = make_page(
+        std::span(&batch, 1),
+        {.topic = check.queue.topic, .queue = check.queue.id, .store_host = session_.store_host(), .max_messages = 1});
     if (page.entries.empty()) continue;
     const std::int64_t physical = Location{.offset = check.id}.physical();
     const Message message = decode_stored(page.messages);

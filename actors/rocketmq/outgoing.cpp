@@ -49,7 +49,7 @@ class Preparation : public std::enable_shared_from_this<Preparation> {
     };
     session_.compute(call().bytes <= kPreparedHereBytes && !is_compressed(outgoing_.system_flags), work,
                      [self = shared_from_this(), made] {
-                       *made ? self->pass_hooks(**made) : self->give_up({ResponseCode::message_illegal, made->error()});
+                       *made ? self->admit(**made) : self->give_up({ResponseCode::message_illegal, made->error()});
                      });
   }
 
@@ -63,27 +63,23 @@ class Preparation : public std::enable_shared_from_this<Preparation> {
     session_.release();
   }
 
-  void pass_hooks(const Bytes& batch) {
+  void admit(const Bytes& batch) {
     session_.recount(call(), std::max(call().bytes, batch.size()));
-    const Hooks* const hooks = session_.services.store_hooks;
-    if (!hooks || !hooks->looks_at(queue_.topic->name)) return parts_.emplace_back(queue_, batch), compress();
-    session_.pass_hooks(Gate::Way::in, *queue_.topic, batch,
-                        [self = shared_from_this()](const HookedRecords& judged) { self->take_judged(judged); });
+    session_.admit(queue_.topic, call().is_oneway ? Feedback::none : Feedback::refusals, batch,
+                   [self = shared_from_this()](const HookedRecords& judged) { self->take_judged(judged); });
   }
 
   void take_judged(const HookedRecords& judged) {
-    if (judged.must_retry) return give_up({ResponseCode::not_available, "a hook cannot check the message now"});
-    if (judged.refused != 0)
-      return give_up(
-          {ResponseCode::message_illegal, judged.reason.empty() ? "a hook has refused the message" : judged.reason});
+    if (judged.must_retry) return give_up({ResponseCode::not_available, judged.reason});
+    if (judged.denied != 0) return give_up({ResponseCode::no_permission, judged.reason});
+    if (judged.refused != 0) return give_up({ResponseCode::message_illegal, judged.reason});
     if (read_batch_header(judged.records)->record_count != 0) parts_.emplace_back(queue_, judged.records);
-    for (const auto& [name, batch] : judged.routed) {
-      const kafka::OpenTopic topic = session_.access.log().open_topic(Verb::write, name);
-      if (!topic || topic->internal)
-        return give_up(
-            {ResponseCode::message_illegal, "a hook has routed the message to a topic that does not accept it"});
-      const std::int32_t id = queue_.name.id % static_cast<std::int32_t>(topic->partitions.size());
-      parts_.emplace_back(OpenQueue{{rocketmq_topic_of(name), id}, topic, *topic.partition(id)}, batch);
+    for (const auto& [target, batch] : judged.routed) {
+      const std::string name(session_.access.log().name_of(*target));
+      const auto queue = session_.access.open_queue(Verb::write, rocketmq_topic_of(name),
+                                                    queue_.name.id % std::ssize(target->partitions));
+      if (!queue) return give_up(queue.error());
+      parts_.emplace_back(*queue, batch);
     }
     compress();
   }

@@ -112,6 +112,7 @@ void Sends::take(const Call& call, const Command& request) {
     // Orderly consumers send a message here when they give up on it, and others when a send-back has failed.
     const auto group = session_.access.open_group(Verb::read, *name);
     if (is_refused(session_, call, group)) return;
+    if (const auto refusal = session_.access.check_retry(outgoing->messages)) return session_.refuse(call, *refusal);
     const std::int64_t most =
         fields.number("maxReconsumeTimes", "l").value_or(session_.memberships().max_retries(*group));
     const bool is_dead = outgoing->messages.front().reconsume_times > most || session_.memberships().is_orderly(*group);
@@ -190,12 +191,11 @@ void Sends::store(const OpenQueue& queue, Outgoing outgoing) {
 }
 
 bool Sends::is_plain(const OpenQueue& queue, const Outgoing& outgoing) const {
-  const Hooks* const hooks = session_.services.store_hooks;
   const TopicSettings& settings = queue.topic->settings;
   return most_bytes_of(outgoing) <= gathering_bytes(settings) && outgoing.delay_ms == 0 && !outgoing.producer_group &&
          !is_compressed(outgoing.system_flags) &&
          settings.compression.value_or(Compression::none) == Compression::none &&
-         !(hooks && hooks->looks_at(queue.topic->name));
+         !opens_batches(session_.access.log(), queue.topic);
 }
 
 void Sends::gather(const OpenQueue& queue, Outgoing outgoing) {

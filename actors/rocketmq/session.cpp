@@ -253,13 +253,24 @@ void Session::compute(bool is_small, std::function<void()> work, std::function<v
   then();
 }
 
-void Session::pass_hooks(Gate::Way way, const Topic& topic, const Bytes& plain, HookPass::Done then) {
+HookPass::Done Session::ending_pass(std::uint64_t number, HookPass::Done then) {
+  return [this, number, then = std::move(then)](HookedRecords result) {
+    const auto pass = hook_passes_.extract(number);
+    then(std::move(result));
+  };
+}
+
+void Session::admit(const kafka::OpenTopic& topic, Feedback feedback, const Bytes& plain, HookPass::Done then) {
   const std::uint64_t number = ++last_hook_pass_;
-  hook_passes_[number] = HookPass::begin(*this, access.log(), way, std::string(access.log().name_of(topic)), plain,
-                                         [this, number, then = std::move(then)](HookedRecords result) {
-                                           const auto pass = hook_passes_.extract(number);
-                                           then(std::move(result));
-                                         });
+  if (auto pass = braid::admit(*this, access.log(), topic, feedback, plain, ending_pass(number, std::move(then))))
+    hook_passes_[number] = std::move(pass);
+}
+
+void Session::show_to_delivery_hooks(const Topic& topic, const Bytes& plain, HookPass::Done then) {
+  const std::uint64_t number = ++last_hook_pass_;
+  hook_passes_[number] =
+      HookPass::begin(*this, access.log(), {Gate::Way::out, std::string(access.log().name_of(topic))}, plain,
+                      ending_pass(number, std::move(then)));
 }
 
 // -- flow and time ----------------------------------------------------------------------------------------------------

@@ -8,7 +8,7 @@
 #include <map>
 #include <memory>
 
-#include "actors/access/hook_pass.hpp"
+#include "actors/access/intake.hpp"
 #include "actors/access/rocketmq_access.hpp"
 #include "actors/core/connected_client.hpp"
 #include "codecs/rocketmq/frame.hpp"
@@ -68,7 +68,8 @@ class Session final : public ConnectionActor<SessionActor::base>, public Connect
   void release();
   /// Runs `work` here if it is small and else on another thread, and then `then` here.
   void compute(bool is_small, std::function<void()> work, std::function<void()> then);
-  void pass_hooks(Gate::Way way, const Topic& topic, const Bytes& plain, HookPass::Done then);
+  void admit(const kafka::OpenTopic& topic, Feedback feedback, const Bytes& plain, HookPass::Done then);
+  void show_to_delivery_hooks(const Topic& topic, const Bytes& plain, HookPass::Done then);
   /// Returns the request's body, or refuses the request if that is no JSON object.
   std::optional<Json> read_json(const Call& call, const Command& request);
 
@@ -93,6 +94,7 @@ class Session final : public ConnectionActor<SessionActor::base>, public Connect
   void note_entered();
   bool is_signed(const Command& request);
   void write(const Command& command);
+  HookPass::Done ending_pass(std::uint64_t number, HookPass::Done then);
   bool must_pause();
   void reconsider_flow();
   void tick();

@@ -12,7 +12,7 @@ class StateShard {
  public:
   explicit StateShard(ext::Shard& shard)
       : commits_(shard),
-        groups_(shard, commits_),
+        groups_(shard, commits_, BrokerVerbs::instance_of(shard).services),
         locks_(shard, commits_),
         half_messages_(shard, commits_, groups_, BrokerVerbs::instance_of(shard).services) {
     shard.on_request([this](const ext::Request& request, const Respond& respond) { answer(request, respond); });

@@ -9,8 +9,8 @@ namespace {
 /// After a shard has moved, the sessions add their members again within this time. A consumer that got an incomplete
 /// list would take queues that others still read.
 constexpr std::int64_t kRejoinMs = 1500, kTickMs = 500;
-constexpr std::size_t kBytesOfMember = 512, kBudgetShareOfMembers = 64, kMaxWaitingResets = 100'000,
-                      kMaxWaitingChecks = 32, kEnoughCheckBytes = 1 << 20;
+constexpr std::size_t kBytesOfMember = 512, kMaxWaitingResets = 100'000, kMaxWaitingChecks = 32,
+                      kEnoughCheckBytes = 1 << 20;
 
 bool is_of_consumers(const std::string& key) {
   return key.starts_with(consumer_group_key(""));
@@ -22,8 +22,8 @@ bool has_same_topics(const Member& one, const Member& other) {
 
 }  // namespace
 
-GroupTable::GroupTable(ext::Shard& shard, SharedCommits& commits)
-    : shard_(shard), commits_(commits), started_ms_(now_ms()) {}
+GroupTable::GroupTable(ext::Shard& shard, SharedCommits& commits, const LogServices& services)
+    : shard_(shard), commits_(commits), services_(services), started_ms_(now_ms()) {}
 
 std::optional<GroupConfig> GroupTable::find_config(const std::string& key) const {
   const auto stored = shard_.state().find(key);
@@ -31,20 +31,21 @@ std::optional<GroupConfig> GroupTable::find_config(const std::string& key) const
 }
 
 void GroupTable::count(Entry& entry, std::size_t bytes) {
-  shard_.broker().count_memory(static_cast<std::int64_t>(bytes) - static_cast<std::int64_t>(entry.bytes));
-  bytes_ = bytes_ - entry.bytes + bytes;
-  entry.bytes = bytes;
+  shard_.broker().count_memory(static_cast<std::int64_t>(bytes) - entry.charge.amount());
+  entry.charge.set(bytes);
 }
 
 void GroupTable::take(const std::string& key, Join request, const Respond& respond) {
   const std::size_t bytes = kBytesOfMember + key.size() + 2 * encode_fields(request.member).size();
   const auto known = groups_.find(key);
   const bool is_new = known == groups_.end() || !known->second.contains(request.token);
-  const std::size_t replaced_bytes = is_new ? 0 : known->second.at(request.token).bytes;
-  if (bytes_ - replaced_bytes + bytes > shard_.broker().memory_budget_bytes() / kBudgetShareOfMembers)
-    return respond({503, "the groups have too many members; raise limits.memory_budget_bytes"});
+  PoolCharge charge(services_, SharedPool::rocketmq_member_bytes, group_of_key(key));
+  const std::int64_t more =
+      static_cast<std::int64_t>(bytes) - (is_new ? 0 : known->second.at(request.token).charge.amount());
+  if (more > 0 && !charge.fits(more))
+    return respond({503, "the groups have too many members; raise limits.memory_budget_bytes, or the tenant's quota"});
   Group& group = groups_[key];
-  Entry& entry = group[request.token];
+  Entry& entry = group.try_emplace(request.token, Entry{std::move(charge)}).first->second;
   const bool is_changed = is_new || !has_same_topics(entry.member, request.member);
   entry.member = std::move(request.member);
   entry.watched_ms = now_ms();

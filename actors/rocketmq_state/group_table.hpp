@@ -6,13 +6,14 @@
 
 #include <map>
 
+#include "actors/log/pools.hpp"
 #include "actors/rocketmq_state/replies.hpp"
 
 namespace braid::rocketmq {
 
 class GroupTable {
  public:
-  GroupTable(ext::Shard& shard, SharedCommits& commits);
+  GroupTable(ext::Shard& shard, SharedCommits& commits, const LogServices& services);
 
   void take(const std::string& key, Join request, const Respond& respond);
   void take(const std::string& key, const Watch& request, const Respond& respond);
@@ -28,8 +29,8 @@ class GroupTable {
 
  private:
   struct Entry {
-    Member member;
-    std::size_t bytes = 0;
+    PoolCharge charge;
+    Member member = {};
     std::int64_t watched_ms = 0;
     News news = {};
     Respond watcher = {};  ///< It is set while a watch waits.
@@ -46,9 +47,9 @@ class GroupTable {
 
   ext::Shard& shard_;
   SharedCommits& commits_;
+  const LogServices& services_;
   const std::int64_t started_ms_;
   std::map<std::string, Group, std::less<>> groups_;
-  std::size_t bytes_ = 0;
   bool is_ticking_ = false;
 };
 

@@ -11,8 +11,8 @@ namespace {
 constexpr const char* kHalfPrefix = "H";
 constexpr std::int64_t kCheckEveryMs = 100, kMaxAgeMs = std::int64_t{3} * 24 * 3'600'000;
 constexpr std::size_t kBytesOfEntry = 400, kEnoughCheckedBytes = 4 << 20;
-/// A shard's state may have a sixteenth of the memory budget. The rest of that is for locks.
-constexpr std::uint64_t kBudgetShare = 20, kBudgetShareOfUser = 40;
+/// One user may have this part of the pool.
+constexpr std::uint64_t kPoolShareOfUser = 2;
 
 struct HalfKey {
   std::string group;
@@ -48,7 +48,8 @@ HalfMessages::HalfMessages(ext::Shard& shard, SharedCommits& commits, GroupTable
 }
 
 void HalfMessages::add(const std::string& key, Entry entry) {
-  bytes_ += entry.bytes;
+  charges_.try_emplace(key, services_, SharedPool::rocketmq_transaction_bytes, group_of_key(entry.group))
+      .first->second.set(entry.bytes);
   bytes_of_users_[user_of(entry.group)] += entry.bytes;
   due_.emplace(entry.due_ms, key);
   entries_.emplace(key, std::move(entry));
@@ -60,7 +61,7 @@ void HalfMessages::forget(const std::string& key) {
   const auto gone = entries_.extract(key);
   if (!gone) return;
   const Entry& entry = gone.mapped();
-  bytes_ -= entry.bytes;
+  charges_.erase(key);
   if ((bytes_of_users_[user_of(entry.group)] -= entry.bytes) == 0) bytes_of_users_.erase(user_of(entry.group));
   due_.erase({entry.due_ms, key});
   *waiting_ = std::ssize(entries_);
@@ -69,10 +70,10 @@ void HalfMessages::forget(const std::string& key) {
 void HalfMessages::take(const std::string& group, const Prepare& request, const Respond& respond) {
   const auto value = std::make_shared<std::string>(encode_fields(request.message));
   const std::size_t bytes = kBytesOfEntry + value->size();
-  const std::uint64_t budget = shard_.broker().memory_budget_bytes();
+  constexpr SharedPool pool = SharedPool::rocketmq_transaction_bytes;
   const auto own = bytes_of_users_.find(user_of(group));
-  if (bytes_ + bytes > budget / kBudgetShare ||
-      (own != bytes_of_users_.end() && own->second + bytes > budget / kBudgetShareOfUser))
+  if (!PoolCharge(services_, pool, group_of_key(group)).fits(static_cast<std::int64_t>(bytes)) ||
+      (own != bytes_of_users_.end() && own->second + bytes > pool_size(services_, pool) / kPoolShareOfUser))
     return respond({503, "too many transactional messages wait for their outcome; raise limits.memory_budget_bytes"});
   HalfKey name{group};
   while (name.id == 0 || entries_.contains(name.text()))

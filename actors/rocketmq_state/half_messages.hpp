@@ -7,6 +7,7 @@
 #include <map>
 #include <set>
 
+#include "actors/log/pools.hpp"
 #include "actors/log/services.hpp"
 #include "actors/rocketmq_state/group_table.hpp"
 
@@ -43,7 +44,7 @@ class HalfMessages {
   std::map<std::string, Entry> entries_;  ///< By their keys in the state, including those that are being stored.
   std::set<std::pair<std::int64_t, std::string>> due_;
   std::map<std::string, std::size_t> bytes_of_users_;
-  std::size_t bytes_ = 0;
+  std::map<std::string, PoolCharge> charges_;  ///< By the keys of the entries.
   bool is_checking_ = false;
   const std::shared_ptr<ext::Metric> waiting_, checks_;
   std::array<std::shared_ptr<ext::Metric>, 3> outcomes_;

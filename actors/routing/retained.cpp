@@ -203,7 +203,7 @@ bool RetainedKeeper::keep_some(Keeping& keeping) {
     const std::uint8_t flags = i < published.publish_flags.size() ? published.publish_flags[i] : 0;
     if (!published.topic) keeping.loops |= services_.interest.loops(mqtt::first_level(*record.key));
     if (flags & PublishFlags::retain)
-      keep(flags & PublishFlags::key_within_tenant ? whole_name_of_key(*record.key, *published.topic)
+      keep(flags & PublishFlags::key_within_tenant ? whole_name_of_key(*record.key, published.topic->name)
                                                    : walker->share(*record.key),
            *walker, record, flags, keeping.receipt->receipt.owner, keeping.unstored);
     gate_.spend(kStepsPerMessage + record.value.value_or("").size() / kCopiedBytesPerStep);

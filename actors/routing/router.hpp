@@ -66,6 +66,7 @@ class Router : public Pinned<RouterActor::base> {
     bool is_remote = false;
     NodeId node{-1};  ///< As in MemberBusy.
     std::uint32_t tenant = 0;
+    Timestamp since{-1};            ///< It gets no mirrored record from before this time.
     std::uint32_t usual = 0;        ///< deliveries of the last batch
     std::vector<Delivery> pending;  ///< of the batch that is being walked
     std::uint64_t last_record = 0;  ///< record whose delivery is the last of `pending`

@@ -140,20 +140,21 @@ void Router::have_records(Routing& routing, const BatchHeader& header, Result<By
                        to_string(records.error()));
 }
 
+/// A publisher that sends flags has checked its names, and has chosen the topic by them.
+static Naming naming_in(const PublishBatch& batch, std::optional<std::string_view> key, const LogServices& services) {
+  if (!key) return Naming::by_topic;
+  if (!batch.publish_flags.empty()) return Naming::by_key;
+  return services.routes.naming_of(key,
+                                   batch.topic ? std::string_view(batch.topic->name) : services.routes.home_of(*key));
+}
+
 bool Router::next_record(Routing& routing) {
   const PublishBatch& batch = *routing.batch;
   RecordView& record = routing.record;
-  // A lower limit is for MQTT's clients, whom it refuses. A record would silently go by its topic's name.
-  const std::uint32_t most_levels =
-      std::max(mqtt::default_max_topic_levels, services_.settings.mqtt_protocol.max_topic_levels);
-  const auto is_name = [most_levels](std::string_view key) {
-    return mqtt::check_topic_name(key, most_levels) == mqtt::TopicFault::none;
-  };
   while (routing.walker->next(record)) {
     const std::size_t i = routing.records++;
-    const bool named =
-        record.key && (!batch.publish_flags.empty() ||
-                       (is_name(*record.key) && (!batch.topic || services_.routes.belongs(*record.key, *batch.topic))));
+    const Naming naming = naming_in(batch, record.key, services_);
+    const bool named = naming == Naming::by_key;
     if (!named && !batch.topic) continue;
     routing.name = batch.once.of(i);
     routing.is_first_copy.reset();
@@ -163,9 +164,8 @@ bool Router::next_record(Routing& routing) {
     }
     routing.flags = i < batch.publish_flags.size() ? batch.publish_flags[i] : kForeignFlags;
     const bool within_tenant =
-        named ? routing.flags & PublishFlags::key_within_tenant
-              : record.key && is_name(*record.key) && services_.routes.belongs_within(*record.key, *batch.topic);
-    if (within_tenant) whole_name_ = whole_name_of_key(*record.key, *batch.topic);
+        named ? routing.flags & PublishFlags::key_within_tenant : naming == Naming::by_key_within_tenant;
+    if (within_tenant) whole_name_ = whole_name_of_key(*record.key, batch.topic->name);
     // What one read brought mostly has one name.
     const std::string_view name = within_tenant ? whole_name_.view()
                                   : named       ? *record.key
@@ -201,7 +201,7 @@ bool Router::match(Routing& routing) {
   auto& publication = routing.publication;
   const std::uint64_t publisher = routing.batch->publisher;
   const bool is_selective = routing.batch->audience != Audience::all || routing.batch->shards || routing.name != 0 ||
-                            (routing.flags & kPreviewFlag) != 0;
+                            (routing.flags & kPreviewFlag) != 0 || routing.batch->is_mirrored();
   for (const auto& posting : postings) {
     if (is_selective && !is_addressed(routing, posting)) continue;
     const bool shared = posting.subscriber() & routing::SharedGroups::group_bit;

@@ -47,6 +47,7 @@ void Router::end_being_stored(const Storing& storing) {
   const Subscriber* one =
       posting.subscriber() & routing::SharedGroups::group_bit ? nullptr : &subscribers_[posting.subscriber()];
   if ((routing.flags & kPreviewFlag) && (!one || !one->connected || one->client == kBoundQueuesClient)) return false;
+  if (one && routing.batch->is_mirrored() && routing.record.timestamp < one->since) return false;
   if (!one || is_lasting(one->session) || one->client == kBoundQueuesClient) {
     if (audience == Audience::connections || !routing.batch->shards) return audience != Audience::connections;
     const ShardId shard =

@@ -255,6 +255,8 @@ std::uint32_t Router::slot_for(const Subscribe& request) {
   subscribers_[slot].tenant = request.tenant;
   subscribers_[slot].actor = request.subscriber;
   subscribers_[slot].connected = request.connected;
+  // Stored sessions and bindings come here again after each start, and are older than that.
+  if (request.connected && request.client != kBoundQueuesClient) subscribers_[slot].since = loop().wall_clock();
   subscribers_[slot].is_remote = request.is_remote && !is_lasting(request.session);
   slots_.insert(high_half(request.session), low_half(request.session), slot);
   return slot;

@@ -6,10 +6,10 @@
 #include <deque>
 
 #include "actors/core/inflation.hpp"
-#include "actors/log/partition/plain_read.hpp"
+#include "actors/log/partition/follower.hpp"
 #include "actors/routing/mapping.hpp"
-#include "actors/routing/record_name.hpp"
 #include "codecs/mqtt/properties.hpp"
+#include "codecs/mqtt/topic.hpp"
 #include "config/units.hpp"
 #include "model/portion.hpp"
 #include "model/tenant.hpp"
@@ -24,11 +24,12 @@ constexpr std::int64_t kReplayTickMs = 1000, kReplayStartMs = 30'000;
 
 class ReplayReader final : public Pinned<WakeTarget::base> {
  public:
-  ReplayReader(caf::actor_config& config, Loop& loop, LogServices& services, TopicRef topic, std::string tenant,
-               std::string filter, std::int64_t start, Replay::Callbacks callbacks)
+  ReplayReader(caf::actor_config& config, Loop& loop, LogServices& services, TopicRef topic, Grant grant,
+               std::string tenant, std::string filter, std::int64_t start, Replay::Callbacks callbacks)
       : Pinned(config, loop),
         services_(services),
         topic_(std::move(topic)),
+        grant_(std::move(grant)),
         tenant_(std::move(tenant)),
         filter_(std::move(filter)),
         start_(start),
@@ -41,6 +42,7 @@ class ReplayReader final : public Pinned<WakeTarget::base> {
 
   const char* name() const override { return "mqtt-replay"; }
 
+  void set_grant(Grant grant) { grant_ = std::move(grant); }
   void request_more() {
     is_wanted_ = true;
     go_on_soon();
@@ -123,22 +125,20 @@ class ReplayReader final : public Pinned<WakeTarget::base> {
     const std::size_t index = due_.front();
     due_.pop_front();
     logs_[index].is_due = false;
-    from_ = logs_[index].next.value_or(Offset(0));
-    read_plain(*this, services_.partitions, topic_->partitions[index].id,
-               {.from = from_, .max_bytes = kReplayReadBytes, .park = WakeTarget(this), .token = index},
-               max_inflated_bytes(topic_->settings, services_.budget), [this, index](PlainRead read) {
-                 is_busy_ = false;
-                 const bool has_moved = read.next != from_;
-                 logs_[index].next = read.next;
-                 logs_[index].needs_retry = read.error != Errc::none && !has_moved;
-                 std::size_t bytes = 0;
-                 for (const PlainBatch& each : read.batches) bytes += each.records.size();
-                 memory_.set(bytes);
-                 read_ = std::move(read);
-                 next_batch_ = 0;
-                 if (has_moved) make_due(index);
-                 go_on_soon();
-               });
+    const Offset from = logs_[index].next.value_or(Offset(0));
+    follow_partition(*this, services_, topic_->partitions[index].id,
+                     {.from = from, .max_bytes = kReplayReadBytes, .park = WakeTarget(this), .token = index}, {grant_},
+                     [this, index, from](PlainRead read) {
+                       is_busy_ = false;
+                       const bool has_moved = read.next != from;
+                       logs_[index].next = read.next;
+                       logs_[index].needs_retry = read.error != Errc::none && !has_moved;
+                       memory_.set(read.bytes);
+                       read_ = std::move(read);
+                       next_batch_ = 0;
+                       if (has_moved) make_due(index);
+                       go_on_soon();
+                     });
   }
 
   void take_records() {
@@ -146,8 +146,7 @@ class ReplayReader final : public Pinned<WakeTarget::base> {
     RecordView record;
     for (std::size_t left = portion(kReplayRecordsOfStep); left > 0; --left) {
       if (walker_ && walker_->next(record)) {
-        if (auto message = record.offset >= from_ ? to_message(*walker_, record) : nullptr)
-          messages.push_back(std::move(message));
+        if (auto message = to_message(*walker_, record)) messages.push_back(std::move(message));
       } else if (next_batch_ < read_.batches.size()) {
         walker_ = read_.batches[next_batch_++].walk();
       } else {
@@ -165,7 +164,7 @@ class ReplayReader final : public Pinned<WakeTarget::base> {
 
   /// Returns null if the filter does not match. The time lets a client subscribe again from where it was.
   std::shared_ptr<const Publication> to_message(const BatchWalker& walker, const RecordView& record) const {
-    const std::string whole = name_of_record(record.key, *topic_, services_);
+    const std::string whole = services_.routes.name_of(record.key, topic_->name);
     const auto said = mqtt_name_within(tenant_, whole);
     if (!said || !matches(filter_, *said)) return nullptr;
     auto message =
@@ -179,6 +178,7 @@ class ReplayReader final : public Pinned<WakeTarget::base> {
 
   LogServices& services_;
   TopicRef topic_;
+  Grant grant_;
   const std::string tenant_, filter_;
   const std::int64_t start_, start_until_ms_;
   const Replay::Callbacks callbacks_;
@@ -187,8 +187,7 @@ class ReplayReader final : public Pinned<WakeTarget::base> {
   BudgetShare memory_;
   Timer timer_;
 
-  PlainRead read_;  ///< Its records from `from_` on are being taken.
-  Offset from_{0};
+  PlainRead read_;  ///< Its records are being taken.
   std::size_t next_batch_ = 0;
   std::optional<BatchWalker> walker_;
   bool has_started_ = false, is_wanted_ = false, is_busy_ = false;
@@ -217,12 +216,13 @@ std::optional<std::int64_t> parse_replay_start(std::string_view text) {
   return time_ms && *time_ms >= 0 ? time_ms : std::nullopt;
 }
 
-Replay::Replay(LogServices& services, const TopicRef& topic, std::string tenant, std::string filter, std::int64_t start,
-               Callbacks callbacks) {
-  const auto handle = spawn_on<ReplayReader>(services.loop, services, topic, std::move(tenant), std::move(filter),
-                                             start, std::move(callbacks));
+Replay::Replay(LogServices& services, const TopicRef& topic, Grant grant, std::string tenant, std::string filter,
+               std::int64_t start, Callbacks callbacks) {
+  const auto handle = spawn_on<ReplayReader>(services.loop, services, topic, std::move(grant), std::move(tenant),
+                                             std::move(filter), start, std::move(callbacks));
   auto* const reader = static_cast<ReplayReader*>(caf::actor_cast<caf::abstract_actor*>(handle));
   request_more_ = reader->guard([reader] { reader->request_more(); });
+  set_grant_ = reader->guard([reader](const Grant& now) { reader->set_grant(now); });
   stop_ = [&loop = services.loop, quit = reader->guard([reader] { reader->quit(); })] { loop.post(quit); };
 }
 

@@ -11,6 +11,7 @@
 #include <string_view>
 #include <vector>
 
+#include "actors/log/grant.hpp"
 #include "actors/log/services.hpp"
 #include "actors/routing/interface.hpp"
 
@@ -38,17 +39,20 @@ class Replay {
   };
 
   /// The filter is matched against names as the topic's tenant sees them.
-  Replay(LogServices& services, const TopicRef& topic, std::string tenant, std::string filter, std::int64_t start,
-         Callbacks callbacks);
+  Replay(LogServices& services, const TopicRef& topic, Grant grant, std::string tenant, std::string filter,
+         std::int64_t start, Callbacks callbacks);
   ~Replay() { stop_(); }
   Replay(const Replay&) = delete;
   Replay& operator=(const Replay&) = delete;
 
   /// `on_messages` runs once more, as soon as there is a message.
   void request_more() { request_more_(); }
+  /// It applies from the next read on.
+  void set_grant(const Grant& grant) { set_grant_(grant); }
 
  private:
   std::function<void()> request_more_, stop_;
+  std::function<void(const Grant&)> set_grant_;
 };
 
 }  // namespace braid::mqtt

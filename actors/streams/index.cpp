@@ -34,13 +34,13 @@ void Index::configure(Stream& stream, Config config, std::string_view content_ty
   stream.configure(config, shared == content_types_.end() ? nullptr : &*shared);
 }
 
-std::optional<Source> Index::apply(const RecordView& record, std::int64_t now_ms, bool is_history) {
+std::optional<Source> Index::apply(const RecordView& record, std::int64_t now_ms, bool is_history, bool is_own) {
   if (!record.key || record.key->empty() || record.key->size() > kMaxKeyBytes) return std::nullopt;
   Note note;
   std::string_view content_type;
   HeaderReader headers = record.headers;
   for (HeaderView each; headers.next(each);) {
-    if (each.key == header::stream) note = Note::parse(each.value.value_or(""));
+    if (each.key == header::stream) note = Note::parse(each.value.value_or(""), is_own);
     if (each.key == header::content_type) content_type = each.value.value_or("");
   }
 

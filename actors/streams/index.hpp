@@ -20,7 +20,8 @@ class Index {
   explicit Index(compaction::HashSeed seed) : streams_(seed) {}
 
   /// `is_history` is true for records from before the index was loaded. Returns the source of a fork that is now gone.
-  std::optional<Source> apply(const RecordView& record, std::int64_t now_ms, bool is_history);
+  /// `is_own` is as for `Note::parse`.
+  std::optional<Source> apply(const RecordView& record, std::int64_t now_ms, bool is_history, bool is_own = true);
 
   /// Returns null also for a stream all of whose records are before the start of the log.
   Stream* find(std::string_view key);

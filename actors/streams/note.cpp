@@ -11,6 +11,7 @@
 namespace braid::streams {
 namespace {
 
+constexpr std::string_view kMarkOfNote = "&v2";
 constexpr std::int64_t kMaxPositionOffset = 9'999'999'999'999'999;
 
 /// Only the separators and the percent sign are escaped.
@@ -93,10 +94,12 @@ std::string Note::text() const {
   if (unpin != 0) fmt::format_to(out, "&unpin={}", unpin);
   if (closes) text += "&closed";
   if (removes) text += "&deleted";
+  if (!text.empty()) text += kMarkOfNote;
   return text.erase(0, 1);
 }
 
-Note Note::parse(std::string_view text) {
+Note Note::parse(std::string_view text, bool is_own) {
+  if (!is_own && text.ends_with(kMarkOfNote)) return {};
   constexpr std::size_t kMaxNoteBytes = 8 << 10;
   Note note;
   for (text = text.substr(0, kMaxNoteBytes); !text.empty();) {

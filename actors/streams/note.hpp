@@ -9,6 +9,7 @@
 #include <string_view>
 
 #include "actors/streams/types.hpp"
+#include "model/types.hpp"
 
 namespace braid::streams {
 
@@ -23,8 +24,16 @@ struct Note {
 
   bool has_config() const { return creates || id; }
   std::string text() const;
-  /// Any Kafka client may write the header. Unknown and invalid fields are ignored.
-  static Note parse(std::string_view text);
+  /// Unknown and invalid fields are ignored. `is_own` says that the record's batch has `kEpochOfStreams`.
+  static Note parse(std::string_view text, bool is_own = true);
 };
+
+/// The header of a batch that `Writers` has written has this epoch, and no producer. A note counts only in such a
+/// batch, since a client may copy it from another record. Version 0.1.0 marked neither its batches nor its notes.
+inline constexpr ProducerEpoch kEpochOfStreams{-3};
+
+/// A write without a message is a control record with this key, so that no consumer sees it. Its value is the key of
+/// the stream. As in Kafka's control records, the key is a version and a type, and clients skip a type that is unknown.
+inline constexpr std::string_view kNoteRecordKey{"\0\0BS", 4};
 
 }  // namespace braid::streams

@@ -52,11 +52,6 @@ void answer(PageReader::Page& page) {
 
 }  // namespace
 
-std::size_t max_inflated_bytes_of(const LogServices& services, PartitionId partition) {
-  const auto place = services.directory.find_partition(partition);
-  return place ? max_inflated_bytes(place->topic->settings, services.budget) : 0;
-}
-
 void PageReader::add_recent(const PlainBatch& batch) {
   RecentBatch recent{batch.records, {}};
   if (batch.records.size() + static_cast<std::size_t>(batch.header.record_count) * sizeof(RecordView) > kRecentBytes)
@@ -101,22 +96,24 @@ void PageReader::read_log(std::list<Page>::iterator page) {
   const std::int64_t from = page->offsets[page->taken];
   const std::size_t ahead = page->taken + kDenseMessages;
   const bool is_dense = ahead < page->offsets.size() && page->offsets[ahead] - from < kDenseMessages * kDenseDistance;
-  read_plain(actor_, services_.own_partitions, partition_, {Offset(from), is_dense ? kDenseReadBytes : 1},
-             max_inflated_bytes_of(services_, partition_), [this, page](const PlainRead& read) {
-               if (read.error == Errc::none && !read.is_at_end) {
-                 add_messages(*page, read);
-                 ++page->log_reads;
-                 if (!fill_from_recent(*page)) return read_log(page);
-               }
-               if (page->taken > 0)
-                 answer(*page);
-               else if (read.error == Errc::damaged || read.error == Errc::storage_failed)
-                 page->responder.reply({Status::storage_failed});
-               else  // The caller asks again, and by then the index knows of the new leader or the new log start.
-                 page->responder.refuse(Errc::not_leader);
-               reading_.erase(page);
-               on_free();
-             });
+  follow_partition(
+      actor_, services_, partition_, {Offset(from), is_dense ? kDenseReadBytes : 1},
+      {.reach = FollowTerms::Reach::this_node, .reports_gaps = false}, [this, page](const PlainRead& read) {
+        const bool is_undecodable = read.error == Errc::corrupt_batch || read.error == Errc::batch_too_large;
+        if ((read.error == Errc::none && !read.is_at_end) || is_undecodable) {
+          add_messages(*page, read);
+          ++page->log_reads;
+          if (!fill_from_recent(*page)) return read_log(page);
+        }
+        if (page->taken > 0)
+          answer(*page);
+        else if (read.error == Errc::damaged || read.error == Errc::storage_failed)
+          page->responder.reply({Status::storage_failed});
+        else  // The caller asks again, and by then the index knows of the new leader or the new log start.
+          page->responder.refuse(Errc::not_leader);
+        reading_.erase(page);
+        on_free();
+      });
 }
 
 void PageReader::stop() {

@@ -8,7 +8,7 @@
 #include <list>
 #include <vector>
 
-#include "actors/log/partition/plain_read.hpp"
+#include "actors/log/partition/follower.hpp"
 #include "actors/streams/calls.hpp"
 #include "model/batch_builder.hpp"
 
@@ -63,8 +63,5 @@ class PageReader {
   std::deque<RecentBatch> recent_;
   std::uint64_t recent_bytes_ = 0;
 };
-
-/// The limit on what a batch of the partition may inflate to.
-std::size_t max_inflated_bytes_of(const LogServices& services, PartitionId partition);
 
 }  // namespace braid::streams

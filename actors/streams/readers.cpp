@@ -69,6 +69,11 @@ void Readers::wake(std::string_view key) {
   serve_soon();
 }
 
+bool Readers::is_source_of(const Stream& stream, std::int64_t pin) const {
+  if (!is_loose(pin)) return stream.has_pin(pin);
+  return pin == loose_pin(stream.id) && !stream.is_deleted && !stream.has_expired(expiry_clock_.now().value);
+}
+
 Stream* Readers::find_stream(std::string_view key) {
   Stream* const stream = index_.find(key);
   const std::int64_t now_ms = actor_.loop().wall_clock().value;
@@ -89,7 +94,8 @@ void Readers::touch(Stream& stream) {
 void Readers::serve(Read read) {
   ReadStream& request = read.request;
   Stream* const stream = find_stream(request.key);
-  if (!stream || (request.pin != 0 && !stream->has_pin(request.pin))) return read.responder.reply({Status::not_found});
+  if (!stream || (request.pin != 0 && !is_source_of(*stream, request.pin)))
+    return read.responder.reply({Status::not_found});
   if (request.pin == 0 && (stream->is_deleted || stream->has_expired(expiry_clock_.now().value)))
     return read.responder.reply({stream->pins().empty() ? Status::not_found : Status::deleted});
   if (request.extends_ttl) touch(*stream);

@@ -40,6 +40,8 @@ class Readers {
   std::size_t size() const { return ready_.size() + waiting_.size() + needing_log_.size(); }
 
  private:
+  /// Returns whether a fork with that pin may read the stream.
+  bool is_source_of(const Stream& stream, std::int64_t pin) const;
   struct Waiting {
     Read read;
     Timer timeout = {};

@@ -3,6 +3,7 @@
 
 #include <map>
 
+#include "actors/log/pools.hpp"
 #include "actors/streams/writers.hpp"
 #include "model/portion.hpp"
 #include "runtime/log.hpp"
@@ -21,22 +22,15 @@ class PartitionStreams;
 /// The indexes of one loop.
 struct Indexes {
   LogServices& services;
-  std::shared_ptr<std::atomic<std::uint64_t>> node_bytes;
   std::map<PartitionId, PartitionStreams*> loaded = {};
   std::map<PartitionId, std::int64_t> too_large_until_ms = {};
-
-  bool exceed(std::uint64_t tenths_of_limit) const {
-    const std::uint64_t given = services.settings.streams.max_index_bytes;
-    const std::uint64_t limit = given != 0 ? given : services.budget.limit_bytes() / 4;
-    return node_bytes->load(std::memory_order_relaxed) > limit / 10 * tenths_of_limit;
-  }
 };
 
 /// Follows one partition at its leader, and keeps the index of its streams. It ends with the leader's term.
 class PartitionStreams final : public Pinned<WakeTarget::base> {
  public:
   PartitionStreams(caf::actor_config& config, Loop& loop, std::shared_ptr<Indexes> all, PartitionId partition,
-                   ShardId shard)
+                   ShardId shard, const Topic& topic)
       : Pinned(config, loop),
         all_(std::move(all)),
         services_(all_->services),
@@ -45,11 +39,12 @@ class PartitionStreams final : public Pinned<WakeTarget::base> {
         tenure_(services_.tenure_of(shard)),
         used_ms_(loop.now_ms()),
         memory_(services_.budget, true),
+        charge_(services_, SharedPool::stream_index_bytes, topic.name),
         readers_(*this, services_, partition, *index_,
                  [this](const std::string& key) {
                    writers_.add({{partition_, key, Action::touch}});
                  }),
-        writers_(*this, services_, partition, readers_, {[this] { return all_->exceed(9); }, [this] { end(); }}) {}
+        writers_(*this, services_, partition, readers_, {[this] { return !charge_.fits(0, 90); }, [this] { end(); }}) {}
 
   const char* name() const override { return "partition-streams"; }
 
@@ -116,9 +111,9 @@ class PartitionStreams final : public Pinned<WakeTarget::base> {
       return;
     }
     was_woken_ = false;
-    read_plain(*this, services_.own_partitions, partition_,
-               {.from = next_, .max_bytes = kFollowBytes, .park = WakeTarget(this)},
-               max_inflated_bytes_of(services_, partition_), [this](PlainRead read) { take(std::move(read)); });
+    follow_partition(*this, services_, partition_, {.from = next_, .max_bytes = kFollowBytes, .park = WakeTarget(this)},
+                     {.reach = FollowTerms::Reach::this_node, .reports_gaps = false, .wants_notes = true},
+                     [this](PlainRead read) { take(std::move(read)); });
   }
 
   void take(PlainRead read) {
@@ -126,8 +121,7 @@ class PartitionStreams final : public Pinned<WakeTarget::base> {
       is_following_ = false;
       return;
     }
-    const bool skips = (read.error == Errc::offset_out_of_range || read.error == Errc::damaged) && read.next > next_;
-    if (is_outdated() || (read.error != Errc::none && !skips)) return end();
+    if (is_outdated() || (read.error != Errc::none && read.gap == 0)) return end();
     if (read.error != Errc::damaged) index_->set_log_start(read.log_start.value);
     if (read.error == Errc::none && !history_end_) history_end_ = read.high_watermark;
     if (!read.batches.empty()) followed_ms_ = loop().now_ms();
@@ -141,7 +135,12 @@ class PartitionStreams final : public Pinned<WakeTarget::base> {
     RecordView record;
     for (std::size_t left = portion(kRecordsOfStep); left > 0; --left) {
       if (walker_ && walker_->next(record)) {
-        if (record.offset >= next_) apply(record, now_ms);
+        if (!walker_->header().is_control()) {
+          apply(record, now_ms, walker_->header().producer_epoch == kEpochOfStreams);
+        } else if (record.key == kNoteRecordKey) {
+          record.key = std::exchange(record.value, std::nullopt);
+          apply(record, now_ms, true);
+        }
         continue;
       }
       if (next_batch_ == read_.batches.size()) return finish_read();
@@ -152,8 +151,8 @@ class PartitionStreams final : public Pinned<WakeTarget::base> {
     loop().post(guard([this] { apply_some(); }));
   }
 
-  void apply(const RecordView& record, std::int64_t now_ms) {
-    const auto released = index_->apply(record, now_ms, !is_loaded_);
+  void apply(const RecordView& record, std::int64_t now_ms, bool is_own) {
+    const auto released = index_->apply(record, now_ms, !is_loaded_, is_own);
     if (!is_loaded_ || !record.key) return;
     readers_.wake(*record.key);
     if (released) unpin(*released);
@@ -179,7 +178,7 @@ class PartitionStreams final : public Pinned<WakeTarget::base> {
     count_memory(index_->memory_bytes(), index_->size());
     memory_.set(counted_bytes_ + readers_.pages().recent_bytes());
     // An index that is being loaded gives way before one that is in use.
-    if (has_grown && all_->exceed(10) && (!is_loaded_ || all_->exceed(11))) return give_up();
+    if (has_grown && !charge_.fits(0, is_loaded_ ? 110 : 100)) return give_up();
     if (!is_loaded_ && history_end_ && next_ >= *history_end_) {
       is_loaded_ = true;
       readers_.start();
@@ -190,7 +189,7 @@ class PartitionStreams final : public Pinned<WakeTarget::base> {
 
   void count_memory(std::uint64_t bytes, std::uint64_t streams) {
     const std::uint64_t added = bytes - std::exchange(counted_bytes_, bytes);
-    all_->node_bytes->fetch_add(added, std::memory_order_relaxed);
+    charge_.set(bytes);
     services_.metrics.stream_index_bytes += added;
     services_.metrics.streams_indexed += streams - std::exchange(counted_streams_, streams);
   }
@@ -198,7 +197,8 @@ class PartitionStreams final : public Pinned<WakeTarget::base> {
   void give_up() {
     const auto place = services_.directory.find_partition(partition_);
     BRAID_LOG_LIMITED(warning, "partition", {{"topic", place ? place->topic->name : std::string()}},
-                      "the index of this topic's streams does not fit into streams.max_index_size");
+                      "the index of this topic's streams does not fit into streams.max_index_size, or into its "
+                      "tenant's share of that");
     all_->too_large_until_ms[partition_] = loop().now_ms() + kRetryLoadMs;
     end();
   }
@@ -210,6 +210,7 @@ class PartitionStreams final : public Pinned<WakeTarget::base> {
   const std::uint32_t tenure_;
   std::int64_t used_ms_, followed_ms_ = 0, live_until_ms_ = 0;
   BudgetShare memory_;
+  PoolCharge charge_;
   std::uint64_t counted_bytes_ = 0, counted_streams_ = 0;
   const std::shared_ptr<Index> index_ = std::make_shared<Index>(compaction::HashSeed{loop().random(), loop().random()});
   Readers readers_;
@@ -243,7 +244,7 @@ PartitionStreams* open_partition(const std::shared_ptr<Indexes>& all, ShardId sh
   }
   std::erase_if(all->too_large_until_ms, [&](const auto& each) { return each.second <= services.loop.now_ms(); });
   if (all->too_large_until_ms.contains(request.partition)) return responder.reply({Status::index_full}), nullptr;
-  const auto handle = spawn_on<PartitionStreams>(services.loop, all, request.partition, shard);
+  const auto handle = spawn_on<PartitionStreams>(services.loop, all, request.partition, shard, *place->topic);
   return all->loaded[request.partition] = static_cast<PartitionStreams*>(caf::actor_cast<caf::abstract_actor*>(handle));
 }
 
@@ -262,8 +263,8 @@ void serve_calls(const std::shared_ptr<Indexes>& all, Handle handle) {
 
 }  // namespace
 
-void serve_streams(LogServices& services, std::shared_ptr<std::atomic<std::uint64_t>> index_bytes) {
-  const auto all = std::make_shared<Indexes>(Indexes{services, std::move(index_bytes)});
+void serve_streams(LogServices& services) {
+  const auto all = std::make_shared<Indexes>(Indexes{services});
   serve_calls<ReadStream>(all,
                           [](PartitionStreams& streams, ReadStream request, calls::Responder<ReadStream> responder) {
                             streams.read({std::move(request), std::move(responder)});

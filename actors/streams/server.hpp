@@ -10,7 +10,7 @@
 
 namespace braid::streams {
 
-/// Call it once for each loop. `index_bytes` counts the memory of all indexes of the node.
-void serve_streams(LogServices& services, std::shared_ptr<std::atomic<std::uint64_t>> index_bytes);
+/// Call it once for each loop.
+void serve_streams(LogServices& services);
 
 }  // namespace braid::streams

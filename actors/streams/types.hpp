@@ -39,6 +39,16 @@ struct Position {
   static std::optional<Position> parse(std::string_view text);
 };
 
+/// A fork's pin keeps its source readable after that is deleted. A user who may only read the source gets a loose pin
+/// instead, which names the source by its id, is not written to the source's topic, and keeps nothing.
+inline constexpr std::int64_t kMaxFirmPin = std::int64_t{1} << 61;
+constexpr std::int64_t loose_pin(std::int64_t source_id) {
+  return kMaxFirmPin + 1 + source_id;
+}
+constexpr bool is_loose(std::int64_t pin) {
+  return pin > kMaxFirmPin;
+}
+
 /// The stream from which a fork inherits its first messages.
 struct Source {
   std::string topic;  ///< The name includes the tenant.

@@ -97,6 +97,10 @@ Decision decide(const Stream* stream, const WriteStream& request, std::int64_t n
   }
 }
 
+bool has_messages(const WriteStream& request) {
+  return count_messages(request.messages) != 0;
+}
+
 std::size_t estimate_bytes(const WriteStream& request, const Note& note) {
   constexpr std::size_t kFixedBytesOfRecord = 48, kFixedBytesOfNote = 400;
   const auto& source = note.config.source;
@@ -113,12 +117,12 @@ void add_records(BatchBuilder& batch, const WriteStream& request, const Note& no
   const auto add = [&](std::optional<std::string_view> value, const std::string& note_text) {
     if (!note.config.content_type.empty()) headers.push_back({header::content_type, note.config.content_type});
     if (!note_text.empty()) headers.push_back({header::stream, note_text});
-    batch.add(now, request.key, value, headers);
+    value ? batch.add(now, request.key, value, headers) : batch.add(now, kNoteRecordKey, request.key, headers);
     headers.clear();
   };
   const std::int32_t count = count_messages(request.messages);
   auto walker = BatchWalker::open(request.messages, 0);
-  if (count == 0 || !walker) return add(std::nullopt, note.text());
+  if (!has_messages(request) || !walker) return add(std::nullopt, note.text());
   // The first record creates the stream, and the last one closes it. Both have the rest of the note.
   Note part = note;
   RecordView record;
@@ -126,7 +130,7 @@ void add_records(BatchBuilder& batch, const WriteStream& request, const Note& no
     for (HeaderView each; record.headers.next(each);)
       if (each.key != header::stream && each.key != header::content_type) headers.push_back(each);
     part.closes = note.closes && number == count;
-    add(record.value, number == 1 || part.closes ? part.text() : std::string());
+    add(record.value.value_or(""), number == 1 || part.closes ? part.text() : std::string());
   }
 }
 

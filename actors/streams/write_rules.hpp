@@ -24,9 +24,10 @@ inline bool is_plain_append(const WriteStream& request) {
   return request.action == Action::append && !request.closes && !request.producer && !request.sequence;
 }
 
+bool has_messages(const WriteStream& request);
 /// An upper bound on what `add_records` adds to a batch.
 std::size_t estimate_bytes(const WriteStream& request, const Note& note);
-/// Adds one record for each message, or one without a value if there is none.
+/// Adds one record for each message, or one for a control batch if there is none.
 void add_records(BatchBuilder& batch, const WriteStream& request, const Note& note, Timestamp now);
 
 }  // namespace braid::streams

@@ -50,7 +50,9 @@ void Writers::begin_round() {
   waiting_.insert(waiting_.begin(), std::make_move_iterator(deferred.begin()), std::make_move_iterator(deferred.end()));
   if (batch.empty()) return begin_round_soon();
   AppendBatch append;
-  append.batch = batch.finish();
+  append.batch = has_messages(round_.front().write.request)
+                     ? batch.finish(Compression::none, {.epoch = kEpochOfStreams})
+                     : batch.finish_control({});
   append.trusted = true;
   services_.own_partitions.request(&actor_, partition_, std::move(append),
                                    [this](const Appended& appended) { finish_append(appended); });
@@ -80,7 +82,9 @@ bool Writers::take(Write& write, BatchBuilder& batch, std::size_t max_batch_byte
     answer(write, {decision.status}, std::nullopt);
     return true;
   }
-  const bool fits = batch.bytes() + bytes <= max_batch_bytes;
+  // A round's batch has either messages or control records.
+  const bool fits = batch.bytes() + bytes <= max_batch_bytes &&
+                    (round_.empty() || has_messages(round_.front().write.request) == has_messages(request));
   if (!fits || !is_plain_append(request)) blocked.emplace(request.key);
   if (!fits) return false;
   add_records(batch, request, *decision.note, now);

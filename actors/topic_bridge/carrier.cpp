@@ -243,8 +243,7 @@ class Carrier : public Pinned<CarrierHandle::base> {
   /// The key is the name that the routing key stands for, if the topic stores that name; else it is the routing key.
   void add_to_stream(std::vector<Group>& groups, const TopicRef& topic, const std::optional<std::string>& name,
                      const MessageRecord& message, Timestamp arrived, const std::shared_ptr<Unit>& unit) {
-    const bool named =
-        name && (services_.routes.belongs(*name, *topic) || services_.routes.belongs_within(*name, *topic));
+    const bool named = name && services_.routes.naming_of(*name, topic->name) != Naming::by_topic;
     const RecordKey key{named ? std::string_view(*name) : message.routing_key, named};
     add(groups, {topic, {}, false}, key, message, arrived, unit);
   }

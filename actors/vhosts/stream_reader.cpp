@@ -5,8 +5,7 @@
 #include <cstdint>
 #include <vector>
 
-#include "actors/core/damaged_batch.hpp"
-#include "actors/core/inflation.hpp"
+#include "actors/log/partition/follower.hpp"
 #include "actors/vhosts/interval.hpp"
 #include "actors/vhosts/traffic/reader_limits.hpp"
 #include "model/fifo.hpp"
@@ -20,8 +19,6 @@ namespace braid::amqp {
 namespace {
 
 constexpr std::uint32_t kReadBytes = 256u << 10;
-/// One read may inflate to gigabytes. Its batches behind so much are read again when it is their turn.
-constexpr std::size_t kEnoughOpenedBytes = 2u << 20;
 constexpr std::int64_t kStreamRetryMs = 1000, kStreamRoomMs = 100, kStreamLookMs = 2000;
 constexpr std::size_t kRequestsPerTurn = 500;
 
@@ -42,7 +39,8 @@ class StreamReaderActor : public Pinned<StreamReader::base> {
     remains_.set(reading_sources() * kStreamPartitionBytes);
     sources_.clear();
     demonitor(consumer_.session.address());  // or the session would keep this one's memory as long as it lives
-    consumer_.session = nullptr;             // it may still hold this one, and then neither would ever be freed
+    consumer_.grant = nullptr;
+    consumer_.session = nullptr;  // it may still hold this one, and then neither would ever be freed
     Pinned::on_exit();
   }
 
@@ -78,8 +76,6 @@ class StreamReaderActor : public Pinned<StreamReader::base> {
     StreamOffset::From from{};  ///< where it begins
     Offset end_before{-1};      ///< of the search for a timestamp: where it begins if that finds nothing
     bool reading = false, parked = false, failed = false;
-    Fifo<std::pair<BatchHeader, Bytes>> unopened = {};  ///< no bytes: it was aborted
-    std::size_t opened_bytes = 0;                       ///< of the same read
     Fifo<MessageRun> ready = {};
     /// What `recount` has last seen of it.
     bool is_changed = false, is_awaited = false, is_at_end = false, is_in_ready = false, is_in_unread = false;
@@ -316,90 +312,31 @@ class StreamReaderActor : public Pinned<StreamReader::base> {
     Source& source = change(index);
     if (credit_ == 0 || !can_be_read(source)) return;
     source.reading = true;
-    ReadBatches request;
-    request.from = source.next;
-    request.max_bytes = kReadBytes;
-    request.park = WakeTarget(StreamReader(this));
-    request.token = index;
-    request.committed_only = true;
-    services_.partitions.request(this, source.partition, request,
-                                 [this, index](const BatchesRead& read) { have(index, read); });
+    const ReadBatches request{
+        .from = source.next, .max_bytes = kReadBytes, .park = WakeTarget(StreamReader(this)), .token = index};
+    follow_partition(*this, services_, source.partition, request, {consumer_.grant()},
+                     [this, index](const PlainRead& read) { have(index, read); });
   }
 
-  void have(std::size_t index, const BatchesRead& read) {
+  void have(std::size_t index, const PlainRead& read) {
     Source& source = sources_[index];
-    source.parked = read.parked;
+    source.parked = read.is_parked;
     if (!take_answer(index)) return;
-    if (read.error == Errc::offset_out_of_range) {
-      // Before what is kept: from there; behind the end: from there, once it is.
-      source.next = source.next < read.log_start ? read.log_start : read.last_stable;
-      return pump_source(index);
-    }
-    if (read.error == Errc::damaged && read.readable_from > source.next) {  // which the node's health reports
-      source.next = read.readable_from;
-      return pump_source(index);
-    }
+    const Offset from = std::exchange(source.next, read.next);
+    // A consumer that asks for an offset beyond the end begins at the end.
+    if (read.gap != 0 || read.error == Errc::offset_out_of_range) return pump_source(index);
     if (read.error != Errc::none) return take_error(index, read.error);
-    source.opened_bytes = 0;
-    for (const Bytes& bytes : read.batches)
-      for (BatchSequence batches(bytes); batches.next();)
-        source.unopened.push_back(
-            {batches.header(), is_aborted(read.aborted, batches.header()) ? Bytes() : batches.batch()});
-    open(index);
-  }
-
-  /// One batch after the other; what is not small is inflated on another thread.
-  void open(std::size_t index) {
-    Source& source = sources_[index];
-    std::size_t here_bytes = inflated_here_bytes;
-    while (!source.unopened.empty() && source.opened_bytes < kEnoughOpenedBytes) {
-      const auto [header, batch] = source.unopened.pop_front();
-      const Offset from = std::exchange(source.next, header.next_offset());
-      if (batch.empty() || header.is_control() || header.record_count == 0) continue;
-      auto records = batch_records(batch, header, here_bytes);
-      if (!records && records.error() == BatchError::inflates_too_large) {
-        source.reading = true;
-        const TopicRef of_now = services_.directory.find(consumer_.topic->id);  // its limit may have been raised
-        inflate_elsewhere(this, batch, header,
-                          max_inflated_bytes((of_now ? of_now : consumer_.topic)->settings, services_.budget),
-                          [this, index, from, header = header](Result<Bytes, BatchError> inflated) {
-                            if (!take_answer(index)) return;
-                            add(sources_[index], from, header, std::move(inflated));
-                            open(index);
-                          });
-        return;
-      }
-      if (records && header.compression() != Compression::none) here_bytes -= records->size();
-      add(source, from, header, std::move(records));
+    for (const PlainBatch& batch : read.batches) {
+      MessageRun run;
+      run.records = batch.records;
+      run.batch_offset = batch.header.base_offset;
+      run.batch_timestamp = batch.header.base_timestamp;
+      run.first = std::max(from, batch.header.base_offset);
+      run.count = static_cast<std::uint32_t>(batch.header.record_count);
+      source.ready.push_back(std::move(run));
     }
-    source.unopened.clear();
+    ready_bytes_ += read.bytes;
     if (!source.parked || is_draining_) pump();
-  }
-
-  void add(Source& source, Offset from, const BatchHeader& header, Result<Bytes, BatchError> records) {
-    if (!records) {
-      report_damaged_batch(consumer_.topic->name, header.base_offset, "consumers", to_string(records.error()));
-      return;
-    }
-    source.opened_bytes += records->size();
-    MessageRun run;
-    run.records = std::move(*records);
-    run.batch_offset = header.base_offset;
-    run.batch_timestamp = header.base_timestamp;
-    run.first = header.base_offset;
-    run.count = static_cast<std::uint32_t>(header.record_count);
-    if (from > header.base_offset) {
-      // The consumer begins inside of the batch.
-      RunWalker walker(run);
-      RecordView record;
-      std::uint32_t before = 0;
-      for (RunWalker ahead(run); ahead.next(record) && record.offset < from;) ++before;
-      for (std::uint32_t i = 0; i < before; ++i) walker.next(record);
-      if (before == run.count) return;
-      run = walker.rest(before);
-    }
-    ready_bytes_ += run.records.size();
-    source.ready.push_back(std::move(run));
   }
 
   LogServices& services_;

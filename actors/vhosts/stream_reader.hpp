@@ -8,8 +8,10 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <optional>
 
+#include "actors/log/grant.hpp"
 #include "actors/log/partition/interface.hpp"
 #include "actors/log/services.hpp"
 #include "actors/queues/interface.hpp"
@@ -31,7 +33,8 @@ struct StreamConsumer {
   StreamOffset begin;
   QueueConsumer session;
   std::uint64_t consumer = 0;
-  std::uint32_t credit = 0;  ///< messages, to begin with
+  std::uint32_t credit = 0;                               ///< messages, to begin with
+  std::function<Grant()> grant = [] { return Grant(); };  ///< It is asked before each read.
 };
 /// Answered when it has asked each partition where to begin. Only then may the client hear that it consumes: `next`
 /// would else lie behind what is published upon that answer.

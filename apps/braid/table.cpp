@@ -284,7 +284,8 @@ std::vector<Command> CommandRows::make() const {
       {"acl allow", "SUBJECT OPERATIONS RESOURCE", acl_change,
        "Add an ACL that allows operations\n"
        "OPERATIONS is a comma-separated list of read, write, create, delete, alter, describe, describe_configs,\n"
-       "alter_configs, configure, all. SUBJECT is a user, role:NAME, or * for everyone. RESOURCE is cluster, or "
+       "alter_configs, configure, replay, all. SUBJECT is a user, role:NAME, or * for everyone. RESOURCE is cluster, "
+       "or "
        "KIND:NAME,\n"
        "where KIND is topic, group, transactional_id, mqtt, queue, exchange or routing_key.",
        "braid acl allow ada read,write 'topic:orders*'\n"
@@ -399,11 +400,17 @@ std::vector<Command> CommandRows::make() const {
        "braid doctor --config braid.yaml",
        with(listing, {config, set})},
       {"trace message", "NAME", trace_message,
-       "Show where a message would be routed and why, without sending it\n"
-       "NAME is an MQTT topic, or a routing key with --exchange. The message is assumed to have no headers.",
+       "Show what would become of a message and why, without sending it\n"
+       "NAME is an MQTT topic, a record's key with --topic, or a routing key with --exchange. The message is assumed "
+       "to have no headers, and hooks of extensions do not see it.",
        "braid trace message sensors/room1/temp\n"
+       "braid trace message sensors/7 --topic sensors --as pump --payload '{\"t\": 21}'\n"
        "braid trace message jobs.new --exchange events",
-       with(listing, {{"-e, --exchange EXCHANGE", "The exchange that the message is published to"}, vhost})},
+       with(listing, {{"-e, --exchange EXCHANGE", "The exchange that the message is published to"},
+                      vhost,
+                      {"--topic TOPIC", "The topic that the record is written to"},
+                      {"--as USER", "Apply this user's ACLs, tenant and quota"},
+                      {"--payload TEXT", "The payload, for the conditions of rules and for schemas"}})},
       {"trace start", "[FILTER]", trace_start,
        "Trace live messages as they are received, appended, delivered and acknowledged\n"
        "FILTER is an MQTT filter, an exchange or a routing key. For Kafka batches, its first level is the topic.\n"

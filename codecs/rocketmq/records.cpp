@@ -66,11 +66,9 @@ class PageMaker {
       : terms_(terms), out_(expected_bytes), page_{.next = terms.from} {}
 
   /// Returns false if the page is full.
-  bool add(const Bytes& batch, const BatchHeader& header, bool is_visible) {
-    if (header.next_offset().value <= page_.next) return true;
-    if (is_full()) return false;
-    if (is_visible && !add_records(batch)) return false;
-    page_.next = header.next_offset().value;
+  bool add(const PlainBatch& batch) {
+    if (is_full() || !add_records(batch.walk())) return false;
+    page_.next = std::max(page_.next, batch.header.next_offset().value);
     return true;
   }
 
@@ -85,10 +83,8 @@ class PageMaker {
            page_.entries.size() >= terms_.max_messages;
   }
 
-  bool add_records(const Bytes& batch) {
-    auto walker = BatchWalker::open(batch, terms_.max_inflated_bytes);
-    for (RecordView record; walker && walker->next(record);) {
-      if (record.offset.value < page_.next) continue;
+  bool add_records(BatchWalker walker) {
+    for (RecordView record; walker.next(record);) {
       if (is_full()) return false;
       page_.next = record.offset.value + 1;
       read_record(record, message_);
@@ -101,7 +97,7 @@ class PageMaker {
            record.timestamp.value, &terms_.store_host});
       page_.entries.push_back({record.offset.value, out_.size()});
     }
-    if (!walker || walker->failed()) ++page_.unreadable;
+    if (walker.failed()) ++page_.unreadable;
     return true;
   }
 
@@ -133,15 +129,15 @@ Bytes Page::slice(std::size_t first, std::size_t end) const {
   return messages.slice(begin, entries[end - 1].end - begin);
 }
 
-Page make_page(std::span<const Bytes> batches, std::span<const AbortedTransaction> aborted, const PageTerms& terms) {
+Page make_page(std::span<const PlainBatch> batches, const PageTerms& terms) {
   std::size_t bytes = 256;
-  for (const Bytes& some : batches) bytes += some.size() + some.size() / 2;
+  for (const PlainBatch& each : batches) bytes += (kBatchHeaderBytes + each.records.size()) * 3 / 2;
   PageMaker maker(terms, terms.max_messages == 1 ? 256 : std::min(bytes, kEnoughPageBytes));
-  for (const Bytes& some : batches)
-    for (BatchSequence each(some); each.next();)
-      if (!maker.add(each.batch(), each.header(), !each.header().is_control() && !is_aborted(aborted, each.header())))
-        return maker.finish();
-  return maker.finish();
+  for (const PlainBatch& each : batches)
+    if (!maker.add(each)) return maker.finish();
+  Page page = maker.finish();
+  page.next = std::max(page.next, terms.end);
+  return page;
 }
 
 }  // namespace braid::rocketmq

@@ -10,7 +10,7 @@
 #include "codecs/rocketmq/filter.hpp"
 #include "codecs/rocketmq/message.hpp"
 #include "model/batch_builder.hpp"
-#include "model/transaction_marker.hpp"
+#include "model/plain_batch.hpp"
 
 namespace braid::rocketmq {
 
@@ -40,12 +40,12 @@ struct PageTerms {
   std::int32_t queue = 0;
   std::uint64_t partition = Location::kNoPartition;
   Host store_host = {};
-  std::int64_t from = 0;
-  std::size_t max_messages = SIZE_MAX, max_inflated_bytes = 0;
+  std::int64_t from = 0, end = 0;  ///< The batches have all that is to be read between these offsets.
+  std::size_t max_messages = SIZE_MAX;
   std::shared_ptr<const Filter> filter = {};
 };
 
-/// Takes about a megabyte of messages out of batches as a log has them.
-Page make_page(std::span<const Bytes> batches, std::span<const AbortedTransaction> aborted, const PageTerms& terms);
+/// Takes about a megabyte of messages out of the batches.
+Page make_page(std::span<const PlainBatch> batches, const PageTerms& terms);
 
 }  // namespace braid::rocketmq

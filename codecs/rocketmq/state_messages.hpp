@@ -186,6 +186,10 @@ inline std::string consumer_group_key(std::string_view whole_name) {
 inline std::string producer_group_key(std::string_view user, std::string_view name) {
   return std::string("P").append(user).append(1, '\0').append(name);
 }
+/// Returns the group's name with its tenant, for either kind of key.
+inline std::string_view group_of_key(std::string_view key) {
+  return key.substr(key.starts_with('P') ? key.find('\0') + 1 : std::min<std::size_t>(key.size(), 1));
+}
 
 template <class Value>
 std::string encode_fields(const Value& value) {

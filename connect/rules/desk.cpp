@@ -229,12 +229,14 @@ class Desk {
 
   void explain_by_query(std::map<std::string, std::string> query, const BookRef& book, const Respond& respond) {
     Json::Object fields{{"topic", query["topic"]}};
-    if (query.contains("exchange")) fields.emplace_back("exchange", query["exchange"]);
+    for (const char* name : {"exchange", "key", "payload", "username"})
+      if (query.contains(name)) fields.emplace_back(name, query[name]);
     Written message = written(std::move(fields), query["tenant"]);
+    if (query.contains("stored_in")) message.stored_in = query["stored_in"];
     for (std::string_view rest = query["queues"]; !rest.empty();)
       rest.remove_prefix(
           std::min(rest.size(), message.queues.emplace_back(rest.substr(0, rest.find('\n'))).size() + 1));
-    explain_message(std::move(message), false, book, respond);
+    explain_message(std::move(message), query.contains("payload"), book, respond);
   }
   void explain_message(Written message, bool has_payload, const BookRef& book, const Respond& respond) {
     answer_elsewhere(respond, [=](const Circumstances& circumstances) {

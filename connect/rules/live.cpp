@@ -95,8 +95,7 @@ Value LiveSubject::field_of_message(Field field, rules::Evaluation& evaluation) 
     case Field::payload:
       return Value::of_text(it.value());
     case Field::topic:
-      return it.exchange().empty() ? Value::of_text(it.topic())
-                                   : evaluation.copy(name_of_routing_key(it.exchange(), it.topic()));
+      return Value::of_text(it.name());
     case Field::key:
       return it.key().empty() ? Value() : Value::of_text(it.key());
     case Field::headers:

@@ -151,14 +151,15 @@ Json::Array explain(const Book& book, const Written& message, bool has_payload, 
     std::string deeds;
     for (const Action& each : entry.rule->actions)
       deeds.append(deeds.empty() ? "; then " : ", ").append(kActionNames[static_cast<int>(each.kind)]);
-    bool gets = entry.is_enabled();
+    bool gets = entry.is_enabled(), drops = false;
     std::string why = gets ? "its FROM matches, so its WHERE decides" : "it is disabled";
     if (gets && has_payload) {
       const Json result = try_rule(*entry.rule, message, circumstances);
       gets = result.text("outcome") == "passed";
       why = result.text("why");
+      drops = gets && std::ranges::count(entry.rule->actions, Action::Kind::drop, &Action::kind) != 0;
     }
-    steps.push_back(Json::Object{{"rule", name}, {"gets", gets}, {"why", gets ? why + deeds : why}});
+    steps.push_back(Json::Object{{"rule", name}, {"gets", gets}, {"drops", drops}, {"why", gets ? why + deeds : why}});
   }
   return steps;
 }

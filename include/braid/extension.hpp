@@ -35,7 +35,7 @@
 
 namespace braid::ext {
 
-inline constexpr std::uint32_t kVersion = 3;
+inline constexpr std::uint32_t kVersion = 4;
 
 /// How a call has ended.
 ///   host.publish({.topic = "a/b"}, [&](const Status& status) { if (!status) host.warn(status.text); });
@@ -155,6 +155,13 @@ class Message {
   ///   host.append({.topic = "copies", .value = std::string(message.value())}, message.hold());
   ///   if (!is_ready) return message.hold()({Status::Code::unavailable, "not yet"}), Verdict::drop;
   virtual Done hold() = 0;
+
+  // From version 4 on.
+
+  /// The MQTT topic by which ACLs, rules and subscriptions know it, whichever protocol has brought it. For an AMQP
+  /// message that stands for no MQTT topic it is the routing key. Good until the topic is changed.
+  ///   if (message.name().starts_with("sensors/plant7/")) return Verdict::drop;
+  virtual std::string_view name() const = 0;
 
   std::optional<std::string_view> header(std::string_view name) const {
     for (const Header& each : headers())

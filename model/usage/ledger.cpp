@@ -106,6 +106,12 @@ void Ledger::set_pool(Resource resource, std::int64_t size) {
   if (std::exchange(pools_.try_emplace(resource, kUnlimited).first->second, size) != size) ++version_;
 }
 
+std::int64_t Ledger::pool(Resource resource) {
+  const std::lock_guard lock(mutex_);
+  const auto found = pools_.find(resource);
+  return found == pools_.end() ? kUnlimited : found->second;
+}
+
 std::int64_t Ledger::limit_of(const Account& account, Resource resource) const {
   const LimitsByName& quotas = account.is_user() ? user_limits_ : tenant_limits_;
   if (const auto own = find_limit(quotas, account.name(), resource)) return *own;

@@ -40,6 +40,9 @@ class Ledger {
   /// `percent` is a tenant's share of each pool. With 100 there are no default limits.
   void set_share(std::int64_t percent);
   void set_pool(Resource resource, std::int64_t size);
+  std::int64_t pool(Resource resource);
+  /// What all tenants and all others have together. It is counted only for the pools that no other part sums up.
+  std::atomic<std::int64_t>& total(Resource resource) { return totals_[index_of(resource)]; }
   /// The disk is shared with other programs, so its pool is the free space plus what the tenant already has.
   void set_free_disk(std::int64_t bytes) { free_disk_.store(bytes, std::memory_order_relaxed); }
 
@@ -68,6 +71,7 @@ class Ledger {
   std::string next_to_forget_;
   LimitsByName tenant_limits_, user_limits_;
   Limits pools_;
+  std::array<std::atomic<std::int64_t>, kResources.size()> totals_{};
   std::atomic<std::int64_t> percent_{100}, free_disk_{kUnlimited};
   std::atomic<std::uint64_t> version_{1};
   std::atomic<std::size_t> tenant_count_{0};

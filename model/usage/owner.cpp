@@ -23,7 +23,7 @@ std::optional<Excess> Owner::check(Resource resource, std::int64_t more) const {
     if (!*each) continue;
     const std::int64_t limit = (*each)->limit(resource);
     if (more <= limit - (*each)->used(resource)) continue;
-    (*each)->refusals_.fetch_add(1, std::memory_order_relaxed);
+    (*each)->note_refusal();
     return Excess{*each, resource, limit};
   }
   return std::nullopt;

@@ -30,11 +30,11 @@ class Account {
   }
   /// The ledger must still exist.
   std::int64_t limit(Resource resource);
+  void note_refusal() { refusals_.fetch_add(1, std::memory_order_relaxed); }
   std::uint64_t refusals() const { return refusals_.load(std::memory_order_relaxed); }
 
  private:
   friend class Ledger;
-  friend struct Owner;
   using Amounts = std::array<std::atomic<std::int64_t>, kResources.size()>;
 
   Ledger& ledger_;

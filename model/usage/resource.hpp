@@ -22,11 +22,15 @@ enum class Resource : std::uint8_t {
   subscriptions,
   session_bytes,
   metadata_bytes,
+  stream_index_bytes,
+  rocketmq_member_bytes,
+  rocketmq_transaction_bytes,
 };
 
 struct ResourceInfo {
   Resource resource;
-  std::string_view quota;  ///< The key of its limit among the quotas.
+  std::string_view quota;           ///< The key of its limit among the quotas.
+  bool is_of_tenants_only = false;  ///< It is not counted for users.
   constexpr std::string_view name() const { return quota.substr(std::string_view("max_").size()); }
 };
 
@@ -43,6 +47,9 @@ inline constexpr std::array kResources{
     ResourceInfo{Resource::subscriptions, "max_subscriptions"},
     ResourceInfo{Resource::session_bytes, "max_session_bytes"},
     ResourceInfo{Resource::metadata_bytes, "max_metadata_bytes"},
+    ResourceInfo{Resource::stream_index_bytes, "max_stream_index_bytes", true},
+    ResourceInfo{Resource::rocketmq_member_bytes, "max_rocketmq_member_bytes", true},
+    ResourceInfo{Resource::rocketmq_transaction_bytes, "max_rocketmq_transaction_bytes", true},
 };
 
 constexpr std::size_t index_of(Resource resource) {

@@ -19,6 +19,7 @@ const VERBS = choicesOf(
   'describe_configs',
   'alter_configs',
   'configure',
+  'replay',
   'all',
 );
 const RESOURCES = 'topic:orders*, group:billing, mqtt:sensors/#, queue:jobs, exchange:events, cluster';

@@ -13,11 +13,14 @@ import { clientLink } from './clients.js';
 
 function trace() {
   const way = h('div', { role: 'status' });
-  async function follow({ name, exchange, vhost }) {
+  async function follow({ name, topic, exchange, vhost, sender, payload }) {
     fill(way);
-    const { steps } = await get('api/v1/trace', exchange ? { exchange, routing_key: name, vhost } : { name });
+    const target = exchange ? { exchange, routing_key: name, vhost } : { name };
+    const traced = await get('api/v1/trace', { ...target, topic, as: sender, payload });
+    const { steps } = traced;
     fill(
       way,
+      h('p', 'The message ', code(traced.name), ` would be ${traced.verdict}.`),
       table(
         [
           ['Who', (step) => [step.name, h('small', ` ${step.kind.replaceAll('_', ' ')}`)]],
@@ -39,6 +42,9 @@ function trace() {
         field('MQTT topic or routing key', 'name', { required: true, placeholder: 'sensors/kitchen/temperature' }),
         field('Exchange', 'exchange', { placeholder: 'none: by MQTT' }),
         field('Virtual host', 'vhost', { placeholder: '/' }),
+        field('Record of the topic', 'topic', { placeholder: 'none: by MQTT' }),
+        field('Sent by', 'sender', { placeholder: 'a user' }),
+        field('Payload', 'payload'),
         h('button', 'Trace'),
       ),
       way,

@@ -94,6 +94,8 @@ std::optional<std::string> plain_address(const std::string& text) {
 std::string quota_value_problem(const QuotaEntity& entity, std::string_view key, double value) {
   if (usage::resource_of_quota(key) && entity.size() == 1 &&
       (entity.contains(kQuotaUser) || entity.contains(kQuotaTenant))) {
+    if (entity.contains(kQuotaUser) && usage::info_of(*usage::resource_of_quota(key)).is_of_tenants_only)
+      return "quota " + std::string(key) + " is for tenants only";
     constexpr double largest = 1e18;
     const bool is_valid = value >= -1 && value <= largest && value == std::floor(value);
     return is_valid ? "" : "quota " + std::string(key) + " has to be a whole number, or -1 for no limit";

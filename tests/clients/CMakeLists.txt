@@ -135,7 +135,7 @@ foreach(part sparkplug saved_files management_api)
 endforeach()
 # The commands, and what the broker tells other tools; likewise.
 foreach(part commands_table_test commands_test.Messages commands_test.Diagnosis backup_test traces_test idle_test
-    apply_test apply_safety_test history_test.OneNode history_test.ThreeNodes command_habits_test
+    apply_test apply_safety_test core_state_test history_test.OneNode history_test.ThreeNodes command_habits_test
     standstill_test page_cache_test)
   string(REGEX REPLACE "_test\\.?" " " name ${part})
   string(STRIP ${name} name)
@@ -424,6 +424,11 @@ set_property(TEST "clients: python iceberg other stores" APPEND PROPERTY LABELS 
 # The matrix of docs/protocol-mapping.md.
 braid_python_suite(matrix PACKAGES ${BRAID_CLIENTS_CACHE}/python/packages MODULES matrix_test)
 
+# Each entrance and each reader with each concern, on brokers of their own.
+set(core_packages PACKAGES ${CMAKE_CURRENT_SOURCE_DIR}:${BRAID_CLIENTS_CACHE}/python/packages)
+braid_python_suite("core matrix" ${core_packages} MODULES core_matrix_test.OneNode)
+braid_python_suite("core matrix on three nodes" ${core_packages} MODULES core_matrix_test.ThreeNodes)
+
 # A single node that reaches its partitions and coordinators by encoded calls, as the nodes of a cluster do.
 braid_python_suite("encoded calls" PACKAGES ${CMAKE_CURRENT_SOURCE_DIR}:${BRAID_CLIENTS_CACHE}/python/packages
   MODULES matrix_test paho_test pika_stream_test pika_bridge_test transactions_test shares_test
@@ -447,8 +452,8 @@ braid_python_suite("quick start" MODULES quick_start_test ENVIRONMENT BRAID_CLIE
 set_property(TEST "clients: python quick start" APPEND PROPERTY FIXTURES_REQUIRED clients_java)
 
 # The tiers (tests/CMakeLists.txt). A quick suite may use only the packages that `./dev test` installs.
-foreach(name packages paho librdkafka "pika messages" proton matrix "cluster Failover" "released interface"
-    "released data Opening" "released data Upgrade" "released data Version010")
+foreach(name packages paho librdkafka "pika messages" proton matrix "core matrix" "cluster Failover"
+    "released interface" "released data Opening" "released data Upgrade" "released data Version010")
   set_property(TEST "clients: python ${name}" APPEND PROPERTY LABELS quick)
   set_property(TEST "clients: python ${name}" PROPERTY COST 50)
 endforeach()

@@ -20,8 +20,8 @@ void require(bool holds) {
 void store_and_read(const Message& message, const Command& request) {
   braid::BatchBuilder builder;
   require(add_record(builder, message, braid::Timestamp(1)));
-  const braid::Bytes batch = builder.finish();
-  const Page page = make_page(std::span(&batch, 1), {}, {.topic = "t", .max_inflated_bytes = kLimit});
+  const auto batch = braid::PlainBatch::of(builder.finish());
+  const Page page = make_page(std::span(&batch, 1), {.topic = "t"});
   require(page.entries.size() == 1 && page.next == 1);
   const Message read = decode_stored(page.messages);
   require(read.body == message.body && read.flag == message.flag && read.properties.size() <= kMaxPropertyBytes);

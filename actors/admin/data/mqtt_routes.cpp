@@ -47,7 +47,7 @@ struct Received {
 std::optional<Received> receive(AdminCall& call, mqtt::Access& access, std::shared_ptr<const Publication> message) {
   std::string_view name = message->topic.view();
   const TopicRef topic = call.services.routes.topic_for(name, call.services.directory);
-  if (!access.receive(name)) return std::nullopt;
+  if (!access.receive(name, *message)) return std::nullopt;
   const std::string_view said = topic ? name_within(access.tenant(), topic->name).value_or("") : "";
   return Received{message, std::string(name), std::string(said), said.empty() ? nullptr : topic,
                   !said.empty() && message->record_key && call.caller.may(Verb::read, {Kind::topic, said})};

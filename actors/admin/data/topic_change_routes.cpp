@@ -3,6 +3,7 @@
 // Changing a topic that is there: its settings, its partitions, where its logs begin.
 #include "actors/admin/call/positions.hpp"
 #include "config/topic_changes.hpp"
+#include "model/reserved_topics.hpp"
 
 namespace braid {
 namespace {
@@ -33,8 +34,10 @@ void alter_topic(AdminCall& call) {
     change.edits.push_back({name, std::nullopt});
     if (value != Json())
       change.edits.back().value = value.get<std::string>() ? *value.get<std::string>() : to_json(value);
-    if (!call.caller.allow_topic_setting(said, name, change.edits.back().value.value_or("")))
-      return call.deny(Verb::write, {Kind::topic, said + "-dlq"});
+    const std::string why =
+        call.caller.check_topic_setting(said, name, change.edits.back().value.value_or(""), topic->settings.mirror);
+    if (!why.empty())
+      return name == kMirrorSetting ? call.fail(Errc::invalid_setting, why) : call.fail(403, "denied", why);
   }
   for (const ConfigEdit& edit : change.edits)
     if (!call.given.flag("dry_run"))

@@ -4,16 +4,19 @@
 // that reads committed records only.
 #include <fmt/format.h>
 
+#include "actors/access/intake.hpp"
 #include "actors/access/kafka_access.hpp"
 #include "actors/admin/call/hooked.hpp"
 #include "actors/admin/call/messages.hpp"
 #include "actors/admin/call/positions.hpp"
 #include "actors/core/inflation.hpp"
 #include "actors/core/record_headers.hpp"
+#include "actors/log/partition/follower.hpp"
 #include "codecs/mqtt/topic.hpp"
 #include "config/units.hpp"
 #include "model/batch_builder.hpp"
 #include "model/murmur2.hpp"
+#include "model/reserved_topics.hpp"
 #include "security/text.hpp"
 
 namespace braid {
@@ -30,7 +33,7 @@ struct TopicScan {
   /// Of a page, by which it is in order: the latest time of its partition so far, the partition's place, the offset.
   using Order = std::tuple<std::int64_t, std::size_t, Offset>;
 
-  const RouteTable* routes = nullptr;
+  RouteTable routes{{}};
   std::string said;
   std::size_t most_inflated_bytes = 0;
   std::vector<TopicPlace> places;
@@ -44,7 +47,7 @@ struct TopicScan {
   std::uint64_t scanned = 0;
 
   SeenMessage see(const TopicPlace& place, const BatchHeader& batch, const RecordView& record) const;
-  void take(std::size_t index, const BatchesRead& read);
+  void take(std::size_t index, const PlainRead& read);
   void keep(std::size_t index, const RecordView& record, SeenMessage message);
   std::string cursor() const;
 };
@@ -52,10 +55,7 @@ struct TopicScan {
 SeenMessage TopicScan::see(const TopicPlace& place, const BatchHeader& batch, const RecordView& record) const {
   SeenMessage message{"kafka", record.timestamp, record.key, record.value, said, {}, {}};
   message.kept_in = place.topic;
-  const bool is_named =
-      record.key && mqtt::valid_topic_name(*record.key) &&
-      (routes->belongs(*record.key, *place.topic) || routes->belongs_within(*record.key, *place.topic));
-  if (is_named) message.name = *record.key;
+  if (routes.naming_of(record.key, place.topic->name) != Naming::by_topic) message.name = *record.key;
   if (batch.producer_epoch == kEpochOfMqtt) message.protocol = "mqtt";
   message.whereabouts = {
       {"topic", said}, {"partition", place.partition}, {"offset", record.offset.value}, {"name", message.name}};
@@ -68,29 +68,24 @@ SeenMessage TopicScan::see(const TopicPlace& place, const BatchHeader& batch, co
   return message;
 }
 
-void TopicScan::take(std::size_t index, const BatchesRead& read) {
+void TopicScan::take(std::size_t index, const PlainRead& read) {
   TopicPlace& place = places[index];
-  for (const Bytes& bytes : read.batches)
-    for (BatchSequence batches(bytes); batches.next();) {
-      const BatchHeader& batch = batches.header();
-      if (!batch.is_control() && !is_aborted(read.aborted, batch)) {
-        auto walker = BatchWalker::open(batches.batch(), most_inflated_bytes);
-        for (RecordView record; walker && walker->next(record);) {
-          if (record.offset < place.at) continue;
-          if ((streams && shown->is_full()) || shown->has_worked_long()) return;
-          SeenMessage message = see(place, batch, record);
-          if (!shown->decode(message)) return;
-          ++scanned;
-          place.at = Offset(record.offset.value + 1);
-          if (!streams)
-            keep(index, record, std::move(message));
-          else if (shown->takes(message))
-            shown->add(message_text(std::move(message), shown->filter));
-          if (is_past_page) return;
-        }
-      }
-      place.at = std::max(place.at, batch.next_offset());
+  for (const PlainBatch& batch : read.batches) {
+    BatchWalker walker = batch.walk();
+    for (RecordView record; walker.next(record);) {
+      if ((streams && shown->is_full()) || shown->has_worked_long()) return;
+      SeenMessage message = see(place, batch.header, record);
+      if (!shown->decode(message)) return;
+      ++scanned;
+      place.at = Offset(record.offset.value + 1);
+      if (!streams)
+        keep(index, record, std::move(message));
+      else if (shown->takes(message))
+        shown->add(message_text(std::move(message), shown->filter));
+      if (is_past_page) return;
     }
+  }
+  place.at = std::max(place.at, read.next);
 }
 
 void TopicScan::keep(std::size_t index, const RecordView& record, SeenMessage message) {
@@ -142,7 +137,7 @@ class TopicReader {
       for (const TopicPlace& place : scan_->places)
         call_.services.own_partitions.tell(&call_, place.id(), Unpark{call_.id()});
     });
-    call_.open_events([this] { return call_.caller.may(Verb::read, {Kind::topic, call_.names[0]}); });
+    call_.open_events([this] { return static_cast<bool>(access_.grant(Verb::replay, scan_->said)); });
     follow_on();
   }
 
@@ -179,31 +174,39 @@ class TopicReader {
   /// One read of a partition. `then(true)`: there was nothing.
   void read(std::size_t index, bool parks, std::function<void(bool)> then) {
     ReadBatches request{scan_->places[index].at, kTopicReadBytes};
-    request.committed_only = true;
     request.token = index;
     if (parks) request.park = WakeTarget(AdminActor(&call_));
-    call_.inquire_partition(scan_->places[index].id(), request, [this, index, then](const BatchesRead& found) {
-      Offset& at = scan_->places[index].at;
-      if (found.error == Errc::offset_out_of_range || found.error == Errc::damaged) {
-        at = found.error == Errc::damaged ? std::max(found.readable_from, Offset(at.value + 1))
-             : at < found.log_start       ? found.log_start
-                                          : found.last_stable;
-        return then(false);
-      }
-      if (found.error == Errc::unknown_partition) return call_.fail(Errc::unknown_topic, "the topic was deleted");
-      if (found.error != Errc::none) return call_.fail(found.error, {});
-      if (found.batches.empty()) return then(true);
-      if (scan_->places[index].topic->internal) return take(index, found, then);
-      const auto batches = std::make_shared<std::vector<Bytes>>(found.batches);
-      judge_batches(call_, {scan_->said, scan_->most_inflated_bytes, at, true}, batches,
-                    [=, this, shown = found]() mutable {
-                      shown.batches = std::move(*batches);
-                      take(index, shown, then);
-                    });
-    });
+    const FollowTerms terms{access_.grant(Verb::replay, scan_->said), FollowTerms::Reach::inspection};
+    follow_partition(
+        call_, call_.services, scan_->places[index].id(), request, terms, [this, index, then](PlainRead found) {
+          if (found.gap != 0 || found.error == Errc::offset_out_of_range) {
+            scan_->places[index].at = found.next;
+            return then(false);
+          }
+          if (found.error == Errc::unknown_partition) return call_.fail(Errc::unknown_topic, "the topic was deleted");
+          if (found.error != Errc::none) return call_.fail(found.error, {});
+          if (found.is_at_end) return then(true);
+          const bool is_hooked = call_.services.delivery_hooks && !scan_->places[index].topic->internal;
+          is_hooked && !found.batches.empty() ? show_to_hooks(index, std::move(found), then) : take(index, found, then);
+        });
   }
 
-  void take(std::size_t index, const BatchesRead& found, const std::function<void(bool)>& then) {
+  void show_to_hooks(std::size_t index, PlainRead found, const std::function<void(bool)>& then) {
+    const auto batches = std::make_shared<std::vector<Bytes>>();
+    for (const PlainBatch& each : found.batches) batches->push_back(to_batch(each));
+    judge_batches(call_, {scan_->said, scan_->most_inflated_bytes, scan_->places[index].at, true}, batches,
+                  [this, index, batches, then, shown = std::move(found)]() mutable {
+                    const Offset end = shown.batches.back().header.next_offset();
+                    shown.batches.clear();
+                    for (const Bytes& each : *batches) shown.batches.push_back(PlainBatch::of(each));
+                    // Slow hooks leave the rest for the next read.
+                    const Offset judged_to = shown.batches.back().header.next_offset();
+                    if (judged_to < end) shown.next = judged_to;
+                    take(index, shown, then);
+                  });
+  }
+
+  void take(std::size_t index, const PlainRead& found, const std::function<void(bool)>& then) {
     ShownMessages::work_elsewhere(
         call_, scan_->shown,
         [scan = scan_, index, found] {
@@ -233,8 +236,16 @@ bool take_cursor(std::string_view cursor, std::vector<TopicPlace>& places) {
   return true;
 }
 
+/// Returns false if the client may use no record of the path's topic, and then that is answered.
+bool allow_records(AdminCall& call, kafka::Access& access, Verb verb) {
+  if (!access.open_records(verb, call.names[0]).is_denied()) return true;
+  call.deny(verb == Verb::replay ? Verb::read : verb, {Kind::topic, call.names[0]});
+  return false;
+}
+
 template <bool streams>
 void read_topic(AdminCall& call) {
+  if (!allow_records(call, call.access<kafka::Access>(), Verb::replay)) return;
   const auto filter = MessageFilter::of(call);
   auto position = filter ? LogPosition::of(call, "from", streams ? "end" : "start") : std::nullopt;
   const TopicRef topic = position ? find_topic(call, call.names[0]) : nullptr;
@@ -246,7 +257,7 @@ void read_topic(AdminCall& call) {
     position = {LogPosition::Is::forward, 0};
   }
   const auto scan = call.share<TopicScan>();
-  scan->routes = &call.services.routes;
+  scan->routes = call.services.routes;
   scan->said = call.names[0];
   scan->most_inflated_bytes = max_inflated_bytes(topic->settings, call.services.budget);
   scan->places = std::move(*places);
@@ -259,26 +270,13 @@ void read_topic(AdminCall& call) {
   locate(call, scan->places, *position, [&reader] { streams ? reader.follow() : reader.read_page(0); });
 }
 
-void store_record(AdminCall& call, TopicRef topic, const HookedMessage& message, bool has_key, bool has_value) {
-  const std::string name(message.topic());
-  if (message.is_routed() && (!call.allow(Verb::write, {Kind::topic, name}) || !(topic = find_topic(call, name))))
-    return;
-  if (topic->internal) return call.invalid("an extension routed the message to an internal topic");
-  auto& access = call.access<kafka::Access>();
-  if (!has_key && topic->settings.compacts()) return call.invalid("the topic is compacted: a message needs a key");
-  BatchBuilder builder;
-  builder.add(call.loop().wall_clock(), has_key ? std::optional(message.key()) : std::nullopt,
-              has_value || message.has_other_value() ? std::optional(message.value()) : std::nullopt,
-              message.kafka_headers());
-  const auto count = static_cast<std::int32_t>(topic->partitions.size());
-  const std::int32_t chosen = has_key ? partition_for_key(message.key(), count).value
-                                      : static_cast<std::int32_t>(call.loop().random() % topic->partitions.size());
-  const auto partition =
-      message.is_routed() ? chosen : static_cast<std::int32_t>(call.given.number("partition", chosen));
+void store_record(AdminCall& call, kafka::Access& access, const TopicRef& topic, std::int32_t partition, Bytes batch) {
+  const std::string name(access.name_of(*topic));
   if (access.has_fewer_in_sync(*topic, topic->partition(PartitionIndex{partition})->shard))
     return call.fail(503, "not_enough_replicas", "fewer replicas are in sync than min.insync.replicas");
   AppendBatch append;
-  append.batch = builder.finish();
+  append.batch = std::move(batch);
+  append.internal = is_inventory_topic(topic->name) && name == call.names[0];
   const std::size_t bytes = append.batch.size();
   call.inquire_partition(
       TopicPlace{topic, partition}.id(), std::move(append), [=, &call, &access](const Appended& appended) {
@@ -292,7 +290,25 @@ void store_record(AdminCall& call, TopicRef topic, const HookedMessage& message,
       });
 }
 
+void store_admitted(AdminCall& call, kafka::Access& access, const TopicRef& topic,
+                    const std::optional<std::string>& key, const HookedRecords& admitted) {
+  if (admitted.must_retry) return call.fail(503, "not_stored", admitted.reason, "try again");
+  if (admitted.denied != 0) return call.fail(403, "denied", admitted.reason);
+  if (admitted.refused != 0) return call.fail(422, "refused", admitted.reason);
+  const bool is_routed = !admitted.routed.empty();
+  const auto [target, batch] = is_routed ? admitted.routed.front() : HookedRecords::Routed{topic, admitted.records};
+  if (read_batch_header(batch)->record_count == 0)
+    return call.answer(Json::Object{{"topic", call.names[0]}, {"partition", -1}, {"offset", -1}}, 201);
+  const auto count = static_cast<std::int32_t>(target->partitions.size());
+  const std::int32_t chosen = key ? partition_for_key(*key, count).value
+                                  : static_cast<std::int32_t>(call.loop().random() % target->partitions.size());
+  store_record(call, access, target,
+               is_routed ? chosen : static_cast<std::int32_t>(call.given.number("partition", chosen)), batch);
+}
+
 void produce_to_topic(AdminCall& call) {
+  auto& access = call.access<kafka::Access>();
+  if (!allow_records(call, access, Verb::write)) return;
   const TopicRef topic = find_topic(call, call.names[0]);
   if (!topic || (call.given.has("partition") && !places_of(call, topic, 1)) || !call.has_room_to_publish()) return;
   if (topic->internal) return call.invalid("the topic belongs to the broker");
@@ -307,24 +323,23 @@ void produce_to_topic(AdminCall& call) {
     texts.emplace_back(each.text("name"), std::move(*bytes));
     headers.push_back({texts.back().first, texts.back().second});
   }
-  Bytes room;
-  judge_publish(call,
-                {HookedMessage::Named::by_topic, call.names[0], *key ? **key : std::string_view(),
-                 *value ? **value : std::string_view(), encode_headers(headers, room)},
-                {201, Json::Object{{"topic", call.names[0]}, {"partition", -1}, {"offset", -1}}, {}},
-                [&call, topic, has_key = key->has_value(), has_value = value->has_value()](const HookedMessage& it) {
-                  store_record(call, topic, it, has_key, has_value);
-                });
+  if (!*key && topic->settings.compacts()) return call.invalid("the topic is compacted: a message needs a key");
+  BatchBuilder builder;
+  builder.add(call.loop().wall_clock(), *key, *value, headers);
+  const auto store = [&call, &access, topic, key = *key](const HookedRecords& admitted) {
+    store_admitted(call, access, topic, key, admitted);
+  };
+  // The inventory is the broker's own, so no hook or rule sees it.
+  if (is_inventory_topic(topic->name)) return store({builder.finish()});
+  const kafka::OpenTopic open = access.open_records(Verb::write, call.names[0]);
+  if (auto pass = admit(call, access, open, Feedback::refusals, builder.finish(), store))
+    call.keep<std::shared_ptr<HookPass>>(std::move(pass));
 }
 
 constexpr AdminRoute kTopicMessageRoutes[] = {
-    {"GET", "/api/v1/topics/*/messages", {Need::Of::topic, Verb::read}, task<read_topic<false>>},
-    {"GET", "/api/v1/topics/*/tail", {Need::Of::topic, Verb::read}, task<read_topic<true>>},
-    {"POST",
-     "/api/v1/topics/*/messages",
-     {Need::Of::topic, Verb::write},
-     task<produce_to_topic>,
-     AdminRoute::Body::needed,
+    {"GET", "/api/v1/topics/*/messages", kLogIn, task<read_topic<false>>},
+    {"GET", "/api/v1/topics/*/tail", kLogIn, task<read_topic<true>>},
+    {"POST", "/api/v1/topics/*/messages", kLogIn, task<produce_to_topic>, AdminRoute::Body::needed,
      AdminRoute::kMessageBodyBytes},
 };
 

@@ -102,7 +102,7 @@ void Exchange::fail(Status status) {
     case Status::too_many_forks:
       return fail(409, "too_many_forks", "the source has too many forks, or is a fork of too many others");
     case Status::index_full:
-      return fail(507, "index_full", "the index of streams has reached streams.max_index_size");
+      return fail(507, "index_full", "the index of streams has reached streams.max_index_size, or the tenant's share");
     case Status::overloaded:
       return fail(503, "overloaded", "too many requests wait for this partition; try again later");
     default:
@@ -112,7 +112,7 @@ void Exchange::fail(Status status) {
 
 bool Exchange::allow(Verb verb, const Name& name) {
   if (expires_ms_ != 0 && expires_ms_ <= wall_ms()) return fail(401, "not_authorized", "the token has expired"), false;
-  if (allow_stream(access_, services_.routes, verb, name)) return true;
+  if (allow_stream(access_, verb, name)) return true;
   const std::string user = access_.principal().name;
   answer(denial_at(kPathPrefix, user,
                    fmt::format("{} may not {} the stream {}/{}", user, to_string(verb), name.topic, name.key)));
@@ -222,7 +222,7 @@ void Exchange::gather_inherited(const std::shared_ptr<Gathering>& it, const Sour
   const Place place{services_.directory.find(source.topic), source.partition, source.key};
   if (!said || !place.topic || !place.topic->partition(PartitionIndex{source.partition})) return lose();
   // Whoever may write to the fork's topic can make it name any source, so the reader needs the right to that as well.
-  if (!allow(Verb::read, {std::string(*said), source.key})) return;
+  if (!allow(Verb::replay, {std::string(*said), source.key})) return;
   ++it->calls;
   read(place,
        {.from = it->page.next,
@@ -247,19 +247,24 @@ void Exchange::add_to_page(const std::shared_ptr<Gathering>& it, const Place& pl
   it->page.bytes += messages.size();
   memory_.set(2 * it->page.bytes);
   if (!services_.delivery_hooks) return it->page.batches.push_back(messages), then();
-  pass_hooks(Gate::Way::out, place, messages, [it, then](HookedRecords& passed) {
-    it->page.batches.push_back(std::move(passed.records));
-    then();
-  });
+  hook_pass_ = HookPass::begin(session_, access_, {Gate::Way::out, std::string(access_.name_of(*place.topic))},
+                               messages, while_alive([this, it, then](HookedRecords passed) {
+                                 if (passed.must_retry) return fail(503, "withheld", passed.reason);
+                                 it->page.batches.push_back(std::move(passed.records));
+                                 then();
+                               }));
 }
 
-void Exchange::pass_hooks(Gate::Way way, const Place& place, const Bytes& batch,
-                          std::function<void(HookedRecords&)> done) {
-  hook_pass_ = HookPass::begin(session_, access_, way, std::string(access_.name_of(*place.topic)), batch,
-                               while_alive([this, done = std::move(done)](HookedRecords passed) {
-                                 if (!passed.must_retry) return done(passed);
-                                 fail(503, "withheld", "an extension that must check each message cannot do so now");
-                               }));
+void Exchange::admit(const Place& place, const Bytes& batch, const std::function<void(HookedRecords&)>& done) {
+  const kafka::OpenTopic topic = access_.open_records(Verb::write, access_.name_of(*place.topic));
+  if (!topic) return topic.is_denied() ? fail(403, "denied", "no ACL allows this any more") : fail(Status::not_found);
+  auto pass =
+      braid::admit(session_, access_, topic, Feedback::refusals, batch, while_alive([this, done](HookedRecords passed) {
+                     if (passed.denied != 0) return fail(403, "denied", passed.reason);
+                     passed.must_retry ? fail(503, "withheld", passed.reason) : done(passed);
+                   }));
+  // Without a pass, this exchange may have ended by now.
+  if (pass) hook_pass_ = std::move(pass);
 }
 
 void Exchange::pay(Direction direction, std::size_t bytes, const std::function<void()>& then) {

@@ -7,7 +7,7 @@
 #include <functional>
 #include <memory>
 
-#include "actors/access/hook_pass.hpp"
+#include "actors/access/intake.hpp"
 #include "actors/access/kafka_access.hpp"
 #include "actors/access/services.hpp"
 #include "actors/admin/routes.hpp"
@@ -72,7 +72,7 @@ class Exchange : public std::enable_shared_from_this<Exchange> {
   void write(const Place& place, WriteStream request, std::function<void(StreamWritten&)> done);
   /// As `read`, but it follows forks to their sources, and shows the messages to the delivery hooks.
   void read_page(const Place& place, ReadStream request, PageDone done);
-  void pass_hooks(Gate::Way way, const Place& place, const Bytes& batch, std::function<void(HookedRecords&)> done);
+  void admit(const Place& place, const Bytes& batch, const std::function<void(HookedRecords&)>& done);
   /// Draws from the user's quota, and goes on when that allows it.
   void pay(Direction direction, std::size_t bytes, const std::function<void()>& then);
   /// Runs `work` on another thread if it has many bytes to look at. It must own what it touches.

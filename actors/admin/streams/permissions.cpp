@@ -30,12 +30,9 @@ std::string sign_token(const Caller& caller, const Name& name, std::string_view 
 
 }  // namespace
 
-bool allow_stream(Caller& caller, const RouteTable& routes, Verb verb, const Name& name) {
+bool allow_stream(ConnectionAccess& caller, Verb verb, const Name& name) {
   if (caller.is_unlimited()) return true;
-  const bool is_mqtt_name =
-      caller.tenant().empty() ? routes.home_of(name.key) == name.topic : mqtt::first_level(name.key) == name.topic;
-  const std::string acl_name = is_mqtt_name ? name.key : name.topic + '/' + name.key;
-  const security::Decision decision = caller.rights().decide_kept(verb, acl_name, name.topic);
+  const security::Decision decision = caller.acls().decide_record(verb, name.topic, name.key);
   if (!decision)
     caller.note_denial(fmt::format("{} stream {}/{}", to_string(verb), name.topic, name.key), decision.why());
   return decision.allowed;

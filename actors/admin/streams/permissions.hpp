@@ -7,14 +7,15 @@
 #include <optional>
 #include <string>
 
+#include "actors/access/access.hpp"
 #include "actors/admin/streams/request.hpp"
 #include "actors/door/caller.hpp"
 #include "actors/log/routes.hpp"
 
 namespace braid::streams {
 
-/// Audits a refusal.
-bool allow_stream(Caller& caller, const RouteTable& routes, Verb verb, const Name& name);
+/// `verb` is `replay` or `write`. Audits a refusal.
+bool allow_stream(ConnectionAccess& caller, Verb verb, const Name& name);
 
 /// Returns an empty text if the cluster has no secret yet.
 std::string issue_read_token(const Caller& issuer, const Name& name, std::int64_t expires_ms);

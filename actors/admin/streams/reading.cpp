@@ -25,7 +25,7 @@ class Reading final : public Exchange {
       : Exchange(std::move(context)), options_(std::move(options)), is_head_(is_head) {}
 
   void start() override {
-    if (!allow(Verb::read, name_)) return;
+    if (!allow(Verb::replay, name_)) return;
     find_stream(name_, [this](const Place& place) {
       place_ = place;
       is_head_ ? describe() : read_next();
@@ -69,7 +69,7 @@ class Reading final : public Exchange {
     read_page(place_, std::move(request), [this](Page& page) {
       if (page.status != Status::ok) return fail(page.status);
       // The rights may have changed during the wait, or the stream may have been replaced.
-      if (!allow(Verb::read, name_)) return;
+      if (!allow(Verb::replay, name_)) return;
       if (outlet_ && page.info.id != stream_id_) return fail(Status::not_found);
       render(std::make_shared<Rendered>(Rendered{std::move(page), options_.held_back}));
     });

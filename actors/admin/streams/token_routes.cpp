@@ -1,6 +1,7 @@
 // Braid, Apache-2.0.
 //
 // The route of the admin API that issues read tokens.
+#include "actors/access/kafka_access.hpp"
 #include "actors/admin/call/call.hpp"
 #include "actors/admin/streams/permissions.hpp"
 #include "config/units.hpp"
@@ -14,7 +15,7 @@ void issue_stream_token(AdminCall& call) {
   const streams::Name name{call.names[0], call.given.text("key")};
   if (!streams::is_valid_key(name.topic) || !streams::is_valid_key(name.key))
     return call.invalid("'key' is not the key of a stream");
-  if (!streams::allow_stream(call.caller, call.services.routes, Verb::read, name))
+  if (!streams::allow_stream(call.access<kafka::Access>(), Verb::replay, name))
     return call.deny(Verb::read, {Kind::topic, name.topic});
   const std::int64_t max_ms = call.services.settings.streams.max_token_lifetime_ms;
   const std::int64_t lifetime_ms =

@@ -1,7 +1,7 @@
 // Braid, Apache-2.0.
 //
 // PUT, POST and DELETE of a stream. The steps are: find the partition, look at the source of a fork, split the body
-// into messages, show them to the hooks, pin the source, and write.
+// into messages, have them admitted, pin the source, and write.
 #include <fmt/format.h>
 
 #include "actors/access/topic_creation.hpp"
@@ -73,7 +73,7 @@ class Writing final : public Exchange {
   }
 
   void find_source(const ForkOptions& fork) {
-    if (!allow(Verb::read, fork.source)) return;
+    if (!allow(Verb::replay, fork.source)) return;
     find_stream(fork.source, [this, &fork](const Place& place) {
       source_place_ = place;
       read(place, {}, [this, &fork](const StreamRead& source) {
@@ -100,14 +100,15 @@ class Writing final : public Exchange {
       config.expires_ms = source.config.expires_ms;
     }
     source_id_ = source.id;
-    pin_ = static_cast<std::int64_t>(services_.loop.random() >> 3) + 1;
+    if (access_.acls().decide_record(Verb::write, fork.source.topic, fork.source.key))
+      pin_ = static_cast<std::int64_t>(services_.loop.random() % kMaxFirmPin) + 1;
     config.source = {source_place_.topic->name,
                      source_place_.partition,
                      source_place_.key,
                      position,
                      fork.sub_offset,
                      source.config.generation() + 1,
-                     pin_};
+                     pin_ != 0 ? pin_ : loose_pin(source.id)};
     request_.has_fork_position = fork.position.has_value();
     if (fork.sub_offset == 0) return make_messages();
     read_page(source_place_, {.from = position, .max_bytes = kSubOffsetPageBytes}, [this, &fork](const Page& page) {
@@ -149,13 +150,23 @@ class Writing final : public Exchange {
       if (request_.action == Action::append && request_.messages.empty() && !contents_->body.empty())
         return fail(400, "bad_request", "an empty array appends nothing");
       memory_.set(request_.messages.size());
-      services_.store_hooks && !request_.messages.empty() ? show_to_hooks() : pin_and_write();
+      if (request_.messages.empty()) return pin_and_write();
+      request_.action == Action::append&& services_.store_hooks ? admit_if_present() : admit_messages();
+    });
+  }
+
+  /// A client that gets 404 creates the stream with the same messages, and rules would fire for them twice.
+  void admit_if_present() {
+    read(place_, {}, [this](const StreamRead& found) {
+      if (found.status == Status::ok) return admit_messages();
+      written_.status = found.status;
+      respond();
     });
   }
 
   /// A message that a hook drops is left out, and the append still counts for its producer.
-  void show_to_hooks() {
-    pass_hooks(Gate::Way::in, place_, request_.messages, [this](HookedRecords& passed) {
+  void admit_messages() {
+    admit(place_, request_.messages, [this](HookedRecords& passed) {
       if (passed.refused != 0) return fail(422, "refused", passed.reason);
       const auto header = read_batch_header(passed.records);
       request_.messages = header && header->record_count > 0 ? std::move(passed.records) : Bytes();
@@ -190,19 +201,17 @@ class Writing final : public Exchange {
         services_.metrics.stream_appended += static_cast<std::uint64_t>(header->record_count);
       return pay(Direction::produce, request_.messages.size(), [this] { respond(); });
     }
-    auto next = routed_.extract(routed_.begin());
-    const kafka::OpenTopic topic = access_.open_topic(Verb::write, next.key());
-    const auto partition =
-        topic && !topic->internal
-            ? topic.partition(partition_for_key(name_.key, static_cast<std::int32_t>(topic->partitions.size())).value)
-            : std::nullopt;
-    if (!partition) return fail(422, "refused", "an extension has routed a message to a topic that cannot be written");
+    HookedRecords::Routed next = std::move(routed_.back());
+    routed_.pop_back();
+    const auto count = static_cast<std::int32_t>(next.topic->partitions.size());
+    const PartitionId partition = next.topic->partition(partition_for_key(name_.key, count))->id;
     AppendBatch append;
-    append.batch = std::move(next.mapped());
-    partition->request(&session_, std::move(append), while_alive([this](const Appended& appended) {
-      if (appended.error == Errc::none) return store_routed();
-      fail(503, "unknown_outcome", "a message that an extension has routed was not stored");
-    }));
+    append.batch = std::move(next.records);
+    services_.partitions.request<AppendBatch>(
+        &session_, partition, std::move(append), while_alive([this](const Appended& appended) {
+          if (appended.error == Errc::none) return store_routed();
+          fail(503, "unknown_outcome", "a message that an extension has routed was not stored");
+        }));
   }
 
   void respond() {
@@ -261,7 +270,7 @@ class Writing final : public Exchange {
   WriteStream request_;
   Place place_, source_place_;
   std::int64_t source_id_ = 0, pin_ = 0;
-  std::map<std::string, Bytes> routed_;
+  std::vector<HookedRecords::Routed> routed_;
   StreamWritten written_;
 };
 

@@ -5,6 +5,7 @@
 
 #include "actors/admin/call/call.hpp"
 #include "actors/admin/node_admin.hpp"
+#include "actors/admin/upkeep/acl_findings.hpp"
 #include "actors/admin/upkeep/doctor.hpp"
 #include "cluster/member_link.hpp"
 #include "config/log_components.hpp"
@@ -80,9 +81,17 @@ void examine_node(AdminCall& call) {
   const auto findings = std::make_shared<Json::Array>();
   Settings in_force = call.services.settings;
   in_force.limits.disk_free_bytes = std::max(in_force.limits.disk_free_bytes, call.services.disk_space->limit_bytes());
+  std::vector<std::string> topics;
+  call.services.directory.for_each([&topics](const TopicRef& topic) {
+    if (!topic->internal) topics.push_back(topic->name);
+  });
   call.elsewhere(
-      [findings, settings = std::move(in_force), now = call.loop().wall_clock()] {
+      [findings, settings = std::move(in_force), now = call.loop().wall_clock(), topics = std::move(topics),
+       accounts = call.caller.read_accounts()] {
         for (const Finding& finding : examine_machine(settings, now.value)) findings->push_back(finding.as_json());
+        if (accounts)
+          for (const Finding& finding : examine_acls(*accounts, RouteTable(settings.routes), topics))
+            findings->push_back(finding.as_json());
       },
       [&call, findings] {
         if (const auto finding = examine_placement(call.services)) findings->push_back(finding->as_json());

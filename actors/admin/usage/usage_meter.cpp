@@ -4,6 +4,8 @@
 #include <map>
 
 #include "actors/admin/queues/queue_rows.hpp"
+#include "actors/log/pools.hpp"
+#include "actors/metrics/gather.hpp"
 #include "actors/queues/delays.hpp"
 #include "model/usage/ledger.hpp"
 #include "persistence/catalog/room.hpp"
@@ -14,19 +16,18 @@ namespace {
 
 using usage::OwnerRef;
 
-constexpr std::int64_t kTickMs = 1000;
+constexpr std::int64_t kTickMs = 1000, kTicksOfPoolCheck = 5;
 /// Between two measurements it rests this many times as long as the first one took.
 constexpr std::int64_t kRestFactor = 10;
-
-std::int64_t pool_or_none(std::uint64_t size) {
-  return size == 0 ? usage::kUnlimited : static_cast<std::int64_t>(size);
-}
 
 class UsageMeter final : public AdminAgent {
  public:
   UsageMeter(caf::actor_config& config, Loop& loop, const std::vector<Services*>& all, std::uint64_t max_connections,
              bool has_journals)
-      : AdminAgent(config, loop, all, *all.front()), ledger_(*services.usage), has_journals_(has_journals) {
+      : AdminAgent(config, loop, all, *all.front()),
+        loops_(all.begin(), all.end()),
+        ledger_(*services.usage),
+        has_journals_(has_journals) {
     ledger_.set_pool(usage::Resource::connections, static_cast<std::int64_t>(max_connections));
     follow_settings();
   }
@@ -55,21 +56,15 @@ class UsageMeter final : public AdminAgent {
   };
 
   void follow_settings() {
-    const Settings& settings = services.settings;
-    const std::uint64_t budget = services.budget.limit_bytes();
-    ledger_.set_share(settings.limits.tenant_share_percent);
-    ledger_.set_pool(usage::Resource::sessions, pool_or_none(settings.mqtt_protocol.max_offline_sessions));
-    ledger_.set_pool(usage::Resource::retained_messages, pool_or_none(settings.mqtt_protocol.max_retained_messages));
-    ledger_.set_pool(usage::Resource::retained_bytes, pool_or_none(settings.mqtt_protocol.max_retained_bytes));
-    // These parts of the budget are explained in runtime/memory_budget.hpp.
-    ledger_.set_pool(usage::Resource::session_bytes, pool_or_none(budget / 16 * 3));
-    ledger_.set_pool(usage::Resource::metadata_bytes,
-                     pool_or_none(services.is_replicated() ? room_in_catalog(budget) : budget / 4));
+    ledger_.set_share(services.settings.limits.tenant_share_percent);
+    update_pool_shares(services);
   }
 
   void tick() {
     timer_ = after(until_next_round(loop(), kTickMs), [this] { tick(); });
     follow_settings();
+    if (++ticks_ % kTicksOfPoolCheck == 0)
+      gather_metrics(loops_, loop(), guard([this](const NodeFigures& node) { check_pools(services, node.counted()); }));
     if (!has_journals_ || census_ || loop().now_ms() < next_census_ms_) return;
     if (!ledger_.limits_disk()) return charges_.clear();
     census_ = std::make_unique<Census>();
@@ -158,11 +153,12 @@ class UsageMeter final : public AdminAgent {
     });
   }
 
+  const std::vector<LogServices*> loops_;
   usage::Ledger& ledger_;
   const bool has_journals_;
   std::unique_ptr<Census> census_;  ///< Null between two measurements.
   std::vector<usage::Charge> charges_;
-  std::int64_t began_ms_ = 0, next_census_ms_ = 0;
+  std::int64_t ticks_ = 0, began_ms_ = 0, next_census_ms_ = 0;
   Timer timer_;
 };
 

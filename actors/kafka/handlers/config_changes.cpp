@@ -7,6 +7,7 @@
 
 #include "actors/metrics/client_subscriptions.hpp"
 #include "config/broker_config.hpp"
+#include "model/reserved_topics.hpp"
 
 namespace braid::kafka {
 
@@ -99,6 +100,17 @@ void change_together(Session& session, const CatalogActor& catalog, Command comm
       });
 }
 
+ConfigRefusal check_topic_edits(Access& access, const Topic& topic, const std::vector<ConfigEdit>& edits) {
+  for (const ConfigEdit& edit : edits) {
+    std::string why =
+        access.check_topic_setting(access.name_of(topic), edit.key, edit.value.value_or(""), topic.settings.mirror);
+    if (!why.empty())
+      return {edit.key == kMirrorSetting ? ErrorCode::invalid_config : ErrorCode::topic_authorization_failed,
+              std::move(why)};
+  }
+  return {};
+}
+
 }  // namespace
 
 void refuse_repeated(std::vector<ConfigChange>& changes) {
@@ -132,9 +144,7 @@ void change_configs(Session& session, std::vector<ConfigChange> changes, bool va
     if (refusal) continue;
     catalog = open.catalog;
     const bool is_topic = change.resource_type == static_cast<std::int8_t>(ConfigResource::topic);
-    for (const ConfigEdit& edit : change.edits)
-      if (is_topic && !session.access().allow_topic_setting(change.resource_name, edit.key, edit.value.value_or("")))
-        refusal = {ErrorCode::topic_authorization_failed, "the topic for its dead letters may not be written"};
+    if (is_topic) refusal = check_topic_edits(session.access(), *open.topic, change.edits);
     if (refusal) continue;
     for (const ConfigEdit& edit : change.edits)
       if (!validate_only)
@@ -143,6 +153,11 @@ void change_configs(Session& session, std::vector<ConfigChange> changes, bool va
                                                                      : change.resource_name,
                                       edit.key, edit.value);
     if (is_topic) {
+      // Replacing all settings does not end a mirror.
+      if (const std::string& mirror = open.topic->settings.mirror; change.replace && !mirror.empty()) {
+        std::erase_if(change.edits, [](const ConfigEdit& edit) { return edit.key == kMirrorSetting; });
+        change.edits.push_back({kMirrorSetting, mirror});
+      }
       topics.topics.push_back({open.topic->name, std::move(change.edits), change.replace});
       topic_places.push_back(i);
       continue;

@@ -9,6 +9,7 @@
 #include "actors/kafka/handlers/handlers.hpp"
 #include "actors/kafka/large_requests.hpp"
 #include "actors/kafka/session.hpp"
+#include "model/reserved_topics.hpp"
 
 namespace braid::kafka {
 
@@ -114,8 +115,9 @@ struct CreateWork {
     if (refusal.error != ErrorCode::none) return refuse(i, refusal.error, refusal.reason);
     NewTopic topic = translate(wanted, session.settings());
     for (const auto& [key, value] : topic.config)
-      if (!session.access().allow_topic_setting(wanted.name.view(), key, value))
-        return refuse(i, ErrorCode::topic_authorization_failed, "the dead-letter topic may not be written");
+      if (const std::string why = session.access().check_topic_setting(wanted.name.view(), key, value); !why.empty())
+        return refuse(i, key == kMirrorSetting ? ErrorCode::invalid_config : ErrorCode::topic_authorization_failed,
+                      why);
     topic.name = session.access().whole_topic(wanted.name.view());
     topic.owner = session.access().owner_key();
     if (!request.validate_only && !session.take_mutations(static_cast<std::size_t>(topic.partitions),

@@ -131,9 +131,8 @@ void make_internal_topics(Session& session, const Call& call, ConsumerTold told)
     for (const auto& [key, value] : missing->topic_configs) topic.config[key.str()] = value.str();
     topic.owner = session.access().owner_key();
     for (const auto& [key, value] : topic.config)
-      if (!session.access().allow_topic_setting(name, key, value))
-        return tell_streams(session, call, std::move(told),
-                            "; this member may not write to " + missing->name.str() + "-dlq");
+      if (const std::string why = session.access().check_topic_setting(name, key, value); !why.empty())
+        return tell_streams(session, call, std::move(told), "; " + why);
     if (create.topics.size() == 100) break;  // the others at the next heartbeat
   }
   if (!session.take_mutations(partitions, true))

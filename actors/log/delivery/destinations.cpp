@@ -53,7 +53,7 @@ std::optional<std::vector<interest::Owner>> find_owners(const interest::Snapshot
   if (!header || header->compression() != Compression::none || header->record_count > kMostMatchedRecords)
     return std::move(possible.all);
 
-  // A router takes one of three names for a record (actors/routing/router_delivery.cpp). This tries all of them.
+  // A record has one of three names (`Naming`), and routes may change before it is routed. This tries all of them.
   FoundOwners matched(snapshot, stored.routed_at);
   matched.add(snapshot.find(topic.name));
   const bool may_have_tenant = topic.name.find('.') != std::string::npos;
@@ -63,8 +63,8 @@ std::optional<std::vector<interest::Owner>> find_owners(const interest::Snapshot
   std::optional<std::string_view> last_key;
   for (RecordView record; matched.all != possible.all && walker.next(record);) {
     if (!record.key || std::exchange(last_key, record.key) == record.key) continue;
-    if (has_names || routes.belongs(*record.key, topic)) matched.add(snapshot.find(*record.key));
-    if (may_have_tenant) matched.add(snapshot.find(whole_name_of_key(*record.key, topic).view()));
+    if (has_names || routes.home_of(*record.key) == topic.name) matched.add(snapshot.find(*record.key));
+    if (may_have_tenant) matched.add(snapshot.find(whole_name_of_key(*record.key, topic.name).view()));
   }
   return std::move(matched.all);
 }

@@ -34,7 +34,24 @@ HealthReport NodeHealth::report(Probe probe, std::int64_t now_ms) const {
   report.checks.push_back(std::move(space));
   report.checks.push_back(data_is_whole(now_ms));
   if (stores_) report.checks.push_back(*stores_);
+  for (const auto& [name, problems] : recent_) {
+    HealthCheck check{name, {}};
+    for (const auto& [subject, problem] : problems)
+      if (now_ms < problem.until_ms) check.problems.push_back(problem.text);
+    if (!check.problems.empty()) report.checks.push_back(std::move(check));
+  }
   return report;
+}
+
+void NodeHealth::report_for_a_while(const std::string& check, const std::string& subject, std::string problem,
+                                    std::int64_t now_ms) {
+  constexpr std::int64_t kReportedMs = 60'000;
+  constexpr std::size_t kMaxSubjects = 20;
+  const std::lock_guard lock(mutex_);
+  auto& problems = recent_[check];
+  std::erase_if(problems, [now_ms](const auto& each) { return each.second.until_ms <= now_ms; });
+  if (problems.size() < kMaxSubjects || problems.contains(subject))
+    problems[subject] = {std::move(problem), now_ms + kReportedMs};
 }
 
 HealthCheck NodeHealth::loops_turn(std::int64_t now_ms) const {

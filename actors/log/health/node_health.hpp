@@ -47,6 +47,10 @@ class NodeHealth {
   /// On a node that has object stores: what is wrong with them, a sentence each.
   void stores_have(std::vector<std::string> problems);
 
+  /// Reports a problem for a minute from now. It replaces an earlier one of the same check and subject.
+  void report_for_a_while(const std::string& check, const std::string& subject, std::string problem,
+                          std::int64_t now_ms);
+
   DamageRegister damage;
 
  private:
@@ -67,6 +71,11 @@ class NodeHealth {
   bool listening_ = false, disk_low_ = false, journals_gone_ = false;
   std::string catalog_trouble_;
   std::optional<HealthCheck> stores_;
+  struct RecentProblem {
+    std::string text;
+    std::int64_t until_ms = 0;
+  };
+  std::map<std::string, std::map<std::string, RecentProblem>> recent_;  ///< By check and subject.
 };
 
 }  // namespace braid

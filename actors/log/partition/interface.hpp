@@ -56,7 +56,7 @@ struct AppendBatch {
   ShardEpochRef sender = {};
   /// If it is set, the batch is stored only at this offset. Otherwise the answer is `offset_out_of_range`.
   std::optional<Offset> expected_offset = {};
-  /// A mirror has checked this copy of another cluster's batch. It is stored as it is, and goes to no subscriber.
+  /// A mirror has checked this copy of another cluster's batch. It is stored as it is.
   bool is_mirrored = false;
 };
 /// A record that its batch was refused for, by its place in the batch.

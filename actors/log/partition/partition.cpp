@@ -10,6 +10,8 @@
 #include "actors/log/delivery/remote_routing.hpp"
 #include "actors/log/reserved_offsets.hpp"
 #include "cluster/shards/lane.hpp"
+#include "model/reserved_topics.hpp"
+#include "model/transaction_marker.hpp"
 #include "runtime/turn_time.hpp"
 
 namespace braid {
@@ -98,6 +100,8 @@ caf::result<Appended> Partition::append(const AppendBatch& request) {
     return refuse(promise, Errc::not_leader, {}), later;
   if (request.is_mirrored) return append_mirrored(request, promise), later;
   if (!topic_->settings.mirror.empty()) return refuse_as_read_only(request, promise), later;
+  if (!request.internal && is_inventory_topic(topic_->name))
+    return refuse(promise, Errc::invalid_record, "only `braid apply` writes this topic"), later;
   const Timestamp now = loop().wall_clock();
   CheckedBatch checked =
       check_batch(request, {topic_->settings, now, max_inflated_bytes(topic_->settings, services_.budget)});
@@ -197,6 +201,9 @@ void Partition::append_to_log(const AppendBatch& request, const BatchHeader& hea
   pending.arrived_us = turn_began_us;
   pending.transactional = header.is_transactional();
   pending.is_marker = header.has_producer() && header.is_control();
+  pending.is_for_nobody = request.internal || header.is_control() || header.record_count == 0;
+  if (pending.is_marker && request.is_mirrored && decode_marker(request.batch) == Marker::commit)
+    pending.copied_from = log_.producers(placement_.id).transactions().open_from(header.producer_id);
   pending.log_append_time =
       topic_->settings.timestamp_type == TimestampType::log_append_time ? header.max_timestamp : Timestamp{-1};
   pending.base_offset = log_.state(placement_.id).end;
@@ -298,6 +305,7 @@ void Partition::finish_front(Errc result) {
 }
 
 void Partition::publish(Pending& pending, const Appended& answer) {
+  if (pending.copied_from) publish_copied_transaction(pending.published.batch, *pending.copied_from);
   if (topic_->internal || pending.is_marker) return pending.promise.deliver(answer);
   if (services_.cold && topic_->settings.is_tiered())
     services_.cold->note_appended(placement_.id, pending.published.batch.size());
@@ -314,7 +322,7 @@ void Partition::publish(Pending& pending, const Appended& answer) {
                                   pending.arrived_us);
   }
   if (pending.transactional) return pending.promise.deliver(answer);  // until PublishCommitted
-  if (pending.published.is_mirrored) return pending.promise.deliver(answer);
+  if (pending.is_for_nobody) return pending.promise.deliver(answer);
   route(pending.published, pending.arrived_us, pending.promise, answer);
 }
 

@@ -49,7 +49,9 @@ class Partition : public Pinned<PartitionActor::base> {
  private:
   /// An append that the journal has not finished. Completions come in the order of the appends.
   struct Pending {
-    std::uint64_t number = 0;  ///< of the append, or of the one that this is a duplicate of
+    std::optional<Offset> copied_from;  ///< A mirrored transaction that this marker commits has begun there.
+    bool is_for_nobody = false;         ///< Subscribers get nothing of it.
+    std::uint64_t number = 0;           ///< of the append, or of the one that this is a duplicate of
     Promise<Appended> promise;
     Offset base_offset, last_offset;
     Timestamp log_append_time;
@@ -144,6 +146,8 @@ class Partition : public Pinned<PartitionActor::base> {
 
   // partition_mirror.cpp
   void append_mirrored(const AppendBatch& request, Promise<Appended>& promise);
+  /// No coordinator here asks for that, so it follows the marker.
+  void publish_copied_transaction(const Bytes& marker, Offset from);
   void refuse_as_read_only(const AppendBatch& request, Promise<Appended>& promise);
 
   // partition_cold.cpp

@@ -27,6 +27,25 @@ void Partition::append_mirrored(const AppendBatch& request, Promise<Appended>& p
   refuse(promise, Errc::storage_failed, "the log has not taken all batches");
 }
 
+void Partition::publish_copied_transaction(const Bytes& marker, Offset from) {
+  constexpr std::uint32_t kPublishedBytes = 256 << 10;
+  const BatchHeader header = *peek_batch_header(marker.span());
+  from = std::max(from, log_start());
+  if (from >= header.base_offset) return;
+  ++reading_;
+  read_anywhere({.partition = placement_.id, .from = from, .limit = header.base_offset, .max_bytes = kPublishedBytes},
+                guard([this, marker, header](const ReadResult& read) {
+                  --reading_;
+                  Promise<Appended> nobody;
+                  route_committed(header.producer_id, header.base_offset, read, nobody);
+                  if (read.batches.empty()) return;
+                  Offset next{0};
+                  for (BatchSequence batches(read.batches.back()); batches.next();)
+                    next = batches.header().next_offset();
+                  publish_copied_transaction(marker, next);
+                }));
+}
+
 void Partition::refuse_as_read_only(const AppendBatch& request, Promise<Appended>& promise) {
   const auto header = peek_batch_header(request.batch.span());
   if (!request.internal || !header || !header->is_control())

@@ -25,7 +25,7 @@ void each_topic_name(const PublishBatch& published, Each each) {
     if (!record.key || std::exchange(last, record.key) == record.key) continue;
     const bool is_within_tenant = published.topic && i < published.publish_flags.size() &&
                                   (published.publish_flags[i] & PublishFlags::key_within_tenant) != 0;
-    if (!each(is_within_tenant ? whole_name_of_key(*record.key, *published.topic).view() : *record.key)) return;
+    if (!each(is_within_tenant ? whole_name_of_key(*record.key, published.topic->name).view() : *record.key)) return;
   }
 }
 

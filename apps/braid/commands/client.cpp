@@ -81,12 +81,15 @@ void trace_message(Call& call) {
   std::string path = with_query("/api/v1/trace", call.has("exchange") ? "routing_key" : "name", call.operands[0]);
   if (call.has("exchange"))
     path = with_query(path, "exchange", call.text("exchange").empty() ? "amq.default" : call.text("exchange"));
-  const Json answer = call.ask("GET", with_query(path, "vhost", call.text("vhost")));
+  for (const char* option : {"vhost", "topic", "as", "payload"}) path = with_query(path, option, call.text(option));
+  const Json answer = call.ask("GET", path);
   Json::Array receivers;
   for (const Json& step : answer.items("steps"))
     if (member_of(step, "gets") == Json(true)) receivers.push_back(step);
   if (call.form() == OutputForm::name) return call.show_list(receivers, {"name"});
   call.show_list(answer, answer.items("steps"), {"kind", "name", "gets", "why"});
+  if (call.form() == OutputForm::table)
+    call.out << "The message " << answer.text("name") << " would be " << answer.text("verdict") << ".\n";
 }
 
 void trace_start(Call& call) {

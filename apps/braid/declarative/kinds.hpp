@@ -4,6 +4,7 @@
 #pragma once
 
 #include "apps/braid/declarative/resource.hpp"
+#include "model/reserved_topics.hpp"
 
 namespace braid::cli::declarative {
 
@@ -29,8 +30,5 @@ const Kind& connector_kind();
 const Kind& rule_kind();
 // link_kind.cpp
 const Kind& link_kind();
-
-/// The topic in which `braid apply` records what it has created.
-inline constexpr std::string_view kInventoryTopic = "_braid_apply";
 
 }  // namespace braid::cli::declarative

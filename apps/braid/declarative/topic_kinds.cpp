@@ -18,8 +18,8 @@ namespace {
 
 /// The broker syncs its catalog once for all requests that arrive together.
 constexpr std::size_t kMaxTopicConnections = 32, kTopicsPerConnection = 8;
-/// Omitting these keeps the broker's value, as for Field::is_kept.
-constexpr std::array kKeptTopicSettings{"mirror.name", "remote.log.copy.disable"};
+/// Omitting it keeps the broker's value, as for Field::is_kept.
+constexpr const char* kKeptTopicSetting = "remote.log.copy.disable";
 
 class TopicKind final : public Kind {
  public:
@@ -44,6 +44,7 @@ class TopicKind final : public Kind {
     std::vector<Resource> all;
     for (const Json& topic : target.admin().ask_all("/api/v1/topics", "topics")) {
       Resource& resource = all.emplace_back(make(topic));
+      resource.set("config", with_member(resource.get("config"), kMirrorSetting, {}));
       resource.instance = topic.text("id");
       resource.is_implicit = member_of(topic, "internal") == Json(true) || topic.text("name") == kInventoryTopic;
     }
@@ -56,9 +57,8 @@ class TopicKind final : public Kind {
     if (!wanted.spec.find("partitions")) wanted.set("partitions", live->get("partitions"));
     if (number_of(wanted.spec, "partitions") < number_of(live->spec, "partitions"))
       throw Invalid{"partitions", "the topic has " + live->text("partitions") + ", and partitions cannot be removed"};
-    for (const char* setting : kKeptTopicSettings)
-      if (const Json& config = wanted.get("config"); !config.find(setting))
-        wanted.set("config", with_member(config, setting, member_of(live->get("config"), setting)));
+    if (const Json& config = wanted.get("config"); !config.find(kKeptTopicSetting))
+      wanted.set("config", with_member(config, kKeptTopicSetting, member_of(live->get("config"), kKeptTopicSetting)));
     if (wanted.spec == live->spec) return;
     const AdminClient::Answer trial = outlook.target.admin().exchange(
         "PATCH", path_of(wanted), with_member(alteration(wanted, live->spec), "dry_run", true));
@@ -101,6 +101,8 @@ class TopicKind final : public Kind {
       throw Invalid{"partitions", "expected 1 or more"};
     TopicConfig config;
     for (const auto& [setting, value] : members_of(topic.get("config"))) {
+      if (setting == kMirrorSetting)
+        throw Invalid{"config." + setting, "only a mirror sets it; remove it from the file"};
       const auto normalized = normalize_topic_config(setting, *value.get<std::string>());
       if (!normalized) throw Invalid{"config." + setting, normalized.error()};
       config[setting] = *normalized;

@@ -120,12 +120,12 @@ class Durability(StreamsCase):
         self.expect(204, "DELETE", "chat/fork")
         eventually(lambda: self.http("GET", "/streams/chat/a").status == 404)
 
-    def test_an_idle_stream_expires_and_kafka_sees_that(self):
+    def test_an_idle_stream_expires_without_a_tombstone(self):
         self.serve()
         self.expect(201, "PUT", "chat/idle", "x", TEXT | {"Stream-TTL": "1"})
-        last = self.awaited(self.at, "chat", 2)[-1]
-        self.assertEqual((last.key(), last.value(), last.headers()), (b"idle", None, [("braid.stream", b"deleted")]))
         eventually(lambda: self.at.figure("streams") == 0)
+        self.expect(201, "PUT", "chat/idle", "y", TEXT)
+        self.assertEqual([each.value() for each in self.awaited(self.at, "chat", 2)], [b"x", b"y"])
 
     def test_reads_keep_a_stream_alive_over_a_restart_and_idleness_does_not(self):
         self.serve()

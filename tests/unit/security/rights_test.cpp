@@ -123,4 +123,30 @@ TEST_CASE("an address of IPv4 is the same behind a listener of IPv6") {
   CHECK(AddressRange::parse("fd00::1:2")->machine().text() == "fd00::/64");
 }
 
+TEST_CASE("history needs the topic or a right of its own, and a deny of reading covers it") {
+  const auto replays = [](std::initializer_list<std::string_view> acls) {
+    return rights_under(acls).decide_kept(Verb::replay, "chat/ada/1", "chat").allowed;
+  };
+  CHECK(replays({"allow * read topic:chat", "allow * read mqtt:chat/bob/#"}));
+  CHECK(replays({"allow * replay mqtt:chat/%u/#"}));
+  CHECK(!replays({"allow * read mqtt:chat/#"}));
+  CHECK(!replays({"allow * all mqtt:#"}));
+  CHECK(!replays({"allow * replay mqtt:chat/#", "deny * read mqtt:chat/ada/#"}));
+  CHECK(!replays({"allow * replay mqtt:chat/#", "deny * read topic:chat"}));
+  CHECK(rights_under({"allow * replay mqtt:chat/#"}).decide_kept(Verb::read, "chat/ada/1", "chat"));
+  CHECK(!rule_of("allow * replay topic:chat"));
+}
+
+TEST_CASE("no pattern allows the inventory of apply, and a deny of a topic covers its dead letters") {
+  const Rights rights = rights_under({"allow * all topic:*", "allow * all mqtt:#", "deny * read topic:pay"});
+  for (const char* inventory : {"_braid_apply", "red._braid_apply"}) {
+    CHECK(!rights.decide(Verb::write, {Kind::topic, inventory}));
+    CHECK(!rights.decide_kept(Verb::read, inventory, inventory));
+  }
+  CHECK(rights.decide(Verb::write, {Kind::topic, "my_braid_apply"}));
+  CHECK(rights_under({"allow * all topic:_braid_apply"}).decide(Verb::write, {Kind::topic, "_braid_apply"}));
+  CHECK(!rights.decide(Verb::read, {Kind::topic, "pay-dlq"}));
+  CHECK(rights.decide(Verb::read, {Kind::topic, "orders-dlq"}));
+}
+
 }  // namespace braid::security

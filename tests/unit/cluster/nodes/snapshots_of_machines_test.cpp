@@ -112,6 +112,7 @@ TEST_CASE_METHOD(NodesWithShards, "the witness of a copy that has found a majori
   start(forgetful);
   start(unaware);
   REQUIRE(run_until([&] { return start_in_roster(forgetful) > copied_start; }));
+  run_for(3000);                // until the other node knows that this is committed, and has written it
   if (GENERATE(false, true)) {  // it is told of the copy's start first, and must not forget the original for that
     crash(forgetful);
     start(witness);
