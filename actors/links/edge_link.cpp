@@ -145,7 +145,8 @@ std::vector<TopicStatus> EdgeLink::pull_status() const {
   for (const Flow& flow : link_.pull) {
     const auto known = std::ranges::find(pull_, flow.source, &TopicStatus::topic);
     TopicStatus& status = all.emplace_back(known == pull_.end() ? TopicStatus() : *known);
-    if (!is_connected()) status = aged(std::move(status), in_.shard.time_ms() - last_contact_ms_);
+    if (!is_connected() || known == pull_.end())
+      status = aged(std::move(status), in_.shard.time_ms() - last_contact_ms_);
     status.topic = flow.target;
   }
   return all;
@@ -181,7 +182,7 @@ std::vector<std::string> EdgeLink::find_problems(const TopicStatus& push, const 
   if (!is_connected() && down_ms > link_.max_lag_ms)
     problems.push_back(fmt::format("has not been connected for {} s: {}", down_ms / 1000, error_));
   for (const auto& [status, direction] : {std::pair(&push, "push"), std::pair(&pull, "pull")}) {
-    if (status->lag_ms > link_.max_lag_ms)
+    if (status->lag_ms > link_.max_lag_ms && status->lag_records >= 0)
       problems.push_back(fmt::format("has {} records ({} bytes) to {}, and the oldest is {} s old", status->lag_records,
                                      status->lag_bytes, direction, status->lag_ms / 1000));
     if (!status->error.empty()) problems.push_back(fmt::format("cannot {} {}", direction, status->error));

@@ -19,7 +19,7 @@ std::int64_t integer_in(const Json& object, std::string_view name);
 /// Adds up the topics. The result has the longest lag in time, and the first error.
 TopicStatus total_of(const std::vector<TopicStatus>& topics);
 
-/// A lag grows older while nobody reports a newer one.
+/// While the sender is not heard, the size of its lag is unknown, which is -1. A lag that it had only grows older.
 TopicStatus aged(TopicStatus status, std::int64_t by_ms);
 
 Json::Object lag_json(const TopicStatus& status);
@@ -32,7 +32,8 @@ class LagMetrics {
   void show(const TopicStatus& status);
 
  private:
-  std::array<std::shared_ptr<ext::Metric>, 5> values_;
+  std::function<std::shared_ptr<ext::Metric>(std::size_t)> add_;
+  std::array<std::shared_ptr<ext::Metric>, 5> values_;  ///< One is null, and not shown, while it is unknown.
 };
 
 }  // namespace braid::links

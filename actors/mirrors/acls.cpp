@@ -5,75 +5,110 @@
 #include <string_view>
 #include <utility>
 
+#include "config/shared_settings.hpp"
 #include "security/rule.hpp"
 
 namespace braid::mirrors {
 namespace {
 
-constexpr std::size_t kAclsAtOnce = 200, kMaxAcls = 5000;
+using security::SubjectRule;
 
-/// Equal ACLs give equal texts.
-std::string text_of_acl(const Json& acl, const std::string& resource) {
-  const auto from = security::AddressRange::parse(acl.find("from") ? acl.text("from") : "*");
-  return to_json(Json::Object{{"effect", acl.text("effect")},
-                              {"subject", acl.text("subject")},
-                              {"verb", acl.text("verb")},
-                              {"resource", resource},
-                              {"from", from ? from->text() : acl.text("from")}});
+constexpr std::size_t kAclsAtOnce = 200;
+
+/// By their texts, which are equal for equal ACLs.
+using Acls = std::map<std::string, SubjectRule>;
+
+void put_acl(Acls& into, const SubjectRule& acl) {
+  const Json object = to_json_object(acl.subject, acl.rule);
+  into.emplace(to_json(with_member(object, "from", acl.rule.from.text())), acl);
 }
 
-std::set<std::string> narrowed(const std::vector<Json>& acls, const std::set<std::string>& resources) {
-  std::set<std::string> texts;
-  for (const Json& acl : acls) {
-    const std::string pattern = acl.text("resource");
-    const bool is_prefix = pattern.ends_with('*');
-    const std::string stem = pattern.substr(0, pattern.size() - (is_prefix ? 1 : 0));
-    for (auto at = resources.lower_bound(stem);
-         at != resources.end() && (is_prefix ? at->starts_with(stem) : *at == stem); ++at)
-      // A group's name can end in a star, which would make a prefix of it.
-      if (!at->ends_with('*')) texts.insert(text_of_acl(acl, *at));
-    if (texts.size() > kMaxAcls) throw Failure("a mirror copies at most 5,000 ACLs");
-  }
-  return texts;
+/// Denies, and the ACLs for MQTT topics that narrow a writer, come first and go last. So no step allows more than both
+/// sides do.
+bool limits(const SubjectRule& acl) {
+  return !acl.rule.allows || acl.rule.kind == security::Kind::mqtt;
+}
+int rank_of(const SubjectRule& acl) {
+  return !acl.rule.allows ? 0 : limits(acl) ? 1 : 2;
 }
 
-void change(LocalCluster& local, const char* how, const std::vector<std::string>& acls) {
-  Json::Array part;
-  for (std::size_t i = 0; i < acls.size(); ++i) {
-    part.push_back(parse_json(acls[i]).value_or({}));
-    if (part.size() == kAclsAtOnce || i + 1 == acls.size())
-      local.ask({"POST", {"api", "v1", "rules"}, {}, Json::Object{{how, std::exchange(part, {})}}});
+/// Returns the reason for each ACL that is refused.
+std::map<std::string, std::string> change(LocalCluster& local, const char* how, std::span<const std::string> acls) {
+  if (acls.empty()) return {};
+  if (acls.size() <= kAclsAtOnce) {
+    Json::Array part;
+    for (const std::string& each : acls) part.push_back(parse_json(each).value_or({}));
+    const auto answer = local.exchange({"POST", {"api", "v1", "rules"}, {}, Json::Object{{how, std::move(part)}}});
+    if (answer.is_done()) return {};
+    if (answer.status >= 500) throw Failure("the ACLs here: " + answer.reason());
+    if (acls.size() == 1) return {{acls.front(), answer.reason()}};
   }
+  auto refused = change(local, how, acls.first(acls.size() / 2));
+  refused.merge(change(local, how, acls.subspan(acls.size() / 2)));
+  return refused;
 }
 
 }  // namespace
+
+AclContext read_acl_context(JsonApi& api) {
+  AclContext context;
+  for (const Json& user : api.list("users")) context.tenants[user.text("name")] = user.text("tenant");
+  const Json settings = api.ask({"GET", {"api", "v1", "settings"}});
+  for (const Json& each : settings.items("settings")) {
+    if (each.text("setting") != "routes") continue;
+    const auto value = parse_shared_setting("routes", each.text("value"));
+    if (!value) throw Failure("the setting routes cannot be read: " + value.error());
+    context.routes = in_force({{"routes", *value}}, Settings()).routes;
+  }
+  return context;
+}
 
 AclFollower::AclFollower(std::string key, const Json& stored) : key_(std::move(key)) {
   for (const Json& acl : stored.items("added"))
     if (const auto* const text = acl.get<std::string>()) added_.insert(*text);
 }
 
-void AclFollower::follow(const std::vector<Json>& of_source, const std::set<std::string>& resources,
-                         LocalCluster& local) {
-  const std::set<std::string> wanted = narrowed(of_source, resources);
+void AclFollower::follow(const std::vector<Json>& of_source, const AclSelection& selection, LocalCluster& local,
+                         std::set<std::string>& problems) {
+  Acls wanted, present;
+  for (const SubjectRule& acl : selection.select(of_source, problems)) put_acl(wanted, acl);
   if (wanted.empty() && added_.empty()) return;
-  std::set<std::string> present, with_new = added_;
-  for (const Json& acl : local.list("rules")) present.insert(text_of_acl(acl, acl.text("resource")));
-
-  // Denies come first and go last, so that no step allows more than both sides do.
-  std::vector<std::string> missing, outdated;
-  for (auto acl = wanted.rbegin(); acl != wanted.rend(); ++acl)
-    if (!present.contains(*acl)) missing.push_back(*acl);
-  with_new.insert(missing.begin(), missing.end());
+  for (const Json& each : local.list("rules"))
+    if (const auto acl = security::read_rule(each)) put_acl(present, *acl);
+  std::set<std::string> with_new = added_, unlimited;
+  for (const auto& [text, acl] : wanted)
+    if (!present.contains(text)) with_new.insert(text);
   store(with_new, local);
-  change(local, "add", missing);
 
-  for (const std::string& acl : added_) {
-    if (wanted.contains(acl) || !resources.contains(parse_json(acl).value_or({}).text("resource"))) continue;
-    with_new.erase(acl);
-    if (present.contains(acl)) outdated.push_back(acl);
+  for (const int rank : {0, 1, 2}) {
+    // A subject whose limit is missing here keeps no allow. Any subject may hold a role.
+    std::erase_if(wanted, [&](const auto& each) {
+      const std::string& subject = each.second.subject;
+      return rank_of(each.second) >= rank && each.second.rule.allows && !unlimited.empty() &&
+             (unlimited.contains(subject) || !subject.starts_with("user:") || !unlimited.begin()->starts_with("user:"));
+    });
+    std::vector<std::string> missing;
+    for (const auto& [text, acl] : wanted)
+      if (rank_of(acl) == rank && !present.contains(text)) missing.push_back(text);
+    for (const auto& [text, reason] : change(local, "add", missing)) {
+      const SubjectRule& acl = wanted.at(text);
+      problems.insert("the ACL '" + to_string(acl.subject, acl.rule) + "' is not copied" +
+                      (limits(acl) ? ", nor are the allows that it limits: " : ": ") + reason);
+      if (limits(acl)) unlimited.insert(acl.subject);
+    }
   }
-  change(local, "remove", outdated);
+
+  for (const int rank : {2, 1, 0}) {
+    std::vector<std::string> outdated;
+    for (const std::string& text : added_) {
+      const auto acl = security::read_rule(parse_json(text).value_or({}));
+      // The ACLs of a promoted topic are this cluster's own.
+      if (!acl || rank_of(*acl) != rank || wanted.contains(text) || selection.narrow(*acl).empty()) continue;
+      with_new.erase(text);
+      if (present.contains(text)) outdated.push_back(text);
+    }
+    for (const auto& [text, reason] : change(local, "remove", outdated)) with_new.insert(text);
+  }
   store(std::move(with_new), local);
 }
 

@@ -7,18 +7,23 @@
 #include <string>
 #include <vector>
 
+#include "actors/mirrors/acl_selection.hpp"
 #include "actors/mirrors/local_cluster.hpp"
 
 namespace braid::mirrors {
+
+/// Reads the users and routes of a Braid. Throws Failure.
+AclContext read_acl_context(JsonApi& api);
 
 class AclFollower {
  public:
   /// `stored` is the value of `key` in the shard's state, which lists the ACLs that this mirror has added.
   AclFollower(std::string key, const Json& stored);
 
-  /// `resources` are names such as "topic:orders". An ACL of the source that covers several of them becomes one ACL for
-  /// each, so that it grants nothing else here. Only ACLs that the mirror has added are removed. Throws Failure.
-  void follow(const std::vector<Json>& of_source, const std::set<std::string>& resources, LocalCluster& local);
+  /// Adds what is selected, and removes the ACLs for mirrored names that the mirror has added and that are selected no
+  /// more. It adds a sentence for each ACL that is not copied. Throws Failure.
+  void follow(const std::vector<Json>& of_source, const AclSelection& selection, LocalCluster& local,
+              std::set<std::string>& problems);
 
  private:
   void store(std::set<std::string> added, LocalCluster& local);

@@ -20,6 +20,7 @@ class BraidSource final : public Source {
   Topics topics(const NamePattern& pattern) override {
     Topics topics = api_.list_topics();
     std::erase_if(topics, [&pattern](const auto& each) { return !pattern.matches(each.first); });
+    add_defaults(topics);
     return topics;
   }
 
@@ -52,8 +53,30 @@ class BraidSource final : public Source {
   }
 
   std::vector<Json> acls() override { return api_.list("rules"); }
+  JsonApi* api() override { return &api_; }
 
  private:
+  /// All topics have the same defaults, so it describes a topic only if that has one which is not known yet.
+  void add_defaults(Topics& topics) {
+    std::map<std::string_view, std::optional<std::string>> defaults;
+    for (auto& [name, topic] : topics)
+      for (const std::string_view each : kEffectiveSettings) {
+        const std::string setting(each);
+        if (topic.config.contains(setting)) continue;
+        if (!defaults.contains(each)) read_defaults(name, topic.config, defaults);
+        if (const auto& value = defaults[each]) topic.config[setting] = *value;
+      }
+  }
+
+  void read_defaults(const std::string& topic, const TopicConfig& own,
+                     std::map<std::string_view, std::optional<std::string>>& into) {
+    const Json described = api_.ask({"GET", {"api", "v1", "topics", topic}});
+    const Json* const settings = described.find("settings");
+    for (const std::string_view each : kEffectiveSettings)
+      if (const Json* const entry = settings ? settings->find(each) : nullptr; !own.contains(std::string(each)))
+        into.emplace(each, entry ? std::optional(entry->text("value")) : std::nullopt);
+  }
+
   RemoteApi api_;
 };
 

@@ -27,7 +27,28 @@ void forget_position(Copier::Partition& partition, std::string error) {
   partition.error = std::move(error);
 }
 
+bool has_gap(const Bytes& batches, std::int64_t from) {
+  for (BatchSequence each(batches); each.next(); from = std::max(from, each.header().next_offset().value)) {
+    const BatchHeader& header = each.header();
+    if (header.next_offset().value > from &&
+        (header.base_offset.value > from || header.record_count <= header.last_offset_delta))
+      return true;
+  }
+  return false;
+}
+
 }  // namespace
+
+void Copier::trim(const std::string& name) {
+  std::vector<Partition>& partitions = topics.at(name).partitions;
+  for (std::size_t index = 0; index < partitions.size(); ++index) {
+    Partition& it = partitions[index];
+    const std::int64_t start = std::min(it.source_start, it.end);
+    if (!it.is_verified || start <= it.start) continue;
+    local_.delete_before(name, static_cast<std::int32_t>(index), start);
+    it.start = start;
+  }
+}
 
 void Copier::distrust() {
   for (auto& [name, topic] : topics)
@@ -37,7 +58,7 @@ void Copier::distrust() {
 bool Copier::copy_some(Source& source) {
   std::vector<Position> positions;
   for (auto& [name, topic] : topics)
-    for (std::size_t index = 0; index < topic.partitions.size() && topic.divergence.empty(); ++index)
+    for (std::size_t index = 0; index < topic.partitions.size() && topic.divergence.empty() && !topic.is_held; ++index)
       positions.push_back({name, topic.source_id, static_cast<std::int32_t>(index)});
   if (positions.empty()) return false;
   // An answer has a limited size, so each partition has to come first in its turn.
@@ -56,6 +77,7 @@ void Copier::locate(const Position& position, Topic& topic) {
   Partition& partition = partition_at(topic, position);
   const LogDescription log = local_.describe(position.topic, position.partition);
   if (log.end != log.high_watermark) throw Failure("earlier appends are still being committed");
+  partition.start = log.log_start.value;
   partition.end = log.end.value;
   partition.is_empty = log.log_start == log.end;
   partition.last_batch =
@@ -120,7 +142,11 @@ std::vector<Run> Copier::take(const Position& position, const Fetched& fetched, 
   partition.source_end = fetched.end;
   partition.fetched_ms = clients::steady_ms();
   if (!verify(position, fetched, topic)) return {};
-  if (fetched.start <= partition.end) return runs_of(fetched.batches, partition.end);
+  partition.source_start = fetched.start;
+  if (fetched.start <= partition.end) {
+    topic.has_met_gap |= !partition.is_empty && has_gap(fetched.batches, partition.end);
+    return runs_of(fetched.batches, partition.end);
+  }
   if (!partition.is_empty) {
     topic.divergence =
         fmt::format("the source has deleted the offsets {} to {} of partition {} before they were copied",

@@ -23,7 +23,7 @@ class Copier {
     bool is_empty = false;
     bool is_verified = false;  ///< The source's log still leads to `end`.
     std::int32_t leader_epoch = -1;
-    std::int64_t source_end = -1;
+    std::int64_t start = 0, source_start = 0, source_end = -1;
     std::int64_t fetched_ms = 0, shorter_since_ms = 0;
     std::string error = {};
 
@@ -34,6 +34,8 @@ class Copier {
     std::vector<Partition> partitions = {};
     std::int64_t newest_ms = -1;
     std::string divergence = {};  ///< If this is set, nothing more is copied.
+    bool is_held = false;         ///< Nothing is copied for now.
+    bool has_met_gap = false;     ///< The source had compacted records before they were copied. Its reader clears it.
   };
 
   explicit Copier(LocalCluster& local) : local_(local) {}
@@ -42,6 +44,8 @@ class Copier {
 
   /// Fetches and appends once, and returns true if that has brought a partition forward.
   bool copy_some(Source& source);
+  /// Deletes the records that the source has deleted.
+  void trim(const std::string& name);
   /// Each partition is located and verified again.
   void distrust();
 

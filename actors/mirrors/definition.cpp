@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <array>
+#include <chrono>
 #include <cstddef>
 #include <utility>
 
@@ -90,11 +91,16 @@ Result<Definition, std::string> read_definition(const Json& json) {
                 .registry_password = json.text("registry_password"),
                 .copies_acls = !is("acls", false),
                 .copies_schemas = !is("schemas", false),
+                .follows_deletions = is("deletions", true),
                 .is_promoted = is("promoted", true)};
   if (json.find("interval")) it.interval_ms = parse_duration_ms(json.text("interval")).value_or(0);
   if (json.find("max_lag")) it.max_lag_ms = parse_duration_ms(json.text("max_lag")).value_or(0);
   if (auto contradiction = find_contradiction(it)) return Unexpected{std::move(*contradiction)};
   return it;
+}
+
+std::int64_t time_of_day_ms() {
+  return std::chrono::system_clock::now().time_since_epoch() / std::chrono::milliseconds(1);
 }
 
 std::int64_t integer_of(const Json& object, std::string_view name) {
@@ -120,17 +126,31 @@ Offsets offsets_of(const Json& object, std::string_view name) {
   return offsets;
 }
 
+std::optional<TopicConfig> texts_of(const Json& object, std::string_view name) {
+  const Json* const member = object.find(name);
+  if (!member || !member->get<Json::Object>()) return std::nullopt;
+  TopicConfig texts;
+  for (const auto& [key, value] : *member->get<Json::Object>()) texts[key] = member->text(key);
+  return texts;
+}
+
 Json TopicRecord::json() const {
-  return Json::Object{{"source_id", source_id},
-                      {"state", to_string(state)},
-                      {"error", error},
-                      {"ends", Json::Array(ends.begin(), ends.end())},
-                      {"source_ends", Json::Array(source_ends.begin(), source_ends.end())},
-                      {"aborted_transactions", aborted_transactions},
-                      {"is_copied_again", is_copied_again}};
+  return Json::Object{
+      {"source_id", source_id},
+      {"state", to_string(state)},
+      {"error", error},
+      {"ends", Json::Array(ends.begin(), ends.end())},
+      {"source_ends", Json::Array(source_ends.begin(), source_ends.end())},
+      {"aborted_transactions", aborted_transactions},
+      {"is_copied_again", is_copied_again},
+      {"copied_retention",
+       copied_retention ? Json(Json::Object(copied_retention->begin(), copied_retention->end())) : Json()},
+      {"caught_up", caught_up_ms},
+      {"has_missed_tombstones", has_missed_tombstones}};
 }
 
 TopicRecord TopicRecord::from_json(const Json& json) {
+  const auto is_set = [&json](std::string_view name) { return json.find(name) && *json.find(name) == Json(true); };
   const auto* const state = std::ranges::find(kStateNames, json.text("state"));
   return {json.text("source_id"),
           state == kStateNames.end() ? TopicState::stopped : static_cast<TopicState>(state - kStateNames.begin()),
@@ -138,7 +158,10 @@ TopicRecord TopicRecord::from_json(const Json& json) {
           offsets_of(json, "ends"),
           offsets_of(json, "source_ends"),
           integer_of(json, "aborted_transactions"),
-          json.find("is_copied_again") && *json.find("is_copied_again") == Json(true)};
+          is_set("is_copied_again"),
+          texts_of(json, "copied_retention"),
+          integer_of(json, "caught_up"),
+          is_set("has_missed_tombstones")};
 }
 
 }  // namespace braid::mirrors

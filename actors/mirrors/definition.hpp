@@ -12,6 +12,7 @@
 
 #include "config/json.hpp"
 #include "config/name_pattern.hpp"
+#include "config/topic_settings.hpp"
 #include "model/reserved_topics.hpp"
 
 namespace braid::mirrors {
@@ -29,6 +30,8 @@ struct Definition {
   std::string ca = {}, certificate = {}, key = {};  ///< These are files on each node.
   std::string registry = {}, registry_user = {}, registry_password = {};
   bool copies_acls = true, copies_schemas = true;
+  /// The copy loses what the source deletes. A mirror of version 0.1.0 lacks the field, and may be an archive.
+  bool follows_deletions = false;
   bool is_promoted = false;  ///< The whole mirror is promoted, so it takes on no new topics.
   std::int64_t interval_ms = 5000, max_lag_ms = 300'000;
 
@@ -37,6 +40,9 @@ struct Definition {
 
 /// The error is a sentence that begins with the field's name.
 Result<Definition, std::string> read_definition(const Json& json);
+
+/// It counts from 1970.
+std::int64_t time_of_day_ms();
 
 /// It is 0 if the object has no such integer.
 std::int64_t integer_of(const Json& object, std::string_view name);
@@ -65,6 +71,10 @@ struct TopicRecord {
   Offsets source_ends = {};  ///< These were last known at a failover, and -1 where they were not.
   std::int64_t aborted_transactions = 0;
   bool is_copied_again = false;  ///< In `reversing`, the topic is deleted first.
+  /// The settings for retention as the mirror has last set them. A value that differs here was set by a user.
+  std::optional<TopicConfig> copied_retention = {};
+  std::int64_t caught_up_ms = 0;  ///< A compacted topic had all of its source's records at this time.
+  bool has_missed_tombstones = false;
 
   bool is_copying() const { return state == TopicState::following || state == TopicState::promoting; }
   Json json() const;
@@ -72,5 +82,7 @@ struct TopicRecord {
 };
 
 Offsets offsets_of(const Json& object, std::string_view name);
+/// Returns nothing unless the member is an object.
+std::optional<TopicConfig> texts_of(const Json& object, std::string_view name);
 
 }  // namespace braid::mirrors

@@ -53,10 +53,8 @@ Topics JsonApi::list_topics() {
   Topics topics;
   for (const Json& each : list("topics")) {
     if (each.find("internal") && *each.find("internal") == Json(true)) continue;
-    TopicFacts& topic = topics[each.text("name")];
-    topic = {each.text("id"), static_cast<std::int32_t>(integer_of(each, "partitions"))};
-    if (const Json* const config = each.find("config"); config && config->get<Json::Object>())
-      for (const auto& [name, value] : *config->get<Json::Object>()) topic.config[name] = config->text(name);
+    topics[each.text("name")] = {each.text("id"), static_cast<std::int32_t>(integer_of(each, "partitions")),
+                                 texts_of(each, "config").value_or(TopicConfig())};
   }
   return topics;
 }

@@ -38,8 +38,7 @@ std::string text_of_id(const TopicId& id) {
 
 /// These follow even where they are the source's defaults, because Braid's defaults differ.
 bool always_follows(std::string_view name) {
-  return name == "retention.ms" || name == "retention.bytes" || name == "cleanup.policy" ||
-         name == "message.timestamp.type";
+  return std::ranges::count(kEffectiveSettings, name) != 0;
 }
 
 Json acl_json(const kafka::DescribeAclsResponse::Resource& resource, const kafka::DescribeAclsResponse::Acl& acl) {

@@ -25,6 +25,18 @@ AppendBatch mirrored(Bytes batches, std::int64_t first) {
   return request;
 }
 
+/// Throws Failure for any other error.
+bool is_without_members(const std::string& group, const std::vector<ErrorCode>& errors) {
+  for (const ErrorCode error : errors) {
+    if (error == ErrorCode::unknown_member_id || error == ErrorCode::non_empty_group ||
+        error == ErrorCode::group_subscribed_to_topic)
+      return false;
+    if (error != ErrorCode::none)
+      throw Failure("the group '" + group + "' here: " + std::string(kafka::to_string(error)));
+  }
+  return true;
+}
+
 }  // namespace
 
 void LocalCluster::close() {
@@ -158,42 +170,53 @@ std::vector<std::string> LocalCluster::append(std::vector<Append> appends) {
 
 // -- groups -----------------------------------------------------------------------------------------------------------
 
-bool LocalCluster::advance_group(const std::string& group, const GroupOffsets& offsets) {
-  const auto ask_group = [this, group]<class Reply>(auto question, const std::function<void(Reply)>& done,
-                                                    Reply failed) {
+/// The request is made on the loop.
+template <class Reply, class Request>
+Reply LocalCluster::ask_group(const std::string& group, std::function<Request()> make_request, Reply failed) {
+  return wait_for<Reply>([this, group, make_request, failed](const std::function<void(Reply)>& done) {
     const kafka::OpenGroup open = anchor_.access.open_group_on_any_node(Verb::read, group);
     if (!open.coordinator) return done(failed);
     braid::ask(
-        &anchor_.instance, *open.coordinator, std::move(question), [done](const Reply& reply) { done(reply); },
+        &anchor_.instance, *open.coordinator, make_request(), [done](const Reply& reply) { done(reply); },
         [done, failed](const caf::error&) { done(failed); });
-  };
-  const auto own = wait_for<OffsetsFetched>([ask_group, group](const auto& done) {
-    ask_group(FetchOffsets{group, true, {}}, done, OffsetsFetched{ErrorCode::coordinator_not_available, {}});
   });
-  GroupOffsets ahead = offsets;
-  for (const auto& [key, committed] : own.offsets)
-    if (const auto found = ahead.find({key.topic, key.partition});
-        found != ahead.end() && found->second.offset <= committed.offset.value)
-      ahead.erase(found);
-  std::vector<ErrorCode> errors{own.error};
-  if (own.error == ErrorCode::none && !ahead.empty())
-    errors = wait_for<OffsetsCommitted>([this, ask_group, group, ahead](const auto& done) {
-               CommitOffsets commit;
-               commit.group = group;
-               for (const auto& [place, offset] : ahead)
-                 if (const kafka::OpenTopic topic = anchor_.access.open_topic(Verb::read, place.first))
-                   commit.offsets.emplace_back(
-                       OffsetKey{place.first, place.second},
-                       CommittedOffset{Offset(offset.offset), LeaderEpoch(-1), offset.metadata,
-                                       anchor_.instance.loop().wall_clock(), Timestamp(-1), topic->id});
-               ask_group(std::move(commit), done, OffsetsCommitted{{ErrorCode::coordinator_not_available}});
-             }).errors;
-  for (const ErrorCode error : errors) {
-    if (error == ErrorCode::unknown_member_id || error == ErrorCode::non_empty_group) return false;
-    if (error != ErrorCode::none)
-      throw Failure("the group '" + group + "' here: " + std::string(kafka::to_string(error)));
-  }
-  return true;
+}
+
+GroupOffsets LocalCluster::read_group(const std::string& group) {
+  const auto own = ask_group<OffsetsFetched, FetchOffsets>(group,
+                                                           [group] {
+                                                             return FetchOffsets{group, true, {}};
+                                                           },
+                                                           {ErrorCode::coordinator_not_available, {}});
+  is_without_members(group, {own.error});
+  GroupOffsets offsets;
+  for (const auto& [key, committed] : own.offsets) offsets[{key.topic, key.partition}] = {committed.offset.value};
+  return offsets;
+}
+
+bool LocalCluster::commit_group(const std::string& group, const GroupOffsets& offsets) {
+  const auto make_commit = [this, group, offsets] {
+    CommitOffsets commit;
+    commit.group = group;
+    for (const auto& [place, offset] : offsets)
+      if (const kafka::OpenTopic topic = anchor_.access.open_topic(Verb::read, place.first))
+        commit.offsets.emplace_back(OffsetKey{place.first, place.second},
+                                    CommittedOffset{Offset(offset.offset), LeaderEpoch(-1), offset.metadata,
+                                                    anchor_.instance.loop().wall_clock(), Timestamp(-1), topic->id});
+    return commit;
+  };
+  return is_without_members(
+      group,
+      ask_group<OffsetsCommitted, CommitOffsets>(group, make_commit, {{ErrorCode::coordinator_not_available}}).errors);
+}
+
+bool LocalCluster::delete_offsets(const std::string& group, const GroupOffsets& offsets) {
+  DeleteOffsets deletion{group, {}};
+  for (const auto& [place, offset] : offsets) deletion.keys.push_back({place.first, place.second});
+  auto deleted = ask_group<OffsetsDeleted, DeleteOffsets>(group, [deletion] { return deletion; },
+                                                          {ErrorCode::coordinator_not_available, {}});
+  deleted.errors.push_back(deleted.error);
+  return is_without_members(group, deleted.errors);
 }
 
 }  // namespace braid::mirrors

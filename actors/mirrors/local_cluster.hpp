@@ -60,12 +60,16 @@ class LocalCluster final : public JsonApi, public std::enable_shared_from_this<L
   /// Returns an error or an empty text for each. The runs of one partition must be in order.
   std::vector<std::string> append(std::vector<Append> appends);
 
-  /// Commits those offsets that are ahead of the group's own. Returns false if the group has members here.
-  bool advance_group(const std::string& group, const GroupOffsets& offsets);
+  GroupOffsets read_group(const std::string& group);
+  /// These two return false if the group has members here.
+  bool commit_group(const std::string& group, const GroupOffsets& offsets);
+  bool delete_offsets(const std::string& group, const GroupOffsets& offsets);
 
  private:
   template <class T>
   T wait_for(std::function<void(std::function<void(T)>)> work);
+  template <class Reply, class Request>
+  Reply ask_group(const std::string& group, std::function<Request()> make_request, Reply failed);
   template <class Request>
   void request(const std::string& topic, std::int32_t partition, Request question, const PartitionDone<Request>& done);
   template <class Request>

@@ -20,6 +20,13 @@ ext::Response json_response(const Json& body, int status = 200) {
   return {status, to_json(body), true};
 }
 
+/// `before` is null for a new mirror.
+Json with_deletions(const Json& definition, const Json& before) {
+  if (definition.find("deletions")) return definition;
+  return with_member(definition, "deletions",
+                     before == Json() || (before.find("deletions") && *before.find("deletions") == Json(true)));
+}
+
 ext::Response no_such_mirror(const std::string& name) {
   return {404, "there is no mirror '" + name + "'"};
 }
@@ -88,7 +95,11 @@ void MirrorTable::put(const std::string& name, const Json& given, bool may_repla
   if (!may_replace && mirrors_.contains(name)) return respond(exists);
   const auto edit = [=](ext::Transaction& transaction) -> Refusal {
     if (!may_replace && transaction.get(definition_key(name))) return exists;
-    transaction.put(definition_key(name), to_json(definition));
+    // An existing mirror goes on as it was unless it is told otherwise, since it may be an archive.
+    const auto before = transaction.get(definition_key(name));
+    transaction.put(promotion_key(name), std::nullopt);
+    transaction.put(definition_key(name),
+                    to_json(with_deletions(definition, before ? parse_json(*before).value_or({}) : Json())));
     return std::nullopt;
   };
   change(name, edit, respond);
@@ -100,8 +111,8 @@ void MirrorTable::remove(const std::string& name, const Respond& respond) {
     for (const auto& [topic, record] : records)
       if (record.state == TopicState::opening) return {{409, "the topic '" + topic + "' is just being promoted"}};
     for (const auto& [topic, record] : records) transaction.put(topic_key_prefix(name) + topic, std::nullopt);
-    transaction.put(definition_key(name), std::nullopt);
-    transaction.put(acls_key(name), std::nullopt);
+    for (const auto key_of : {definition_key, acls_key, groups_key, promotion_key})
+      transaction.put(key_of(name), std::nullopt);
     return std::nullopt;
   };
   change(name, edit, respond);
@@ -109,9 +120,10 @@ void MirrorTable::remove(const std::string& name, const Respond& respond) {
 
 void MirrorTable::order(const std::string& name, const Json& body, TopicState state, const Respond& respond) {
   const bool is_for_all = !body.find("topics");
-  const auto pattern = NamePattern::compile(is_for_all ? ".*" : body.text("topics"));
+  const std::string text = is_for_all ? ".*" : body.text("topics");
+  const auto pattern = NamePattern::compile(text);
   if (!pattern) return respond({400, "topics: " + pattern.error()});
-  const auto edit = [this, name, is_for_all, state, pattern = *pattern,
+  const auto edit = [this, name, is_for_all, state, text, pattern = *pattern,
                      known = mirrors_.at(name).progress().topics](ext::Transaction& transaction) -> Refusal {
     const Json definition = stored_json(shard_, definition_key(name));
     if (definition == Json()) return no_such_mirror(name);
@@ -129,6 +141,12 @@ void MirrorTable::order(const std::string& name, const Json& body, TopicState st
       if (known.contains(topic)) record.source_ends = known.at(topic).source_ends;
       transaction.put(topic_key_prefix(name) + topic, to_json(record.json()));
     }
+    // The source may have topics that the mirror has not seen yet. A mirror that has ended does not look again.
+    const bool has_ended = definition.find("promoted") && !stored_json(shard_, promotion_key(name)).find("unlisted");
+    if (state == TopicState::failing_over)
+      transaction.put(promotion_key(name), std::nullopt);
+    else if (!has_ended)
+      transaction.put(promotion_key(name), to_json(Json::Object{{"topics", text}, {"unlisted", text}}));
     if (is_for_all) transaction.put(definition_key(name), to_json(with_member(definition, "promoted", true)));
     return std::nullopt;
   };
@@ -178,7 +196,9 @@ void MirrorTable::reverse(const std::string& name, const Json& body, const Rever
       // A topic that follows already has the other cluster's newer records, and must not lose them.
       if (!stored.contains(topic) || !stored.at(topic).is_copying())
         transaction.put(topic_key_prefix(name) + topic, to_json(record.json()));
-    transaction.put(definition_key(name), to_json(reversal.definition));
+    transaction.put(promotion_key(name), std::nullopt);
+    transaction.put(definition_key(name),
+                    to_json(with_deletions(reversal.definition, stored_json(shard_, definition_key(name)))));
     return std::nullopt;
   };
   change(name, edit,

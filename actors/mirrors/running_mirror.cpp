@@ -13,6 +13,8 @@ namespace {
 /// A thread holds an answer, its copy, and the socket's buffer.
 constexpr std::int64_t kHeldBytes = std::int64_t{3} * kFetchBytes;
 constexpr std::int64_t kShowEveryMs = 1000;
+/// An end of the source that is older than this says nothing about the lag.
+constexpr std::int64_t kLagKnownForMs = 3000;
 
 /// Returns null if the end of a source partition is unknown.
 Json difference(const Offsets& source_ends, const Offsets& ends) {
@@ -42,7 +44,7 @@ Json topic_json(const std::string& name, const TopicRecord* record, const Progre
       {"error", text_or_null(is_open                            ? ""
                              : record && !record->error.empty() ? record->error
                                                                 : progress.error)},
-      {"lag_records", is_open ? Json() : lag},
+      {"lag_records", is_open || now_ms - progress.fetched_ms > kLagKnownForMs ? Json() : lag},
       {"newest_record_age_seconds", is_open || progress.newest_ms < 0
                                         ? Json()
                                         : Json(std::max<std::int64_t>(now_ms - progress.newest_ms, 0) / 1000)},
@@ -69,13 +71,13 @@ TopicRecords stored_records(const ext::Shard& shard, const std::string& mirror) 
 
 RunningMirror::RunningMirror(const LocalCluster::Anchor& anchor, std::string name)
     : anchor_(anchor), name_(std::move(name)) {
-  const auto gauge = [this](const char* what, const char* about) {
-    return anchor_.shard.broker().gauge(what, about, {{"mirror", name_}});
-  };
-  lag_ = gauge("lag_records", "The offsets of the source that the mirror has not copied yet.");
   age_ = gauge("newest_record_age_seconds", "The age of the newest mirrored record, by its timestamp.");
   failing_ = gauge("failing", "1 if the mirror has stopped a topic, or has had errors or lag for its max_lag.");
   healthy_ms_ = anchor_.shard.time_ms();
+}
+
+std::shared_ptr<ext::Metric> RunningMirror::gauge(const char* what, const char* about) const {
+  return anchor_.shard.broker().gauge(what, about, {{"mirror", name_}});
 }
 
 RunningMirror::~RunningMirror() {
@@ -96,8 +98,12 @@ void RunningMirror::start() {
   max_lag_ms_ = definition ? definition->max_lag_ms : 0;
   show();
   if (!definition) return;
-  Assignment assignment{std::move(*definition), stored_records(anchor_.shard, name_),
-                        stored_json(anchor_.shard, acls_key(name_)), [this](const Progress& progress) {
+  Assignment assignment{std::move(*definition),
+                        stored_records(anchor_.shard, name_),
+                        stored_json(anchor_.shard, acls_key(name_)),
+                        stored_json(anchor_.shard, groups_key(name_)),
+                        stored_json(anchor_.shard, promotion_key(name_)),
+                        [this](const Progress& progress) {
                           const std::int64_t contact_ms = std::max(progress.contact_ms, progress_.contact_ms);
                           progress_ = progress;
                           progress_.contact_ms = contact_ms;
@@ -119,12 +125,17 @@ Json RunningMirror::describe() const {
   std::string error = progress_.error;
   std::int64_t lag = 0;
   Json age;
-  bool is_stopped = progress_.has_schema_conflict, is_promoted = definition.find("promoted") != nullptr;
+  const Json promotion = stored_json(anchor_.shard, promotion_key(name_));
+  const bool is_listing = promotion.find("unlisted") != nullptr;
+  bool is_stopped = progress_.has_schema_conflict, is_promoted = definition.find("promoted") && !is_listing;
+  bool is_lag_known = !all.empty() || (progress_.contact_ms != 0 && progress_.error.empty());
   for (const auto& [name, progress] : all) {
     const auto record = records.find(name);
     const Json& topic =
         topics.emplace_back(topic_json(name, record == records.end() ? nullptr : &record->second, progress, now_ms));
     lag += integer_of(topic, "lag_records");
+    const bool is_open = record != records.end() && record->second.state >= TopicState::opening;
+    is_lag_known = is_lag_known && (is_open || *topic.find("lag_records") != Json());
     const Json& own_age = *topic.find("newest_record_age_seconds");
     if (own_age != Json() && (age == Json() || *own_age.get<std::int64_t>() < *age.get<std::int64_t>())) age = own_age;
     const bool stops = topic.text("state") == "stopped";
@@ -138,12 +149,19 @@ Json RunningMirror::describe() const {
                             : !error.empty()            ? "retrying"
                             : progress_.contact_ms == 0 ? "connecting"
                                                         : "following";
+  std::set<std::string> problems = progress_.problems;
+  for (const char* list : {"uncopied", "problems"})
+    for (const Json& each :
+         is_promoted || list == std::string_view("uncopied") ? promotion.items(list) : std::span<const Json>())
+      problems.insert(each.get<std::string>() ? *each.get<std::string>() : "");
   Json shown = definition;
   for (const char* hidden : {"password", "registry_password", "promoted"}) shown = with_member(shown, hidden, {});
   return Json::Object{{"name", name_},
                       {"state", state},
                       {"error", text_or_null(is_promoted ? "" : error)},
-                      {"lag_records", lag},
+                      {"problems", Json::Array(problems.begin(), problems.end())},
+                      {"is_listing", is_listing},
+                      {"lag_records", is_lag_known || is_promoted ? Json(lag) : Json()},
                       {"newest_record_age_seconds", age},
                       {"groups", progress_.groups},
                       {"last_contact", time_or_null(progress_.contact_ms)},
@@ -159,15 +177,23 @@ void RunningMirror::show() {
   const std::int64_t now_ms = anchor_.shard.time_ms(), lag = integer_of(status, "lag_records");
   const std::int64_t age_s = integer_of(status, "newest_record_age_seconds");
   // A busy mirror always has some lag, but then its newest record is young.
-  if (state == "promoted" || (state == "following" && (lag == 0 || age_s * 1000 < max_lag_ms_))) healthy_ms_ = now_ms;
+  const bool is_lag_known = *status.find("lag_records") != Json(), is_whole = status.items("problems").empty();
+  const bool keeps_up = is_lag_known && (lag == 0 || age_s * 1000 < max_lag_ms_);
+  if (state == "promoted" || (state == "following" && keeps_up && is_whole)) healthy_ms_ = now_ms;
   const bool is_failing = state == "stopped" || now_ms - healthy_ms_ > max_lag_ms_;
-  *lag_ = lag;
+  if (is_lag_known != (lag_ != nullptr))
+    lag_ =
+        is_lag_known ? gauge("lag_records", "The offsets of the source that the mirror has not copied yet.") : nullptr;
+  if (lag_) *lag_ = lag;
   *age_ = age_s;
   *failing_ = is_failing ? 1 : 0;
+  std::string reason = status.text("error");
+  if (reason.empty() && !is_whole) reason = *status.items("problems").front().get<std::string>();
   const std::string problem =
       !is_failing ? ""
                   : fmt::format("the mirror {} is {} and {} records behind, and its newest record is {} s old{}", name_,
-                                state, lag, age_s, status.text("error").empty() ? "" : ": " + status.text("error"));
+                                state, is_lag_known ? std::to_string(lag) : "an unknown number of", age_s,
+                                reason.empty() ? "" : ": " + reason);
   if (problem != problem_) problem_lease_ = problem.empty() ? nullptr : anchor_.instance.extension.add_problem(problem);
   if (problem_.empty() && !problem.empty()) anchor_.shard.warn(problem);
   problem_ = problem;

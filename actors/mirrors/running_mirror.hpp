@@ -31,6 +31,7 @@ class RunningMirror {
 
  private:
   void show();
+  std::shared_ptr<ext::Metric> gauge(const char* what, const char* about) const;
 
   const LocalCluster::Anchor anchor_;
   const std::string name_;

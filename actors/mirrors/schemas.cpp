@@ -62,24 +62,35 @@ JsonApi::Answer import_schema(JsonApi& local, const Json& schema) {
 
 }  // namespace
 
-std::optional<std::string> SchemaFollower::follow(JsonApi& source, JsonApi& local) {
+std::map<std::string, std::string> SchemaFollower::follow(JsonApi& source, JsonApi& local) {
   Schemas wanted = list_schemas(source, true);
   std::erase_if(wanted, [this](const auto& each) { return copied_.contains(each.first); });
-  if (wanted.empty()) return std::nullopt;
+  if (wanted.empty()) return {};
   const Schemas alive = list_schemas(source, false), own = list_schemas(local, true);
+  std::map<std::string, std::string> conflicts;
   for (const auto& [key, schema] : wanted) {
     const auto& [id, subject, version] = key;
-    if (const auto found = own.find(key); found == own.end() || !is_same(found->second, schema)) {
-      if (const JsonApi::Answer answer = import_schema(local, schema); !answer.is_done())
-        return fmt::format("the source's schema {} (version {} of '{}') conflicts with the registry here: {}", id,
-                           version, subject, answer.reason());
+    const auto found = own.lower_bound({id, subject, 0});
+    const bool has_id = found != own.end() && std::get<0>(found->first) == id && std::get<1>(found->first) == subject;
+    if (!has_id || !is_same(found->second, schema)) {
+      JsonApi::Answer answer = import_schema(local, schema);
+      // Old records still name the schemas of a subject that the source has deleted and registered again. So those
+      // stay, and the new one gets the next version. Records find it by its id.
+      const bool is_renumbered = !answer.is_done() && !has_id && alive.contains(key);
+      if (is_renumbered) answer = import_schema(local, with_member(schema, "version", {}));
+      if (!answer.is_done()) {
+        conflicts.emplace(
+            subject, fmt::format("the source's schema {} (version {} of '{}') conflicts with the registry here: {}", id,
+                                 version, subject, answer.reason()));
+        continue;
+      }
       // Old records can still name a deleted schema.
-      if (!alive.contains(key) && found == own.end())
+      if (!alive.contains(key) && !has_id)
         local.ask({"DELETE", {"subjects", subject, "versions", std::to_string(version)}});
     }
     copied_.insert(key);
   }
-  return std::nullopt;
+  return conflicts;
 }
 
 }  // namespace braid::mirrors

@@ -4,6 +4,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <set>
 #include <string>
@@ -15,8 +16,8 @@ namespace braid::mirrors {
 
 class SchemaFollower {
  public:
-  /// Returns a sentence if a schema conflicts with one that is here. Nothing here is replaced. Throws Failure.
-  std::optional<std::string> follow(JsonApi& source, JsonApi& local);
+  /// Returns a sentence for each subject with a schema that cannot be copied. Nothing here is replaced. Throws Failure.
+  std::map<std::string, std::string> follow(JsonApi& source, JsonApi& local);
 
  private:
   std::set<std::tuple<std::int64_t, std::string, std::int64_t>> copied_;  ///< Each is an id, a subject and a version.

@@ -24,6 +24,11 @@ inline constexpr std::int32_t kPartitionFetchBytes = 4 << 20;
 inline constexpr std::size_t kMaxAnswerBytes = 128 << 20;
 inline constexpr std::int64_t kTimeoutMs = 15'000;
 
+/// For these the source's default follows too, since the copy's own would keep or accept other records.
+inline constexpr std::string_view kEffectiveSettings[] = {
+    "retention.ms",      "retention.bytes",     "cleanup.policy",        "message.timestamp.type",
+    "max.message.bytes", "delete.retention.ms", "min.compaction.lag.ms", "max.compaction.lag.ms"};
+
 struct TopicFacts {
   std::string id;
   std::int32_t partitions = 0;
@@ -55,6 +60,8 @@ struct GroupOffset {
 /// The key is a topic and a partition.
 using GroupOffsets = std::map<std::pair<std::string, std::int32_t>, GroupOffset>;
 
+class JsonApi;
+
 class Source {
  public:
   virtual ~Source() = default;
@@ -65,6 +72,8 @@ class Source {
   virtual std::map<std::string, GroupOffsets> groups(const NamePattern& pattern) = 0;
   /// They have the form of the admin API.
   virtual std::vector<Json> acls() = 0;
+  /// Returns null unless the source is reached as a Braid.
+  virtual JsonApi* api() { return nullptr; }
 };
 
 /// Both arguments outlive the source. Its calls fail soon after `is_ending` is set.

@@ -26,6 +26,10 @@ TopicConfig followed_settings(const TopicConfig& config) {
   return followed;
 }
 
+bool is_of_retention(std::string_view name) {
+  return name == "retention.ms" || name == "retention.bytes";
+}
+
 LocalAdminRequest about_topic(const char* method, const std::string& name, Json body = {}) {
   return {method, {"api", "v1", "topics", name}, {}, std::move(body)};
 }
@@ -54,7 +58,7 @@ void TopicKeeper::stop_diverged_topics() {
 
 // -- following --------------------------------------------------------------------------------------------------------
 
-void TopicKeeper::follow(const Topics& of_source) {
+void TopicKeeper::follow(const Topics& of_source, const NamePattern* promoted, std::set<std::string>& problems) {
   const Topics own = local_.list_topics();
   obstacles_.clear();
   for (const auto& [name, record] : records_)
@@ -66,25 +70,36 @@ void TopicKeeper::follow(const Topics& of_source) {
           name.starts_with("__") || source.mirror() == definition_.name)
         continue;
       const auto found = own.find(name);
-      follow_topic(name, source, found == own.end() ? nullptr : &found->second);
+      follow_topic(name, source, found == own.end() ? nullptr : &found->second, promoted && promoted->matches(name));
     } catch (const Failure& failure) {
       obstacles_[name] = failure.what();
     }
   for (const auto& [name, obstacle] : obstacles_) copier_.topics.erase(name);
+  for (const auto& [name, record] : records_)
+    if (record.has_missed_tombstones)
+      problems.insert("the topic '" + name +
+                      "' may have keys that its source has deleted, because the mirror was behind for longer than "
+                      "delete.retention.ms; delete the copy to have it copied again");
+  problems.merge(std::exchange(problems_, {}));
 }
 
-void TopicKeeper::follow_topic(const std::string& name, const TopicFacts& source, const TopicFacts* own) {
+void TopicKeeper::follow_topic(const std::string& name, const TopicFacts& source, const TopicFacts* own,
+                               bool is_promoted) {
   const bool is_known = records_.contains(name);
-  if (is_known ? records_.at(name).state >= TopicState::failing_over : definition_.is_promoted) return;
+  if (is_known ? records_.at(name).state >= TopicState::failing_over : definition_.is_promoted && !is_promoted) return;
   if (!is_known && records_.size() >= kMaxTopics) throw Failure("a mirror has at most 2,000 topics");
   if (is_known && records_.at(name).state == TopicState::reversing && own) {
-    if (!turn_around(name, *own)) follow_topic(name, source, nullptr);
+    if (!turn_around(name, *own)) follow_topic(name, source, nullptr, false);
     return;
   }
   if (!own) {
-    const bool is_promoting = is_known && records_.at(name).state == TopicState::promoting;
-    store(name, {source.id, is_promoting ? TopicState::promoting : TopicState::following});
+    const bool is_promoting = is_known ? records_.at(name).state == TopicState::promoting : is_promoted;
+    store(name, {.source_id = source.id,
+                 .state = is_promoting ? TopicState::promoting : TopicState::following,
+                 .caught_up_ms = time_of_day_ms()});
     TopicConfig config = followed_settings(source.config);
+    if (!definition_.follows_deletions)
+      std::erase_if(config, [](const auto& each) { return is_of_retention(each.first); });
     // A log in memory would skip offsets after a failover.
     config.insert({{kMirrorSetting, definition_.name}, {"durability", "sync"}, {"storage", "disk"}});
     const Json made = local_.ask({"POST",
@@ -95,19 +110,46 @@ void TopicKeeper::follow_topic(const std::string& name, const TopicFacts& source
                                                {"config", Json::Object(config.begin(), config.end())}}});
     copier_.topics[name] = {source.id, made.text("id"),
                             std::vector<Copier::Partition>(static_cast<std::size_t>(source.partitions))};
+    update_settings(name, source, {made.text("id"), source.partitions, config});
     return;
   }
   if (!is_known && own->mirror() != definition_.name)
     throw Failure("a topic of this name exists here; delete it, or leave it out of the mirror's pattern");
-  if (!is_known) store(name, {source.id});
+  if (!is_known) store(name, {source.id, is_promoted ? TopicState::promoting : TopicState::following});
   if (!records_.at(name).is_copying()) return;
   if (own->mirror() != definition_.name) return stop(name, "its setting mirror.name was removed or changed here");
   if (records_.at(name).source_id != source.id)
     return stop(name, "the topic was deleted and created again at the source");
-  update_settings(name, source, *own);
   Copier::Topic& copied = copier_.topics[name];
   if (copied.local_id != own->id) copied = {source.id, own->id};
+  update_settings(name, source, *own);
   copied.partitions.resize(static_cast<std::size_t>(source.partitions));
+  watch_tombstones(name, source);
+}
+
+/// The source keeps a tombstone for `delete.retention.ms`. A copy that is further behind than that, and finds records
+/// compacted away, may never have seen it.
+void TopicKeeper::watch_tombstones(const std::string& name, const TopicFacts& source) {
+  constexpr std::int64_t kStoresForEachRetention = 10;
+  const auto settings = parse_topic_config(followed_settings(source.config), {});
+  if (!settings || !settings->compacts()) return;
+  Copier::Topic& topic = copier_.topics.at(name);
+  TopicRecord record = records_.at(name);
+  const std::int64_t now_ms = time_of_day_ms(), behind_ms = now_ms - record.caught_up_ms;
+  const bool has_all = std::ranges::all_of(topic.partitions, &Copier::Partition::has_all);
+  const bool misses = std::exchange(topic.has_met_gap, false) && record.caught_up_ms != 0 &&
+                      behind_ms > settings->tombstones_stay_ms + 2 * definition_.interval_ms;
+  if (record.has_missed_tombstones ||
+      (!misses && !(has_all && behind_ms > settings->tombstones_stay_ms / kStoresForEachRetention)))
+    return;
+  record.has_missed_tombstones = misses;
+  record.caught_up_ms = now_ms;
+  store(name, std::move(record));
+}
+
+bool TopicKeeper::can_delete(const std::string& name, const Json::Member& change) {
+  const Json::Object trial{{"config", Json::Object{change}}, {"dry_run", true}};
+  return !local_.exchange(about_topic("PATCH", name, trial)).body.text("can_delete").empty();
 }
 
 void TopicKeeper::update_settings(const std::string& name, const TopicFacts& source, const TopicFacts& own) {
@@ -115,11 +157,34 @@ void TopicKeeper::update_settings(const std::string& name, const TopicFacts& sou
   const TopicConfig wanted = followed_settings(source.config), present = followed_settings(own.config);
   if (own.partitions < source.partitions)
     local_.ask(about_topic("PATCH", name, Json::Object{{"partitions", source.partitions}}));
-  if (wanted == present) return;
-  Json::Object changes(wanted.begin(), wanted.end());
-  for (const auto& [setting, value] : present)
-    if (!wanted.contains(setting)) changes.emplace_back(setting, Json());
-  local_.ask(about_topic("PATCH", name, Json::Object{{"config", std::move(changes)}}));
+  TopicRecord record = records_.at(name);
+  const auto value_in = [](const TopicConfig& config, const std::string& setting) {
+    return config.contains(setting) ? Json(config.at(setting)) : Json();
+  };
+  TopicConfig retention = record.copied_retention.value_or(present), all = wanted;
+  std::erase_if(retention, [](const auto& each) { return !is_of_retention(each.first); });
+  all.insert(present.begin(), present.end());
+  Json::Object changes;
+  bool has_own_retention = false;
+  for (const auto& [setting, any] : all) {
+    const Json::Member change{setting, value_in(wanted, setting)};
+    const Json now = value_in(present, setting);
+    const bool is_own =
+        is_of_retention(setting) && now != Json() && now != value_in(retention, setting) && now != change.second;
+    has_own_retention |= is_own;
+    if (is_own || (now != change.second && !definition_.follows_deletions && can_delete(name, change))) continue;
+    if (now != change.second) changes.push_back(change);
+    if (is_of_retention(setting))
+      wanted.contains(setting) ? void(retention[setting] = wanted.at(setting)) : void(retention.erase(setting));
+  }
+  if (!changes.empty()) {
+    const JsonApi::Answer answer = local_.exchange(about_topic("PATCH", name, Json::Object{{"config", changes}}));
+    if (answer.status >= 500) throw Failure("its settings here: " + answer.reason());
+    if (!answer.is_done())
+      return void(problems_.insert("the settings of '" + name + "' are not copied: " + answer.reason()));
+  }
+  if (std::exchange(record.copied_retention, retention) != retention) store(name, std::move(record));
+  if (definition_.follows_deletions && !has_own_retention) copier_.trim(name);
 }
 
 // -- changing the direction -------------------------------------------------------------------------------------------

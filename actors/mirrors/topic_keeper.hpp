@@ -5,6 +5,7 @@
 #pragma once
 
 #include <map>
+#include <set>
 #include <string>
 
 #include "actors/mirrors/copier.hpp"
@@ -24,6 +25,15 @@ inline std::string acls_key(const std::string& mirror) {
   return 'A' + mirror;
 }
 
+inline std::string groups_key(const std::string& mirror) {
+  return 'G' + mirror;
+}
+/// While a promotion has not listed the source yet, it has its pattern as `unlisted`. Then `uncopied` and `problems`
+/// say what it lacks.
+inline std::string promotion_key(const std::string& mirror) {
+  return 'P' + mirror;
+}
+
 class TopicKeeper {
  public:
   TopicKeeper(const Definition& definition, TopicRecords records, LocalCluster& local, Copier& copier);
@@ -34,16 +44,20 @@ class TopicKeeper {
 
   /// Opens the topics that fail over, and those that were being opened. It does not need the source.
   void open_ordered_topics();
-  void follow(const Topics& of_source);
+  /// New topics that match `promoted` are promoted as soon as they are copied. It adds a sentence for each thing that a
+  /// copied topic lacks.
+  void follow(const Topics& of_source, const NamePattern* promoted, std::set<std::string>& problems);
   /// Stores the divergences that the copier has found.
   void stop_diverged_topics();
   void open_for_writing(const std::string& name);
 
  private:
-  void follow_topic(const std::string& name, const TopicFacts& source, const TopicFacts* own);
+  void follow_topic(const std::string& name, const TopicFacts& source, const TopicFacts* own, bool is_promoted);
   /// Returns true if the topic still exists afterwards.
   bool turn_around(const std::string& name, const TopicFacts& own);
   void update_settings(const std::string& name, const TopicFacts& source, const TopicFacts& own);
+  bool can_delete(const std::string& name, const Json::Member& change);
+  void watch_tombstones(const std::string& name, const TopicFacts& source);
   /// Waits until each leader knows whether the topic is a mirror.
   void set_mirror(const std::string& name, std::int32_t partitions, bool is_mirror);
   Offsets ends_of(const std::string& name, std::int32_t partitions);
@@ -53,6 +67,7 @@ class TopicKeeper {
   const Definition& definition_;
   TopicRecords records_;
   std::map<std::string, std::string> obstacles_;
+  std::set<std::string> problems_;
   LocalCluster& local_;
   Copier& copier_;
 };

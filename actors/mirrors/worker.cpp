@@ -1,6 +1,7 @@
 // Braid, Apache-2.0.
 #include "actors/mirrors/worker.hpp"
 
+#include <fmt/format.h>
 #include <algorithm>
 #include <chrono>
 #include <cstddef>
@@ -10,8 +11,10 @@
 #include <vector>
 
 #include "actors/mirrors/acls.hpp"
+#include "actors/mirrors/groups.hpp"
 #include "actors/mirrors/schemas.hpp"
 #include "clients/socket.hpp"
+#include "schemas/registry/requests.hpp"
 
 namespace braid::mirrors {
 namespace {
@@ -21,10 +24,6 @@ using clients::steady_ms;
 constexpr std::int64_t kReportEveryMs = 200, kRetryMs = 500, kMinIdleMs = 10, kMaxIdleMs = 250;
 /// A topic is promoted when its source has not grown for this long.
 constexpr std::int64_t kQuietMs = 1000;
-
-std::int64_t time_of_day_ms() {
-  return std::chrono::system_clock::now().time_since_epoch() / std::chrono::milliseconds(1);
-}
 
 Offsets ends_of(const Copier::Topic& topic, std::int64_t Copier::Partition::*end) {
   Offsets ends;
@@ -41,7 +40,9 @@ class Worker {
         local_(local),
         copier_(local),
         keeper_(definition_, assignment.records, local, copier_),
-        acls_(acls_key(definition_.name), assignment.added_acls) {}
+        acls_(acls_key(definition_.name), assignment.added_acls),
+        groups_(definition_, assignment.groups, copier_, local),
+        promotion_(assignment.promotion) {}
 
   void run() {
     while (!local_.is_closed()) try {
@@ -50,7 +51,7 @@ class Worker {
         take_turn();
       } catch (const std::exception& failure) {
         progress_.error = failure.what();
-        source_.reset();
+        forget_connections();
         copier_.distrust();
         report();
         local_.pause(kRetryMs);
@@ -59,18 +60,28 @@ class Worker {
 
  private:
   bool is_finished() const {
-    return definition_.is_promoted && std::ranges::all_of(keeper_.records(), [](const auto& each) {
-             return each.second.state == TopicState::promoted;
-           });
+    return definition_.is_promoted && !promotion_.find("unlisted") &&
+           std::ranges::all_of(keeper_.records(),
+                               [](const auto& each) { return each.second.state == TopicState::promoted; });
+  }
+
+  /// A Braid is asked at the address that has answered last, which is worth keeping.
+  void forget_connections() {
+    if (definition_.is_of_kafka()) source_.reset();
+    looked_ms_ = 0;
+  }
+
+  void open_source() {
+    if (source_) return;
+    source_ = (definition_.is_of_kafka() ? open_kafka_source : open_braid_source)(definition_, local_.is_closed());
   }
 
   void take_turn() {
-    const bool is_new = !source_;
-    if (is_new)
-      source_ = (definition_.is_of_kafka() ? open_kafka_source : open_braid_source)(definition_, local_.is_closed());
+    open_source();
     const std::int64_t since_ms = steady_ms() - looked_ms_;
-    if (is_new || since_ms >= definition_.interval_ms || (since_ms >= kRetryMs && is_unsettled())) synchronize();
-    const bool has_advanced = !progress_.has_schema_conflict && copier_.copy_some(*source_);
+    if (looked_ms_ == 0 || since_ms >= definition_.interval_ms || (since_ms >= kRetryMs && is_unsettled()))
+      synchronize();
+    const bool has_advanced = copier_.copy_some(*source_);
     keeper_.stop_diverged_topics();
     if (steady_ms() - reported_ms_ >= kReportEveryMs) report();
     idle_ms_ = has_advanced ? 0 : std::clamp(2 * idle_ms_, kMinIdleMs, kMaxIdleMs);
@@ -94,86 +105,80 @@ class Worker {
     const std::int64_t began_ms = time_of_day_ms();
     const Topics topics = source_->topics(definition_.topics);
     progress_.contact_ms = began_ms;
-    keeper_.follow(topics);
+    std::set<std::string> problems;
+    const auto promoted = NamePattern::compile(promotion_.text("unlisted"));
+    keeper_.follow(topics, promotion_.find("unlisted") && promoted ? &*promoted : nullptr, problems);
     progress_.error.clear();
     // The records go on if only these cannot be read.
     try {
-      follow_schemas();
+      follow_schemas(problems);
       const std::set<std::string> ready = find_topics_to_promote();
       const auto groups = source_->groups(definition_.groups);
-      const std::set<std::string> lagging = follow_groups(groups);
-      if (definition_.copies_acls) acls_.follow(source_->acls(), resources_of(groups), local_);
+      const std::set<std::string> lagging = groups_.follow(groups);
+      progress_.groups = static_cast<std::int64_t>(groups_.size());
+      if (definition_.copies_acls) follow_acls(groups, problems);
+      progress_.problems = std::move(problems);
       if (lagging.empty()) progress_.synced_ms = began_ms;
+      if (promotion_.find("unlisted") || !ready.empty()) store_missing();
       for (const std::string& name : ready)
         if (!lagging.contains(name)) keeper_.open_for_writing(name);
     } catch (const Failure& failure) {
       progress_.error = failure.what();
-      source_ = (definition_.is_of_kafka() ? open_kafka_source : open_braid_source)(definition_, local_.is_closed());
+      forget_connections();
+      open_source();
       source_->topics(definition_.topics);
     }
     looked_ms_ = steady_ms();
   }
 
-  void follow_schemas() {
+  /// A promotion names what it lacks, also after the mirror has ended.
+  void store_missing() {
+    const auto pattern = NamePattern::compile(promotion_.text("topics"));
+    Json::Array uncopied(promotion_.items("uncopied").begin(), promotion_.items("uncopied").end());
+    for (const auto& [name, obstacle] : keeper_.obstacles())
+      if (promotion_.find("unlisted") && pattern && pattern->matches(name) && !keeper_.records().contains(name))
+        uncopied.emplace_back(fmt::format("the topic '{}' is not copied: {}", name, obstacle));
+    Json stored = Json::Object{{"topics", promotion_.text("topics")},
+                               {"uncopied", std::move(uncopied)},
+                               {"problems", Json::Array(progress_.problems.begin(), progress_.problems.end())}};
+    if (stored != promotion_) local_.store(promotion_key(definition_.name), stored);
+    promotion_ = std::move(stored);
+  }
+
+  /// A topic waits while its own schema is missing here, because its records would be read with another one.
+  void follow_schemas(std::set<std::string>& problems) {
     if (!definition_.copies_schemas || (definition_.is_of_kafka() && definition_.registry.empty())) return;
-    RemoteApi registry = definition_.registry.empty()
-                             ? RemoteApi(definition_, local_.is_closed())
-                             : RemoteApi(definition_, definition_.registry, definition_.registry_user,
-                                         definition_.registry_password, local_.is_closed());
-    const auto conflict = schemas_.follow(registry, local_);
-    progress_.has_schema_conflict = conflict.has_value();
-    if (conflict) throw Failure(*conflict);
-  }
-
-  /// Returns the topics for which an offset is not here yet, because its records are not, or it is not final.
-  std::set<std::string> follow_groups(const std::map<std::string, GroupOffsets>& groups) {
-    std::set<std::string> lagging;
-    std::map<std::string, GroupOffsets> committed;
-    for (const auto& [group, offsets] : groups) {
-      GroupOffsets wanted;
-      for (const auto& [place, offset] : offsets) {
-        const auto topic = copier_.topics.find(place.first);
-        const auto index = static_cast<std::size_t>(place.second);
-        if (topic == copier_.topics.end() || index >= topic->second.partitions.size()) continue;
-        const Copier::Partition& partition = topic->second.partitions[index];
-        if (!partition.is_verified || offset.offset < 0 ||
-            (offset.offset > partition.end && !is_beyond_source(group, offset, place)))
-          lagging.insert(place.first);
-        if (partition.is_verified && offset.offset >= 0)
-          wanted[place] = {std::min(offset.offset, partition.end), offset.metadata};
-      }
-      if (wanted.empty()) continue;
-      // With the id of the local topic in it, a topic that was created again gets its offsets again.
-      GroupOffsets known = wanted;
-      for (auto& [place, offset] : known) offset.metadata = copier_.topics.at(place.first).local_id;
-      if (committed_[group] == known || local_.advance_group(group, wanted)) committed[group] = std::move(known);
+    if (!definition_.registry.empty() && !registry_)
+      registry_.emplace(definition_, definition_.registry, definition_.registry_user, definition_.registry_password,
+                        local_.is_closed());
+    const auto conflicts = schemas_.follow(registry_ ? *registry_ : *source_->api(), local_);
+    held_.clear();
+    for (const auto& [subject, conflict] : conflicts) {
+      const std::string topic(schemas::topic_of(subject));
+      copier_.topics.contains(topic) ? void(held_.emplace(topic, conflict)) : void(problems.insert(conflict));
     }
-    committed_ = std::move(committed);
-    progress_.groups = std::ssize(committed_);
-    earlier_groups_ = groups;
-    return lagging;
+    for (auto& [name, topic] : copier_.topics) topic.is_held = held_.contains(name);
+    progress_.has_schema_conflict = !held_.empty();
   }
 
-  /// A client can commit any offset. One that the source's log has not reached for a whole interval is not waited for.
-  bool is_beyond_source(const std::string& group, const GroupOffset& offset, const GroupOffsets::key_type& place) {
-    return earlier_groups_[group][place] == offset &&
-           copier_.topics.at(place.first).partitions.at(static_cast<std::size_t>(place.second)).has_all();
-  }
-
-  std::set<std::string> resources_of(const std::map<std::string, GroupOffsets>& groups) const {
-    std::set<std::string> resources;
-    for (const auto& [name, topic] : copier_.topics) resources.insert("topic:" + name);
+  void follow_acls(const GroupFollower::Groups& groups, std::set<std::string>& problems) {
+    MirroredNames names;
+    for (const auto& [name, topic] : copier_.topics) names.topics.insert(name);
     for (const auto& [group, offsets] : groups)
       if (std::ranges::any_of(offsets, [this](const auto& each) { return copier_.topics.contains(each.first.first); }))
-        resources.insert("group:" + group);
-    return resources;
+        names.groups.insert(group);
+    const std::vector<Json> acls = source_->acls();
+    const bool has_context = source_->api() && !acls.empty();
+    const AclContext there = has_context ? read_acl_context(*source_->api()) : AclContext(),
+                     here = has_context ? read_acl_context(local_) : AclContext();
+    acls_.follow(acls, AclSelection(names, there, here), local_, problems);
   }
 
   std::set<std::string> find_topics_to_promote() {
     std::set<std::string> ready;
     waiting_.clear();
     for (const auto& [name, topic] : copier_.topics) {
-      if (keeper_.records().at(name).state != TopicState::promoting) continue;
+      if (keeper_.records().at(name).state != TopicState::promoting || topic.is_held) continue;
       auto& [quiet_ends, quiet_since_ms] = quiet_[name];
       const Offsets ends = ends_of(topic, &Copier::Partition::end);
       if (std::exchange(quiet_ends, ends) != ends) quiet_since_ms = steady_ms();
@@ -196,7 +201,10 @@ class Worker {
       Progress::Topic& shown = progress_.topics[name];
       shown = {ends_of(topic, &Copier::Partition::end), ends_of(topic, &Copier::Partition::source_end),
                topic.newest_ms};
+      shown.fetched_ms = time_of_day_ms();
       for (const Copier::Partition& partition : topic.partitions) {
+        const std::int64_t age_ms = reported_ms_ - partition.fetched_ms;
+        shown.fetched_ms = partition.fetched_ms == 0 ? 0 : std::min(shown.fetched_ms, time_of_day_ms() - age_ms);
         if (!partition.error.empty()) shown.error = partition.error;
         if (partition.fetched_ms != 0)
           progress_.contact_ms =
@@ -204,7 +212,7 @@ class Worker {
       }
     }
     std::erase_if(progress_.topics, [this](const auto& each) { return !keeper_.records().contains(each.first); });
-    for (const auto* errors : {&std::as_const(waiting_), &keeper_.obstacles()})
+    for (const auto* errors : {&std::as_const(waiting_), &std::as_const(held_), &keeper_.obstacles()})
       for (const auto& [name, error] : *errors) progress_.topics[name].error = error;
     local_.post([report = report_, progress = progress_] { report(progress); });
   }
@@ -215,10 +223,13 @@ class Worker {
   Copier copier_;
   TopicKeeper keeper_;
   AclFollower acls_;
+  GroupFollower groups_;
+  Json promotion_;
   SchemaFollower schemas_;
+  std::optional<RemoteApi> registry_;
   std::unique_ptr<Source> source_;
   Progress progress_;
-  std::map<std::string, GroupOffsets> committed_, earlier_groups_;
+  std::map<std::string, std::string> held_;                        ///< It says why a topic is not copied.
   std::map<std::string, std::pair<Offsets, std::int64_t>> quiet_;  ///< A topic has had these ends since that time.
   std::map<std::string, std::string> waiting_;                     ///< It says why a topic is not promoted yet.
   std::int64_t looked_ms_ = 0, reported_ms_ = 0, idle_ms_ = 0;

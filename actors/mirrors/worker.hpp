@@ -7,6 +7,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <set>
 #include <string>
 
 #include "actors/mirrors/topic_keeper.hpp"
@@ -19,9 +20,11 @@ struct Progress {
     Offsets ends = {}, source_ends = {};
     std::int64_t newest_ms = -1;
     std::string error = {};
+    std::int64_t fetched_ms = 0;  ///< The ends of all partitions are known as of this time.
   };
   std::map<std::string, Topic> topics;
   std::string error;
+  std::set<std::string> problems;  ///< Each names something that is not copied, and that holds up nothing else.
   bool has_schema_conflict = false;
   std::int64_t contact_ms = 0;
   std::int64_t synced_ms = 0;  ///< The settings, schemas, ACLs and group offsets of this moment are all here.
@@ -31,7 +34,7 @@ struct Progress {
 struct Assignment {
   Definition definition;
   TopicRecords records;
-  Json added_acls;
+  Json added_acls, groups, promotion;
   std::function<void(const Progress&)> report;  ///< It is called on the loop.
 };
 

@@ -11,14 +11,14 @@ import { adminAction, code, facts, heading, headingOf, panel, state, table } fro
 import { ago, bytes, duration, number } from '../lib/words.js';
 
 /**
- * @typedef {{ lag_records: number, lag_bytes: number, lag_seconds: number, lost: number, rejected: number,
+ * @typedef {{ lag_records: ?number, lag_bytes: number, lag_seconds: number, lost: number, rejected: number,
  *   error: ?string }} Lag
  * @typedef {{ push: Lag, pull: Lag, last_contact: ?number, error?: ?string }} Progress
  * @typedef {Lag & { topic: string, direction: string, remote_topic: string }} TopicLag
  * @typedef {Progress & { name: string, state: string, site: ?string, sent_bytes: number, received_bytes: number,
  *   definition: { to: string, live?: string[] }, topics: TopicLag[] }} Link
  * @typedef {Progress & { site: string, tenant: string, connected: boolean }} Site
- * @typedef {{ name: string, state: string, error: ?string, lag_records: number,
+ * @typedef {{ name: string, state: string, error: ?string, problems: string[], lag_records: ?number,
  *   newest_record_age_seconds: ?number }} Mirror
  */
 
@@ -29,8 +29,10 @@ const pathOf = (name) => path`api/v1/links/${name}`;
 /** @param {Progress} it */
 const errorOf = (it) => it.error ?? it.push.error ?? it.pull.error;
 /** @param {Lag} lag */
-const lagOf = ({ lag_records, lag_bytes, lag_seconds }) =>
-  lag_records ? `${number(lag_records)} (${bytes(lag_bytes)}, ${duration(lag_seconds)})` : '0';
+function lagOf({ lag_records, lag_bytes, lag_seconds }) {
+  if (lag_records === null) return 'unknown';
+  return lag_records ? `${number(lag_records)} (${bytes(lag_bytes)}, ${duration(lag_seconds)})` : '0';
+}
 /** @param {Progress} it */
 const contactOf = ({ last_contact }) => (last_contact ? ago(last_contact) : 'never');
 
@@ -130,9 +132,9 @@ const linkTable = ({ links: all }) =>
 const MIRROR_COLUMNS = [
   ['Name', ({ name }) => name],
   ['State', (it) => state(it.state, it.error ? 'bad' : 'good'), 'narrow'],
-  ['Lag', ({ lag_records }) => number(lag_records), 'figure'],
+  ['Lag', ({ lag_records }) => (lag_records === null ? 'unknown' : number(lag_records)), 'figure'],
   ['Newest record', ({ newest_record_age_seconds: age }) => (age === null ? '' : `${duration(age)} old`)],
-  ['Error', ({ error }) => error, 'minor'],
+  ['Error', ({ error, problems }) => error ?? problems.join('; '), 'minor'],
 ];
 
 /** @param {{ mirrors: Mirror[] }} answer */

@@ -298,6 +298,8 @@ braid_python_suite("link cuts" ${link_packages} MODULES link_cuts_test)
 # Mirrors. Apache Kafka comes with the Java clients.
 braid_python_suite("mirror of Braid" ${link_packages} MODULES mirror_test.OfBraidByHttp mirror_test.OfBraidByKafka mirror_test.Logins
   ENVIRONMENT BRAID_CLIENTS_CACHE=${BRAID_CLIENTS_CACHE})
+braid_python_suite("mirror wholeness" ${link_packages} MODULES mirror_wholeness_test
+  ENVIRONMENT BRAID_CLIENTS_CACHE=${BRAID_CLIENTS_CACHE})
 braid_python_suite("mirror of Kafka" ${link_packages} MODULES mirror_test.OfApacheKafka mirror_move_test
   ENVIRONMENT BRAID_CLIENTS_CACHE=${BRAID_CLIENTS_CACHE})
 set_property(TEST "clients: python mirror of Kafka" APPEND PROPERTY FIXTURES_REQUIRED clients_java)

@@ -86,21 +86,27 @@ constexpr NamedShape kNamedShapes[] = {
      "push?:[text] pull?:[text] live?:[text] prefix?:text rename?:map(text) priority?:map(int) rate?:text "
      "latest_first?:bool free_forwarded?:bool keep_alive?:text max_lag?:text paused?:bool}",
      "What defines a link. password and key are never shown, and are kept if a change omits them"},
-    {"Lag", "{lag_records:int lag_bytes:int lag_seconds:int lost:int rejected:int resets:int error:text|null}",
-     "What a link has yet to forward. lost: deleted before it was sent. rejected: refused by a hook or a schema. "
+    {"Lag",
+     "{lag_records:int|null lag_bytes:int|null lag_seconds:int|null lost:int rejected:int resets:int error:text|null}",
+     "What a link has yet to forward, or null while that is unknown. lost: deleted before it was sent. rejected: "
+     "refused by a hook or a schema. "
      "resets: how often a source partition was found recreated or restored"},
     {"MirrorSource",
      "{from:text user?:text password?:text mechanism?:text ca?:text certificate?:text key?:text groups?:text "
      "registry?:text "
-     "registry_user?:text registry_password?:text acls?:bool schemas?:bool interval?:text max_lag?:text name?:text}",
+     "registry_user?:text registry_password?:text acls?:bool schemas?:bool deletions?:bool interval?:text "
+     "max_lag?:text name?:text}",
      "Where a mirror copies from, and what. No answer has the passwords"},
     {"Mirror",
-     "{name:text state:'connecting'|'following'|'retrying'|'stopped'|'promoted' error:text|null lag_records:int "
+     "{name:text state:'connecting'|'following'|'retrying'|'stopped'|'promoted' error:text|null problems:[text] "
+     "is_listing:bool lag_records:int|null "
      "newest_record_age_seconds:int|null groups:int last_contact:int|null last_sync:int|null time:int "
      "topics:[{name:text state:text error:text|null lag_records:int|null newest_record_age_seconds:int|null "
      "missing_records:int|null aborted_transactions:int ends:[int] source_id:text}] definition:{topics:text "
      "..MirrorSource}}",
-     "A mirror. last_sync: the settings, schemas, ACLs and group offsets of that moment have all been copied"},
+     "A mirror. last_sync: the settings, schemas, ACLs and group offsets of that moment have all been copied. "
+     "problems: what is not copied. is_listing: a promotion has yet to list the source's topics. A lag is null while "
+     "it is unknown"},
     {"Link",
      "{name:text state:'connecting'|'connected'|'paused' error:text|null site:text|null last_contact:int|null "
      "sent_bytes:int received_bytes:int live_dropped:int push:Lag pull:Lag "

@@ -50,6 +50,7 @@ Json::Object definition_of_options(const Call& call) {
 
 std::string lag_text(const Json& lag) {
   const std::int64_t records = number_of(lag, "lag_records");
+  if (member_of(lag, "lag_records") == Json()) return "unknown";
   if (records == 0) return "0";
   return std::to_string(records) + " (" + rounded_size(number_of(lag, "lag_bytes")) + ", " +
          text_of(lag, "lag_seconds") + " s)";

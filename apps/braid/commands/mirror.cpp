@@ -35,11 +35,22 @@ Json::Object mirror_of_options(const Call& call) {
     if (call.has(option + "-file")) mirror.emplace_back(field_of(option), read_password(call.text(option + "-file")));
   for (const std::string field : {"acls", "schemas"})
     if (call.has("no-" + field)) mirror.emplace_back(field, false);
+  if (call.has("follow-deletions") && call.has("keep-deleted"))
+    fail_usage("give either --follow-deletions or --keep-deleted");
+  if (call.has("follow-deletions") || call.has("keep-deleted"))
+    mirror.emplace_back("deletions", call.has("follow-deletions"));
   return mirror;
 }
 
 std::string moment_or_never(const Json& mirror, std::string_view field) {
   return number_of(mirror, field) == 0 ? "never" : format_moment(number_of(mirror, field));
+}
+
+Json with_lag_as_text(const Json& item) {
+  const bool is_unknown = member_of(item, "lag_records") == Json() && item.text("state") != "promoted";
+  Json::Object row = *item.get<Json::Object>();
+  row.emplace_back("lag", is_unknown ? Json("unknown") : member_of(item, "lag_records"));
+  return row;
 }
 
 /// Polls the mirror until `awaited` names nothing that it waits for.
@@ -71,14 +82,13 @@ void mirror_list(Call& call) {
   const Json answer = call.ask("GET", api_mirrors);
   Json::Array rows;
   for (const Json& mirror : answer.items("mirrors")) {
-    Json::Object row = *mirror.get<Json::Object>();
+    Json::Object row = *with_lag_as_text(mirror).get<Json::Object>();
     row.emplace_back("from", member_of(mirror, "definition").text("from"));
     row.emplace_back("count", static_cast<std::int64_t>(mirror.items("topics").size()));
     rows.emplace_back(std::move(row));
   }
   call.show_list(answer, rows,
-                 {"MIRROR=name", "state", "from", "TOPICS=count", "LAG=lag_records",
-                  "AGE (S)=newest_record_age_seconds", "error"});
+                 {"MIRROR=name", "state", "from", "TOPICS=count", "lag", "AGE (S)=newest_record_age_seconds", "error"});
 }
 
 void mirror_describe(Call& call) {
@@ -86,14 +96,16 @@ void mirror_describe(Call& call) {
   call.show(mirror, [&] {
     std::vector<Row> facts{{"state", mirror.text("state")}};
     if (!mirror.text("error").empty()) facts.push_back({"error", mirror.text("error")});
+    for (const Json& each : mirror.items("problems")) facts.push_back({"problem", text_of(each)});
     facts.insert(facts.end(), {{"last contact", moment_or_never(mirror, "last_contact")},
                                {"last sync", moment_or_never(mirror, "last_sync")},
                                {"synced groups", text_of(mirror, "groups")}});
     for (const auto& [field, value] : *member_of(mirror, "definition").get<Json::Object>())
       if (field != "name") facts.push_back({field, text_of(value)});
     print_table(call.out, facts);
-    print_section(call.out, mirror.items("topics"),
-                  {"TOPIC=name", "state", "LAG=lag_records", "AGE (S)=newest_record_age_seconds", "error"});
+    Json::Array topics;
+    for (const Json& each : mirror.items("topics")) topics.push_back(with_lag_as_text(each));
+    print_section(call.out, topics, {"TOPIC=name", "state", "lag", "AGE (S)=newest_record_age_seconds", "error"});
   });
 }
 
@@ -117,6 +129,7 @@ void mirror_open(Call& call) {
   Json::Array opened;
   const Json mirror = await_mirror(call, [&](const Json& it) -> std::string {
     opened.clear();
+    if (member_of(it, "is_listing") == Json(true)) return "the source's topics have not been listed yet";
     for (const Json& topic : it.items("topics")) {
       if (!pattern->matches(topic.text("name")) || topic.text("state") == "waiting") continue;
       if (topic.text("state") == "stopped")
@@ -139,6 +152,10 @@ void mirror_open(Call& call) {
     }
     call.out << "opened " << counted(std::ssize(opened), "topic") << " for writing\n";
   });
+  if (verb == "failover" || mirror.items("problems").empty()) return;
+  std::string missing = "the copy is not whole:";
+  for (const Json& each : mirror.items("problems")) missing.append("\n  ").append(text_of(each));
+  fail(missing);
 }
 
 void print_reversal(std::ostream& out, const Json& plan) {
@@ -199,6 +216,10 @@ std::vector<Command> mirror_commands(const Options& asking, const Options& listi
       {"--remote-certificate PATH", "A file on each node with a client certificate for the source"},
       {"--remote-key PATH", "A file on each node with that certificate's private key"},
       {"--no-acls", "Do not copy ACLs"},
+      {"--follow-deletions",
+       "Delete the records and groups that the source deletes, and follow a shorter retention (default for a new "
+       "mirror)"},
+      {"--keep-deleted", "Keep those, as an archive does"},
       {"--no-schemas", "Do not copy schemas"},
       {"--interval DURATION", "How often topics, settings, schemas, ACLs and group offsets are copied (default 5s)"},
       {"--max-lag DURATION", "Report a health problem after this much lag or outage (default 5m)"}};
@@ -230,7 +251,7 @@ std::vector<Command> mirror_commands(const Options& asking, const Options& listi
        "braid mirror sync old --timeout 1s", with(asking, waiting)},
       {"mirror promote", "MIRROR", mirror_open,
        "Wait until nothing is left to copy, and then open the topics for writing\n"
-       "Stop the producers at the source first.",
+       "Stop the producers at the source first. It fails, and names what is missing, unless the copy is whole.",
        "braid mirror promote old --topics orders", with(asking, choosing)},
       {"mirror failover", "MIRROR", mirror_open,
        "Open the topics for writing at once, and report what may be missing\n"
