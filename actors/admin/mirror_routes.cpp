@@ -133,6 +133,7 @@ constexpr AdminRoute kMirrorRoutes[] = {
     {"DELETE", "/api/v1/mirrors/*", kAdminister, act_on_mirror},
     {"POST", "/api/v1/mirrors/*/promote", kAdminister, act_on_mirror, AdminRoute::Body::optional},
     {"POST", "/api/v1/mirrors/*/failover", kAdminister, act_on_mirror, AdminRoute::Body::optional},
+    {"POST", "/api/v1/mirrors/*/verify", kAdminister, act_on_mirror},
     {"POST", "/api/v1/mirrors/*/reverse", kAdminister, act_on_mirror, AdminRoute::Body::needed},
     // Stored batches pass no delivery hook and include aborted records, so reading the topic is not permission enough.
     {"POST",

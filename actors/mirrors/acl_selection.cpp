@@ -37,6 +37,12 @@ bool may_overlap(const SubjectRule& acl, const std::string& tenant, const RouteS
 
 }  // namespace
 
+void MirroredNames::add_groups(const std::map<std::string, GroupOffsets>& of_source) {
+  for (const auto& [group, offsets] : of_source)
+    if (std::ranges::any_of(offsets, [this](const auto& each) { return topics.contains(each.first.first); }))
+      groups.insert(group);
+}
+
 AclSelection::AclSelection(const MirroredNames& names, const AclContext& source, const AclContext& here)
     : names_(names), source_(source), here_(here) {
   for (const auto& [user, tenant] : source.tenants) all_tenants_.insert(tenant);

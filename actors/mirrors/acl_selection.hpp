@@ -8,6 +8,7 @@
 #include <string>
 #include <vector>
 
+#include "actors/mirrors/source.hpp"
 #include "config/json.hpp"
 #include "config/settings.hpp"
 #include "security/rule.hpp"
@@ -22,7 +23,10 @@ struct AclContext {
 
 /// The names include their tenants.
 struct MirroredNames {
-  std::set<std::string> topics, groups;
+  std::set<std::string> topics, groups = {};
+
+  /// Adds those that have an offset in one of the topics.
+  void add_groups(const std::map<std::string, GroupOffsets>& of_source);
 };
 
 class AclSelection {

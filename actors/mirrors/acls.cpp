@@ -48,8 +48,6 @@ std::map<std::string, std::string> change(LocalCluster& local, const char* how, 
   return refused;
 }
 
-}  // namespace
-
 AclContext read_acl_context(JsonApi& api) {
   AclContext context;
   for (const Json& user : api.list("users")) context.tenants[user.text("name")] = user.text("tenant");
@@ -63,18 +61,51 @@ AclContext read_acl_context(JsonApi& api) {
   return context;
 }
 
+/// The ACLs of the source that apply here.
+struct WantedAcls {
+  WantedAcls(Source& source, const MirroredNames& names, LocalCluster& local, std::set<std::string>& problems)
+      : of_source(source.acls()),
+        there(source.api() ? read_acl_context(*source.api()) : AclContext()),
+        here(source.api() ? read_acl_context(local) : AclContext()),
+        selection(names, there, here) {
+    for (const SubjectRule& acl : selection.select(of_source, problems)) put_acl(acls, acl);
+  }
+
+  const std::vector<Json> of_source;
+  const AclContext there, here;
+  const AclSelection selection;
+  Acls acls;
+};
+
+Acls read_own_acls(LocalCluster& local) {
+  Acls own;
+  for (const Json& each : local.list("rules"))
+    if (const auto acl = security::read_rule(each)) put_acl(own, *acl);
+  return own;
+}
+
+}  // namespace
+
+std::set<std::string> compare_acls(Source& source, const MirroredNames& names, LocalCluster& local) {
+  std::set<std::string> differences;
+  const WantedAcls wanted(source, names, local, differences);
+  const Acls own = read_own_acls(local);
+  for (const auto& [text, acl] : wanted.acls)
+    if (!own.contains(text)) differences.insert("the ACL '" + to_string(acl.subject, acl.rule) + "' is missing here");
+  return differences;
+}
+
 AclFollower::AclFollower(std::string key, const Json& stored) : key_(std::move(key)) {
   for (const Json& acl : stored.items("added"))
     if (const auto* const text = acl.get<std::string>()) added_.insert(*text);
 }
 
-void AclFollower::follow(const std::vector<Json>& of_source, const AclSelection& selection, LocalCluster& local,
+void AclFollower::follow(Source& source, const MirroredNames& names, LocalCluster& local,
                          std::set<std::string>& problems) {
-  Acls wanted, present;
-  for (const SubjectRule& acl : selection.select(of_source, problems)) put_acl(wanted, acl);
+  WantedAcls selected(source, names, local, problems);
+  Acls& wanted = selected.acls;
   if (wanted.empty() && added_.empty()) return;
-  for (const Json& each : local.list("rules"))
-    if (const auto acl = security::read_rule(each)) put_acl(present, *acl);
+  const Acls present = read_own_acls(local);
   std::set<std::string> with_new = added_, unlimited;
   for (const auto& [text, acl] : wanted)
     if (!present.contains(text)) with_new.insert(text);
@@ -103,7 +134,7 @@ void AclFollower::follow(const std::vector<Json>& of_source, const AclSelection&
     for (const std::string& text : added_) {
       const auto acl = security::read_rule(parse_json(text).value_or({}));
       // The ACLs of a promoted topic are this cluster's own.
-      if (!acl || rank_of(*acl) != rank || wanted.contains(text) || selection.narrow(*acl).empty()) continue;
+      if (!acl || rank_of(*acl) != rank || wanted.contains(text) || selected.selection.narrow(*acl).empty()) continue;
       with_new.erase(text);
       if (present.contains(text)) outdated.push_back(text);
     }

@@ -12,8 +12,8 @@
 
 namespace braid::mirrors {
 
-/// Reads the users and routes of a Braid. Throws Failure.
-AclContext read_acl_context(JsonApi& api);
+/// Returns a sentence for each ACL of the source that applies to these topics and is not here. Throws Failure.
+std::set<std::string> compare_acls(Source& source, const MirroredNames& names, LocalCluster& local);
 
 class AclFollower {
  public:
@@ -22,8 +22,7 @@ class AclFollower {
 
   /// Adds what is selected, and removes the ACLs for mirrored names that the mirror has added and that are selected no
   /// more. It adds a sentence for each ACL that is not copied. Throws Failure.
-  void follow(const std::vector<Json>& of_source, const AclSelection& selection, LocalCluster& local,
-              std::set<std::string>& problems);
+  void follow(Source& source, const MirroredNames& names, LocalCluster& local, std::set<std::string>& problems);
 
  private:
   void store(std::set<std::string> added, LocalCluster& local);

@@ -81,7 +81,7 @@ void Copier::locate(const Position& position, Topic& topic) {
   partition.end = log.end.value;
   partition.is_empty = log.log_start == log.end;
   partition.last_batch =
-      partition.is_empty ? Bytes() : local_.read_batch(position.topic, position.partition, partition.end - 1);
+      partition.is_empty ? Bytes() : local_.read_batches(position.topic, position.partition, partition.end - 1);
   if (const auto header = read_batch_header(partition.last_batch))
     topic.newest_ms = std::max(topic.newest_ms, header->max_timestamp.value);
   partition.is_located = true;

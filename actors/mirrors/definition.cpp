@@ -10,6 +10,7 @@
 #include "config/address.hpp"
 #include "config/config_list.hpp"
 #include "config/secrets.hpp"
+#include "config/store_access.hpp"
 #include "config/units.hpp"
 
 namespace braid::mirrors {
@@ -38,6 +39,48 @@ std::string url_in(const Json& json, std::string_view name) {
   return url.erase(url.find_last_not_of('/') + 1);
 }
 
+std::optional<std::string> find_login_problem(const Definition& it) {
+  constexpr std::string_view kMechanisms[] = {"PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512", kBearerMechanism,
+                                              kIamMechanism};
+  if (!it.mechanism.empty() && (!it.is_of_kafka() || std::ranges::count(kMechanisms, it.mechanism) == 0))
+    return "mechanism: expected PLAIN, SCRAM-SHA-256, SCRAM-SHA-512, OAUTHBEARER or AWS_MSK_IAM, for a source that is "
+           "reached by Kafka's protocol";
+  const bool is_bearer = it.mechanism == kBearerMechanism, is_iam = it.mechanism == kIamMechanism;
+  const bool has_keys = it.aws.credentials == CredentialSource::keys;
+  if (is_bearer ? it.token_url.empty() == it.token_file.empty() : !it.token_url.empty())
+    return "token_url: the mechanism OAUTHBEARER, and no other, needs either this or token_file";
+  if (it.token_url.empty() ? !it.scope.empty() : !is_http_url(it.token_url))
+    return "token_url: expected an http:// or https:// address without a password";
+  if (!it.token_file.empty() && !is_bearer && !is_iam) return "token_file: it is for OAUTHBEARER and AWS_MSK_IAM";
+  if (is_iam == it.aws.region.empty()) return "region: the mechanism AWS_MSK_IAM, and no other, needs it";
+  if (!is_iam && (!has_keys || !(it.aws.credentials_url + it.aws.identity).empty()))
+    return "credentials: they are for the mechanism AWS_MSK_IAM";
+  const bool takes_user = has_keys && !(is_bearer && it.token_url.empty());
+  if (!takes_user && !(it.user + it.password).empty()) return "user: this way of logging in has no user or password";
+  if (takes_user && it.user.empty() && !(it.password + it.mechanism).empty())
+    return "user: a password or mechanism needs a user";
+  if (const auto problem = is_iam ? check_store_access(it.aws) : std::nullopt)
+    return problem->first + ": " + problem->second;
+  return std::nullopt;
+}
+
+Result<StoreSetting, std::string> read_aws_access(const Json& json) {
+  const auto* const source =
+      std::ranges::find(kCredentialSources, json.find("credentials") ? json.text("credentials") : "keys");
+  const auto credentials = static_cast<CredentialSource>(source - std::begin(kCredentialSources));
+  if (credentials >= CredentialSource::google_workload)
+    return Unexpected{"credentials: expected keys, aws_web_identity, aws_container or aws_instance"};
+  StoreSetting aws;
+  aws.region = json.text("region");
+  aws.user = json.text("user");
+  aws.secret = json.text("password");
+  aws.credentials = credentials;
+  aws.credentials_url = json.text("credentials_url");
+  aws.identity = json.text("identity");
+  aws.token_file = json.text("token_file");
+  return aws;
+}
+
 std::optional<std::string> find_contradiction(const Definition& it) {
   if (it.name.empty() || it.name.size() > 64 ||
       it.name.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789-_") != std::string::npos)
@@ -49,11 +92,7 @@ std::optional<std::string> find_contradiction(const Definition& it) {
     return "registry: expected an http:// or https:// address without a password, for a mirror that copies schemas";
   if (it.registry.empty() && !(it.registry_user + it.registry_password).empty())
     return "registry_user: it needs a registry";
-  if (it.user.empty() && !(it.password + it.mechanism).empty()) return "user: a password or mechanism needs a user";
-  if (!it.mechanism.empty() && (!it.is_of_kafka() || (it.mechanism != "PLAIN" && it.mechanism != "SCRAM-SHA-256" &&
-                                                      it.mechanism != "SCRAM-SHA-512")))
-    return "mechanism: expected PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512, for a source that is reached by Kafka's "
-           "protocol";
+  if (auto problem = find_login_problem(it)) return problem;
   const bool has_tls =
       it.from.starts_with("kafkas:") || it.from.starts_with("https:") || it.registry.starts_with("https:");
   if (!has_tls && !(it.ca + it.certificate + it.key).empty())
@@ -76,6 +115,8 @@ Result<Definition, std::string> read_definition(const Json& json) {
   const auto is = [&json](std::string_view name, bool value) {
     return json.find(name) && *json.find(name) == Json(value);
   };
+  const auto aws = read_aws_access(json);
+  if (!aws) return Unexpected{aws.error()};
   Definition it{.name = json.text("name"),
                 .topics = *topics,
                 .groups = *groups,
@@ -83,6 +124,10 @@ Result<Definition, std::string> read_definition(const Json& json) {
                 .user = json.text("user"),
                 .password = json.text("password"),
                 .mechanism = json.text("mechanism"),
+                .token_url = url_in(json, "token_url"),
+                .scope = json.text("scope"),
+                .token_file = json.text("token_file"),
+                .aws = *aws,
                 .ca = json.text("ca"),
                 .certificate = json.text("certificate"),
                 .key = json.text("key"),

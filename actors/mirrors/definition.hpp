@@ -12,6 +12,7 @@
 
 #include "config/json.hpp"
 #include "config/name_pattern.hpp"
+#include "config/settings.hpp"
 #include "config/topic_settings.hpp"
 #include "model/reserved_topics.hpp"
 
@@ -22,11 +23,15 @@ struct Failure : std::runtime_error {
   using std::runtime_error::runtime_error;
 };
 
+inline constexpr std::string_view kBearerMechanism = "OAUTHBEARER", kIamMechanism = "AWS_MSK_IAM";
+
 struct Definition {
   std::string name;
   NamePattern topics, groups;
   std::string from = {};
   std::string user = {}, password = {}, mechanism = {};
+  std::string token_url = {}, scope = {}, token_file = {};  ///< These are for OAUTHBEARER.
+  StoreSetting aws = {};                            ///< It has the region and the source of credentials for IAM.
   std::string ca = {}, certificate = {}, key = {};  ///< These are files on each node.
   std::string registry = {}, registry_user = {}, registry_password = {};
   bool copies_acls = true, copies_schemas = true;
@@ -35,6 +40,7 @@ struct Definition {
   bool is_promoted = false;  ///< The whole mirror is promoted, so it takes on no new topics.
   std::int64_t interval_ms = 5000, max_lag_ms = 300'000;
 
+  bool has_registry() const { return copies_schemas && (!is_of_kafka() || !registry.empty()); }
   bool is_of_kafka() const { return from.starts_with("kafka"); }
 };
 

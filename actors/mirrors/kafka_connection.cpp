@@ -10,8 +10,6 @@
 #include "codecs/kafka/messages/api_versions.hpp"
 #include "codecs/kafka/messages/sasl_authenticate.hpp"
 #include "codecs/kafka/messages/sasl_handshake.hpp"
-#include "config/units.hpp"
-#include "security/crypto.hpp"
 
 namespace braid::mirrors {
 namespace {
@@ -21,29 +19,16 @@ namespace {
   throw Failure(sentence);
 }
 
-/// Returns the value of an attribute of a SCRAM message, such as "r=".
-std::string attribute_of(const std::string& message, std::string_view name) {
-  const std::string padded = ',' + message + ',';
-  const std::size_t at = padded.find(',' + std::string(name));
-  if (at == std::string::npos) throw Failure("the source's SCRAM message is malformed");
-  const std::size_t begin = at + 1 + name.size();
-  return padded.substr(begin, padded.find(',', begin) - begin);
-}
-
-std::string scram_name(const std::string& user) {
-  std::string name;
-  for (const char each : user) name += each == '=' ? "=3D" : each == ',' ? "=2C" : std::string(1, each);
-  return name;
-}
-
 }  // namespace
 
 void expect_success(kafka::ErrorCode code, const std::string& what) {
   if (code != kafka::ErrorCode::none) throw Failure(what + ": " + std::string(kafka::to_string(code)));
 }
 
-KafkaConnection::KafkaConnection(const Definition& definition, HostPort address, const std::atomic<bool>& is_ending)
-    : socket_({.address = std::move(address),
+KafkaConnection::KafkaConnection(const Definition& definition, KafkaLogin& login, HostPort address,
+                                 const std::atomic<bool>& is_ending)
+    : login_(login),
+      socket_({.address = std::move(address),
                .report = throw_failure,
                .is_encrypted = definition.from.starts_with("kafkas:"),
                .ca = definition.ca,
@@ -52,7 +37,7 @@ KafkaConnection::KafkaConnection(const Definition& definition, HostPort address,
                .patience_ms = kTimeoutMs,
                .is_ending = &is_ending}) {
   check_version();
-  if (!definition.user.empty()) log_in(definition);
+  renew_login();
 }
 
 Bytes KafkaConnection::exchange(const std::vector<Bytes>& frame) {
@@ -74,36 +59,19 @@ void KafkaConnection::check_version() {
     throw Failure("the source needs at least Kafka 3.1");
 }
 
-std::string KafkaConnection::authenticate(const std::string& message) {
-  const auto answer = ask<kafka::SaslAuthenticateResponse>(kafka::SaslAuthenticateRequest{Bytes::copy(message)}, 1);
-  expect_success(answer.error_code, "the login at the source");
-  return std::string(answer.auth_bytes.view());
-}
-
-/// SCRAM follows RFC 5802.
-void KafkaConnection::log_in(const Definition& definition) {
-  using security::hmac_of;
-  const std::string mechanism = definition.mechanism.empty() ? "PLAIN" : definition.mechanism;
+void KafkaConnection::renew_login() {
+  const std::string mechanism = login_.mechanism();
+  if (mechanism.empty() || clients::steady_ms() < renew_login_ms_) return;
   expect_success(ask<kafka::SaslHandshakeResponse>(kafka::SaslHandshakeRequest{mechanism}, 1).error_code,
                  "the login by " + mechanism);
-  if (mechanism == "PLAIN") return void(authenticate('\0' + definition.user + '\0' + definition.password));
-
-  const security::Hash hash = mechanism == "SCRAM-SHA-256" ? security::Hash::sha256 : security::Hash::sha512;
-  const std::string nonce = security::random_word(), first = "n=" + scram_name(definition.user) + ",r=" + nonce;
-  const std::string challenge = authenticate("n,," + first), nonces = attribute_of(challenge, "r=");
-  const auto salt = security::from_base64(attribute_of(challenge, "s="));
-  const std::int64_t iterations = parse_integer(attribute_of(challenge, "i=")).value_or(0);
-  if (!nonces.starts_with(nonce) || !salt || iterations < 1 || iterations > 1'000'000)
-    throw Failure("the source's SCRAM message is malformed");
-  const std::string salted =
-      security::stretch(hash, definition.password, *salt, static_cast<std::uint32_t>(iterations));
-  const std::string last = "c=biws,r=" + nonces, signed_text = first + ',' + challenge + ',' + last;
-  std::string proof = hmac_of(hash, salted, "Client Key");
-  const std::string signature = hmac_of(hash, security::digest(hash, proof), signed_text);
-  for (std::size_t i = 0; i < proof.size(); ++i) proof[i] = static_cast<char>(proof[i] ^ signature[i]);
-  const std::string verifier = attribute_of(authenticate(last + ",p=" + security::to_base64(proof)), "v=");
-  if (verifier != security::to_base64(hmac_of(hash, hmac_of(hash, salted, "Server Key"), signed_text)))
-    throw Failure("the source has not proved that it knows the password");
+  login_.log_in(socket_.endpoint().address.host, [this](const std::string& message) {
+    const auto answer = ask<kafka::SaslAuthenticateResponse>(kafka::SaslAuthenticateRequest{Bytes::copy(message)}, 1);
+    const std::string reason = answer.error_message ? " (" + answer.error_message->str() + ")" : "";
+    expect_success(answer.error_code, "the login at the source" + reason);
+    renew_login_ms_ =
+        answer.session_lifetime_ms > 0 ? clients::steady_ms() + answer.session_lifetime_ms / 3 * 2 : INT64_MAX;
+    return std::string(answer.auth_bytes.view());
+  });
 }
 
 }  // namespace braid::mirrors

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "actors/mirrors/definition.hpp"
+#include "actors/mirrors/kafka_login.hpp"
 #include "clients/socket.hpp"
 #include "codecs/kafka/errors.hpp"
 #include "codecs/kafka/header.hpp"
@@ -23,7 +24,11 @@ void expect_success(kafka::ErrorCode code, const std::string& what);
 
 class KafkaConnection {
  public:
-  KafkaConnection(const Definition& definition, HostPort address, const std::atomic<bool>& is_ending);
+  KafkaConnection(const Definition& definition, KafkaLogin& login, HostPort address,
+                  const std::atomic<bool>& is_ending);
+
+  /// Logs in again if the broker would soon end the session (KIP-368).
+  void renew_login();
 
   template <class Response, class Request>
   Response ask(const Request& request, std::int16_t version) {
@@ -37,9 +42,9 @@ class KafkaConnection {
  private:
   Bytes exchange(const std::vector<Bytes>& frame);
   void check_version();
-  void log_in(const Definition& definition);
-  std::string authenticate(const std::string& message);
 
+  KafkaLogin& login_;
+  std::int64_t renew_login_ms_ = INT64_MIN;
   clients::Socket socket_;
 };
 

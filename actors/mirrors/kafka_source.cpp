@@ -55,7 +55,7 @@ Json acl_json(const kafka::DescribeAclsResponse::Resource& resource, const kafka
 class KafkaSource final : public Source {
  public:
   KafkaSource(const Definition& definition, const std::atomic<bool>& is_ending)
-      : definition_(definition), is_ending_(is_ending) {}
+      : definition_(definition), is_ending_(is_ending), login_(definition, is_ending) {}
 
   Topics topics(const NamePattern& pattern) override {
     const kafka::MetadataResponse metadata = ask_for_metadata();
@@ -135,7 +135,7 @@ class KafkaSource final : public Source {
     const std::vector<std::string> servers =
         split_config_list(definition_.from.substr(definition_.from.find("://") + 3));
     for (std::size_t i = 0;; ++i) try {
-        return bootstrap_.emplace(definition_, parse_host_port(servers[i]).value(), is_ending_);
+        return bootstrap_.emplace(definition_, login_, parse_host_port(servers[i]).value(), is_ending_);
       } catch (const Failure&) {
         if (i + 1 == servers.size()) throw;
       }
@@ -145,6 +145,7 @@ class KafkaSource final : public Source {
   kafka::MetadataResponse ask_for_metadata() {
     const kafka::MetadataRequest all{std::nullopt, false};
     if (bootstrap_) try {
+        bootstrap_->renew_login();
         return bootstrap_->ask<kafka::MetadataResponse>(all, 10);
       } catch (const Failure&) {
         bootstrap_.reset();
@@ -154,7 +155,10 @@ class KafkaSource final : public Source {
 
   KafkaConnection& connection_to(std::int32_t node) {
     if (!addresses_.contains(node)) throw Failure("a partition has no leader at the source");
-    return connections_.try_emplace(node, definition_, addresses_.at(node), is_ending_).first->second;
+    KafkaConnection& connection =
+        connections_.try_emplace(node, definition_, login_, addresses_.at(node), is_ending_).first->second;
+    connection.renew_login();
+    return connection;
   }
 
   Leader leader_of(const Position& position) { return known_[position.topic].leaders[position.partition]; }
@@ -239,6 +243,7 @@ class KafkaSource final : public Source {
 
   const Definition& definition_;
   const std::atomic<bool>& is_ending_;
+  KafkaLogin login_;
   std::optional<KafkaConnection> bootstrap_;
   std::map<std::int32_t, HostPort> addresses_;
   std::map<std::int32_t, KafkaConnection> connections_;

@@ -117,9 +117,13 @@ LogDescription LocalCluster::describe(const std::string& topic, std::int32_t par
   return ask_partition(topic, partition, DescribeLog{});
 }
 
-Bytes LocalCluster::read_batch(const std::string& topic, std::int32_t partition, std::int64_t offset) {
-  const BatchesRead read = ask_partition(topic, partition, ReadBatches{Offset(offset), 1}, Errc::offset_out_of_range);
-  return read.batches.empty() ? Bytes() : read.batches.front();
+Bytes LocalCluster::read_batches(const std::string& topic, std::int32_t partition, std::int64_t offset,
+                                 std::uint32_t max_bytes) {
+  const BatchesRead read =
+      ask_partition(topic, partition, ReadBatches{Offset(offset), max_bytes}, Errc::offset_out_of_range);
+  ByteWriter all;
+  for (const Bytes& some : read.batches) all.raw(some.view());
+  return all.finish();
 }
 
 void LocalCluster::delete_before(const std::string& topic, std::int32_t partition, std::int64_t offset) {

@@ -44,8 +44,9 @@ class LocalCluster final : public JsonApi, public std::enable_shared_from_this<L
   void store(const std::string& key, const Json& value);
 
   LogDescription describe(const std::string& topic, std::int32_t partition);
-  /// Returns the batch that has the offset, or nothing if that is deleted.
-  Bytes read_batch(const std::string& topic, std::int32_t partition, std::int64_t offset);
+  /// Returns the batch that has the offset, and more up to that size, or nothing if the offset is deleted.
+  Bytes read_batches(const std::string& topic, std::int32_t partition, std::int64_t offset,
+                     std::uint32_t max_bytes = 1);
   void delete_before(const std::string& topic, std::int32_t partition, std::int64_t offset);
   std::vector<ProducerDescription> open_transactions(const std::string& topic, std::int32_t partition);
   void abort(const std::string& topic, std::int32_t partition, const ProducerDescription& producer);

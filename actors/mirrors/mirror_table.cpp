@@ -66,7 +66,8 @@ void MirrorTable::answer(const ext::Request& request, const Respond& respond) {
   if (action == "create" || action == "replace") return put(name, body, action == "replace", respond);
   if (action == "reverse") return plan(name, body, respond);
   if (!mirrors_.contains(name)) return respond(no_such_mirror(name));
-  if (action == "describe") return respond(json_response(mirrors_.at(name).describe()));
+  if (action == "verify") mirrors_.at(name).verify();
+  if (action == "describe" || action == "verify") return respond(json_response(mirrors_.at(name).describe()));
   if (action == "delete") return remove(name, respond);
   order(name, body, action == "promote" ? TopicState::promoting : TopicState::failing_over, respond);
 }

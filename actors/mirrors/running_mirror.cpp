@@ -1,5 +1,6 @@
 // Braid, Apache-2.0.
 #include "actors/mirrors/running_mirror.hpp"
+#include "actors/mirrors/verification.hpp"
 
 #include <fmt/format.h>
 
@@ -82,9 +83,45 @@ std::shared_ptr<ext::Metric> RunningMirror::gauge(const char* what, const char* 
 
 RunningMirror::~RunningMirror() {
   if (local_) local_->close();
+  if (verifier_) verifier_->close();
+}
+
+void RunningMirror::stop_verifying() {
+  std::exchange(verifier_, nullptr)->close();
+  anchor_.shard.broker().count_memory(-kHeldBytes);
+}
+
+void RunningMirror::verify() {
+  const auto failed = [](const std::string& error) { return Json::Object{{"state", "failed"}, {"error", error}}; };
+  auto definition = read_definition(stored_json(anchor_.shard, definition_key(name_)));
+  if (!definition) verification_ = failed(definition.error());
+  if (!definition || verifier_) return;
+  verification_ = Json::Object{{"state", "running"}};
+  verifier_ = std::make_shared<LocalCluster>(anchor_);
+  anchor_.shard.broker().count_memory(kHeldBytes);
+  verifying_thread_ = anchor_.shard.broker().start_thread();
+  verifying_thread_->run(
+      [this, failed, local = verifier_, wanted = std::move(*definition),
+       records = stored_records(anchor_.shard, name_)] {
+        Json result;
+        try {
+          result = verify_mirror(wanted, records, *local);
+        } catch (const std::exception& failure) {
+          result = failed(failure.what());
+        }
+        local->post([this, result] {
+          verification_ = result;
+          stop_verifying();
+        });
+      },
+      [] {});
 }
 
 void RunningMirror::stop() {
+  if (verifier_) {
+    stop_verifying();
+    verification_ = {};
+  }
   if (!local_) return;
   std::exchange(local_, nullptr)->close();
   thread_.reset();
@@ -161,6 +198,7 @@ Json RunningMirror::describe() const {
                       {"error", text_or_null(is_promoted ? "" : error)},
                       {"problems", Json::Array(problems.begin(), problems.end())},
                       {"is_listing", is_listing},
+                      {"verification", verification_},
                       {"lag_records", is_lag_known || is_promoted ? Json(lag) : Json()},
                       {"newest_record_age_seconds", age},
                       {"groups", progress_.groups},

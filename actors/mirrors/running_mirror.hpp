@@ -26,11 +26,14 @@ class RunningMirror {
   /// The thread changes nothing more, apart from what it has begun.
   void stop();
 
+  /// Begins a comparison with the source, unless one is under way. `describe` has its result.
+  void verify();
   const Progress& progress() const { return progress_; }
   Json describe() const;
 
  private:
   void show();
+  void stop_verifying();
   std::shared_ptr<ext::Metric> gauge(const char* what, const char* about) const;
 
   const LocalCluster::Anchor anchor_;
@@ -38,6 +41,9 @@ class RunningMirror {
   std::shared_ptr<LocalCluster> local_;
   std::shared_ptr<ext::Thread> thread_;
   Progress progress_;
+  std::shared_ptr<LocalCluster> verifier_;  ///< It and its thread are there during a comparison.
+  std::shared_ptr<ext::Thread> verifying_thread_;
+  Json verification_;
   std::int64_t max_lag_ms_ = 0, healthy_ms_ = 0;
   std::shared_ptr<ext::Metric> lag_, age_, failing_;
   std::string problem_;

@@ -60,7 +60,30 @@ JsonApi::Answer import_schema(JsonApi& local, const Json& schema) {
   return answer;
 }
 
+/// Its version may differ.
+const Json* find_by_id(const Schemas& schemas, const Key& key) {
+  const auto& [id, subject, version] = key;
+  const auto found = schemas.lower_bound({id, subject, 0});
+  const bool is_it = found != schemas.end() && std::get<0>(found->first) == id && std::get<1>(found->first) == subject;
+  return is_it ? &found->second : nullptr;
+}
+
 }  // namespace
+
+SourceRegistry::SourceRegistry(const Definition& definition, const std::atomic<bool>& is_ending) {
+  if (!definition.registry.empty())
+    named_.emplace(definition, definition.registry, definition.registry_user, definition.registry_password, is_ending);
+}
+
+std::set<std::string> compare_schemas(JsonApi& source, JsonApi& local) {
+  const Schemas wanted = list_schemas(source, true), own = list_schemas(local, true);
+  std::set<std::string> differences;
+  for (const auto& [key, schema] : wanted)
+    if (const Json* const found = find_by_id(own, key); !found || !is_same(*found, schema))
+      differences.insert(
+          fmt::format("the schema {} of '{}' is missing or different here", std::get<0>(key), std::get<1>(key)));
+  return differences;
+}
 
 std::map<std::string, std::string> SchemaFollower::follow(JsonApi& source, JsonApi& local) {
   Schemas wanted = list_schemas(source, true);
@@ -70,9 +93,9 @@ std::map<std::string, std::string> SchemaFollower::follow(JsonApi& source, JsonA
   std::map<std::string, std::string> conflicts;
   for (const auto& [key, schema] : wanted) {
     const auto& [id, subject, version] = key;
-    const auto found = own.lower_bound({id, subject, 0});
-    const bool has_id = found != own.end() && std::get<0>(found->first) == id && std::get<1>(found->first) == subject;
-    if (!has_id || !is_same(found->second, schema)) {
+    const Json* const found = find_by_id(own, key);
+    const bool has_id = found != nullptr;
+    if (!found || !is_same(*found, schema)) {
       JsonApi::Answer answer = import_schema(local, schema);
       // Old records still name the schemas of a subject that the source has deleted and registered again. So those
       // stay, and the new one gets the next version. Records find it by its id.

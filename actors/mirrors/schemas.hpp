@@ -14,6 +14,19 @@
 
 namespace braid::mirrors {
 
+/// The registry that a mirror's definition names, or else that of a source which is a Braid.
+class SourceRegistry {
+ public:
+  SourceRegistry(const Definition& definition, const std::atomic<bool>& is_ending);
+  JsonApi& of(Source& source) { return named_ ? *named_ : *source.api(); }
+
+ private:
+  std::optional<RemoteApi> named_;
+};
+
+/// Returns a sentence for each schema of the source that its id does not find here. Throws Failure.
+std::set<std::string> compare_schemas(JsonApi& source, JsonApi& local);
+
 class SchemaFollower {
  public:
   /// Returns a sentence for each subject with a schema that cannot be copied. Nothing here is replaced. Throws Failure.

@@ -79,5 +79,8 @@ class Source {
 /// Both arguments outlive the source. Its calls fail soon after `is_ending` is set.
 std::unique_ptr<Source> open_kafka_source(const Definition& definition, const std::atomic<bool>& is_ending);
 std::unique_ptr<Source> open_braid_source(const Definition& definition, const std::atomic<bool>& is_ending);
+inline std::unique_ptr<Source> open_source(const Definition& definition, const std::atomic<bool>& is_ending) {
+  return (definition.is_of_kafka() ? open_kafka_source : open_braid_source)(definition, is_ending);
+}
 
 }  // namespace braid::mirrors

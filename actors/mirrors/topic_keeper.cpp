@@ -18,14 +18,6 @@ bool is_followed(std::string_view name) {
          !name.ends_with(".replicas");
 }
 
-/// Settings that Braid does not know are left out.
-TopicConfig followed_settings(const TopicConfig& config) {
-  TopicConfig followed;
-  for (const auto& [name, text] : config)
-    if (const auto value = normalize_topic_config(name, text); value && is_followed(name)) followed[name] = *value;
-  return followed;
-}
-
 bool is_of_retention(std::string_view name) {
   return name == "retention.ms" || name == "retention.bytes";
 }
@@ -35,6 +27,19 @@ LocalAdminRequest about_topic(const char* method, const std::string& name, Json 
 }
 
 }  // namespace
+
+TopicConfig followed_settings(const TopicConfig& config) {
+  TopicConfig followed;
+  for (const auto& [name, text] : config)
+    if (const auto value = normalize_topic_config(name, text); value && is_followed(name)) followed[name] = *value;
+  return followed;
+}
+
+bool is_copied(const std::string& topic, const TopicFacts& source, const std::string& mirror) {
+  // The registry's own log is copied through its API. A topic that mirrors this cluster would come back.
+  return topic != "_schemas" && !is_inventory_topic(topic) && !is_reserved_as(kDeadLetterTopic, topic) &&
+         !topic.starts_with("__") && source.mirror() != mirror;
+}
 
 TopicKeeper::TopicKeeper(const Definition& definition, TopicRecords records, LocalCluster& local, Copier& copier)
     : definition_(definition), records_(std::move(records)), local_(local), copier_(copier) {}
@@ -65,10 +70,7 @@ void TopicKeeper::follow(const Topics& of_source, const NamePattern* promoted, s
     if (record.state < TopicState::failing_over && !of_source.contains(name))
       obstacles_[name] = "the source has no such topic, or the mirror may not see it";
   for (const auto& [name, source] : of_source) try {
-      // The registry's own log is copied through its API. A topic that mirrors this cluster would come back.
-      if (name == "_schemas" || is_inventory_topic(name) || is_reserved_as(kDeadLetterTopic, name) ||
-          name.starts_with("__") || source.mirror() == definition_.name)
-        continue;
+      if (!is_copied(name, source, definition_.name)) continue;
       const auto found = own.find(name);
       follow_topic(name, source, found == own.end() ? nullptr : &found->second, promoted && promoted->matches(name));
     } catch (const Failure& failure) {

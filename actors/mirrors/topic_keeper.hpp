@@ -34,6 +34,11 @@ inline std::string promotion_key(const std::string& mirror) {
   return 'P' + mirror;
 }
 
+/// Leaves out the settings that belong to each cluster, and those that Braid does not know.
+TopicConfig followed_settings(const TopicConfig& config);
+/// Returns false for a topic that a mirror leaves out although it matches.
+bool is_copied(const std::string& topic, const TopicFacts& source, const std::string& mirror);
+
 class TopicKeeper {
  public:
   TopicKeeper(const Definition& definition, TopicRecords records, LocalCluster& local, Copier& copier);

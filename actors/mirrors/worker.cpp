@@ -72,8 +72,7 @@ class Worker {
   }
 
   void open_source() {
-    if (source_) return;
-    source_ = (definition_.is_of_kafka() ? open_kafka_source : open_braid_source)(definition_, local_.is_closed());
+    if (!source_) source_ = mirrors::open_source(definition_, local_.is_closed());
   }
 
   void take_turn() {
@@ -147,11 +146,8 @@ class Worker {
 
   /// A topic waits while its own schema is missing here, because its records would be read with another one.
   void follow_schemas(std::set<std::string>& problems) {
-    if (!definition_.copies_schemas || (definition_.is_of_kafka() && definition_.registry.empty())) return;
-    if (!definition_.registry.empty() && !registry_)
-      registry_.emplace(definition_, definition_.registry, definition_.registry_user, definition_.registry_password,
-                        local_.is_closed());
-    const auto conflicts = schemas_.follow(registry_ ? *registry_ : *source_->api(), local_);
+    if (!definition_.has_registry()) return;
+    const auto conflicts = schemas_.follow(registry_.of(*source_), local_);
     held_.clear();
     for (const auto& [subject, conflict] : conflicts) {
       const std::string topic(schemas::topic_of(subject));
@@ -164,14 +160,8 @@ class Worker {
   void follow_acls(const GroupFollower::Groups& groups, std::set<std::string>& problems) {
     MirroredNames names;
     for (const auto& [name, topic] : copier_.topics) names.topics.insert(name);
-    for (const auto& [group, offsets] : groups)
-      if (std::ranges::any_of(offsets, [this](const auto& each) { return copier_.topics.contains(each.first.first); }))
-        names.groups.insert(group);
-    const std::vector<Json> acls = source_->acls();
-    const bool has_context = source_->api() && !acls.empty();
-    const AclContext there = has_context ? read_acl_context(*source_->api()) : AclContext(),
-                     here = has_context ? read_acl_context(local_) : AclContext();
-    acls_.follow(acls, AclSelection(names, there, here), local_, problems);
+    names.add_groups(groups);
+    acls_.follow(*source_, names, local_, problems);
   }
 
   std::set<std::string> find_topics_to_promote() {
@@ -226,7 +216,7 @@ class Worker {
   GroupFollower groups_;
   Json promotion_;
   SchemaFollower schemas_;
-  std::optional<RemoteApi> registry_;
+  SourceRegistry registry_{definition_, local_.is_closed()};
   std::unique_ptr<Source> source_;
   Progress progress_;
   std::map<std::string, std::string> held_;                        ///< It says why a topic is not copied.

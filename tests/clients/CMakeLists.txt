@@ -300,6 +300,9 @@ braid_python_suite("mirror of Braid" ${link_packages} MODULES mirror_test.OfBrai
   ENVIRONMENT BRAID_CLIENTS_CACHE=${BRAID_CLIENTS_CACHE})
 braid_python_suite("mirror wholeness" ${link_packages} MODULES mirror_wholeness_test
   ENVIRONMENT BRAID_CLIENTS_CACHE=${BRAID_CLIENTS_CACHE})
+braid_python_suite("mirror logins" MODULES mirror_logins_test ENVIRONMENT BRAID_CLIENTS_CACHE=${BRAID_CLIENTS_CACHE}
+  PACKAGES ${CMAKE_CURRENT_SOURCE_DIR}:${BRAID_CLIENTS_CACHE}/python/packages:${BRAID_CLIENTS_CACHE}/moto/packages)
+set_property(TEST "clients: python mirror logins" APPEND PROPERTY FIXTURES_REQUIRED clients_moto)  # it has botocore
 braid_python_suite("mirror of Kafka" ${link_packages} MODULES mirror_test.OfApacheKafka mirror_move_test
   ENVIRONMENT BRAID_CLIENTS_CACHE=${BRAID_CLIENTS_CACHE})
 set_property(TEST "clients: python mirror of Kafka" APPEND PROPERTY FIXTURES_REQUIRED clients_java)

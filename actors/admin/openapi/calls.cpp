@@ -92,14 +92,16 @@ constexpr NamedShape kNamedShapes[] = {
      "refused by a hook or a schema. "
      "resets: how often a source partition was found recreated or restored"},
     {"MirrorSource",
-     "{from:text user?:text password?:text mechanism?:text ca?:text certificate?:text key?:text groups?:text "
+     "{from:text user?:text password?:text mechanism?:text token_url?:text scope?:text token_file?:text region?:text "
+     "credentials?:text credentials_url?:text identity?:text ca?:text certificate?:text key?:text groups?:text "
      "registry?:text "
      "registry_user?:text registry_password?:text acls?:bool schemas?:bool deletions?:bool interval?:text "
      "max_lag?:text name?:text}",
      "Where a mirror copies from, and what. No answer has the passwords"},
     {"Mirror",
      "{name:text state:'connecting'|'following'|'retrying'|'stopped'|'promoted' error:text|null problems:[text] "
-     "is_listing:bool lag_records:int|null "
+     "is_listing:bool verification:{state:'running'|'finished'|'failed' error?:text topics?:int records?:int "
+     "differences?:[text]}|null lag_records:int|null "
      "newest_record_age_seconds:int|null groups:int last_contact:int|null last_sync:int|null time:int "
      "topics:[{name:text state:text error:text|null lag_records:int|null newest_record_age_seconds:int|null "
      "missing_records:int|null aborted_transactions:int ends:[int] source_id:text}] definition:{topics:text "
@@ -379,6 +381,8 @@ constexpr CallText kMirrorsCalls[] = {
      "Mirror", "", "{topics?:text}"},
     {"POST /api/v1/mirrors/{mirror}/failover", "Begins to open topics for writing as they are", "Mirror", "",
      "{topics?:text}"},
+    {"POST /api/v1/mirrors/{mirror}/verify",
+     "Begins to compare the copy with its source. The mirror's verification has the result", "Mirror"},
     {"POST /api/v1/mirrors/{mirror}/reverse",
      "Makes this cluster follow the one whose mirror of this name was promoted",
      "{topics:[{name:text copied_again:bool cut:[{partition:int from:int to:int}]}] cut:int applied:bool}", "",

@@ -27,7 +27,8 @@ Json::Object mirror_of_options(const Call& call) {
   Json::Object mirror{{"name", call.operands[0]}};
   const auto field_of = [](std::string option) { return std::ranges::replace(option, '-', '_'), option; };
   for (const char* option :
-       {"from", "topics", "groups", "user", "mechanism", "registry", "registry-user", "interval", "max-lag"})
+       {"from", "topics", "groups", "user", "mechanism", "registry", "registry-user", "interval", "max-lag",
+        "token-url", "scope", "token-file", "region", "credentials", "credentials-url", "identity"})
     if (call.has(option)) mirror.emplace_back(field_of(option), call.text(option));
   for (const std::string field : {"ca", "certificate", "key"})
     if (call.has("remote-" + field)) mirror.emplace_back(field, call.text("remote-" + field));
@@ -116,6 +117,24 @@ void mirror_sync(Call& call) {
     return number_of(it, "last_sync") > began_ms ? "" : "not all group offsets have been copied";
   });
   call.say(mirror, "the mirror has the group offsets of " + moment_or_never(mirror, "last_sync"));
+}
+
+void mirror_verify(Call& call) {
+  call.ask("POST", mirror_path(call) + "/verify");
+  const Json mirror = await_mirror(call, [](const Json& it) {
+    const Json verification = member_of(it, "verification");
+    if (verification == Json()) fail("the mirror was changed or has moved to another node; verify it again");
+    if (verification.text("state") == "failed") fail("cannot compare: " + verification.text("error"));
+    return verification.text("state") == "running" ? "the comparison has not finished" : "";
+  });
+  const Json result = member_of(mirror, "verification");
+  const std::span<const Json> differences = result.items("differences");
+  call.show(result, [&] {
+    for (const Json& each : differences) print_table(call.out, {{text_of(each)}});
+    call.out << "compared " << counted(number_of(result, "topics"), "topic") << " and "
+             << counted(number_of(result, "records"), "record") << (differences.empty() ? ": no difference\n" : "\n");
+  });
+  if (!differences.empty()) fail("found " + counted(std::ssize(differences), "difference"));
 }
 
 void mirror_open(Call& call) {
@@ -228,7 +247,16 @@ std::vector<Command> mirror_commands(const Options& asking, const Options& listi
        "kafka://HOST:PORT, kafkas://HOST:PORT for TLS, or another Braid's HTTP address; commas separate several nodes",
        true},
       {"--topics PATTERN", "A regular expression for the whole names of the topics", true},
-      {"--mechanism NAME", "Kafka's SASL mechanism: PLAIN (default), SCRAM-SHA-256 or SCRAM-SHA-512"},
+      {"--mechanism NAME",
+       "Kafka's SASL mechanism: PLAIN (default), SCRAM-SHA-256, SCRAM-SHA-512, OAUTHBEARER or AWS_MSK_IAM"},
+      {"--token-url URL", "For OAUTHBEARER: the issuer's token endpoint, where the user and password are a client's"},
+      {"--scope SCOPE", "The scope to ask that endpoint for"},
+      {"--token-file PATH", "A file on each node with the token for OAUTHBEARER, or with that of an AWS identity"},
+      {"--region REGION", "For AWS_MSK_IAM: the cluster's region"},
+      {"--credentials SOURCE",
+       "For AWS_MSK_IAM: keys (default; the user and password), aws_web_identity, aws_container or aws_instance"},
+      {"--credentials-url URL", "The endpoint of that source, if it is not the usual one"},
+      {"--identity ARN", "The role to assume, for aws_web_identity"},
       {"--registry URL", "The source's Schema Registry (default: that of a source with an HTTP address)"},
       {"--registry-user NAME", "The user at that registry"},
       {"--registry-password-file FILE", "Read that user's password from this file's first line"},
@@ -249,6 +277,11 @@ std::vector<Command> mirror_commands(const Options& asking, const Options& listi
        "Wait until the source's current group offsets are here\n"
        "Run it after stopping a group at the source, and before starting it here.",
        "braid mirror sync old --timeout 1s", with(asking, waiting)},
+      {"mirror verify", "MIRROR", mirror_verify,
+       "Compare the copy with its source, while both go on\n"
+       "It compares topics, settings, offsets, a checksum of each record, groups, ACLs and schemas, and so reads all "
+       "records again.",
+       "braid mirror verify old --timeout 1s", with(asking, waiting)},
       {"mirror promote", "MIRROR", mirror_open,
        "Wait until nothing is left to copy, and then open the topics for writing\n"
        "Stop the producers at the source first. It fails, and names what is missing, unless the copy is whole.",

@@ -1,6 +1,7 @@
 # Braid, Apache-2.0.
 """A mirror copies what applies at its source, names what it cannot copy, and gives nobody more rights."""
 
+import concurrent.futures
 import json
 
 from broker import eventually
@@ -192,3 +193,44 @@ class Wholeness(MirrorCase):
         eventually(lambda: "mirrors_lag_records{" not in self.copy.metrics())
         self.origin.start()
         self.status(lambda it: it["lag_records"] == 0)
+
+    def test_verify_finds_no_difference_under_load_and_then_each_kind_of_difference(self):
+        for topic in ("t", "t.short"):
+            self.create(self.origin, topic, 2)
+            self.produce(self.origin, topic, list("abcdef"))
+        self.transaction(self.origin, "aborted", "t", ["x"]).abort_transaction()
+        self.commit(self.origin, "g", "t", 1)
+        self.origin.braid("acl", "deny", "user:a", "read", "mqtt:t/a/#")
+        self.mirror()
+        self.sync()
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            verified = pool.submit(self.copy.braid, "mirror", "verify", "m")
+            while not verified.done():
+                self.produce(self.origin, "t", ["more"])
+        self.assertEqual((verified.result()["topics"], verified.result()["differences"]), (2, []))
+        self.assertGreaterEqual(verified.result()["records"], 14)
+
+        self.copy.braid("mirror", "promote", "m")
+        self.produce(self.copy, "t", ["own"])
+        self.assertEqual(self.copy.braid("mirror", "verify", "m")["differences"], [])
+        self.origin.braid("topic", "delete", "t.short", "--yes")
+        self.create(self.origin, "t.short", 2)
+        self.produce(self.origin, "t.short", list("abcxef"))
+        self.create(self.origin, "t.new")
+        self.origin.braid("produce", "t", "late", "--partition", "0")
+        self.origin.braid("topic", "alter", "t", "--config", "retention.ms=-1")
+        self.origin.braid("acl", "deny", "user:b", "read", "topic:t")
+        self.commit(self.origin, "g", "t", 2)
+        self.http(self.origin, "POST", "/subjects/t-value/versions", {"schema": '"int"'})
+        done = self.copy.tries("mirror", "verify", "m")
+        self.assertEqual(done.returncode, 1, done)
+        for difference in (
+            "'t.new' is not copied",
+            "of 't.short': the records at offset 0 differ",
+            "partition 0 of 't': the source ends at",
+            "retention.ms of 't' is -1 at the source",
+            "'deny user:b read topic:t' is missing",
+            "the group 'g' is behind",
+            "the schema 1 of 't-value'",
+        ):
+            self.assertIn(difference, done.stdout)
