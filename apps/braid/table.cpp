@@ -404,7 +404,7 @@ std::vector<Command> CommandRows::make() const {
        "NAME is an MQTT topic, a record's key with --topic, or a routing key with --exchange. The message is assumed "
        "to have no headers, and hooks of extensions do not see it.",
        "braid trace message sensors/room1/temp\n"
-       "braid trace message sensors/7 --topic sensors --as pump --payload '{\"t\": 21}'\n"
+       "braid trace message sensors/7 --topic sensors --payload '{\"t\": 21}'\n"
        "braid trace message jobs.new --exchange events",
        with(listing, {{"-e, --exchange EXCHANGE", "The exchange that the message is published to"},
                       vhost,

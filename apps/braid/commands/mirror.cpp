@@ -281,7 +281,7 @@ std::vector<Command> mirror_commands(const Options& asking, const Options& listi
        "Compare the copy with its source, while both go on\n"
        "It compares topics, settings, offsets, a checksum of each record, groups, ACLs and schemas, and so reads all "
        "records again.",
-       "braid mirror verify old --timeout 1s", with(asking, waiting)},
+       "braid mirror verify old", with(asking, waiting)},
       {"mirror promote", "MIRROR", mirror_open,
        "Wait until nothing is left to copy, and then open the topics for writing\n"
        "Stop the producers at the source first. It fails, and names what is missing, unless the copy is whole.",

@@ -75,7 +75,7 @@ REFUSED = {"cluster recover": (1, "is not in a cluster"), "node drain": (4, "no 
            "partition move": (1, "not formed|replicas"), "partition transfer": (1, "not formed|no node 2"),
            "operator": (1, "runs in a Kubernetes pod"), "pod-zone": (1, "runs in a Kubernetes pod"),
            "mirror sync": (3, "gave up waiting"), "mirror promote": (1, "no such topic"), "mirror failover": (1, "no such topic"),
-           "mirror reverse": (1, "127.0.0.1:1"),
+           "mirror reverse": (1, "127.0.0.1:1"), "mirror verify": (1, "cannot compare"),
            "link forget": (4, "no such site"), "shard move": (1, "not formed|no node 2")}
 
 
