@@ -92,16 +92,13 @@ enum class Verdict : std::uint8_t {
   later,   ///< see Message::postpone
 };
 
-class Postponed;
-
 /// A message in a hook, whatever its protocol.
 ///   if (message.is_under("sensors") && message.header("unit") == "F") message.set_topic("imperial");
 class Message {
  public:
   /// Who publishes it, or is about to get it.
   virtual const Client& client() const = 0;
-  /// MQTT's topic name, Kafka's topic, AMQP's routing key. A hook before storing is called for each of `CC` and `BCC`
-  /// too, with the same message.
+  /// MQTT's topic name, Kafka's topic, AMQP's routing key. Before storing, a hook also sees it for each `CC` and `BCC`.
   virtual std::string_view topic() const = 0;
   /// Of a Kafka record; else the topic as it came.
   virtual std::string_view key() const = 0;
@@ -116,15 +113,14 @@ class Message {
   virtual void set_topic(std::string topic) = 0;
   virtual void set_value(std::string value) = 0;
   /// In the place of all of that name; without a value they are removed.
-  ///   message.set_header("was", std::string(message.value()));
-  ///   message.set_value("hidden");
+  ///   message.set_header("was", std::string(message.value())), message.set_value("hidden");
   virtual void set_header(std::string name, std::optional<std::string> value) = 0;
 
   /// For a hook that cannot say yet; it then returns Verdict::later. What the same client publishes, or is to get,
   /// behind the message waits; all others go on.
   ///   host.after(20, [later = message.postpone()] { later->answer(Verdict::pass); });
   ///   return Verdict::later;
-  virtual std::shared_ptr<Postponed> postpone() = 0;
+  virtual std::shared_ptr<class Postponed> postpone() = 0;
   /// An MQTT will, which passes the hooks before storing at CONNECT, and may never be published.
   ///   if (message.is_will()) return Verdict::pass;
   virtual bool is_will() const = 0;
@@ -147,18 +143,15 @@ class Message {
   ///   message.set_reason("'temperature' is missing");
   ///   return Verdict::refuse;
   virtual void set_reason(std::string text) = 0;
-  /// Before it is stored: it goes on by its verdict, and so do those behind it, but its publisher is not answered
-  /// before the result is called, once, on this loop. A status that is not ok, and 30 seconds of silence, become the
-  /// protocol's error, also for a message that is dropped; one that has passed is stored all the same. Any number for
-  /// each message. What a client publishes waits while it has too many of them open. To have a message sent again,
-  /// fail at once and drop it.
+  /// Before it is stored: it and those behind it go on, but its publisher is answered only when the result is called,
+  /// once, on this loop. A failed status, or 30 seconds of silence, becomes the protocol's error, also for a dropped
+  /// message; one that has passed is stored all the same. A message may have any number of holds, and a client waits
+  /// while it has too many open. To have a message sent again, fail at once and drop it.
   ///   host.append({.topic = "copies", .value = std::string(message.value())}, message.hold());
   ///   if (!is_ready) return message.hold()({Status::Code::unavailable, "not yet"}), Verdict::drop;
   virtual Done hold() = 0;
 
-  // From version 4 on.
-
-  /// The MQTT topic by which ACLs, rules and subscriptions know it, whichever protocol has brought it. For an AMQP
+  /// From version 4 on. The MQTT topic by which ACLs, rules and subscriptions know it, in any protocol. For an AMQP
   /// message that stands for no MQTT topic it is the routing key. Good until the topic is changed.
   ///   if (message.name().starts_with("sensors/plant7/")) return Verdict::drop;
   virtual std::string_view name() const = 0;
