@@ -61,7 +61,7 @@ PRINTS = {
     "settings list": "topic_defaults.retention", "settings set": "= 3d", "settings reset": "= 7d", "health": "^ok",
     "check ready": "^ok\n$", "check queue": r"^ok \| messages=\d", "check group": "^ok",
     "health accept": "accepted 0", "doctor": "advertised address +ok", ("doctor", 1): "disk space",
-    "trace message": "topic +sensors +true", ("trace message", 1): "queue +jobs +true", "log show": r"\* +info",
+    "trace message": "topic +sensors +true", ("trace message", 2): "queue +jobs +true", "log show": r"\* +info",
     "log set": r"\* +warn\nkafka +debug", "debug bundle": "client addresses\n$", "backup": "backed up", "restore": "restored",
     "storage status": "names no object store", "storage check": "^0 objects",
     "shard list": r"\n255 +topic +1 +1 +1 ", "cluster status": '"alone"', "cluster join-token": r"^\S{20,}\n$", "node list": "^NODE", "node status": "\n1 ",

@@ -254,7 +254,7 @@ class Permissions(StreamsCase):
         self.serve_secured("streams.cors_origins=https://app.example.com", "streams.long_poll_timeout=200ms")
         for stream in ("chat/ada/1", "chat/bob/1"):
             self.expect(201, "PUT", stream, stream, TEXT | basic("admin"))
-        self.ada = self.user("ada", "write topic:chat", "read mqtt:chat/ada/#", "write mqtt:chat/ada/#")
+        self.ada = self.user("ada", "write topic:chat", "replay mqtt:chat/ada/#", "write mqtt:chat/ada/#")
 
     def token(self, key, user="ada", **more):
         return self.admin("POST", "/api/v1/topics/chat/stream-tokens", {"key": key, **more}, user)["token"]
