@@ -136,7 +136,8 @@ void Connection::take_status(Status status) {
 
 std::vector<TopicStatus> Connection::peer_status() const {
   std::vector<TopicStatus> all = peer_status_;
-  for (TopicStatus& each : all) each = aged(std::move(each), loop().now_ms() - peer_status_ms_);
+  for (TopicStatus& each : all)
+    if (each.lag_records > 0) each.lag_ms += loop().now_ms() - peer_status_ms_;
   return all;
 }
 

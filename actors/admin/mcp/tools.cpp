@@ -63,7 +63,7 @@ const Tool* find_tool(std::string_view name) {
   return found == std::end(kTools) ? nullptr : found;
 }
 
-/// The routes of these tools need only a log-in, and then check this on what the call names.
+/// The routes of these tools need only a log-in, and then check one of these on what the call names.
 struct InnerNeed {
   std::string_view tool;
   Verb verb;
@@ -73,11 +73,15 @@ constexpr InnerNeed kInnerNeeds[] = {{"describe_group", Verb::describe, Kind::gr
                                      {"reset_offsets", Verb::read, Kind::group},
                                      {"peek_queue", Verb::read, Kind::queue},
                                      {"redrive_queue", Verb::read, Kind::queue},
+                                     {"peek_topic", Verb::read, Kind::topic},
+                                     {"peek_topic", Verb::replay, Kind::mqtt},
                                      {"produce", Verb::write, Kind::topic}};
 
 bool may_use(const Tool& tool, const security::Rights& rights) {
-  const auto* const inner = std::ranges::find(kInnerNeeds, tool.name, &InnerNeed::tool);
-  if (inner != std::end(kInnerNeeds)) return rights.has_any_anywhere(inner->verb, inner->kind);
+  if (std::ranges::count(kInnerNeeds, tool.name, &InnerNeed::tool) != 0)
+    return std::ranges::any_of(kInnerNeeds, [&](const InnerNeed& inner) {
+      return inner.tool == tool.name && rights.has_any_anywhere(inner.verb, inner.kind);
+    });
   const Need need = find_route(tool.method, tool.path).route->need;
   if (need.of == Need::Of::cluster)
     return rights.decide(need.verb, kCluster) || (need.admits_tenant_administrator && rights.administers_tenant());

@@ -383,7 +383,7 @@ class Fleets(LinkCase):
             self.link("--push", "sensors", "--site", *options, edge=edge)
             self.produce(edge, "sensors", numbers(0, 50), key="sensors/oven", headers={"braid-site": "x"})
         merged = self.awaited(self.cloud, "sensors", 100)
-        for site in b"a/x", b"b/x":
+        for site in b"a", b"b":
             self.assertEqual(
                 [it.value().decode() for it in merged if dict(it.headers())["braid-site"] == site], numbers(0, 50)
             )
@@ -408,7 +408,8 @@ class Fleets(LinkCase):
         twin.braid("link", "delete", "cloud")
 
         self.edge.kill()
-        self.sites(lambda sites: not sites[0]["connected"])
+        (site,) = self.sites(lambda sites: not sites[0]["connected"])
+        self.assertIsNone(site["push"]["lag_records"])
         self.cloud.restart(by_force=False)
         (site,) = self.sites(lambda sites: not sites[0]["connected"])
         self.assertRegex(self.cloud.tries("link", "sites").stdout, r"\nplant +offline +127.0.0.1 +20\d\d-")

@@ -109,6 +109,8 @@ class Current(StreamsCase):
         self.user("assistant", roles=["monitoring"])
         of_anybody = {"health", "list_topics", "list_lag", "list_queues", "list_schemas"}
         self.assertEqual(set(self.tools("ada")), of_anybody | {"peek_topic", "get_schema"})
+        self.user("bob", "replay mqtt:open/bob/#")
+        self.assertIn("peek_topic", self.tools("bob"))
         self.assertEqual(set(self.tools("admin")) - set(self.tools("assistant")),
                          {"peek_topic", "peek_queue", "create_topic", "produce", "reset_offsets", "redrive_queue"})
         self.assertTrue(self.data("doctor", user="assistant")["findings"])
