@@ -73,6 +73,8 @@ void TopicScan::take(std::size_t index, const PlainRead& read) {
   for (const PlainBatch& batch : read.batches) {
     BatchWalker walker = batch.walk();
     for (RecordView record; walker.next(record);) {
+      // A read is taken again once a schema that it needs has been looked up.
+      if (record.offset < place.at) continue;
       if ((streams && shown->is_full()) || shown->has_worked_long()) return;
       SeenMessage message = see(place, batch.header, record);
       if (!shown->decode(message)) return;

@@ -54,10 +54,22 @@ Json with_lag_as_text(const Json& item) {
   return row;
 }
 
+std::chrono::steady_clock::time_point deadline_of(Call& call) {
+  return std::chrono::steady_clock::now() + std::chrono::milliseconds(call.duration_ms("timeout", 300'000));
+}
+
+/// Asks for an action that may be repeated, and does so while the mirror moves to another node.
+void request_action(Call& call, const std::string& action, const Json& body = {}) {
+  for (const auto deadline = deadline_of(call);; std::this_thread::sleep_for(std::chrono::milliseconds(100))) {
+    const auto answer = call.admin().exchange("POST", mirror_path(call) + '/' + action, body);
+    if (answer.status / 100 == 2) return;
+    if (answer.status != 503 || std::chrono::steady_clock::now() > deadline) fail_refused(answer);
+  }
+}
+
 /// Polls the mirror until `awaited` names nothing that it waits for.
 Json await_mirror(Call& call, const std::function<std::string(const Json&)>& awaited) {
-  const auto deadline =
-      std::chrono::steady_clock::now() + std::chrono::milliseconds(call.duration_ms("timeout", 300'000));
+  const auto deadline = deadline_of(call);
   for (std::string reason = "the broker has not answered";;
        std::this_thread::sleep_for(std::chrono::milliseconds(100))) {
     const auto answer = call.admin().exchange("GET", mirror_path(call));
@@ -120,7 +132,7 @@ void mirror_sync(Call& call) {
 }
 
 void mirror_verify(Call& call) {
-  call.ask("POST", mirror_path(call) + "/verify");
+  request_action(call, "verify");
   const Json mirror = await_mirror(call, [](const Json& it) {
     const Json verification = member_of(it, "verification");
     if (verification == Json()) fail("the mirror was changed or has moved to another node; verify it again");
@@ -143,8 +155,7 @@ void mirror_open(Call& call) {
     call.confirm("Open the topics of " + call.operands[0] + " for writing, without what has not been copied?");
   const auto pattern = NamePattern::compile(call.has("topics") ? call.text("topics") : ".*");
   if (!pattern) fail_usage("--topics: " + pattern.error());
-  call.ask("POST", mirror_path(call) + '/' + verb,
-           call.has("topics") ? Json::Object{{"topics", call.text("topics")}} : Json::Object());
+  request_action(call, verb, call.has("topics") ? Json::Object{{"topics", call.text("topics")}} : Json::Object());
   Json::Array opened;
   const Json mirror = await_mirror(call, [&](const Json& it) -> std::string {
     opened.clear();

@@ -419,7 +419,7 @@ class Commands(RulesCase):
             self.assertEqual(outputs(), [version] * 6)
         self.braid("rule", "disable", "r")
         self.assertEqual(outputs(), [])
-        self.assertEqual(self.braid("rule", "explain", "in")["rules"], [{"rule": "r", "gets": False, "why": "it is disabled"}])
+        self.assertEqual(self.braid("rule", "explain", "in")["rules"], [{"rule": "r", "gets": False, "drops": False, "why": "it is disabled"}])
         self.braid("rule", "enable", "r")
         self.assertEqual(outputs(), ["3"] * 6)
         self.braid("rule", "delete", "r", "--yes")

@@ -2,6 +2,7 @@
 """The broker's own state is out of clients' reach, rights belong to records, and tenants share each pool."""
 import base64
 import json
+import time
 import urllib.error
 import urllib.request
 
@@ -99,6 +100,15 @@ class OwnState(CoreCase):
         self.assertEqual(self.http("DELETE", "/streams/chat/a")[0], 204)
         self.assertEqual(self.http("PUT", "/streams/chat/a", b"other", headers=TEXT)[0], 201)
         self.assertNotRegex(self.http("GET", "/streams/own/copy?offset=-1", user="ada")[1], "^secret|other$")
+
+    def test_a_page_shows_each_record_once_when_a_later_one_needs_a_schema(self):
+        self.start()
+        self.sh("braid topic create plant")
+        producer = confluent_kafka.Producer({"bootstrap.servers": f"{HOST}:{self.broker.ports['kafka']}"})
+        for time_ms, value in enumerate([b"first", b"second", b"\0\0\0\0\1{}"], int(time.time() * 1000)):
+            producer.produce("plant", value, partition=0, timestamp=time_ms)
+        self.assertEqual(producer.flush(60), 0)
+        self.assertEqual([each["offset"] for each in self.messages("plant")], [0, 1, 2])
 
     def test_only_apply_writes_its_inventory(self):
         self.start_secured()

@@ -151,7 +151,7 @@ class BeforeStore(ProbeCase):
         self.user("ada", "all topic:in")
         self.assertEqual(self.device("ada").publish("in/1", "route"), 0x87)
         self.assertEqual(self.produced(self.producer("ada"), "in", ["route"]), [confluent_kafka.KafkaError.INVALID_RECORD])
-        self.assertEqual(self.http("POST", "/api/v1/topics/in/messages", {"value": "route"}, basic("ada"))[0], 403)
+        self.assertEqual(self.http("POST", "/api/v1/topics/in/messages", {"value": "route"}, basic("ada"))[0], 422)
 
 
 class BeforeDelivery(ProbeCase):
