@@ -1,6 +1,8 @@
 // Braid, Apache-2.0.
 #include "actors/access/hook_pass.hpp"
 
+#include <cassert>
+
 namespace braid {
 
 std::shared_ptr<HookPass> HookPass::begin(PinnedBase& actor, const Caller& caller, Terms terms, const Bytes& plain,

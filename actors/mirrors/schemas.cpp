@@ -75,6 +75,12 @@ SourceRegistry::SourceRegistry(const Definition& definition, const std::atomic<b
     named_.emplace(definition, definition.registry, definition.registry_user, definition.registry_password, is_ending);
 }
 
+JsonApi& SourceRegistry::of(Source& source) {
+  JsonApi* const api = named_ ? &*named_ : source.api();
+  if (!api) throw Failure("the source has no schema registry");
+  return *api;
+}
+
 std::set<std::string> compare_schemas(JsonApi& source, JsonApi& local) {
   const Schemas wanted = list_schemas(source, true), own = list_schemas(local, true);
   std::set<std::string> differences;

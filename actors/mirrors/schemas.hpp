@@ -18,7 +18,7 @@ namespace braid::mirrors {
 class SourceRegistry {
  public:
   SourceRegistry(const Definition& definition, const std::atomic<bool>& is_ending);
-  JsonApi& of(Source& source) { return named_ ? *named_ : *source.api(); }
+  JsonApi& of(Source& source);
 
  private:
   std::optional<RemoteApi> named_;

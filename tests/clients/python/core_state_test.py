@@ -29,7 +29,8 @@ class CoreCase(CommandCase):
     def http(self, method, path, body=None, user="admin", headers=None):
         login = base64.b64encode(f"{user}:{user}-password".encode()).decode()
         fields = {**({"Authorization": f"Basic {login}"} if "BRAID_USER" in self.env else {}), **(headers or {})}
-        request = urllib.request.Request(f"http://{HOST}:{self.broker.ports['http']}{path}", body, fields, method=method)
+        url = f"http://{HOST}:{self.broker.ports['http']}{path}"
+        request = urllib.request.Request(url, body, fields, method=method)
         try:
             with urllib.request.urlopen(request, timeout=60) as answer:
                 return answer.status, answer.read().decode()
@@ -215,7 +216,8 @@ class Rights(CoreCase):
         self.sh("braid queue create mine")
         for key in ("chat", "*"):
             status, why = self.http("POST", "/api/bindings/%2F/e/amq.topic/q/mine",
-                                    json.dumps({"routing_key": key}).encode(), "ada", {"Content-Type": "application/json"})
+                                    json.dumps({"routing_key": key}).encode(), "ada",
+                                    {"Content-Type": "application/json"})
             self.assertIn(status, (401, 403), why)
 
     def test_the_doctor_names_who_lacks_history_and_whom_a_deny_keeps_from_kafka(self):

@@ -124,7 +124,8 @@ class Wholeness(MirrorCase):
         routes = "routes=[{filter: plant/+/temp, topic: t}]"
         self.create(self.origin, "t")
         self.origin.braid("settings", "set", routes)
-        allow, deny, other = "allow user:a read topic:t", "deny user:a read mqtt:plant/lab/#", "allow user:b read topic:t"
+        allow, other = "allow user:a read topic:t", "allow user:b read topic:t"
+        deny = "deny user:a read mqtt:plant/lab/#"
         for acl in (allow, deny, other):
             self.origin.braid("acl", *acl.split())
         self.mirror()
@@ -148,7 +149,8 @@ class Wholeness(MirrorCase):
         self.sync()
         self.copy.restart(by_force=True)
         self.sync()
-        self.assertEqual([self.copy.get(f"/schemas/ids/{each}")["schema"] for each in (old, new)], ['"string"', '"int"'])
+        copied = [self.copy.get(f"/schemas/ids/{each}")["schema"] for each in (old, new)]
+        self.assertEqual(copied, ['"string"', '"int"'])
         self.assertEqual((self.copy.get("/subjects/t-value/versions"), self.copied("t")), ([1, 2], ["a"]))
 
     def test_a_copy_that_has_missed_tombstones_says_so(self):
@@ -167,7 +169,8 @@ class Wholeness(MirrorCase):
 
         eventually(has_lost_the_tombstone)
         self.copy.start()
-        self.assertIn("may have keys that its source has deleted", self.status(lambda it: it["problems"])["problems"][0])
+        problems = self.status(lambda it: it["problems"])["problems"]
+        self.assertIn("may have keys that its source has deleted", problems[0])
 
     def test_promotion_includes_new_topics_and_names_those_that_it_cannot_copy(self):
         self.create(self.origin, "t")
