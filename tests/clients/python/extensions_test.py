@@ -286,7 +286,7 @@ class Loading(unittest.TestCase):
         return checked.stderr
 
     def test_what_cannot_be_loaded_is_refused_with_a_sentence(self):
-        for file, words in ((BUILT / "future.so", "built for version 4 of the interface, and this broker has 3"),
+        for file, words in ((BUILT / "future.so", "built for version 5 of the interface, and this broker has 4"),
                             (BUILT / "none.so", "cannot be loaded"), (__file__, "cannot be loaded"),
                             (next(pathlib.Path("/usr/lib").glob("*/libz.so.1")), "is not an extension")):
             self.assertIn(words, self.mistakes("--extension", file))
