@@ -5,6 +5,7 @@
 #include "actors/core/work_elsewhere.hpp"
 #include "actors/door/caller_view.hpp"
 #include "actors/extensions/agent.hpp"
+#include "actors/hooks/extension.hpp"
 #include "actors/hooks/gate.hpp"
 #include "actors/routing/shared_groups.hpp"
 
@@ -258,10 +259,12 @@ void ExtensionAgent::read_on(const Reading& reading) {
                             .max_bytes = reading.fetch != 0 ? reading.most_bytes : kReadBytes,
                             .park = reading.waits ? WakeTarget(this) : WakeTarget(),
                             .token = partition.value};
+  // An extension reads its own state whatever its role allows.
+  const bool is_own_state = reading.topic->name == state_topic_of(extension);
+  const Grant grant = is_own_state ? Grant() : kafka_ ? kafka_->grant(Verb::replay, *reading.topic) : Grant::nothing();
   // A fetch's position would pass sound records. A reader at offset 0 has no position yet.
-  const FollowTerms terms{.grant = kafka_ ? kafka_->grant(Verb::replay, *reading.topic) : Grant::nothing(),
-                          .reports_gaps = reading.from.value != 0,
-                          .stops_at_oversize = reading.fetch != 0};
+  const FollowTerms terms{
+      .grant = grant, .reports_gaps = reading.from.value != 0, .stops_at_oversize = reading.fetch != 0};
   if (!terms.grant)
     return soon([reading] {
       const ext::Status denied{ext::Status::Code::denied, "no ACL allows reading the topic any more"};
