@@ -1,8 +1,8 @@
 // Braid, Apache-2.0.
 //
-// Some services exist once in a cluster: the store of AMQP definitions, the homes of shared subscriptions, the Schema
-// Registry's writer and the MQTT bridges. They run at the leader of shard 0, which is called the service host, and
-// start again with each of its tenures.
+// Some services exist once in a cluster: the store of AMQP definitions, the homes of shared subscriptions and the
+// Schema Registry's writer. They run at the leader of shard 0, which is called the service host, and start again with
+// each of its tenures.
 #pragma once
 
 #include "model/ids.hpp"

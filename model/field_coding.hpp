@@ -49,6 +49,7 @@ class FieldReader {
  public:
   explicit FieldReader(Bytes body, FieldLimits limits = {}) : in_(std::move(body)), limits_(limits) {}
   bool failed() const { return in_.failed(); }
+  bool is_at_end() const { return in_.remaining() == 0; }
 
   void read(bool& value) { value = in_.u8() != 0; }
   void read(std::uint32_t& value) { value = in_.varint32(); }

@@ -67,6 +67,8 @@ struct BatchHeader {
                                 kControlBit = 0x20, kDeleteHorizonBit = 0x40;
   /// A link has written the batch. Kafka does not use this bit, and a client may not set it.
   static constexpr std::int16_t kLinkedBit = 0x4000;
+  /// Together with that bit: the records are older than the link, so they are stored and not delivered.
+  static constexpr std::int16_t kHistoryBit = 0x2000;
 
   Compression compression() const { return static_cast<Compression>(attributes & kCompressionMask); }
   TimestampType timestamp_type() const {
@@ -75,6 +77,7 @@ struct BatchHeader {
   bool is_transactional() const { return attributes & kTransactionalBit; }
   bool is_control() const { return attributes & kControlBit; }
   bool is_linked() const { return attributes & kLinkedBit; }
+  bool is_history() const { return is_linked() && (attributes & kHistoryBit); }
   bool has_producer() const { return producer_id.value >= 0; }
   Offset last_offset() const { return Offset(base_offset.value + last_offset_delta); }
   Offset next_offset() const { return Offset(base_offset.value + last_offset_delta + 1); }

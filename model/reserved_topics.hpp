@@ -15,9 +15,10 @@ inline constexpr std::string_view kDeadLetterTopic = "_dead_letters", kDeadLette
 /// The records of NAME that fail their schema can go to NAME-dlq.
 inline constexpr std::string_view kDeadLetterSuffix = "-dlq";
 
-/// A topic with this setting is written by that mirror alone, and only the extension of mirrors changes the setting.
+/// A topic with this setting is written by that mirror alone, and only the runner of mirrors changes the setting.
 inline constexpr const char* kMirrorSetting = "mirror.name";
-inline constexpr std::string_view kMirrorsExtension = "mirrors";
+/// The service of actors/federation/. Its state log has this name, so it cannot change.
+inline constexpr std::string_view kFederationService = "links";
 
 /// The name may begin with a tenant.
 constexpr bool is_reserved_as(std::string_view reserved, std::string_view topic) {

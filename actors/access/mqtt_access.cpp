@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "actors/access/services.hpp"
+#include "actors/routing/broker_names.hpp"
 #include "actors/routing/mapping.hpp"
 #include "actors/routing/shared_groups.hpp"
 #include "codecs/mqtt/sparkplug.hpp"
@@ -82,6 +83,8 @@ bool Access::allow_publish(std::string_view& name) {
 void Access::make_publisher() {
   publisher_ = std::make_unique<CheckedPublisher>(services_, client_number(whole_id_), tenant());
   publisher_->set_owner(owner());
+  if (whole_id_.starts_with(kBridgeClientPrefix))
+    publisher_->mark_as_bridged(std::string_view(whole_id_).substr(kBridgeClientPrefix.size()));
 }
 
 void Access::speak_for_tenant_of(std::string_view whole_name) {

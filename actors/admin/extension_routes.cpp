@@ -12,9 +12,10 @@
 namespace braid {
 namespace {
 
-const ExtensionList& extensions_of(const Hooks* hooks) {
-  static const ExtensionList none;
-  return hooks ? hooks->extensions() : none;
+ExtensionList extensions_of(const Hooks* hooks) {
+  ExtensionList all = hooks ? hooks->extensions() : ExtensionList();
+  std::erase_if(all, [](const auto& each) { return each->is_service; });
+  return all;
 }
 
 Json extension_json(const Extension& it) {
@@ -44,7 +45,7 @@ Json extension_json(const Extension& it) {
 template <bool reloads>
 void restart_extension(AdminApi&, const AdminRequest& request, AdminAnswer reply) {
   const LoopServices& services = request.caller->loop_services();
-  const ExtensionList& all = extensions_of(services.hooks);
+  const ExtensionList all = extensions_of(services.hooks);
   const auto found = std::ranges::find(all, request.names.front(), &Extension::name);
   if (found == all.end())
     return reply(error_response(404, "unknown_extension", "this node has no extension " + request.names.front(),
@@ -130,7 +131,8 @@ void ask_extension(AdminApi&, const AdminRequest& request, AdminAnswer reply) {
 
 template <class Figure>
 void begin_family(PrometheusText& text, const Extension& owner, const Figure& figure) {
-  text.family(fmt::format("braid_extension_{}_{}{}", owner.name, figure.what, figure.is_counter ? "_total" : ""),
+  const std::string subject = owner.is_service ? "" : owner.name + '_';
+  text.family(fmt::format("braid_extension_{}{}{}", subject, figure.what, figure.is_counter ? "_total" : ""),
               figure.is_counter ? "counter" : "gauge", figure.about.substr(0, figure.about.find_first_of("\\\n")));
 }
 

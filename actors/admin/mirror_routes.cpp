@@ -1,6 +1,6 @@
 // Braid, Apache-2.0.
 //
-// The routes that manage this cluster's mirrors, and the one from which another cluster's mirror reads.
+// The route from which another cluster's mirror reads.
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
@@ -9,47 +9,13 @@
 #include <utility>
 #include <vector>
 
-#include "actors/access/built_in_shards.hpp"
 #include "actors/access/kafka_access.hpp"
 #include "actors/admin/call/call.hpp"
 #include "actors/admin/routes.hpp"
-#include "actors/mirrors/extension.hpp"
 #include "actors/mirrors/fetch_answer.hpp"
 
 namespace braid {
 namespace {
-
-AdminResponse mirror_response(const ext::Response& answer) {
-  if (answer.status < 300) return {answer.status, parse_json(answer.body).value_or({}), {}};
-  const char* const code = answer.status == 400   ? "bad_request"
-                           : answer.status == 404 ? "unknown_mirror"
-                           : answer.status == 409 ? "conflict"
-                                                  : "unavailable";
-  return error_response(answer.status, code, answer.body.substr(0, answer.body.find('\n')));
-}
-
-/// The action follows from the route. Only an action that can add a mirror creates the extension's shard.
-void act_on_mirror(AdminApi&, const AdminRequest& request, AdminAnswer reply) {
-  auto& services = static_cast<LogServices&>(request.caller->loop_services());
-  const std::string_view method = request.route->method, path = request.route->path;
-  const std::string action = request.names.empty() ? (method == "GET" ? "list" : "create")
-                             : method == "GET"     ? "describe"
-                             : method == "PUT"     ? "replace"
-                             : method == "DELETE"  ? "delete"
-                                                   : std::string(path.substr(path.rfind('/') + 1));
-  const std::string name = request.names.empty() ? request.body->text("name") : request.names.front();
-  const Extension* const extension = find_built_in(services, mirrors::kExtensionName);
-  const bool may_add = action == "create" || action == "replace" || action == "reverse";
-  if (!may_add && (!extension || count_built_in_shards(services, *extension) == 0))
-    return reply(action == "list" ? AdminResponse{200, Json::Object{{"mirrors", Json::Array()}}, {}}
-                                  : mirror_response({404, "there is no mirror '" + name + "'"}));
-  if (!extension)
-    return reply(mirror_response({503, "mirrors are disabled by the setting extensions.mirrors.enabled"}));
-  if (action == "create") request.caller->note_change("create mirror " + name.substr(0, 64));
-  const std::string body = to_json(Json::Object{{"action", action}, {"name", name}, {"body", *request.body}});
-  ask_built_in_shard(services, *extension, 0, {mirrors::kInternalMethod, "/", {}, body, {}},
-                     [reply = std::move(reply)](const ext::Response& answer) { reply(mirror_response(answer)); });
-}
 
 /// Describes all partitions at once, and then reads one after the other until the answer is full.
 class BatchReading {
@@ -126,15 +92,6 @@ void read_batches_for_mirror(AdminCall& call) {
 }
 
 constexpr AdminRoute kMirrorRoutes[] = {
-    {"GET", "/api/v1/mirrors", kLookAtCluster, act_on_mirror},
-    {"POST", "/api/v1/mirrors", kAdminister, act_on_mirror, AdminRoute::Body::needed},
-    {"GET", "/api/v1/mirrors/*", kLookAtCluster, act_on_mirror},
-    {"PUT", "/api/v1/mirrors/*", kAdminister, act_on_mirror, AdminRoute::Body::needed},
-    {"DELETE", "/api/v1/mirrors/*", kAdminister, act_on_mirror},
-    {"POST", "/api/v1/mirrors/*/promote", kAdminister, act_on_mirror, AdminRoute::Body::optional},
-    {"POST", "/api/v1/mirrors/*/failover", kAdminister, act_on_mirror, AdminRoute::Body::optional},
-    {"POST", "/api/v1/mirrors/*/verify", kAdminister, act_on_mirror},
-    {"POST", "/api/v1/mirrors/*/reverse", kAdminister, act_on_mirror, AdminRoute::Body::needed},
     // Stored batches pass no delivery hook and include aborted records, so reading the topic is not permission enough.
     {"POST",
      "/api/v1/batches",

@@ -61,7 +61,7 @@ constexpr RouteTableOf kRouteTables[] = {
     {binding_routes, About::cluster},
     {account_routes, About::cluster},
     {quota_routes, About::cluster},
-    {link_routes, About::cluster},
+    {federation_routes, About::cluster},
     {mirror_routes, About::cluster},
     {rabbitmq_routes, About::shard_zero},
     {rabbitmq_broker_routes, About::cluster},

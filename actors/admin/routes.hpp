@@ -184,7 +184,7 @@ std::span<const AdminRoute> trace_routes();
 std::span<const AdminRoute> passage_routes();
 std::span<const AdminRoute> place_routes();
 std::span<const AdminRoute> extension_routes();
-std::span<const AdminRoute> link_routes();
+std::span<const AdminRoute> federation_routes();
 std::span<const AdminRoute> mirror_routes();
 std::span<const AdminRoute> stream_token_routes();
 /// The same for each path under /ext/ and /in/, whose rest they get as their one name; their body is any text. Null:

@@ -348,7 +348,7 @@ std::string Caller::check_topic_setting(std::string_view topic, std::string_view
                                         std::string_view mirror) {
   // The topics of a mirror that was deleted have no other way to become writable while its source is down.
   const bool may_open = value.empty() && may(Verb::alter, kCluster);
-  if (key == kMirrorSetting && value != mirror && protocol_ != kMirrorsExtension && !may_open)
+  if (key == kMirrorSetting && value != mirror && protocol_ != kFederationService && !may_open)
     return "only a mirror sets mirror.name, and only an administrator removes it; see `braid mirror promote`";
   if (unlimited_ || key != "schema.validation.action") return {};
   if (const auto action = normalize_topic_config(key, value); !action || *action != "dead-letter") return {};

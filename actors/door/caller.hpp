@@ -155,12 +155,13 @@ class Caller {
   /// `done` runs at once or later. It gets false if the node that has the session does not answer.
   void end_session(std::string_view cookie, std::function<void(bool)> done);
 
+  /// Whatever was decided under the same number holds.
+  std::uint64_t rights_version() const;
+
  protected:
   /// Audits a decision, and returns it.
   bool note(Verb verb, const Resource& resource, const security::Decision& decision);
   void set_client(std::string_view client_id);
-  /// Whatever was decided under the same number holds.
-  std::uint64_t rights_version() const;
 
  private:
   friend class CallerView;

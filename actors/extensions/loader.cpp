@@ -8,6 +8,7 @@
 
 #include "actors/extensions/actors/catalog.hpp"
 #include "actors/lua/lua.hpp"
+#include "config/federation_options.hpp"
 #include "config/suggest.hpp"
 #include "config/table.hpp"
 #include "model/names.hpp"
@@ -29,9 +30,9 @@ bool is_plain_word(std::string_view name) {
          name.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789_") == std::string_view::npos;
 }
 
-/// These are the extensions of connect/, and those in which links, mirrors and RocketMQ keep their state.
+/// These are the extensions of connect/, and the one in which RocketMQ keeps its state.
 bool runs_by_default(std::string_view name) {
-  return is_built_in_extension(name) || name == "links" || name == "mirrors" || name == "rocketmq_state";
+  return is_built_in_extension(name) || name == "rocketmq_state";
 }
 
 ExtensionSettingsReader& settings_reader() {
@@ -214,6 +215,7 @@ class ExtensionLoader {
     // Settings of a file that could not be loaded would only look like more mistakes.
     if (!mistakes_.empty()) return Unexpected{mistakes_};
     for (const ExtensionValue& each : settings_.extensions.values) add(each.extension, each.origin);
+    if (const auto options = read_federation_options(settings_); !options) mistakes_.push_back(options.error());
     for (const ext::Entry* each : compiled_in())
       if (settings_.extensions.loads_built_ins && runs_by_default(each->name)) add(each->name, {});
     if (std::ranges::count_if(loaded_, [](const auto& each) { return each->code().assign != nullptr; }) > 1)
@@ -233,7 +235,7 @@ class ExtensionLoader {
   void add_file(const std::string& file) {
     const auto entry = open_file(file, reload_);
     if (!entry) return mistakes_.push_back({{}, fmt::format("extensions: '{}' {}", file, entry.error())});
-    if (is_loaded((*entry)->name))
+    if (is_loaded((*entry)->name) || is_federation_section((*entry)->name))
       return mistakes_.push_back(
           {{}, fmt::format("extensions: '{}' is the second that is called {}", file, (*entry)->name)});
     add((*entry)->name, {}, *entry, file);
@@ -241,7 +243,7 @@ class ExtensionLoader {
 
   void add(const std::string& name, const std::optional<SettingOrigin>& named_at, const ext::Entry* entry = nullptr,
            const std::string& file = {}) {
-    if (is_loaded(name)) return;
+    if (is_loaded(name) || (!entry && is_federation_section(name))) return;
     Extension& extension = *loaded_.emplace_back(std::make_shared<Extension>());
     extension.name = name;
     const auto code = std::make_shared<ExtensionCode>();

@@ -27,8 +27,11 @@ class Extension : public std::enable_shared_from_this<Extension> {
   std::shared_ptr<const ExtensionCode> share_code() const;
 
   std::string name;
-  bool is_built_in = false;     ///< See <braid/built_in.hpp>.
-  bool is_disabled = false;     ///< A built-in one that the settings turn off. It has no instances.
+  bool is_built_in = false;  ///< See <braid/built_in.hpp>.
+  bool is_disabled = false;  ///< A built-in one that the settings turn off. It has no instances.
+  /// A part of the broker that runs on state shards too. Users neither see nor reach it as an extension, and the names
+  /// of its metrics begin with their own subject.
+  bool is_service = false;
   bool is_the_brokers = false;  ///< its failures are logged, and do not stop it
   /// Shown as long as an instance keeps its value. These two from any thread.
   struct LabelledFigure {

@@ -89,7 +89,7 @@ std::string_view HookedMessage::name_of_record() const {
 }
 
 bool HookedMessage::is_trial() const {
-  return gate_ && gate_->way_ == Gate::Way::trial;
+  return parts_.is_repeated || (gate_ && gate_->way_ == Gate::Way::trial);
 }
 
 bool HookedMessage::find_more_keys() {

@@ -51,6 +51,7 @@ class HookedMessage final : public ext::BuiltInMessage {
     bool is_retained = false, is_will = false;
     bool has_more_keys = false;  ///< on its way in, with CC or BCC
     Feedback feedback = Feedback::refusals;
+    bool is_repeated = false;  ///< It is the retained copy of a message that a link brings by itself.
   };
   HookedMessage(const ext::Client& client, const Parts& parts) : client_(client), parts_(parts) {}
   /// Makes them in place. To copy what was just written stalls the CPU for longer than all else of a hook takes.
@@ -78,6 +79,7 @@ class HookedMessage final : public ext::BuiltInMessage {
   ext::Done hold() override;
   std::string_view name() const override { return parts_.named == Named::by_mqtt ? topic() : name_of_record(); }
   void note_failure() override { has_failed_ = true; }
+  bool is_trial() const override;
 
   /// As it came.
   const Parts& parts() const { return parts_; }
@@ -90,8 +92,6 @@ class HookedMessage final : public ext::BuiltInMessage {
   bool has_failed() const { return has_failed_; }
   /// It was refused, and is kept as a dead letter because its sender cannot be told. Its fate is `dropped`.
   bool is_dead_letter() const { return changes_ && changes_->is_dead_letter; }
-  /// It is only traced, so judging it must have no effect.
-  bool is_trial() const;
   /// Of a refusal: short, and text that any protocol can carry.
   std::string_view reason() const;
   /// It has waited, and what its session showed of it is gone.

@@ -32,8 +32,8 @@ void add_partition(TopicStatus& status, const PartitionProgress& it, Timestamp n
 
 }  // namespace
 
-std::shared_ptr<Backlog> Backlog::continued(std::vector<Flow> flows) const {
-  auto next = std::make_shared<Backlog>(std::move(flows));
+std::shared_ptr<Backlog> Backlog::continued(std::vector<Flow> flows, bool starts_at_end) const {
+  auto next = std::make_shared<Backlog>(std::move(flows), starts_at_end);
   for (const Flow& flow : next->flows_) {
     const auto found = topics_.find(flow.source);
     if (found == topics_.end()) continue;
@@ -100,7 +100,7 @@ void Backlog::measure_partition(PinnedBase& self, const Place& place) {
                             it->log_start = log.log_start.value;
                             it->log_end = log.high_watermark.value;
                             it->log_bytes = static_cast<std::int64_t>(log.bytes);
-                            if (it->acknowledged < 0) it->acknowledged = it->log_start;
+                            if (it->acknowledged < 0) it->acknowledged = starts_at_end_ ? it->log_end : it->log_start;
                             if (!it->is_confirmed) it->acknowledged = std::min(it->acknowledged, it->log_end);
                             const std::int64_t oldest = std::max(it->acknowledged, it->log_start);
                             if (oldest >= it->log_end) it->oldest_ms = it->oldest_offset = -1;
@@ -131,6 +131,7 @@ std::vector<TopicStatus> Backlog::status(Timestamp now) const {
     status.resets = found->second.resets;
     status.error = found->second.error;
     for (const PartitionProgress& each : found->second.partitions) add_partition(status, each, now);
+    if (!found->second.error.empty()) status.lag_records = status.lag_bytes = -1;
   }
   return all;
 }
@@ -155,9 +156,9 @@ void Backlog::restore(const Json& stored) {
     if (id.size() == topic.id.bytes.size()) std::ranges::copy(id, topic.id.bytes.begin());
     for (const Json& partition : each.items("partitions")) {
       PartitionProgress& progress = topic.partitions.emplace_back();
-      progress.acknowledged = integer_in(partition, "at");
-      progress.lost = integer_in(partition, "lost");
-      progress.rejected = integer_in(partition, "rejected");
+      progress.acknowledged = integer_of(partition, "at");
+      progress.lost = integer_of(partition, "lost");
+      progress.rejected = integer_of(partition, "rejected");
     }
   }
 }

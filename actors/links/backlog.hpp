@@ -44,10 +44,12 @@ struct TopicProgress {
 
 class Backlog : public std::enable_shared_from_this<Backlog> {
  public:
-  explicit Backlog(std::vector<Flow> flows = {}) : flows_(std::move(flows)) {}
+  /// With `starts_at_end`, what a partition has when it is first measured does not count as lag.
+  explicit Backlog(std::vector<Flow> flows = {}, bool starts_at_end = false)
+      : flows_(std::move(flows)), starts_at_end_(starts_at_end) {}
 
   /// Returns the backlog of a changed link, with the progress of the sources that stay.
-  std::shared_ptr<Backlog> continued(std::vector<Flow> flows) const;
+  std::shared_ptr<Backlog> continued(std::vector<Flow> flows, bool starts_at_end) const;
   const std::map<std::string, TopicProgress>& topics() const { return topics_; }
 
   /// Returns the progress of a source, which starts again if the topic has been recreated.
@@ -76,6 +78,7 @@ class Backlog : public std::enable_shared_from_this<Backlog> {
   void find_oldest(PinnedBase& self, const Place& place, std::int64_t offset);
 
   std::vector<Flow> flows_;
+  bool starts_at_end_;
   std::map<std::string, TopicProgress> topics_;
   std::size_t open_requests_ = 0;
   std::int64_t next_measure_ms_ = INT64_MIN;

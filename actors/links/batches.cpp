@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <map>
 
+#include "actors/core/record_headers.hpp"
 #include "actors/log/partition/batch_check.hpp"
 #include "model/batch_builder.hpp"
 #include "model/crc32c.hpp"
@@ -20,9 +21,7 @@ constexpr std::int32_t kMaxHeaders = 100'000;
 /// Batches that links wrote in version 0.1.0 do not say so. Their `braid.via` is known by lacking this last character.
 constexpr char kEndOfVia = '.';
 
-std::string via_token(const TopicId& topic) {
-  return fmt::format("{:016x}", load_big<std::uint64_t>(topic.bytes.data()));
-}
+constexpr std::size_t kViaTokenBytes = 16;
 
 /// Removes all headers of that name, and returns the value of the last.
 std::string_view take_header(std::vector<HeaderView>& headers, std::string_view name) {
@@ -60,7 +59,7 @@ class BatchCutter {
     std::optional<RecordView> last;
     bool is_full = false;
     for (RecordView record; walker.next(record);) {
-      is_full = !take_record(record, header.is_linked());
+      is_full = !take_record(record, header);
       if (is_full) break;
       if (cut_.marks.empty() || cut_.marks.back().epoch != header.partition_leader_epoch.value) mark(record, header);
       move_to(record.offset.value + 1, header);
@@ -73,11 +72,15 @@ class BatchCutter {
     return true;
   }
 
-  bool take_record(const RecordView& record, bool is_linked) {
+  bool take_record(const RecordView& record, const BatchHeader& header) {
+    const bool is_history = header.is_history() || record.offset.value < terms_.history_end;
+    if (is_history && terms_.skips_history) return true;
+    if (!builder_.empty() && is_history != cut_.is_history) return false;
+    cut_.is_history = is_history;
     if (record.headers.left() > kMaxHeaders - 2) return ++cut_.unreadable, true;
     std::vector<HeaderView> headers = read_headers(record.headers);
     const std::string_view via = take_header(headers, kViaHeader);
-    if (!via.empty() && (is_linked || !via.ends_with(kEndOfVia))) {
+    if (!via.empty() && (header.is_linked() || !via.ends_with(kEndOfVia))) {
       if (via.find(token_) != std::string_view::npos) return true;
       headers.push_back({kViaHeader, via});
     } else {
@@ -107,6 +110,10 @@ class BatchCutter {
 
 }  // namespace
 
+std::string via_token(const TopicId& topic) {
+  return fmt::format("{:0{}x}", load_big<std::uint64_t>(topic.bytes.data()), kViaTokenBytes);
+}
+
 std::uint32_t fingerprint_of(const RecordView& record) {
   std::uint8_t time[sizeof record.timestamp.value];
   store_big(time, record.timestamp.value);
@@ -134,15 +141,15 @@ Bytes compress_batch(const Bytes& plain) {
   return compressed.size() < plain.size() ? compressed : plain;
 }
 
-Result<Bytes, BatchError> add_origin(const Bytes& received, const TopicId& source, std::string_view site,
-                                     std::size_t max_inflated_bytes) {
+Result<Arrived, BatchError> add_origin(const Bytes& received, const ArrivalTerms& terms) {
   // Hooks may have taken records out, which leaves gaps as compaction does.
   const auto header = validate_batch(received, {.max_bytes = SIZE_MAX, .from_client = false});
   if (!header) return Unexpected{header.error()};
   if (header->is_control() || header->record_count > kMaxBatchRecords) return Unexpected{BatchError::invalid_header};
-  auto walker = BatchWalker::open(received, max_inflated_bytes);
+  auto walker = BatchWalker::open(received, terms.max_inflated_bytes);
   if (!walker) return Unexpected{walker.error()};
-  const std::string token = via_token(source);
+  const std::string token = via_token(terms.source), &site = terms.site;
+  Arrived arrived;
   BatchBuilder builder;
   for (RecordView record; walker->next(record);) {
     if (record.headers.left() > kMaxHeaders) return Unexpected{BatchError::invalid_record};
@@ -151,17 +158,26 @@ Result<Bytes, BatchError> add_origin(const Bytes& received, const TopicId& sourc
     if (!site.empty()) headers.push_back({kSiteHeader, path});
     std::string via(take_header(headers, kViaHeader));
     if (via.ends_with(kEndOfVia)) via.pop_back();
+    if (!via.empty()) {
+      std::string origin = via.substr(0, kViaTokenBytes);
+      if (terms.skipped_origins.contains(origin)) continue;
+      arrived.origins.insert(std::move(origin));
+    }
     via.append(via.empty() ? "" : ",").append(token).push_back(kEndOfVia);
     headers.push_back({kViaHeader, via});
-    const Timestamp time(std::max<std::int64_t>(record.timestamp.value, -1));
+    Timestamp time(std::max<std::int64_t>(record.timestamp.value, -1));
+    if (terms.clock_shift_ms != 0 && time.value >= 0 && time.value < INT64_MAX / 2 &&
+        std::ranges::count(headers, header::expiration, &HeaderView::key) != 0)
+      time = Timestamp(std::max<std::int64_t>(time.value + terms.clock_shift_ms, 0));
     if (!builder.add(time, record.key, record.value, headers)) return Unexpected{BatchError::too_large};
   }
   if (walker->failed()) return Unexpected{BatchError::invalid_record};
-  return builder.finish();
+  if (!builder.empty()) arrived.plain = builder.finish();
+  return arrived;
 }
 
 Result<std::vector<PlacedBatch>, std::string> place_records(const Bytes& plain, const Topic& topic,
-                                                            SourcePartition source, Timestamp now) {
+                                                            SourcePartition source, bool is_history, Timestamp now) {
   const auto count = static_cast<std::int32_t>(topic.partitions.size());
   const auto max_bytes = static_cast<std::size_t>(topic.settings.max_message_bytes);
   const Compression codec = topic.settings.compression.value_or(Compression::none);
@@ -196,6 +212,7 @@ Result<std::vector<PlacedBatch>, std::string> place_records(const Bytes& plain, 
   for (PlacedBatch& each : placed) {
     BatchHeader header = *peek_batch_header(each.batch.span());
     header.attributes |= BatchHeader::kLinkedBit;
+    if (is_history) header.attributes |= BatchHeader::kHistoryBit;
     write_batch_header(each.batch.stamp(), header);
   }
   return placed;

@@ -3,6 +3,7 @@
 // The work on record batches at both ends of a link. These functions own their input, so any thread may run them.
 #pragma once
 
+#include <set>
 #include <string>
 #include <vector>
 
@@ -37,6 +38,8 @@ struct CutTerms {
   std::int64_t from;
   std::size_t max_bytes;  ///< A single record may be larger.
   TopicId target;         ///< Records that have been in this topic are skipped.
+  std::int64_t history_end = 0;
+  bool skips_history = false;
 };
 
 struct Cut {
@@ -45,6 +48,7 @@ struct Cut {
   std::int32_t epoch = -1;
   std::int64_t unreadable = 0;  ///< The number of records that were skipped because they cannot be decoded.
   std::vector<Mark> marks = {};
+  bool is_history = false;  ///< A cut has either only such records, or none.
 };
 
 /// Takes the next records out of what was read from a log.
@@ -55,9 +59,25 @@ Bytes compress_batch(const Bytes& plain);
 
 // -- at the receiver --------------------------------------------------------------------------------------------------
 
-/// Checks a batch from the other side, and returns it uncompressed with the link's headers. `site` may be empty.
-Result<Bytes, BatchError> add_origin(const Bytes& received, const TopicId& source, std::string_view site,
-                                     std::size_t max_inflated_bytes);
+/// Names a topic in the header `braid.via`, and as the origin of records.
+std::string via_token(const TopicId& topic);
+
+struct ArrivalTerms {
+  TopicId source;
+  std::string site;  ///< It may be empty.
+  std::size_t max_inflated_bytes;
+  /// It is added to the time of each record that expires, since the expiry counts from that.
+  std::int64_t clock_shift_ms = 0;
+  std::set<std::string> skipped_origins = {};
+};
+
+struct Arrived {
+  Bytes plain;                    ///< It is empty if all records are skipped.
+  std::set<std::string> origins;  ///< These are of the records that were not first written to the source.
+};
+
+/// Checks a batch from the other side, and returns it uncompressed with the link's headers.
+Result<Arrived, BatchError> add_origin(const Bytes& received, const ArrivalTerms& terms);
 
 struct PlacedBatch {
   TopicId topic;
@@ -71,6 +91,6 @@ struct SourcePartition {
 
 /// Splits an uncompressed batch into batches for the topic's partitions. The error is a sentence.
 Result<std::vector<PlacedBatch>, std::string> place_records(const Bytes& plain, const Topic& topic,
-                                                            SourcePartition source, Timestamp now);
+                                                            SourcePartition source, bool is_history, Timestamp now);
 
 }  // namespace braid::links

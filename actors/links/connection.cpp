@@ -4,14 +4,19 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <cassert>
+#include <cstdlib>
 
 #include "actors/core/work_elsewhere.hpp"
 #include "actors/links/lag_report.hpp"
 #include "actors/links/live_exchange.hpp"
 #include "actors/links/record_receiver.hpp"
 #include "actors/links/record_sender.hpp"
+#include "actors/links/retained_receiver.hpp"
+#include "actors/links/retained_sender.hpp"
 #include "config/units.hpp"
 #include "runtime/catching_up.hpp"
+#include "runtime/log.hpp"
 
 namespace braid::links {
 namespace {
@@ -44,6 +49,7 @@ Connection::behavior_type Connection::make_behavior() {
         if (is_open() && live_) live_->deliver(message);
       },
       [this](const MessagesStored& message) {
+        if (retained_receiver_ && retained_receiver_->note_stored(message)) return;
         if (live_) live_->note_stored(message);
       },
       [this](const RoutingDelayed& message) {
@@ -59,11 +65,17 @@ Connection::behavior_type Connection::make_behavior() {
 
 void Connection::open(Terms terms) {
   if (is_ending_) return;
+  assert(caller_.is_in() && "a connection reaches topics only with its caller's rights");
   terms_ = std::move(terms);
   topics_.emplace(caller_.deputy(), services).reach_all_leaders();
   sender_ = std::make_unique<RecordSender>(*this);
   receiver_ = std::make_unique<RecordReceiver>(*this);
   if (!terms_.live.empty()) live_ = std::make_unique<LiveExchange>(*this);
+  if (terms_.version >= 2 && terms_.carries_retained) {
+    retained_sender_ = std::make_unique<RetainedSender>(*this);
+    retained_receiver_ = std::make_unique<RetainedReceiver>(*this);
+  }
+  send_clock();
   sender_->start();
   tick();
 }
@@ -71,6 +83,8 @@ void Connection::open(Terms terms) {
 void Connection::on_exit() {
   is_ending_ = true;
   live_.reset();
+  retained_receiver_.reset();
+  retained_sender_.reset();
   receiver_.reset();
   sender_.reset();
   terms_.backlog.reset();
@@ -121,6 +135,8 @@ void Connection::take_frame(Frame& frame) {
   if (auto* it = std::get_if<Status>(&frame)) return take_status(std::move(*it));
   if (const auto* it = std::get_if<Interest>(&frame); it && live_) return live_->take(*it);
   if (const auto* it = std::get_if<Live>(&frame); it && live_) return live_->take(*it);
+  if (const auto* it = std::get_if<Clock>(&frame)) return take_clock(*it);
+  if (retained_sender_ && (retained_sender_->take(frame) || retained_receiver_->take(frame))) return;
   end(fmt::format("protocol error: a frame of type {} is not expected now", frame.index()));
 }
 
@@ -130,15 +146,24 @@ void Connection::take_status(Status status) {
     each.topic = each.topic.substr(0, kMaxReasonBytes);
     each.error = each.error.substr(0, kMaxReasonBytes);
   }
-  peer_status_ = std::move(status.topics);
+  const bool is_first = !std::exchange(peer_status_, std::move(status.topics));
   peer_status_ms_ = loop().now_ms();
+  if (is_first) report();
 }
 
 std::vector<TopicStatus> Connection::peer_status() const {
-  std::vector<TopicStatus> all = peer_status_;
+  // Before the first status the lag is unknown, and not zero.
+  std::vector<TopicStatus> all = peer_status_.value_or(std::vector{aged({}, 0)});
   for (TopicStatus& each : all)
     if (each.lag_records > 0) each.lag_ms += loop().now_ms() - peer_status_ms_;
   return all;
+}
+
+Json Connection::incoming_flows() const {
+  if (!peer_status_) return {};
+  std::map<std::string, std::string> flows = receiver_->open_flows();
+  for (const TopicStatus& each : *peer_status_) flows.try_emplace(each.topic, receiver_->waiting_target(each.topic));
+  return Json::Object(flows.begin(), flows.end());
 }
 
 std::size_t Connection::send_frame(const Frame& frame) {
@@ -178,12 +203,46 @@ void Connection::tick() {
   const std::int64_t patience_ms = kSilentIntervals * terms_.keep_alive_ms;
   if (!is_paused_ && silent_ms() > patience_ms && catching_up_ms(loop()) == 0)
     return end("nothing has arrived for " + format_duration(patience_ms));
+  send_clock();
   sender_->tick();
+  if (retained_sender_) retained_sender_->tick();
+  if (retained_receiver_) retained_receiver_->tick();
   if (live_) live_->tick();
   send_status();
   if (loop().now_ms() - sent_ms_ >= terms_.keep_alive_ms) send_frame(Ping{});
   reconsider_flow();
-  if (is_open()) report();
+  if (is_open() && peer_status_) report();
+}
+
+void Connection::send_clock() {
+  if (terms_.version < 2) return;
+  if (const auto frame = skew_.next_frame(loop().wall_clock().value, loop().now_ms(), terms_.keep_alive_ms))
+    send_frame(*frame);
+}
+
+void Connection::take_clock(const Clock& frame) {
+  constexpr std::int64_t kLoggedSkewMs = 5000;
+  skew_.take(frame, loop().now_ms());
+  send_clock();
+  const std::int64_t ahead_ms = peer_ahead_ms().value_or(0);
+  if (frame.gap_ms != 0 && std::abs(ahead_ms) >= kLoggedSkewMs && !std::exchange(has_logged_skew_, true))
+    BRAID_LOG_LIMITED(warning, "link", {{"link", terms_.name}}, "the other side's clock is {} s {} this one",
+                      std::abs(ahead_ms) / 1000, ahead_ms > 0 ? "ahead of" : "behind");
+}
+
+std::optional<std::int64_t> Connection::peer_ahead_ms() const {
+  return skew_.peer_ahead_ms(loop().wall_clock().value, loop().now_ms());
+}
+
+std::int64_t Connection::clock_shift_ms() const {
+  constexpr std::int64_t kMeasurableMs = 500;
+  const std::int64_t ahead_ms = peer_ahead_ms().value_or(0);
+  return std::abs(ahead_ms) < kMeasurableMs ? 0 : -ahead_ms;
+}
+
+std::int64_t Connection::defined_ms() const {
+  if (terms_.defined_ms <= 0 || terms_.site.empty()) return terms_.defined_ms;
+  return std::max<std::int64_t>(terms_.defined_ms + clock_shift_ms(), 1);
 }
 
 void Connection::send_status() {

@@ -1,7 +1,7 @@
 // Braid, Apache-2.0.
 //
 // One connection of a link. After the greeting both ends do the same: they send records, receive records, and exchange
-// live messages. The two subclasses differ in the greeting, and in whom they report to.
+// live and retained messages. The two subclasses differ in the greeting, and in whom they report to.
 #pragma once
 
 #include <memory>
@@ -12,6 +12,7 @@
 #include "actors/access/kafka_access.hpp"
 #include "actors/access/services.hpp"
 #include "actors/links/backlog.hpp"
+#include "codecs/link/clock_skew.hpp"
 #include "codecs/link/frames.hpp"
 #include "runtime/connection_actor.hpp"
 
@@ -20,6 +21,8 @@ namespace braid::links {
 class LiveExchange;
 class RecordReceiver;
 class RecordSender;
+class RetainedReceiver;
+class RetainedSender;
 
 using LinkActor =
     Interface<Takes<Deliver>, Takes<MessagesStored>, Takes<RoutingDelayed>, Takes<Wake>, Takes<DrainSession>>;
@@ -37,6 +40,9 @@ struct Terms {
   std::vector<std::string> live;
   std::int64_t keep_alive_ms = 0, bytes_per_second = 0;
   bool latest_first = false;
+  std::int32_t version = kProtocolVersion;
+  std::int64_t defined_ms = 0;  ///< It is of the edge's clock.
+  bool starts_at_latest = false, carries_retained = false;
 };
 
 struct Traffic {
@@ -63,6 +69,14 @@ class Connection : public ConnectionActor<LinkActor::base> {
   Traffic& traffic() { return *traffic_; }
   PublishingActor source() { return this; }
   RecordSender& record_sender() { return *sender_; }
+  /// It is null if retained messages do not cross.
+  RetainedSender* retained_sender() { return retained_sender_.get(); }
+  /// Returns nothing while the skew is unknown.
+  std::optional<std::int64_t> peer_ahead_ms() const;
+  /// What turns a time of the other side into one of this side. It is 0 if the clocks agree as far as can be measured.
+  std::int64_t clock_shift_ms() const;
+  /// When the link was defined, by this side's clock. It is 0 if that is unknown.
+  std::int64_t defined_ms() const;
   bool may_create_topics() const { return terms_.accepted || services.settings.kafka_protocol.auto_create_topics; }
   std::size_t max_frame_bytes() const;
   std::size_t unsent_bytes() { return stream().unsent_bytes(); }
@@ -81,7 +95,7 @@ class Connection : public ConnectionActor<LinkActor::base> {
   virtual void begin() = 0;
   /// Takes the first frame. No other is taken until `open`.
   virtual void greet(const Frame& frame) = 0;
-  /// It is called regularly after `open`.
+  /// It is called regularly once the other side's first status has come.
   virtual void report() = 0;
   /// It is called once, unless the node ends the actor.
   virtual void ended(const std::string& reason) = 0;
@@ -92,6 +106,9 @@ class Connection : public ConnectionActor<LinkActor::base> {
   std::int64_t silent_ms() const { return loop().now_ms() - heard_ms_; }
   /// What the other side has last said about the topics that it sends.
   std::vector<TopicStatus> peer_status() const;
+  /// Maps each topic that the other side sends to its target, or to an empty text while it has no open stream. It is
+  /// null until the other side has named its topics.
+  Json incoming_flows() const;
 
   Caller caller_;
 
@@ -103,6 +120,8 @@ class Connection : public ConnectionActor<LinkActor::base> {
   bool must_pause();
   void tick();
   void send_status();
+  void send_clock();
+  void take_clock(const Clock& frame);
   void finish(const std::string& reason);
 
   const std::shared_ptr<Traffic> traffic_;
@@ -111,12 +130,15 @@ class Connection : public ConnectionActor<LinkActor::base> {
   std::unique_ptr<RecordSender> sender_;
   std::unique_ptr<RecordReceiver> receiver_;
   std::unique_ptr<LiveExchange> live_;
-  std::vector<TopicStatus> peer_status_;
+  std::unique_ptr<RetainedSender> retained_sender_;
+  std::unique_ptr<RetainedReceiver> retained_receiver_;
+  ClockSkew skew_;
+  std::optional<std::vector<TopicStatus>> peer_status_;
   std::optional<std::vector<TopicStatus>> sent_status_;
   Timer timer_;
   std::int64_t heard_ms_ = 0, sent_ms_ = 0, peer_status_ms_ = 0, next_status_ms_ = 0;
   std::size_t routing_delays_ = 0;
-  bool is_greeted_ = false, is_paused_ = false, is_ending_ = false;
+  bool is_greeted_ = false, is_paused_ = false, is_ending_ = false, has_logged_skew_ = false;
 };
 
 }  // namespace braid::links

@@ -16,7 +16,8 @@
 namespace braid::links {
 namespace {
 
-constexpr std::int64_t kConnectStepMs = 15'000;
+using Opened = Result<std::unique_ptr<Stream>, std::string>;
+
 constexpr std::size_t kMaxResponseHeadBytes = 16 << 10, kMaxQuotedBytes = 200;
 
 /// Sends one HTTP request, and hands the connection on after the head of the answer. The timer of its deadline owns it.
@@ -29,7 +30,7 @@ class HeadExchange final : public StreamHandler, public std::enable_shared_from_
                     Network::Connected done) {
     const auto self = std::make_shared<HeadExchange>(loop, std::move(stream), std::move(check), std::move(done));
     self->deadline_ =
-        loop.after(kConnectStepMs, [self] { self->finish(Unexpected{std::string("no answer in time")}); });
+        loop.after(federation::Dialer::kStepMs, [self] { self->finish(Unexpected{std::string("no answer in time")}); });
     self->stream_->start(*self);
     self->stream_->write(Bytes::copy(request));
   }
@@ -85,6 +86,43 @@ Result<tls::PemFile, std::string> read_system_authorities() {
   return Unexpected{std::string("this system has no CA certificates; give the link the CA of the other broker")};
 }
 
+void open_tunnel(Loop& loop, std::unique_ptr<Stream> tcp, const Url& url, const std::string& login,
+                 const Network::Connected& connected) {
+  const auto check = [has_login = !login.empty()](std::string_view head) -> std::string {
+    const std::string_view status = status_of_head(head);
+    if (status.starts_with('2')) return {};
+    const char* const advice = has_login ? "; check proxy_user and proxy_password" : "; give the link a proxy_user";
+    return fmt::format("the proxy answers {}{}", status, status.starts_with("407") ? advice : "");
+  };
+  const std::string field = login.empty() ? "" : "Proxy-Authorization: Basic " + security::to_base64(login) + "\r\n";
+  HeadExchange::begin(loop, std::move(tcp),
+                      fmt::format("CONNECT {0} HTTP/1.1\r\nHost: {0}\r\n{1}\r\n", url.address.text(), field), check,
+                      connected);
+}
+
+void upgrade(LoopServices& services, std::unique_ptr<Stream> stream, const Url& url,
+             const Network::Connected& connected) {
+  const std::string key = security::to_base64(fmt::format("{:016x}", services.loop.random()));
+  const std::string request = fmt::format(
+      "GET {}{} HTTP/1.1\r\nHost: {}\r\nUpgrade: websocket\r\nConnection: Upgrade\r\nSec-WebSocket-Version: 13\r\n"
+      "Sec-WebSocket-Key: {}\r\nSec-WebSocket-Protocol: {}\r\n\r\n",
+      url.path, websocket::kLinkPath, url.authority, key, websocket::kLinkSubprotocol);
+  const auto check = [accept = websocket::accept_key(key)](std::string_view head) -> std::string {
+    if (!status_of_head(head).starts_with("101"))
+      return fmt::format(
+          "the server answers {} instead of opening a WebSocket; a reverse proxy must pass on the headers Upgrade and "
+          "Connection, and the address must lead to a Braid's HTTP port",
+          status_of_head(head));
+    return head.find(accept) == std::string_view::npos ? "the server's WebSocket handshake is invalid" : "";
+  };
+  HeadExchange::begin(services.loop, std::move(stream), request, check, [&services, connected](Opened upgraded) {
+    if (!upgraded) return connected(std::move(upgraded));
+    auto socket = open_client_websocket(services.loop, std::move(*upgraded));
+    socket->limit_backlog(services.budget, services.settings.limits.send_timeout_ms);
+    connected(std::move(socket));
+  });
+}
+
 }  // namespace
 
 Result<TlsContext, std::string> make_tls_context(const Definition& link) {
@@ -98,60 +136,20 @@ Result<TlsContext, std::string> make_tls_context(const Definition& link) {
   return tls::Context::make(credentials);
 }
 
-Connector::Connector(LoopServices& services)
-    : services_(services),
-      acceptor_(
-          services.loop, [this] { return greeting_context_; }, services.budget, services.metrics, kConnectStepMs) {}
-
-void Connector::connect(const Url& url, const std::optional<HostPort>& proxy, TlsContext context,
-                        Network::Connected connected) {
-  using Opened = Result<std::unique_ptr<Stream>, std::string>;
-  const auto reached = [this, url, context = std::move(context), connected = std::move(connected)](Opened stream) {
-    stream ? encrypt(std::move(*stream), url, context, connected) : connected(std::move(stream));
+void connect_link(federation::Dialer& dialer, const Definition& link, const Url& url, const TlsContext& context,
+                  const Network::Connected& connected) {
+  const auto encrypted = [&dialer, url, connected](Opened stream) {
+    stream ? upgrade(dialer.services(), std::move(*stream), url, connected) : connected(std::move(stream));
   };
-  const HostPort& first = proxy ? *proxy : url.address;
-  services_.loop.network().connect(first.host, first.port, kConnectStepMs, [this, url, proxy, reached](Opened tcp) {
-    if (tcp) (*tcp)->limit_backlog(services_.budget, services_.settings.limits.send_timeout_ms);
-    if (!tcp || !proxy) return reached(std::move(tcp));
-    const auto check = [](std::string_view head) {
-      return status_of_head(head).starts_with('2') ? "" : fmt::format("the proxy answers {}", status_of_head(head));
-    };
-    HeadExchange::begin(services_.loop, std::move(*tcp),
-                        fmt::format("CONNECT {0} HTTP/1.1\r\nHost: {0}\r\n\r\n", url.address.text()), check, reached);
+  const auto reached = [&dialer, url, context, encrypted](Opened stream) {
+    if (!stream) return encrypted(std::move(stream));
+    dialer.encrypt(std::move(*stream), url.address.host, url.is_encrypted ? context : nullptr, encrypted);
+  };
+  if (!link.proxy) return dialer.connect(url.address, reached);
+  const std::string login = link.proxy_user.empty() ? "" : link.proxy_user + ':' + link.proxy_password;
+  dialer.connect(*link.proxy, [&dialer, url, login, reached](Opened tcp) {
+    tcp ? open_tunnel(dialer.services().loop, std::move(*tcp), url, login, reached) : reached(std::move(tcp));
   });
-}
-
-void Connector::encrypt(std::unique_ptr<Stream> tcp, const Url& url, const TlsContext& context,
-                        const Network::Connected& connected) {
-  if (!url.is_encrypted) return upgrade(std::move(tcp), url, connected);
-  greeting_context_ = context;
-  acceptor_.greet(std::move(tcp), {.host = url.address.host}, "no TLS handshake",
-                  [this, url, connected](Result<std::unique_ptr<Stream>, std::string> stream) {
-                    stream ? upgrade(std::move(*stream), url, connected) : connected(std::move(stream));
-                  });
-  greeting_context_.reset();
-}
-
-void Connector::upgrade(std::unique_ptr<Stream> stream, const Url& url, const Network::Connected& connected) {
-  Loop& loop = services_.loop;
-  const std::string key = security::to_base64(fmt::format("{:016x}", loop.random()));
-  const std::string request = fmt::format(
-      "GET {}{} HTTP/1.1\r\nHost: {}\r\nUpgrade: websocket\r\nConnection: Upgrade\r\nSec-WebSocket-Version: 13\r\n"
-      "Sec-WebSocket-Key: {}\r\nSec-WebSocket-Protocol: {}\r\n\r\n",
-      url.path, websocket::kLinkPath, url.authority, key, websocket::kLinkSubprotocol);
-  const auto check = [accept = websocket::accept_key(key)](std::string_view head) -> std::string {
-    if (!status_of_head(head).starts_with("101"))
-      return fmt::format("the server answers {} instead of opening a WebSocket; it must be a Braid that supports links",
-                         status_of_head(head));
-    return head.find(accept) == std::string_view::npos ? "the server's WebSocket handshake is invalid" : "";
-  };
-  HeadExchange::begin(loop, std::move(stream), request, check,
-                      [this, connected](Result<std::unique_ptr<Stream>, std::string> upgraded) {
-                        if (!upgraded) return connected(std::move(upgraded));
-                        auto socket = open_client_websocket(services_.loop, std::move(*upgraded));
-                        socket->limit_backlog(services_.budget, services_.settings.limits.send_timeout_ms);
-                        connected(std::move(socket));
-                      });
 }
 
 }  // namespace braid::links

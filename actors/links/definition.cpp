@@ -17,10 +17,11 @@
 namespace braid::links {
 namespace {
 
-constexpr std::array<std::string_view, 21> kFields{
-    "name",        "to",   "proxy",      "site",    "user",         "password",       "ca",
-    "certificate", "key",  "push",       "pull",    "prefix",       "rename",         "priority",
-    "live",        "rate", "keep_alive", "max_lag", "latest_first", "free_forwarded", "paused"};
+constexpr std::array<std::string_view, 25> kFields{
+    "name",        "to",       "proxy",      "site",          "user",         "password",       "ca",
+    "certificate", "key",      "push",       "pull",          "prefix",       "rename",         "priority",
+    "live",        "rate",     "keep_alive", "max_lag",       "latest_first", "free_forwarded", "paused",
+    "start",       "retained", "proxy_user", "proxy_password"};
 constexpr std::size_t kMaxCredentialBytes = 8192;
 constexpr std::int64_t kMaxBytesPerSecond = std::int64_t{1} << 40, kMaxPriority = 1000;
 /// Both lists of names then fit into the Hello frame.
@@ -98,9 +99,17 @@ class DefinitionReader {
     expect(!link_.to.empty(), "to", "the address of the other broker is required");
     if (const std::string proxy = text("proxy"); !proxy.empty()) {
       const auto url = parse_url(proxy);
-      expect(url && !url->is_encrypted && url->path.empty(), "proxy", "expected http://HOST:PORT, without a user");
+      expect(url && !url->is_encrypted && url->path.empty(), "proxy",
+             "expected http://HOST:PORT; a login belongs in proxy_user and proxy_password");
       if (url) link_.proxy = url->address;
     }
+    link_.proxy_user = text("proxy_user");
+    link_.proxy_password = text("proxy_password");
+    expect(link_.proxy_user.empty() || link_.proxy, "proxy_user", "it requires a proxy");
+    expect(link_.proxy_user.find(':') == std::string::npos, "proxy_user", "it cannot contain ':'");
+    expect(link_.proxy_password.empty() || !link_.proxy_user.empty(), "proxy_password", "it requires proxy_user");
+    expect(link_.proxy_user.size() + link_.proxy_password.size() <= kMaxCredentialBytes, "proxy_password",
+           "it is longer than 8 KiB, together with proxy_user");
     link_.user = text("user");
     link_.password = text("password");
     expect(link_.user.size() <= kMaxCredentialBytes, "user", "it is longer than 8 KiB");
@@ -167,6 +176,13 @@ class DefinitionReader {
     link_.latest_first = value_of<bool>("latest_first", "true or false");
     link_.free_forwarded = value_of<bool>("free_forwarded", "true or false");
     link_.is_paused = value_of<bool>("paused", "true or false");
+    link_.carries_retained =
+        value_of<bool>("retained", "true or false") || !given_.find("retained") || *given_.find("retained") == Json();
+    link_.starts_at_latest = text("start") == "latest";
+    expect(link_.starts_at_latest || text("start").empty() || text("start") == "earliest", "start",
+           "expected earliest or latest");
+    expect(!link_.starts_at_latest || !link_.free_forwarded, "start",
+           "with latest, free_forwarded would delete the older records, which are never sent");
   }
 
   const Json& given_;

@@ -30,12 +30,16 @@ struct Definition {
   std::string name;
   std::vector<Url> to;  ///< They are tried in turn.
   std::optional<HostPort> proxy;
+  std::string proxy_user, proxy_password;
   std::string site, user, password;
   std::string ca, certificate, key;  ///< These are PEM texts.
   std::vector<Flow> push, pull;
   std::vector<std::string> live;
   std::int64_t bytes_per_second = 0, keep_alive_ms = 15'000, max_lag_ms = 300'000;
   bool latest_first = false, free_forwarded = false, is_paused = false;
+  bool starts_at_latest = false, carries_retained = true;
+  /// It is no field. What the sources had before this time is history. A link of version 0.1.0 has 0.
+  std::int64_t defined_ms = 0;
 };
 
 struct InvalidField {

@@ -12,17 +12,17 @@
 namespace braid::links {
 namespace {
 
-constexpr std::int64_t kLinkTickMs = 250, kStoreProgressEveryMs = 2000, kLossAlertMs = 3'600'000;
+constexpr std::int64_t kStoreProgressEveryMs = 2000, kLossAlertMs = 3'600'000;
 
 std::shared_ptr<ext::Metric> link_metric(Extension& extension, const std::string& link, const char* name,
                                          const char* about, bool is_counter) {
-  return extension.find_or_add({name, about, is_counter, {{"link", link}}});
+  return extension.find_or_add({std::string("links_") + name, about, is_counter, {{"link", link}}});
 }
 
 }  // namespace
 
-EdgeLink::EdgeLink(const Surroundings& surroundings, const std::string& name)
-    : in_(surroundings),
+EdgeLink::EdgeLink(const federation::JobHost& host, const std::string& name)
+    : in_(host),
       push_metrics_(in_.instance.extension, "", {{"link", name}}, "push"),
       pull_metrics_(in_.instance.extension, "", {{"link", name}}, "pull"),
       connected_(link_metric(in_.instance.extension, name, "connected", "1 if the link is connected", false)),
@@ -30,14 +30,15 @@ EdgeLink::EdgeLink(const Surroundings& surroundings, const std::string& name)
       received_bytes_(
           link_metric(in_.instance.extension, name, "received_bytes", "Bytes of the frames that were received", true)),
       live_dropped_(link_metric(in_.instance.extension, name, "live_dropped",
-                                "Live MQTT messages that this side dropped because of a limit", true)) {
+                                "Live MQTT messages that this side dropped because of a limit", true)),
+      skew_(in_.instance.extension, "links_clock_skew_seconds", {{"link", name}}) {
   const auto stored = in_.shard.state().find(progress_key(name));
   if (stored == in_.shard.state().end()) return;
   stored_progress_ = stored->second;
   const Json progress = parse_json(stored_progress_).value_or({});
   backlog_->restore(progress);
-  missing_records_ = integer_in(progress, "missing_records");
-  missing_since_ms_ = integer_in(progress, "missing_since");
+  missing_records_ = integer_of(progress, "missing_records");
+  missing_since_ms_ = integer_of(progress, "missing_since");
 }
 
 EdgeLink::~EdgeLink() {
@@ -51,30 +52,37 @@ auto EdgeLink::for_this_definition(Callback callback) {
   });
 }
 
-void EdgeLink::set_definition(Definition definition) {
+void EdgeLink::stop() {
   disconnect();
+  lifetime_.reset();
+}
+
+void EdgeLink::start(const Json& definition) {
+  auto link = read_definition(federation::with_member(definition, kDefinedField, {}));
+  mistake_ = link ? "" : "the stored definition is invalid: " + link.error().field + ": " + link.error().reason;
+  if (!link) return;
   lifetime_ = std::make_shared<char>();
-  link_ = std::move(definition);
+  link_ = std::move(*link);
+  link_.defined_ms = integer_of(definition, kDefinedField);
   // The old connection may still act on the old backlog until it has ended.
-  backlog_ = backlog_->continued(link_.push);
+  backlog_ = backlog_->continued(link_.push, link_.starts_at_latest);
   std::erase_if(
       pull_, [&](const TopicStatus& each) { return std::ranges::count(link_.pull, each.topic, &Flow::source) == 0; });
   tls_.reset();
-  backoff_.reset();
-  error_.clear();
   is_connecting_ = false;
-  connect_at_ms_ = store_at_ms_ = down_since_ms_ = in_.instance.loop().now_ms();
-  tick();
+  store_at_ms_ = in_.instance.loop().now_ms();
+  redial_ = federation::Redial(link_.to.size(), store_at_ms_);
+  EdgeLink::tick();
 }
 
-void EdgeLink::tick() {
-  timer_ = in_.instance.after(kLinkTickMs, [this] { tick(); });
+std::vector<std::string> EdgeLink::tick() {
+  if (!mistake_.empty()) return {"does not run, since " + mistake_};
   if (session_state_) follow_session();
   const std::int64_t now_ms = in_.instance.loop().now_ms();
-  if (!link_.is_paused && !session_state_ && !is_connecting_ && now_ms >= connect_at_ms_) connect();
-  backlog_->measure(in_.instance, in_.topics);
-  report();
+  if (!link_.is_paused && !session_state_ && !is_connecting_ && redial_.wait_ms(now_ms) == 0) connect();
+  backlog_->measure(in_.instance, in_.access);
   if (now_ms >= store_at_ms_) store_progress();
+  return report();
 }
 
 // -- connecting -------------------------------------------------------------------------------------------------------
@@ -98,23 +106,18 @@ void EdgeLink::connect() {
     session_ = spawn_edge_session(in_.instance.services, in_.instance.caller().deputy(), std::move(*stream),
                                   {link_, backlog_, traffic_, session_state_});
   };
-  in_.connector.connect(link_.to[next_url_ % link_.to.size()], link_.proxy, *tls_, for_this_definition(connected));
+  connect_link(in_.dialer, link_, address(), *tls_, for_this_definition(connected));
 }
 
 void EdgeLink::follow_session() {
   const SessionState& state = *session_state_;
   if (state.was_welcomed) {
     if (!std::exchange(has_logged_connection_, true))
-      log::info("link", {{"link", link_.name}}, "connected to {} as the site {}",
-                link_.to[next_url_ % link_.to.size()].authority, state.site);
+      log::info("link", {{"link", link_.name}}, "connected to {} as the site {}", address().authority, state.site);
     site_ = state.site;
     last_contact_ms_ = std::max(last_contact_ms_, state.last_contact_ms);
-    if (!state.pull.empty()) pull_ = state.pull;
-    error_.clear();
-    // A connection that ends at once, again and again, is not reopened at once.
-    const std::int64_t now_ms = in_.instance.loop().now_ms();
-    if (now_ms - connect_at_ms_ > 1000) backoff_.reset();
-    down_since_ms_ = now_ms;
+    if (state.flows != Json()) pull_ = state.pull;
+    redial_.note_contact(in_.instance.loop().now_ms());
   }
   if (!state.has_ended) return;
   const std::string reason = state.end_reason.empty() ? "the connection has failed" : state.end_reason;
@@ -124,13 +127,11 @@ void EdgeLink::follow_session() {
 
 void EdgeLink::fail(const std::string& reason) {
   is_connecting_ = false;
-  if (std::exchange(error_, reason) != reason)
-    BRAID_LOG_LIMITED(warning, "link",
-                      {{"link", link_.name}, {"peer", link_.to[next_url_ % link_.to.size()].authority}},
-                      "not connected: {}", reason);
-  ++next_url_;
   Loop& loop = in_.instance.loop();
-  connect_at_ms_ = loop.now_ms() + backoff_.failed(loop.now_ms(), loop.random());
+  if (redial_.note_failure(reason, loop.now_ms(), loop.random()))
+    BRAID_LOG_LIMITED(warning, "link", {{"link", link_.name}, {"peer", address().authority}}, "not connected: {}",
+                      reason);
+  redial_.addresses().turn();
 }
 
 void EdgeLink::disconnect() {
@@ -152,7 +153,18 @@ std::vector<TopicStatus> EdgeLink::pull_status() const {
   return all;
 }
 
-void EdgeLink::report() {
+std::optional<std::int64_t> EdgeLink::clock_skew_ms() const {
+  return is_connected() ? session_state_->clock_skew_ms : std::nullopt;
+}
+
+Json EdgeLink::incoming_flows() const {
+  Json::Object flows;
+  for (const Flow& flow : link_.pull)
+    flows.emplace_back(flow.source, is_connected() ? session_state_->flows.text(flow.source) : "");
+  return flows;
+}
+
+std::vector<std::string> EdgeLink::report() {
   const TopicStatus push = total_of(backlog_->status(in_.instance.loop().wall_clock())), pull = total_of(pull_status());
   if (const std::int64_t missing = push.lost + push.rejected + pull.lost + pull.rejected; missing > missing_records_) {
     missing_records_ = missing;
@@ -166,10 +178,8 @@ void EdgeLink::report() {
   *sent_bytes_ = traffic_->sent_bytes;
   *received_bytes_ = traffic_->received_bytes;
   *live_dropped_ = traffic_->live_dropped;
-  std::vector<ext::Lease> problems;
-  for (const std::string& each : find_problems(push, pull))
-    problems.push_back(in_.instance.extension.add_problem(fmt::format("the link {} {}", link_.name, each)));
-  problems_ = std::move(problems);
+  skew_.show(clock_skew_ms());
+  return find_problems(push, pull);
 }
 
 std::vector<std::string> EdgeLink::find_problems(const TopicStatus& push, const TopicStatus& pull) const {
@@ -178,9 +188,8 @@ std::vector<std::string> EdgeLink::find_problems(const TopicStatus& push, const 
     problems.push_back(fmt::format("has missed records: {} were deleted before they were sent, and {} were rejected",
                                    push.lost + pull.lost, push.rejected + pull.rejected));
   if (link_.is_paused) return problems;
-  const std::int64_t down_ms = in_.instance.loop().now_ms() - down_since_ms_;
-  if (!is_connected() && down_ms > link_.max_lag_ms)
-    problems.push_back(fmt::format("has not been connected for {} s: {}", down_ms / 1000, error_));
+  if (std::string outage = redial_.outage(in_.instance.loop().now_ms(), link_.max_lag_ms); !outage.empty())
+    problems.push_back(std::move(outage));
   for (const auto& [status, direction] : {std::pair(&push, "push"), std::pair(&pull, "pull")}) {
     if (status->lag_ms > link_.max_lag_ms && status->lag_records >= 0)
       problems.push_back(fmt::format("has {} records ({} bytes) to {}, and the oldest is {} s old", status->lag_records,
@@ -190,7 +199,7 @@ std::vector<std::string> EdgeLink::find_problems(const TopicStatus& push, const 
   return problems;
 }
 
-Json::Object EdgeLink::describe() const {
+federation::JobStatus EdgeLink::status() const {
   const std::vector<TopicStatus> push = backlog_->status(in_.instance.loop().wall_clock()), pull = pull_status();
   Json::Array topics;
   const auto add_topic = [&](const char* direction, const TopicStatus& status, const std::string& remote) {
@@ -200,20 +209,20 @@ Json::Object EdgeLink::describe() const {
   };
   for (std::size_t i = 0; i < push.size(); ++i) add_topic("push", push[i], link_.push[i].target);
   for (std::size_t i = 0; i < pull.size(); ++i) add_topic("pull", pull[i], link_.pull[i].source);
-  const auto or_null = [](const std::string& text) { return text.empty() ? Json() : Json(text); };
-  return {{"name", link_.name},
-          {"state", link_.is_paused  ? "paused"
-                    : is_connected() ? "connected"
-                                     : "connecting"},
-          {"error", is_connected() ? Json() : or_null(error_)},
-          {"site", or_null(is_connected() ? session_state_->site : site_)},
-          {"last_contact", last_contact_ms_ == 0 ? Json() : Json(last_contact_ms_)},
-          {"sent_bytes", traffic_->sent_bytes},
-          {"received_bytes", traffic_->received_bytes},
-          {"live_dropped", traffic_->live_dropped},
-          {"push", lag_json(total_of(push))},
-          {"pull", lag_json(total_of(pull))},
-          {"topics", std::move(topics)}};
+  const std::optional<std::int64_t> skew_ms = clock_skew_ms();
+  return {link_.is_paused  ? "paused"
+          : is_connected() ? "connected"
+                           : "connecting",
+          is_connected() || !mistake_.empty() ? mistake_ : redial_.error(),
+          last_contact_ms_,
+          {{"site", federation::text_or_null(is_connected() ? session_state_->site : site_)},
+           {"clock_skew_ms", skew_ms ? Json(*skew_ms) : Json()},
+           {"sent_bytes", traffic_->sent_bytes},
+           {"received_bytes", traffic_->received_bytes},
+           {"live_dropped", traffic_->live_dropped},
+           {"push", lag_json(total_of(push))},
+           {"pull", lag_json(total_of(pull))},
+           {"topics", std::move(topics)}}};
 }
 
 // -- progress ---------------------------------------------------------------------------------------------------------
@@ -241,7 +250,7 @@ void EdgeLink::store_progress() {
 void EdgeLink::free_forwarded(const Backlog& stored) {
   if (!link_.free_forwarded) return;
   for (const auto& [source, progress] : stored.topics()) {
-    const kafka::OpenTopic topic = in_.topics.open_topic(Verb::remove, source);
+    const kafka::OpenTopic topic = in_.access.open_topic(Verb::remove, source);
     if (!topic || topic->id != progress.id || topic->internal || !topic->settings.deletes_old()) continue;
     for (std::int32_t i = 0; i < std::ssize(progress.partitions); ++i) {
       const PartitionProgress& it = progress.partitions[static_cast<std::size_t>(i)];

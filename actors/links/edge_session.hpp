@@ -17,6 +17,8 @@ struct SessionState {
   std::string site, end_reason;
   std::int64_t last_contact_ms = 0;
   std::vector<TopicStatus> pull;
+  std::optional<std::int64_t> clock_skew_ms;
+  Json flows;  ///< As Connection::incoming_flows returns them.
 };
 
 struct EdgeSessionParts {

@@ -5,11 +5,6 @@
 
 namespace braid::links {
 
-std::int64_t integer_in(const Json& object, std::string_view name) {
-  const Json* const value = object.find(name);
-  return value && value->get<std::int64_t>() ? *value->get<std::int64_t>() : 0;
-}
-
 TopicStatus total_of(const std::vector<TopicStatus>& topics) {
   TopicStatus total;
   for (const TopicStatus& each : topics) {
@@ -27,7 +22,7 @@ TopicStatus total_of(const std::vector<TopicStatus>& topics) {
 }
 
 TopicStatus aged(TopicStatus status, std::int64_t by_ms) {
-  status.lag_ms = status.lag_records > 0 ? status.lag_ms + std::max<std::int64_t>(by_ms, 0) : -1;
+  status.lag_ms = status.lag_records > 0 || status.lag_ms > 0 ? status.lag_ms + std::max<std::int64_t>(by_ms, 0) : -1;
   status.lag_records = status.lag_bytes = -1;
   return status;
 }
@@ -46,19 +41,24 @@ Json::Object lag_json(const TopicStatus& status) {
 }
 
 TopicStatus lag_from_json(const Json& object) {
-  return {.lag_records = integer_in(object, "lag_records"),
-          .lag_bytes = integer_in(object, "lag_bytes"),
-          .lag_ms = 1000 * integer_in(object, "lag_seconds"),
-          .lost = integer_in(object, "lost"),
-          .rejected = integer_in(object, "rejected"),
-          .resets = integer_in(object, "resets"),
+  return {.lag_records = integer_of(object, "lag_records", -1),
+          .lag_bytes = integer_of(object, "lag_bytes", -1),
+          .lag_ms = std::max<std::int64_t>(1000 * integer_of(object, "lag_seconds", -1), -1),
+          .lost = integer_of(object, "lost"),
+          .rejected = integer_of(object, "rejected"),
+          .resets = integer_of(object, "resets"),
           .error = object.text("error")};
+}
+
+void SkewMetric::show(std::optional<std::int64_t> skew_ms) {
+  if (skew_ms.has_value() != (value_ != nullptr)) value_ = skew_ms ? service_.find_or_add(figure_) : nullptr;
+  if (skew_ms) *value_ = *skew_ms / 1000;
 }
 
 LagMetrics::LagMetrics(Extension& extension, std::string_view prefix, ext::Broker::Labels labels,
                        std::string_view direction) {
   labels.emplace_back("direction", direction);
-  add_ = [&extension, start = std::string(prefix), labels = std::move(labels)](std::size_t index) {
+  add_ = [&extension, start = "links_" + std::string(prefix), labels = std::move(labels)](std::size_t index) {
     static constexpr std::tuple<const char*, const char*, bool> kLagMetrics[] = {
         {"lag_records", "Records that the receiver has not committed yet", false},
         {"lag_bytes", "The estimated size of those records in the sender's log", false},

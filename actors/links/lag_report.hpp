@@ -7,14 +7,14 @@
 #include <memory>
 #include <vector>
 
+#include "actors/federation/json_fields.hpp"
 #include "actors/hooks/extension.hpp"
 #include "codecs/link/frames.hpp"
 #include "config/json.hpp"
 
 namespace braid::links {
 
-/// Returns 0 unless the object has a whole number of that name.
-std::int64_t integer_in(const Json& object, std::string_view name);
+using federation::integer_of;
 
 /// Adds up the topics. The result has the longest lag in time, and the first error.
 TopicStatus total_of(const std::vector<TopicStatus>& topics);
@@ -24,6 +24,20 @@ TopicStatus aged(TopicStatus status, std::int64_t by_ms);
 
 Json::Object lag_json(const TopicStatus& status);
 TopicStatus lag_from_json(const Json& object);
+
+/// A gauge that is absent while its value is unknown.
+class SkewMetric {
+ public:
+  SkewMetric(Extension& service, const char* name, ext::Broker::Labels labels)
+      : service_(service),
+        figure_{name, "How far the other side's clock is ahead of this one", false, std::move(labels)} {}
+  void show(std::optional<std::int64_t> skew_ms);
+
+ private:
+  Extension& service_;
+  const Extension::LabelledFigure figure_;
+  std::shared_ptr<ext::Metric> value_;
+};
 
 /// The metrics are shown for as long as this object exists.
 class LagMetrics {

@@ -7,15 +7,16 @@
 
 #include "actors/access/extension_calls.hpp"
 #include "actors/access/hooked_forms.hpp"
+#include "actors/federation/requests.hpp"
 #include "actors/links/batches.hpp"
 #include "actors/links/record_sender.hpp"
-#include "actors/links/state_client.hpp"
 #include "actors/links/subscribed_filters.hpp"
 #include "actors/routing/broker_names.hpp"
 #include "actors/routing/mapping.hpp"
 #include "codecs/link/filters.hpp"
 #include "model/crc32c.hpp"
 #include "model/murmur2.hpp"
+#include "model/reserved_topics.hpp"
 
 namespace braid::links {
 namespace {
@@ -111,20 +112,21 @@ void LiveExchange::tick() {
 
 void LiveExchange::ask_for_subscribers() {
   Services& services = connection_.services;
-  const auto responder = find_extension(services)->find_responder(0, std::nullopt);
+  const auto responder = federation::find_service(services)->find_responder(0, std::nullopt);
   if (!responder) return;
   is_asking_ = true;
   const FilterQuery query{connection_.terms().live, std::string(access_.tenant()), connection_.terms().peer_cluster_id};
   const std::string path = kFiltersPath + to_json(query.to_json());
   const std::function<void(const ext::Response&)> take_own = connection_.guard([this, path](const ext::Response& own) {
-    ask_extension_on_other_nodes(connection_, connection_.services, {kExtensionName, kInternalMethod, path},
+    ask_extension_on_other_nodes(connection_, connection_.services,
+                                 {std::string(kFederationService), federation::kInternalMethod, path},
                                  [this, own](std::vector<ext::Response> answers) {
                                    answers.push_back(own);
                                    announce(answers);
                                  });
   });
   responder->loop->post([answer = responder->answer, path, &home = connection_.loop(), take_own] {
-    answer({kInternalMethod, path, {}, {}, {}},
+    answer({federation::kInternalMethod, path, {}, {}, {}},
            [&home, take_own](const ext::Response& own) { home.post([take_own, own] { take_own(own); }); });
   });
 }

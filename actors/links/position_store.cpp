@@ -4,7 +4,7 @@
 #include <algorithm>
 
 #include "actors/extensions/shard.hpp"
-#include "actors/links/state_client.hpp"
+#include "actors/federation/requests.hpp"
 #include "model/byte_io.hpp"
 
 namespace braid::links {
@@ -68,18 +68,19 @@ std::string join_stored(std::int64_t serial, const std::string& value) {
 
 void store(LogServices& services, const std::string& scope, const std::vector<StoreEntry>& entries,
            std::function<void(std::vector<StoreResult>)> done) {
-  ask_state(services, selector_of(scope), kStorePath, encode_request(scope, entries),
-            [count = entries.size(), done = std::move(done)](const ext::Response& response) {
-              std::vector<StoreResult> results(count);
-              ByteReader in(Bytes::literal(response.body));
-              for (StoreResult& each : results) {
-                if (response.status == 200)
-                  each = {std::string(in.take_sized()), in.zigzag64(), std::string(in.take_sized())};
-                if (response.status != 200) each.error = response.body.substr(0, response.body.find('\n'));
-                if (each.error.empty() && (response.status != 200 || in.failed())) each.error = "the store has failed";
-              }
-              done(std::move(results));
-            });
+  federation::ask_shard(services, federation::selector_of(scope), kStorePath, encode_request(scope, entries),
+                        [count = entries.size(), done = std::move(done)](const ext::Response& response) {
+                          std::vector<StoreResult> results(count);
+                          ByteReader in(Bytes::literal(response.body));
+                          for (StoreResult& each : results) {
+                            if (response.status == 200)
+                              each = {std::string(in.take_sized()), in.zigzag64(), std::string(in.take_sized())};
+                            if (response.status != 200) each.error = response.body.substr(0, response.body.find('\n'));
+                            if (each.error.empty() && (response.status != 200 || in.failed()))
+                              each.error = "the store has failed";
+                          }
+                          done(std::move(results));
+                        });
 }
 
 void PositionStore::take_request(const std::string& body, Respond respond) {

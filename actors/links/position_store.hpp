@@ -1,6 +1,6 @@
 // Braid, Apache-2.0.
 //
-// Commits records together with the position that they lead to, in one transaction of an extension's shard.
+// Commits records together with the position that they lead to, in one transaction of their scope's shard.
 //
 // Each stored position has a serial number, and a write names the number that it expects. So a connection that has been
 // replaced, or a request that arrives late, stores nothing. Requests that wait meanwhile share the next transaction.

@@ -4,10 +4,12 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <cassert>
 
 #include "actors/access/topic_creation.hpp"
 #include "actors/core/inflation.hpp"
 #include "actors/hooks/hooks.hpp"
+#include "actors/links/path_claims.hpp"
 #include "actors/links/send_window.hpp"
 #include "actors/links/subscribed_filters.hpp"
 #include "actors/routing/preview_flag.hpp"
@@ -22,6 +24,8 @@ constexpr std::size_t kBytesBesideFrame = 1024, kEnoughPreparedBytes = 1 << 20, 
 /// A source that is recreated and then restored has an earlier id again.
 constexpr std::size_t kMaxIdsOfPartition = 3;
 constexpr std::int64_t kAwaitMemoryMs = 50;
+/// After this time it asks again whether another flow still brings the records that this one skips.
+constexpr std::int64_t kSkipForMs = 2000;
 
 }  // namespace
 
@@ -51,6 +55,18 @@ void RecordReceiver::take(Batch frame) {
 
 bool RecordReceiver::has_enough() const {
   return waiting_bytes_ > SendWindow::kMaxBytes || memory_.should_wait();
+}
+
+std::map<std::string, std::string> RecordReceiver::open_flows() const {
+  std::map<std::string, std::string> flows;
+  for (const auto& [number, stream] : streams_)
+    if (stream.is_open) flows.try_emplace(stream.source.source, stream.source.target);
+  return flows;
+}
+
+std::string RecordReceiver::waiting_target(const std::string& source) const {
+  const auto found = waiting_flows_.find(source);
+  return found == waiting_flows_.end() ? std::string() : found->second;
 }
 
 void RecordReceiver::count_memory() {
@@ -112,6 +128,8 @@ void RecordReceiver::prepare_open(const Open& frame, bool may_create) {
                         });
   if (!topic) return refuse_current(fmt::format("the topic '{}' does not exist at the receiver", frame.target));
   if (topic->internal) return refuse_current(fmt::format("the topic '{}' is internal", frame.target));
+  if (const std::string origin = via_token(frame.topic); !origins_of(frame, topic->id).claimed.contains(origin))
+    return claim(frame, topic->id, {origin}, [this, frame] { prepare_open(frame, false); });
 
   const std::string key = fmt::format("{} {} {}", frame.source, frame.target, frame.partition);
   if (const auto replaced = numbers_.extract(key)) streams_.erase(replaced.mapped());
@@ -132,23 +150,66 @@ void RecordReceiver::prepare_batch(const Batch& frame) {
     return refuse_current(topic.is_denied()
                               ? fmt::format("no ACL allows writing to the topic '{}'", stream->source.target)
                               : "the target topic was deleted");
-  if (frame.records.empty())
-    return frame.is_preview ? finish_preparing(Prepared{frame.stream, {}, kBytesBesideFrame}) : prepare_entry({}, 0);
+  if (frame.records.empty()) return take_arrived(topic, {});
 
   const auto header = read_batch_header(frame.records);
   const bool is_small =
       !header || (frame.records.size() <= kPreparedHereBytes && is_quickly_opened(frame.records, *header));
-  const auto result = std::make_shared<Result<Bytes, BatchError>>(Bytes());
-  const auto work = [result, records = frame.records, source = stream->source.topic, site = connection_.terms().site,
-                     max_bytes = max_inflated_bytes(topic->settings, connection_.services.budget)] {
-    *result = add_origin(records, source, site, max_bytes);
-  };
+  Origins& origins = origins_of(stream->source, stream->target);
+  if (connection_.loop().now_ms() - origins.skipped_at_ms > kSkipForMs) origins.skipped.clear();
+  const auto result = std::make_shared<Result<Arrived, BatchError>>(Arrived());
+  const ArrivalTerms terms{stream->source.topic, connection_.terms().site,
+                           max_inflated_bytes(topic->settings, connection_.services.budget),
+                           connection_.clock_shift_ms(), origins.skipped};
+  const auto work = [result, records = frame.records, terms] { *result = add_origin(records, terms); };
   connection_.compute(is_small, work, [this, result, topic] {
-    if (*result) return admit(topic, **result);
+    if (*result) return take_arrived(topic, **result);
     if (result->error() == BatchError::inflates_too_large)
       return refuse_current("a record is too large when it is inflated; raise the target's max.message.bytes");
     connection_.end(fmt::format("protocol error: a record batch is malformed: {}", to_string(result->error())));
   });
+}
+
+void RecordReceiver::take_arrived(const kafka::OpenTopic& topic, const Arrived& arrived) {
+  const Batch& frame = current_batch();
+  const Stream* const stream = find(frame.stream);
+  if (!stream) return finish_preparing();
+  if (arrived.plain.empty())
+    return frame.is_preview ? finish_preparing(Prepared{frame.stream, {}, kBytesBesideFrame}) : prepare_entry({}, 0);
+  Origins& known = origins_of(stream->source, stream->target);
+  std::set<std::string> unknown = arrived.origins;
+  std::erase_if(unknown, [&known](const std::string& origin) { return known.claimed.contains(origin); });
+  if (unknown.empty()) return admit(topic, arrived.plain);
+  // One answer then covers all origins of the batch, however long it takes.
+  unknown.merge(known.skipped);
+  claim(stream->source, stream->target, std::move(unknown), [this] { prepare_batch(current_batch()); });
+}
+
+RecordReceiver::Origins& RecordReceiver::origins_of(const Open& source, const TopicId& target) {
+  return origins_[{source.source, target}];
+}
+
+void RecordReceiver::claim(const Open& source, const TopicId& target, std::set<std::string> origins,
+                           std::function<void()> then) {
+  if (origins_.size() > 2 * kMaxStreams) return connection_.end("the link has opened too many streams");
+  const Terms& terms = connection_.terms();
+  const std::string label = fmt::format("the {} '{}'", terms.site.empty() ? "link" : "site", terms.name);
+  const PathRequest request{
+      target, terms.scope, source.source, source.target, label, via_token(source.topic), std::move(origins)};
+  claim_origins(connection_.services, request,
+                connection_.guard([this, source, request, then = std::move(then)](PathVerdict verdict) {
+                  if (verdict.is_waiting && std::holds_alternative<Batch>(waiting_.front().frame))
+                    waiting_flows_[source.source] = source.target;
+                  else
+                    waiting_flows_.erase(source.source);
+                  if (!verdict.error.empty()) return refuse_current(verdict.error);
+                  Origins& known = origins_of(source, request.target);
+                  std::ranges::set_difference(request.origins, verdict.skipped,
+                                              std::inserter(known.claimed, known.claimed.end()));
+                  known.skipped = std::move(verdict.skipped);
+                  known.skipped_at_ms = connection_.loop().now_ms();
+                  then();
+                }));
 }
 
 void RecordReceiver::admit(const kafka::OpenTopic& topic, const Bytes& plain) {
@@ -180,9 +241,9 @@ void RecordReceiver::place(const TopicRef& topic, const HookedRecords& records) 
     BRAID_LOG_LIMITED(warning, "link", {{"link", connection_.terms().name}, {"topic", topic->name}},
                       "{} records are rejected: {}", rejected, records.reason);
   const auto result = std::make_shared<Result<std::vector<PlacedBatch>, std::string>>(std::vector<PlacedBatch>());
-  const auto work = [result, parts, now = connection_.loop().wall_clock()] {
+  const auto work = [result, parts, is_history = current_batch().is_history, now = connection_.loop().wall_clock()] {
     for (const Part& part : parts) {
-      auto placed = place_records(part.records, *part.topic, part.source, now);
+      auto placed = place_records(part.records, *part.topic, part.source, is_history, now);
       if (!placed) return void(*result = std::move(placed));
       std::ranges::move(*placed, std::back_inserter(**result));
     }
@@ -196,12 +257,14 @@ void RecordReceiver::prepare_entry(std::vector<PlacedBatch> batches, std::int64_
   const Batch& frame = current_batch();
   Stream* const stream = find(frame.stream);
   if (!stream) return finish_preparing();
-  Position& position = stream->positions.front();
+  assert(stream->is_open && "a write names the serial number of the position that was read");
+  Position& position = stream->stored.positions.front();
+  stream->stored.history_end = frame.history_end;
   advance(position, frame);
   position.rejected += rejected;
   std::size_t bytes = kBytesBesideFrame;
   for (const PlacedBatch& each : batches) bytes += each.batch.pinned();
-  StoreEntry entry{stream->key, encode_positions(stream->positions), stream->serial++, std::move(batches)};
+  StoreEntry entry{stream->key, encode_positions(stream->stored), stream->serial++, std::move(batches)};
   finish_preparing(Prepared{frame.stream, std::move(entry), bytes, position.rejected});
 }
 
@@ -273,30 +336,32 @@ void RecordReceiver::take_results(const std::vector<Prepared>& committed, const 
 }
 
 void RecordReceiver::resume(Stream& stream, const StoreResult& result) {
-  auto positions = decode_positions(result.value);
+  auto stored = decode_positions(result.value);
   const kafka::OpenTopic topic = connection_.topics().open_records(Verb::write, stream.source.target);
-  if (!positions) return refuse(stream.source.stream, "the stored position cannot be read");
+  if (!stored) return refuse(stream.source.stream, "the stored position cannot be read");
   if (!topic) return refuse(stream.source.stream, "the target topic was deleted");
 
+  std::vector<Position>& positions = stored->positions;
   // The counts go on when the source is recreated. The sender notices that by the id of the position that it gets.
-  const Position newest = positions->empty() ? Position() : positions->front();
-  const auto known = std::ranges::find(*positions, stream.source.topic, &Position::topic);
-  const bool is_known = known != positions->end();
+  const Position newest = positions.empty() ? Position() : positions.front();
+  const auto known = std::ranges::find(positions, stream.source.topic, &Position::topic);
+  const bool is_known = known != positions.end();
   Position own = is_known ? *known : Position{stream.source.topic};
   own.lost = newest.lost;
   own.rejected = stream.committed_rejected = newest.rejected;
-  if (is_known) positions->erase(known);
-  positions->insert(positions->begin(), own);
-  positions->resize(std::min(positions->size(), kMaxIdsOfPartition));
+  if (is_known) positions.erase(known);
+  positions.insert(positions.begin(), own);
+  positions.resize(std::min(positions.size(), kMaxIdsOfPartition));
 
-  stream.positions = std::move(*positions);
+  if (newest.topic != stream.source.topic) stored->history_end = 0;
+  stream.stored = std::move(*stored);
   stream.serial = result.serial;
   stream.is_open = true;
   const std::size_t max_bytes =
       std::min(static_cast<std::size_t>(topic->settings.max_message_bytes) + kHeaderAllowanceBytes,
                connection_.max_frame_bytes() - kBytesBesideFrame);
-  connection_.send_frame(
-      Resume{stream.source.stream, is_known ? own : newest, stream.target, static_cast<std::int64_t>(max_bytes)});
+  connection_.send_frame(Resume{stream.source.stream, is_known ? own : newest, stream.target,
+                                static_cast<std::int64_t>(max_bytes), stream.stored.history_end});
 }
 
 }  // namespace braid::links

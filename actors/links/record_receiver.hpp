@@ -8,6 +8,7 @@
 #include <deque>
 #include <map>
 #include <memory>
+#include <set>
 #include <variant>
 
 #include "actors/access/intake.hpp"
@@ -25,6 +26,11 @@ class RecordReceiver {
   void take(Batch frame);
   /// Returns whether the connection should stop reading until some of this is committed.
   bool has_enough() const;
+  /// Returns the target of each source that has an open stream.
+  std::map<std::string, std::string> open_flows() const;
+  /// Returns the target of a source whose stream only waits for another flow to open, or an empty text. It counts as
+  /// open, or two flows that skip each other's records would wait for each other.
+  std::string waiting_target(const std::string& source) const;
 
  private:
   struct Stream {
@@ -34,8 +40,14 @@ class RecordReceiver {
     bool is_open = false;
     /// These two include the batches that are prepared and not committed yet. The first position is the stream's.
     std::int64_t serial = 0;
-    std::vector<Position> positions = {};
+    StoredPositions stored = {};
     std::int64_t committed_rejected = 0;
+  };
+
+  /// What is known about the origins of one flow's records (path_claims.hpp).
+  struct Origins {
+    std::set<std::string> claimed, skipped;
+    std::int64_t skipped_at_ms = 0;
   };
 
   struct Waiting {
@@ -56,6 +68,10 @@ class RecordReceiver {
   void finish_preparing(std::optional<Prepared> prepared = {});
   void prepare_open(const Open& frame, bool may_create);
   void prepare_batch(const Batch& frame);
+  void take_arrived(const kafka::OpenTopic& topic, const Arrived& arrived);
+  Origins& origins_of(const Open& source, const TopicId& target);
+  /// `then` runs unless the current frame's stream is refused.
+  void claim(const Open& source, const TopicId& target, std::set<std::string> origins, std::function<void()> then);
   void admit(const kafka::OpenTopic& topic, const Bytes& plain);
   void place(const TopicRef& topic, const HookedRecords& records);
   void prepare_entry(std::vector<PlacedBatch> batches, std::int64_t rejected);
@@ -73,7 +89,9 @@ class RecordReceiver {
 
   Connection& connection_;
   std::map<std::uint32_t, Stream> streams_;
-  std::map<std::string, std::uint32_t> numbers_;  ///< The streams by the keys of their positions.
+  std::map<std::string, std::uint32_t> numbers_;                ///< The streams by the keys of their positions.
+  std::map<std::pair<std::string, TopicId>, Origins> origins_;  ///< By source and target.
+  std::map<std::string, std::string> waiting_flows_;            ///< The target by the source.
   std::deque<Waiting> waiting_;
   std::vector<Prepared> prepared_;
   std::shared_ptr<HookPass> hooks_;

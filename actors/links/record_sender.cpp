@@ -4,10 +4,12 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <cassert>
 #include <tuple>
 
 #include "actors/access/topic_creation.hpp"
 #include "actors/core/inflation.hpp"
+#include "actors/links/retained_sender.hpp"
 #include "runtime/log.hpp"
 
 namespace braid::links {
@@ -93,6 +95,7 @@ void RecordSender::follow_topics() {
   for (const Flow& flow : flows) {
     const kafka::OpenTopic& topic = topics[&flow];
     TopicProgress& progress = backlog_.follow(flow.source, topic);
+    const bool is_first_look = !topic.is_denied() && seen_flows_.insert(&flow).second;
     for (std::int32_t index = counts[&flow]; topic && index < std::ssize(topic->partitions); ++index) {
       if (streams_.size() == kMaxStreams) {
         progress.partitions[static_cast<std::size_t>(index)].error =
@@ -104,6 +107,7 @@ void RecordSender::follow_topics() {
       stream.flow = &flow;
       stream.topic = topic->id;
       stream.index = index;
+      stream.may_have_history = is_first_look;
       stream.partition = *topic.partition(index);
     }
   }
@@ -136,7 +140,10 @@ void RecordSender::take(const Resume& frame) {
     position.marks.clear();
   }
   position.next = std::max<std::int64_t>(position.next, 0);
-  find_resume_point(connection_, stream->partition, stream->max_inflated_bytes, position,
+  stream->history_end = position.topic == stream->topic ? frame.history_end : 0;
+  const Beginning beginning{position.topic.is_zero() && stream->may_have_history ? connection_.defined_ms() : 0,
+                            connection_.terms().starts_at_latest};
+  find_resume_point(connection_, stream->partition, stream->max_inflated_bytes, position, beginning,
                     for_stream(*stream, [this, position](Stream& it, const ResumePoint& point) {
                       continue_at(it, position, point);
                     }));
@@ -160,8 +167,10 @@ void RecordSender::continue_at(Stream& stream, const Position& position, const R
   stream.phase = Stream::Phase::open;
   stream.may_have_records = true;
   stream.is_owed_preview = true;
+  stream.history_end = std::max(stream.history_end, point.history_end);
   // The receiver learns where the stream continues even if no record follows.
-  if (is_recreated || point.has_diverged) send(stream, {.from = stream.next, .next = stream.next, .lost = stream.lost});
+  if (position.topic != stream.topic || point.has_diverged)
+    send(stream, {.from = stream.next, .next = stream.next, .lost = stream.lost, .marks = point.marks});
   send_next();
 }
 
@@ -198,6 +207,7 @@ void RecordSender::close(Stream& stream, const std::string& error) {
   again.flow = stream.flow;
   again.topic = stream.topic;
   again.index = stream.index;
+  again.may_have_history = stream.may_have_history;
   again.partition = stream.partition;
   again.backoff = stream.backoff;
   again.open_at_ms = now_ms + again.backoff.failed(now_ms, connection_.loop().random());
@@ -309,7 +319,7 @@ void RecordSender::take_read(Stream& stream, PlainRead read) {
     return finish_work(stream);
   }
   const auto cut = std::make_shared<Cut>();
-  const CutTerms terms{stream.next, plain_bytes_for(stream), stream.target};
+  const CutTerms terms{stream.next, plain_bytes_for(stream), stream.target, stream.history_end};
   const auto take_cut = [this, cut, end = read.last_stable.value](Stream& it) {
     if (cut->next == it.next) return finish_work(it);
     if (cut->unreadable != 0)
@@ -319,11 +329,19 @@ void RecordSender::take_read(Stream& stream, PlainRead read) {
     it.may_have_records = true;
     if (std::exchange(it.is_at_end, cut->next >= end) && !it.is_at_end)
       it.preview_at_ms = connection_.loop().now_ms() + kPreviewEveryMs;
-    pass_hooks(it, {0, false, it.next, cut->next, cut->epoch, it.lost + cut->unreadable, cut->marks, cut->records});
+    // Whoever subscribes after a record has arrived must find the retained message that was published with it.
+    RetainedSender* const retained = it.is_at_end && !cut->records.empty() ? connection_.retained_sender() : nullptr;
+    retained ? retained->when_current(for_stream(it, [this, cut](Stream& same) { send_cut(same, *cut); }))
+             : send_cut(it, *cut);
   };
   const bool is_small = read.bytes <= kComputedHereBytes;
   connection_.compute(
       is_small, [cut, read = std::move(read), terms] { *cut = cut_batch(read, terms); }, for_stream(stream, take_cut));
+}
+
+void RecordSender::send_cut(Stream& stream, const Cut& cut) {
+  pass_hooks(stream, {0, false, stream.next, cut.next, cut.epoch, stream.lost + cut.unreadable, cut.marks, cut.records,
+                      cut.is_history});
 }
 
 void RecordSender::skip_gap(Stream& stream, std::int64_t to) {
@@ -366,7 +384,10 @@ void RecordSender::compress_and_send(Stream& stream, Batch batch) {
 }
 
 void RecordSender::send(Stream& stream, Batch batch) {
+  assert(stream.phase == Stream::Phase::open && "only the receiver's position decides what is sent");
+  assert((batch.is_preview || batch.from == stream.next) && "nothing is resent within a stream");
   batch.stream = stream.number;
+  if (!batch.is_preview && batch.next < stream.history_end) batch.history_end = stream.history_end;
   const std::int64_t now_ms = connection_.loop().now_ms();
   const std::size_t bytes = connection_.send_frame(batch);
   window_.note_sent(bytes);
@@ -395,7 +416,7 @@ bool RecordSender::wants_preview(const Stream& stream) const {
 }
 
 void RecordSender::continue_preview(Stream& stream) {
-  if (!preview_) preview_ = Preview{stream.number, std::max(stream.next, stream.previewed_to)};
+  if (!preview_) preview_ = Preview{stream.number, std::max({stream.next, stream.previewed_to, stream.history_end})};
   if (!preview_->is_complete()) {
     return follow_partition(
         connection_, connection_.services, stream.partition.id,
@@ -418,7 +439,7 @@ void RecordSender::scan_for_preview(Stream& stream, PlainRead read) {
   }
   if (read.error != Errc::none || read.is_at_end) return end_preview(stream), finish_work(stream);
   const auto cut = std::make_shared<Cut>();
-  const CutTerms terms{preview_->next, kMaxPlainBytes, stream.target};
+  const CutTerms terms{preview_->next, kMaxPlainBytes, stream.target, stream.history_end, true};
   const auto scanned = [this, cut](Stream& it) {
     const bool has_failed = cut->next == preview_->next;
     preview_->next = cut->next;

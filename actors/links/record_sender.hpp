@@ -10,6 +10,7 @@
 #include <deque>
 #include <map>
 #include <memory>
+#include <set>
 
 #include "actors/access/hook_pass.hpp"
 #include "actors/links/connection.hpp"
@@ -56,7 +57,8 @@ class RecordSender {
 
     TopicId target;
     std::size_t max_batch_bytes = 0, max_inflated_bytes = 0;
-    std::int64_t next = 0, lost = 0;
+    bool may_have_history = false;  ///< Its partition has not been created during this connection.
+    std::int64_t next = 0, lost = 0, history_end = 0;
     std::deque<SentBatch> unacknowledged;
     bool may_have_records = false, is_parked = false, is_working = false;
     /// The last batch reached the end of the log. The next one waits for its acknowledgement, and grows meanwhile.
@@ -101,6 +103,7 @@ class RecordSender {
   Grant grant_of(const Stream& stream);
   void read_backlog(Stream& stream);
   void take_read(Stream& stream, PlainRead read);
+  void send_cut(Stream& stream, const Cut& cut);
   void skip_gap(Stream& stream, std::int64_t to);
   void pass_hooks(Stream& stream, Batch batch);
   void compress_and_send(Stream& stream, Batch batch);
@@ -116,6 +119,7 @@ class RecordSender {
   Backlog& backlog_;
   SendWindow window_;
   std::map<std::uint32_t, Stream> streams_;  ///< By number. A stream gets a new one whenever it is closed.
+  std::set<const Flow*> seen_flows_;         ///< Their topics have been seen, or found missing, during this connection.
   std::optional<Preview> preview_;
   PartitionProgress discarded_progress_;  ///< It stands in for the progress of a topic that has just been deleted.
   std::uint32_t last_number_ = 0;

@@ -26,17 +26,19 @@ std::optional<std::uint32_t> fingerprint_at(const Bytes& batches, std::int64_t o
 class ResumeSearch : public std::enable_shared_from_this<ResumeSearch> {
  public:
   ResumeSearch(PinnedBase& actor, const kafka::OpenPartition& partition, std::size_t max_inflated_bytes,
-               Position position, std::function<void(const ResumePoint&)> done)
+               Position position, Beginning beginning, std::function<void(const ResumePoint&)> done)
       : actor_(actor),
         partition_(partition),
         max_inflated_bytes_(max_inflated_bytes),
         position_(std::move(position)),
+        beginning_(beginning),
         done_(std::move(done)) {}
 
   void begin() {
     partition_.request(&actor_, DescribeLog{}, [self = shared_from_this()](const LogDescription& log) {
       if (log.error != Errc::none) return self->done_({log.error});
       self->log_ = log;
+      if (self->beginning_.since_ms > 0 && log.log_start < log.high_watermark) return self->find_history_end();
       if (self->position_.marks.empty())
         return self->done_({.offset = std::min(self->position_.next, log.log_start.value)});
       self->check_newest_mark();
@@ -44,29 +46,55 @@ class ResumeSearch : public std::enable_shared_from_this<ResumeSearch> {
   }
 
  private:
+  void find_history_end() {
+    partition_.request(&actor_, FindOffset{beginning_.since_ms}, [self = shared_from_this()](const OffsetFound& found) {
+      if (found.error != Errc::none) return self->done_({found.error});
+      // A time in the future says nothing about when its record was written.
+      constexpr std::int64_t kSlackMs = 60'000;
+      const bool is_found =
+          found.offset.value >= 0 && found.timestamp.value < self->actor_.loop().wall_clock().value + kSlackMs;
+      const Offset end = is_found ? std::min(found.offset, self->log_.high_watermark) : self->log_.high_watermark;
+      if (self->beginning_.skips_history && end > self->log_.log_start) return self->begin_at(end.value);
+      self->done_({.offset = std::min(self->position_.next, self->log_.log_start.value), .history_end = end.value});
+    });
+  }
+
+  /// The receiver gets a mark of the record before, by which later searches find this place.
+  void begin_at(std::int64_t offset) {
+    read_fingerprint(offset - 1, [this, offset](std::optional<std::uint32_t> fingerprint, LeaderEpoch epoch) {
+      done_({.offset = offset, .marks = {{offset - 1, epoch.value, fingerprint.value_or(0)}}});
+    });
+  }
+
+  /// `then` gets nothing if the record is gone, and else the epoch of its batch too.
+  void read_fingerprint(std::int64_t offset,
+                        const std::function<void(std::optional<std::uint32_t>, LeaderEpoch)>& then) {
+    const auto take = [self = shared_from_this(), offset, then](const BatchesRead& read) {
+      const bool is_gone = read.error == Errc::offset_out_of_range || read.error == Errc::damaged;
+      if (read.error != Errc::none && !is_gone) return self->done_({read.error});
+      if (read.batches.empty()) return then(std::nullopt, self->log_.leader_epoch);
+      const auto found = std::make_shared<std::optional<std::uint32_t>>();
+      const Bytes& batches = read.batches.front();
+      work_elsewhere(
+          &self->actor_,
+          [found, batches, offset, max = self->max_inflated_bytes_] { *found = fingerprint_at(batches, offset, max); },
+          [self, found, then, epoch = read_batch_header(batches).value_or(BatchHeader()).partition_leader_epoch] {
+            then(*found, epoch);
+          });
+    };
+    partition_.request(&actor_, ReadBatches{.from = Offset(offset), .max_bytes = 1}, take);
+  }
+
   void check_newest_mark() {
     while (!position_.marks.empty() && position_.marks.back().offset >= log_.high_watermark.value) drop_newest_mark();
     if (position_.marks.empty()) return done_({.offset = log_.log_start.value, .has_diverged = true});
-    const ReadBatches request{.from = Offset(position_.marks.back().offset), .max_bytes = 1};
-    partition_.request(&actor_, request, [self = shared_from_this()](const BatchesRead& read) { self->compare(read); });
+    read_fingerprint(position_.marks.back().offset,
+                     [this](std::optional<std::uint32_t> fingerprint, LeaderEpoch) { judge(fingerprint); });
   }
 
   void drop_newest_mark() {
     first_differing_ = position_.marks.back().offset;
     position_.marks.pop_back();
-  }
-
-  void compare(const BatchesRead& read) {
-    const bool is_gone = read.error == Errc::offset_out_of_range || read.error == Errc::damaged;
-    if (read.error != Errc::none && !is_gone) return done_({read.error});
-    if (read.batches.empty()) return judge(std::nullopt);
-    const auto found = std::make_shared<std::optional<std::uint32_t>>();
-    work_elsewhere(
-        &actor_,
-        [found, batches = read.batches.front(), offset = position_.marks.back().offset, max = max_inflated_bytes_] {
-          *found = fingerprint_at(batches, offset, max);
-        },
-        [self = shared_from_this(), found] { self->judge(*found); });
   }
 
   void judge(std::optional<std::uint32_t> fingerprint) {
@@ -96,6 +124,7 @@ class ResumeSearch : public std::enable_shared_from_this<ResumeSearch> {
   const kafka::OpenPartition partition_;
   const std::size_t max_inflated_bytes_;
   Position position_;
+  const Beginning beginning_;
   const std::function<void(const ResumePoint&)> done_;
   LogDescription log_;
   std::optional<std::int64_t> first_differing_;  ///< The offset of the oldest mark that the log does not have.
@@ -104,8 +133,9 @@ class ResumeSearch : public std::enable_shared_from_this<ResumeSearch> {
 }  // namespace
 
 void find_resume_point(PinnedBase& self, const kafka::OpenPartition& partition, std::size_t max_inflated_bytes,
-                       Position position, std::function<void(const ResumePoint&)> done) {
-  std::make_shared<ResumeSearch>(self, partition, max_inflated_bytes, std::move(position), std::move(done))->begin();
+                       Position position, Beginning beginning, std::function<void(const ResumePoint&)> done) {
+  std::make_shared<ResumeSearch>(self, partition, max_inflated_bytes, std::move(position), beginning, std::move(done))
+      ->begin();
 }
 
 }  // namespace braid::links

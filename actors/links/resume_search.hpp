@@ -19,10 +19,18 @@ struct ResumePoint {
   Errc error = Errc::none;
   std::int64_t offset = 0;    ///< It is before the log's start if retention has deleted records that were not sent.
   bool has_diverged = false;  ///< The receiver has records that the log no longer has.
+  std::int64_t history_end = 0;
+  std::vector<Mark> marks = {};  ///< If the history is passed over, this has its last record.
+};
+
+/// For a partition of which the receiver has nothing.
+struct Beginning {
+  std::int64_t since_ms = 0;  ///< Earlier records are history. With 0, none are.
+  bool skips_history = false;
 };
 
 /// `done` runs in the context of `self`.
 void find_resume_point(PinnedBase& self, const kafka::OpenPartition& partition, std::size_t max_inflated_bytes,
-                       Position position, std::function<void(const ResumePoint&)> done);
+                       Position position, Beginning beginning, std::function<void(const ResumePoint&)> done);
 
 }  // namespace braid::links

@@ -7,11 +7,11 @@
 #include <set>
 
 #include "actors/core/connected_client.hpp"
+#include "actors/federation/requests.hpp"
 #include "actors/links/connection.hpp"
 #include "actors/links/definition.hpp"
 #include "actors/links/lag_report.hpp"
 #include "actors/links/site_table.hpp"
-#include "actors/links/state_client.hpp"
 #include "model/names.hpp"
 #include "runtime/log.hpp"
 
@@ -77,7 +77,8 @@ class SiteSession final : public Connection, public ConnectedClient {
     if (!hello) return end("protocol error: the first frame is no greeting");
     if (const std::string_view problem = hello_problem(*hello); !problem.empty())
       return end(fmt::format("protocol error in the greeting: {}", problem));
-    if (!find_extension(services)) return end(kDisabledText);
+    if (const std::string why = federation::why_disabled(services.settings, federation::JobKind::link); !why.empty())
+      return end(why);
     const auto logged_in = [this, hello = *hello](Login login) {
       if (login == Login::accepted) return join(hello);
       end(login == Login::refused ? "authentication failed" : "authentication is temporarily unavailable");
@@ -119,26 +120,36 @@ class SiteSession final : public Connection, public ConnectedClient {
     caller_.watch(this, [this] {
       if (caller_.rights().is_revoked()) end("the user was deleted, or its token has expired");
     });
-    send_frame(Welcome{kProtocolVersion, services.cluster_id, site_.site});
+    const std::int32_t version = std::min(hello.version, kProtocolVersion);
+    send_frame(Welcome{version, services.cluster_id, site_.site});
     open({.name = site_.site,
-          .scope = scope_of_site(site_.tenant, site_.site),
+          .scope = federation::scope_of_site(site_.tenant, site_.site),
           .site = site_.site,
           .peer_cluster_id = hello.cluster_id,
           .accepted = std::nullopt,
           .sent = hello.pull,
-          .backlog = std::make_shared<Backlog>(hello.pull),
+          .backlog = std::make_shared<Backlog>(hello.pull, hello.starts_at_latest),
           .live = hello.live,
           .keep_alive_ms = hello.keep_alive_ms,
           .bytes_per_second = hello.bytes_per_second,
-          .latest_first = hello.latest_first});
+          .latest_first = hello.latest_first,
+          .version = version,
+          .defined_ms = hello.defined_ms,
+          .starts_at_latest = hello.starts_at_latest,
+          .carries_retained = hello.carries_retained});
   }
 
-  /// Returns whether the lag has changed.
+  /// Returns whether the lag or the flows have changed.
   bool update_site() {
     const TopicStatus push = total_of(peer_status()), pull = total_of(terms().backlog->status(loop().wall_clock()));
     site_.last_contact_ms = loop().wall_clock().value - silent_ms();
-    const bool has_push_changed = std::exchange(site_.push, push) != push;
-    return std::exchange(site_.pull, pull) != pull || has_push_changed;
+    site_.clock_skew_ms = peer_ahead_ms();
+    const Json flows = incoming_flows();
+    const bool has_changed = site_.push != push || site_.pull != pull || site_.flows != flows;
+    site_.push = push;
+    site_.pull = pull;
+    site_.flows = flows;
+    return has_changed;
   }
 
   void report() override {

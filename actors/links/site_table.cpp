@@ -3,7 +3,7 @@
 
 #include <fmt/format.h>
 
-#include "actors/links/state_client.hpp"
+#include "actors/federation/requests.hpp"
 
 namespace braid::links {
 namespace {
@@ -19,7 +19,8 @@ Json::Object site_json(const Site& site) {
           {"link", site.link},
           {"last_contact", site.last_contact_ms},
           {"push", lag_json(site.push)},
-          {"pull", lag_json(site.pull)}};
+          {"pull", lag_json(site.pull)},
+          {"clock_skew_ms", site.clock_skew_ms ? Json(*site.clock_skew_ms) : Json()}};
 }
 
 Site site_from_json(const Json& json) {
@@ -32,11 +33,14 @@ Site site_from_json(const Json& json) {
           json.text("address"),
           json.text("cluster_id"),
           json.text("link"),
-          integer_in(json, "connection"),
-          integer_in(json, "patience_ms"),
-          integer_in(json, "last_contact"),
+          integer_of(json, "connection"),
+          integer_of(json, "patience_ms"),
+          integer_of(json, "last_contact"),
           lag("push"),
-          lag("pull")};
+          lag("pull"),
+          federation::member_of(json, "clock_skew_ms") == Json() ? std::nullopt
+                                                                 : std::optional(integer_of(json, "clock_skew_ms")),
+          federation::member_of(json, "flows")};
 }
 
 ext::Broker::Labels labels_of(const Site& site) {
@@ -49,19 +53,21 @@ void report_site(LogServices& services, const Site& site, SiteEvent event, std::
   Json::Object report = site_json(site);
   report.emplace_back("connection", site.connection);
   report.emplace_back("patience_ms", site.patience_ms);
+  report.emplace_back("flows", site.flows);
   report.emplace_back("event", static_cast<std::int64_t>(event));
-  ask_state(services, selector_of(scope_of_site(site.tenant, site.site)), kSiteReportPath, to_json(report),
-            std::move(done));
+  federation::ask_shard(services, federation::selector_of(federation::scope_of_site(site.tenant, site.site)),
+                        kSiteReportPath, to_json(report), std::move(done));
 }
 
 SiteTable::Entry::Entry(Extension& extension, Site its_site)
     : site(std::move(its_site)),
       push(extension, "site_", labels_of(site), "push"),
       pull(extension, "site_", labels_of(site), "pull"),
-      connected(extension.find_or_add({"site_connected", "1 if the site is connected", false, labels_of(site)})),
+      skew(extension, "links_site_clock_skew_seconds", labels_of(site)),
+      connected(extension.find_or_add({"links_site_connected", "1 if the site is connected", false, labels_of(site)})),
       last_contact(
-          extension.find_or_add({"site_last_contact_seconds", "When the site was last heard, in seconds since 1970",
-                                 false, labels_of(site)})) {}
+          extension.find_or_add({"links_site_last_contact_seconds",
+                                 "When the site was last heard, in seconds since 1970", false, labels_of(site)})) {}
 
 SiteTable::SiteTable(ext::Shard& shard, Extension& extension, const PositionStore& positions)
     : shard_(shard), extension_(extension), positions_(positions) {
@@ -78,6 +84,7 @@ bool SiteTable::is_connected(const Entry& entry) const {
 Site SiteTable::current(const Entry& entry) const {
   Site site = entry.site;
   if (is_connected(entry)) return site;
+  site.clock_skew_ms.reset();
   site.push = aged(std::move(site.push), shard_.time_ms() - site.last_contact_ms);
   site.pull = aged(std::move(site.pull), shard_.time_ms() - site.last_contact_ms);
   return site;
@@ -87,14 +94,15 @@ void SiteTable::show(Entry& entry) const {
   const Site site = current(entry);
   entry.push.show(site.push);
   entry.pull.show(site.pull);
+  entry.skew.show(site.clock_skew_ms);
   *entry.connected = is_connected(entry) ? 1 : 0;
   *entry.last_contact = site.last_contact_ms / 1000;
 }
 
 ext::Response SiteTable::take_report(const Json& report) {
   Site site = site_from_json(report);
-  const auto event = static_cast<SiteEvent>(integer_in(report, "event"));
-  const std::string scope = scope_of_site(site.tenant, site.site);
+  const auto event = static_cast<SiteEvent>(integer_of(report, "event"));
+  const std::string scope = federation::scope_of_site(site.tenant, site.site);
   if (event == SiteEvent::left && !entries_.contains(scope)) return {};
   Entry& entry = entries_.try_emplace(scope, extension_, site).first->second;
   if (entry.site.connection != site.connection && is_connected(entry)) {
@@ -105,8 +113,8 @@ ext::Response SiteTable::take_report(const Json& report) {
   }
   // A connection that has just begun, or has never been open, knows no lag.
   if (site.last_contact_ms == 0) {
-    site.push = entry.site.push;
-    site.pull = entry.site.pull;
+    site.push = aged(entry.site.push, 0);
+    site.pull = aged(entry.site.pull, 0);
     site.last_contact_ms = shard_.time_ms();
   }
   if (event == SiteEvent::left) site.connection = 0;
@@ -142,6 +150,12 @@ ext::Response SiteTable::list() const {
     sites.emplace_back(std::move(site));
   }
   return {200, to_json(Json::Object{{"sites", std::move(sites)}}), true};
+}
+
+ext::Response SiteTable::describe_flows(const std::string& scope) const {
+  const auto found = entries_.find(scope);
+  if (found == entries_.end()) return {404, "there is no such site"};
+  return federation::json_response(is_connected(found->second) ? found->second.site.flows : Json());
 }
 
 void SiteTable::forget(const std::string& scope, const Respond& respond) {

@@ -24,6 +24,8 @@ struct Site {
   std::int64_t patience_ms = 0;  ///< Without a report for this long, the site counts as disconnected.
   std::int64_t last_contact_ms = 0;
   TopicStatus push, pull;
+  std::optional<std::int64_t> clock_skew_ms = {};
+  Json flows = {};  ///< As Connection::incoming_flows returns them. They are not stored.
 };
 
 enum class SiteEvent : std::uint8_t { joined, heard, left };
@@ -39,6 +41,8 @@ class SiteTable {
 
   ext::Response take_report(const Json& report);
   ext::Response list() const;
+  /// The answer to a request at `kFlowsPath`.
+  ext::Response describe_flows(const std::string& scope) const;
   /// Deletes a disconnected site and its positions.
   void forget(const std::string& scope, const Respond& respond);
 
@@ -48,6 +52,7 @@ class SiteTable {
     Site site;
     std::int64_t reported_ms = 0, stored_ms = 0;  ///< These are of the monotonic clock.
     LagMetrics push, pull;
+    SkewMetric skew;
     std::shared_ptr<ext::Metric> connected, last_contact;
   };
 

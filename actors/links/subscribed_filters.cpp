@@ -3,6 +3,8 @@
 
 #include <algorithm>
 
+#include "actors/extensions/broker_verbs.hpp"
+#include "actors/federation/requests.hpp"
 #include "codecs/link/filters.hpp"
 #include "codecs/link/frames.hpp"
 #include "codecs/mqtt/topic.hpp"
@@ -110,6 +112,23 @@ std::optional<std::set<std::string>> SubscribedFilters::find(const FilterQuery& 
   Search search(filters_, query);
   for (const std::string& pattern : query.patterns) search.add_pattern(pattern);
   return search.result();
+}
+
+void answer_about_filters(ext::Host& host) {
+  Services& services = BrokerVerbs::instance_of(host).services;
+  auto& filters = host.keep<std::shared_ptr<SubscribedFilters>>();
+  host.on_request([&services, &filters](const ext::Request& request, const federation::Respond& respond) {
+    if (!request.path.starts_with(kFiltersPath)) return respond({404, "the service has no such path"});
+    if (!filters && !services.routers.empty()) {
+      filters = std::make_shared<SubscribedFilters>();
+      for (const RouterActor& router : services.routers)
+        watch_filters(router, [kept = filters](const FilterChange& change) { kept->note(change); });
+    }
+    const Json query = parse_json(request.path.substr(std::string_view(kFiltersPath).size())).value_or({});
+    const auto found = filters ? filters->find(FilterQuery::from_json(query)) : std::set<std::string>();
+    respond(federation::json_response(found ? Json::Object{{"filters", Json::Array(found->begin(), found->end())}}
+                                            : Json::Object{{"too_many", true}}));
+  });
 }
 
 }  // namespace braid::links

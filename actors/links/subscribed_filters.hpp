@@ -12,6 +12,7 @@
 #include <string>
 #include <vector>
 
+#include <braid/extension.hpp>
 #include "actors/routing/filter_watch.hpp"
 #include "config/json.hpp"
 
@@ -50,5 +51,8 @@ class SubscribedFilters {
   mutable std::mutex mutex_;
   Filters filters_;
 };
+
+/// Makes the service's instance on a node tell the links of all nodes which filters have subscribers there.
+void answer_about_filters(ext::Host& host);
 
 }  // namespace braid::links

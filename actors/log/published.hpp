@@ -100,7 +100,7 @@ struct PublishBatch {
 struct Retain {
   PublishBatch published;
   StoreReceipt receipt;      ///< for its retained messages; without a waiter it has none
-  bool only_stores = false;  ///< Its origin routes it after the commit.
+  bool only_stores = false;  ///< Its origin routes it after the commit, or a link brings only the state.
 };
 struct Retained {
   std::uint32_t routers = 0;  ///< of loops that have subscribers near one of the names

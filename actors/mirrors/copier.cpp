@@ -4,6 +4,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <cassert>
 #include <utility>
 
 #include "actors/mirrors/fetch_answer.hpp"
@@ -64,13 +65,47 @@ bool Copier::copy_some(Source& source) {
   // An answer has a limited size, so each partition has to come first in its turn.
   std::rotate(positions.begin(), positions.begin() + static_cast<std::ptrdiff_t>(rounds_++ % positions.size()),
               positions.end());
-  bool has_advanced = false;
-  for (std::span<const Position> rest = positions; !rest.empty();) {
-    const std::span<const Position> part = rest.first(std::min(rest.size(), kMaxPositions));
-    has_advanced = copy(source, {part.begin(), part.end()}) || has_advanced;
-    rest = rest.subspan(part.size());
+  const std::vector<Fetched> fetched = fetch(source, positions);
+  std::vector<CommitGate::Answer> answers;
+  for (std::size_t i = 0; i < positions.size(); ++i) {
+    Topic& topic = topics.at(positions[i].topic);
+    Partition& partition = partition_at(topic, positions[i]);
+    bool is_usable = false;
+    try {
+      is_usable = (fetched[i].end >= 0 || !fetched[i].error.empty()) && take(positions[i], fetched[i], topic);
+    } catch (const Failure& failure) {
+      forget_position(partition, failure.what());
+    }
+    answers.push_back({partition.transactions, is_usable, partition.end, fetched[i].end, fetched[i].batches});
   }
+  gate_.pass(answers, clients::steady_ms());
+
+  std::vector<LocalCluster::Append> appends;
+  for (std::size_t i = 0; i < positions.size(); ++i) try {
+      if (!answers[i].is_usable) continue;
+      Partition& partition = partition_at(topics.at(positions[i].topic), positions[i]);
+      assert(partition.is_located && partition.is_verified && "the last local batch is compared before any append");
+      for (Run& run : runs_of(answers[i].batches, partition.end))
+        appends.push_back({positions[i].topic, positions[i].partition, std::move(run)});
+    } catch (const Failure& failure) {
+      forget_position(partition_at(topics.at(positions[i].topic), positions[i]), failure.what());
+      gate_.note_failed_append();
+    }
+  if (gate_.splits()) note_splits(true);
+  const bool has_advanced = append(appends);
+  note_splits(gate_.splits());
   return has_advanced;
+}
+
+void Copier::note_splits(bool splits) {
+  if (splits != is_split_stored_) store_splits_(splits);
+  is_split_stored_ = splits;
+}
+
+bool Copier::has_new_commits() const {
+  constexpr std::int64_t kNewForMs = 1000;
+  const auto since_ms = gate_.held_since_ms();
+  return since_ms && clients::steady_ms() - *since_ms < kNewForMs;
 }
 
 void Copier::locate(const Position& position, Topic& topic) {
@@ -84,11 +119,16 @@ void Copier::locate(const Position& position, Topic& topic) {
       partition.is_empty ? Bytes() : local_.read_batches(position.topic, position.partition, partition.end - 1);
   if (const auto header = read_batch_header(partition.last_batch))
     topic.newest_ms = std::max(topic.newest_ms, header->max_timestamp.value);
+  partition.transactions = {};
+  for (const ProducerDescription& each : local_.open_transactions(position.topic, position.partition))
+    partition.transactions.open[each.id.value] = {each.epoch, each.transaction_from.value};
   partition.is_located = true;
 }
 
-bool Copier::copy(Source& source, std::vector<Position> positions) {
-  for (Position& position : positions) {
+std::vector<Fetched> Copier::fetch(Source& source, std::vector<Position>& positions) {
+  std::vector<std::size_t> located;
+  for (std::size_t i = 0; i < positions.size(); ++i) {
+    Position& position = positions[i];
     Topic& topic = topics.at(position.topic);
     Partition& partition = partition_at(topic, position);
     if (partition.is_verified && clients::steady_ms() - partition.fetched_ms > kTrustedForMs)
@@ -99,24 +139,24 @@ bool Copier::copy(Source& source, std::vector<Position> positions) {
       forget_position(partition, failure.what());
     }
     position.offset = partition.end - (partition.last_batch.empty() ? 0 : 1);
+    if (partition.is_located) located.push_back(i);
   }
-  std::erase_if(positions,
-                [this](const Position& each) { return !partition_at(topics.at(each.topic), each).is_located; });
-  if (positions.empty()) return false;
-
-  std::vector<Fetched> answers = source.fetch(positions);
-  std::vector<LocalCluster::Append> appends;
-  for (std::size_t i = 0; i < positions.size(); ++i) {
-    Topic& topic = topics.at(positions[i].topic);
-    try {
-      for (Run& run : take(positions[i], answers[i], topic))
-        appends.push_back({positions[i].topic, positions[i].partition, std::move(run)});
-    } catch (const Failure& failure) {
-      forget_position(partition_at(topic, positions[i]), failure.what());
+  std::vector<Fetched> answers(positions.size(), {.error = {}, .end = -1});
+  std::size_t bytes = 0;
+  for (std::size_t first = 0; first < located.size() && bytes < kFetchBytes; first += kMaxPositions) {
+    std::vector<Position> part;
+    for (std::size_t i = first; i < std::min(located.size(), first + kMaxPositions); ++i)
+      part.push_back(positions[located[i]]);
+    std::size_t next = first;
+    for (Fetched& each : source.fetch(part)) {
+      bytes += each.batches.size();
+      answers[located[next++]] = std::move(each);
     }
   }
-  answers.clear();
+  return answers;
+}
 
+bool Copier::append(const std::vector<LocalCluster::Append>& appends) {
   const std::vector<std::string> errors = local_.append(appends);
   bool has_advanced = false;
   for (std::size_t i = 0; i < appends.size(); ++i) {
@@ -125,8 +165,10 @@ bool Copier::copy(Source& source, std::vector<Position> positions) {
     if (!partition.is_located) continue;
     if (!errors[i].empty()) {
       forget_position(partition, "the append here has not worked: " + errors[i]);
+      gate_.note_failed_append();
       continue;
     }
+    partition.transactions.note_appended(appends[i].run.batches);
     partition.end = appends[i].run.next;
     partition.is_empty = false;
     topic.newest_ms = std::max(topic.newest_ms, appends[i].run.newest_ms);
@@ -135,23 +177,23 @@ bool Copier::copy(Source& source, std::vector<Position> positions) {
   return has_advanced;
 }
 
-std::vector<Run> Copier::take(const Position& position, const Fetched& fetched, Topic& topic) {
+bool Copier::take(const Position& position, const Fetched& fetched, Topic& topic) {
   Partition& partition = partition_at(topic, position);
   if (!fetched.error.empty()) throw Failure(fetched.error);
   partition.error.clear();
   partition.source_end = fetched.end;
   partition.fetched_ms = clients::steady_ms();
-  if (!verify(position, fetched, topic)) return {};
+  if (!verify(position, fetched, topic)) return false;
   partition.source_start = fetched.start;
   if (fetched.start <= partition.end) {
     topic.has_met_gap |= !partition.is_empty && has_gap(fetched.batches, partition.end);
-    return runs_of(fetched.batches, partition.end);
+    return true;
   }
   if (!partition.is_empty) {
     topic.divergence =
         fmt::format("the source has deleted the offsets {} to {} of partition {} before they were copied",
                     partition.end, fetched.start - 1, position.partition);
-    return {};
+    return false;
   }
   // A log without records starts where the source's does.
   for (Run& run : runs_of_gap(partition.end, fetched.start))
@@ -160,7 +202,7 @@ std::vector<Run> Copier::take(const Position& position, const Fetched& fetched, 
       throw Failure(error);
   local_.delete_before(position.topic, position.partition, fetched.start);
   partition.end = fetched.start;
-  return {};
+  return false;
 }
 
 bool Copier::verify(const Position& position, const Fetched& fetched, Topic& topic) {

@@ -5,10 +5,12 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <string>
 #include <vector>
 
+#include "actors/mirrors/commit_gate.hpp"
 #include "actors/mirrors/local_cluster.hpp"
 #include "actors/mirrors/source.hpp"
 
@@ -26,6 +28,7 @@ class Copier {
     std::int64_t start = 0, source_start = 0, source_end = -1;
     std::int64_t fetched_ms = 0, shorter_since_ms = 0;
     std::string error = {};
+    CommitGate::Memory transactions = {};
 
     bool has_all() const { return is_verified && error.empty() && source_end == end; }
   };
@@ -38,12 +41,16 @@ class Copier {
     bool has_met_gap = false;     ///< The source had compacted records before they were copied. Its reader clears it.
   };
 
-  explicit Copier(LocalCluster& local) : local_(local) {}
+  /// `store_splits` is told when the copy is about to end inside a transaction, and when it no longer does.
+  Copier(LocalCluster& local, bool splits, std::function<void(bool)> store_splits)
+      : local_(local), gate_(splits), is_split_stored_(splits), store_splits_(std::move(store_splits)) {}
 
   std::map<std::string, Topic> topics;
 
   /// Fetches and appends once, and returns true if that has brought a partition forward.
   bool copy_some(Source& source);
+  /// Returns whether commits have just begun to wait for the rest of their transactions.
+  bool has_new_commits() const;
   /// Deletes the records that the source has deleted.
   void trim(const std::string& name);
   /// Each partition is located and verified again.
@@ -51,13 +58,19 @@ class Copier {
 
  private:
   void locate(const Position& position, Topic& topic);
-  /// Returns what to append.
-  std::vector<Run> take(const Position& position, const Fetched& fetched, Topic& topic);
+  /// Returns an answer for each position. One that was not asked for has no error, and the end -1.
+  std::vector<Fetched> fetch(Source& source, std::vector<Position>& positions);
+  /// Returns whether the fetched batches continue the copy.
+  bool take(const Position& position, const Fetched& fetched, Topic& topic);
   /// Returns false if the fetched batches cannot be used.
   static bool verify(const Position& position, const Fetched& fetched, Topic& topic);
-  bool copy(Source& source, std::vector<Position> positions);
+  bool append(const std::vector<LocalCluster::Append>& appends);
+  void note_splits(bool splits);
 
   LocalCluster& local_;
+  CommitGate gate_;
+  bool is_split_stored_;
+  const std::function<void(bool)> store_splits_;
   std::size_t rounds_ = 0;
 };
 

@@ -148,18 +148,6 @@ std::int64_t time_of_day_ms() {
   return std::chrono::system_clock::now().time_since_epoch() / std::chrono::milliseconds(1);
 }
 
-std::int64_t integer_of(const Json& object, std::string_view name) {
-  const Json* const member = object.find(name);
-  return member && member->get<std::int64_t>() ? *member->get<std::int64_t>() : 0;
-}
-
-Json with_member(const Json& object, std::string_view name, const Json& value) {
-  Json::Object members = object.get<Json::Object>() ? *object.get<Json::Object>() : Json::Object();
-  std::erase_if(members, [&](const Json::Member& each) { return each.first == name; });
-  if (value != Json()) members.emplace_back(name, value);
-  return members;
-}
-
 std::string_view to_string(TopicState state) {
   return kStateNames.at(static_cast<std::size_t>(state));
 }
@@ -195,7 +183,6 @@ Json TopicRecord::json() const {
 }
 
 TopicRecord TopicRecord::from_json(const Json& json) {
-  const auto is_set = [&json](std::string_view name) { return json.find(name) && *json.find(name) == Json(true); };
   const auto* const state = std::ranges::find(kStateNames, json.text("state"));
   return {json.text("source_id"),
           state == kStateNames.end() ? TopicState::stopped : static_cast<TopicState>(state - kStateNames.begin()),
@@ -203,10 +190,10 @@ TopicRecord TopicRecord::from_json(const Json& json) {
           offsets_of(json, "ends"),
           offsets_of(json, "source_ends"),
           integer_of(json, "aborted_transactions"),
-          is_set("is_copied_again"),
+          federation::is_set(json, "is_copied_again"),
           texts_of(json, "copied_retention"),
           integer_of(json, "caught_up"),
-          is_set("has_missed_tombstones")};
+          federation::is_set(json, "has_missed_tombstones")};
 }
 
 }  // namespace braid::mirrors

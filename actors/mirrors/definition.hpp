@@ -10,6 +10,7 @@
 #include <string_view>
 #include <vector>
 
+#include "actors/federation/json_fields.hpp"
 #include "config/json.hpp"
 #include "config/name_pattern.hpp"
 #include "config/settings.hpp"
@@ -50,10 +51,8 @@ Result<Definition, std::string> read_definition(const Json& json);
 /// It counts from 1970.
 std::int64_t time_of_day_ms();
 
-/// It is 0 if the object has no such integer.
-std::int64_t integer_of(const Json& object, std::string_view name);
-/// Returns the object with this member, or without it if the value is null.
-Json with_member(const Json& object, std::string_view name, const Json& value);
+using federation::integer_of;
+using federation::with_member;
 
 enum class TopicState : std::uint8_t {
   following,

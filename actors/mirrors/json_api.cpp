@@ -80,16 +80,15 @@ objects::HttpAnswer RemoteApi::send(const LocalAdminRequest& request) {
   if (!text.empty()) http.body = {&body, 1};
   http.most_bytes = kMaxAnswerBytes;
   const std::string target = http.url;
-  for (std::size_t tries = 1;; ++tries) {
-    const std::string url = urls_.front().substr(0, urls_.front().find_last_not_of('/') + 1);
+  return choice_.try_each(kTimeoutMs, [&](std::size_t index, std::int64_t patience_ms) {
+    const std::string url = urls_[index].substr(0, urls_[index].find_last_not_of('/') + 1);
     http.url = url + target;
-    auto answer = objects::send_http(tls_, {kTimeoutMs, &is_ending_}, http);
-    if (answer && answer->status < 500) return std::move(*answer);
-    std::rotate(urls_.begin(), urls_.begin() + 1, urls_.end());
-    if (tries < urls_.size()) continue;
+    auto answer = objects::send_http(tls_, {patience_ms, &is_ending_}, http);
     if (!answer) throw Failure(url + ": " + answer.error().text);
+    if (answer->status >= 500)
+      throw_refusal(request, {static_cast<int>(answer->status), parse_json(answer->body.view()).value_or({})});
     return std::move(*answer);
-  }
+  });
 }
 
 JsonApi::Answer RemoteApi::exchange(const LocalAdminRequest& request) {

@@ -9,6 +9,7 @@
 
 #include "actors/extensions/admin_requests.hpp"
 #include "actors/mirrors/source.hpp"
+#include "clients/address_choice.hpp"
 #include "objects/http.hpp"
 
 namespace braid::mirrors {
@@ -50,7 +51,8 @@ class RemoteApi final : public JsonApi {
   /// It tries each address, beginning with the one that has answered last.
   objects::HttpAnswer send(const LocalAdminRequest& request);
 
-  std::vector<std::string> urls_;
+  const std::vector<std::string> urls_;
+  clients::AddressChoice choice_{urls_.size()};
   std::string authorization_;
   objects::HttpTls tls_;
   const std::atomic<bool>& is_ending_;

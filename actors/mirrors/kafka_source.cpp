@@ -7,8 +7,11 @@
 #include <string>
 #include <string_view>
 
-#include "actors/mirrors/kafka_connection.hpp"
+#include "actors/mirrors/kafka_login.hpp"
 #include "actors/mirrors/source.hpp"
+#include "clients/kafka_client.hpp"
+#include "codecs/kafka/errors.hpp"
+#include "codecs/kafka/messages/api_versions.hpp"
 #include "codecs/kafka/messages/describe_acls.hpp"
 #include "codecs/kafka/messages/describe_configs.hpp"
 #include "codecs/kafka/messages/fetch.hpp"
@@ -27,6 +30,34 @@ using kafka::ErrorCode;
 
 constexpr std::int8_t kTopicResource = 2, kGroupResource = 3, kSetOnTopic = 1, kAny = 1, kPrefixed = 4, kAllow = 3;
 constexpr std::size_t kConfigsAtOnce = 200;
+/// The first version that names topics by their id, so that a recreated topic is never read by mistake.
+constexpr std::int16_t kFetchVersion = 13;
+
+// NOLINTNEXTLINE(performance-unnecessary-value-param): the socket prescribes this signature.
+[[noreturn]] void throw_failure(clients::Trouble, std::string sentence) {
+  throw Failure(sentence);
+}
+
+void expect_success(ErrorCode code, const std::string& what) {
+  if (code != ErrorCode::none) throw Failure(what + ": " + std::string(kafka::to_string(code)));
+}
+
+clients::KafkaClient make_client(const Definition& definition, KafkaLogin& login, const std::atomic<bool>& is_ending) {
+  std::vector<HostPort> seeds;
+  for (const std::string& each : split_config_list(definition.from.substr(definition.from.find("://") + 3)))
+    seeds.push_back(parse_host_port(each).value());
+  const clients::Endpoint endpoint{.address = {},
+                                   .report = throw_failure,
+                                   .is_encrypted = definition.from.starts_with("kafkas:"),
+                                   .ca = definition.ca,
+                                   .certificate = definition.certificate,
+                                   .key = definition.key,
+                                   .patience_ms = kTimeoutMs,
+                                   .most_message_bytes = kMaxAnswerBytes,
+                                   .is_ending = &is_ending};
+  return {
+      endpoint, std::move(seeds), {login.mechanism(), std::bind_front(&KafkaLogin::log_in, &login)}, "braid-mirror"};
+}
 
 /// This is the form that Kafka's tools and Braid's admin API show.
 std::string text_of_id(const TopicId& id) {
@@ -55,23 +86,18 @@ Json acl_json(const kafka::DescribeAclsResponse::Resource& resource, const kafka
 class KafkaSource final : public Source {
  public:
   KafkaSource(const Definition& definition, const std::atomic<bool>& is_ending)
-      : definition_(definition), is_ending_(is_ending), login_(definition, is_ending) {}
+      : login_(definition, is_ending), client_(make_client(definition, login_, is_ending)) {}
 
   Topics topics(const NamePattern& pattern) override {
-    const kafka::MetadataResponse metadata = ask_for_metadata();
-    addresses_.clear();
-    known_.clear();
-    for (const auto& broker : metadata.brokers)
-      addresses_[broker.node_id] = {broker.host.str(), static_cast<std::uint16_t>(broker.port)};
+    check_version();
+    const kafka::MetadataResponse metadata = client_.read_metadata({std::nullopt, false}, 10);
+    ids_.clear();
     Topics topics;
     for (const auto& topic : metadata.topics) {
       const std::string name = topic.name.value_or("").str();
       if (topic.is_internal || topic.partitions.empty() || !pattern.matches(name)) continue;
       topics[name] = {text_of_id(topic.topic_id), static_cast<std::int32_t>(topic.partitions.size())};
-      Known& known = known_[name];
-      known.id = topic.topic_id;
-      for (const auto& each : topic.partitions)
-        known.leaders[each.partition_index] = {each.leader_id, each.leader_epoch};
+      ids_[name] = topic.topic_id;
     }
     for (auto first = topics.begin(); first != topics.end();) first = read_configs(topics, first);
     return topics;
@@ -82,9 +108,8 @@ class KafkaSource final : public Source {
     std::map<std::int32_t, std::vector<std::size_t>> by_leader;
     for (std::size_t i = 0; i < positions.size(); ++i) by_leader[leader_of(positions[i]).node].push_back(i);
     for (const auto& [leader, places] : by_leader) try {
-        fetch_from(connection_to(leader), positions, places, answers);
+        fetch_from(leader, positions, places, answers);
       } catch (const Failure& failure) {
-        connections_.erase(leader);
         for (const std::size_t place : places) answers[place] = {failure.what()};
       }
     return answers;
@@ -93,22 +118,19 @@ class KafkaSource final : public Source {
   std::map<std::string, GroupOffsets> groups(const NamePattern& pattern) override {
     std::map<std::string, GroupOffsets> groups;
     // Each broker lists the groups that it coordinates.
-    for (const auto& [node, address] : addresses_) try {
-        const auto listed = connection_to(node).ask<kafka::ListGroupsResponse>(kafka::ListGroupsRequest{}, 3);
-        expect_success(listed.error_code, "the list of groups");
-        for (const auto& group : listed.groups)
-          if (group.protocol_type.view() != "share" && pattern.matches(group.group_id.view()))
-            groups[group.group_id.str()] = offsets_of_group(connection_to(node), group.group_id);
-      } catch (const Failure&) {
-        connections_.erase(node);
-        throw;
-      }
+    for (const auto& [node, address] : client_.brokers()) {
+      const auto listed = client_.ask<kafka::ListGroupsResponse>(node, kafka::ListGroupsRequest{}, 3);
+      expect_success(listed.error_code, "the list of groups");
+      for (const auto& group : listed.groups)
+        if (group.protocol_type.view() != "share" && pattern.matches(group.group_id.view()))
+          groups[group.group_id.str()] = offsets_of_group(node, group.group_id);
+    }
     return groups;
   }
 
   std::vector<Json> acls() override {
     const kafka::DescribeAclsRequest all{kAny, std::nullopt, kAny, std::nullopt, std::nullopt, kAny, kAny};
-    const auto answer = bootstrap().ask<kafka::DescribeAclsResponse>(all, 2);
+    const auto answer = client_.ask_any<kafka::DescribeAclsResponse>(all, 2);
     constexpr auto kSecurityDisabled = static_cast<ErrorCode>(54);
     if (answer.error_code != kSecurityDisabled) expect_success(answer.error_code, "the list of ACLs");
     std::vector<Json> acls;
@@ -122,53 +144,24 @@ class KafkaSource final : public Source {
   }
 
  private:
-  struct Leader {
-    std::int32_t node = -1, epoch = -1;
-  };
-  struct Known {
-    TopicId id;
-    std::map<std::int32_t, Leader> leaders;
-  };
-
-  KafkaConnection& bootstrap() {
-    if (bootstrap_) return *bootstrap_;
-    const std::vector<std::string> servers =
-        split_config_list(definition_.from.substr(definition_.from.find("://") + 3));
-    for (std::size_t i = 0;; ++i) try {
-        return bootstrap_.emplace(definition_, login_, parse_host_port(servers[i]).value(), is_ending_);
-      } catch (const Failure&) {
-        if (i + 1 == servers.size()) throw;
-      }
+  void check_version() {
+    if (has_checked_version_) return;
+    const auto versions = client_.ask_any<kafka::ApiVersionsResponse>(kafka::ApiVersionsRequest{}, 0);
+    has_checked_version_ = std::ranges::any_of(
+        versions.api_keys, [](const auto& api) { return api.api_key == 1 && api.max_version >= kFetchVersion; });
+    if (!has_checked_version_) throw Failure("the source needs at least Kafka 3.1");
   }
 
-  /// A broker closes a connection that has been idle, so one failure says nothing.
-  kafka::MetadataResponse ask_for_metadata() {
-    const kafka::MetadataRequest all{std::nullopt, false};
-    if (bootstrap_) try {
-        bootstrap_->renew_login();
-        return bootstrap_->ask<kafka::MetadataResponse>(all, 10);
-      } catch (const Failure&) {
-        bootstrap_.reset();
-      }
-    return bootstrap().ask<kafka::MetadataResponse>(all, 10);
+  clients::KafkaClient::Leader leader_of(const Position& position) const {
+    return client_.leader_of(position.topic, position.partition);
   }
-
-  KafkaConnection& connection_to(std::int32_t node) {
-    if (!addresses_.contains(node)) throw Failure("a partition has no leader at the source");
-    KafkaConnection& connection =
-        connections_.try_emplace(node, definition_, login_, addresses_.at(node), is_ending_).first->second;
-    connection.renew_login();
-    return connection;
-  }
-
-  Leader leader_of(const Position& position) { return known_[position.topic].leaders[position.partition]; }
 
   /// Reads the settings of some topics, and returns the next one.
   Topics::iterator read_configs(Topics& topics, Topics::iterator next) {
     kafka::DescribeConfigsRequest request;
     for (; next != topics.end() && request.resources.size() < kConfigsAtOnce; ++next)
       request.resources.push_back({kTopicResource, next->first, std::nullopt});
-    for (const auto& result : bootstrap().ask<kafka::DescribeConfigsResponse>(request, 4).results) {
+    for (const auto& result : client_.ask_any<kafka::DescribeConfigsResponse>(request, 4).results) {
       const auto topic = topics.find(result.resource_name.str());
       expect_success(result.error_code, "the settings of the topic '" + result.resource_name.str() + "'");
       for (const auto& config : result.configs)
@@ -179,33 +172,32 @@ class KafkaSource final : public Source {
     return next;
   }
 
-  void fetch_from(KafkaConnection& connection, std::span<const Position> positions,
-                  const std::vector<std::size_t>& places, std::vector<Fetched>& answers) {
+  void fetch_from(std::int32_t node, std::span<const Position> positions, const std::vector<std::size_t>& places,
+                  std::vector<Fetched>& answers) {
     kafka::FetchRequest request;
     request.max_bytes = kFetchBytes;
     std::map<std::pair<TopicId, std::int32_t>, std::size_t> asked;
     for (const std::size_t place : places) {
       const Position& position = positions[place];
-      const TopicId id = known_[position.topic].id;
+      const TopicId id = ids_[position.topic];
       if (request.topics.empty() || request.topics.back().topic_id != id) request.topics.push_back({{}, id, {}});
       request.topics.back().partitions.push_back(
           {position.partition, leader_of(position).epoch, position.offset, -1, -1, kPartitionFetchBytes});
       asked[{id, position.partition}] = place;
     }
-    const auto response = connection.ask<kafka::FetchResponse>(request, kFetchVersion);
+    const auto response = client_.ask<kafka::FetchResponse>(node, request, kFetchVersion);
     expect_success(response.error_code, "the fetch");
     for (const auto& topic : response.responses)
       for (const auto& partition : topic.partitions)
         if (const auto found = asked.find({topic.topic_id, partition.partition_index}); found != asked.end())
-          answers[found->second] = answer_of(connection, positions[found->second], partition);
+          answers[found->second] = answer_of(node, positions[found->second], partition);
   }
 
-  Fetched answer_of(KafkaConnection& connection, const Position& position,
-                    const kafka::FetchResponse::Partition& partition) {
+  Fetched answer_of(std::int32_t node, const Position& position, const kafka::FetchResponse::Partition& partition) {
     constexpr std::int64_t kLatest = -1, kEarliest = -2;
     const std::int32_t epoch = leader_of(position).epoch;
     if (partition.error_code == ErrorCode::offset_out_of_range)
-      return {"", epoch, find_offset(connection, position, kEarliest), find_offset(connection, position, kLatest)};
+      return {"", epoch, find_offset(node, position, kEarliest), find_offset(node, position, kLatest)};
     if (partition.error_code != ErrorCode::none)
       return {"the source answers " + std::string(kafka::to_string(partition.error_code))};
     Fetched fetched{"", epoch, partition.log_start_offset, partition.high_watermark};
@@ -214,19 +206,19 @@ class KafkaSource final : public Source {
     return fetched;
   }
 
-  std::int64_t find_offset(KafkaConnection& connection, const Position& position, std::int64_t which) {
+  std::int64_t find_offset(std::int32_t node, const Position& position, std::int64_t which) {
     const kafka::ListOffsetsRequest request{
         -1, 0, {{position.topic, {{position.partition, leader_of(position).epoch, which}}}}};
-    const auto response = connection.ask<kafka::ListOffsetsResponse>(request, 6);
+    const auto response = client_.ask<kafka::ListOffsetsResponse>(node, request, 6);
     if (response.topics.empty() || response.topics[0].partitions.empty())
       throw Failure("the source has left out an offset");
     expect_success(response.topics[0].partitions[0].error_code, "the bounds of a partition");
     return response.topics[0].partitions[0].offset;
   }
 
-  static GroupOffsets offsets_of_group(KafkaConnection& connection, const kafka::Text& group) {
+  GroupOffsets offsets_of_group(std::int32_t node, const kafka::Text& group) {
     const auto response =
-        connection.ask<kafka::OffsetFetchResponse>(kafka::OffsetFetchRequest{group, std::nullopt, {}, true}, 7);
+        client_.ask<kafka::OffsetFetchResponse>(node, kafka::OffsetFetchRequest{group, std::nullopt, {}, true}, 7);
     if (response.error_code == ErrorCode::group_authorization_failed ||
         response.error_code == ErrorCode::group_id_not_found)
       return {};
@@ -241,13 +233,10 @@ class KafkaSource final : public Source {
     return offsets;
   }
 
-  const Definition& definition_;
-  const std::atomic<bool>& is_ending_;
   KafkaLogin login_;
-  std::optional<KafkaConnection> bootstrap_;
-  std::map<std::int32_t, HostPort> addresses_;
-  std::map<std::int32_t, KafkaConnection> connections_;
-  std::map<std::string, Known> known_;
+  clients::KafkaClient client_;
+  std::map<std::string, TopicId> ids_;
+  bool has_checked_version_ = false;
 };
 
 }  // namespace

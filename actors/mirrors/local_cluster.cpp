@@ -54,8 +54,8 @@ void LocalCluster::post(std::function<void()> work) {
   // The lock keeps the loop from closing this, and then ending, in between.
   const std::lock_guard lock(mutex_);
   if (is_closed_) return;
-  anchor_.instance.loop().post([self = shared_from_this(), work = std::move(work)] {
-    if (!self->is_closed_) self->anchor_.instance.enter([&] { self->anchor_.instance.run(work); });
+  host_.instance.loop().post([self = shared_from_this(), work = std::move(work)] {
+    if (!self->is_closed_) self->host_.instance.enter([&] { self->host_.instance.run(work); });
   });
 }
 
@@ -78,13 +78,17 @@ T LocalCluster::wait_for(std::function<void(std::function<void(T)>)> work) {
 
 JsonApi::Answer LocalCluster::exchange(const LocalAdminRequest& request) {
   return wait_for<Answer>([this, request](const auto& done) {
-    anchor_.instance.ask_admin(request, [done](int status, const Json& body) { done(Answer{status, body}); });
+    host_.instance.ask_admin(request, [done](int status, const Json& body) { done(Answer{status, body}); });
   });
 }
 
 void LocalCluster::store(const std::string& key, const Json& value) {
   const auto status = wait_for<ext::Status>([this, key, text = to_json(value)](const auto& done) {
-    anchor_.shard.commit([key, text](ext::Transaction& transaction) { transaction.put(key, text); }, done);
+    // A command may stop the mirror while this waits for its turn.
+    const auto fill = [self = shared_from_this(), key, text](ext::Transaction& transaction) {
+      if (!self->is_closed_) transaction.put(key, text);
+    };
+    host_.shard.commit(fill, done);
   });
   if (!status) throw Failure("the mirror's state cannot be stored: " + status.text);
 }
@@ -94,8 +98,8 @@ void LocalCluster::store(const std::string& key, const Json& value) {
 template <class Request>
 void LocalCluster::request(const std::string& topic, std::int32_t partition, Request question,
                            const PartitionDone<Request>& done) {
-  const auto place = is_closed_ ? std::nullopt : anchor_.access.open_topic(Verb::write, topic).partition(partition);
-  if (place) return place->request(&anchor_.instance, std::move(question), done);
+  const auto place = is_closed_ ? std::nullopt : host_.access.open_topic(Verb::write, topic).partition(partition);
+  if (place) return place->request(&host_.instance, std::move(question), done);
   PartitionReply<Request> missing;
   missing.error = Errc::unknown_partition;
   done(missing);
@@ -158,7 +162,7 @@ std::vector<std::string> LocalCluster::append(std::vector<Append> appends) {
   using Errors = std::vector<std::string>;
   if (appends.empty()) return {};
   return wait_for<Errors>([this, appends = std::move(appends)](const auto& done) {
-    if (anchor_.instance.services.disk_space->low()) return done(Errors(appends.size(), "the disk is nearly full"));
+    if (host_.instance.services.disk_space->low()) return done(Errors(appends.size(), "the disk is nearly full"));
     const auto errors = std::make_shared<Errors>(appends.size());
     const auto missing = std::make_shared<std::size_t>(appends.size());
     for (std::size_t i = 0; i < appends.size(); ++i)
@@ -178,10 +182,10 @@ std::vector<std::string> LocalCluster::append(std::vector<Append> appends) {
 template <class Reply, class Request>
 Reply LocalCluster::ask_group(const std::string& group, std::function<Request()> make_request, Reply failed) {
   return wait_for<Reply>([this, group, make_request, failed](const std::function<void(Reply)>& done) {
-    const kafka::OpenGroup open = anchor_.access.open_group_on_any_node(Verb::read, group);
+    const kafka::OpenGroup open = host_.access.open_group_on_any_node(Verb::read, group);
     if (!open.coordinator) return done(failed);
     braid::ask(
-        &anchor_.instance, *open.coordinator, make_request(), [done](const Reply& reply) { done(reply); },
+        &host_.instance, *open.coordinator, make_request(), [done](const Reply& reply) { done(reply); },
         [done, failed](const caf::error&) { done(failed); });
   });
 }
@@ -203,10 +207,10 @@ bool LocalCluster::commit_group(const std::string& group, const GroupOffsets& of
     CommitOffsets commit;
     commit.group = group;
     for (const auto& [place, offset] : offsets)
-      if (const kafka::OpenTopic topic = anchor_.access.open_topic(Verb::read, place.first))
+      if (const kafka::OpenTopic topic = host_.access.open_topic(Verb::read, place.first))
         commit.offsets.emplace_back(OffsetKey{place.first, place.second},
                                     CommittedOffset{Offset(offset.offset), LeaderEpoch(-1), offset.metadata,
-                                                    anchor_.instance.loop().wall_clock(), Timestamp(-1), topic->id});
+                                                    host_.instance.loop().wall_clock(), Timestamp(-1), topic->id});
     return commit;
   };
   return is_without_members(

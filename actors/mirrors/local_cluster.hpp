@@ -1,6 +1,6 @@
 // Braid, Apache-2.0.
 //
-// This cluster, as a mirror's thread sees it. Each call hands its work to the event loop of the extension's shard,
+// This cluster, as a mirror's thread sees it. Each call hands its work to the event loop of the mirror's shard,
 // waits, and throws Failure. Only the constructor and `close` are for that loop.
 #pragma once
 
@@ -15,7 +15,7 @@
 #include <string>
 #include <vector>
 
-#include "actors/extensions/instance.hpp"
+#include "actors/federation/job.hpp"
 #include "actors/log/partition/interface.hpp"
 #include "actors/mirrors/batches.hpp"
 #include "actors/mirrors/json_api.hpp"
@@ -24,13 +24,8 @@ namespace braid::mirrors {
 
 class LocalCluster final : public JsonApi, public std::enable_shared_from_this<LocalCluster> {
  public:
-  /// These must outlive the call of `close`.
-  struct Anchor {
-    ext::Shard& shard;
-    ExtensionInstance& instance;
-    kafka::Access& access;
-  };
-  explicit LocalCluster(const Anchor& anchor) : anchor_(anchor) {}
+  /// What the host refers to must outlive the call of `close`.
+  explicit LocalCluster(const federation::JobHost& host) : host_(host) {}
 
   /// Nothing begins on the loop afterwards, and every call fails.
   void close();
@@ -77,7 +72,7 @@ class LocalCluster final : public JsonApi, public std::enable_shared_from_this<L
   PartitionReply<Request> ask_partition(const std::string& topic, std::int32_t partition, Request question,
                                         Errc tolerated = Errc::none);
 
-  const Anchor anchor_;
+  const federation::JobHost host_;
   std::mutex mutex_;
   std::condition_variable changed_;
   std::atomic<bool> is_closed_ = false;

@@ -5,6 +5,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <cassert>
 #include <cstddef>
 #include <utility>
 
@@ -26,13 +27,7 @@ Json difference(const Offsets& source_ends, const Offsets& ends) {
   return sum;
 }
 
-Json text_or_null(const std::string& text) {
-  return text.empty() ? Json() : Json(text);
-}
-
-Json time_or_null(std::int64_t ms) {
-  return ms <= 0 ? Json() : Json(ms);
-}
+using federation::text_or_null;
 
 Json topic_json(const std::string& name, const TopicRecord* record, const Progress::Topic& progress,
                 std::int64_t now_ms) {
@@ -57,11 +52,6 @@ Json topic_json(const std::string& name, const TopicRecord* record, const Progre
 
 }  // namespace
 
-Json stored_json(const ext::Shard& shard, const std::string& key) {
-  const auto found = shard.state().find(key);
-  return found == shard.state().end() ? Json() : parse_json(found->second).value_or({});
-}
-
 TopicRecords stored_records(const ext::Shard& shard, const std::string& mirror) {
   const std::string prefix = topic_key_prefix(mirror);
   TopicRecords records;
@@ -70,15 +60,14 @@ TopicRecords stored_records(const ext::Shard& shard, const std::string& mirror) 
   return records;
 }
 
-RunningMirror::RunningMirror(const LocalCluster::Anchor& anchor, std::string name)
-    : anchor_(anchor), name_(std::move(name)) {
+RunningMirror::RunningMirror(const federation::JobHost& host, std::string name) : host_(host), name_(std::move(name)) {
   age_ = gauge("newest_record_age_seconds", "The age of the newest mirrored record, by its timestamp.");
   failing_ = gauge("failing", "1 if the mirror has stopped a topic, or has had errors or lag for its max_lag.");
-  healthy_ms_ = anchor_.shard.time_ms();
+  healthy_ms_ = host_.shard.time_ms();
 }
 
 std::shared_ptr<ext::Metric> RunningMirror::gauge(const char* what, const char* about) const {
-  return anchor_.shard.broker().gauge(what, about, {{"mirror", name_}});
+  return host_.shard.broker().gauge(std::string("mirrors_") + what, about, {{"mirror", name_}});
 }
 
 RunningMirror::~RunningMirror() {
@@ -88,21 +77,20 @@ RunningMirror::~RunningMirror() {
 
 void RunningMirror::stop_verifying() {
   std::exchange(verifier_, nullptr)->close();
-  anchor_.shard.broker().count_memory(-kHeldBytes);
+  host_.shard.broker().count_memory(-kHeldBytes);
 }
 
 void RunningMirror::verify() {
   const auto failed = [](const std::string& error) { return Json::Object{{"state", "failed"}, {"error", error}}; };
-  auto definition = read_definition(stored_json(anchor_.shard, definition_key(name_)));
+  auto definition = read_definition(host_.stored(definition_key(name_)));
   if (!definition) verification_ = failed(definition.error());
   if (!definition || verifier_) return;
   verification_ = Json::Object{{"state", "running"}};
-  verifier_ = std::make_shared<LocalCluster>(anchor_);
-  anchor_.shard.broker().count_memory(kHeldBytes);
-  verifying_thread_ = anchor_.shard.broker().start_thread();
+  verifier_ = std::make_shared<LocalCluster>(host_);
+  host_.shard.broker().count_memory(kHeldBytes);
+  verifying_thread_ = host_.shard.broker().start_thread();
   verifying_thread_->run(
-      [this, failed, local = verifier_, wanted = std::move(*definition),
-       records = stored_records(anchor_.shard, name_)] {
+      [this, failed, local = verifier_, wanted = std::move(*definition), records = stored_records(host_.shard, name_)] {
         Json result;
         try {
           result = verify_mirror(wanted, records, *local);
@@ -125,36 +113,37 @@ void RunningMirror::stop() {
   if (!local_) return;
   std::exchange(local_, nullptr)->close();
   thread_.reset();
-  anchor_.shard.broker().count_memory(-kHeldBytes);
+  host_.shard.broker().count_memory(-kHeldBytes);
 }
 
-void RunningMirror::start() {
-  stop();
-  auto definition = read_definition(stored_json(anchor_.shard, definition_key(name_)));
+void RunningMirror::start(const Json& stored) {
+  assert(!local_ && "a command stops the thread before it starts another");
+  auto definition = read_definition(stored);
   progress_.error = definition ? "" : "the stored definition is invalid: " + definition.error();
   max_lag_ms_ = definition ? definition->max_lag_ms : 0;
   show();
   if (!definition) return;
   Assignment assignment{std::move(*definition),
-                        stored_records(anchor_.shard, name_),
-                        stored_json(anchor_.shard, acls_key(name_)),
-                        stored_json(anchor_.shard, groups_key(name_)),
-                        stored_json(anchor_.shard, promotion_key(name_)),
+                        stored_records(host_.shard, name_),
+                        host_.stored(acls_key(name_)),
+                        host_.stored(groups_key(name_)),
+                        host_.stored(promotion_key(name_)),
+                        federation::is_set(host_.stored(transactions_key(name_)), "splits"),
                         [this](const Progress& progress) {
                           const std::int64_t contact_ms = std::max(progress.contact_ms, progress_.contact_ms);
                           progress_ = progress;
                           progress_.contact_ms = contact_ms;
                         }};
-  local_ = std::make_shared<LocalCluster>(anchor_);
-  anchor_.shard.broker().count_memory(kHeldBytes);
-  thread_ = anchor_.shard.broker().start_thread();
+  local_ = std::make_shared<LocalCluster>(host_);
+  host_.shard.broker().count_memory(kHeldBytes);
+  thread_ = host_.shard.broker().start_thread();
   thread_->run([assignment = std::move(assignment), local = local_] { run_mirror(assignment, *local); }, [] {});
 }
 
-Json RunningMirror::describe() const {
-  const std::int64_t now_ms = anchor_.shard.time_ms();
-  const Json definition = stored_json(anchor_.shard, definition_key(name_));
-  const TopicRecords records = stored_records(anchor_.shard, name_);
+federation::JobStatus RunningMirror::status() const {
+  const std::int64_t now_ms = host_.shard.time_ms();
+  const Json definition = host_.stored(definition_key(name_));
+  const TopicRecords records = stored_records(host_.shard, name_);
   std::map<std::string, Progress::Topic> all = progress_.topics;
   for (const auto& [name, record] : records) all.try_emplace(name);
 
@@ -162,7 +151,7 @@ Json RunningMirror::describe() const {
   std::string error = progress_.error;
   std::int64_t lag = 0;
   Json age;
-  const Json promotion = stored_json(anchor_.shard, promotion_key(name_));
+  const Json promotion = host_.stored(promotion_key(name_));
   const bool is_listing = promotion.find("unlisted") != nullptr;
   bool is_stopped = progress_.has_schema_conflict, is_promoted = definition.find("promoted") && !is_listing;
   bool is_lag_known = !all.empty() || (progress_.contact_ms != 0 && progress_.error.empty());
@@ -191,28 +180,32 @@ Json RunningMirror::describe() const {
     for (const Json& each :
          is_promoted || list == std::string_view("uncopied") ? promotion.items(list) : std::span<const Json>())
       problems.insert(each.get<std::string>() ? *each.get<std::string>() : "");
-  Json shown = definition;
-  for (const char* hidden : {"password", "registry_password", "promoted"}) shown = with_member(shown, hidden, {});
-  return Json::Object{{"name", name_},
-                      {"state", state},
-                      {"error", text_or_null(is_promoted ? "" : error)},
-                      {"problems", Json::Array(problems.begin(), problems.end())},
-                      {"is_listing", is_listing},
-                      {"verification", verification_},
-                      {"lag_records", is_lag_known || is_promoted ? Json(lag) : Json()},
-                      {"newest_record_age_seconds", age},
-                      {"groups", progress_.groups},
-                      {"last_contact", time_or_null(progress_.contact_ms)},
-                      {"last_sync", time_or_null(progress_.synced_ms)},
-                      {"time", now_ms},
-                      {"topics", std::move(topics)},
-                      {"definition", std::move(shown)}};
+  return {state,
+          is_promoted ? "" : error,
+          progress_.contact_ms,
+          {{"problems", Json::Array(problems.begin(), problems.end())},
+           {"has_whole_transactions", !federation::is_set(host_.stored(transactions_key(name_)), "splits")},
+           {"is_listing", is_listing},
+           {"verification", verification_},
+           {"lag_records", is_lag_known || is_promoted ? Json(lag) : Json()},
+           {"newest_record_age_seconds", age},
+           {"groups", progress_.groups},
+           {"last_sync", federation::time_or_null(progress_.synced_ms)},
+           {"time", now_ms},
+           {"topics", std::move(topics)}}};
+}
+
+std::vector<std::string> RunningMirror::tick() {
+  if (host_.instance.loop().now_ms() >= show_at_ms_) show();
+  return problems_;
 }
 
 void RunningMirror::show() {
-  const Json status = describe();
-  const std::string state = status.text("state");
-  const std::int64_t now_ms = anchor_.shard.time_ms(), lag = integer_of(status, "lag_records");
+  show_at_ms_ = host_.instance.loop().now_ms() + kShowEveryMs;
+  const federation::JobStatus whole = RunningMirror::status();
+  const Json status = whole.details;
+  const std::string& state = whole.state;
+  const std::int64_t now_ms = host_.shard.time_ms(), lag = integer_of(status, "lag_records");
   const std::int64_t age_s = integer_of(status, "newest_record_age_seconds");
   // A busy mirror always has some lag, but then its newest record is young.
   const bool is_lag_known = *status.find("lag_records") != Json(), is_whole = status.items("problems").empty();
@@ -225,17 +218,13 @@ void RunningMirror::show() {
   if (lag_) *lag_ = lag;
   *age_ = age_s;
   *failing_ = is_failing ? 1 : 0;
-  std::string reason = status.text("error");
+  std::string reason = whole.error;
   if (reason.empty() && !is_whole) reason = *status.items("problems").front().get<std::string>();
-  const std::string problem =
-      !is_failing ? ""
-                  : fmt::format("the mirror {} is {} and {} records behind, and its newest record is {} s old{}", name_,
-                                state, is_lag_known ? std::to_string(lag) : "an unknown number of", age_s,
-                                reason.empty() ? "" : ": " + reason);
-  if (problem != problem_) problem_lease_ = problem.empty() ? nullptr : anchor_.instance.extension.add_problem(problem);
-  if (problem_.empty() && !problem.empty()) anchor_.shard.warn(problem);
-  problem_ = problem;
-  timer_ = anchor_.instance.after(kShowEveryMs, [this] { show(); });
+  problems_.clear();
+  if (is_failing)
+    problems_.push_back(fmt::format("is {} and {} records behind, and its newest record is {} s old{}", state,
+                                    is_lag_known ? std::to_string(lag) : "an unknown number of", age_s,
+                                    reason.empty() ? "" : ": " + reason));
 }
 
 }  // namespace braid::mirrors

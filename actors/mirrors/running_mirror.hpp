@@ -1,6 +1,6 @@
 // Braid, Apache-2.0.
 //
-// One mirror on the loop of the extension's shard. It starts the mirror's thread from the stored state, and turns that
+// One mirror on the loop of its shard. It starts the mirror's thread from the stored state, and turns that
 // thread's reports into the status, the metrics and the health report.
 #pragma once
 
@@ -12,31 +12,30 @@
 
 namespace braid::mirrors {
 
-/// Returns null if the key is missing.
-Json stored_json(const ext::Shard& shard, const std::string& key);
 TopicRecords stored_records(const ext::Shard& shard, const std::string& mirror);
 
-class RunningMirror {
+class RunningMirror final : public federation::Job {
  public:
-  RunningMirror(const LocalCluster::Anchor& anchor, std::string name);
+  RunningMirror(const federation::JobHost& host, std::string name);
   RunningMirror(const RunningMirror&) = delete;
-  ~RunningMirror();
+  ~RunningMirror() override;
 
-  void start();
+  void start(const Json& definition) override;
   /// The thread changes nothing more, apart from what it has begun.
-  void stop();
+  void stop() override;
+  std::vector<std::string> tick() override;
+  federation::JobStatus status() const override;
 
-  /// Begins a comparison with the source, unless one is under way. `describe` has its result.
+  /// Begins a comparison with the source, unless one is under way. The status has its result.
   void verify();
   const Progress& progress() const { return progress_; }
-  Json describe() const;
 
  private:
   void show();
   void stop_verifying();
   std::shared_ptr<ext::Metric> gauge(const char* what, const char* about) const;
 
-  const LocalCluster::Anchor anchor_;
+  const federation::JobHost& host_;
   const std::string name_;
   std::shared_ptr<LocalCluster> local_;
   std::shared_ptr<ext::Thread> thread_;
@@ -44,11 +43,9 @@ class RunningMirror {
   std::shared_ptr<LocalCluster> verifier_;  ///< It and its thread are there during a comparison.
   std::shared_ptr<ext::Thread> verifying_thread_;
   Json verification_;
-  std::int64_t max_lag_ms_ = 0, healthy_ms_ = 0;
+  std::int64_t max_lag_ms_ = 0, healthy_ms_ = 0, show_at_ms_ = 0;
   std::shared_ptr<ext::Metric> lag_, age_, failing_;
-  std::string problem_;
-  ext::Lease problem_lease_;
-  Timer timer_;
+  std::vector<std::string> problems_;  ///< These are for the health report.
 };
 
 }  // namespace braid::mirrors

@@ -2,6 +2,7 @@
 #include "actors/mirrors/topic_keeper.hpp"
 #include "model/reserved_topics.hpp"
 
+#include <cassert>
 #include <cstddef>
 #include <string_view>
 #include <utility>
@@ -242,6 +243,7 @@ void TopicKeeper::open_for_writing(const std::string& name) {
     if (records_.at(name).state == TopicState::promoting) record.source_ends = record.ends;
     store(name, record);
   }
+  assert(records_.at(name).state == TopicState::opening && "its last offsets are stored before clients can write");
   if (partitions > 0) set_mirror(name, partitions, false);
   // No coordinator here knows the source's transactions, so nothing else would end them.
   for (std::int32_t partition = 0; partition < partitions; ++partition)

@@ -16,22 +16,25 @@ using TopicRecords = std::map<std::string, TopicRecord>;
 
 /// These are the keys in the shard's state. A topic's name follows the prefix.
 inline std::string definition_key(const std::string& mirror) {
-  return 'D' + mirror;
+  return federation::definition_key(federation::JobKind::mirror, mirror);
 }
 inline std::string topic_key_prefix(const std::string& mirror) {
-  return 'T' + mirror + '/';
+  return "MT" + mirror + '/';
 }
 inline std::string acls_key(const std::string& mirror) {
-  return 'A' + mirror;
+  return "MA" + mirror;
 }
-
 inline std::string groups_key(const std::string& mirror) {
-  return 'G' + mirror;
+  return "MG" + mirror;
+}
+/// Its field `splits` is true while the copy may end inside a transaction.
+inline std::string transactions_key(const std::string& mirror) {
+  return "MW" + mirror;
 }
 /// While a promotion has not listed the source yet, it has its pattern as `unlisted`. Then `uncopied` and `problems`
 /// say what it lacks.
 inline std::string promotion_key(const std::string& mirror) {
-  return 'P' + mirror;
+  return "MP" + mirror;
 }
 
 /// Leaves out the settings that belong to each cluster, and those that Braid does not know.

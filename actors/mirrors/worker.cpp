@@ -6,10 +6,12 @@
 #include <chrono>
 #include <cstddef>
 #include <exception>
+#include <random>
 #include <set>
 #include <utility>
 #include <vector>
 
+#include "actors/federation/redial.hpp"
 #include "actors/mirrors/acls.hpp"
 #include "actors/mirrors/groups.hpp"
 #include "actors/mirrors/schemas.hpp"
@@ -21,7 +23,7 @@ namespace {
 
 using clients::steady_ms;
 
-constexpr std::int64_t kReportEveryMs = 200, kRetryMs = 500, kMinIdleMs = 10, kMaxIdleMs = 250;
+constexpr std::int64_t kReportEveryMs = 200, kLookAgainMs = 500, kMinIdleMs = 10, kMaxIdleMs = 250;
 /// A topic is promoted when its source has not grown for this long.
 constexpr std::int64_t kQuietMs = 1000;
 
@@ -38,7 +40,10 @@ class Worker {
       : definition_(assignment.definition),
         report_(assignment.report),
         local_(local),
-        copier_(local),
+        copier_(local, assignment.splits_transactions,
+                [this](bool splits) {
+                  local_.store(transactions_key(definition_.name), Json::Object{{"splits", splits}});
+                }),
         keeper_(definition_, assignment.records, local, copier_),
         acls_(acls_key(definition_.name), assignment.added_acls),
         groups_(definition_, assignment.groups, copier_, local),
@@ -49,12 +54,14 @@ class Worker {
         keeper_.open_ordered_topics();
         if (is_finished()) return progress_ = {}, report();
         take_turn();
+        redial_.note_contact(steady_ms());
       } catch (const std::exception& failure) {
         progress_.error = failure.what();
-        forget_connections();
+        looked_ms_ = 0;
         copier_.distrust();
         report();
-        local_.pause(kRetryMs);
+        redial_.note_failure(progress_.error, steady_ms(), std::random_device()());
+        local_.pause(redial_.wait_ms(steady_ms()));
       }
   }
 
@@ -65,25 +72,17 @@ class Worker {
                                [](const auto& each) { return each.second.state == TopicState::promoted; });
   }
 
-  /// A Braid is asked at the address that has answered last, which is worth keeping.
-  void forget_connections() {
-    if (definition_.is_of_kafka()) source_.reset();
-    looked_ms_ = 0;
-  }
-
-  void open_source() {
-    if (!source_) source_ = mirrors::open_source(definition_, local_.is_closed());
-  }
-
   void take_turn() {
-    open_source();
+    if (!source_) source_ = open_source(definition_, local_.is_closed());
     const std::int64_t since_ms = steady_ms() - looked_ms_;
-    if (looked_ms_ == 0 || since_ms >= definition_.interval_ms || (since_ms >= kRetryMs && is_unsettled()))
+    if (looked_ms_ == 0 || since_ms >= definition_.interval_ms || (since_ms >= kLookAgainMs && is_unsettled()))
       synchronize();
     const bool has_advanced = copier_.copy_some(*source_);
     keeper_.stop_diverged_topics();
     if (steady_ms() - reported_ms_ >= kReportEveryMs) report();
     idle_ms_ = has_advanced ? 0 : std::clamp(2 * idle_ms_, kMinIdleMs, kMaxIdleMs);
+    // The next answers will probably let the commits pass.
+    if (copier_.has_new_commits()) idle_ms_ = std::min(idle_ms_, kMinIdleMs);
     local_.pause(idle_ms_);
   }
 
@@ -123,9 +122,6 @@ class Worker {
         if (!lagging.contains(name)) keeper_.open_for_writing(name);
     } catch (const Failure& failure) {
       progress_.error = failure.what();
-      forget_connections();
-      open_source();
-      source_->topics(definition_.topics);
     }
     looked_ms_ = steady_ms();
   }
@@ -218,6 +214,7 @@ class Worker {
   SchemaFollower schemas_;
   SourceRegistry registry_{definition_, local_.is_closed()};
   std::unique_ptr<Source> source_;
+  federation::Redial redial_;
   Progress progress_;
   std::map<std::string, std::string> held_;                        ///< It says why a topic is not copied.
   std::map<std::string, std::pair<Offsets, std::int64_t>> quiet_;  ///< A topic has had these ends since that time.

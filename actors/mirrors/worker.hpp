@@ -35,6 +35,7 @@ struct Assignment {
   Definition definition;
   TopicRecords records;
   Json added_acls, groups, promotion;
+  bool splits_transactions = false;
   std::function<void(const Progress&)> report;  ///< It is called on the loop.
 };
 

@@ -1,16 +1,16 @@
 // Braid, Apache-2.0.
 #include "actors/mqtt_bridge/bridge.hpp"
 
-#include "actors/sessions/session_calls.hpp"
+#include <cassert>
 
 #include "actors/mqtt_bridge/catch_up.hpp"
 #include "actors/mqtt_bridge/side.hpp"
 #include "actors/routing/broker_names.hpp"
 #include "actors/routing/mapping.hpp"
 #include "actors/sessions/only_subscribes.hpp"
+#include "actors/sessions/session_calls.hpp"
 #include "cluster/member_link.hpp"
 #include "config/config_list.hpp"
-#include "runtime/backoff.hpp"
 #include "runtime/log.hpp"
 #include "runtime/pinned.hpp"
 
@@ -53,14 +53,16 @@ class QuotaRefusals {
   int tries_ = 0, overtaken_ = 0;   ///< in a row; and how many were overtaken in the last of them
 };
 
-class Bridge : public Pinned<caf::event_based_actor> {
+class Bridge : public Pinned<BridgeActor::base> {
  public:
   Bridge(caf::actor_config& config, Loop& loop, SessionServices& services, const BridgeSetting& settings,
-         BridgeWays ways)
+         federation::Dialer& dialer, BridgeWays ways, std::shared_ptr<BridgeState> state)
       : Pinned(config, loop),
         services_(services),
         settings_(settings),
+        dialer_(dialer),
         ways_(std::move(ways)),
+        state_(std::move(state)),
         addresses_(split_config_list(settings.address)),
         state_topic_("$SYS/broker/connection/" + settings.name + "/state"),
         out_(settings.name, services.settings.mqtt_protocol.bridge_topics, BridgeDirection::out),
@@ -68,12 +70,16 @@ class Bridge : public Pinned<caf::event_based_actor> {
         catch_up_(*this, services, settings.name, out_, ways_.store, [this] { send_logged_soon(); }) {}
 
   const char* name() const override { return "mqtt-bridge"; }
-  void on_exit() override { hang_up(); }
+  void on_exit() override {
+    leave_phase();
+    hang_up();
+    Pinned::on_exit();
+  }
 
  protected:
-  caf::behavior make_behavior() override {
-    services_.shard_life.when_loaded(guard([this] { begin(); }));
-    return {[](const DrainSession&) {}};  // an actor without any behavior would end
+  behavior_type make_behavior() override {
+    begin();
+    return {[this](const DrainSession&) { quit(); }};
   }
 
  private:
@@ -89,15 +95,19 @@ class Bridge : public Pinned<caf::event_based_actor> {
 
   void begin() {
     hang_up();
-    if (!is_subscribed_) {
+    if (!state_->has_subscribed) {
       phase_ = Phase::subscribing;
       return compare_filters();
     }
     if (!std::exchange(has_started_catch_up_, true)) return catch_up_.start([this] { begin(); });
     phase_ = Phase::connecting;
-    ways_.dial(*parse_host_port(address()), guard([this](Result<std::unique_ptr<Stream>, std::string> stream) {
-      stream ? connect_remote(std::move(*stream)) : fail(stream.error());
-    }));
+    using Opened = Result<std::unique_ptr<Stream>, std::string>;
+    const Network::Connected opened =
+        guard([this](Opened stream) { stream ? connect_remote(std::move(*stream)) : fail(stream.error()); });
+    const HostPort to = parse_host_port(address()).value();
+    dialer_.connect(to, guard([this, to, opened](Opened tcp) {
+                      tcp ? dialer_.encrypt(std::move(*tcp), to.host, ways_.tls, opened) : fail(tcp.error());
+                    }));
   }
 
   void compare_filters() {
@@ -122,7 +132,7 @@ class Bridge : public Pinned<caf::event_based_actor> {
   }
 
   std::string local_client_id() const { return std::string(kBridgeClientPrefix) + settings_.name; }
-  const std::string& address() const { return addresses_[next_address_ % addresses_.size()]; }
+  const std::string& address() const { return addresses_.at(state_->redial.address()); }
 
   void connect_remote(std::unique_ptr<Stream> stream) {
     const std::string client_id = settings_.client_id.empty() ? "braid." + settings_.name : settings_.client_id;
@@ -142,6 +152,7 @@ class Bridge : public Pinned<caf::event_based_actor> {
 
   /// It is sent no more at a time than the other broker takes, so its acknowledgements never wait behind a message.
   void connect_local(std::uint16_t window) {
+    assert((phase_ == Phase::subscribing || remote_) && "only the first connection here comes without the other");
     auto stream = ways_.open_local();
     if (!stream) return fail(stream.error());
     const std::string client_id = local_client_id();
@@ -212,12 +223,14 @@ class Bridge : public Pinned<caf::event_based_actor> {
   void subscribed() {
     ++answers_;
     if (phase_ == Phase::subscribing) {
-      is_subscribed_ = answers_ == 1 + changes_->new_notes.size() + changes_->gone_here.size();
-      if (is_subscribed_) rest(0);
+      state_->has_subscribed = answers_ == 1 + changes_->new_notes.size() + changes_->gone_here.size();
+      if (state_->has_subscribed) rest(0);
       return;
     }
     if (answers_ != 2) return;
     phase_ = Phase::carrying;
+    state_->is_connected = true;
+    note_contact();
     ++services_.metrics.bridges_connected;
     log::info("mqtt", {{"bridge", settings_.name}}, "connected to {}", address());
     Publish state;
@@ -233,22 +246,34 @@ class Bridge : public Pinned<caf::event_based_actor> {
       if ((local_ && !local_->keep_alive(remote_.get())) || (remote_ && !remote_->keep_alive(local_.get())))
         fail("no answer in time");
       if (refused_here_.is_any_open() || refused_there_.is_any_open()) fail("a message exceeds a quota");
+      if (phase_ == Phase::carrying) note_contact();
       if (put_off_ && phase_ == Phase::carrying) subscribe_behind_backlog();
     });
+  }
+
+  void note_contact() {
+    state_->redial.note_contact(loop().now_ms());
+    state_->last_contact_ms = loop().wall_clock().value;
   }
 
   void fail(const std::string& why) {
     if (phase_ == Phase::resting) return;
     ++services_.metrics.bridge_failures;
-    if (phase_ == Phase::carrying || std::exchange(last_failure_, why) != why)
+    if (state_->redial.note_failure(why, loop().now_ms(), loop().random()))
       BRAID_LOG_LIMITED(warning, "mqtt", {{"bridge", settings_.name}, {"peer", address()}}, "not connected: {}", why);
-    if (phase_ == Phase::connecting) ++next_address_;
-    rest(backoff_.failed(loop().now_ms(), loop().random()));
+    // Another address may be another broker, which does not have the session.
+    if (phase_ == Phase::connecting) state_->redial.addresses().turn();
+    rest(state_->redial.wait_ms(loop().now_ms()));
+  }
+
+  void leave_phase() {
+    if (std::exchange(phase_, Phase::resting) == Phase::carrying) --services_.metrics.bridges_connected;
+    state_->is_connected = false;
   }
 
   /// The sides go behind the callback that this is in.
   void rest(std::int64_t for_ms) {
-    if (std::exchange(phase_, Phase::resting) == Phase::carrying) --services_.metrics.bridges_connected;
+    leave_phase();
     tick_ = after(0, [this, for_ms] {
       hang_up();
       tick_ = after(for_ms, [this] { begin(); });
@@ -310,7 +335,6 @@ class Bridge : public Pinned<caf::event_based_actor> {
     if (name && (is_out || is_taken_here(*name, message)) && to->publish(*name, message, message.packet_id)) {
       ++(is_out ? services_.metrics.bridge_out : services_.metrics.bridge_in);
       if (is_out && put_off_) ++put_off_->sent;
-      if (!is_out) catch_up_.reader().note_inbound(*name, message.payload);
     } else {
       drop(name ? "it is too large" : "mqtt.bridge_topics has no mapping for its MQTT topic");
       to->pass_over(message.packet_id);
@@ -405,7 +429,9 @@ class Bridge : public Pinned<caf::event_based_actor> {
 
   SessionServices& services_;
   const BridgeSetting& settings_;
+  federation::Dialer& dialer_;
   const BridgeWays ways_;
+  const std::shared_ptr<BridgeState> state_;
   const std::vector<std::string> addresses_;
   const std::string state_topic_;
   const BridgedNames out_, in_;
@@ -413,8 +439,7 @@ class Bridge : public Pinned<caf::event_based_actor> {
   bool has_started_catch_up_ = false, sends_logged_soon_ = false;
   Phase phase_ = Phase::resting;
   Side local_, remote_;
-  bool is_subscribed_ = false;  ///< here, since the start
-  std::size_t answers_ = 0;     ///< to what is asked before the next phase
+  std::size_t answers_ = 0;  ///< to what is asked before the next phase
   std::optional<FilterChanges> changes_;
   std::set<std::string> tidied_;  ///< addresses; once, since a broker may hang up at the very filter that was taken out
   std::set<std::string> lack_filters_;  ///< addresses, as far as is known since the start
@@ -424,16 +449,14 @@ class Bridge : public Pinned<caf::event_based_actor> {
   };
   std::optional<PutOff> put_off_;  ///< the subscription at the other broker, whose session has it from before
   QuotaRefusals refused_here_, refused_there_;
-  std::size_t next_address_ = 0;
-  std::string last_failure_;  ///< is not logged again
-  Backoff backoff_{{.first_ms = 200, .longest_ms = 10'000}};
   Timer tick_;  ///< while it rests, the end of that
 };
 
 }  // namespace
 
-void spawn_bridge(SessionServices& services, const BridgeSetting& settings, BridgeWays ways) {
-  services.shard_life.add_service(spawn_on<Bridge>(services.loop, services, settings, std::move(ways)));
+BridgeActor spawn_bridge(SessionServices& services, const BridgeSetting& settings, federation::Dialer& dialer,
+                         BridgeWays ways, std::shared_ptr<BridgeState> state) {
+  return spawn_on<Bridge>(services.loop, services, settings, dialer, std::move(ways), std::move(state));
 }
 
 }  // namespace braid::mqtt

@@ -1,10 +1,11 @@
 // Braid, Apache-2.0.
 //
-// A bridge to another MQTT broker (README.md). It lives as long as its loop.
+// A bridge to another MQTT broker (README.md). It lives until it gets DrainSession.
 #pragma once
 
+#include "actors/federation/dialer.hpp"
+#include "actors/federation/redial.hpp"
 #include "actors/sessions/services.hpp"
-#include "config/address.hpp"
 #include "runtime/stream.hpp"
 
 namespace braid::mqtt {
@@ -20,12 +21,21 @@ struct BridgeStore {
 struct BridgeWays {
   /// To a session of this broker that may everything.
   std::function<Result<std::unique_ptr<Stream>, std::string>()> open_local;
-  /// Behind TLS, if that is asked for.
-  std::function<void(const HostPort&, Network::Connected)> dial;
-  BridgeStore store;  ///< While it fails, the bridge does not catch up from topics.
+  federation::TlsContext tls;  ///< It is null without TLS.
+  BridgeStore store;           ///< While it fails, the bridge does not catch up from topics.
 };
 
-/// `settings` outlives it.
-void spawn_bridge(SessionServices& services, const BridgeSetting& settings, BridgeWays ways);
+/// What a bridge tells its job. Both are on one loop.
+struct BridgeState {
+  federation::Redial redial;
+  bool has_subscribed = false, is_connected = false;
+  std::int64_t last_contact_ms = 0;
+};
+
+using BridgeActor = Interface<Takes<DrainSession>>;
+
+/// `settings` and `dialer` outlive it.
+BridgeActor spawn_bridge(SessionServices& services, const BridgeSetting& settings, federation::Dialer& dialer,
+                         BridgeWays ways, std::shared_ptr<BridgeState> state);
 
 }  // namespace braid::mqtt

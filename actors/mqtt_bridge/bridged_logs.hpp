@@ -29,6 +29,7 @@ class BridgedLogs {
   BridgedLogs(SessionServices& services, const std::string& bridge, const BridgedNames& names)
       : services_(services), bridge_(bridge), names_(names) {}
 
+  const std::string& bridge() const { return bridge_; }
   /// Follows the directory.
   void find_logs();
   /// Updates the bounds of all logs. `done` gets false if one has not answered.

@@ -12,33 +12,16 @@ namespace braid::mqtt {
 namespace {
 
 constexpr std::uint32_t kLogReadBytes = 64 << 10;
-constexpr std::size_t kRecordsOfRead = 1000, kMaxRememberedInbound = 20'000;
-/// An inbound message is stored within this time.
-constexpr std::int64_t kInboundDelayMs = 2000;
+constexpr std::size_t kRecordsOfRead = 1000;
 
-std::size_t hash_of_message(std::string_view name, std::string_view payload) {
-  return 31 * std::hash<std::string_view>{}(name) + std::hash<std::string_view>{}(payload);
+/// The header counts only where an MQTT session has written it, since other clients may copy it.
+bool has_come_over(std::string_view bridge, const BatchHeader& batch, HeaderReader headers) {
+  for (HeaderView each; batch.producer_epoch == kEpochOfMqtt && headers.next(each);)
+    if (each.key == header::bridge) return each.value == bridge;
+  return false;
 }
 
 }  // namespace
-
-void BridgeLogReader::note_inbound(std::string_view name, std::string_view payload) {
-  if (!logs_.log_of(name)) return;
-  inbound_.insert(inbound_by_age_.emplace_back(hash_of_message(name, payload), bridge_.loop().wall_clock().value));
-  if (inbound_by_age_.size() <= kMaxRememberedInbound) return;
-  const auto [hash, time_ms] = inbound_by_age_.front();
-  const auto [first, last] = inbound_.equal_range(hash);
-  inbound_.erase(std::find_if(first, last, [at = time_ms](const auto& each) { return each.second == at; }));
-  inbound_by_age_.pop_front();
-}
-
-bool BridgeLogReader::is_inbound(const Publication& publication) {
-  const auto [first, last] =
-      inbound_.equal_range(hash_of_message(publication.topic.view(), publication.payload.view()));
-  return std::any_of(first, last, [&](const auto& each) {
-    return publication.published.value >= each.second && publication.published.value <= each.second + kInboundDelayMs;
-  });
-}
 
 std::optional<BridgeLogReader::Message> BridgeLogReader::take_next() {
   while (taken_ < entries_.size() && !entries_[taken_].message.publication) ++taken_;
@@ -111,12 +94,13 @@ std::vector<BridgeLogReader::Entry> BridgeLogReader::entries_of(PartitionId part
         return entries;
       }
       const std::string name = services_.routes.name_of(record.key, log.topic->name);
-      if (!logs_.is_forwarded_reliably(name)) continue;
+      if (!logs_.is_forwarded_reliably(name) || batch.header.is_history() ||
+          has_come_over(logs_.bridge(), batch.header, record.headers))
+        continue;
       auto publication = to_publication(Bytes::copy(name), walker, record, 1, 0);
       // An empty message clears a retained one, unless the name still has one.
       const bool clears = publication->payload.empty();
-      if (!is_inbound(*publication))
-        entries.push_back({partition, record.offset.value + 1, {std::move(publication), clears}});
+      entries.push_back({partition, record.offset.value + 1, {std::move(publication), clears}});
     }
   }
   entries.push_back({partition, read.next.value});

@@ -2,14 +2,13 @@
 //
 // Turns the records of a bridge's logs back into MQTT messages, and follows their acknowledgements.
 //
-// A log has neither the retain flag nor the publisher. So a record counts as retained if it equals the present retained
-// message, and is taken for one that came over the bridge if such a message arrived just before its time.
+// A log has no retain flag, so a record counts as retained if it equals the present retained message. A record that
+// came over the bridge has its name in the header `header::bridge`.
 #pragma once
 
 #include <deque>
 #include <functional>
 #include <memory>
-#include <unordered_map>
 #include <vector>
 
 #include "actors/log/partition/follower.hpp"
@@ -36,8 +35,6 @@ class BridgeLogReader {
   void rewind();
   bool is_idle() const { return !is_reading_ && entries_.empty(); }
 
-  void note_inbound(std::string_view name, std::string_view payload);
-
  private:
   /// Without a publication, it only moves its log past records that are not sent.
   struct Entry {
@@ -49,7 +46,6 @@ class BridgeLogReader {
   void read_next();
   void take_read(PartitionId partition, const PlainRead& read);
   std::vector<Entry> entries_of(PartitionId partition, const BridgedLogs::Log& log, const PlainRead& read);
-  bool is_inbound(const Publication& publication);
   void find_retained(const std::shared_ptr<std::vector<Entry>>& entries, const FindRetained& request);
   void finish_reading(std::vector<Entry> entries);
   void finish_skipped();
@@ -63,8 +59,6 @@ class BridgeLogReader {
   PartitionId last_read_;
   std::uint64_t generation_ = 0;  ///< It changes at each rewind, which voids the read that is under way.
   bool is_reading_ = false;
-  std::unordered_multimap<std::size_t, std::int64_t> inbound_;  ///< The times of recent inbound messages, by hash.
-  std::deque<std::pair<std::size_t, std::int64_t>> inbound_by_age_;
 };
 
 }  // namespace braid::mqtt

@@ -2,6 +2,7 @@
 #include "actors/mqtt_bridge/side.hpp"
 
 #include <algorithm>
+#include <cassert>
 
 #include "model/receive_buffer.hpp"
 
@@ -127,6 +128,7 @@ bool BridgeSide::has_room(QoS qos) const {
 }
 
 bool BridgeSide::publish(std::string_view name, const Publish& message, PacketId source) {
+  assert((message.qos == QoS::at_most_once || in_flight_.size() < window()) && "the broker's window is kept");
   OutboundPublish packet;
   packet.topic = name;
   packet.payload_bytes = message.payload.size();

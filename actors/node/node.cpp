@@ -431,6 +431,7 @@ Outcome<std::string> Node::open_extensions() {
     hooks.store_hooks_changed = [this, i] { mqtt_extensions_[i]->follow_hooks(); };
     hooks.store_hooks_changed();
   }
+  if (auto service = make_federation_service()) loaded->push_back(std::move(service));
   if (loaded->empty()) return ok;
   std::vector<NodeExtensions::OfLoop> all;
   for (std::size_t i = 0; i < loops_.size(); ++i)

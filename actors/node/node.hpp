@@ -34,6 +34,7 @@
 namespace braid {
 
 class NodeAdmin;
+class Extension;
 class NodeExtensions;
 class SpanRecorder;
 class StallGuard;
@@ -168,8 +169,9 @@ class Node {
   /// By what `start_session` is told; null when that is none for MQTT.
   const NamedListener* find_mqtt_listener(std::string_view listener) const;
   Outcome<std::string> open_bridge_certificates();
-  void spawn_bridges();
-  Result<std::unique_ptr<Stream>, std::string> connect_to_itself();
+  /// Returns null in a simulation without links.
+  std::shared_ptr<Extension> make_federation_service();
+  Result<std::unique_ptr<Stream>, std::string> connect_to_itself(Services& services);
   /// The session for a connection to that listener.
   void start_session(Services& services, const std::string& listener, std::unique_ptr<Stream> stream,
                      Admission admission);
@@ -221,13 +223,12 @@ class Node {
   std::vector<std::unique_ptr<StallGuard>> stall_guards_;              ///< by loop
   std::vector<std::vector<ListenerActor>> listeners_;                  ///< by loop
   caf::actor_addr schema_registry_;
-  std::deque<ShardRunner> runners_;                                   ///< by loop, of a node with journals
-  std::vector<caf::actor_addr> carriers_;                             ///< likewise
-  std::unique_ptr<tls::CertificateWatch> certificates_;               ///< null without TLS
-  std::vector<std::unique_ptr<tls::Acceptor>> acceptors_;             ///< by loop, with TLS
-  std::vector<std::unique_ptr<SpanRecorder>> span_recorders_;         ///< by loop
-  std::vector<std::unique_ptr<mqtt::Extensions>> mqtt_extensions_;    ///< by loop
-  std::map<std::string, std::unique_ptr<tls::Acceptor>> bridge_tls_;  ///< by the names of those that have it
+  std::deque<ShardRunner> runners_;                                 ///< by loop, of a node with journals
+  std::vector<caf::actor_addr> carriers_;                           ///< likewise
+  std::unique_ptr<tls::CertificateWatch> certificates_;             ///< null without TLS
+  std::vector<std::unique_ptr<tls::Acceptor>> acceptors_;           ///< by loop, with TLS
+  std::vector<std::unique_ptr<SpanRecorder>> span_recorders_;       ///< by loop
+  std::vector<std::unique_ptr<mqtt::Extensions>> mqtt_extensions_;  ///< by loop
   std::map<std::string, std::shared_ptr<const tls::LoadedFiles>> bridge_files_;
   std::unique_ptr<NodeExtensions> extensions_;
   std::string first_password_;

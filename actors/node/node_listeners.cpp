@@ -1,29 +1,23 @@
 // Braid, Apache-2.0.
 //
-// The node's ports and sockets, and its bridges to other MQTT brokers.
+// The node's ports and sockets.
 //
 // A connection is handed on under the name of its protocol. For a listener of `listeners.more` that speaks MQTT, is
 // advertised, or is an extension's, that is "NAME@PROTOCOL", so that its settings hold wherever the session comes to
 // be.
 #include "actors/admin/node_admin.hpp"
 #include "actors/extensions/node_extensions.hpp"
-#include "actors/links/position_store.hpp"
-#include "actors/links/state_client.hpp"
 #include "actors/log/health/node_health.hpp"
 #include "actors/mqtt/session.hpp"
-#include "actors/mqtt_bridge/bridge.hpp"
 #include "actors/node/client_admission.hpp"
 #include "actors/node/node.hpp"
 #include "actors/tls/acceptor.hpp"
-#include "actors/tls/files.hpp"
 #include "config/config_list.hpp"
 #include "config/ports.hpp"
 #include "runtime/log.hpp"
 
 namespace braid {
 namespace {
-
-constexpr std::int64_t kBridgeDialMs = 10'000;
 
 std::function<bool(const std::string&)> is_among(const std::string& listed) {
   std::vector<security::AddressRange> ranges;
@@ -41,21 +35,6 @@ bool is_cut_off(const Services& services) {
   if (!services.is_in_cluster) return false;
   const auto status = services.member->status();
   return status->lacks_majority || status->cannot_start;
-}
-
-/// A bridge keeps its offsets where links keep their positions.
-mqtt::BridgeStore store_of_bridge(Services& services, const std::string& bridge) {
-  const std::string scope = links::scope_of_bridge(bridge);
-  const auto load = [&services, scope](const std::function<void(const std::optional<std::string>&)>& done) {
-    links::store(services, scope, {{"offsets"}}, [done](const std::vector<links::StoreResult>& results) {
-      done(results.front().error.empty() ? std::optional(results.front().value) : std::nullopt);
-    });
-  };
-  const auto save = [&services, scope](const std::string& text, const std::function<void(bool)>& done) {
-    links::store(services, scope, {{"offsets", text, links::StoreEntry::kAnySerial}},
-                 [done](const std::vector<links::StoreResult>& results) { done(results.front().error.empty()); });
-  };
-  return {load, save};
 }
 
 }  // namespace
@@ -146,60 +125,6 @@ const NamedListener* Node::find_mqtt_listener(std::string_view listener) const {
   for (const NamedListener& each : settings_.more_listeners)
     if (is_mqtt(each.protocol) && listener == each.name + '@' + std::string(to_string(each.protocol))) return &each;
   return nullptr;
-}
-
-// -- bridges ----------------------------------------------------------------------------------------------------------
-
-Outcome<std::string> Node::open_bridge_certificates() {
-  for (const BridgeSetting& bridge : settings_.mqtt_protocol.bridges) {
-    if (bridge.ca.empty()) continue;
-    auto& in_use = bridge_files_[bridge.name];
-    if (!in_use) {
-      TlsSettings names;
-      names.client_ca = bridge.ca;
-      names.certificate = bridge.certificate;
-      names.key = bridge.key;
-      const auto files = tls::load_files(names);
-      if (!files) return Unexpected{"the bridge '" + bridge.name + "', in the place of " + files.error()};
-      in_use = *files;
-    }
-    bridge_tls_[bridge.name] = std::make_unique<tls::Acceptor>(
-        *loops_.front(), [context = in_use->context] { return context; }, budget_, services_.front()->metrics,
-        kBridgeDialMs);
-  }
-  return ok;
-}
-
-void Node::spawn_bridges() {
-  for (const BridgeSetting& bridge : settings_.mqtt_protocol.bridges) {
-    tls::Acceptor* const tls = bridge.ca.empty() ? nullptr : bridge_tls_.at(bridge.name).get();
-    const auto dial = [this, tls](const HostPort& to, Network::Connected connected) {
-      // The other broker would take its session away from the bridge of the next leader of shard 0.
-      if (!services_.front()->shard_life.is_here())
-        return loops_.front()->post([connected] { connected(Unexpected{std::string("this node has no quorum")}); });
-      loops_.front()->network().connect(to.host, to.port, kBridgeDialMs, [=, this](auto tcp) {
-        if (!tcp || !tls) return connected(std::move(tcp));
-        (*tcp)->limit_backlog(budget_, settings_.limits.send_timeout_ms);
-        tls->greet(std::move(*tcp), {.host = to.host}, "no TLS handshake", connected);
-      });
-    };
-    mqtt::spawn_bridge(
-        *services_.front(), bridge,
-        {std::bind_front(&Node::connect_to_itself, this), dial, store_of_bridge(*services_.front(), bridge.name)});
-  }
-}
-
-Result<std::unique_ptr<Stream>, std::string> Node::connect_to_itself() {
-  if (terminator_) return Unexpected{std::string("this node is stopping")};
-  Services& services = *services_.front();
-  if (!services.shard_life.is_here()) return Unexpected{std::string("this node has no quorum")};
-  auto ends = services.loop.network().open_pair();
-  if (!ends) return Unexpected{ends.error()};
-  auto& [brokers, bridges] = *ends;
-  for (const auto& end : *ends) end->limit_backlog(budget_, settings_.limits.send_timeout_ms);
-  mqtt::Access access(caller_of(services, "mqtt", *brokers, Admission()), services);
-  mqtt::spawn_session(std::move(access), std::move(brokers), *mqtt_extensions_.front(), nullptr);
-  return std::move(bridges);
 }
 
 }  // namespace braid

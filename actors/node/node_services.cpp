@@ -142,7 +142,6 @@ void Node::spawn_cluster_services(std::optional<NodeId> former_host) {
   all.front()->loop.post([&first = *all.front(), has_bindings, epoch = all.front()->shard_life.epoch()] {
     await_bindings(first, has_bindings, epoch);
   });
-  spawn_bridges();
 
   for (auto& admin : admins_) admin->set_registry(caf::actor_cast<SchemaRegistry>(schema_registry_));
 }

@@ -216,6 +216,11 @@ struct RetainedTaker {
   std::uint32_t subscription_identifier = 0;
 };
 
+/// A place among the changes that one keeper has made.
+struct RetainedCursor {
+  std::uint64_t keeper = 0, sequence = 0;
+};
+
 /// The next retained messages under a filter; a cursor in the caller's hands, so that nothing piles up for a slow
 /// subscriber.
 struct FindRetained {
@@ -225,11 +230,19 @@ struct FindRetained {
   std::uint64_t as_of = UINT64_MAX;  ///< without what was retained behind this mark
   RetainedTaker taker = {};
   std::vector<Bytes> names = {};  ///< Unless it is empty, these topic names take the place of the filter.
+  // The rest is for links (linked_retained.hpp).
+  bool wants_marks = false;
+  /// With it, `names` are filters, and what has changed under them is found. A deletion has no payload.
+  std::optional<RetainedCursor> changed_since = {};
+  std::uint64_t source = 0;  ///< Unless it is 0, the messages from this source are found, without their content.
 };
 struct RetainedFound {
   Bytes position;  ///< to go on from
   std::vector<std::shared_ptr<const Publication>> messages;
   bool more = false;
+  std::vector<std::string> marks = {};  ///< One for each message, which is empty unless a link has brought that.
+  RetainedCursor cursor = {};           ///< The next changes are asked for with it.
+  bool has_gap = false;                 ///< The changes before `cursor` are not known.
 };
 /// What a look-up has found goes into a stored session's queue by way of the keeper. A newer message under one of those
 /// names may have gone there meanwhile, and the old one behind it would be the client's last word for good.

@@ -13,7 +13,7 @@ std::string_view RecordEncoder::keep(std::string text) {
 }
 
 bool RecordEncoder::add(BatchBuilder& batch, Timestamp now, std::string_view topic, std::string_view payload,
-                        const Properties& properties) {
+                        const Properties& properties, const HeaderView& mark) {
   headers_.clear();
   texts_.clear();
   if (properties.present != 0) {
@@ -35,7 +35,20 @@ bool RecordEncoder::add(BatchBuilder& batch, Timestamp now, std::string_view top
     if (properties.has(PropertyId::payload_format_indicator))
       headers_.push_back({header::payload_format, properties.payload_format_indicator == 0 ? "0" : "1"});
   }
+  if (mark.value) headers_.push_back(mark);
   return batch.add(now, topic, payload, headers_);
+}
+
+bool RecordEncoder::add(BatchBuilder& batch, std::string_view topic, const Publication& message,
+                        const HeaderView& mark) {
+  Properties properties;
+  if (parse_properties(message.properties.view(), place(PacketType::publish), Sender::client, UINT16_MAX, properties))
+    return false;
+  if (message.expiry_interval_s) {
+    properties.present |= 1ull << static_cast<int>(PropertyId::message_expiry_interval);
+    properties.message_expiry_interval_s = *message.expiry_interval_s;
+  }
+  return add(batch, message.published, topic, message.payload.view(), properties, mark);
 }
 
 namespace {

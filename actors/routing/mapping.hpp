@@ -22,9 +22,11 @@ namespace braid::mqtt {
 /// Adds messages to batches; keeps its scratch memory from message to message.
 class RecordEncoder {
  public:
-  /// False when the batch is full (BatchBuilder::add).
+  /// False when the batch is full (BatchBuilder::add). `mark` is a header of the broker's own, unless it has no value.
   bool add(BatchBuilder& batch, Timestamp now, std::string_view topic, std::string_view payload,
-           const Properties& properties);
+           const Properties& properties, const HeaderView& mark = {});
+  /// The same for a message that the broker has read before. It keeps its time and its expiry.
+  bool add(BatchBuilder& batch, std::string_view topic, const Publication& message, const HeaderView& mark);
 
  private:
   std::string_view keep(std::string text);

@@ -154,6 +154,7 @@ void RetainedKeeper::replay(const Bytes& topic, const std::optional<Bytes>& valu
   }
   put(mqtt::to_publication(topic, *walker, record, static_cast<std::uint8_t>(flags & ~kHasOwner), 0), 0,
       services_.usage->owner_of(owner, topic.view()));
+  marks_.set(topic.view(), LinkMark::find_in(record.headers));
 }
 
 usage::OwnerRef RetainedKeeper::owner_of(std::string_view topic, const usage::OwnerRef& publisher) const {
@@ -224,12 +225,16 @@ void RetainedKeeper::keep(const Bytes& topic, const BatchWalker& walker, const R
                           const usage::OwnerRef& publisher, Unstored& unstored) {
   const Kept* const kept = index_.find(topic.view());
   const Message before = kept ? kept->message : nullptr;
+  const std::string_view mark = LinkMark::find_in(record.headers);
+  if (const auto linked = mark.empty() ? std::nullopt : LinkMark::decode(mark))
+    if (before ? !marks_.allows(*linked, record, *before) : record.value.value_or("").empty()) return;
   ++last_sequence_;
   if (!record.value || record.value->empty()) {
     // A zero-byte payload clears [MQTT-3.3.1-6] and is not stored itself [MQTT-3.3.1-7].
     // Nothing may be there because the disk has yet to take an earlier one, or because another node leads by now.
     if (!before && ((flags & PublishFlags::qos_mask) == 0 || mqtt::is_broker_topic(topic.view()))) return;
     erase(topic.view());
+    if (before) changes_.note(last_sequence_, topic.view(), true, record.timestamp, mark);
     unstored.shown.push_back(unsettled_.begin(topic.view(), before, nullptr));
     unstored.changes.push_back({topic, std::nullopt});
     return;
@@ -265,6 +270,8 @@ void RetainedKeeper::keep(const Bytes& topic, const BatchWalker& walker, const R
   }
   const Message now = put(std::move(offered), last_sequence_, owner, kept ? kept->first_sequence : last_sequence_);
   if (mqtt::is_broker_topic(topic.view())) return;  // of no use after a restart
+  marks_.set(topic.view(), mark);
+  changes_.note(last_sequence_, topic.view(), false, record.timestamp, mark);
   unstored.shown.push_back(unsettled_.begin(topic.view(), before, now));
   BatchBuilder one;
   std::vector<HeaderView> headers;
@@ -287,6 +294,7 @@ const char* RetainedKeeper::limit_in_the_way(std::string_view topic, std::size_t
 
 void RetainedKeeper::erase(std::string_view topic) {
   if (const Kept* kept = has_owners_ ? index_.find(topic) : nullptr) charge(kept->owner, *kept->message, -1);
+  marks_.set(topic, {});
   if (index_.erase(topic) && mqtt::is_broker_topic(topic)) --own_;
 }
 
@@ -331,7 +339,8 @@ void RetainedKeeper::count() {
   services_.metrics.mqtt_retained = index_.size();
   services_.metrics.mqtt_retained_own = own_;
   services_.metrics.mqtt_retained_bytes = index_.bytes();
-  memory_.set(index_.bytes() + index_.size() * kIndexedBytes + index_.inner_levels() * kInnerLevelBytes);
+  memory_.set(index_.bytes() + index_.size() * kIndexedBytes + index_.inner_levels() * kInnerLevelBytes +
+              marks_.bytes() + changes_.bytes());
 }
 
 void RetainedKeeper::store(Unstored unstored, const std::shared_ptr<Receipt>& receipt) {
@@ -342,6 +351,7 @@ void RetainedKeeper::store(Unstored unstored, const std::shared_ptr<Receipt>& re
   const auto shown = std::make_shared<const std::vector<Unsettled::Change>>(std::move(unstored.shown));
   log_->put(this, std::move(unstored.changes), loop().wall_clock(), [this, shown, receipt](Errc error) {
     unsettled_.end(*shown, error == Errc::none, [this](const std::string& topic, const Message& message) {
+      marks_.set(topic, {});
       if (message)
         put(message, 0, owner_of(topic, nullptr));
       else
@@ -378,8 +388,8 @@ void RetainedKeeper::find(const FindRetained& request, Promise<RetainedFound> pr
   const bool may_miss_new = services_.is_replicated();
   const auto now = services_.expiry_clock.now();
   const auto exclusive = mqtt::split_shared(request.filter.view());
-  if (!request.names.empty()) find_names(request, found);
-  const auto page = !request.names.empty()
+  const bool is_by_filter = request.names.empty() && !request.changed_since && request.source == 0;
+  const auto page = !is_by_filter
                         ? routing::RetainedIndex<Kept>::Page{}
                         : index_.collect(exclusive ? exclusive->filter : request.filter.view(), request.position.view(),
                                          {.values = request.limit}, [&](const Kept& kept) {
@@ -392,6 +402,14 @@ void RetainedKeeper::find(const FindRetained& request, Promise<RetainedFound> pr
                                          });
   found.more = page.more;
   found.position = Bytes::copy(page.position);
+  if (request.source != 0)
+    marks_.list(request, found);
+  else if (request.changed_since)
+    find_changes(request, found);
+  else
+    find_names(request, found);
+  if (request.wants_marks && found.marks.empty())
+    for (const Message& each : found.messages) found.marks.emplace_back(marks_.find(each->topic.view()));
   expire(expired);
   const auto held = std::make_shared<Promise<RetainedFound>>(std::move(promise));
   when_committed([this, request, held, found = std::move(found), replaced = std::move(replaced)](bool is_stored) {
@@ -405,6 +423,14 @@ void RetainedKeeper::find(const FindRetained& request, Promise<RetainedFound> pr
 void RetainedKeeper::find_names(const FindRetained& request, RetainedFound& found) const {
   for (const Bytes& name : request.names)
     if (const Kept* kept = index_.find(name.view())) found.messages.push_back(kept->message);
+}
+
+void RetainedKeeper::find_changes(const FindRetained& request, RetainedFound& found) {
+  const auto current = [this](std::string_view name) {
+    const Kept* const kept = index_.find(name);
+    return kept ? std::pair(kept->message, kept->sequence) : std::pair(Message(), std::uint64_t{0});
+  };
+  changes_.find(request, last_sequence_, marks_, current, found);
 }
 
 void RetainedKeeper::when_committed(std::function<void(bool)> then) {
@@ -470,16 +496,10 @@ bool RetainedKeeper::add_live(routing::RetainedIndex<Kept>::Place& at, StateSlic
     const Message& message = kept.message;
     if (mqtt::is_broker_topic(message->topic.view())) return true;
     BatchBuilder one;
-    mqtt::Properties properties;
-    // The block was written by us.
-    if (mqtt::parse_properties(message->properties.view(), mqtt::place(mqtt::PacketType::publish), mqtt::Sender::client,
-                               UINT16_MAX, properties))
+    const std::string_view mark = marks_.find(message->topic.view());
+    if (!encoder.add(one, message->topic.view(), *message,
+                     mark.empty() ? HeaderView{} : HeaderView{header::link_mark, mark}))
       return true;
-    if (message->expiry_interval_s) {
-      properties.present |= 1ull << static_cast<int>(mqtt::PropertyId::message_expiry_interval);
-      properties.message_expiry_interval_s = *message->expiry_interval_s;
-    }
-    encoder.add(one, message->published, message->topic.view(), message->payload.view(), properties);
     const auto flags =
         static_cast<std::uint8_t>(message->qos | (message->retain ? PublishFlags::retain : std::uint8_t{0}));
     slice.add({message->topic, encode(flags, kept.owner, one.finish())});

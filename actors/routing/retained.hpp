@@ -27,6 +27,7 @@
 #include "actors/log/health/node_health.hpp"
 #include "actors/log/state_log.hpp"
 #include "actors/routing/interface.hpp"
+#include "actors/routing/linked_retained.hpp"
 #include "actors/routing/retained_index.hpp"
 #include "actors/routing/services.hpp"
 #include "actors/routing/unsettled_messages.hpp"
@@ -45,6 +46,7 @@ class RetainedKeeper : public Pinned<RetainedActor::base> {
         epoch_(std::move(epoch)),
         has_read_(std::move(has_read)),
         index_(loop.random()),
+        changes_(loop.random()),
         memory_(services.budget, MemoryOf::retained_messages) {}
   const char* name() const override { return "retained"; }
 
@@ -106,6 +108,7 @@ class RetainedKeeper : public Pinned<RetainedActor::base> {
   void mark(const MarkRetained& request, Promise<RetainedMarked> promise);
   void find(const FindRetained& request, Promise<RetainedFound> promise);
   void find_names(const FindRetained& request, RetainedFound& found) const;
+  void find_changes(const FindRetained& request, RetainedFound& found);
   void queue(const QueueRetained& request, Promise<RetainedQueued> promise);
   void hand_over_replaced(std::string_view filter, const RetainedTaker& taker, const std::vector<Message>& messages);
   /// Calls `then` when the log has answered all that it was given so far, with whether it has stored all of that.
@@ -125,6 +128,8 @@ class RetainedKeeper : public Pinned<RetainedActor::base> {
   const ShardEpochRef epoch_;
   const std::function<void()> has_read_;
   routing::RetainedIndex<Kept> index_;
+  routing::RetainedMarks marks_;
+  routing::RetainedChanges changes_;
   DefinedMemory memory_;
   Unsettled unsettled_;
   std::uint64_t last_sequence_ = 0;

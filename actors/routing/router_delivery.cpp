@@ -114,7 +114,7 @@ bool Router::route(Routing& routing) {
 void Router::open(Routing& routing) {
   const PublishBatch& batch = *routing.batch;
   const auto header = read_batch_header(batch.batch.span());
-  if (!header || header->is_control()) {
+  if (!header || header->is_control() || header->is_history()) {
     routing.state = Routing::Records::none;
     return;
   }

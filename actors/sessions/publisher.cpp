@@ -87,13 +87,14 @@ Publisher::Group& Publisher::group_for(const TopicRef& topic, PartitionId partit
 
 bool Publisher::put(Group& group, Timestamp now, std::string_view topic, const Publish& publish, std::uint8_t flags,
                     Receipt receipt, const PublishOnce& once) {
+  const HeaderView mark = bridge_ && group.topic ? HeaderView{header::bridge, *bridge_} : HeaderView{};
   // One that may be there already is judged alone.
   if (!group.builder.empty() && (once.again || group.builder.bytes() > portion(kGoodBatchBytes, 128)))
     full_.push_back(seal(group));
-  if (!encoder_.add(group.builder, now, topic, publish.payload, publish.properties)) {
+  if (!encoder_.add(group.builder, now, topic, publish.payload, publish.properties, mark)) {
     if (group.builder.empty()) return false;
     full_.push_back(seal(group));
-    if (!encoder_.add(group.builder, now, topic, publish.payload, publish.properties)) return false;
+    if (!encoder_.add(group.builder, now, topic, publish.payload, publish.properties, mark)) return false;
   }
   group.flags.push_back(static_cast<char>(flags));
   if (once.name != 0) {

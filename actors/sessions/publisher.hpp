@@ -51,6 +51,8 @@ class Publisher {
     tenant_ = tenant;
     way_is_known_ = false;
   }
+  /// Its records get the name of the bridge that publishes them, so that the bridge does not send them back.
+  void mark_as_bridged(std::string_view bridge) { bridge_ = std::make_unique<const std::string>(bridge); }
   /// Whom the retained messages of the next flush are counted for.
   void set_owner(usage::OwnerRef owner) { owner_ = std::move(owner); }
   /// All that was flushed has been given to the routers that it concerns, and is stored where it is to be.
@@ -135,6 +137,7 @@ class Publisher {
   RoutingServices& services_;
   std::uint64_t publisher_;
   std::string tenant_;
+  std::unique_ptr<const std::string> bridge_;
   usage::OwnerRef owner_;
   RecordEncoder encoder_;
   Way way_;                      ///< of the last message; mostly the next one of the read has the same name

@@ -52,12 +52,13 @@ void TransactionCoordinatorActor::mark_if_ready(Entry& entry) {
       entry.durable_version != transaction.version())
     return;
   entry.is_marking = true;
+  const Timestamp now = loop().wall_clock();
   const auto marking = std::make_shared<Marking>(Marking{entry.shared_from_this()});
   for (const auto& [name, partitions] : transaction.record().partitions)
     if (const TopicRef topic = services_.directory.find(name))
       for (const std::int32_t partition : partitions)
         marking->left.push_back(std::make_shared<DueMarker>(
-            DueMarker{{transaction.record().producer, *transaction.ending(), topic, partition}, true}));
+            DueMarker{{transaction.record().producer, *transaction.ending(), topic, partition}, true, Offset(0), now}));
   mark_some(marking);
 }
 

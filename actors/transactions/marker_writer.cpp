@@ -40,7 +40,8 @@ void MarkerWriter::write(const MarkerRef& marker, const std::function<void(Errc)
     if (error != Errc::none) return marked(error);
     const LeaderEpoch epoch = epoch_ ? epoch_->epoch : services_.first_epoch;
     AppendBatch append;
-    append.batch = encode_marker(marker->producer, marker->marker, epoch.value, services_.loop.wall_clock());
+    append.batch = encode_marker(marker->producer, marker->marker, epoch.value,
+                                 marker->time.value_or(services_.loop.wall_clock()));
     append.internal = true;
     append.trusted = marker->is_decided;
     append.durability = durability_in(*marker->topic);

@@ -17,6 +17,8 @@ namespace braid {
 struct DueMarker : WriteMarker {
   bool is_decided = false;  ///< A coordinator has decided it, and not an operator.
   Offset unpublished{0};    ///< Subscribers have the transaction up to here. With -1 they have all of it.
+  /// All markers of a transaction get one time, by which a mirror knows that they belong together.
+  std::optional<Timestamp> time = {};
 };
 using MarkerRef = std::shared_ptr<DueMarker>;
 

@@ -6,8 +6,6 @@
 #include <optional>
 
 #include "actors/extensions/own_thread.hpp"
-#include "actors/links/extension.hpp"
-#include "actors/mirrors/extension.hpp"
 #include "actors/rocketmq_state/extension.hpp"
 #include "apps/braid/run.hpp"
 #include "apps/braid/terminal_filter.hpp"
@@ -15,8 +13,6 @@
 
 int main(int count, char** words) {
   braid::connect::compile_in_extensions();
-  braid::links::compile_in_extension();
-  braid::mirrors::compile_in_extension();
   braid::rocketmq::compile_in_state_extension();
   const bool has_terminal = ::isatty(STDIN_FILENO) && ::isatty(STDERR_FILENO);
   std::optional<braid::cli::TerminalFilter> output_filter, error_filter;

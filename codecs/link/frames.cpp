@@ -22,11 +22,29 @@ Frame empty_frame(std::size_t type, std::index_sequence<Type...>) {
   return frame;
 }
 
+/// Version 1 lacks the later fields, and they are left out as far as they are 0.
+template <class Struct>
+void write_whole(ByteWriter& out, const Struct& it) {
+  FieldWriter(out).write(it);
+  if constexpr (requires { Struct::later_fields(it); }) {
+    ByteWriter later;
+    std::apply([&later](const auto&... field) { (FieldWriter(later).write(field), ...); }, Struct::later_fields(it));
+    out.raw(later.view().substr(0, later.view().find_last_not_of('\0') + 1));
+  }
+}
+
+template <class Struct>
+void read_whole(FieldReader& in, Struct& it) {
+  in.read(it);
+  if constexpr (requires { Struct::later_fields(it); })
+    std::apply([&in](auto&... field) { ((in.is_at_end() ? void() : in.read(field)), ...); }, Struct::later_fields(it));
+}
+
 }  // namespace
 
 Bytes encode(const Frame& frame) {
   ByteWriter body;
-  std::visit([&](const auto& it) { FieldWriter(body).write(it); }, frame);
+  std::visit([&](const auto& it) { write_whole(body, it); }, frame);
   ByteWriter whole(body.size() + kMaxFrameHeaderBytes);
   whole.u8(static_cast<std::uint8_t>(frame.index()));
   whole.sized(body.view());
@@ -48,7 +66,7 @@ Decoded decode(const Bytes& received, std::size_t max_bytes) {
 
   Frame frame = empty_frame(type, std::make_index_sequence<std::variant_size_v<Frame>>());
   FieldReader body(header.take(length), kLimits);
-  std::visit([&](auto& it) { body.read(it); }, frame);
+  std::visit([&](auto& it) { read_whole(body, it); }, frame);
   if (body.failed()) return {.error = "a frame of type " + std::to_string(type) + " is malformed"};
   return {std::move(frame), bytes};
 }
@@ -67,19 +85,32 @@ void advance(Position& position, const Batch& batch) {
   position.lost = batch.lost;
 }
 
-std::string encode_positions(const std::vector<Position>& positions) {
+std::string encode_positions(const StoredPositions& stored) {
   ByteWriter out;
-  FieldWriter(out).write(positions);
+  write_whole(out, stored);
   return std::string(out.view());
 }
 
-std::optional<std::vector<Position>> decode_positions(std::string_view stored) {
-  std::vector<Position> positions;
-  if (stored.empty()) return positions;
+std::optional<StoredPositions> decode_positions(std::string_view stored) {
+  StoredPositions read;
+  if (stored.empty()) return read;
   FieldReader in(Bytes::copy(stored), kLimits);
-  in.read(positions);
+  read_whole(in, read);
   if (in.failed()) return std::nullopt;
-  return positions;
+  return read;
+}
+
+Bytes pack_numbers(std::span<const std::uint64_t> numbers) {
+  ByteWriter out(numbers.size_bytes());
+  for (const std::uint64_t each : numbers) out.i64(static_cast<std::int64_t>(each));
+  return out.finish();
+}
+
+std::vector<std::uint64_t> unpack_numbers(const Bytes& packed) {
+  std::vector<std::uint64_t> numbers(packed.size() / sizeof(std::uint64_t));
+  ByteReader in(packed);
+  for (std::uint64_t& each : numbers) each = static_cast<std::uint64_t>(in.i64());
+  return numbers;
 }
 
 }  // namespace braid::links

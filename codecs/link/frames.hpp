@@ -5,6 +5,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <span>
 #include <string>
 #include <tuple>
 #include <variant>
@@ -15,7 +16,8 @@
 
 namespace braid::links {
 
-inline constexpr std::int32_t kProtocolVersion = 1;
+/// A connection uses the lower of its two ends' versions. Version 2 has added the frames from Clock on.
+inline constexpr std::int32_t kProtocolVersion = 2;
 /// These limits apply to each direction of a link.
 inline constexpr std::size_t kMaxTopics = 256, kMaxStreams = 2048, kMaxLivePatterns = 32, kMaxWantedFilters = 1000;
 inline constexpr std::size_t kMaxFilterBytes = 256, kMaxMarks = 32, kMaxSiteBytes = 128;
@@ -72,10 +74,13 @@ struct Hello {
   bool latest_first = false;
   std::vector<Flow> pull = {};
   std::vector<std::string> live = {};
+  std::int64_t defined_ms = 0;  ///< Records from before this time of the edge's clock are history.
+  bool starts_at_latest = false, carries_retained = false;
   static auto fields(auto& it) {
     return std::tie(it.version, it.cluster_id, it.link, it.site, it.user, it.password, it.keep_alive_ms,
                     it.bytes_per_second, it.latest_first, it.pull, it.live);
   }
+  static auto later_fields(auto& it) { return std::tie(it.defined_ms, it.starts_at_latest, it.carries_retained); }
 };
 
 struct Welcome {
@@ -112,7 +117,9 @@ struct Resume {
   Position position = {};
   TopicId target = {};
   std::int64_t max_batch_bytes = 0;
+  std::int64_t history_end = 0;  ///< As in the last batch that was committed.
   static auto fields(auto& it) { return std::tie(it.stream, it.position, it.target, it.max_batch_bytes); }
+  static auto later_fields(auto& it) { return std::tie(it.history_end); }
 };
 
 /// Ends a stream. The sender opens another one later.
@@ -130,10 +137,13 @@ struct Batch {
   std::int32_t epoch = -1;
   std::int64_t lost = 0;
   std::vector<Mark> marks = {};
-  Bytes records = {};  ///< One record batch, or nothing.
+  Bytes records = {};            ///< One record batch, or nothing.
+  bool is_history = false;       ///< The records are older than a link on their way, so no subscriber gets them.
+  std::int64_t history_end = 0;  ///< The source's history ends at this offset. It is 0 once that is passed.
   static auto fields(auto& it) {
     return std::tie(it.stream, it.is_preview, it.from, it.next, it.epoch, it.lost, it.marks, it.records);
   }
+  static auto later_fields(auto& it) { return std::tie(it.is_history, it.history_end); }
 };
 
 /// The oldest unacknowledged batches of a stream are committed.
@@ -165,8 +175,57 @@ struct Live {
   }
 };
 
+/// The sender's two clocks, from which the receiver measures the skew.
+struct Clock {
+  static constexpr std::int64_t kGapBias = std::int64_t{1} << 48;
+  std::int64_t wall_ms = 0, steady_ms = 0;
+  /// The least difference between the sender's monotonic clock and the one in a frame that it has received, plus
+  /// `kGapBias`. It is 0 before the first such frame.
+  std::int64_t gap_ms = 0;
+  static auto fields(auto& it) { return std::tie(it.wall_ms, it.steady_ms, it.gap_ms); }
+};
+
+// An offer is a number of 8 bytes that identifies a retained message and its target. It falls into the bucket that is
+// its remainder by the number of buckets.
+
+/// Begins a comparison of the retained messages that the sender has with those that the receiver has of it.
+struct RetainedSums {
+  Bytes sums = {};  ///< The sum of each bucket's offers.
+  static auto fields(auto& it) { return std::tie(it.sums); }
+};
+
+/// Answers RetainedSums, in one or more parts.
+struct RetainedHeld {
+  Bytes offers = {};     ///< What the receiver has in the buckets that differ.
+  Bytes differing = {};  ///< Only the last part has this. It has a byte for each bucket, which is 1 if that differs.
+  static auto fields(auto& it) { return std::tie(it.offers, it.differing); }
+};
+
+struct RetainedBatch {
+  std::string target = {};  ///< It is empty for MQTT topics that belong to no topic.
+  Bytes records = {};       ///< The keys are MQTT topics, and an empty value deletes.
+  static auto fields(auto& it) { return std::tie(it.target, it.records); }
+};
+
+/// The sender no longer has these messages.
+struct RetainedWithdrawn {
+  Bytes offers = {};
+  static auto fields(auto& it) { return std::tie(it.offers); }
+};
+
+/// The receiver has finished the oldest unanswered RetainedBatch or RetainedWithdrawn.
+struct RetainedAck {
+  static auto fields(auto&) { return std::tie(); }
+};
+
+/// The receiver has missed something, and asks for another comparison.
+struct RetainedAgain {
+  static auto fields(auto&) { return std::tie(); }
+};
+
 /// A frame's index here is its type on the wire, so new types go at the end.
-using Frame = std::variant<Hello, Welcome, Close, Ping, Open, Resume, Refuse, Batch, Ack, Status, Interest, Live>;
+using Frame = std::variant<Hello, Welcome, Close, Ping, Open, Resume, Refuse, Batch, Ack, Status, Interest, Live, Clock,
+                           RetainedSums, RetainedHeld, RetainedBatch, RetainedWithdrawn, RetainedAck, RetainedAgain>;
 
 Bytes encode(const Frame& frame);
 
@@ -182,8 +241,18 @@ Decoded decode(const Bytes& received, std::size_t max_bytes);
 /// Moves a position past a batch.
 void advance(Position& position, const Batch& batch);
 
-/// The stored form of a partition's positions: one for each of its recent topic ids, with the newest first.
-std::string encode_positions(const std::vector<Position>& positions);
-std::optional<std::vector<Position>> decode_positions(std::string_view stored);
+/// What a receiver stores for a partition.
+struct StoredPositions {
+  std::vector<Position> positions = {};  ///< One for each of its recent topic ids, with the newest first.
+  std::int64_t history_end = 0;          ///< It is of the first position.
+  static auto fields(auto& it) { return std::tie(it.positions); }
+  static auto later_fields(auto& it) { return std::tie(it.history_end); }
+};
+std::string encode_positions(const StoredPositions& stored);
+std::optional<StoredPositions> decode_positions(std::string_view stored);
+
+/// These two convert lists of offers or sums. Bytes after the last whole number are ignored.
+Bytes pack_numbers(std::span<const std::uint64_t> numbers);
+std::vector<std::uint64_t> unpack_numbers(const Bytes& packed);
 
 }  // namespace braid::links

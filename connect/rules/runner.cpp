@@ -268,7 +268,8 @@ Verdict Runner::verdict_of(const Plan& plan, ext::Message* message) {
     for (const Deed& deed : outcome.deeds)
       if (deed.action->kind == Action::Kind::drop && verdict == Verdict::pass) verdict = Verdict::drop;
     if (outcome.failure.empty()) continue;
-    entry->figures->note_failure(outcome.failure, host_.broker());
+    if (!message || !ext::BuiltInMessage::of(*message).is_trial())
+      entry->figures->note_failure(outcome.failure, host_.broker());
     if (!entry->rule->refuses_on_failure || !message) continue;
     message->set_reason("rule " + entry->rule->name + ": " + outcome.failure);
     ext::BuiltInMessage::of(*message).note_failure();
@@ -278,13 +279,15 @@ Verdict Runner::verdict_of(const Plan& plan, ext::Message* message) {
 }
 
 Verdict Runner::carry_out(Plan& plan, ext::Message* message, const ext::Lease& order) {
-  for (const Entry* entry : plan.without_json) entry->figures->count(Figures::not_json, host_.broker());
+  const bool is_trial = message && ext::BuiltInMessage::of(*message).is_trial();
+  if (!is_trial)
+    for (const Entry* entry : plan.without_json) entry->figures->count(Figures::not_json, host_.broker());
   const Verdict verdict = verdict_of(plan, message);
   if (verdict == Verdict::refuse) return verdict;
-  const bool sends = !message || !message->is_will();  // that may never be published
+  const bool sends = !is_trial && (!message || !message->is_will());  // that may never be published
   std::shared_ptr<Answer> all;
   for (auto& [entry, outcome] : plan.outcomes) {
-    if (outcome.rows > 0) entry->figures->count(Figures::passed, host_.broker());
+    if (outcome.rows > 0 && !is_trial) entry->figures->count(Figures::passed, host_.broker());
     // Of a message that is dropped the outputs are all that is left.
     const bool is_vital = entry->rule->refuses_on_failure || verdict == Verdict::drop;
     const auto outputs =

@@ -67,6 +67,8 @@ class BuiltInMessage : public Message {
   static BuiltInMessage& of(Message& message) { return static_cast<BuiltInMessage&>(message); }
   /// The refusal that follows is no judgement of the message. MQTT 3 gets no acknowledgement for it.
   virtual void note_failure() = 0;
+  /// It is only traced, or it repeats a message that hooks see by itself. So judging it must have no other effect.
+  virtual bool is_trial() const = 0;
 
  protected:
   ~BuiltInMessage() = default;

@@ -13,13 +13,15 @@ import { ago, bytes, duration, number } from '../lib/words.js';
 /**
  * @typedef {{ lag_records: ?number, lag_bytes: number, lag_seconds: number, lost: number, rejected: number,
  *   error: ?string }} Lag
- * @typedef {{ push: Lag, pull: Lag, last_contact: ?number, error?: ?string }} Progress
+ * @typedef {{ push: Lag, pull: Lag, last_contact: ?number, clock_skew_ms: ?number,
+ *   error?: ?string }} Progress
  * @typedef {Lag & { topic: string, direction: string, remote_topic: string }} TopicLag
  * @typedef {Progress & { name: string, state: string, site: ?string, sent_bytes: number, received_bytes: number,
  *   definition: { to: string, live?: string[] }, topics: TopicLag[] }} Link
  * @typedef {Progress & { site: string, tenant: string, connected: boolean }} Site
  * @typedef {{ name: string, state: string, error: ?string, problems: string[], lag_records: ?number,
  *   newest_record_age_seconds: ?number }} Mirror
+ * @typedef {{ name: string, state: string, error: ?string, definition: { address: string } }} Bridge
  */
 
 /** @import { Columns } from '../lib/types.js' */
@@ -35,6 +37,12 @@ function lagOf({ lag_records, lag_bytes, lag_seconds }) {
 }
 /** @param {Progress} it */
 const contactOf = ({ last_contact }) => (last_contact ? ago(last_contact) : 'never');
+/** @param {Progress} it */
+function clockOf({ clock_skew_ms: skew }) {
+  if (skew === null) return 'unknown';
+  const seconds = Math.round(Math.abs(skew) / 1000);
+  return seconds ? `${duration(seconds)} ${skew > 0 ? 'ahead' : 'behind'}` : 'the same';
+}
 
 /**
  * @param {Progress} it
@@ -75,6 +83,7 @@ const SITE_COLUMNS = [
   ['Site', ({ site, tenant }) => (tenant ? `${site} (${tenant})` : site)],
   ['State', (it) => stateOf(it, it.connected ? 'connected' : 'offline'), 'narrow'],
   ...LAG_COLUMNS,
+  ['Clock', clockOf, 'minor'],
 ];
 
 /**
@@ -105,6 +114,7 @@ const describe = (it) => [
     To: it.definition.to,
     'Known there as': it.site,
     'Last contact': contactOf(it),
+    'Its clock': clockOf(it),
     Sent: bytes(it.sent_bytes),
     Received: bytes(it.received_bytes),
     'Live filters': it.definition.live?.join(', '),
@@ -141,10 +151,23 @@ const MIRROR_COLUMNS = [
 const mirrorTable = ({ mirrors }) =>
   table(MIRROR_COLUMNS, mirrors, ['This broker has no mirrors. Create one with ', code('braid mirror create'), '.']);
 
+/** @type {Columns<Bridge>} */
+const BRIDGE_COLUMNS = [
+  ['Name', ({ name }) => name],
+  ['State', (it) => state(it.state, it.state === 'connected' ? 'good' : 'warn'), 'narrow'],
+  ['Address', ({ definition }) => definition.address, 'minor'],
+  ['Error', ({ error }) => error, 'minor'],
+];
+
+/** @param {{ bridges: Bridge[] }} answer */
+const bridgeTable = ({ bridges }) =>
+  table(BRIDGE_COLUMNS, bridges, ['This broker has no bridges. The setting ', code('mqtt.bridges'), ' defines them.']);
+
 const allLinks = () => [
   heading('Links', 'A link forwards topics between an edge and a cloud, and catches up after any outage.'),
   panel('Links to other brokers', null, live(() => get('api/v1/links'), linkTable)),
   panel('Mirrors', null, live(() => get('api/v1/mirrors'), mirrorTable)),
+  panel('MQTT bridges', null, live(() => get('api/v1/bridges'), bridgeTable)),
   list({
     things: 'sites',
     title: 'Sites that link to this broker',

@@ -295,6 +295,13 @@ braid_python_suite("link records" ${link_packages} MODULES link_test.Records lin
 braid_python_suite("link options" ${link_packages} MODULES link_test.ThinLines link_test.Fleets link_test.LiveMessages)
 braid_python_suite("link access" ${link_packages} MODULES link_access_test)
 braid_python_suite("link cuts" ${link_packages} MODULES link_cuts_test)
+braid_python_suite("link retained" ${link_packages} MODULES link_retained_test)
+braid_python_suite("link time" ${link_packages} MODULES link_time_test)
+braid_python_suite("link paths" ${link_packages} MODULES link_paths_test)
+braid_python_suite("federation" ${link_packages} MODULES federation_test)
+braid_python_suite("mirror transactions" ${link_packages} MODULES mirror_transactions_test)
+braid_python_suite("two sites" ${link_packages} MODULES two_sites_test)
+set_tests_properties("clients: python two sites" PROPERTIES TIMEOUT 1800)
 # Mirrors. Apache Kafka comes with the Java clients.
 braid_python_suite("mirror of Braid" ${link_packages} MODULES mirror_test.OfBraidByHttp mirror_test.OfBraidByKafka mirror_test.Logins
   ENVIRONMENT BRAID_CLIENTS_CACHE=${BRAID_CLIENTS_CACHE})

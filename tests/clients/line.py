@@ -1,5 +1,6 @@
 # Braid, Apache-2.0.
 """A TCP relay on loopback that can be thin, slow or cut, and that counts what crosses it."""
+import base64
 import contextlib
 import queue
 import socket
@@ -19,6 +20,7 @@ class Line:
         self.port: int = self.listener.getsockname()[1]
         self.up_bytes = self.down_bytes = self.connections = 0
         self.requests: list[str] = []
+        self.login = ""  # As a proxy, it requires this USER:PASSWORD.
         self.is_cut = False
         self.sockets: list[socket.socket] = []
         threading.Thread(target=self.accept, daemon=True).start()
@@ -50,7 +52,11 @@ class Line:
         if self.is_cut:
             raise ConnectionError
         if self.is_proxy:
-            self.requests.append(near.recv(4096).decode().split("\r\n")[0])
+            head = near.recv(4096).decode().split("\r\n")
+            self.requests.append(head[0])
+            if self.login and f"Proxy-Authorization: Basic {base64.b64encode(self.login.encode()).decode()}" not in head:
+                near.sendall(b"HTTP/1.1 407 Proxy Authentication Required\r\n\r\n")
+                raise ConnectionError
             near.sendall(b"HTTP/1.1 200 Connection established\r\n\r\n")
         far = socket.create_connection((HOST, self.target))
         self.connections += 1

@@ -18,7 +18,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   constexpr std::size_t kLimit = 1 << 20;
   braid::Bytes rest = braid::Bytes::copy({data, size});
   if (const auto positions = decode_positions(rest.view()))
-    require(decode_positions(encode_positions(*positions))->size() == positions->size());
+    require(decode_positions(encode_positions(*positions))->positions.size() == positions->positions.size());
   Position position;
   for (Decoded decoded = decode(rest, kLimit); decoded.frame; decoded = decode(rest, kLimit)) {
     require(decoded.error.empty() && decoded.bytes <= rest.size());

@@ -83,9 +83,10 @@ constexpr NamedShape kNamedShapes[] = {
      "A queue in the state down has no counts"},
     {"LinkDefinition",
      "{name?:text to:text user?:text password?:text site?:text ca?:text certificate?:text key?:text proxy?:text "
+     "proxy_user?:text proxy_password?:text start?:'earliest'|'latest' retained?:bool "
      "push?:[text] pull?:[text] live?:[text] prefix?:text rename?:map(text) priority?:map(int) rate?:text "
      "latest_first?:bool free_forwarded?:bool keep_alive?:text max_lag?:text paused?:bool}",
-     "What defines a link. password and key are never shown, and are kept if a change omits them"},
+     "What defines a link. The passwords and the key are never shown, and are kept if a change omits them"},
     {"Lag",
      "{lag_records:int|null lag_bytes:int|null lag_seconds:int|null lost:int rejected:int resets:int error:text|null}",
      "What a link has yet to forward, or null while that is unknown. lost: deleted before it was sent. rejected: "
@@ -99,7 +100,8 @@ constexpr NamedShape kNamedShapes[] = {
      "max_lag?:text name?:text}",
      "Where a mirror copies from, and what. No answer has the passwords"},
     {"Mirror",
-     "{name:text state:'connecting'|'following'|'retrying'|'stopped'|'promoted' error:text|null problems:[text] "
+     "{name:text state:'connecting'|'following'|'retrying'|'stopped'|'promoted' error:text|null node:int "
+     "problems:[text] has_whole_transactions:bool "
      "is_listing:bool verification:{state:'running'|'finished'|'failed' error?:text topics?:int records?:int "
      "differences?:[text]}|null lag_records:int|null "
      "newest_record_age_seconds:int|null groups:int last_contact:int|null last_sync:int|null time:int "
@@ -108,15 +110,20 @@ constexpr NamedShape kNamedShapes[] = {
      "..MirrorSource}}",
      "A mirror. last_sync: the settings, schemas, ACLs and group offsets of that moment have all been copied. "
      "problems: what is not copied. is_listing: a promotion has yet to list the source's topics. A lag is null while "
-     "it is unknown"},
+     "it is unknown. has_whole_transactions: a failover would split no transaction"},
     {"Link",
-     "{name:text state:'connecting'|'connected'|'paused' error:text|null site:text|null last_contact:int|null "
+     "{name:text state:'connecting'|'connected'|'paused' error:text|null node:int site:text|null "
+     "last_contact:int|null clock_skew_ms:int|null "
      "sent_bytes:int received_bytes:int live_dropped:int push:Lag pull:Lag "
      "topics:[{topic:text direction:'push'|'pull' remote_topic:text ..Lag}] definition:LinkDefinition}",
-     "A link from this cluster to another"},
+     "A link from this cluster to another. clock_skew_ms: how far the other side's clock is ahead"},
+    {"Bridge",
+     "{name:text state:'starting'|'connecting'|'connected' error:text|null node:int last_contact:int|null "
+     "definition:{name:text address:text}}",
+     "A bridge to another MQTT broker"},
     {"Site",
      "{site:text tenant:text connected:bool user:text address:text cluster_id:text link:text last_contact:int push:Lag "
-     "pull:Lag}",
+     "pull:Lag clock_skew_ms:int|null}",
      "An edge that links to this cluster, as it has last reported"},
     {"Exchange",
      "{name:text vhost:text type:text durable:bool auto_delete:bool internal:bool arguments:object bindings:int}",
@@ -402,6 +409,7 @@ constexpr CallText kLinksCalls[] = {
      "{secrets_differ:bool}", "", "{..LinkDefinition}"},
     {"POST /api/v1/links/{link}/pause", "Disconnects a link until it is resumed", "Link"},
     {"POST /api/v1/links/{link}/resume", "Resumes a paused link", "Link"},
+    {"GET /api/v1/bridges", "The MQTT bridges of this cluster, which its settings define", "{bridges:[Bridge]}"},
     {"GET /api/v1/sites", "A page of the sites that link to this cluster", "{sites:[Site] ..Page}", "{..Paging}"},
     {"DELETE /api/v1/sites/{site}", "Deletes a disconnected site and its positions", "{deleted:text}",
      "{tenant?:text}"},

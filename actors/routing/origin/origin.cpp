@@ -66,6 +66,7 @@ class Origin final : public Pinned<PublishOrigin::extend<Takes<MessagesStored>>:
     std::uint64_t flow = 0;
     std::int64_t since_ms = 0;
     bool may_be_dropped = false;
+    bool only_stores = false;  ///< Its retained messages are kept, and nobody gets them now.
     bool has_reached_own_connections = false;
     std::size_t missing = 1;  ///< Its parts, and its addressing.
     PublishRouted outcome = {};
@@ -102,7 +103,7 @@ class Origin final : public Pinned<PublishOrigin::extend<Takes<MessagesStored>>:
     };
     const auto batch = std::make_shared<Batch>(
         Batch{published, request.receipt, Promise<PublishRouted>(this), published.publisher, loop().now_ms(),
-              std::ranges::none_of(published.publish_flags.span(), is_promised)});
+              std::ranges::none_of(published.publish_flags.span(), is_promised), request.only_stores});
     auto later = batch->promise.later();
     follow_cluster_if_changed();
     // The clients of a fenced node are being disconnected, and their wills may be out already.
@@ -134,6 +135,7 @@ class Origin final : public Pinned<PublishOrigin::extend<Takes<MessagesStored>>:
   }
 
   void route(const BatchRef& batch) {
+    if (batch->only_stores) return finish(*batch, Errc::none);
     if (!addressing_.contains(batch->flow) && address(batch)) return;
     Frames none;
     send_to_own_connections(batch, none);

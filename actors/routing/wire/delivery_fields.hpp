@@ -18,7 +18,9 @@ BRAID_FIELDS(Redispatch, &S::share, &S::to_connected, &S::deliveries);
 BRAID_FIELDS(Redispatched, &S::taken);
 BRAID_FIELDS(OfferDeliveries, &S::deliveries, &S::can_wait, &S::number);
 BRAID_FIELDS(DeliveriesTaken, &S::error, &S::refused);
-BRAID_FIELDS(FindRetained, &S::filter, &S::position, &S::limit, &S::names);
-BRAID_FIELDS(RetainedFound, &S::position, &S::messages, &S::more);
+BRAID_FIELDS(RetainedCursor, &S::keeper, &S::sequence);
+BRAID_FIELDS(FindRetained, &S::filter, &S::position, &S::limit, &S::names, &S::wants_marks, &S::changed_since,
+             &S::source);
+BRAID_FIELDS(RetainedFound, &S::position, &S::messages, &S::more, &S::marks, &S::cursor, &S::has_gap);
 
 }  // namespace braid::calls

@@ -2,6 +2,7 @@
 //
 // `braid link ...`: the links of an edge, and the sites of a cloud.
 #include <algorithm>
+#include <cmath>
 #include <map>
 
 #include "apps/braid/commands.hpp"
@@ -28,7 +29,8 @@ Json::Array topics_of_option(const Call& call, std::string_view option) {
 Json::Object definition_of_options(const Call& call) {
   Json::Object link{{"name", call.operands[0]}};
   const auto field_of = [](std::string option) { return std::ranges::replace(option, '-', '_'), option; };
-  for (const char* option : {"to", "user", "site", "proxy", "prefix", "rate", "keep-alive", "max-lag"})
+  for (const char* option :
+       {"to", "user", "site", "proxy", "proxy-user", "start", "prefix", "rate", "keep-alive", "max-lag"})
     if (call.has(option)) link.emplace_back(field_of(option), call.text(option));
   for (const char* option : {"latest-first", "free-forwarded", "paused"})
     if (call.has(option)) link.emplace_back(field_of(option), true);
@@ -36,7 +38,9 @@ Json::Object definition_of_options(const Call& call) {
     if (call.has(option)) link.emplace_back(option, topics_of_option(call, option));
   if (const auto live = call.all("live"); !live.empty())
     link.emplace_back("live", Json::Array(live.begin(), live.end()));
-  if (call.has("password-file")) link.emplace_back("password", read_password(call.text("password-file")));
+  if (call.has("no-retained")) link.emplace_back("retained", false);
+  for (const std::string option : {"password", "proxy-password"})
+    if (call.has(option + "-file")) link.emplace_back(field_of(option), read_password(call.text(option + "-file")));
   for (const std::string field : {"ca", "certificate", "key"})
     if (call.has("remote-" + field)) link.emplace_back(field, read_text(call.text("remote-" + field)));
   std::map<std::string, Json> renamed, priorities;
@@ -61,6 +65,12 @@ std::string contact_text(const Json& item) {
   return ms == 0 ? "never" : format_moment(ms);
 }
 
+std::string skew_text(const Json& item) {
+  if (member_of(item, "clock_skew_ms") == Json()) return "unknown";
+  const std::int64_t seconds = std::lround(static_cast<double>(number_of(item, "clock_skew_ms")) / 1000);
+  return seconds == 0 ? "0" : std::to_string(std::abs(seconds)) + (seconds > 0 ? " s ahead" : " s behind");
+}
+
 /// The columns that links and sites have in common.
 Json::Object lag_columns(const Json& item) {
   const Json &push = member_of(item, "push"), &pull = member_of(item, "pull");
@@ -71,6 +81,7 @@ Json::Object lag_columns(const Json& item) {
           {"pull_lag", lag_text(pull)},
           {"lost", number_of(push, "lost") + number_of(pull, "lost")},
           {"last_contact", contact_text(item)},
+          {"clock", skew_text(item)},
           {"error", error}};
 }
 
@@ -102,7 +113,9 @@ void link_describe(Call& call) {
     std::vector<Row> facts{{"state", link.text("state")}};
     if (!link.text("error").empty()) facts.push_back({"error", link.text("error")});
     facts.insert(facts.end(), {{"known as", text_of(member_of(link, "site"))},
+                               {"node", text_of(link, "node")},
                                {"last contact", contact_text(link)},
+                               {"other clock", skew_text(link)},
                                {"sent", rounded_size(number_of(link, "sent_bytes"))},
                                {"received", rounded_size(number_of(link, "received_bytes"))}});
     for (const auto& [field, value] : *member_of(link, "definition").get<Json::Object>())
@@ -131,8 +144,9 @@ void link_sites(Call& call) {
     row.emplace_back("state", member_of(site, "connected") == Json(true) ? "connected" : "offline");
     rows.emplace_back(std::move(row));
   }
-  call.show_list(Json::Object{{"sites", sites}}, rows,
-                 {"site", "tenant", "state", "address", "last_contact", "push_lag", "pull_lag", "lost", "error"});
+  call.show_list(
+      Json::Object{{"sites", sites}}, rows,
+      {"site", "tenant", "state", "address", "last_contact", "push_lag", "pull_lag", "lost", "clock", "error"});
 }
 
 void link_forget(Call& call) {
@@ -140,6 +154,18 @@ void link_forget(Call& call) {
   call.confirm("Forget the site " + site + "? If it connects again, it sends all its records again.");
   call.say(call.ask("DELETE", with_query(api_sites + '/' + escape_path(site), "tenant", call.text("tenant"))),
            "forgot the site " + site);
+}
+
+void bridge_list(Call& call) {
+  const Json answer = call.ask("GET", "/api/v1/bridges");
+  Json::Array rows;
+  for (const Json& bridge : answer.items("bridges")) {
+    Json::Object row = *bridge.get<Json::Object>();
+    row.insert(row.end(),
+               {{"address", member_of(bridge, "definition").text("address")}, {"contact", contact_text(bridge)}});
+    rows.emplace_back(std::move(row));
+  }
+  call.show_list(answer, rows, {"BRIDGE=name", "state", "address", "node", "LAST CONTACT=contact", "error"});
 }
 
 }  // namespace
@@ -152,6 +178,8 @@ std::vector<Command> link_commands(const Options& asking, const Options& listing
       {"--push TOPIC...", "Send this topic to the other broker"},
       {"--pull NAME...", "Receive this topic from the other broker"},
       {"--live FILTER...", "Exchange MQTT messages that belong to no topic, where the other side subscribes"},
+      {"--start WHERE", "earliest (default) also copies the records that exist already, and latest only newer ones"},
+      {"--no-retained", "Do not copy retained MQTT messages"},
       {"--user NAME", "The link's user at the other broker"},
       {"--password-file FILE", "Read that user's password from this file's first line; - is standard input"},
       {"--site NAME", "The name under which the other broker knows this one (default: the user)"},
@@ -159,6 +187,8 @@ std::vector<Command> link_commands(const Options& asking, const Options& listing
       {"--remote-certificate FILE", "A client certificate for the other broker"},
       {"--remote-key FILE", "The private key of that certificate"},
       {"--proxy URL", "Connect through this HTTP proxy, such as http://HOST:3128"},
+      {"--proxy-user NAME", "The link's user at that proxy"},
+      {"--proxy-password-file FILE", "Read that user's password from this file's first line"},
       {"--prefix TEXT", "The other broker's topics have this prefix, such as plant7."},
       {"--rename NAME=REMOTE...", "This topic has another name at the other broker"},
       {"--priority NAME=N...", "A topic with a higher number is sent first (default 0)"},
@@ -168,7 +198,7 @@ std::vector<Command> link_commands(const Options& asking, const Options& listing
       {"--keep-alive DURATION", "The interval of pings; three without an answer end the connection (default 15s)"},
       {"--max-lag DURATION", "Report a health problem after this much lag or outage (default 5m)"},
       {"--paused", "Do not connect until the link is resumed"},
-      {"--replace", "Replace the link if it exists; its password and key stay unless you give new ones"}};
+      {"--replace", "Replace the link if it exists; its passwords and key stay unless you give new ones"}};
   return {
       {"link create", "LINK", link_create,
        "Link this broker to another, which gets each record once and in order\n"
@@ -191,6 +221,8 @@ std::vector<Command> link_commands(const Options& asking, const Options& listing
        "braid link sites", with(listing, {{"--search TEXT", "Only names that contain this text"}})},
       {"link forget", "SITE", link_forget, "Delete a retired site and its positions at this broker",
        "braid link forget plant7 --yes", with(destroying, {{"--tenant NAME", "The site's tenant"}})},
+      {"link bridges", "", bridge_list, "List the MQTT bridges of the setting mqtt.bridges, with their state",
+       "braid link bridges", listing},
   };
 }
 

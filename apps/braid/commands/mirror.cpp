@@ -110,7 +110,8 @@ void mirror_describe(Call& call) {
     std::vector<Row> facts{{"state", mirror.text("state")}};
     if (!mirror.text("error").empty()) facts.push_back({"error", mirror.text("error")});
     for (const Json& each : mirror.items("problems")) facts.push_back({"problem", text_of(each)});
-    facts.insert(facts.end(), {{"last contact", moment_or_never(mirror, "last_contact")},
+    facts.insert(facts.end(), {{"node", text_of(mirror, "node")},
+                               {"last contact", moment_or_never(mirror, "last_contact")},
                                {"last sync", moment_or_never(mirror, "last_sync")},
                                {"synced groups", text_of(mirror, "groups")}});
     for (const auto& [field, value] : *member_of(mirror, "definition").get<Json::Object>())
@@ -179,6 +180,8 @@ void mirror_open(Call& call) {
       print_items(call.out, opened, {"topic", "missing", "aborted_transactions"});
       call.out << "\nWhatever the source got after the last contact (" << moment_or_never(mirror, "last_contact")
                << ") is missing too.\n";
+      if (member_of(mirror, "has_whole_transactions") == Json(false))
+        call.out << "The mirror was behind, so a transaction may be committed in only some of its partitions.\n";
     }
     call.out << "opened " << counted(std::ssize(opened), "topic") << " for writing\n";
   });

@@ -10,7 +10,7 @@
 namespace braid::cli::declarative {
 namespace {
 
-/// A resource's `secret` is a JSON object with the password and the key.
+/// A resource's `secret` is a JSON object with the passwords and the key.
 class LinkKind final : public Kind {
  public:
   LinkKind()
@@ -23,6 +23,8 @@ class LinkKind final : public Kind {
               {"push", FieldType::text_list, Json::Array()},
               {"pull", FieldType::text_list, Json::Array()},
               {"live", FieldType::text_list, Json::Array()},
+              {"start", FieldType::text, "earliest"},
+              {"retained", FieldType::boolean, true},
               {"prefix", FieldType::text, ""},
               {"rename", FieldType::text_map, Json::Object()},
               {"priority", FieldType::mapping, Json::Object()},
@@ -33,6 +35,8 @@ class LinkKind final : public Kind {
               {"max_lag", FieldType::text, ""},
               kept_field("paused", FieldType::boolean, false),
               {"proxy", FieldType::text, ""},
+              {"proxy_user", FieldType::text, ""},
+              {"proxy_password", FieldType::text},
               {"ca", FieldType::text, ""},
               {"certificate", FieldType::text, ""},
               {"key", FieldType::text}}) {}
@@ -69,8 +73,9 @@ class LinkKind final : public Kind {
     if (answer.status == 400) throw Invalid{"", said.text("detail")};
     // A conflict may be with a link that the same files change.
     if (answer.status != 200 && answer.status != 409) fail_refused(answer);
-    const bool keeps_owners =
-        live->get("user") == wanted.get("user") && live->get("certificate") == wanted.get("certificate");
+    const bool keeps_owners = live->get("user") == wanted.get("user") &&
+                              live->get("certificate") == wanted.get("certificate") &&
+                              live->get("proxy_user") == wanted.get("proxy_user");
     if (keeps_owners && member_of(said, "secrets_differ") == Json(false)) wanted.secret.clear();
   }
 
@@ -94,7 +99,7 @@ class LinkKind final : public Kind {
     for (const char* field : {"ca", "certificate"})
       if (is_reference(link.text(field))) link.set(field, read(field, link.text(field)));
     Json::Object secrets;
-    for (const std::string field : {"password", "key"}) {
+    for (const std::string field : {"password", "key", "proxy_password"}) {
       if (!link.spec.find(field)) continue;
       if (!is_reference(link.text(field)))
         throw Invalid{field, "a secret must be a reference: ${env:NAME} or ${file:PATH}"};

@@ -4,15 +4,12 @@
 #include <thread>
 
 #include "codecs/kafka/committed_records.hpp"
-#include "codecs/kafka/header.hpp"
 #include "codecs/kafka/messages/alter_client_quotas.hpp"
 #include "codecs/kafka/messages/describe_client_quotas.hpp"
 #include "codecs/kafka/messages/fetch.hpp"
 #include "codecs/kafka/messages/list_offsets.hpp"
 #include "codecs/kafka/messages/metadata.hpp"
 #include "codecs/kafka/messages/produce.hpp"
-#include "codecs/kafka/messages/sasl_authenticate.hpp"
-#include "codecs/kafka/messages/sasl_handshake.hpp"
 #include "model/batch_builder.hpp"
 #include "model/murmur2.hpp"
 
@@ -21,36 +18,14 @@ namespace {
 
 using kafka::ErrorCode;
 
-constexpr std::size_t largest_kafka_answer_bytes = 1 << 30, usual_batch_bytes = 512 << 10;
+constexpr std::size_t usual_batch_bytes = 512 << 10;
 constexpr std::int8_t read_committed = 1;
 constexpr int most_moves = 100;  ///< of leaders, for one request
-
-template <class Response, class Request>
-Response ask_kafka(Socket& socket, const Request& request, std::int16_t version) {
-  const auto frame = kafka::encode_request(request, version, 0, "braid");
-  if (!frame) fail(kafka::to_string(frame.error()));
-  for (const Bytes& part : *frame) socket.outbox().raw(part);
-  while (socket.received().size() < 4) socket.receive_more();
-  const std::size_t size = ByteReader(Bytes::literal(socket.received())).u32();
-  if (size > largest_kafka_answer_bytes) fail("the server does not speak the Kafka protocol");
-  while (socket.received().size() < 4 + size) socket.receive_more();
-  auto response = kafka::decode_response<Response>(Bytes::copy(socket.received().substr(4, size)), version);
-  socket.take(4 + size);
-  if (!response) fail("the broker's response is malformed: " + kafka::to_string(response.error()));
-  return std::move(response->body);
-}
 
 void check_kafka(ErrorCode code, const std::string& of, const std::optional<kafka::Text>& message = {}) {
   if (code == ErrorCode::unknown_topic_or_partition) fail("there is no " + of, exit_code::not_found);
   if (code != ErrorCode::none)
     fail(of + ": " + std::string(kafka::to_string(code)) + (message ? " (" + message->str() + ")" : ""));
-}
-
-KafkaClient::Cluster cluster_of(const kafka::MetadataResponse& metadata) {
-  KafkaClient::Cluster cluster{metadata.cluster_id.value_or("").str(), {}};
-  for (const auto& broker : metadata.brokers)
-    cluster.advertised[broker.node_id] = {broker.host.str(), static_cast<std::uint16_t>(broker.port)};
-  return cluster;
 }
 
 /// False when `take` has had enough.
@@ -73,38 +48,27 @@ bool walk_fetched(const kafka::FetchResponse::Partition& fetched, const std::str
 
 }  // namespace
 
-KafkaClient::KafkaClient(Endpoint endpoint) : endpoint_(std::move(endpoint)), first_(log_in(endpoint_)) {}
-
-std::unique_ptr<Socket> KafkaClient::log_in(const Endpoint& endpoint) {
-  auto socket = std::make_unique<Socket>(endpoint);
-  if (endpoint.user.empty()) return socket;
-  check_kafka(ask_kafka<kafka::SaslHandshakeResponse>(*socket, kafka::SaslHandshakeRequest{"PLAIN"}, 1).error_code,
-              "authentication");
-  const kafka::SaslAuthenticateRequest request{Bytes::copy('\0' + endpoint.user + '\0' + endpoint.password)};
-  const auto answer = ask_kafka<kafka::SaslAuthenticateResponse>(*socket, request, 1);
-  check_kafka(answer.error_code, "authentication", answer.error_message);
-  return socket;
-}
-
-Socket& KafkaClient::connection_to(std::int32_t node) {
-  // The only one is the one that was dialled, whatever it advertises.
-  if (cluster_.advertised.size() == 1) return *first_;
-  if (!others_[node]) others_[node] = log_in(endpoint_.at(cluster_.advertised[node]));
-  return *others_[node];
-}
+KafkaClient::KafkaClient(const Endpoint& endpoint)
+    : client_(endpoint, {endpoint.address}, clients::KafkaLogin::plain(endpoint.user, endpoint.password), "braid"),
+      patience_ms_(endpoint.patience_ms) {}
 
 std::map<std::int32_t, std::vector<std::int32_t>> KafkaClient::partitions_by_leader() const {
   std::map<std::int32_t, std::vector<std::int32_t>> found;
-  for (const auto& [partition, leader] : leaders_) found[leader].push_back(partition);
+  for (std::int32_t partition = 0; partition < partitions_; ++partition)
+    found[client_.leader_of(topic_, partition).node].push_back(partition);
   return found;
 }
 
 KafkaClient::Cluster KafkaClient::describe_cluster() {
-  return cluster_of(ask_kafka<kafka::MetadataResponse>(*first_, kafka::MetadataRequest{}, 9));
+  kafka::MetadataRequest request;
+  if (!topic_.empty()) request.topics->push_back({{}, topic_});
+  request.allow_auto_topic_creation = false;
+  const std::string id = client_.read_metadata(request, 9).cluster_id.value_or("").str();
+  return {id, client_.brokers()};
 }
 
 std::map<KafkaClient::QuotaOwner, std::map<std::string, double>> KafkaClient::describe_quotas() {
-  const auto answer = ask_kafka<kafka::DescribeClientQuotasResponse>(*first_, kafka::DescribeClientQuotasRequest{}, 1);
+  const auto answer = client_.ask_any<kafka::DescribeClientQuotasResponse>(kafka::DescribeClientQuotasRequest{}, 1);
   check_kafka(answer.error_code, "quotas", answer.error_message);
   std::map<QuotaOwner, std::map<std::string, double>> quotas;
   if (!answer.entries) return quotas;
@@ -122,7 +86,7 @@ void KafkaClient::alter_quota(const QuotaOwner& owner, const std::map<std::strin
   for (const auto& [kind, name] : owner)
     entry.entity.push_back({kind, name == "*" ? std::nullopt : std::optional<kafka::Text>(name)});
   for (const auto& [name, rate] : rates) entry.ops.push_back({name, rate.value_or(0), !rate});
-  for (const auto& each : ask_kafka<kafka::AlterClientQuotasResponse>(*first_, request, 1).entries)
+  for (const auto& each : client_.ask_any<kafka::AlterClientQuotasResponse>(request, 1).entries)
     check_kafka(each.error_code, "the quota", each.error_message);
 }
 
@@ -132,13 +96,11 @@ std::int32_t KafkaClient::open_topic(const std::string& topic, bool may_create) 
   request.topics->push_back({{}, topic});
   request.allow_auto_topic_creation = may_create;
   for (int tries = 50; tries > 0; --tries, std::this_thread::sleep_for(std::chrono::milliseconds(100))) {
-    const auto metadata = ask_kafka<kafka::MetadataResponse>(*first_, request, 9);
-    cluster_ = cluster_of(metadata);
+    const auto metadata = client_.read_metadata(request, 9);
     if (metadata.topics.empty() || metadata.topics.front().error_code == ErrorCode::leader_not_available) continue;
     check_kafka(metadata.topics.front().error_code, "topic '" + topic + "'");
-    for (const auto& each : metadata.topics.front().partitions) leaders_[each.partition_index] = each.leader_id;
-    if (!leaders_.empty() && partitions_by_leader().begin()->first >= 0)
-      return static_cast<std::int32_t>(leaders_.size());
+    partitions_ = static_cast<std::int32_t>(metadata.topics.front().partitions.size());
+    if (partitions_ != 0 && partitions_by_leader().begin()->first >= 0) return partitions_;
   }
   fail("topic '" + topic + "' has no leader", exit_code::unhealthy);
 }
@@ -158,11 +120,11 @@ void KafkaClient::send(std::map<std::int32_t, Bytes> batches) {
   for (moves_in_a_row_ = 0;; find_leaders_anew()) {
     std::map<std::int32_t, std::vector<kafka::ProduceRequest::Partition>> by_leader;
     for (const auto& [partition, batch] : batches)
-      by_leader[leaders_.at(partition)].push_back({partition, kafka::Records(batch)});
+      by_leader[client_.leader_of(topic_, partition).node].push_back({partition, kafka::Records(batch)});
     for (auto& [leader, partitions] : by_leader) {
       const kafka::ProduceRequest request{
-          {}, -1, static_cast<std::int32_t>(endpoint_.patience_ms), {{topic_, {}, std::move(partitions)}}};
-      for (const auto& topic : ask_kafka<kafka::ProduceResponse>(connection_to(leader), request, 9).responses)
+          {}, -1, static_cast<std::int32_t>(patience_ms_), {{topic_, {}, std::move(partitions)}}};
+      for (const auto& topic : client_.ask<kafka::ProduceResponse>(leader, request, 9).responses)
         for (const auto& each : topic.partition_responses)
           if (is_led_there(each.error_code, each.error_message)) batches.erase(each.index);
     }
@@ -182,14 +144,14 @@ void KafkaClient::produce(const Records& records, Compression compression) {
     bytes = 0;
     ++turn_;
   };
-  const auto count = static_cast<std::int32_t>(leaders_.size());
   const Timestamp now{wall_clock_ms()};
   if (turn_ == 0) turn_ = static_cast<std::size_t>(now.value);
   for (const Record& record : records) {
     const std::int32_t partition = record.partition >= 0 ? record.partition
-                                   : record.key          ? partition_for_key(*record.key, count).value
-                                                         : static_cast<std::int32_t>(turn_ % leaders_.size());
-    if (!leaders_.contains(partition)) fail("there is no partition " + std::to_string(partition), exit_code::not_found);
+                                   : record.key
+                                       ? partition_for_key(*record.key, partitions_).value
+                                       : static_cast<std::int32_t>(turn_ % static_cast<std::size_t>(partitions_));
+    if (partition >= partitions_) fail("there is no partition " + std::to_string(partition), exit_code::not_found);
     std::vector<HeaderView> headers;
     for (const auto& [name, value] : record.headers) headers.push_back({name, value});
     BatchBuilder& batch = batches[partition];
@@ -206,7 +168,7 @@ KafkaClient::Offsets KafkaClient::offsets_at(std::int64_t timestamp_ms) {
     kafka::ListOffsetsRequest request{-1, read_committed, {{topic_, {}}}};
     for (const std::int32_t partition : partitions)
       request.topics[0].partitions.push_back({partition, -1, timestamp_ms});
-    for (const auto& topic : ask_kafka<kafka::ListOffsetsResponse>(connection_to(leader), request, 6).topics)
+    for (const auto& topic : client_.ask<kafka::ListOffsetsResponse>(leader, request, 6).topics)
       for (const auto& each : topic.partitions) {
         if (!is_led_there(each.error_code)) return find_leaders_anew(), offsets_at(timestamp_ms);
         if (each.offset >= 0) offsets[each.partition_index] = each.offset;
@@ -227,7 +189,7 @@ void KafkaClient::fetch(Offsets& next, std::int64_t wait_ms, const TakeRecord& t
       if (next.contains(partition))
         wanted.push_back({.partition = partition, .fetch_offset = next[partition], .partition_max_bytes = 1 << 20});
     if (wanted.empty()) continue;
-    const auto answer = ask_kafka<kafka::FetchResponse>(connection_to(leader), request, 12);
+    const auto answer = client_.ask<kafka::FetchResponse>(leader, request, 12);
     check_kafka(answer.error_code, "topic '" + topic_ + "'");
     for (const auto& topic : answer.responses)
       for (const auto& each : topic.partitions) {

@@ -1,10 +1,11 @@
 // Braid, Apache-2.0.
 //
-// As much of a Kafka client as the commands need: quotas, one topic, no group, no transaction of its own.
+// What the commands do with the client of clients/: quotas, one topic, no group, no transaction of its own.
 #pragma once
 
 #include "apps/braid/protocols/endpoint.hpp"
 #include "apps/braid/protocols/record.hpp"
+#include "clients/kafka_client.hpp"
 #include "codecs/kafka/errors.hpp"
 #include "codecs/kafka/types.hpp"
 #include "model/types.hpp"
@@ -16,7 +17,7 @@ class KafkaClient {
   static constexpr std::int64_t earliest = -2, latest = -1;
   using Offsets = std::map<std::int32_t, std::int64_t>;  ///< by partition
 
-  explicit KafkaClient(Endpoint endpoint);
+  explicit KafkaClient(const Endpoint& endpoint);
 
   struct Cluster {
     std::string id;
@@ -40,20 +41,16 @@ class KafkaClient {
   void fetch(Offsets& next, std::int64_t wait_ms, const TakeRecord& take);
 
  private:
-  std::unique_ptr<Socket> log_in(const Endpoint& endpoint);
-  Socket& connection_to(std::int32_t node);
   std::map<std::int32_t, std::vector<std::int32_t>> partitions_by_leader() const;
   /// Of an answer about a partition. False: another node leads it now, and the leaders are to be found anew.
   bool is_led_there(kafka::ErrorCode error, const std::optional<kafka::Text>& message = {});
   void find_leaders_anew();
   void send(std::map<std::int32_t, Bytes> batches);
 
-  Endpoint endpoint_;
-  std::unique_ptr<Socket> first_;
-  Cluster cluster_;
-  std::map<std::int32_t, std::unique_ptr<Socket>> others_;
+  clients::KafkaClient client_;
+  std::int64_t patience_ms_;
   std::string topic_;
-  std::map<std::int32_t, std::int32_t> leaders_;  ///< by partition
+  std::int32_t partitions_ = 0;
   int moves_in_a_row_ = 0;
   std::size_t turn_ = 0;  ///< of records without a key
 };

@@ -50,7 +50,7 @@ PRINTS = {
     "rule disable": "disabled", "rule enable": "enabled", "rule delete": "deleted",
     "link create": "created the link cloud", ("link create", 1): "stored the link cloud", "link list": "cloud +connecting",
     "link describe": "\nalarms +push +alarms", "link pause": "paused", "link resume": "resumed", "link delete": "deleted",
-    "link sites": "^SITE", "mirror create": "created the mirror old", "mirror list": "\nold +(connecting|retrying)",
+    "link sites": "^SITE", "link bridges": "^BRIDGE", "mirror create": "created the mirror old", "mirror list": "\nold +(connecting|retrying)",
     "mirror describe": "topics +orders", "mirror delete": "deleted",
     "user create": "created", "user set": "changed", "user list": "ada +set +none +operators", "user import": "took 1",
     "user disable": "disabled", "user enable": "enabled", "user disconnect": "pump-7", "user password": "changed",

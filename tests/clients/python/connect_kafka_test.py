@@ -41,7 +41,8 @@ transaction.state.log.num.partitions=1
 offsets.topic.replication.factor=1
 offsets.topic.num.partitions=1
 """ + "\n".join(more_settings))
-        java = ["java", "-Xmx512M", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-cp", f"{cache}/java/jars/*"]
+        java = ["java", "-Xmx512M", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-cp",
+                os.environ.get("BRAID_KAFKA_JARS", f"{cache}/java/jars") + "/*"]  # The variable chooses another version.
         subprocess.run([*java, "kafka.tools.StorageTool", "format", "--standalone", "--cluster-id", "4L6g3nShT-eMCtK--X86sw",
                         "--config", settings], check=True, capture_output=True)
         super().__init__([*java, "kafka.Kafka", settings], port)

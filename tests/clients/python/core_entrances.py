@@ -248,10 +248,16 @@ class Link(Entrance):
 
     def prepare(self):
         scene, self.remote, self.source = self.scene, self.scene.brokers.remote, fresh("e")
+        if self.retain:  # The MQTT topic must belong to the source.
+            self.source = scene.topic
         scene.create(self.source, self.remote)
         self.path = scene.link(scene.entry, self.user, push=[self.source], rename={self.source: scene.topic})
 
     def send(self, name, label):
+        if self.retain:
+            message = {"name": name, "value": self.scene.value(label), "qos": 1, "retain": True}
+            admin(self.remote, "POST", "/api/v1/mqtt/messages", message)
+            return
         self.scene.write(name, label, node=self.remote, topic=self.source)
 
     def state(self):

@@ -33,7 +33,7 @@ http_messages x         x       x      x     x      x          x    x    x      
 http_mqtt     x         x       x      x     x      x          x    x    x          x       x        x     x
 streams       x         x       x      x     x      x          x    x    x          x       1        x     x
 webhook       x         4       4      4     x      x          5    5    x          x       1        6     x
-link          x         x       x      x     x      x          x    x    x          x       7        x     x
+link          x         x       x      x     x      x          x    x    x          x       x        x     x
 mirror        4         4       x      4     8      8          8    8    x          x       1        6     9
 rule_output   4         4       x      4     x      x          5    5    x          x       x        6     x
 """
@@ -60,7 +60,6 @@ REASONS = {
     4: "A connector, rule or mirror acts with its own authority, not with a user's ACLs, tenant or quota.",
     5: "Hooks and rules do not see the records of sources or the outputs of rules, so that nothing loops.",
     6: "The trace describes a client's publish, and this entrance skips some of those stages.",
-    7: "Retained state does not cross a link yet.",
     8: "A mirror skips the schema check, hooks and rules, because its copy must be equal to the source.",
     9: "The mirror is the one writer of its copy.",
     10: "The sender gets no acknowledgement that could be withheld.",

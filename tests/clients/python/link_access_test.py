@@ -18,7 +18,7 @@ from tls_case import PATIENCE_S, receive
 PASSWORD = "long enough for a test"
 
 
-class Access(LinkCase):
+class WithLogin(LinkCase):
     HAS_TLS = True
 
     def setUp(self):
@@ -48,6 +48,28 @@ class Access(LinkCase):
 
     def fails_with(self, words):
         self.state(lambda link: any(words in (it["error"] or "") for it in (link, link["push"], link["pull"])))
+
+
+class Access(WithLogin):
+    def test_a_proxy_can_require_a_login(self):
+        self.user("plant")
+        proxy = self.line(self.cloud.tls_ports["http"], is_proxy=True)
+        proxy.login = f"guest:{PASSWORD}"
+        options = "--live", "a", "--user", "plant", "--password-file", self.secret, *self.ca
+        options += "--proxy", f"http://{HOST}:{proxy.port}"
+        self.link(*options)
+        self.fails_with("407 Proxy Authentication Required; give the link a proxy_user")
+        self.link(*options, "--proxy-user", "guest", "--proxy-password-file", self.secret)
+        self.connected()
+        self.link(*options, "--proxy-user", "guest", "--keep-alive", "20s")
+        self.assertNotIn(PASSWORD, json.dumps(self.connected()) + self.edge.tries("export").stdout)
+
+    def test_a_pulled_topic_that_is_missing_has_an_error_and_no_lag(self):
+        self.user("plant")
+        self.allow("plant", "read", "topic:commands")
+        self.link("--pull", "commands", "--user", "plant", "--password-file", self.secret, *self.ca)
+        self.fails_with("the topic 'commands' does not exist")
+        self.assertRegex(self.edge.tries("link", "list").stdout, r"connected +\S+ +0 +unknown")
 
     def test_tls_and_the_password_are_checked(self):
         self.user("plant")

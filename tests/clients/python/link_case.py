@@ -1,7 +1,11 @@
 # Braid, Apache-2.0.
 """What the tests of links share: an edge, a cloud, and the clients that look at both."""
 
+import glob
+import os
 import re
+import unittest.mock
+import urllib.parse
 
 import confluent_kafka
 from broker import HOST, eventually
@@ -21,6 +25,25 @@ class LinkCase(ClusterCase):
 
     def pair(self, cloud=(), edge=()):
         self.cloud, self.edge = self.start(self.node(1, *cloud), self.node(1, *edge))
+
+    def start_with_clock(self, node, shift):
+        """`shift` is as for faketime, such as -10m."""
+        library = glob.glob("/usr/lib/*/faketime/libfaketimeMT.so.1")[0]
+        faked = {"LD_PRELOAD": library, "FAKETIME": shift, "NO_FAKE_STAT": "1", "DONT_FAKE_MONOTONIC": "1"}
+        with unittest.mock.patch.dict(os.environ, faked | {"ASAN_OPTIONS": "verify_asan_link_order=0"}):
+            return self.start(node)[0]
+
+    def retained(self, node):
+        """The payloads of the retained messages, by MQTT topic."""
+        found, after = {}, ""
+        while after is not None:
+            page = node.get("/api/v1/mqtt/retained?" + urllib.parse.urlencode({"limit": 1000, "after": after}))
+            found |= {it["name"]: it["value"] for it in page["messages"] if not it["name"].startswith("$")}
+            after = page.get("next") or None
+        return found
+
+    def assert_retained(self, node, expected):
+        eventually(lambda: self.retained(node) == expected, lambda: self.retained(node), pause_s=0.05)
 
     def line(self, port=None, **options):
         line = Line(port or self.cloud.ports["http"], **options)

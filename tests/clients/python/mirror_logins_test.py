@@ -107,7 +107,7 @@ class Logins(MirrorCase):
         eventually(lambda: len(asked) >= 3)
         self.status(lambda it: it["state"] == "following")
         mirror("--token-file", self.secret(token(-600)))
-        self.error_says("the source")
+        self.error_says("the login by OAUTHBEARER is refused")
         self.secret(token(600))
         self.status(lambda it: it["state"] == "following")
 
@@ -154,7 +154,7 @@ class Logins(MirrorCase):
             self.mirror(*iam, *options, source=f"kafka://{HOST}:{port}")
 
         mirror("--user", "AKID", "--password-file", self.secret("wrong"))
-        self.error_says("the login at the source")
+        self.error_says("the login by AWS_MSK_IAM is refused")
         mirror("--user", "AKID", "--password-file", self.secret(keys.secret_key))
         self.status(lambda it: it["state"] == "following")
         self.assert_values(self.copy, "t", ["a"])

@@ -1,6 +1,7 @@
 // Braid, Apache-2.0.
 #include <catch2/catch.hpp>
 
+#include "codecs/link/clock_skew.hpp"
 #include "codecs/link/filters.hpp"
 #include "codecs/link/frames.hpp"
 #include "codecs/mqtt/topic.hpp"
@@ -65,10 +66,10 @@ TEST_CASE("a link's position keeps the first and the last mark of each epoch") {
   advance(position, {.from = 5, .next = 5});
   CHECK(position.marks == std::vector<Mark>{{0, 1, 0}, {4, 1, 0}});
 
-  const auto stored = decode_positions(encode_positions({position}));
+  const auto stored = decode_positions(encode_positions({{position}}));
   REQUIRE(stored);
-  CHECK(stored->at(0).next == 5);
-  CHECK(stored->at(0).marks == position.marks);
+  CHECK(stored->positions.at(0).next == 5);
+  CHECK(stored->positions.at(0).marks == position.marks);
 }
 
 TEST_CASE("the intersection of two filters matches exactly what both match") {
@@ -83,4 +84,38 @@ TEST_CASE("the intersection of two filters matches exactly what both match") {
         return (both && mqtt::matches(*both, name)) == (mqtt::matches(one, name) && mqtt::matches(other, name));
       }));
     }
+}
+
+TEST_CASE("the fields that version 1 of links lacks are read as 0, and are sent only if they are not") {
+  const std::string of_version_1(encode(Resume{1, {}, {}, 7}).view());
+  const std::string with_history(encode(Resume{1, {}, {}, 7, 300}).view());
+  CHECK(with_history.size() == of_version_1.size() + 2);
+  CHECK(std::get<Resume>(decode_text(of_version_1).frame.value()).history_end == 0);
+  CHECK(std::get<Resume>(decode_text(with_history).frame.value()).history_end == 300);
+  CHECK(decode_positions(encode_positions({{Position()}, 64})).value().history_end == 64);
+}
+
+TEST_CASE("both ends of a link measure the same skew, despite slow frames and a step of a clock") {
+  constexpr std::int64_t kLatencyMs = 40, kUptimeMs = 1'000'000, kKeepAliveMs = 15'000;
+  std::int64_t now_ms = 0, edge_ahead_ms = -600'000;
+  ClockSkew edge, cloud;
+  const auto cloud_wall = [&] { return 1'800'000'000'000 + now_ms; };
+  const auto exchange = [&](std::int64_t queued_ms) {
+    const auto up = edge.next_frame(cloud_wall() + edge_ahead_ms, now_ms, kKeepAliveMs);
+    const auto down = cloud.next_frame(cloud_wall(), now_ms + kUptimeMs, kKeepAliveMs);
+    if (up) cloud.take(*up, now_ms + kUptimeMs + kLatencyMs + queued_ms);
+    if (down) edge.take(*down, now_ms + kLatencyMs);
+    now_ms += kLatencyMs + queued_ms + 500;
+  };
+  const auto check = [&] {
+    const std::int64_t ahead_ms = cloud.peer_ahead_ms(cloud_wall(), now_ms + kUptimeMs).value();
+    CHECK(std::abs(ahead_ms - edge_ahead_ms) <= 5);
+    CHECK(std::abs(edge.peer_ahead_ms(cloud_wall() + edge_ahead_ms, now_ms).value() + ahead_ms) <= 5);
+  };
+  CHECK(!cloud.peer_ahead_ms(cloud_wall(), now_ms));
+  for (const std::int64_t queued_ms : {0, 0, 0, 9000}) exchange(queued_ms);
+  check();
+  edge_ahead_ms = 3000;
+  exchange(2000);
+  check();
 }
