@@ -58,7 +58,7 @@ class LocalRequest final : public Pinned<WakeTarget::base>, private RouteRunner 
     if (route_.runs_at_shard_zero) forwarder_ = std::make_shared<RequestForwarder>(services_);
     if (!forwarder_ || !forwarder_->is_needed()) return run_route(std::move(body_));
     forwarder_->forward(caller_, head_, path_, std::move(query_values_), body_,
-                        guard([this](AdminResponse response) { respond(std::move(response)); }));
+                        guard([this](AdminResponse response) { respond(std::move(response)); }), true);
   }
 
   void respond(AdminResponse response) override {

@@ -74,7 +74,7 @@ class BatchCutter {
 
   bool take_record(const RecordView& record, const BatchHeader& header) {
     const bool is_history = header.is_history() || record.offset.value < terms_.history_end;
-    if (is_history && terms_.skips_history) return true;
+    if (header.is_history() && terms_.skips_history) return true;
     if (!builder_.empty() && is_history != cut_.is_history) return false;
     cut_.is_history = is_history;
     if (record.headers.left() > kMaxHeaders - 2) return ++cut_.unreadable, true;

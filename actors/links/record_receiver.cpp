@@ -260,6 +260,7 @@ void RecordReceiver::prepare_entry(std::vector<PlacedBatch> batches, std::int64_
   assert(stream->is_open && "a write names the serial number of the position that was read");
   Position& position = stream->stored.positions.front();
   stream->stored.history_end = frame.history_end;
+  stream->stored.defined_ms = connection_.terms().defined_ms;
   advance(position, frame);
   position.rejected += rejected;
   std::size_t bytes = kBytesBesideFrame;
@@ -361,7 +362,8 @@ void RecordReceiver::resume(Stream& stream, const StoreResult& result) {
       std::min(static_cast<std::size_t>(topic->settings.max_message_bytes) + kHeaderAllowanceBytes,
                connection_.max_frame_bytes() - kBytesBesideFrame);
   connection_.send_frame(Resume{stream.source.stream, is_known ? own : newest, stream.target,
-                                static_cast<std::int64_t>(max_bytes), stream.stored.history_end});
+                                static_cast<std::int64_t>(max_bytes), stream.stored.history_end,
+ stream.stored.defined_ms != connection_.terms().defined_ms});
 }
 
 }  // namespace braid::links

@@ -133,16 +133,19 @@ void RecordSender::take(const Resume& frame) {
   stream->max_batch_bytes = static_cast<std::size_t>(std::max<std::int64_t>(frame.max_batch_bytes, 0));
   Position position = frame.position;
   if (position.marks.size() > kMaxMarks) return connection_.end("protocol error: a position has too many marks");
-  if (position.topic != stream->topic) {
+  const bool is_other_topic = position.topic != stream->topic, skips_history = connection_.terms().starts_at_latest;
+  const bool has_history =
+      stream->may_have_history && (position.topic.is_zero() || (frame.is_redefined && (is_other_topic || skips_history)));
+  Beginning beginning{has_history ? connection_.defined_ms() : 0, skips_history && is_other_topic};
+  if (is_other_topic) {
+    beginning.of_original = position;
     // The receiver has nothing of this topic. What was deleted since the link first saw it counts as lost.
     const std::int64_t first_seen = progress_of(*stream).acknowledged;
     position.next = first_seen < 0 ? INT64_MAX : first_seen;
     position.marks.clear();
   }
   position.next = std::max<std::int64_t>(position.next, 0);
-  stream->history_end = position.topic == stream->topic ? frame.history_end : 0;
-  const Beginning beginning{position.topic.is_zero() && stream->may_have_history ? connection_.defined_ms() : 0,
-                            connection_.terms().starts_at_latest};
+  stream->history_end = is_other_topic ? 0 : frame.history_end;
   find_resume_point(connection_, stream->partition, stream->max_inflated_bytes, position, beginning,
                     for_stream(*stream, [this, position](Stream& it, const ResumePoint& point) {
                       continue_at(it, position, point);
@@ -151,7 +154,7 @@ void RecordSender::take(const Resume& frame) {
 
 void RecordSender::continue_at(Stream& stream, const Position& position, const ResumePoint& point) {
   if (point.error != Errc::none) return close(stream, read_failure(point.error));
-  const bool is_recreated = !position.topic.is_zero() && position.topic != stream.topic;
+  const bool is_recreated = !position.topic.is_zero() && position.topic != stream.topic && !point.is_copy;
   if (is_recreated || point.has_diverged) {
     backlog_.note_reset(stream.flow->source);
     BRAID_LOG_LIMITED(warning, "link", {{"link", connection_.terms().name}, {"topic", stream.flow->source}},
@@ -169,7 +172,7 @@ void RecordSender::continue_at(Stream& stream, const Position& position, const R
   stream.is_owed_preview = true;
   stream.history_end = std::max(stream.history_end, point.history_end);
   // The receiver learns where the stream continues even if no record follows.
-  if (position.topic != stream.topic || point.has_diverged)
+  if (position.topic != stream.topic || point.has_diverged || point.history_end != 0)
     send(stream, {.from = stream.next, .next = stream.next, .lost = stream.lost, .marks = point.marks});
   send_next();
 }

@@ -31,7 +31,7 @@ class ResumeSearch : public std::enable_shared_from_this<ResumeSearch> {
         partition_(partition),
         max_inflated_bytes_(max_inflated_bytes),
         position_(std::move(position)),
-        beginning_(beginning),
+        beginning_(std::move(beginning)),
         done_(std::move(done)) {}
 
   void begin() {
@@ -39,9 +39,7 @@ class ResumeSearch : public std::enable_shared_from_this<ResumeSearch> {
       if (log.error != Errc::none) return self->done_({log.error});
       self->log_ = log;
       if (self->beginning_.since_ms > 0 && log.log_start < log.high_watermark) return self->find_history_end();
-      if (self->position_.marks.empty())
-        return self->done_({.offset = std::min(self->position_.next, log.log_start.value)});
-      self->check_newest_mark();
+      self->find_place();
     });
   }
 
@@ -54,8 +52,36 @@ class ResumeSearch : public std::enable_shared_from_this<ResumeSearch> {
       const bool is_found =
           found.offset.value >= 0 && found.timestamp.value < self->actor_.loop().wall_clock().value + kSlackMs;
       const Offset end = is_found ? std::min(found.offset, self->log_.high_watermark) : self->log_.high_watermark;
-      if (self->beginning_.skips_history && end > self->log_.log_start) return self->begin_at(end.value);
-      self->done_({.offset = std::min(self->position_.next, self->log_.log_start.value), .history_end = end.value});
+      self->history_end_ = end.value;
+      self->find_place();
+    });
+  }
+
+  void finish(ResumePoint point) {
+    point.history_end = std::max(point.history_end, history_end_);
+    done_(point);
+  }
+
+  void find_place() {
+    if (!position_.marks.empty()) return check_newest_mark();
+    std::vector<Mark>& marks = beginning_.of_original.marks;
+    while (!marks.empty() && marks.back().offset >= log_.high_watermark.value) marks.pop_back();
+    if (!marks.empty()) return check_mark_of_original();
+    if (beginning_.skips_history && history_end_ > log_.log_start.value) return begin_at(history_end_);
+    finish({.offset = std::min(position_.next, log_.log_start.value)});
+  }
+
+  /// A mirror keeps offsets, and not epochs. What lies between the mark and the old position may be the receiver's
+  /// already, so it counts as history.
+  void check_mark_of_original() {
+    const Mark mark = beginning_.of_original.marks.back();
+    beginning_.of_original.marks.pop_back();
+    read_fingerprint(mark.offset, [this, mark](std::optional<std::uint32_t> fingerprint, LeaderEpoch epoch) {
+      if (fingerprint != mark.fingerprint) return find_place();
+      done_({.offset = mark.offset + 1,
+             .history_end = std::min(beginning_.of_original.next, log_.high_watermark.value),
+             .marks = {{mark.offset, epoch.value, mark.fingerprint}},
+             .is_copy = true});
     });
   }
 
@@ -87,7 +113,7 @@ class ResumeSearch : public std::enable_shared_from_this<ResumeSearch> {
 
   void check_newest_mark() {
     while (!position_.marks.empty() && position_.marks.back().offset >= log_.high_watermark.value) drop_newest_mark();
-    if (position_.marks.empty()) return done_({.offset = log_.log_start.value, .has_diverged = true});
+    if (position_.marks.empty()) return finish({.offset = log_.log_start.value, .has_diverged = true});
     read_fingerprint(position_.marks.back().offset,
                      [this](std::optional<std::uint32_t> fingerprint, LeaderEpoch) { judge(fingerprint); });
   }
@@ -113,20 +139,21 @@ class ResumeSearch : public std::enable_shared_from_this<ResumeSearch> {
   void conclude(std::int64_t epoch_end, bool is_present) {
     const std::int64_t after_mark = position_.marks.back().offset + 1;
     if (!is_present && epoch_end < after_mark) return drop_newest_mark(), check_newest_mark();
-    if (!first_differing_) return done_({.offset = std::max(after_mark, std::min(epoch_end, position_.next))});
+    if (!first_differing_) return finish({.offset = std::max(after_mark, std::min(epoch_end, position_.next))});
     // If the logs differ within one epoch, only the mark itself is known to be common. Some records may then be sent
     // twice, and none is skipped.
     const std::int64_t common_end = epoch_end <= *first_differing_ ? std::max(epoch_end, after_mark) : after_mark;
-    done_({.offset = std::max(common_end, log_.log_start.value), .has_diverged = true});
+    finish({.offset = std::max(common_end, log_.log_start.value), .has_diverged = true});
   }
 
   PinnedBase& actor_;
   const kafka::OpenPartition partition_;
   const std::size_t max_inflated_bytes_;
   Position position_;
-  const Beginning beginning_;
+  Beginning beginning_;
   const std::function<void(const ResumePoint&)> done_;
   LogDescription log_;
+  std::int64_t history_end_ = 0;
   std::optional<std::int64_t> first_differing_;  ///< The offset of the oldest mark that the log does not have.
 };
 
@@ -134,7 +161,7 @@ class ResumeSearch : public std::enable_shared_from_this<ResumeSearch> {
 
 void find_resume_point(PinnedBase& self, const kafka::OpenPartition& partition, std::size_t max_inflated_bytes,
                        Position position, Beginning beginning, std::function<void(const ResumePoint&)> done) {
-  std::make_shared<ResumeSearch>(self, partition, max_inflated_bytes, std::move(position), beginning, std::move(done))
+  std::make_shared<ResumeSearch>(self, partition, max_inflated_bytes, std::move(position), std::move(beginning), std::move(done))
       ->begin();
 }
 

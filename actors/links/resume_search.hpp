@@ -21,12 +21,14 @@ struct ResumePoint {
   bool has_diverged = false;  ///< The receiver has records that the log no longer has.
   std::int64_t history_end = 0;
   std::vector<Mark> marks = {};  ///< If the history is passed over, this has its last record.
+  bool is_copy = false;          ///< The log has records of `Beginning::of_original`, as a mirror's has.
 };
 
-/// For a partition of which the receiver has nothing.
+/// For a partition that is new to the receiver, or to the link's definition.
 struct Beginning {
   std::int64_t since_ms = 0;  ///< Earlier records are history. With 0, none are.
   bool skips_history = false;
+  Position of_original = {};  ///< The receiver's position in an earlier topic of this name.
 };
 
 /// `done` runs in the context of `self`.

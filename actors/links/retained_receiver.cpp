@@ -154,7 +154,11 @@ std::optional<std::string> RetainedReceiver::name_here(const std::string& target
     for (const std::string& each : {std::string(key), whole_mqtt_name(access_.tenant(), key)})
       if (services.routes.naming_of(each, topic) != Naming::by_topic)
         return mqtt_name_within(access_.tenant(), services.routes.name_of(each, topic));
-  return std::nullopt;
+  // Within a tenant, a target with a prefix has two parts before the sender's name.
+  const std::string renamed = target + std::string(name.substr(level.size()));
+  const bool is_stored_there = services.routes.home_of(whole_mqtt_name(access_.tenant(), renamed)) == topic;
+  const bool differs_by_prefix = target.ends_with(level) || level.ends_with(target);
+  return is_stored_there && differs_by_prefix ? std::optional(renamed) : std::nullopt;
 }
 
 std::optional<std::string> RetainedReceiver::allowed(std::string_view name) {

@@ -44,6 +44,12 @@ GroupOffsets GroupFollower::within_copy(const std::string& group, const GroupOff
   return wanted;
 }
 
+bool GroupFollower::has_reached(const Groups& of_source) {
+  std::set<std::string> lagging;
+  for (const auto& [group, offsets] : of_source) within_copy(group, offsets, lagging);
+  return lagging.empty();
+}
+
 GroupOffsets GroupFollower::read_own(const std::string& group) {
   GroupOffsets own = local_.read_group(group);
   std::erase_if(own, [this](const auto& each) { return !copier_.topics.contains(each.first.first); });

@@ -22,6 +22,8 @@ class GroupFollower {
   /// Returns the topics for which an offset is not here yet, because its records are not, or it is not final. Throws
   /// Failure.
   std::set<std::string> follow(const Groups& of_source);
+  /// Returns whether the records before these offsets are here, so that `follow` has committed them or later ones.
+  bool has_reached(const Groups& of_source);
   std::size_t size() const { return committed_.size(); }
 
  private:

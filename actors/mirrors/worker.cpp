@@ -116,7 +116,7 @@ class Worker {
       progress_.groups = static_cast<std::int64_t>(groups_.size());
       if (definition_.copies_acls) follow_acls(groups, problems);
       progress_.problems = std::move(problems);
-      if (lagging.empty()) progress_.synced_ms = began_ms;
+      note_synchronized(began_ms, groups, lagging.empty());
       if (promotion_.find("unlisted") || !ready.empty()) store_missing();
       for (const std::string& name : ready)
         if (!lagging.contains(name)) keeper_.open_for_writing(name);
@@ -124,6 +124,17 @@ class Worker {
       progress_.error = failure.what();
     }
     looked_ms_ = steady_ms();
+  }
+
+  /// Under steady traffic the groups are always a little ahead of the copy, so an earlier moment is awaited.
+  void note_synchronized(std::int64_t began_ms, const GroupFollower::Groups& groups, bool is_whole) {
+    if (is_whole)
+      progress_.synced_ms = began_ms;
+    else if (awaited_ms_ > progress_.synced_ms && groups_.has_reached(awaited_groups_))
+      progress_.synced_ms = awaited_ms_;
+    if (awaited_ms_ > progress_.synced_ms) return;
+    awaited_ms_ = began_ms;
+    awaited_groups_ = groups;
   }
 
   /// A promotion names what it lacks, also after the mirror has ended.
@@ -212,6 +223,8 @@ class Worker {
   GroupFollower groups_;
   Json promotion_;
   SchemaFollower schemas_;
+  GroupFollower::Groups awaited_groups_;
+  std::int64_t awaited_ms_ = 0;
   SourceRegistry registry_{definition_, local_.is_closed()};
   std::unique_ptr<Source> source_;
   federation::Redial redial_;

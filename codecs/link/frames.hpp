@@ -118,8 +118,9 @@ struct Resume {
   TopicId target = {};
   std::int64_t max_batch_bytes = 0;
   std::int64_t history_end = 0;  ///< As in the last batch that was committed.
+  bool is_redefined = false;     ///< The position is from an earlier definition of the link.
   static auto fields(auto& it) { return std::tie(it.stream, it.position, it.target, it.max_batch_bytes); }
-  static auto later_fields(auto& it) { return std::tie(it.history_end); }
+  static auto later_fields(auto& it) { return std::tie(it.history_end, it.is_redefined); }
 };
 
 /// Ends a stream. The sender opens another one later.
@@ -245,8 +246,9 @@ void advance(Position& position, const Batch& batch);
 struct StoredPositions {
   std::vector<Position> positions = {};  ///< One for each of its recent topic ids, with the newest first.
   std::int64_t history_end = 0;          ///< It is of the first position.
+  std::int64_t defined_ms = 0;           ///< As in the Hello of the connection that has last written.
   static auto fields(auto& it) { return std::tie(it.positions); }
-  static auto later_fields(auto& it) { return std::tie(it.history_end); }
+  static auto later_fields(auto& it) { return std::tie(it.history_end, it.defined_ms); }
 };
 std::string encode_positions(const StoredPositions& stored);
 std::optional<StoredPositions> decode_positions(std::string_view stored);

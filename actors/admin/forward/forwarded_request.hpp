@@ -15,6 +15,9 @@
 
 namespace braid::calls {
 
+/// The address of a request that the broker itself makes, for which it needs no login.
+inline constexpr std::string_view kAddressOfBroker = "broker";
+
 /// The sending node has authenticated the client and checked the request's head. The leader checks the permissions.
 struct ForwardedRequest {
   std::string method, path;

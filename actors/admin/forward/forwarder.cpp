@@ -173,7 +173,7 @@ bool RequestForwarder::is_needed() const {
 }
 
 void RequestForwarder::forward(const Caller& caller, const http::RequestHead& head, const std::string& path,
-                               std::map<std::string, std::string> query, const std::string& body, AdminAnswer reply) {
+                               std::map<std::string, std::string> query, const std::string& body, AdminAnswer reply, bool is_local) {
   if (body.size() > kSmallForwardedBytes && services_.budget.exceeded())
     return reply(error_at(path, 503, "overloaded", "the broker's memory budget is exceeded; try again later"));
   if (caller.rights().is_revoked()) return reply(error_at(path, 401, "not_authorized", "authentication failed"));
@@ -184,6 +184,7 @@ void RequestForwarder::forward(const Caller& caller, const http::RequestHead& he
                                   Bytes::copy(body),
                                   caller.is_unlimited() ? std::nullopt : std::optional(caller.principal()),
                                   caller.rights().from().text()};
+  if (is_local && caller.is_unlimited()) request.address = calls::kAddressOfBroker;
   std::erase_if(request.headers,
                 [](const auto& header) { return header.first == "authorization" || header.first == "cookie"; });
   spawn_on<Request>(services_.loop, shared_from_this(), std::move(request), std::move(reply));

@@ -95,7 +95,9 @@ class ServedRequest final : public Pinned<WakeTarget::base>, private RouteRunner
 
   void authorize_and_run() {
     const auto address = security::AddressRange::parse(request_.address).value_or(security::AddressRange{});
-    if (!caller_.enter_as_vouched(request_.principal, address))
+    if (request_.address == calls::kAddressOfBroker && !request_.principal)
+      caller_.enter_as_broker();
+    else if (!caller_.enter_as_vouched(request_.principal, address))
       return respond(error_at(path_, 401, "not_authorized", "authentication failed"));
     services_.shard_life.wait_in_drain_for([] { return false; }, lifetime_);
     run_route(std::exchange(request_.body, {}).str());

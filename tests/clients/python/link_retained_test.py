@@ -150,3 +150,11 @@ class Rights(WithLogin):
         self.allow("plant", "read", "topic:down")
         self.assert_retained(self.edge, of_edge | {"down/other/a": "red.down/other/a"})
         self.assert_retained(self.cloud, before | {"red.up/own/a": "up/own/a", "red.up/other/a": "up/other/a"})
+
+    def test_a_tenants_site_can_have_a_prefix(self):
+        self.user("plant", "--tenant", "red")
+        self.allow("plant", "all", "topic:*")
+        self.edge.braid("topic", "create", "up")
+        self.paho(self.edge, "", "admin", PASSWORD).publish("up/a", "on", retain=True)
+        self.link("--push", "up", "--prefix", "p.", "--user", "plant", "--password-file", self.secret, *self.ca)
+        self.assert_retained(self.cloud, {"red.p.up/a": "on"})

@@ -3,7 +3,7 @@
 
 import time
 
-from broker import eventually
+from broker import HOST, eventually
 from link_case import LinkCase, numbers
 
 
@@ -109,3 +109,25 @@ class History(LinkCase):
         self.assert_values(top, "sensors", ["from the future", "old"])
         self.produce(self.edge, "sensors", ["new"])
         self.assertEqual(panel.until("new"), [])
+
+    def test_with_latest_what_a_deleted_link_has_left_is_stored_and_reaches_no_subscriber(self):
+        valve, _ = self.with_history("--start", "latest")
+        self.assertEqual(valve.until("new"), [])
+        self.edge.braid("link", "delete", "cloud")
+        self.paho(self.cloud).publish("commands/a", "old")
+        time.sleep(1)
+        self.link("--pull", "commands", "--start", "latest")
+        self.assert_values(self.edge, "commands", ["new", "old"])
+        self.paho(self.cloud).publish("commands/a", "last")
+        self.assertEqual(valve.until("last"), [])
+
+    def test_a_pull_continues_in_a_mirror_of_its_source(self):
+        valve, _ = self.with_history()
+        self.assertEqual(valve.until("new"), [])
+        standby = self.broker()
+        standby.braid("mirror", "create", "m", "--from", f"http://{HOST}:{self.cloud.ports['http']}", "--topics", "c.*")
+        standby.braid("mirror", "promote", "m")
+        self.paho(standby).publish("commands/a", "last")
+        self.link("--replace", "--pull", "commands", port=standby.ports["http"])
+        self.assertEqual(valve.until("last"), [])
+        self.assert_values(self.edge, "commands", [*numbers(0, 3000), "new", "last"])

@@ -317,6 +317,24 @@ class Logins(MirrorCase):
     HAS_TLS = True
     PASSWORD = "long enough for a test"
 
+    def test_a_cluster_that_requires_a_login_copies_schemas_on_any_node(self):
+        self.origin = self.broker()
+        self.origin.braid("topic", "create", "t")
+        self.http(self.origin, "POST", "/subjects/t-value/versions", {"schema": '"string"'})
+        self.login = {"BRAID_USER": "admin", "BRAID_PASSWORD": self.PASSWORD}
+        nodes = self.formed("security.authentication=required", f"security.admin_password={self.PASSWORD}")
+        served = set()
+        for name in map(str, range(30)):
+            nodes[0].braid("mirror", "create", name, "--from", self.url(self.origin), "--topics", "t")
+            nodes[0].braid("mirror", "sync", name)
+            self.assertIn("no difference", nodes[0].tries("mirror", "verify", name).stdout)
+            served.add(nodes[0].tells("mirror", "describe", name)["node"])
+            nodes[0].braid("mirror", "delete", name)
+            nodes[0].braid("topic", "delete", "t")
+            if len(served) > 1:
+                return
+        self.fail("all mirrors ran on one node")
+
     def test_each_way_of_logging_in_needs_its_permissions(self):
         self.origin, self.copy = self.start(
             self.node(1, "security.authentication=required", f"security.admin_password={self.PASSWORD}"), self.node(1)

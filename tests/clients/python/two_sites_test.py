@@ -70,7 +70,7 @@ class Writer(threading.Thread):
             channel = connection.channel()
             channel.confirm_delivery()
             for value in self.values:
-                channel.basic_publish("", self.topic, value, pika.BasicProperties(delivery_mode=2), mandatory=True)
+                channel.basic_publish("amq.topic", f"{self.topic}.a", value, pika.BasicProperties(delivery_mode=2))
                 yield [value]
 
     def by_http(self, node):
