@@ -363,7 +363,7 @@ void RecordReceiver::resume(Stream& stream, const StoreResult& result) {
                connection_.max_frame_bytes() - kBytesBesideFrame);
   connection_.send_frame(Resume{stream.source.stream, is_known ? own : newest, stream.target,
                                 static_cast<std::int64_t>(max_bytes), stream.stored.history_end,
- stream.stored.defined_ms != connection_.terms().defined_ms});
+                                stream.stored.defined_ms != connection_.terms().defined_ms});
 }
 
 }  // namespace braid::links

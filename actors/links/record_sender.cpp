@@ -134,8 +134,8 @@ void RecordSender::take(const Resume& frame) {
   Position position = frame.position;
   if (position.marks.size() > kMaxMarks) return connection_.end("protocol error: a position has too many marks");
   const bool is_other_topic = position.topic != stream->topic, skips_history = connection_.terms().starts_at_latest;
-  const bool has_history =
-      stream->may_have_history && (position.topic.is_zero() || (frame.is_redefined && (is_other_topic || skips_history)));
+  const bool has_history = stream->may_have_history &&
+                           (position.topic.is_zero() || (frame.is_redefined && (is_other_topic || skips_history)));
   Beginning beginning{has_history ? connection_.defined_ms() : 0, skips_history && is_other_topic};
   if (is_other_topic) {
     beginning.of_original = position;

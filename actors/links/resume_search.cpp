@@ -161,7 +161,8 @@ class ResumeSearch : public std::enable_shared_from_this<ResumeSearch> {
 
 void find_resume_point(PinnedBase& self, const kafka::OpenPartition& partition, std::size_t max_inflated_bytes,
                        Position position, Beginning beginning, std::function<void(const ResumePoint&)> done) {
-  std::make_shared<ResumeSearch>(self, partition, max_inflated_bytes, std::move(position), std::move(beginning), std::move(done))
+  std::make_shared<ResumeSearch>(self, partition, max_inflated_bytes, std::move(position), std::move(beginning),
+                                 std::move(done))
       ->begin();
 }
 

@@ -173,7 +173,8 @@ bool RequestForwarder::is_needed() const {
 }
 
 void RequestForwarder::forward(const Caller& caller, const http::RequestHead& head, const std::string& path,
-                               std::map<std::string, std::string> query, const std::string& body, AdminAnswer reply, bool is_local) {
+                               std::map<std::string, std::string> query, const std::string& body, AdminAnswer reply,
+                               bool is_local) {
   if (body.size() > kSmallForwardedBytes && services_.budget.exceeded())
     return reply(error_at(path, 503, "overloaded", "the broker's memory budget is exceeded; try again later"));
   if (caller.rights().is_revoked()) return reply(error_at(path, 401, "not_authorized", "authentication failed"));

@@ -24,7 +24,8 @@ class RequestForwarder : public std::enable_shared_from_this<RequestForwarder> {
   bool is_needed() const;
   /// `reply` runs once, on this loop. `is_local` says that the request comes from no connection.
   void forward(const Caller& caller, const http::RequestHead& head, const std::string& path,
-               std::map<std::string, std::string> query, const std::string& body, AdminAnswer reply, bool is_local = false);
+               std::map<std::string, std::string> query, const std::string& body, AdminAnswer reply,
+               bool is_local = false);
 
  private:
   class Request;

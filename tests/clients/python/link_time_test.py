@@ -126,6 +126,7 @@ class History(LinkCase):
         self.assertEqual(valve.until("new"), [])
         standby = self.broker()
         standby.braid("mirror", "create", "m", "--from", f"http://{HOST}:{self.cloud.ports['http']}", "--topics", "c.*")
+        standby.braid("mirror", "sync", "m")
         standby.braid("mirror", "promote", "m")
         self.paho(standby).publish("commands/a", "last")
         self.link("--replace", "--pull", "commands", port=standby.ports["http"])
